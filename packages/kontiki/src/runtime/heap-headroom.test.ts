@@ -42,7 +42,8 @@ async function fullCollections(before: string): Promise<number> {
 test('a small heap may grow by the headroom, a large one is left to V8', () => {
   assert.equal(growthPercent(16 * MEGABYTE), 300);
   assert.equal(growthPercent(40 * MEGABYTE), 100);
-  assert.equal(growthPercent(100 * MEGABYTE), 0);
+  assert.equal(growthPercent(100 * MEGABYTE), 40);
+  assert.equal(growthPercent(300 * MEGABYTE), 0);
 });
 
 test('a small heap is collected less often with headroom', async () => {

@@ -1,4 +1,5 @@
 import type { Runtime } from 'kontiki';
+import type { MessagePool } from 'kontiki/internal';
 import type { DataAccess } from '../client/data-access.js';
 import { NEEDS_CREDENTIALS } from '../model/access/decide.js';
 import {
@@ -23,6 +24,7 @@ import type { Client } from './http/client-address.js';
 import type { Exchange } from './http/exchange.js';
 import type { Limiter } from './http/limiter.js';
 import type { S3Request } from './http/request.js';
+import type { Turnstile } from './http/turnstile.js';
 import type { S3Settings } from './settings.js';
 
 type Slots = Pick<Limiter, 'acquire' | 'release'>;
@@ -42,6 +44,13 @@ export interface Services extends IntakeServices {
   readonly bursts: Slots;
   /** The other downloads, while they read a piece. */
   readonly pieces: Pick<Limiter, 'run'>;
+  /** The same for `slowDownloads`, which so wait only for each other. */
+  readonly slowPieces: Pick<Limiter, 'run'>;
+  /** They pass it before each piece. */
+  readonly slowWrites: Pick<Turnstile, 'pass'>;
+  readonly slowDownloads: Set<Call>;
+  /** Lends the small buffers in which bytes wait for slow clients. */
+  readonly slices: Pick<MessagePool, 'lend'>;
   /** The operations that read stored bytes without sending them. */
   readonly copies: Pick<Limiter, 'run'>;
   readonly listeners: Places;

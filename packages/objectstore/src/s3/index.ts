@@ -1,5 +1,6 @@
 /** The S3 gateway. It keeps no state, so any number of gateways can serve one store. */
 import type { Logger, MetricRegistries, Runtime } from 'kontiki';
+import { MessagePool } from 'kontiki/internal';
 import type { DataAccess } from '../client/data-access.js';
 import type { OmClient } from '../rpc/om-api.js';
 import type { OmKeys } from '../rpc/protection-api.js';
@@ -11,6 +12,7 @@ import { Handler } from './handler.js';
 import { parseProxies } from './http/client-address.js';
 import { Limiter } from './http/limiter.js';
 import { HttpServer, type HttpServerOptions, type S3Tls } from './http/server.js';
+import { Turnstile } from './http/turnstile.js';
 import { corsOfOrigins } from './operations/cors.js';
 import { DEFAULT_S3_SETTINGS, type S3Settings } from './settings.js';
 import { RequestMeter, S3_METRICS } from './telemetry.js';
@@ -63,7 +65,9 @@ export interface S3Gateway {
 /**
  * Of the uploads and of the downloads that do not stream, this many hold their buffers at a time.
  */
-const [BURSTS, PIECES] = [8, 64];
+const [BURSTS, PIECES, SLOW_PIECES] = [8, 64, 32];
+/** Of the slow uploads and of the slow downloads, this many go on in one turn of the event loop. */
+const SLOW_PER_TURN = 2;
 
 /** Throws for options that the gateway would refuse. */
 export function checkS3Options(
@@ -92,7 +96,11 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
       buffers: limiter(settings.maxBuffers),
       largeDocuments: limiter(settings.maxLargeDocuments),
     },
+    ...{ slowPieces: limiter(SLOW_PIECES), slowDownloads: new Set() },
     listeners: limiter(settings.maxListeners),
+    slowReads: new Turnstile(SLOW_PER_TURN, runtime.timers),
+    slowWrites: new Turnstile(SLOW_PER_TURN, runtime.timers),
+    slices: new MessagePool(runtime.timers),
     intakeMemory: { bytes: 0 },
     allowsAnonymousWrites: options.allowAnonymousWrites ?? false,
     defaultCors: corsOfOrigins(options.allowedOrigins),

@@ -16,7 +16,9 @@ export interface S3Settings {
   readonly maxConnections: number;
   /** Requests served at a time, without those that wait for their clients. Others wait. */
   readonly maxRequests: number;
-  /** Bodies that stream at full speed. Others are moved piece by piece, and hold less memory. */
+  /**
+   * Bodies that stream at full speed, downloads only in the first half. Others go piece by piece.
+   */
   readonly maxTransfers: number;
   /** Pages of listings, and bodies of 16 to 256 KiB, in memory at a time. Others wait. */
   readonly maxBuffers: number;

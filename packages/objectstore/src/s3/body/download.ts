@@ -6,7 +6,7 @@
 import { loanOf } from 'kontiki/internal';
 import type { ReadRange } from '../../client/encryption.js';
 import { StoreError } from '../../model/errors.js';
-import { type Call, TINY_BODY_BYTES } from '../call.js';
+import { type Call, type Services, TINY_BODY_BYTES } from '../call.js';
 
 export interface Download {
   readonly start: number;
@@ -26,40 +26,69 @@ const SLICE_BYTES = 16 * 1024;
 const [MIN_PIECE_BYTES, MAX_PIECE_BYTES] = [64 * 1024, 512 * 1024];
 /** After this many whole pieces without a stall, a client may have a stream again. */
 const FAST_PIECES = 32;
+/** A client for which one write has waited this long is slow, until it earns a stream again. */
+const SLOW_MS = 200;
 
 export async function sendContent(call: Call, download: Download): Promise<void> {
   const { exchange, services } = call;
-  const { transfers, pieces } = services;
+  const { transfers, slowDownloads, settings, runtime } = services;
   const { end } = download;
   let { start } = download;
-  let [pieceBytes, fastPieces] = [2 * MIN_PIECE_BYTES, FAST_PIECES];
-  while (start < end) {
-    const [from, isTiny] = [start, end - start <= TINY_BODY_BYTES];
-    if (isTiny || (fastPieces >= FAST_PIECES && transfers.tryAcquire())) {
-      const pace = { sliceBytes: STREAM_SLICE_BYTES, patienceMs: PATIENCE_MS };
-      try {
-        start = await send(call, download, { start, end }, pace);
-        // Its last slice keeps a large buffer alive, so the transfer stays taken for it.
-        if (!isTiny) await exchange.drained();
-      } finally {
-        if (!isTiny) transfers.release();
+  // A download that stalls keeps its transfer for a while, so some are left for uploads.
+  const mostStreams = Math.ceil(settings.maxTransfers / 2);
+  let pieceBytes = 2 * MIN_PIECE_BYTES;
+  // Among many slow clients, the next is probably slow too, and would waste what is read ahead.
+  let fastPieces = slowDownloads.size < mostStreams ? FAST_PIECES : 1;
+  try {
+    while (start < end) {
+      const [from, isTiny] = [start, end - start <= TINY_BODY_BYTES];
+      if (fastPieces >= FAST_PIECES) slowDownloads.delete(call);
+      if (isTiny || (fastPieces >= FAST_PIECES && transfers.tryAcquire(mostStreams))) {
+        start = await stream(call, download, { start, end }, isTiny);
+        if (start < end) slowDownloads.add(call);
+        fastPieces = 0;
+      } else {
+        const range = { start, end: Math.min(end, start + pieceBytes) };
+        const isSlow = slowDownloads.has(call);
+        if (isSlow) await services.slowWrites.pass();
+        const patienceMs = fastPieces > 0 ? PIECE_PATIENCE_MS : 0;
+        const work = () => send(call, download, range, { sliceBytes: SLICE_BYTES, patienceMs });
+        start = await services[isSlow ? 'slowPieces' : 'pieces'].run(work, exchange.status !== 0);
+        fastPieces = start === range.end ? fastPieces + 1 : 0;
+        pieceBytes = Math.min(MAX_PIECE_BYTES, Math.max(MIN_PIECE_BYTES, 2 * (start - from)));
       }
-      fastPieces = 0;
-    } else {
-      const range = { start, end: Math.min(end, start + pieceBytes) };
-      const pace = { sliceBytes: SLICE_BYTES, patienceMs: fastPieces > 0 ? PIECE_PATIENCE_MS : 0 };
-      start = await pieces.run(() => send(call, download, range, pace), exchange.status !== 0);
-      fastPieces = start === range.end ? fastPieces + 1 : 0;
-      pieceBytes = Math.min(MAX_PIECE_BYTES, Math.max(MIN_PIECE_BYTES, 2 * (start - from)));
+      if (start === end) break;
+      const sinceMs = runtime.clock.nowMs();
+      await exchange.drained();
+      if (runtime.clock.nowMs() - sinceMs > SLOW_MS) slowDownloads.add(call);
     }
-    if (start < end) await exchange.drained();
+  } finally {
+    slowDownloads.delete(call);
   }
   await exchange.end();
 }
 
+/** Unless the range is tiny, the caller has taken a transfer, which this releases. */
+async function stream(
+  call: Call,
+  download: Download,
+  range: ReadRange,
+  isTiny: boolean,
+): Promise<number> {
+  const pace = { sliceBytes: STREAM_SLICE_BYTES, patienceMs: PATIENCE_MS };
+  try {
+    const position = await send(call, download, range, pace);
+    // Its last slice keeps a large buffer alive, so the transfer stays taken for it.
+    if (!isTiny) await call.exchange.drained();
+    return position;
+  } finally {
+    if (!isTiny) call.services.transfers.release();
+  }
+}
+
 /** Returns where it has stopped: at the end of the range, or where the client did not keep up. */
 async function send(
-  { exchange }: Call,
+  { exchange, services }: Call,
   { read, begin, end: last }: Download,
   { start, end }: ReadRange,
   { sliceBytes, patienceMs }: { readonly sliceBytes: number; readonly patienceMs: number },
@@ -75,11 +104,9 @@ async function send(
         position += slice.length;
         if (position > end) throw offBy(position - end);
         // A slice that waits for the client would keep all of its buffer alive.
-        const isCopied = sliceBytes === SLICE_BYTES;
-        const held = isCopied ? undefined : loan?.retain();
-        const isTaken = exchange.offer(isCopied ? Buffer.from(slice) : slice, () =>
-          held?.release(),
-        );
+        const sent = sliceBytes === SLICE_BYTES ? copyOf(slice, services.slices) : slice;
+        const held = sent === slice ? loan?.retain() : loanOf(sent);
+        const isTaken = exchange.offer(sent, () => held?.release());
         if (isTaken || position === last) continue;
         if (!(await exchange.drainsWithin(patienceMs))) return position;
       }
@@ -89,6 +116,12 @@ async function send(
   }
   if (position < end) throw offBy(position - end);
   return position;
+}
+
+function copyOf(slice: Uint8Array, pool: Services['slices']): Uint8Array {
+  const copy = pool.lend(SLICE_BYTES) ?? new Uint8Array(SLICE_BYTES);
+  copy.set(slice);
+  return copy.subarray(0, slice.length);
 }
 
 const offBy = (bytes: number): StoreError =>

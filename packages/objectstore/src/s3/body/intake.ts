@@ -2,19 +2,28 @@
  * Receives a body ahead of its use, so that nothing scarce is held while a client is waited for.
  */
 import type { Clock } from 'kontiki';
+import type { Exchange } from '../http/exchange.js';
+import type { Turnstile } from '../http/turnstile.js';
 import type { Payload } from './payload.js';
 import { SLOT_BYTES, type Slot, type Spool } from './spool.js';
 
 /** A client that has not sent what is waited for in this time is slow. */
 const PATIENCE_MS = 1000;
-/** What all bodies together keep in memory. */
+/** What all bodies together keep in memory, besides the one slot that each may fill. */
 const MEMORY_BYTES = 32 * 1024 * 1024;
 const MAX_SMALL_PIECES = 32;
 
 export interface IntakeServices {
   readonly spool: Pick<Spool, 'put' | 'take' | 'release'>;
+  /** Slow uploads pass it between two reads. */
+  readonly slowReads: Pick<Turnstile, 'pass'>;
   readonly intakeMemory: { bytes: number };
   readonly runtime: { readonly clock: Pick<Clock, 'nowMs'> };
+}
+
+interface IntakeCall {
+  readonly services: IntakeServices;
+  readonly exchange: Pick<Exchange, 'pauseBody'>;
 }
 
 export class Intake {
@@ -22,13 +31,15 @@ export class Intake {
   isSlow = false;
   readonly #payload: Pick<Payload, 'read'>;
   readonly #services: IntakeServices;
+  readonly #exchange: IntakeCall['exchange'];
   /** They come before the pieces. */
   readonly #slots: Slot[] = [];
   #pieces: Uint8Array[] = [];
   #pieceBytes = 0;
   #hasEnded = false;
 
-  constructor(payload: Pick<Payload, 'read'>, services: IntakeServices) {
+  constructor(payload: Pick<Payload, 'read'>, { services, exchange }: IntakeCall) {
+    this.#exchange = exchange;
     this.#payload = payload;
     this.#services = services;
   }
@@ -44,32 +55,22 @@ export class Intake {
 
   /** Receives until `length` bytes wait, or the body ends. */
   async fill(length: number): Promise<void> {
-    const { runtime, intakeMemory } = this.#services;
+    const { runtime, intakeMemory, slowReads } = this.#services;
     const startMs = runtime.clock.nowMs();
     while (this.length < length && !this.#hasEnded) {
-      const bytes = await this.#payload.read();
-      this.#hasEnded = bytes === undefined;
-      if (bytes === undefined) return;
-      this.#count(bytes.length);
-      const count = this.#pieces.push(bytes);
-      if (count > MAX_SMALL_PIECES && this.#pieceBytes < count * 1024)
-        this.#pieces = [this.#joined()];
+      await this.#receive();
+      if (this.#hasEnded) return;
       this.isSlow ||= runtime.clock.nowMs() - startMs > PATIENCE_MS;
-      if (this.isSlow || intakeMemory.bytes > MEMORY_BYTES) await this.#spill();
+      if (this.isSlow) {
+        await Promise.all([this.#exchange.pauseBody(slowReads.pass()), this.#spill()]);
+      } else if (intakeMemory.bytes > MEMORY_BYTES) await this.#spill();
     }
   }
 
   /** The next of the bytes that wait. While some are spooled, `most` is at least a slot. */
   async take(most = Number.POSITIVE_INFINITY): Promise<Uint8Array | undefined> {
     const slot = this.#slots.shift();
-    if (slot !== undefined) return await this.#services.spool.take(slot);
-    let piece = this.#pieces.shift();
-    if (piece !== undefined && piece.length > most) {
-      this.#pieces.unshift(piece.subarray(most));
-      piece = piece.subarray(0, most);
-    }
-    this.#count(-(piece?.length ?? 0));
-    return piece;
+    return slot === undefined ? this.#takePiece(most) : await this.#services.spool.take(slot);
   }
 
   /** The bytes that wait, and then those of the client as they come. */
@@ -82,9 +83,22 @@ export class Intake {
     this.#count(-this.#pieceBytes);
   }
 
+  /** It is a function of its own so that no variable keeps the bytes alive during a wait. */
+  async #receive(): Promise<void> {
+    const bytes = await this.#payload.read();
+    this.#hasEnded = bytes === undefined;
+    if (bytes === undefined) return;
+    this.#count(bytes.length);
+    const count = this.#pieces.push(bytes);
+    if (count > MAX_SMALL_PIECES && this.#pieceBytes < count * 1024) {
+      this.#pieces = [this.#joined()];
+    }
+  }
+
   #count(bytes: number): void {
+    const before = Math.max(SLOT_BYTES, this.#pieceBytes);
     this.#pieceBytes += bytes;
-    this.#services.intakeMemory.bytes += bytes;
+    this.#services.intakeMemory.bytes += Math.max(SLOT_BYTES, this.#pieceBytes) - before;
   }
 
   /** A buffer of its own, which keeps no larger one alive. */
@@ -100,12 +114,35 @@ export class Intake {
 
   async #spill(): Promise<void> {
     if (this.#pieceBytes < SLOT_BYTES) return;
-    let rest = this.#joined();
-    for (; rest.length >= SLOT_BYTES; rest = rest.subarray(SLOT_BYTES)) {
-      this.#pieces = [rest];
-      this.#slots.push(await this.#services.spool.put(rest.subarray(0, SLOT_BYTES)));
-      this.#count(-SLOT_BYTES);
+    const writes = Array.from({ length: Math.floor(this.#pieceBytes / SLOT_BYTES) }, () =>
+      this.#services.spool.put(this.#takePieces(SLOT_BYTES)),
+    );
+    this.#pieces = this.#pieceBytes === 0 ? [] : [this.#joined()];
+    // After a failure too, the slots must be known, so that they are released.
+    for (const write of await Promise.allSettled(writes)) {
+      if (write.status === 'fulfilled') this.#slots.push(write.value);
     }
-    this.#pieces = rest.length === 0 ? [] : [new Uint8Array(rest)];
+    await Promise.all(writes);
+  }
+
+  /** The first `most` bytes in memory. */
+  #takePieces(most: number): Uint8Array[] {
+    const taken: Uint8Array[] = [];
+    for (let left = most, piece = this.#takePiece(left); piece; piece = this.#takePiece(left)) {
+      taken.push(piece);
+      left -= piece.length;
+      if (left === 0) break;
+    }
+    return taken;
+  }
+
+  #takePiece(most: number): Uint8Array | undefined {
+    let piece = this.#pieces.shift();
+    if (piece !== undefined && piece.length > most) {
+      this.#pieces.unshift(piece.subarray(most));
+      piece = piece.subarray(0, most);
+    }
+    this.#count(-(piece?.length ?? 0));
+    return piece;
   }
 }

@@ -3,7 +3,7 @@
  * only this process has, since its bytes may belong to encrypted objects. Nothing in it outlives a
  * request.
  */
-import { createCipheriv } from 'node:crypto';
+import { type Cipher, createCipheriv } from 'node:crypto';
 import { crc32c } from '@node-rs/crc32';
 import type { VirtualFile, VirtualFileSystem } from 'kontiki';
 import { messageOf, StoreError } from '../../model/errors.js';
@@ -14,6 +14,7 @@ export const SLOT_BYTES = 16 * 1024;
 /** The node's metadata is on the same file system, and needs this much. */
 const RESERVE_BYTES = 1024 ** 3;
 const SLOTS_PER_CHECK = 1024;
+const AES_BLOCK_BYTES = 16;
 
 export interface SpoolOptions {
   readonly fileSystem: Pick<VirtualFileSystem, 'open' | 'freeBytes'>;
@@ -31,6 +32,8 @@ export class Spool {
   readonly #options: SpoolOptions;
   readonly #maxSlots: number;
   readonly #key: Uint8Array;
+  /** Its key stream goes on from slot to slot, in the order of their serial numbers. */
+  readonly #cipher: Cipher;
   readonly #free: number[] = [];
   #file: Promise<VirtualFile> | undefined;
   #closing: Promise<unknown> = Promise.resolve();
@@ -42,20 +45,23 @@ export class Spool {
     this.#options = options;
     this.#maxSlots = maxBytes / SLOT_BYTES;
     this.#key = random.bytes(KEY_BYTES);
+    this.#cipher = this.#cipherAt(0);
   }
 
   get usedBytes(): number {
     return (this.#slots - this.#free.length) * SLOT_BYTES;
   }
 
-  /** Stores exactly `SLOT_BYTES`. Fails with SlowDown if there is no space. */
-  async put(bytes: Uint8Array): Promise<Slot> {
+  /** Stores pieces of exactly `SLOT_BYTES` together. Fails with SlowDown if there is no space. */
+  put(pieces: readonly Uint8Array[]): Promise<Slot> {
+    const masked = pieces.map((piece) => this.#cipher.update(piece));
+    const crc = pieces.reduce((sum, piece) => crc32c(piece, sum), 0);
+    const index = this.#free.pop() ?? this.#slots++;
+    return this.#write({ index, serial: this.#serial++, crc }, masked);
+  }
+
+  async #write(slot: Slot, masked: readonly Uint8Array[]): Promise<Slot> {
     const { fileSystem, directory } = this.#options;
-    const slot = {
-      index: this.#free.pop() ?? this.#slots++,
-      serial: ++this.#serial,
-      crc: crc32c(bytes),
-    };
     try {
       if (slot.index >= this.#maxSlots) throw new Error('s3.maxSpoolBytes is reached');
       if (slot.index >= this.#checkedSlots) {
@@ -64,7 +70,7 @@ export class Spool {
         this.#checkedSlots = slot.index + SLOTS_PER_CHECK;
       }
       this.#file ??= this.#closing.then(() => fileSystem.open(`${directory}/s3-spool`, 'w+'));
-      await (await this.#file).writev([this.#mask(slot, bytes)], slot.index * SLOT_BYTES);
+      await (await this.#file).writev(masked, slot.index * SLOT_BYTES);
       return slot;
     } catch (error) {
       this.release(slot);
@@ -78,7 +84,7 @@ export class Spool {
     try {
       const masked = Buffer.allocUnsafe(SLOT_BYTES);
       await (await this.#file)?.read(masked, slot.index * SLOT_BYTES);
-      const bytes = this.#mask(slot, masked);
+      const bytes = this.#cipherAt(slot.serial).update(masked);
       if (crc32c(bytes) === slot.crc) return bytes;
       throw new StoreError(
         'Corrupt',
@@ -109,9 +115,9 @@ export class Spool {
     await this.#closing;
   }
 
-  #mask({ serial }: Slot, bytes: Uint8Array): Buffer {
-    const counter = Buffer.alloc(16);
-    counter.writeUIntBE(serial, 0, 6);
-    return createCipheriv('aes-256-ctr', this.#key, counter).update(bytes);
+  #cipherAt(serial: number): Cipher {
+    const counter = Buffer.alloc(AES_BLOCK_BYTES);
+    counter.writeBigUInt64BE(BigInt(serial) * BigInt(SLOT_BYTES / AES_BLOCK_BYTES), 8);
+    return createCipheriv('aes-256-ctr', this.#key, counter);
   }
 }

@@ -115,7 +115,7 @@ async function writeLarge(
   const { transfers, bursts } = services;
   const { signal } = exchange;
   if (payload.isStored) return await services.copies.run(() => write(payload, { signal }));
-  using intake = new Intake(payload, services);
+  using intake = new Intake(payload, { services, exchange });
   await intake.fill(SMALL_BLOCK_BYTES);
   if (!intake.isSlow && transfers.tryAcquire()) {
     return await write(intake, { signal }).finally(() => transfers.release());
@@ -145,7 +145,7 @@ async function receive(call: Call, payload: Payload): Promise<Buffer> {
   if (payload.length !== undefined && payload.length <= TINY_BODY_BYTES) {
     return await readAll(payload, payload.length);
   }
-  using intake = new Intake(payload, services);
+  using intake = new Intake(payload, call);
   await intake.fill(Number.POSITIVE_INFINITY);
   const { length } = intake;
   if (length > TINY_BODY_BYTES) {

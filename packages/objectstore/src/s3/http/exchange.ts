@@ -108,6 +108,14 @@ export class Exchange {
     }
   }
 
+  /** Until `turn` resolves, what the client sends stays in the kernel. */
+  async pauseBody(turn: Promise<void>): Promise<void> {
+    // The last `read` may have asked the socket to resume in the next tick.
+    process.nextTick(() => this.#socket.pause());
+    await turn;
+    this.#socket.resume();
+  }
+
   /** Writes the head. `Content-Length` comes last: Node alters a Content-Disposition after it. */
   begin(status: number, headers: readonly string[], length: number | undefined): void {
     if (status < 400) this.#sendContinue();

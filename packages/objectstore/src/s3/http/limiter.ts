@@ -38,8 +38,9 @@ export class Limiter {
     return isPatient ? this.#enqueue().catch(() => this.acquire(true)) : this.#enqueue();
   }
 
-  tryAcquire(): boolean {
-    if (this.#used >= this.#capacity) return false;
+  /** Fails if `most` are in use. */
+  tryAcquire(most = this.#capacity): boolean {
+    if (this.#used >= most) return false;
     this.#used++;
     return true;
   }

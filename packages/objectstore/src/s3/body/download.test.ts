@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { nodeRuntime } from 'kontiki';
+import type { Call } from '../call.js';
+import { Limiter } from '../http/limiter.js';
+import { sendContent } from './download.js';
+
+const SIZE = 300_000;
+
+test('a download does not wait behind those whose clients are slow', async () => {
+  let nowMs = 0;
+  const limiter = (most: number) => new Limiter(most, 60_000, nodeRuntime().timers);
+  const turns: (() => void)[] = [];
+  const services = {
+    ...{ transfers: limiter(0), pieces: limiter(1), slowPieces: limiter(1) },
+    ...{ slowDownloads: new Set(), slices: { lend: () => undefined } },
+    ...{ settings: { maxTransfers: 0 }, runtime: { clock: { nowMs: () => nowMs } } },
+    slowWrites: { pass: () => new Promise<void>((resolve) => turns.push(resolve)) },
+  };
+  function download(waitMs: number) {
+    const state = { sent: 0, isDone: false };
+    const exchange = {
+      status: 200,
+      offer(bytes: Uint8Array) {
+        state.sent += bytes.length;
+        return waitMs === 0;
+      },
+      drainsWithin: async () => false,
+      async drained() {
+        nowMs += waitMs;
+      },
+      async end() {
+        state.isDone = true;
+      },
+    };
+    void sendContent({ services, exchange } as unknown as Call, {
+      ...{ start: 0, end: SIZE, begin: () => undefined },
+      async *read({ start, end }) {
+        yield new Uint8Array(end - start);
+      },
+    });
+    return state;
+  }
+  const slow = [download(1000), download(1000)];
+  await setImmediate();
+  const fast = download(0);
+  await setImmediate();
+  assert.deepEqual(fast, { sent: SIZE, isDone: true });
+  assert.deepEqual([turns.length, slow.some(({ isDone }) => isDone)], [2, false]);
+  while (turns.length > 0) {
+    turns.shift()!();
+    await setImmediate();
+  }
+  assert.deepEqual([slow, services.slowDownloads.size], [[fast, fast], 0]);
+});
