@@ -55,3 +55,18 @@ export function finishAudit(cluster: Cluster, result: ArgsOf<ScmApi, 'finishAudi
 export function isMissed({ health, audit }: ContainerState): boolean {
   return health === 'missing' && audit?.lostBlocks !== 0;
 }
+
+/**
+ * The missing containers that a key may need, and the deletions that wait for a replica. A missing
+ * container that no key needs is only remembered, with its deletions, in case a replica returns.
+ */
+export function outstanding(cluster: Cluster): { missing: number; pendingDeletions: number } {
+  const unneeded = [...cluster.suspects].filter(
+    (one) => one.health === 'missing' && !isMissed(one),
+  );
+  const moot = unneeded.reduce((sum, { row }) => sum + row.pendingBlocks, 0);
+  return {
+    missing: cluster.totals.missing - unneeded.length,
+    pendingDeletions: cluster.totals.pending - (cluster.census.isEveryNodeLive ? moot : 0),
+  };
+}

@@ -5,6 +5,7 @@ import { StoreError } from '../model/errors.js';
 import { assertRule } from '../model/rules.js';
 import type { PipelineReport } from '../rpc/scm-api.js';
 import { type Census, takeCensus } from './census.js';
+import { ContainerTable, isPlain, NOBODY, newContainer } from './container-table.js';
 import { Copies } from './copies.js';
 import { IdMap } from './id-map.js';
 import type { Condition } from './repair.js';
@@ -60,8 +61,6 @@ export interface ClusterOptions {
   count(event: ScmEvent, amount: number): void;
 }
 
-const NOBODY: readonly NodeState[] = [];
-
 type Counter = 'nextContainerId' | 'nextLocalId';
 
 /** The highest id, and the longest leap, of each counter. */
@@ -92,7 +91,7 @@ export class Cluster implements ClusterView {
   readonly settings: ScmSettings;
   readonly nodes = new Map<string, NodeState>();
   readonly pipelines = new Map<string, PipelineState>();
-  readonly containers = new IdMap<ContainerState>();
+  readonly containers = new ContainerTable();
   readonly tombstones = new IdMap<Tombstone>();
   readonly index = new ReplicaIndex<NodeState>();
   readonly copies: Copies;
@@ -153,6 +152,11 @@ export class Cluster implements ClusterView {
       this.tombstones.set(tombstone.id, shared);
     }
     for (const row of containers) {
+      if (isPlain(row)) {
+        this.containers.addPacked(row);
+        this.totals.healthy++;
+        continue;
+      }
       this.#addContainer({ ...row, pipelineId: index.share(row.pipelineId) });
       if (row.state === 'closed') continue;
       this.reviews.changed.add(row.id);
@@ -165,6 +169,13 @@ export class Cluster implements ClusterView {
   get census(): Census {
     this.#census ??= takeCensus(this);
     return this.#census;
+  }
+
+  /** Only between two calls, when no container is in a local variable. */
+  packContainers(): void {
+    const isHeld = (id: number): boolean =>
+      this.reviews.unsettled.has(id) || this.misplaced.has(id);
+    this.containers.pack(this.nowMs - this.settings.closeTimeoutMs, isHeld);
   }
 
   /** Free space changes all the time, without being noted. */
@@ -379,7 +390,7 @@ export class Cluster implements ClusterView {
       `container ${id} would be deleted while it may have blocks`,
     );
     const tombstone = { id, origin, commitSequenceId };
-    this.containers.delete(id);
+    this.containers.delete(container);
     this.reviews.unsettled.delete(id);
     for (const { node } of replicas) node.unlisted.add(id);
     this.lacking.delete(container);
@@ -452,19 +463,9 @@ export class Cluster implements ClusterView {
   }
 
   #addContainer(row: ContainerRow): ContainerState {
-    const container: ContainerState = {
-      row,
-      sinceMs: Math.floor(this.nowMs),
-      health: 'healthy',
-      holders: NOBODY,
-      isCorrupt: false,
-      soleZone: undefined,
-      toKeep: undefined,
-      auditId: this.#lastAuditId,
-      audit: undefined,
-    };
+    const container = newContainer(row, Math.floor(this.nowMs), this.#lastAuditId);
     this.#noteSuspicion(container);
-    this.containers.set(row.id, container);
+    this.containers.add(container);
     this.totals.healthy++;
     this.totals.pending += row.pendingBlocks;
     if (row.state !== 'closed') this.pipelines.get(row.pipelineId)?.containerIds.add(row.id);

@@ -60,12 +60,15 @@ export class IdMap<Value extends object> {
 
   /** The values with ids above `after`. */
   *values(after = -1): Generator<Value, void> {
+    for (const id of this.keys(after)) yield this.get(id) as Value;
+  }
+
+  *keys(after = -1): Generator<number, void> {
     let number = Math.floor((after + 1) / CHUNK_IDS);
     for (let chunk = this.#ordered[this.#positionOf(number)]; chunk !== undefined; ) {
       const first = Math.max(0, after + 1 - chunk.number * CHUNK_IDS);
       for (let offset = first; offset < CHUNK_IDS; offset++) {
-        const value = chunk.values[offset];
-        if (value !== undefined) yield value;
+        if (chunk.values[offset] !== undefined) yield chunk.number * CHUNK_IDS + offset;
       }
       number = chunk.number + 1;
       chunk = this.#ordered[this.#positionOf(number)];

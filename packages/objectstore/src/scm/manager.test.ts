@@ -275,3 +275,23 @@ test('settings that cannot work are refused, and short timeouts shorten the defa
   const { heartbeatMs, silentAfterMs, staleAfterMs } = resolveSettings({ deadAfterMs: 2000 });
   assert.deepEqual([heartbeatMs, silentAfterMs, staleAfterMs], [250, 1000, 1000]);
 });
+
+test('a container without replicas counts as missing only while a key needs it', () => {
+  const cluster = filled(1, 1);
+  const [node] = cluster.nodes;
+  const counts = () => [cluster.status().containers.missing, cluster.status().pendingDeletions];
+  const [containerId] = cluster.blocks.values();
+  const blocks = blocksOf(cluster).filter((block) => block.containerId === containerId);
+  node!.replicas.delete(containerId!);
+  node!.restart();
+  cluster.run(15_000);
+  assert.deepEqual(counts(), [1, 0]);
+  cluster.delete(blocks.slice(1));
+  cluster.run(15_000);
+  assert.deepEqual(counts(), [1, blocks.length - 1]);
+  cluster.delete(blocks.slice(0, 1));
+  cluster.run(15_000);
+  assert.deepEqual([counts(), findingsOf(cluster)], [[0, 0], []]);
+  // A replica that returns still gets these deletions.
+  assert.equal(cluster.scm.cluster.containers.get(containerId!)?.row.pendingBlocks, blocks.length);
+});

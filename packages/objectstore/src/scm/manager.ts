@@ -94,6 +94,7 @@ export class Manager implements ScmApi {
       this.#balancer.plan();
     }
     this.#maintain(REVIEWS_PER_TICK);
+    cluster.packContainers();
     return cluster.reviews.isBehind ? Math.min(HURRIED_TICK_MS, heartbeatMs) : heartbeatMs;
   }
 

@@ -1,4 +1,5 @@
 import { counter, defineMetrics, gauge, type Readers } from 'kontiki';
+import { outstanding } from './audits.js';
 import type { Cluster } from './cluster.js';
 import { healthOfNode } from './status.js';
 
@@ -50,9 +51,9 @@ export const SCM_GAUGES: Readers<Source> = {
   containers: whileLeading(({ containers }) => containers.size),
   underReplicatedContainers: whileLeading(({ totals }) => totals.underReplicated),
   overReplicatedContainers: whileLeading(({ totals }) => totals.overReplicated),
-  missingContainers: whileLeading(({ totals }) => totals.missing),
+  missingContainers: whileLeading((cluster) => outstanding(cluster).missing),
   misplacedContainers: whileLeading(({ misplaced }) => misplaced.size),
   pausedNodes: whileLeading(({ census }) => census.paused.length),
   unsettledContainers: whileLeading(({ reviews }) => reviews.unsettled.size),
-  pendingDeletions: whileLeading(({ totals }) => totals.pending),
+  pendingDeletions: whileLeading((cluster) => outstanding(cluster).pendingDeletions),
 };

@@ -1,5 +1,6 @@
 /** The reported replicas, by container and by node. */
 import type { ReplicaReport } from '../rpc/scm-api.js';
+import { Names } from './names.js';
 import {
   BLOCK_COUNT,
   COMMIT_SEQUENCE_ID,
@@ -21,30 +22,6 @@ const IS_OBJECT = 4;
 const DISK_SHIFT = 3;
 
 const MAX_WORD = 2 ** 32 - 1;
-
-/** Numbers the few strings that many reports repeat. 0 stands for none. */
-class Names {
-  readonly #numbers = new Map<string, number>();
-  readonly #names: (string | undefined)[] = [undefined];
-  /** Neighbours often have the same one, and a comparison is cheaper than a hash. */
-  #last = 0;
-
-  numberOf(name: string | undefined): number {
-    if (name === undefined) return 0;
-    if (name === this.#names[this.#last]) return this.#last;
-    let number = this.#numbers.get(name);
-    if (number === undefined) {
-      number = this.#names.push(name) - 1;
-      this.#numbers.set(name, number);
-    }
-    this.#last = number;
-    return number;
-  }
-
-  nameOf(number: number): string | undefined {
-    return this.#names[number];
-  }
-}
 
 /** Nearly all replicas are closed and intact. */
 export function isOrdinary(report: ReplicaReport): boolean {

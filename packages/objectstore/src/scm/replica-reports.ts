@@ -69,9 +69,9 @@ export class ReplicaReports {
     let highestId = 0;
     for (const report of reports) {
       const id = report.containerId;
-      const row = containers.get(id)?.row;
+      const origin = containers.originOf(id);
       highestId = Math.max(highestId, id);
-      if (isForeign(report, row?.pipelineId ?? cluster.tombstones.get(id)?.origin)) {
+      if (isForeign(report, origin ?? cluster.tombstones.get(id)?.origin)) {
         node.unlisted.delete(id);
         node.replicas.delete(id);
         node.foreign.add(id);
@@ -79,9 +79,9 @@ export class ReplicaReports {
         reviews.changed.add(id);
         continue;
       }
-      if (row === undefined) node.unlisted.add(id);
+      if (origin === undefined) node.unlisted.add(id);
       const isNews = node.replicas.set(report);
-      const canWait = reviews.isAllDue && row?.state === 'closed' && isOrdinary(report);
+      const canWait = reviews.isAllDue && containers.isClosed(id) && isOrdinary(report);
       if (isNews && !canWait) reviews.changed.add(id);
     }
     // The id of a container that the SCM does not know must not be given to another.

@@ -155,7 +155,7 @@ export class ReplicationManager {
     const container = cluster.containers.get(containerId);
     const holders = container && holdersAtRest(cluster, container);
     if (container !== undefined && holders !== undefined) {
-      unsettled.delete(containerId);
+      if (unsettled.delete(containerId)) cluster.containers.offer(container);
       container.toKeep = undefined;
       cluster.setHealth(container, { health: 'healthy', holders, isCorrupt: false });
       return NO_NEEDS;

@@ -12,10 +12,6 @@ import type { ClusterView, ContainerState, NodeState } from './state.js';
 /** With more unsettled containers, changes of nodes share one review of them per heartbeat. */
 const FEW_UNSETTLED = 256;
 
-function* idsOf(containers: Iterable<ContainerState>): Generator<number, void> {
-  for (const { row } of containers) yield row.id;
-}
-
 export class Reviews {
   /** Containers whose own row or replicas have changed. */
   readonly changed = new Set<number>();
@@ -119,11 +115,11 @@ export class Reviews {
       this.#isUnsettledDue = false;
       this.#nodes.clear();
       this.#orphans.length = 0;
-      return { kind: 'all', ids: idsOf(containers.values()) };
+      return { kind: 'all', ids: containers.ids() };
     }
     if (this.#isUnsettledDue && this.#mayRepeat) {
       this.#isUnsettledDue = false;
-      return { kind: 'unsettled', ids: idsOf(this.unsettled.values()) };
+      return { kind: 'unsettled', ids: this.unsettled.keys() };
     }
     const [node] = this.#nodes;
     if (node !== undefined) this.#nodes.delete(node);

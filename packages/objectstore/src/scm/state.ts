@@ -3,7 +3,7 @@ import type { Usage } from '../model/balance.js';
 import type { NodeRef } from '../model/blocks.js';
 import type { ContainerStatus, DiskReport, PipelineReport, ReportPage } from '../rpc/scm-api.js';
 import type { Census } from './census.js';
-import type { IdMap } from './id-map.js';
+import type { ContainerTable } from './container-table.js';
 import type { NodeReplicas, ReplicaIndex } from './replica-index.js';
 import type { ContainerRow, NodeRow, PipelineRow } from './rows.js';
 import type { ScmSettings } from './settings.js';
@@ -109,7 +109,7 @@ export interface ClusterView {
   readonly replicas: number;
   readonly nodes: ReadonlyMap<string, Readonly<NodeState>>;
   readonly pipelines: ReadonlyMap<string, Readonly<PipelineState>>;
-  readonly containers: Pick<IdMap<ContainerState>, 'size' | 'get' | 'has' | 'values'>;
+  readonly containers: Pick<ContainerTable, 'size' | 'get' | 'has' | 'ids' | 'values'>;
   readonly census: Census;
   readonly index: Pick<ReplicaIndex<NodeState>, 'of' | 'holdersIfEqual'>;
   readonly copies: { targetsOf(containerId: number): readonly NodeState[] };

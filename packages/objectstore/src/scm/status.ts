@@ -1,6 +1,6 @@
 /** Describes the cluster to its operator. Pure. */
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/scm-api.js';
-import { isMissed } from './audits.js';
+import { isMissed, outstanding } from './audits.js';
 import type { Cluster } from './cluster.js';
 import { findingsOf, pendingAudits } from './findings.js';
 import { openContainersOf } from './pipelines.js';
@@ -36,7 +36,8 @@ export function statusOf(cluster: Cluster): StorageStatus {
     state: pipeline.row.state,
     openContainers: openContainersOf(cluster, pipeline).length,
   }));
-  const { underReplicated, overReplicated, missing, pending } = cluster.totals;
+  const { underReplicated, overReplicated } = cluster.totals;
+  const { missing, pendingDeletions } = outstanding(cluster);
   const open = pipelines.reduce((sum, { openContainers }) => sum + openContainers, 0);
   const findings = findingsOf(cluster, nodes);
   return {
@@ -56,7 +57,7 @@ export function statusOf(cluster: Cluster): StorageStatus {
         totalBytes: sizeOf(cluster, containerId),
       })),
     ),
-    pendingDeletions: pending,
+    pendingDeletions,
     ...(cluster.row.isFrozen && { isFrozen: true }),
     pendingAudits: pendingAudits(cluster),
     findings: findings.sort(
