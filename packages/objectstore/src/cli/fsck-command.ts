@@ -87,7 +87,7 @@ function printFsck(report: FsckReport, isQuick: boolean): void {
   if (report.isHealthy) {
     const each =
       replicas === 1 ? 'its one replica' : `${replicas} ${isQuick ? '' : 'intact '}replicas`;
-    printLine(`Every block has ${each}, and no space has leaked.`);
+    printLine(`Every block has ${each}, and no block has leaked.`);
     if (isQuick) printLine('No block was read. Without --quick their checksums are verified.');
     return;
   }

@@ -5,6 +5,7 @@ import type { ObjectStore } from '../client/object-store.js';
 import type { ClusterStatus } from '../client/status.js';
 import { counted } from '../model/text.js';
 import type { GroupMembers } from '../rpc/group-api.js';
+import type { DiskReport } from '../rpc/scm-api.js';
 import { integer } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import { printJson, printLine, printTable, sizeText } from './output.js';
@@ -103,15 +104,16 @@ function printStatus(status: ClusterStatus): void {
   const hasZones = all.some(({ id }) => zoneOf(id) !== undefined);
   const rows = [...new Map(all.map(({ id, address }) => [id, address]))].map(([id, address]) => {
     const node = storage?.nodes.find((one) => one.id === id);
-    const sum = (field: 'usedBytes' | 'freeBytes'): string =>
-      node === undefined
-        ? '-'
-        : sizeText(node.disks.reduce((total, disk) => total + disk[field], 0));
+    const sum = (bytesOf: (disk: DiskReport) => number): string =>
+      node === undefined ? '-' : sizeText(node.disks.reduce((all, disk) => all + bytesOf(disk), 0));
     const service = node?.service === 'inService' ? '' : `, ${node?.service}`;
     const pause = node?.maintenanceUntilMs === undefined ? '' : ', in maintenance';
     const datanode = node === undefined ? '-' : node.health + service + pause;
     const groups = [memberText(om, id), memberText(scm, id)];
-    const space = [sum('usedBytes'), sum('freeBytes')];
+    const space = [
+      sum((disk) => disk.usedBytes),
+      sum((disk) => (disk.isEmptying ? 0 : disk.freeBytes)),
+    ];
     const more = [...healthCells(status, id), ...(hasZones ? [zoneOf(id) ?? '-'] : [])];
     return [address, id.slice(0, 8), ...groups, datanode, ...space, ...more];
   });

@@ -69,7 +69,7 @@ export class ClusterAdmin {
     return await readStatus(this.#cluster, options.signal);
   }
 
-  /** Checks that every block of every key has its replicas, and that no space has leaked. */
+  /** Checks that every block of every key has its replicas, and that no block has leaked. */
   async fsck(options: FsckOptions = {}): Promise<FsckReport> {
     checkOptions('fsck', options, FSCK_OPTIONS);
     return await fsck(this.#cluster, options);

@@ -174,8 +174,8 @@ function settingsOf(declared: Declarations, bucket: DeclaredBucket): BucketSetti
 type Om = ClusterClient['om'];
 
 /**
- * Resolves to the keys and buckets that it has created or changed. Several nodes may run it at
- * once.
+ * Resolves to what it has created or changed, except for a webhook's token, which cannot be read
+ * back. Several nodes may run it at once.
  */
 export async function applyDeclarations(om: Om, declared: Declarations): Promise<string[]> {
   checkDeclarations(declared);
@@ -186,7 +186,7 @@ export async function applyDeclarations(om: Om, declared: Declarations): Promise
     if (isChanged === true) changed.push(subject);
   };
   for (const webhook of declared.webhooks ?? []) {
-    await step(`the webhook ${webhook.name}`, om.call('putWebhook', { webhook }));
+    await step(`the webhook ${webhook.name}`, applyWebhook(om, webhook));
   }
   for (const bucket of declared.buckets ?? []) {
     await step(`the bucket ${bucket.name}`, applyBucket(om, bucket, settingsOf(declared, bucket)));
@@ -194,6 +194,17 @@ export async function applyDeclarations(om: Om, declared: Declarations): Promise
   for (const key of declared.keys ?? [])
     await step(`the key ${key.id}`, applyKey(om, keyOf(declared, key)));
   return changed;
+}
+
+async function applyWebhook(om: Om, webhook: Webhook): Promise<boolean> {
+  const stored = async (): Promise<unknown[]> => {
+    const { items } = await om.call('listWebhooks', {});
+    const found = items.find(({ name }) => name === webhook.name);
+    return [found?.url, found?.maxBacklog, found?.dropsWhenFull === true];
+  };
+  const before = await stored();
+  await om.call('putWebhook', { webhook });
+  return !isDeepStrictEqual(before, await stored());
 }
 
 async function applyBucket(
@@ -240,6 +251,11 @@ async function applyKey(om: Om, key: ReturnType<typeof keyOf>): Promise<boolean>
   });
   const { createdMs: _ms, serial: _serial, ...stored } = found?.accessKey ?? {};
   if (isDeepStrictEqual(stored, key)) return false;
+  if (found?.accessKey?.isAdmin && !key.isAdmin && key.user !== found.accessKey.user) {
+    const next = 'Declare it with `admin: true`, choose another id, or revoke the key first';
+    const what = `it is an administrator's key of the user ${found.accessKey.user}`;
+    throw new StoreError('AccessKeyExists', `${what}. ${next}`);
+  }
   await checkKeyCanWork(om, key);
   await om.call('createAccessKey', { key, replaces: true });
   return true;

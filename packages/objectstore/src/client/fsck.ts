@@ -4,6 +4,7 @@ import { isStoreError, messageOf, StoreError } from '../model/errors.js';
 import type { StoredBlock } from '../rpc/block-client.js';
 import type { OmQueries } from '../rpc/om-api.js';
 import type { ContainerStatus } from '../rpc/scm-api.js';
+import { sleep } from '../rpc/time.js';
 import type { ClusterClient } from './cluster-client.js';
 import { type LostKey, lostKeys } from './lost-keys.js';
 import { itemsOf, PAGE_SIZE } from './pages.js';
@@ -49,7 +50,7 @@ export interface FsckReport {
   readonly lostKeys: readonly LostKey[];
 }
 
-type Cluster = Pick<ClusterClient, 'om' | 'scm' | 'blocks'>;
+type Cluster = Pick<ClusterClient, 'om' | 'scm' | 'blocks' | 'runtime'>;
 type Accounted = ReturnType<OmQueries['listBlocks']>['items'][number];
 
 interface Examination {
@@ -66,6 +67,8 @@ interface Scope extends FsckOptions {
   readonly unknown?: ReadonlyMap<number, readonly NodeRef[]>;
   /** Are asked instead of the nodes that the SCM names. Not all of them have the container. */
   readonly nodes?: readonly NodeRef[];
+  /** Is awaited before a container with problems is examined again. */
+  beforeRepeat?(): Promise<void>;
 }
 
 const MAX_PROBLEMS = 1000;
@@ -73,6 +76,8 @@ const MAX_LOST_KEYS = 100_000;
 const MAX_LEAKED_BLOCKS = 1_000_000;
 /** A verified page is read whole within one call. */
 const VERIFIED_PAGE = 256;
+const REVIEW_POLL_MS = 250;
+const REVIEW_TIMEOUT_MS = 300_000;
 
 /** The cluster may be in use. Memory grows with the blocks of one container, and the bad ones. */
 export async function fsck(cluster: Cluster, options: FsckOptions): Promise<FsckReport> {
@@ -106,8 +111,9 @@ export async function examineStore(
   const lost = new Map<number, Set<number>>();
   const leaked: BlockId[] = [];
   let leakedBytes = 0;
+  const scope = { ...options, unknown, beforeRepeat: () => untilReviewed(cluster, signal) };
   for await (const containerId of allContainers(cluster, unknown.keys())) {
-    const found = await examineTwice(cluster, containerId, replicas, { ...options, unknown });
+    const found = await examineTwice(cluster, containerId, replicas, scope);
     for (const { kind } of found.problems) counts[kind]++;
     problems.push(...found.problems.slice(0, MAX_PROBLEMS - problems.length));
     const idsOf = (wanted: FsckProblem['kind']): Set<number> =>
@@ -126,6 +132,24 @@ export async function examineStore(
   const [schema, isHealthy] = ['kontiki.objectstore.fsck/1' as const, problems.length === 0];
   const report = { schema, isHealthy, replicas, ...totals, counts, problems };
   return { report, lost, leaked, leakedBytes };
+}
+
+/** A new leader of the SCM knows no replica until the nodes have reported, so all seem lost. */
+async function untilReviewed(
+  { scm, runtime }: Cluster,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const deadlineMs = runtime.clock.nowMs() + REVIEW_TIMEOUT_MS;
+  for (;;) {
+    const { fewestReplicas, pendingAudits } = await scm.call('getStatus', {}, { signal });
+    // The first release reports neither.
+    if (fewestReplicas !== undefined || pendingAudits === undefined) return;
+    if (runtime.clock.nowMs() > deadlineMs) {
+      const what = 'the SCM is still collecting the reports of its datanodes';
+      throw new StoreError('Unavailable', `${what}. Run \`fsck\` again when \`status\` shows them`);
+    }
+    await sleep(runtime, REVIEW_POLL_MS, signal);
+  }
 }
 
 /** The containers that the SCM has no record of, with the running nodes that hold them. */
@@ -189,6 +213,7 @@ export async function lostOnAll(
 async function examineTwice(...args: Parameters<typeof examine>): Promise<Examination> {
   const first = await examine(...args);
   if (first.problems.length === 0) return first;
+  await args[3].beforeRepeat?.();
   const earlier = new Set(first.problems.map(identityOf));
   const found = await examine(...args);
   const problems = found.problems.filter((problem) => earlier.has(identityOf(problem)));

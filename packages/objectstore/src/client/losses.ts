@@ -31,7 +31,8 @@ export function lossesOf(placement: Placement): LossOutcome[] | undefined {
   const zoneOf = (id: string): string | undefined =>
     storage.nodes.find((node) => node.id === id)?.zone ??
     replies.find(({ node }) => node.id === id)?.zone;
-  const already = fewestReplicas === 0 ? ['some containers have no intact replica already'] : [];
+  const none = 'some containers already have no replica that is known to be complete';
+  const already = fewestReplicas === 0 ? [none] : [];
   const single = fewestReplicas === 1 ? ['some containers have only one intact replica'] : [];
   const names = new Set([
     ...zones.map(({ name }) => name),

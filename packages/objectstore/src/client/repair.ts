@@ -31,7 +31,7 @@ export interface RepairReport extends RepairPlan {
   readonly lockedKeys?: number;
 }
 
-type Cluster = StatusSource & Pick<ClusterClient, 'blocks'>;
+type Cluster = StatusSource & Pick<ClusterClient, 'blocks' | 'runtime'>;
 
 const MAX_LOST_KEYS = 100_000;
 const IDS_PER_CALL = 1000;

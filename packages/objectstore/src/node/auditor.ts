@@ -8,7 +8,7 @@ import { counted } from '../model/text.js';
 import { sleep, unlessAborted } from '../rpc/time.js';
 
 export interface AuditorDependencies {
-  readonly client: Pick<ClusterClient, 'om' | 'scm' | 'blocks'>;
+  readonly client: Pick<ClusterClient, 'om' | 'scm' | 'blocks' | 'runtime'>;
   readonly runtime: Runtime;
   readonly logger: Logger;
   /** Whether this node's member leads the SCM. */

@@ -4,6 +4,7 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { NULL_LOGGER } from 'kontiki';
 import { eventually } from 'kontiki/testing';
 import type { NodeOptions } from './options.js';
 import { reservePorts } from './ports.js';
@@ -103,4 +104,30 @@ test('declarations are applied, explained, and refused where they could never wo
   for (const limits of [{ buckets: ['photos'] }, { policy: 'writeonly', buckets: [] }]) {
     await assert.rejects(admin.createAccessKey({ user: 'bob', ...limits }), /could never work/);
   }
+});
+
+test('a declaration names changed webhooks, and takes no key from an administrator', async (t) => {
+  const { start } = await setUp(t);
+  await using node = await start();
+  const { admin } = node.client;
+  const hook = (path: string) => ({
+    webhooks: [{ name: 'hook', url: `http://127.0.0.1:1/${path}` }],
+  });
+  assert.deepEqual(await admin.declare(hook('a')), ['the webhook hook']);
+  assert.deepEqual(await admin.declare(hook('a')), []);
+  assert.deepEqual(await admin.declare(hook('b')), ['the webhook hook']);
+  await assert.rejects(admin.declare({ keys: [ROOT] }), /root: it is an administrator's key/);
+  assert.equal((await admin.getAccessKey(ROOT.id)).isAdmin, true);
+});
+
+test('a start with a renamed preset key warns once that the former one still works', async (t) => {
+  const { start } = await setUp(t);
+  const lines: string[] = [];
+  const logger = { ...NULL_LOGGER, log: (_: string, line: string) => void lines.push(line) };
+  for (const id of ['root', 'renamed', 'renamed']) {
+    await (await start({ accessKey: { ...ROOT, id }, logger })).close();
+  }
+  const warnings = lines.filter((line) => line.includes('still works'));
+  assert.equal(warnings.length, 1);
+  assert.match(warnings.join(), /key revoke root`/);
 });

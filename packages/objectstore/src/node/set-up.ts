@@ -91,12 +91,28 @@ export async function setUpContent(
   const accessKey = await (options.accessKey === undefined
     ? firstKey(context, store)
     : presetKey(context, options.accessKey));
+  if (options.accessKey !== undefined && accessKey?.isNew) {
+    await warnOfFormerKeys(context, store, accessKey.id);
+  }
   if (declarations !== undefined)
     await untilAvailable(context, () => applyDeclarations(client.om, declarations));
   for (const bucket of options.buckets ?? []) {
     await untilAvailable(context, () => store.createBucket(bucket, { ifMissing: true, signal }));
   }
   return accessKey;
+}
+
+/** Whoever renames the preset key may believe that the former one has stopped working. */
+async function warnOfFormerKeys(
+  context: SetUpContext,
+  { admin }: ObjectStore,
+  presetId: string,
+): Promise<void> {
+  for (const { id, user, isAdmin } of await untilAvailable(context, () => admin.listAccessKeys())) {
+    if (id === presetId || user !== DEFAULT_USER || !isAdmin) continue;
+    const next = `If ${presetId} replaces it, run \`kontiki-objectstore key revoke ${id}\``;
+    context.logger.log('warn', `the administrator's key ${id} still works. ${next}`);
+  }
 }
 
 /** A secret whose master key is lost counts as unknown. */

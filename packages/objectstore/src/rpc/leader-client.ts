@@ -67,7 +67,9 @@ export class LeaderClient<Api> implements ServiceClient<Api> {
       } catch (error) {
         if (!isStoreError(error, 'Unavailable', 'WrongCluster')) throw error;
         failures ??= new Map();
-        failures.set(address, error);
+        // The last attempt may be too short for the reply that names the cause.
+        const isCutShort = attemptMs === remainingMs && error.details['isUnreachable'] === true;
+        if (!isCutShort || !failures.has(address)) failures.set(address, error);
         this.#noteFailure(address, method, error);
       }
       const isUntried = !failures.has(this.#target);

@@ -46,7 +46,7 @@ export async function readDiskIdentity(
         `${FORMAT_VERSION}. Start the release that wrote it`,
     );
   }
-  if (v.is(IDENTITY, json)) return json;
+  if (v.is(VERSIONED, json) && v.is(IDENTITY, json)) return json;
   const next =
     'Restore that file, or empty the disk if `kontiki-objectstore fsck` finds no lost key';
   throw new StoreError('Corrupt', `${file} is corrupt. ${next}`);

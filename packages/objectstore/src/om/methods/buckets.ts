@@ -77,7 +77,8 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       if ((await hasChildren(tx, bucket.id)) || (await tx.scan(HISTORY, range).next())) {
         const contents = bucket.layout === 'flat' ? 'keys and versions' : 'files and directories';
         const message = `the bucket ${bucket.name} is not empty: delete its ${contents} first`;
-        throw new StoreError('BucketNotEmpty', message);
+        const lock = '. It has object lock, so a version stays until its retention and hold end';
+        throw new StoreError('BucketNotEmpty', bucket.objectLock ? message + lock : message);
       }
       if (await tx.scan(UPLOADS, range).next()) addGarbage(tx, bucket.id, 'uploads');
       addUsage(tx, bucket, { bytes: -usageOf(tx, bucket.id).bytes, keys: 0 });
