@@ -4,7 +4,7 @@ import type { Runtime } from '../../common/runtime.js';
 import { RaftIOException } from '../../protocol/exceptions.js';
 import { formatAddress, ListenError } from '../listen-error.js';
 import { NO_CERTIFICATE } from '../transport.js';
-import { BufferPool } from './buffer-pool.js';
+import { packetBuffers } from './packet-buffers.js';
 import { type Direction, encodeHead } from './packet-codec.js';
 import { PacketReader, ReceiveMemory } from './packet-reader.js';
 import type {
@@ -140,7 +140,7 @@ interface MemoryServer {
 /** Data streams between servers and clients of one process, without sockets and without TLS. */
 export class MemoryStreamNetwork {
   readonly #servers = new Map<string, MemoryServer>();
-  readonly #pool = new BufferPool();
+  readonly #pool = packetBuffers();
 
   /**
    * The transport of one client or server. `routeTo` is asked for each connection that it makes.

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { MalformedMessageError } from '../../proto/wire/errors.js';
 import { ResourceUnavailableException } from '../../protocol/exceptions.js';
-import { BufferPool } from './buffer-pool.js';
 import { failureOfReply } from './failures.js';
+import { packetBuffers } from './packet-buffers.js';
 import { createHead, type Direction, decodeCommitInfos, encodeHead } from './packet-codec.js';
 import { PacketReader, ReceiveMemory, WINDOW_BYTES } from './packet-reader.js';
 import type { Packet } from './types.js';
@@ -22,7 +22,7 @@ const VECTORS = new Map(
     .map(([name, direction, hex]) => [name, { direction, bytes: Buffer.from(hex, 'hex') }]),
 );
 
-function open(direction: Direction, memory = new ReceiveMemory(new BufferPool())) {
+function open(direction: Direction, memory = new ReceiveMemory(packetBuffers())) {
   const seen = { packets: [] as Packet[], resumes: 0 };
   const reader = new PacketReader({
     direction,
@@ -148,7 +148,7 @@ test('reading pauses while the window is full, and a close frees a partial packe
 });
 
 test('connections get one packet each when memory is scarce, and none at its limit', () => {
-  const memory = new ReceiveMemory(new BufferPool(), 2 * MIB);
+  const memory = new ReceiveMemory(packetBuffers(), 2 * MIB);
   const [first, second, third] = [1, 2, 3].map(() => open('request', memory).reader);
   for (const reader of [first!, second!]) {
     assert.equal(reader.wantsMore, true);

@@ -1,7 +1,8 @@
 import { assert } from '../../common/errors.js';
 import { MalformedMessageError } from '../../proto/wire/errors.js';
 import { ResourceUnavailableException } from '../../protocol/exceptions.js';
-import { type BufferPool, capacityFor } from './buffer-pool.js';
+import type { BufferPool } from '../buffer-pool.js';
+import { capacityFor } from './packet-buffers.js';
 import { type Direction, decodeHead, headBytesAt, NO_BYTES, PREFIX_BYTES } from './packet-codec.js';
 import type { Packet, PacketHead } from './types.js';
 

@@ -19,6 +19,7 @@ import { toError } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import { RaftIOException } from '../../protocol/exceptions.js';
+import type { BufferPool } from '../buffer-pool.js';
 import { addressOf, RefusalLog } from '../grpc/refusal-log.js';
 import { parseTarget } from '../grpc/target.js';
 import { ListenError } from '../listen-error.js';
@@ -27,7 +28,7 @@ import { type ClientTlsContext, clientTlsContext, serverContextOptions } from '.
 import { loadTls, type TlsMaterial } from '../tls/material.js';
 import { identityOf, TlsPeer } from '../tls/peer.js';
 import type { TlsOptions } from '../transport.js';
-import { BufferPool } from './buffer-pool.js';
+import { packetBuffers } from './packet-buffers.js';
 import { ReceiveMemory } from './packet-reader.js';
 import { SocketConnection } from './socket-connection.js';
 import type {
@@ -71,7 +72,7 @@ export class SocketTransport implements OwnedStreamTransport {
     this.#runtime = runtime;
     this.#logger = logger;
     this.#refusals = new RefusalLog(logger, runtime.clock);
-    this.#pool = pool ?? new BufferPool();
+    this.#pool = pool ?? packetBuffers();
   }
 
   connect(options: ConnectOptions, listener: PacketListener): PacketConnection {

@@ -1,4 +1,5 @@
 import { copyInto } from '../../runtime/copy-into.js';
+import { BufferPool, roundedCapacity } from '../buffer-pool.js';
 
 /** Shared memory that other threads read from, with its number of readers. */
 interface Slab {
@@ -11,6 +12,7 @@ interface Slab {
 
 /** The maximum total size of the free slabs that are kept for reuse. */
 const KEPT_BYTES = 32 * 1_024 * 1_024;
+const SLAB_BYTES_MIN = 16 * 1_024;
 
 /**
  * Holds payloads on their way to event-loop threads. The log and the state machine keep their
@@ -21,8 +23,11 @@ const KEPT_BYTES = 32 * 1_024 * 1_024;
 export class SlabPool {
   readonly #inUse = new Map<number, Slab>();
   readonly #bySource = new WeakMap<ArrayBufferLike, Slab>();
-  readonly #free: Slab[] = [];
-  #freeBytes = 0;
+  readonly #buffers = new BufferPool({
+    capacityFor: (length) => roundedCapacity(Math.max(length, SLAB_BYTES_MIN)),
+    allocate: (capacity) => new Uint8Array(new SharedArrayBuffer(capacity)),
+    idleBytesMax: KEPT_BYTES,
+  });
   #nextId = 1;
 
   /** The number of slabs that threads read from. */
@@ -37,10 +42,10 @@ export class SlabPool {
       same.users++;
       return same;
     }
-    const slab = this.#take(capacityFor(bytes.length));
-    copyInto(new Uint8Array(slab.memory), 0, bytes);
-    slab.users = 1;
-    slab.source = bytes;
+    const copy = this.#buffers.take(bytes.length);
+    copyInto(copy, 0, bytes);
+    const memory = copy.buffer as SharedArrayBuffer;
+    const slab = { id: this.#nextId++, memory, users: 1, source: bytes };
     this.#inUse.set(slab.id, slab);
     this.#bySource.set(bytes.buffer, slab);
     return slab;
@@ -54,36 +59,16 @@ export class SlabPool {
     if (slab.users > 0) return;
     this.#inUse.delete(id);
     slab.source = undefined;
-    const size = slab.memory.byteLength;
-    if (this.#freeBytes + size > KEPT_BYTES) return;
-    this.#free.push(slab);
-    this.#freeBytes += size;
-  }
-
-  #take(capacity: number): Slab {
-    const index = this.#free.findLastIndex((slab) => slab.memory.byteLength === capacity);
-    const [slab] = index < 0 ? [] : this.#free.splice(index, 1);
-    if (slab !== undefined) {
-      this.#freeBytes -= capacity;
-      return slab;
-    }
-    const memory = new SharedArrayBuffer(capacity);
-    return { id: this.#nextId++, memory, users: 0, source: undefined };
+    this.#buffers.give(new Uint8Array(slab.memory));
   }
 }
 
 function isSame(slab: Slab, bytes: Uint8Array): boolean {
   const { source } = slab;
   return (
-    // The slab may hold something else by now.
+    // The slab may be released by now.
     source?.buffer === bytes.buffer &&
     source.byteOffset === bytes.byteOffset &&
     source.length === bytes.length
   );
-}
-
-/** Rounds up in steps of an eighth to a quarter of the size, so that slabs can be reused. */
-function capacityFor(length: number): number {
-  const step = Math.max(16_384, 2 ** (Math.floor(Math.log2(Math.max(length, 1))) - 2));
-  return Math.ceil(length / step) * step;
 }

@@ -4,7 +4,7 @@ import type { Logger } from '../../../common/logger.js';
 import { RaftIOException } from '../../../protocol/exceptions.js';
 import { createDeferred, type Deferred } from '../../../runtime/deferred.js';
 import { ListenError } from '../../listen-error.js';
-import { BufferPool } from '../buffer-pool.js';
+import { packetBuffers } from '../packet-buffers.js';
 import type {
   AcceptHandler,
   ConnectOptions,
@@ -35,7 +35,7 @@ export interface ThreadListener extends Listening {
 }
 
 /** Outgoing data that is not in shared memory is copied into these. */
-const sendBuffers = new BufferPool(true);
+const sendBuffers = packetBuffers(true);
 
 /** The main thread's end of one worker thread. It keeps the process alive while it has sockets. */
 export class StreamThread {

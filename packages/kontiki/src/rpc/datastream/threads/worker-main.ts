@@ -5,7 +5,7 @@ import { assert, messageOf, toError } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import { nodeRuntime } from '../../../runtime/node-runtime.js';
 import { copyListeningSocket } from '../../threads/worker/socket-copy.js';
-import { BufferPool } from '../buffer-pool.js';
+import { packetBuffers } from '../packet-buffers.js';
 import { type SocketServer, SocketTransport } from '../socket-transport.js';
 import type { AcceptHandler, Packet, PacketConnection, PacketListener } from '../types.js';
 import { createOutbox, type FromWorker, portableHead, type ToWorker } from './messages.js';
@@ -13,7 +13,7 @@ import { createOutbox, type FromWorker, portableHead, type ToWorker } from './me
 assert(parentPort !== null, 'this file is the program of a thread');
 const post = createOutbox<FromWorker>(parentPort);
 const runtime = nodeRuntime();
-const pool = new BufferPool(true);
+const pool = packetBuffers(true);
 const logger: Logger = {
   isEnabled: () => true,
   log: (level, text) => post({ kind: 'log', level, text }),
