@@ -1,10 +1,12 @@
 /** The bundle of the library (`lib/bundle.mjs`) behaves as its modules do. Needs a build. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { inspect } from 'node:util';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
 
@@ -86,4 +88,38 @@ test('the version loads neither the library nor the code of other commands', () 
   assert.ok(loaded.includes('cli/program.js'), loaded.join(' '));
   const unwanted = loaded.filter((path) => !/^cli\/([\w-]+|commands\/version)\.js$/.test(path));
   assert.deepEqual(unwanted, []);
+});
+
+test('a server and a client show none of the members that the bundle has made plain', async (t) => {
+  const { BaseStateMachine, createGroup, createPeer, RaftClient, RaftGroupId, RaftServer } =
+    await import('kontiki');
+  const { Deque } = await built('common/deque.js');
+  const shown = (value) => inspect(value, { depth: null, showHidden: true });
+  assert.match(shown(new Deque()), /\$\w+'?:/);
+  const directory = mkdtempSync(join(tmpdir(), 'kontiki-bundle-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const [port] = await (await import('kontiki/testing')).findFreePorts(1);
+  const peer = createPeer({ id: 'a', address: `127.0.0.1:${port}` });
+  const group = createGroup(RaftGroupId.of(new Uint8Array(16).fill(1)), [peer]);
+  const seen = [];
+  const stateMachine = new (class extends BaseStateMachine {
+    applyTransaction(context) {
+      seen.push(shown(context), shown(this));
+    }
+  })();
+  const options = { 'raft.server.storage.dir': directory };
+  const logger = { log() {}, isEnabled: () => false };
+  const server = RaftServer.create({ id: 'a', group, stateMachine, options, logger });
+  const client = RaftClient.create({ group });
+  try {
+    await server.start();
+    const reply = await client.async().send('value');
+    const division = server.findDivision(group.groupId);
+    seen.push(...[reply, server, division, client, client.async(), client.io()].map(shown));
+  } finally {
+    await client.close();
+    await server.close();
+  }
+  assert.equal(seen.length, 8);
+  for (const text of seen) assert.doesNotMatch(text, /\$\w+'?:/);
 });

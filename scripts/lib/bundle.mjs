@@ -9,6 +9,7 @@ import { readFileSync } from 'node:fs';
 import { join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { withFastBindings } from './fast-bindings.mjs';
 
 /** The bundle, below `dist`. */
 export const BUNDLE = 'library.js';
@@ -104,9 +105,9 @@ function noticesOf(home, inputs) {
 /**
  * Bundles the library in `home`. `compiled` has the `text`, `imports` and `exports` of each module
  * by its path below `dist`. Returns the texts of the bundle, its source map and the re-exporting
- * `modules`, by the same paths.
+ * `modules`, by the same paths. With `isTuned`, the bundle gets the rewrites of `fast-bindings.mjs`.
  */
-export async function bundleLibrary(home, compiled) {
+export async function bundleLibrary(home, compiled, isTuned = false) {
   const modules = modulesOf(compiled);
   // The bundle exports `name` of its module number 7 as `name$7`.
   const parts = modules.map((module, i) => ({
@@ -136,8 +137,11 @@ export async function bundleLibrary(home, compiled) {
   const textOf = (ending) => outputFiles.find(({ path }) => path.endsWith(ending)).text;
   const code = textOf('.js').replaceAll(`import("${LAZY}`, 'import("./');
   const ending = restoredNames(code, modules, compiled) + noticesOf(home, metafile.inputs);
+  const sources = modules.map((module) => compiled.get(module).text);
+  const entrySource = readFileSync(join(home, 'src', sourceOf(ENTRY)), 'utf8');
+  const body = isTuned ? withFastBindings(code, sources, entrySource) : code;
   const files = new Map([
-    [BUNDLE, `${code}${ending}//# sourceMappingURL=${BUNDLE}.map\n`],
+    [BUNDLE, `${body}${ending}//# sourceMappingURL=${BUNDLE}.map\n`],
     [`${BUNDLE}.map`, textOf('.map')],
   ]);
   for (const { module, pairs } of parts) {
