@@ -129,3 +129,44 @@ test('H-28: followers are sent the commit index only up to the visible index', (
   tickAfter(single, 4);
   assert.equal(heartbeat(single, 'n2')?.leaderCommit, 1);
 });
+
+test('a series of slow writes needs no heartbeat, and its last commit follows after 10 ms', () => {
+  const single = leader();
+  const offers = () => FOLLOWERS.map((peer) => single.engine.nextFor(peer, single.nowMs).kind);
+  for (let i = 0; i < 20; i++) {
+    write(single);
+    for (const peer of FOLLOWERS) single.replicate(peer);
+    tickAfter(single, 6);
+    if (i >= 10) assert.deepEqual(offers(), ['idle', 'idle']);
+    else for (const peer of FOLLOWERS) single.replicate(peer);
+  }
+  tickAfter(single, 4);
+  assert.equal(heartbeat(single, 'n2')?.leaderCommit, single.engine.commitIndex);
+});
+
+test('a series of writes carries a metadata entry about every 50 ms', () => {
+  const single = leader({ ...QUIET, logMetadataEnabled: true });
+  const writeFor = (count: number): number => {
+    const before = single.engine.lastIndex;
+    for (let i = 0; i < count; i++) {
+      write(single);
+      for (const peer of FOLLOWERS) single.replicate(peer);
+      tickAfter(single, 2);
+    }
+    return single.engine.lastIndex - before - count;
+  };
+  writeFor(20);
+  assert.equal(writeFor(260), 10);
+});
+
+test('a leader without followers sets no timer for a commit', () => {
+  const single = new SingleEngine(freshState('n1'), QUIET);
+  single.lead([]);
+  single.flush();
+  single.apply();
+  const deadlineMs = single.engine.deadlineMs();
+  write(single);
+  assert.equal(single.engine.commitIndex, single.engine.lastIndex);
+  assert.equal(single.engine.deadlineMs(), deadlineMs);
+  assert.ok(deadlineMs > single.nowMs + 1_000);
+});

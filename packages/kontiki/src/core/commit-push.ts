@@ -11,10 +11,33 @@ import type { CoreState } from './state.js';
 
 /** A follower that got a request this recently is likely to get another soon. */
 const PUSH_DELAY_MS = 3;
+/**
+ * The same while commits follow each other more closely than this. A client that sends one write at
+ * a time would otherwise pay for a timer, or on a slow disk for a heartbeat, with each.
+ */
+const BUSY_PUSH_DELAY_MS = 10;
+
+/** A shorter series may be one write with its metadata entry, or a client's few related writes. */
+const BUSY_COMMITS_MIN = 8;
+
+/** Whether commits have followed each other closely for a while. */
+export const isBusy = (leader: LeaderState): boolean => leader.quickCommits >= BUSY_COMMITS_MIN;
+
+const pushDelayMs = (leader: LeaderState): number =>
+  isBusy(leader) ? BUSY_PUSH_DELAY_MS : PUSH_DELAY_MS;
+
+/** The leader has committed entries. */
+export function noteCommit(s: CoreState, leader: LeaderState): void {
+  const isSoon = s.nowMs - leader.committedAtMs < BUSY_PUSH_DELAY_MS;
+  leader.quickCommits = isSoon ? leader.quickCommits + 1 : 0;
+  leader.committedAtMs = s.nowMs;
+  noteCommitRise(s, leader);
+}
 
 /** The commit index rose: schedules a heartbeat for followers that no request reaches first. */
 export function noteCommitRise(s: CoreState, leader: LeaderState): void {
-  const atMs = s.commitIsUrgent ? s.nowMs : s.nowMs + PUSH_DELAY_MS;
+  if (leader.records.size === 0) return;
+  const atMs = s.commitIsUrgent ? s.nowMs : s.nowMs + pushDelayMs(leader);
   if (atMs < leader.pushAtMs) leader.pushAtMs = atMs;
 }
 
@@ -27,7 +50,7 @@ export function noteReply(s: CoreState, leader: LeaderState, record: Progress): 
 export function pushCommits(s: CoreState, leader: LeaderState): void {
   leader.pushAtMs = Number.POSITIVE_INFINITY;
   for (const record of leader.records.values()) {
-    const dueMs = record.lastSendMs + PUSH_DELAY_MS;
+    const dueMs = record.lastSendMs + pushDelayMs(leader);
     if (s.commitIsUrgent || s.nowMs >= dueMs) pushCommit(s, record);
     else if (record.sentCommit < s.visibleCommit)
       leader.pushAtMs = Math.min(leader.pushAtMs, dueMs);

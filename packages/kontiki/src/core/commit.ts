@@ -1,6 +1,6 @@
 import { createConfiguration } from '../protocol/configuration.js';
 import { finishChange } from './change.js';
-import { noteCommitRise } from './commit-push.js';
+import { isBusy, noteCommit } from './commit-push.js';
 import { appendConfiguration } from './lead.js';
 import type { LeaderState, VoterValue } from './leader-state.js';
 import { isCurrentVoter, type QuorumIndices } from './quorum.js';
@@ -11,6 +11,8 @@ import { tryHandOver } from './transfer.js';
 export const METADATA_DELAY_MS = 10;
 /** The minimum wait, which batches commits; otherwise every single write would cost two entries. */
 const METADATA_GATHER_MS = 2;
+/** The delay while commits follow each other closely. The minimum wait grows by as much. */
+const BUSY_METADATA_DELAY_MS = 60;
 
 const matchIndexOf: VoterValue = (record, own) => (record === undefined ? own : record.matchIndex);
 const quorum: QuorumIndices = { min: -1, majority: -1, max: -1 };
@@ -36,7 +38,7 @@ export function updateCommit(s: CoreState): void {
   if (commit <= s.commitIndex || !isOfOwnTerm) return;
   const before = s.commitIndex;
   s.indices.commitUpTo(commit);
-  noteCommitRise(s, leader);
+  noteCommit(s, leader);
   noteMetadata(s, leader, s.metadataEntries.takeLastOther(before, commit));
   const conf = s.configurations.current;
   s.configurations.settle(commit);
@@ -65,7 +67,8 @@ function slowestIndex(s: CoreState, leader: LeaderState, own: number): number {
 function noteMetadata(s: CoreState, leader: LeaderState, last: number): void {
   if (!s.config.logMetadataEnabled || last <= 0 || last <= s.lastMetadataCommitIndex) return;
   leader.metadataCommitIndex = last;
-  leader.metadataDueMs = Math.min(leader.metadataDueMs, s.nowMs + METADATA_DELAY_MS);
+  const delayMs = isBusy(leader) ? BUSY_METADATA_DELAY_MS : METADATA_DELAY_MS;
+  leader.metadataDueMs = Math.min(leader.metadataDueMs, s.nowMs + delayMs);
 }
 
 /** Whether the pending metadata entry should be appended together with a proposal. */

@@ -29,6 +29,9 @@ export class LeaderState {
   metadataCommitIndex = -1;
   /** When followers that lack the commit index get a heartbeat for it. */
   pushAtMs = Number.POSITIVE_INFINITY;
+  /** When the commit index last rose, and how often in a row it has done so quickly. */
+  committedAtMs = Number.NEGATIVE_INFINITY;
+  quickCommits = 0;
   /** When a leader that is no longer a voter steps down (spec: consensus 4.4, H-27). */
   leaveAtMs = Number.POSITIVE_INFINITY;
   /** That leader has sent TimeoutNow to a successor. */

@@ -13,8 +13,9 @@ const { process } = globalThis;
  */
 const nodeClock: Clock = {
   nowMs: () => {
-    const [seconds, nanoseconds] = process.hrtime();
-    return seconds * 1000 + nanoseconds / NANOSECONDS_PER_MS;
+    // Destructuring would run the iterator protocol until V8 has optimized this.
+    const time = process.hrtime();
+    return time[0] * 1000 + time[1] / NANOSECONDS_PER_MS;
   },
   wallTimeMs: () => Date.now(),
 };
@@ -23,6 +24,7 @@ const nodeClock: Clock = {
 const DELAY_MAX_MS = 2 ** 31 - 1;
 
 const KEPT_LIST_MS = 60_000;
+const RESOLVED = Promise.resolve();
 
 /** Waits for any duration by chaining timers. */
 function scheduleLong(delayMs: number, callback: () => void, background: boolean): Timer {
@@ -47,7 +49,8 @@ const nodeTimers: Timers = {
   defer: (callback) => {
     setImmediate(callback);
   },
-  enqueue: (callback) => queueMicrotask(callback),
+  // `queueMicrotask` creates an async resource and runs its hooks, which costs several times as much.
+  enqueue: (callback) => void RESOLVED.then(callback),
 };
 
 /**

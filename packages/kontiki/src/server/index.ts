@@ -2,9 +2,9 @@
  * The server: hosts any number of groups, one `Division` each.
  *
  * - A `Division` opens its storage (`division-open.ts`) and passes it to a `DivisionCore`, which
- *   wires the components together. The `Driver` feeds the engine one input at a time, has the
- *   `CommandRunner` execute the resulting commands, and then runs the appenders and the updater
- *   until no work is left.
+ *   starts and stops the `DivisionComponents`. The `Driver` feeds the engine one input at a time.
+ *   After each, `DivisionWork` has the `CommandRunner` execute the resulting commands, and runs the
+ *   appenders and the updater.
  * - A client write passes through `ClientRequests` and `WriteRequests` into the log. `Appender`s
  *   replicate it, the `Updater` applies it once committed, and its `PendingWrite` returns the
  *   reply.

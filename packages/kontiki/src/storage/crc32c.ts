@@ -8,7 +8,7 @@ interface NativeCrc {
 /** CRC-32C, reflected (spec: storage 4.2). */
 const POLYNOMIAL = 0x82f63b78;
 /** Below this length, the table is faster than a call into native code. */
-const NATIVE_FROM_BYTES = 200;
+const NATIVE_FROM_BYTES = 96;
 
 /** Slicing-by-8: the number of bytes processed per step, with independent table lookups. */
 const SLICES = 8;

@@ -140,9 +140,11 @@ export interface RaftLog {
    * Throws InvalidArgumentError on a gap or an entry above the limit, and RaftLogIOException (code
    * KONTIKI_LOG_IO) when the log has failed or is closed. Entries keep their state machine data in
    * the cache until evicted. Returns false when the queue is above its limits: the caller must
-   * apply back-pressure until the `whenDrained` callback runs.
+   * apply back-pressure until the `whenDrained` callback runs. The write starts at the end of the
+   * event-loop tick, so that later entries share it, or without that wait if `isGathered` says that
+   * the caller has waited already.
    */
-  append(entries: readonly LogEntry[], generation: number): boolean;
+  append(entries: readonly LogEntry[], generation: number, isGathered?: boolean): boolean;
   whenDrained(callback: () => void): void;
   /** Removes entries from `index` on. */
   truncate(index: number, generation: number): void;

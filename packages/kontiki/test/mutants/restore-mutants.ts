@@ -26,7 +26,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     title: 'forget the lineage at a restart',
     consequence: 'a snapshot of the other history replaces committed entries',
-    source: 'server/division/division-core.ts',
+    source: 'server/division/division-components.ts',
     from: 'storedLineage: opened.lineage,',
     to: 'storedLineage: undefined,',
   },

@@ -131,9 +131,9 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
   {
     title: 'keep the permit of an applied write',
     consequence: 'a leader that ends up refusing all writes',
-    source: 'server/write/write-requests.ts',
-    from: 'remove(write);\n    write.releasePermit();',
-    to: 'remove(write);',
+    source: 'server/write/write-completions.ts',
+    from: 'own.releasePermit();',
+    to: '',
   },
   {
     title: 'drop a waiting read',

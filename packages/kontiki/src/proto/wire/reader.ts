@@ -131,7 +131,9 @@ export class Reader {
 
   /** Reads a length and checks that this many bytes remain. */
   length(): number {
-    const length = this.varint();
+    const first = this.pos < this.end ? (this.bytes[this.pos] as number) : 0x80;
+    if (first < 0x80) this.pos++;
+    const length = first < 0x80 ? first : this.varint();
     if (typeof length === 'bigint' || length < 0 || length > this.end - this.pos) {
       throw new MalformedMessageError('length runs past the end');
     }

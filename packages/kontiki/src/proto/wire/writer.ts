@@ -52,7 +52,7 @@ export function numberFieldSize(value: CallId): number {
 
 /** Bytes of a field with a length and a one-byte tag. */
 export function lengthFieldSize(length: number): number {
-  return 1 + varintSize(length) + length;
+  return (length < 0x80 ? 2 : 1 + varintSize(length)) + length;
 }
 
 /** Like `lengthFieldSize`, but an empty field is left out. */
@@ -121,20 +121,21 @@ export class Writer {
   /** A number field, unless it has its default. */
   numberField(tag: number, value: CallId): void {
     if (value === 0 || value === 0n) return;
-    this.byte(tag);
+    this.bytes[this.pos++] = tag;
     this.varint(value);
   }
 
   boolField(tag: number, value: boolean): void {
     if (!value) return;
-    this.byte(tag);
-    this.byte(1);
+    this.bytes[this.pos++] = tag;
+    this.bytes[this.pos++] = 1;
   }
 
   /** Tag and length of a field whose content follows. */
   head(tag: number, length: number): void {
-    this.byte(tag);
-    this.varint(length);
+    this.bytes[this.pos++] = tag;
+    if (length < 0x80) this.bytes[this.pos++] = length;
+    else this.varint(length);
   }
 
   /** A field with a length, also when it is empty. */

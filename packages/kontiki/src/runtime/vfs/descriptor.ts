@@ -153,7 +153,9 @@ export class Descriptor {
       const done = (error: NodeJS.ErrnoException | null, value?: T): void => {
         lane?.leave();
         this.#running--;
-        if (this.#running === 0) for (const callback of this.#onIdle.splice(0)) callback();
+        if (this.#running === 0 && this.#onIdle.length > 0) {
+          for (const callback of this.#onIdle.splice(0)) callback();
+        }
         if (error === null) resolve(value as T);
         else reject(error);
       };

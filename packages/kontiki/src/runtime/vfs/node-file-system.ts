@@ -22,7 +22,11 @@ import { tryLockFile } from './fcntl-lock.js';
 import { retryOnExhaustion } from './retry-on-exhaustion.js';
 import type { DirectoryEntry, FileLock, VirtualFile, VirtualFileSystem } from './types.js';
 
-const ZERO_BLOCK_BYTES = 1 << 20;
+/**
+ * Linux caches a large write in pages of its size, and each later write of a few bytes into such a
+ * page, and its fsync, visit all of the page's blocks.
+ */
+const ZERO_BLOCK_BYTES = 64 << 10;
 let zeroBlock: Uint8Array | undefined;
 const copies = new AlignedCopies();
 
@@ -43,6 +47,8 @@ async function reopen(file: Descriptor, flag: number): Promise<Descriptor | unde
 class NodeFile implements VirtualFile {
   readonly #file: Descriptor;
   #synced: Promise<Descriptor | undefined> | undefined;
+  /** What `#synced` has resolved to. */
+  #syncedNow: Descriptor | undefined;
   #direct: Promise<Descriptor | undefined> | undefined;
   #refusesDirect = false;
 
@@ -55,10 +61,14 @@ class NodeFile implements VirtualFile {
   }
 
   /** One thread pool task instead of two; each costs two context switches. */
-  async writeThrough(buffers: readonly Uint8Array[], position: number): Promise<void> {
+  writeThrough(buffers: readonly Uint8Array[], position: number): Promise<void> {
+    return this.#syncedNow?.write(buffers, position) ?? this.#reopenAndWrite(buffers, position);
+  }
+
+  async #reopenAndWrite(buffers: readonly Uint8Array[], position: number): Promise<void> {
     this.#synced ??= reopen(this.#file, constants.O_DSYNC);
-    const synced = await this.#synced;
-    if (synced !== undefined) return synced.write(buffers, position);
+    this.#syncedNow = await this.#synced;
+    if (this.#syncedNow !== undefined) return this.#syncedNow.write(buffers, position);
     await this.#file.write(buffers, position);
     await this.#file.datasync();
   }

@@ -211,8 +211,10 @@ export class Updater {
    * Applies as much as possible. Returns true if the applied index advanced since the last step.
    */
   step(): boolean {
-    if (this.#hooks.nowMs() >= this.#readAfterMs) this.#readAfterMs = Number.NEGATIVE_INFINITY;
-    if (!this.#failed) {
+    if (this.#readAfterMs > 0 && this.#hooks.nowMs() >= this.#readAfterMs) {
+      this.#readAfterMs = Number.NEGATIVE_INFINITY;
+    }
+    if (!this.#failed && this.#called < this.#commitIndex) {
       try {
         this.#applyAll();
       } catch (error) {
@@ -220,7 +222,7 @@ export class Updater {
         this.#hooks.failed(toError(error));
       }
     }
-    this.#checkIdle();
+    if (this.#jobs.length > 0 || this.#finished.length > 0) this.#checkIdle();
     if (this.#applied === this.#reported) return false;
     this.#reported = this.#applied;
     return true;

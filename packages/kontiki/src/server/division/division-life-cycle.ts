@@ -50,7 +50,7 @@ export class DivisionLifeCycle {
     this.#closeLimit = new CloseLimit({
       ...options,
       calls: this.#calls,
-      updater: () => this.#core?.updater,
+      updater: () => this.#core?.components.updater,
       storageDirectory: () => this.#storageDirectory,
       onTimeout: (error) => this.#onCloseTimeout(error),
     });
@@ -238,7 +238,7 @@ export class DivisionLifeCycle {
       onStorage: (rootDirectory: string) => {
         this.#storageDirectory = rootDirectory;
       },
-      appliedIndex: () => this.#core?.updater.appliedIndex ?? -1,
+      appliedIndex: () => this.#core?.components.updater.appliedIndex ?? -1,
       onDeadline: () => this.#core?.wakeNow(),
     };
   }

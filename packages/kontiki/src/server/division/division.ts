@@ -99,7 +99,7 @@ export class Division {
 
   /** The index up to which all entries have been applied. */
   get appliedIndex(): number {
-    return this.#life.core?.updater.appliedIndex ?? -1;
+    return this.#life.core?.components.updater.appliedIndex ?? -1;
   }
 
   get configuration(): RaftConfiguration | undefined {
@@ -152,7 +152,7 @@ export class Division {
 
   /** @internal */
   dropUnflushed(entry: LogEntry): void {
-    this.#life.core?.dropUnflushed(entry);
+    this.#life.core?.events.dropUnflushed(entry);
   }
 
   /** The next and match index of every other member; empty unless this server is the leader. */
@@ -203,7 +203,7 @@ export class Division {
    * @internal
    */
   get remoteReadIndices(): Pick<RemoteReadIndices, 'ask'> | undefined {
-    return this.#life.core?.reads.remote;
+    return this.#life.core?.components.reads.remote;
   }
 
   /**
@@ -288,35 +288,35 @@ export class Division {
   /** @internal */
   submit(request: RaftClientRequest, sink: ReplySink): void {
     if (this.#life.core === undefined) sink.onFailure(this.#notReady());
-    else this.#life.core.requests.submit(request, sink);
+    else this.#life.core.components.requests.submit(request, sink);
   }
 
   /** @internal */
   appendEntries(request: AppendEntriesRequestMessage, sink: AppendSink): void {
     const core = this.#life.servingCore;
     if (core === undefined) sink.onFailure(this.#notReady());
-    else core.appends.submit(request, sink);
+    else core.components.appends.submit(request, sink);
   }
 
   /** @internal */
   requestVote(request: VoteRequest, done: Outcome<VoteReply>): void {
     const core = this.#life.servingCore;
     if (core === undefined) done(this.#notReady(), undefined);
-    else core.votes.onRequest(request, done);
+    else core.components.votes.onRequest(request, done);
   }
 
   /** @internal */
   installSnapshot(request: InstallSnapshotRequest, done: Outcome<InstallSnapshotAnswer>): void {
     const core = this.#life.servingCore;
     if (core === undefined) done(this.#notReady(), undefined);
-    else core.installs.submit(request, done);
+    else core.components.installs.submit(request, done);
   }
 
   /** @internal */
   readIndex(from: RaftPeerId, request: RaftClientRequest, done: Outcome<number>): void {
     const core = this.#life.core;
     if (core === undefined || !core.parts.isRunning()) done(this.#notReady(), undefined);
-    else core.parts.submit(() => core.reads.serveReadIndex(from, request, done));
+    else core.parts.submit(() => core.components.reads.serveReadIndex(from, request, done));
   }
 
   /** @internal */
@@ -326,7 +326,7 @@ export class Division {
     done: Outcome<boolean>,
   ): void {
     if (this.#life.core === undefined) done(this.#notReady(), undefined);
-    else this.#life.core.membership.onTimeoutNow(leaderId, leaderLastEntry, done);
+    else this.#life.core.components.membership.onTimeoutNow(leaderId, leaderLastEntry, done);
   }
 
   /**
@@ -335,13 +335,13 @@ export class Division {
    * @internal
    */
   get membership(): Membership {
-    return this.#running().membership;
+    return this.#running().components.membership;
   }
 
   /** See `RaftServer.handOver`. Resolves to false if no other voter is caught up. */
   async handOver(): Promise<boolean> {
     const core = this.#life.core;
-    return core === undefined || !core.parts.isRunning() || core.membership.handOver();
+    return core === undefined || !core.parts.isRunning() || core.components.membership.handOver();
   }
 
   /**
@@ -363,7 +363,7 @@ export class Division {
         return;
       }
       core.parts.submit(() =>
-        core.snapshots.request(creationGap, timeoutMs, (index, error) => {
+        core.components.snapshots.request(creationGap, timeoutMs, (index, error) => {
           if (index === undefined) reject(error ?? this.#notReady());
           else resolve(index);
         }),

@@ -168,7 +168,7 @@ for (const where of ['open', 'send'] as const) {
     f.offer = { kind: 'heartbeat', token: TOKEN };
     f.room = false;
     f.fault = { where, error: new Error('an injected fault') };
-    assert.equal(f.appender.pump(), true, 'the engine was told');
+    f.appender.pump();
     assert.deepEqual(f.ended, [false]);
     assert.deepEqual(f.failed, ['an injected fault']);
     assert.equal(f.sends, 0);

@@ -110,9 +110,8 @@ export class Appender {
     return this.#meter.pending;
   }
 
-  /** Sends whatever is due. Returns true if the engine received an input. */
-  pump(): boolean {
-    let sent = false;
+  /** Sends whatever is due. */
+  pump(): void {
     // Retry a stale offer immediately, a limited number of times.
     for (let stale = 0; !this.#stopped && stale < 3; ) {
       const nowMs = this.#hooks.nowMs();
@@ -120,26 +119,23 @@ export class Appender {
       if (offer.kind === 'idle') {
         this.#closeIdleStream(nowMs);
         this.pumpAtMs = this.#aligned(offer.untilMs, nowMs);
-        return sent;
+        return;
       }
       if (offer.kind === 'snapshot') {
         this.#hooks.needsSnapshot(this.peerId);
         this.pumpAtMs = nowMs + this.#hooks.heartbeatPollMs;
-        return sent;
+        return;
       }
-      const entries = offer.kind === 'entries' ? this.#entriesFor(offer) : this.#heartbeat();
+      const entries = offer.kind === 'entries' ? this.#entriesFor(offer, nowMs) : this.#heartbeat();
       if (entries === undefined) {
         this.pumpAtMs = nowMs + this.#hooks.heartbeatPollMs;
-        return sent;
+        return;
       }
-      const result = this.#send(offer, entries);
-      if (result !== 'stale') sent = true;
-      if (result !== 'sent') stale++;
+      if (this.#send(offer, entries, nowMs) !== 'sent') stale++;
     }
     this.pumpAtMs = this.#stopped
       ? Number.POSITIVE_INFINITY
       : this.#hooks.nowMs() + this.#hooks.heartbeatPollMs;
-    return sent;
   }
 
   /**
@@ -181,8 +177,8 @@ export class Appender {
   }
 
   /** The entries of an offer, or undefined when they can't be sent now. */
-  #entriesFor(offer: AppendOffer & { kind: 'entries' }): LogEntry[] | undefined {
-    if (this.#full || this.#reading || this.#hooks.nowMs() < this.#readAfterMs) return undefined;
+  #entriesFor(offer: AppendOffer & { kind: 'entries' }, nowMs: number): LogEntry[] | undefined {
+    if (this.#full || this.#reading || nowMs < this.#readAfterMs) return undefined;
     const prefetched = this.#prefetched;
     this.#prefetched = undefined;
     if (prefetched !== undefined && this.#fits(prefetched, offer)) return prefetched;
@@ -237,6 +233,7 @@ export class Appender {
   #send(
     offer: AppendOffer & { kind: 'entries' | 'heartbeat' },
     entries: LogEntry[],
+    nowMs: number,
   ): 'sent' | 'stale' | 'failed' {
     const { engine } = this.#hooks;
     const count = entries.length;
@@ -247,7 +244,7 @@ export class Appender {
     } catch (error) {
       return this.#sendFailed(error);
     }
-    const header = engine.commitSend(this.peerId, offer.token, count, this.#hooks.nowMs());
+    const header = engine.commitSend(this.peerId, offer.token, count, nowMs);
     if (header === undefined) return 'stale';
     const message = this.#headerOf(header, entries.at(-1));
     let hasCapacity: boolean;
@@ -256,7 +253,6 @@ export class Appender {
     } catch (error) {
       return this.#sendFailed(error);
     }
-    const nowMs = this.#hooks.nowMs();
     this.#meter.sent(header.callId, count === 0, nowMs);
     if (count > 0) {
       this.#inflight++;

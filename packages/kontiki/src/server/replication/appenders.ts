@@ -43,6 +43,8 @@ export class Appenders {
   readonly #deps: AppendersDependencies;
   readonly #hooks: AppenderHooks;
   readonly #byPeer = new Map<RaftPeerId, Appender>();
+  /** The values of `#byPeer`, which every step of the driver visits twice. */
+  #all: readonly Appender[] = [];
   readonly #installs = new Map<RaftPeerId, FollowerInstall>();
 
   readonly #snapshotCorrupted: (index: number) => void;
@@ -100,6 +102,7 @@ export class Appenders {
     const route = { from: selfId, to: peerId, groupId, identity: this.#deps.identity };
     const meter = this.#deps.meter.follower(peerId, this.#deps.config.rpcRequestTimeoutMs);
     this.#byPeer.set(peerId, new Appender(epoch, stubs, route, this.#hooks, meter));
+    this.#all = [...this.#byPeer.values()];
     this.#installs.set(
       peerId,
       new FollowerInstall(this.#deps, peer, epoch, stubs, route, this.#snapshotCorrupted),
@@ -127,22 +130,24 @@ export class Appenders {
   #drop(peerId: RaftPeerId): void {
     this.#byPeer.get(peerId)?.stop();
     this.#byPeer.delete(peerId);
+    this.#all = [...this.#byPeer.values()];
     this.#installs.get(peerId)?.stop();
     this.#installs.delete(peerId);
   }
 
-  /** Pumps the appenders that are due. Returns true if the engine received an input. */
-  pump(nowMs: number): boolean {
-    let sent = false;
-    for (const appender of this.#byPeer.values()) {
-      if (appender.pumpAtMs <= nowMs && appender.pump()) sent = true;
+  /** Pumps the appenders that are due. */
+  pump(nowMs: number): void {
+    const all = this.#all;
+    for (let at = 0; at < all.length; at++) {
+      const appender = all[at] as Appender;
+      if (appender.pumpAtMs <= nowMs) appender.pump();
     }
-    return sent;
   }
 
   pumpAtMs(): number {
     let atMs = Number.POSITIVE_INFINITY;
-    for (const appender of this.#byPeer.values()) atMs = Math.min(atMs, appender.pumpAtMs);
+    const all = this.#all;
+    for (let at = 0; at < all.length; at++) atMs = Math.min(atMs, (all[at] as Appender).pumpAtMs);
     return atMs;
   }
 }

@@ -88,8 +88,6 @@ export class WriteRequests {
   /** Writes whose transaction is still starting, or that are queued behind such a write. */
   readonly #starting = new Set<PendingWrite>();
   #batch: LogEntry[] = [];
-  /** True if there are proposals that the engine has not been notified of. */
-  #proposed = false;
   /** The current truncation generation. */
   generation = 0;
 
@@ -165,23 +163,13 @@ export class WriteRequests {
     else this.#order.add(client, Promise.resolve(), next);
   }
 
-  /** Appends the batched proposals to the log, without notifying the engine. */
-  flushToLog(): void {
+  /** Appends the batched proposals to the log, and notifies the engine once of all of them. */
+  flush(): void {
     if (this.#batch.length === 0) return;
     const batch = this.#batch;
     this.#batch = [];
-    this.#deps.log.append(batch, this.generation);
-  }
-
-  /** Notifies the engine once of all batched proposals. */
-  announce(nowMs: number): void {
-    if (!this.#proposed) return;
-    this.#proposed = false;
-    this.#deps.engine.proposed(nowMs);
-  }
-
-  get hasProposals(): boolean {
-    return this.#proposed;
+    this.#deps.log.append(batch, this.generation, true);
+    this.#deps.engine.proposed(this.#deps.nowMs());
   }
 
   /**
@@ -226,12 +214,6 @@ export class WriteRequests {
     for (const write of this.#starting) {
       write.reply(replies.exception(write.request, this.#notLeader()));
     }
-  }
-
-  /** Releases a pending write that has been applied. */
-  applied(write: PendingWrite): void {
-    this.pending.remove(write);
-    write.releasePermit();
   }
 
   #newLimits(): PendingLimits {
@@ -413,9 +395,7 @@ export class WriteRequests {
     this.#deps.meter.probe.proposed(position.index);
     this.#batch.push(entry);
     this.#hooks.onAppended(write.request, position.index);
-    if (this.#proposed) return;
-    this.#proposed = true;
-    this.#deps.settleLater();
+    if (this.#batch.length === 1) this.#deps.settleLater();
   }
 
   #entryAt(write: PendingWrite, term: number, index: number): LogEntry {

@@ -60,8 +60,8 @@ export class LogMeter {
     this.#taskTimer('write').record(writtenMs - fromMs);
   }
 
-  synced(syncFromMs: number): void {
-    this.metrics.syncTime.record(this.nowMs() - syncFromMs);
+  synced(fromMs: number, syncedMs: number): void {
+    this.metrics.syncTime.record(syncedMs - fromMs);
   }
 
   /** Records that a batch is durable; all its entries count with the latency of the first. */

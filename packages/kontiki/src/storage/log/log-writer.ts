@@ -103,6 +103,13 @@ export class LogWriter {
     this.#pendingEntries++;
   }
 
+  /** Makes an idle writer start after the current callback, not at the end of the tick. */
+  startSoon(): void {
+    if (this.#running) return;
+    this.#running = true;
+    this.#options.runtime.timers.enqueue(this.#begin);
+  }
+
   start(startIndex: number): void {
     this.#push({ kind: 'start', startIndex });
   }
@@ -189,14 +196,16 @@ export class LogWriter {
     if (this.#running) return;
     this.#running = true;
     // Deferred, so that all entries of this event-loop tick share the first write.
-    this.#options.runtime.timers.defer(() => void this.#run());
+    this.#options.runtime.timers.defer(this.#begin);
   }
+
+  readonly #begin = (): void => void this.#run();
 
   async #run(): Promise<void> {
     for (;;) {
       const task = this.#queue.shift();
       if (task === undefined || this.#failure !== undefined) {
-        await this.#syncing;
+        if (this.#syncing !== undefined) await this.#syncing;
         if (this.#queue.length === 0 || this.#failure !== undefined) break;
         continue;
       }
@@ -210,22 +219,24 @@ export class LogWriter {
       if (task.kind !== 'write' && this.#queue.length === 0) await this.#syncing;
     }
     this.#running = false;
-    const idle = this.#idleCallbacks;
-    this.#idleCallbacks = [];
-    for (const callback of idle) callback();
+    if (this.#idleCallbacks.length === 0) return;
+    for (const callback of this.#idleCallbacks.splice(0)) callback();
   }
 
   async #write(segment: Segment, batch: WriteBatch): Promise<void> {
     const { files, data, config, meter } = this.#options;
-    batch.writeStartedMs = meter.nowMs();
-    const failed = await data.beforeWrite(batch);
-    if (failed !== undefined) return this.#failData(failed);
-    if (this.#failure !== undefined) return;
+    let fromMs = meter.nowMs();
+    batch.writeStartedMs = fromMs;
+    if (data.isActive) {
+      const failed = await data.beforeWrite(batch);
+      if (failed !== undefined) return this.#failData(failed);
+      if (this.#failure !== undefined) return;
+      fromMs = meter.nowMs();
+    }
     assert(
       batch.isTruncated || files.nextRecordAt === segment.offsetOf(batch.firstIndex),
       'records are written where the index of their segment does not expect them',
     );
-    const fromMs = meter.nowMs();
     // Entries truncated meanwhile may lack their data, so their records must not be written.
     const sizeBytes = batch.isTruncated ? validBytesOf(segment, batch) : batch.recordBytes;
     const records = batch.isTruncated ? batch.sealFirst(sizeBytes) : batch.seal();
@@ -240,10 +251,11 @@ export class LogWriter {
       return;
     }
     await files.writeDurably(records, sizeBytes);
-    meter.written(batch, fromMs, meter.nowMs());
-    meter.synced(fromMs);
+    const durableMs = meter.nowMs();
+    meter.written(batch, fromMs, durableMs);
+    meter.synced(fromMs, durableMs);
     batch.recycle();
-    const late = await data.beforeDurable(batch);
+    const late = data.isActive ? await data.beforeDurable(batch) : undefined;
     if (late !== undefined) return this.#failData(late);
     this.#complete(batch);
   }
@@ -256,7 +268,7 @@ export class LogWriter {
       try {
         const fromMs = meter.nowMs();
         await files.datasync();
-        meter.synced(fromMs);
+        meter.synced(fromMs, meter.nowMs());
         for (const batch of batches) {
           const late = await data.beforeDurable(batch);
           if (late !== undefined) return await this.#failData(late);

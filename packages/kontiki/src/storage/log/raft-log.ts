@@ -78,10 +78,11 @@ export class SegmentedRaftLog implements RaftLog {
     return this.#writer.pendingEntries;
   }
 
-  append(entries: readonly LogEntry[], generation: number): boolean {
+  append(entries: readonly LogEntry[], generation: number, isGathered = false): boolean {
     this.#checkUsable();
     this.#checkEntries(entries);
     assert(this.flushIndex <= this.lastIndex, 'more of the log is flushed than was appended');
+    if (isGathered) this.#writer.startSoon();
     for (const entry of entries) this.#appendOne(entry, generation);
     this.#parts.meter.metrics.appendEntryCount.increment(entries.length);
     return !this.#writer.isOverLimit;

@@ -151,7 +151,8 @@ export class SegmentWriter {
       return this.datasync();
     }
     // Allocates the blocks for the zeros now; otherwise each write into them would wait for that.
-    if (await this.#preallocate(file, sizeBytes)) await file.datasync();
+    const isAtEnd = this.#position + sizeBytes >= this.#fileBytes;
+    if (isAtEnd && (await this.#preallocate(file, sizeBytes))) await file.datasync();
     // A write-through syncs only its own bytes.
     assert(this.#durableBytes === this.#position, 'a synced write follows one that is not');
     await file.writeThrough(this.#padded(buffers, this.#position + sizeBytes), this.#position);
