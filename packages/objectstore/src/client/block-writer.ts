@@ -41,12 +41,13 @@ export class BlockWriter {
   ): Promise<{ readonly block: Block; readonly ref: BlockRef }> {
     const { blocks, settings, runtime, logger } = this.#deps;
     const path = settings.writePath === 'auto' ? undefined : settings.writePath;
+    const { packedBytes } = settings;
     const deadlineMs = runtime.clock.nowMs() + settings.retryTimeoutMs;
     let block: Block | undefined;
     for (let attempt = 0; ; attempt++) {
       block = await unlessAborted(allocate(block), signal);
       try {
-        return { block, ref: await blocks.writeBlock(block, data, { path, signal }) };
+        return { block, ref: await blocks.writeBlock(block, data, { path, packedBytes, signal }) };
       } catch (error) {
         signal?.throwIfAborted();
         if (!isStoreError(error) || isStoreError(error, 'Closed', 'InvalidArgument')) throw error;

@@ -25,6 +25,7 @@ export interface ClusterClientOptions {
   readonly timeoutMs?: number | undefined;
   readonly localNodeId?: string | undefined;
   readonly localReads?: BlockClientOptions['localReads'];
+  readonly localWrites?: BlockClientOptions['localWrites'];
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
   /** Called every ten seconds with the addresses of a service's members. */
@@ -48,7 +49,8 @@ export class ClusterClient {
   #timer: Timer | undefined;
 
   constructor(options: ClusterClientOptions) {
-    const { cluster, connections, tls, runtime, logger, timeoutMs, raft, localReads } = options;
+    const { cluster, connections, tls, runtime, logger, timeoutMs, raft } = options;
+    const local = { localReads: options.localReads, localWrites: options.localWrites };
     const common = { clusterId: cluster.id, connections, runtime, timeoutMs };
     this.clusterId = cluster.id;
     this.runtime = runtime;
@@ -56,7 +58,7 @@ export class ClusterClient {
     this.om = new LeaderClient({ ...common, service: 'om', members: cluster.om });
     this.scm = new LeaderClient({ ...common, service: 'scm', members: cluster.scm });
     this.ciphers = new UploadCiphers(this.om, runtime);
-    this.blocks = createBlockClient({ tls, runtime, logger, localReads, ...(raft && { raft }) });
+    this.blocks = createBlockClient({ tls, runtime, logger, ...local, ...(raft && { raft }) });
     const deps = { ...options, om: this.om, scm: this.scm, blocks: this.blocks };
     const reader = new DataReader(deps);
     const writer = new DataWriter(deps);

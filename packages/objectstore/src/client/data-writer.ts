@@ -15,13 +15,18 @@ export interface DataWriterDependencies extends BlockWriterDependencies {
 const SHORT_BLOCK_BYTES = 2 * 1024 * 1024;
 /** With more uploads than this, short blocks have half that size. */
 const MANY_UPLOADS = 32;
+/** A key of one block up to this size needs no open key. */
+const LEASED_BYTES = 8 * 1024 * 1024;
+/** A lease is in one container, so these stay few enough to spread over the pipelines. */
+const LARGE_LEASES = { first: 2, most: 32 };
 const ABORT_TIMEOUT_MS = 5000;
 
 /** Cuts a stream of bytes into blocks, and writes them. */
 export class DataWriter {
   readonly #deps: DataWriterDependencies;
   readonly #writer: BlockWriter;
-  readonly #leases: Leases;
+  readonly #smallLeases: Leases;
+  readonly #largeLeases: Leases;
   readonly #uploadDeps: UploadDependencies;
   readonly #aborts = new Set<Promise<unknown>>();
   #heldBytes = 0;
@@ -31,7 +36,8 @@ export class DataWriter {
   constructor(deps: DataWriterDependencies) {
     this.#deps = deps;
     this.#writer = new BlockWriter(deps);
-    this.#leases = new Leases(deps.om, deps.runtime.clock);
+    this.#smallLeases = new Leases(deps.om, deps.runtime.clock);
+    this.#largeLeases = new Leases(deps.om, deps.runtime.clock, LARGE_LEASES);
     this.#uploadDeps = {
       ...deps,
       writer: this.#writer,
@@ -75,8 +81,8 @@ export class DataWriter {
           }
         }
       }
-      if (upload === undefined && buffer.length <= SMALL_BLOCK_BYTES) {
-        return await this.#writeSmall(buffer, options);
+      if (upload === undefined && buffer.length <= LEASED_BYTES) {
+        return await this.#writeLeased(buffer, options);
       }
       return await (upload === undefined || buffer.length > 0 ? send() : upload).finish();
     } catch (error) {
@@ -99,11 +105,12 @@ export class DataWriter {
     await Promise.all(this.#aborts);
   }
 
-  async #writeSmall(buffer: BlockBuffer, options: WriteDataOptions): Promise<WrittenData> {
+  async #writeLeased(buffer: BlockBuffer, options: WriteDataOptions): Promise<WrittenData> {
     if (buffer.length === 0) return { size: 0, blocks: [] };
+    const leases = buffer.length <= SMALL_BLOCK_BYTES ? this.#smallLeases : this.#largeLeases;
     const { block, ref } = await this.#writer.write<LeasedBlock>(
       buffer.chunks,
-      (failed) => this.#leases.take(() => this.#writer.exclusions, failed),
+      (failed) => leases.take(() => this.#writer.exclusions, failed),
       options.signal,
     );
     options.onProgress?.(ref.length);

@@ -6,21 +6,27 @@ export interface LeasedBlock extends AllocatedBlock {
   readonly leaseId: number;
 }
 
-const FIRST_COUNT = 8;
-const MAX_COUNT = 512;
+/** The number of ids in a client's first lease, and in its largest. */
+export interface LeaseSizes {
+  readonly first: number;
+  readonly most: number;
+}
 
 /**
- * Hands out the block ids of small keys from a lease, so that they need no open key. A client that
+ * Hands out the block ids of keys with one block from a lease, so that they need no open key. A client that
  * uses up its leases takes larger ones.
  */
 export class Leases {
   readonly #om: OmClient;
   readonly #clock: Clock;
+  readonly #sizes: LeaseSizes;
   #current: { lease: BlockLease; used: number; startedMs: number } | undefined;
   #renewal: Promise<void> | undefined;
-  #count = FIRST_COUNT;
+  #count: number;
 
-  constructor(om: OmClient, clock: Clock) {
+  constructor(om: OmClient, clock: Clock, sizes: LeaseSizes = { first: 8, most: 512 }) {
+    this.#sizes = sizes;
+    this.#count = sizes.first;
     this.#om = om;
     this.#clock = clock;
   }
@@ -47,7 +53,7 @@ export class Leases {
     const { leaseId, containerId, pipeline, firstLocalId, count, validMs } = current.lease;
     const isUsedUp = current.used === count;
     if (isUsedUp || (!isFresh && this.#clock.nowMs() > current.startedMs + validMs / 2)) {
-      this.#count = isUsedUp ? Math.min(MAX_COUNT, count * 4) : FIRST_COUNT;
+      this.#count = isUsedUp ? Math.min(this.#sizes.most, count * 4) : this.#sizes.first;
       this.#current = undefined;
       return undefined;
     }

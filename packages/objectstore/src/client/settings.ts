@@ -1,4 +1,4 @@
-import { MAX_BLOCK_BYTES } from '../model/blocks.js';
+import { MAX_BLOCK_BYTES, MAX_PACKED_BYTES } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
 import { withDefaults } from '../rpc/options.js';
 
@@ -16,6 +16,8 @@ export interface TransferSettings {
   readonly retryTimeoutMs: number;
   /** How blocks reach the datanodes; `auto` chooses by size. */
   readonly writePath: 'auto' | 'raft' | 'stream';
+  /** Blocks up to this size are sent in one request, and share pack files. At most 4 MiB. */
+  readonly packedBytes?: number;
 }
 
 export const DEFAULT_TRANSFER_SETTINGS: TransferSettings = {
@@ -25,6 +27,7 @@ export const DEFAULT_TRANSFER_SETTINGS: TransferSettings = {
   downloadMemoryBytes: 128 * 1024 * 1024,
   retryTimeoutMs: 45_000,
   writePath: 'auto',
+  packedBytes: 2 * 1024 * 1024,
 };
 
 const MIN_BLOCK_BYTES = 64 * 1024;
@@ -32,7 +35,7 @@ const MIN_BLOCK_BYTES = 64 * 1024;
 /** Throws `InvalidConfiguration` for a value that is out of range. */
 export function transferSettingsOf(given?: Partial<TransferSettings>): TransferSettings {
   const settings = withDefaults('transfer', DEFAULT_TRANSFER_SETTINGS, given);
-  const { blockBytes, parallelBlocks, writePath } = settings;
+  const { blockBytes, parallelBlocks, writePath, packedBytes = 0 } = settings;
   const refuse = (rule: string): never => {
     throw new StoreError('InvalidConfiguration', `the setting transfer.${rule}`);
   };
@@ -43,6 +46,7 @@ export function transferSettingsOf(given?: Partial<TransferSettings>): TransferS
   ) {
     refuse(`blockBytes must be from ${MIN_BLOCK_BYTES} to ${MAX_BLOCK_BYTES}`);
   }
+  if (packedBytes > MAX_PACKED_BYTES) refuse(`packedBytes must be at most ${MAX_PACKED_BYTES}`);
   if (parallelBlocks < 1) refuse('parallelBlocks must be at least 1');
   if (!['auto', 'raft', 'stream'].includes(writePath)) refuse('writePath is auto, raft or stream');
   return settings;

@@ -43,6 +43,7 @@ import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
 import { INDEX_FORMAT } from './storage/rows.js';
 import { Store } from './storage/store.js';
 import { withRoutineRefusals } from './write/block-stream.js';
+import { LocalWrites } from './write/local-writes.js';
 import { Pipelines } from './write/pipelines.js';
 import type { LeaderMemory } from './write/state-machine.js';
 
@@ -68,6 +69,7 @@ const INBOUND_MEMORY_BYTES = 128 * 1024 * 1024;
 export class Datanode implements DatanodeRole {
   readonly raft: RaftServer;
   readonly reads: LocalReads;
+  readonly writes: LocalWrites;
   readonly backups: DiskBackups;
   readonly scrubber: Scrubber;
   readonly #balancer: DiskBalancer;
@@ -143,6 +145,7 @@ export class Datanode implements DatanodeRole {
     const service = { requests: new ReadRequests(environment, store), metrics, largeReads };
     this.#readServer = this.#createReadServer(service);
     this.reads = new LocalReads(service, environment, { ...node, timeoutMs: PEER_TIMEOUT_MS });
+    this.writes = new LocalWrites(shared, this.raft);
     this.#observe(registry, memory);
   }
 

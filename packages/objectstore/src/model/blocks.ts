@@ -6,8 +6,10 @@
 export const MAX_BLOCK_BYTES = 256 * 1024 * 1024;
 export const CHUNK_BYTES = 4 * 1024 * 1024;
 export const BYTES_PER_CHECKSUM = 16 * 1024;
-/** A block up to this size can be written in one request, and is stored in a pack file. */
+/** A block up to this size is read in one request, and any pipeline stores it in a pack file. */
 export const SMALL_BLOCK_BYTES = 256 * 1024;
+/** The largest block that a pipeline of level 2 takes in one request, for a pack file. */
+export const MAX_PACKED_BYTES = CHUNK_BYTES;
 
 /** A node. Its id is also its Raft peer id in every role. */
 export interface NodeRef {
@@ -22,6 +24,8 @@ export interface Pipeline {
   readonly members: readonly NodeRef[];
   /** The last known leader. */
   readonly leaderId?: string;
+  /** The level that all its members are known to have. Absent for 1. @internal */
+  readonly level?: number;
 }
 
 export interface BlockId {

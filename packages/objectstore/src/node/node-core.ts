@@ -267,6 +267,7 @@ export class NodeCore {
       raft: raftPropertiesFor('datanode', options),
       localNodeId: this.#record.id,
       localReads: (id) => (id === this.#record.id ? this.roles.datanode?.reads : undefined),
+      localWrites: () => this.roles.datanode?.writes,
       runtime,
       logger,
       onMembers: (service, members) => this.#noteMembers(service, members),

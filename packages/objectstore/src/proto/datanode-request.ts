@@ -1,3 +1,4 @@
+import type { MessagePool } from 'kontiki/internal';
 import type { Chunk } from '../model/checksums.js';
 import {
   readBlock,
@@ -199,12 +200,26 @@ export function decodeRequest(bytes: Uint8Array): DatanodeRequest {
   return request;
 }
 
-/** The content of a Raft request, or the header of a data stream. */
-export function frameRequest(request: DatanodeRequest, data: readonly Uint8Array[] = []): Buffer {
+/** The content of a Raft request, or the header of a data stream. With `pool`, it is lent. */
+export function frameRequest(
+  request: DatanodeRequest,
+  data: readonly Uint8Array[] = [],
+  pool?: Pick<MessagePool, 'lend'>,
+): Buffer {
   const header = encodeRequest(request);
   const prefix = Buffer.allocUnsafe(PREFIX_BYTES);
   prefix.writeUInt32BE(header.length);
-  return Buffer.concat([prefix, header, ...data]);
+  const parts = [prefix, header, ...data];
+  const lent = pool?.lend(parts.reduce((sum, part) => sum + part.length, 0));
+  if (lent === undefined) return Buffer.concat(parts);
+  const frame = asBuffer(lent);
+  let end = 0;
+  for (const part of parts) {
+    end += part.length;
+    // From shared memory, `copy` and `set` go byte by byte unless both sides are aligned.
+    if (part.length > 0) frame.fill(part, end - part.length, end);
+  }
+  return frame;
 }
 
 /** The inverse of `frameRequest`, as views. Throws `InvalidArgument`. */

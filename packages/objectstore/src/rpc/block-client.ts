@@ -25,6 +25,8 @@ export interface BlockClient {
     options?: {
       /** Default: the faster one for the size. */
       readonly path?: WritePath | undefined;
+      /** Up to this size it goes into a pack, if the pipeline's level allows. Default: 256 KiB. */
+      readonly packedBytes?: number | undefined;
       readonly signal?: AbortSignal | undefined;
     },
   ): Promise<BlockRef>;

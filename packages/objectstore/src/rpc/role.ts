@@ -3,6 +3,7 @@ import type { NodeRef } from '../model/blocks.js';
 import type { Finding } from '../model/findings.js';
 import type { ControlHandler } from './control-protocol.js';
 import type { ReadSource } from './datanode/read-connections.js';
+import type { WriteTarget } from './datanode/write-target.js';
 import type { StoreFileSystem } from './file-system.js';
 import type { ClusterDescription, ScrubStatus } from './node-api.js';
 import type { DiskReport } from './scm-api.js';
@@ -67,6 +68,7 @@ export interface DatanodeRole extends Role {
   readonly isRegistered: boolean;
   /** For clients in this process, which need not go through the read port. */
   readonly reads: ReadSource;
+  readonly writes: WriteTarget;
   /** From its start until it has the data that it should hold. */
   readonly isCatchingUp: boolean;
   /** The other members of its pipelines. */

@@ -28,7 +28,8 @@ export interface WritableContainer {
 export function describePipeline(view: ClusterView, pipeline: PipelineState): Pipeline {
   const { id, members } = pipeline.row;
   const leader = leaderOf(view, pipeline);
-  return leader === undefined ? { id, members } : { id, members, leaderId: leader.row.id };
+  const level = Math.min(...members.map((member) => view.nodes.get(member.id)?.level ?? 1));
+  return { id, members, ...(leader && { leaderId: leader.row.id }), ...(level > 1 && { level }) };
 }
 
 /** Excluded pipelines and nodes are avoided only while there are others. */

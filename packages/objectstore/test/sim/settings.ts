@@ -8,11 +8,14 @@ export const DAY_MS = 3000;
 export const TRIM_DELAY_MS = 800;
 export const CALL_TIMEOUT_MS = 4000;
 
+/** Above the first release's limit for packs. A key between this and a full block is leased. */
+const PACKED_BYTES = 258.5 * 1024;
 /** Above the largest block that goes into a pack, so that full blocks get files of their own. */
 const BLOCK_BYTES = 260 * 1024;
 
 export const transferSettings = (isStreamed: boolean): Partial<TransferSettings> => ({
   blockBytes: BLOCK_BYTES,
+  packedBytes: PACKED_BYTES,
   retryTimeoutMs: CALL_TIMEOUT_MS,
   writePath: isStreamed ? 'stream' : 'auto',
 });

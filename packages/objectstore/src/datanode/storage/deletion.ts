@@ -13,6 +13,7 @@ import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
 const LIVE_RATIO = 0.5;
 /** The blocks that compaction moves at a time. */
 const MOVE_BATCH = 64;
+const MOVE_BATCH_BYTES = 16 * 1024 * 1024;
 
 export interface Deletion {
   readonly sequence: number;
@@ -148,7 +149,9 @@ async function moveBlocks(
     const blocks = page.filter(({ record }) => record?.[0] === pack);
     while (blocks.length > 0) {
       environment.signal.throwIfAborted();
-      await allFinished(blocks.splice(0, MOVE_BATCH).map(move));
+      const largest = Math.max(...blocks.slice(0, MOVE_BATCH).map(({ length }) => length));
+      const count = Math.min(MOVE_BATCH, Math.ceil(MOVE_BATCH_BYTES / largest));
+      await allFinished(blocks.splice(0, count).map(move));
     }
     if ((page.at(-1)?.localId ?? 0) >= maxLocalId) break;
   }

@@ -1,6 +1,6 @@
 /** What a pipeline's leader checks before it logs a write. */
 import { StateMachineException } from 'kontiki';
-import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { MAX_BLOCK_BYTES, MAX_PACKED_BYTES } from '../../model/blocks.js';
 import {
   ChecksumType,
   type Chunk,
@@ -71,8 +71,8 @@ export function checkWrite(request: DatanodeRequest, data: Uint8Array): void {
   if (isCommit) return;
   if (chunk === undefined) throw refusal('the request has no chunk');
   checkChunk(chunk);
-  if (command === Command.PutSmallFile && chunk.length > SMALL_BLOCK_BYTES) {
-    throw refusal(`PutSmallFile takes at most ${SMALL_BLOCK_BYTES} bytes: use WriteChunk`);
+  if (command === Command.PutSmallFile && chunk.length > MAX_PACKED_BYTES) {
+    throw refusal(`PutSmallFile takes at most ${MAX_PACKED_BYTES} bytes: use WriteChunk`);
   }
   if (!matchesChunk(chunk, data)) {
     throw refusal(`a chunk of ${nameOf(request)} does not match its length or checksums`);

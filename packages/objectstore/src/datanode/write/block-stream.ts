@@ -14,7 +14,7 @@ import { checkIds, notOpen, refusal, writableContainer } from './admission.js';
 const MAX_TRAILER_BYTES = 1024 * 1024 + 4;
 
 /** Writes a data stream to a block's file. Only a PutBlock through Raft commits the bytes. */
-class BlockSink implements DataStreamSink {
+export class BlockSink implements DataStreamSink {
   readonly #environment: Environment;
   readonly #store: Store;
   readonly #container: Container;
@@ -70,6 +70,8 @@ class BlockSink implements DataStreamSink {
     const localId = this.#localId;
     const isCurrent = container.openBlocks.get(localId) === this.#block;
     if (!isCurrent || !this.#block.endStream(this.#stream)) return;
+    // A repair may have put the block there since. Otherwise the container's sweep removes the file.
+    if (container.row.state !== 'open') return;
     await this.#block.remove();
     if (this.#block.heldEnd === 0 && this.#block.logged === undefined) {
       container.openBlocks.delete(localId);
@@ -105,7 +107,7 @@ export async function openBlockStream(
   store: Store,
   pipelineId: string,
   header: Uint8Array,
-): Promise<DataStreamSink> {
+): Promise<BlockSink> {
   const request = parseStreamHeader(header);
   const { localId } = request;
   const container = writableContainer(store, pipelineId, request);

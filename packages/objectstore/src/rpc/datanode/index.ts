@@ -1,4 +1,5 @@
 import { type Logger, RaftClient, RaftProperties, type Timer, type TlsOptions } from 'kontiki';
+import { MessagePool } from 'kontiki/internal';
 import {
   type AllocatedBlock,
   type BlockId,
@@ -17,6 +18,7 @@ import { PipelineWriter } from './pipeline-writer.js';
 import { ReadConnections, type ReadSource } from './read-connections.js';
 import { listPage, readBlock } from './reads.js';
 import { SharedTransport } from './shared-transport.js';
+import type { WriteTarget } from './write-target.js';
 
 export interface BlockClientSettings {
   /** How long a pipeline may answer nothing before its writes fail. It covers an election. */
@@ -48,6 +50,8 @@ export interface BlockClientOptions {
   readonly settings?: Partial<BlockClientSettings>;
   /** The read service of a datanode, if it runs in this process. */
   readonly localReads?: ((nodeId: string) => ReadSource | undefined) | undefined;
+  /** The datanode of this process, if there is one. */
+  readonly localWrites?: (() => WriteTarget | undefined) | undefined;
 }
 
 const RAFT_DEFAULTS: Readonly<Record<string, string>> = {
@@ -66,6 +70,7 @@ class DatanodeClient implements BlockClient {
   readonly #properties: RaftProperties;
   readonly #transport: SharedTransport;
   readonly #reads: ReadConnections;
+  readonly #frames: MessagePool;
   readonly #writers = new Map<string, PipelineWriter>();
   readonly #stalled = new Map<string, { readonly untilMs: number; readonly error: StoreError }>();
   readonly #closing = new Set<Promise<void>>();
@@ -81,6 +86,7 @@ class DatanodeClient implements BlockClient {
     for (const [name, text] of Object.entries(RAFT_DEFAULTS)) {
       this.#properties.setIfUnset(name, text);
     }
+    this.#frames = new MessagePool(runtime.timers);
     this.#tls = tls;
     this.#transport = new SharedTransport(runtime);
     this.#reads = new ReadConnections({ tls, runtime, timeoutMs: this.#settings.readTimeoutMs });
@@ -89,7 +95,11 @@ class DatanodeClient implements BlockClient {
   async writeBlock(
     block: AllocatedBlock,
     data: readonly Uint8Array[],
-    { path, signal }: NonNullable<Parameters<BlockClient['writeBlock']>[2]> = {},
+    {
+      path,
+      packedBytes = SMALL_BLOCK_BYTES,
+      signal,
+    }: NonNullable<Parameters<BlockClient['writeBlock']>[2]> = {},
   ): Promise<BlockRef> {
     signal?.throwIfAborted();
     const length = data.reduce((sum, part) => sum + part.length, 0);
@@ -97,7 +107,9 @@ class DatanodeClient implements BlockClient {
       throw new StoreError('LimitExceeded', `a block holds at most ${MAX_BLOCK_BYTES} bytes`);
     }
     const write = { id: block, data, length, signal };
-    return await this.#writerOf(block.pipeline).write(write, pathFor(length, path));
+    const { level = 1 } = block.pipeline;
+    const mostPacked = level >= 2 ? packedBytes : Math.min(packedBytes, SMALL_BLOCK_BYTES);
+    return await this.#writerOf(block.pipeline).write(write, pathFor(length, path, mostPacked));
   }
 
   readBlock(
@@ -146,7 +158,7 @@ class DatanodeClient implements BlockClient {
     const known = this.#writers.get(id);
     if (known !== undefined) return known;
     if (this.#isClosed) throw new StoreError('Closed', 'the client is closed');
-    const { runtime, logger } = this.#options;
+    const { runtime, logger, localWrites } = this.#options;
     const { writeTimeoutMs: timeoutMs, stalledPipelineMs, maxPipelines } = this.#settings;
     const stalled = this.#stalled.get(id);
     if (stalled !== undefined && runtime.clock.nowMs() < stalled.untilMs) throw stalled.error;
@@ -165,7 +177,16 @@ class DatanodeClient implements BlockClient {
       if (error !== undefined) this.#stalled.set(id, { untilMs, error });
       this.#release(id, writer);
     };
-    const writer = new PipelineWriter({ pipeline, client, runtime, logger, timeoutMs, onBroken });
+    const writer = new PipelineWriter({
+      pipeline,
+      client,
+      runtime,
+      logger,
+      timeoutMs,
+      localWrites,
+      frames: this.#frames,
+      onBroken,
+    });
     this.#writers.set(id, writer);
     this.#scheduleSweep();
     return writer;
@@ -197,10 +218,14 @@ class DatanodeClient implements BlockClient {
   }
 }
 
-function pathFor(length: number, wanted: WritePath | undefined): WritePath | 'small' {
+function pathFor(
+  length: number,
+  wanted: WritePath | undefined,
+  packedBytes: number,
+): WritePath | 'small' {
   if (length === 0) return 'raft';
   if (wanted === 'stream') return wanted;
-  if (length <= SMALL_BLOCK_BYTES) return 'small';
+  if (length <= packedBytes) return 'small';
   return wanted ?? (length <= RAFT_PATH_BYTES ? 'raft' : 'stream');
 }
 

@@ -3,10 +3,12 @@ import {
   type RaftClient,
   type RaftClientReply,
   RaftException,
+  RaftGroupId,
   RoutingTable,
   type Runtime,
   StateMachineException,
 } from 'kontiki';
+import { loanOf, type MessagePool } from 'kontiki/internal';
 import { type BlockId, type BlockRef, CHUNK_BYTES, type Pipeline } from '../../model/blocks.js';
 import { type Chunk, digestOf, RunningChecksums } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
@@ -19,7 +21,9 @@ import {
   Result,
 } from '../../proto/datanode-types.js';
 import type { WritePath } from '../block-client.js';
+import { unlessAborted } from '../time.js';
 import { Watchdog } from './watchdog.js';
+import type { LocalStream, WriteTarget } from './write-target.js';
 
 export interface PipelineWriterOptions {
   readonly pipeline: Pipeline;
@@ -28,6 +32,8 @@ export interface PipelineWriterOptions {
   readonly logger: Logger;
   /** How long the pipeline may answer nothing. */
   readonly timeoutMs: number;
+  readonly frames?: Pick<MessagePool, 'lend'>;
+  readonly localWrites?: (() => WriteTarget | undefined) | undefined;
   /** The writer is of no further use, and its owner must close it. */
   onBroken(stall: StoreError | undefined): void;
 }
@@ -40,8 +46,14 @@ export interface BlockWrite {
   readonly signal: AbortSignal | undefined;
 }
 
+/** Whether a request must reach the leader after those that the Raft client has sent before it. */
+type Order = 'in order' | 'alone';
+
 /** Larger packets save little more, and a server holds one for each connection. */
 const PACKET_BYTES = 2 * 1024 * 1024;
+/** The least that bypasses the page cache, and the size of the buffers of an S3 upload. */
+const LOCAL_WRITE_BYTES = 512 * 1024;
+const POOLED_BYTES = 32 * 1024;
 const WRITE_CHUNK_BYTES = 1024 * 1024;
 /** WriteChunk requests of one block in flight. */
 const CHUNK_WINDOW = 8;
@@ -72,11 +84,20 @@ function chunkAt(running: RunningChecksums, offset: number, size: number): Chunk
   return running.chunk(offset, Math.min(size, running.length - offset)) as Chunk;
 }
 
+const isNotOpen = (error: unknown): boolean =>
+  error instanceof StateMachineException && error.causeClass === CONTAINER_NOT_OPEN_CLASS;
+
+const closed = (): Error => new Error('its client is closed');
+
 /** Writes blocks to one pipeline. */
 export class PipelineWriter {
   readonly client: RaftClient;
   readonly watchdog: Watchdog;
   readonly #options: PipelineWriterOptions;
+  readonly #groupId: RaftGroupId;
+  /** Each ends a wait for this process's datanode. */
+  readonly #localWaits = new Set<(error: Error) => void>();
+  #isClosed = false;
   #stall: StoreError | undefined;
   /**
    * A data stream needs every member, and Raft only a majority. So after a stream has failed, all
@@ -87,6 +108,7 @@ export class PipelineWriter {
   constructor(options: PipelineWriterOptions) {
     this.#options = options;
     this.client = options.client;
+    this.#groupId = RaftGroupId.parse(options.pipeline.id);
     this.watchdog = new Watchdog(options.runtime, options.timeoutMs, () => {
       this.#stall = this.#unavailable(`no reply within ${options.timeoutMs} ms`);
       options.onBroken(this.#stall);
@@ -101,7 +123,7 @@ export class PipelineWriter {
       const streamed = mayStream ? await this.#stream(write) : undefined;
       return await (streamed === undefined
         ? this.#writeChunks(write)
-        : this.#putBlock(write, streamed));
+        : this.#putBlock(write, streamed, 'alone'));
     } catch (error) {
       write.signal?.throwIfAborted();
       throw this.#translate(error);
@@ -112,6 +134,8 @@ export class PipelineWriter {
 
   close(): Promise<void> {
     this.watchdog.cancel();
+    this.#isClosed = true;
+    for (const end of this.#localWaits) end(closed());
     return this.client.close();
   }
 
@@ -121,7 +145,9 @@ export class PipelineWriter {
     const request = createRequest(Command.PutSmallFile, write.id.containerId, write.id.localId);
     request.chunk = chunkAt(running, 0, write.length);
     request.chunks = [request.chunk];
-    return this.#send(frameRequest(request, write.data), write, digestOf(request.chunks));
+    const pool = write.length >= POOLED_BYTES ? this.#options.frames : undefined;
+    const frame = frameRequest(request, write.data, pool);
+    return this.#send(frame, write, digestOf(request.chunks), 'alone');
   }
 
   async #writeChunks(write: BlockWrite): Promise<BlockRef> {
@@ -134,72 +160,121 @@ export class PipelineWriter {
       const request = createRequest(Command.WriteChunk, write.id.containerId, write.id.localId);
       request.chunk = chunkAt(running, chunks.length * WRITE_CHUNK_BYTES, WRITE_CHUNK_BYTES);
       chunks.push(request.chunk);
-      const reply = this.#send(frameRequest(request, piece), write, 0);
+      const reply = this.#send(frameRequest(request, piece), write, 0, 'in order');
       // The first failure ends the write; those after it are its consequences.
       reply.catch(() => undefined);
       sent.push(reply);
     }
-    const committed = this.#putBlock(write, chunks);
+    const committed = this.#putBlock(write, chunks, 'in order');
     await Promise.all([...sent, committed]);
     return committed;
   }
 
-  /** Sends the bytes down a chain of all members. Undefined if that failed. */
-  async #stream({ id, data, length, signal }: BlockWrite): Promise<Chunk[] | undefined> {
+  /** Sends the bytes to all members. Undefined if that failed. */
+  async #stream(write: BlockWrite): Promise<Chunk[] | undefined> {
     const { pipeline, runtime, logger } = this.#options;
-    const { leaderId } = this.client;
-    const others = pipeline.members.map((member) => member.id).filter((one) => one !== leaderId);
+    const { id, length, signal } = write;
     const header = frameRequest(createRequest(Command.StreamInit, id.containerId, id.localId));
+    const local = this.#options.localWrites?.();
+    const remote = pipeline.members
+      .map((member) => member.id)
+      .filter((one) => one !== local?.nodeId);
+    // A stream to a single member has no routing table, and would be passed on to all others.
+    const opening = remote.length === 1 ? undefined : local?.openStream(this.#groupId, header);
+    const chain = opening === undefined ? pipeline.members.map((member) => member.id) : remote;
+    const running = new RunningChecksums();
+    const sends = [
+      opening && this.#untilClosed(this.#streamLocally(opening, write)),
+      chain.length > 0 && this.#streamDown(chain, header, write, running),
+    ];
+    if (chain.length === 0) for (const part of write.data) running.add(part);
+    // The data is in use until both have ended.
+    const failed = (await Promise.allSettled(sends)).find((one) => one.status === 'rejected');
+    if (failed === undefined) {
+      return Array.from({ length: Math.ceil(length / CHUNK_BYTES) }, (_, n) =>
+        chunkAt(running, n * CHUNK_BYTES, CHUNK_BYTES),
+      );
+    }
+    signal?.throwIfAborted();
+    const error: unknown = failed.reason;
+    logger.log('debug', `a data stream to pipeline ${pipeline.id} failed: ${messageOf(error)}`);
+    // A member that refuses a stream for its container's sake works.
+    const text = error instanceof RaftException ? error.wireMessage : '';
+    if (!isNotOpen(error) && !text.includes(CONTAINER_NOT_OPEN_CLASS)) {
+      this.#streamPause = { untilMs: runtime.clock.nowMs() + STREAM_PAUSE_MS, index: undefined };
+    }
+    return undefined;
+  }
+
+  async #streamLocally(opening: Promise<LocalStream>, { data, signal }: BlockWrite): Promise<void> {
+    const stream = await opening;
+    try {
+      for (const piece of piecesOf(data, LOCAL_WRITE_BYTES)) {
+        signal?.throwIfAborted();
+        if (this.#isClosed) throw closed();
+        await stream.write(piece);
+        this.watchdog.progress();
+      }
+    } catch (error) {
+      stream.abandon();
+      throw error;
+    }
+    stream.close();
+  }
+
+  /** Sends the bytes down a chain of members, which begins with the leader if it has that. */
+  async #streamDown(
+    members: readonly string[],
+    header: Uint8Array,
+    { data, signal }: BlockWrite,
+    running: RunningChecksums,
+  ): Promise<void> {
+    const { leaderId } = this.client;
+    const chain = members.toSorted((a, b) => Number(b === leaderId) - Number(a === leaderId));
     const output = this.client.dataStream().stream(header, {
-      ...(others.length > 0 && { routingTable: RoutingTable.chain([leaderId, ...others]) }),
+      ...(chain.length > 1 && { routingTable: RoutingTable.chain(chain) }),
       ...(signal !== undefined && { signal }),
       packetBytes: PACKET_BYTES,
       // PutBlock makes the bytes durable, and commits them.
       sync: false,
       commit: false,
     });
-    const running = new RunningChecksums();
     // `close` reports the error.
     output.on('error', () => undefined);
-    try {
-      for (const piece of piecesOf(data, PACKET_BYTES)) {
-        if (output.destroyed) break;
-        const written = new Promise((done) => {
-          output.cork();
-          for (const part of piece) output.write(part, part === piece.at(-1) ? done : undefined);
-          output.uncork();
-        });
-        for (const part of piece) running.add(part);
-        await written;
-        if (!output.destroyed) this.watchdog.progress();
-      }
-      await output.close();
-      this.watchdog.progress();
-    } catch (error) {
-      signal?.throwIfAborted();
-      logger.log('debug', `a data stream to pipeline ${pipeline.id} failed: ${messageOf(error)}`);
-      // A member that refuses a stream for its container's sake works.
-      const text = error instanceof RaftException ? error.wireMessage : '';
-      if (!text.includes(CONTAINER_NOT_OPEN_CLASS)) {
-        this.#streamPause = { untilMs: runtime.clock.nowMs() + STREAM_PAUSE_MS, index: undefined };
-      }
-      return undefined;
+    for (const piece of piecesOf(data, PACKET_BYTES)) {
+      if (output.destroyed) break;
+      const written = new Promise((done) => {
+        output.cork();
+        for (const part of piece) output.write(part, part === piece.at(-1) ? done : undefined);
+        output.uncork();
+      });
+      for (const part of piece) running.add(part);
+      await written;
+      if (!output.destroyed) this.watchdog.progress();
     }
-    return Array.from({ length: Math.ceil(length / CHUNK_BYTES) }, (_, n) =>
-      chunkAt(running, n * CHUNK_BYTES, CHUNK_BYTES),
-    );
+    await output.close();
+    this.watchdog.progress();
   }
 
-  #putBlock(write: BlockWrite, chunks: Chunk[]): Promise<BlockRef> {
+  #putBlock(write: BlockWrite, chunks: Chunk[], order: Order): Promise<BlockRef> {
     const request = createRequest(Command.PutBlock, write.id.containerId, write.id.localId);
     request.chunks = chunks;
     request.isLast = true;
-    return this.#send(frameRequest(request), write, digestOf(chunks));
+    return this.#send(frameRequest(request), write, digestOf(chunks), order);
   }
 
-  async #send(message: Uint8Array, write: BlockWrite, digest: number): Promise<BlockRef> {
+  async #send(
+    message: Uint8Array,
+    write: BlockWrite,
+    digest: number,
+    order: Order,
+  ): Promise<BlockRef> {
     const { id, length, signal } = write;
-    const reply = await this.client.async().send(message, signal && { signal });
+    const local = order === 'alone' ? this.#submitLocally(message, signal) : undefined;
+    let reply = local && (await local);
+    // A connection may still hold a message whose request was answered, so it keeps the buffer.
+    if (reply === undefined) reply = await this.client.async().send(message, signal && { signal });
+    else loanOf(message)?.release();
     this.watchdog.progress();
     if (this.#streamPause !== undefined) this.#resumeStreams(this.#streamPause, reply);
     const response = decodeResponse(reply.message ?? new Uint8Array(0));
@@ -208,6 +283,33 @@ export class PipelineWriter {
     }
     const commitSequenceId = response.committed?.commitSequenceId ?? 0;
     return { containerId: id.containerId, localId: id.localId, length, commitSequenceId, digest };
+  }
+
+  /**
+   * Undefined, at once or in the end, unless this process leads the pipeline and has decided on the
+   * request. The Raft client then repeats it, which does no harm, and waits out what went wrong.
+   */
+  #submitLocally(message: Uint8Array, signal: AbortSignal | undefined) {
+    const submitted = this.#options.localWrites?.()?.submit(this.#groupId, message);
+    const judge = (error: unknown): undefined => {
+      if (error instanceof StateMachineException) throw error;
+      const text = `a write to pipeline ${this.#options.pipeline.id} is repeated`;
+      this.#options.logger.log('debug', `${text}: ${messageOf(error)}`);
+    };
+    const decided = submitted?.then(
+      (reply) => (reply.exception ? judge(reply.exception) : reply),
+      judge,
+    );
+    return decided && unlessAborted(this.#untilClosed(decided), signal);
+  }
+
+  /** A local disk may hang, and its caller must move on as it would from a silent connection. */
+  #untilClosed<Result>(work: Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      if (this.#isClosed) reject(closed());
+      this.#localWaits.add(reject);
+      void work.then(resolve, reject).then(() => this.#localWaits.delete(reject));
+    });
   }
 
   #resumeStreams(
@@ -225,7 +327,7 @@ export class PipelineWriter {
     if (isStoreError(error, 'ContainerClosed')) return error;
     if (error instanceof StateMachineException) {
       this.watchdog.progress();
-      return error.causeClass === CONTAINER_NOT_OPEN_CLASS
+      return isNotOpen(error)
         ? new StoreError('ContainerClosed', error.causeMessage)
         : this.#unavailable(error.causeMessage, error);
     }

@@ -1,0 +1,90 @@
+import {
+  ClientId,
+  type RaftClientReply,
+  type RaftGroupId,
+  type RaftServer,
+  ReplicationLevel,
+  type RequestType,
+} from 'kontiki';
+import type { LocalStream, WriteTarget } from '../../rpc/datanode/write-target.js';
+import type { Environment } from '../environment.js';
+import type { Tasks } from '../limits.js';
+import type { Store } from '../storage/store.js';
+import { type BlockSink, openBlockStream } from './block-stream.js';
+
+const WRITE: RequestType = { kind: 'write', replication: ReplicationLevel.MAJORITY };
+
+export interface LocalWritesDependencies {
+  readonly environment: Environment;
+  readonly store: Store;
+  readonly tasks: Tasks;
+}
+
+/**
+ * The write ports for a client in the datanode's own process. Its requests pass the same checks,
+ * and become durable by the same steps, as those that come through a socket.
+ */
+export class LocalWrites implements WriteTarget {
+  readonly #deps: LocalWritesDependencies;
+  readonly #server: RaftServer;
+  readonly #clientId: ClientId;
+  #lastCallId = 0;
+
+  constructor(dependencies: LocalWritesDependencies, server: RaftServer) {
+    this.#deps = dependencies;
+    this.#server = server;
+    this.#clientId = ClientId.of(dependencies.environment.runtime.random.bytes(16));
+  }
+
+  get nodeId(): string {
+    return this.#server.id;
+  }
+
+  submit(groupId: RaftGroupId, message: Uint8Array): Promise<RaftClientReply> | undefined {
+    if (this.#server.findDivision(groupId)?.isLeaderReady !== true) return undefined;
+    return this.#server.submit({
+      clientId: this.#clientId,
+      serverId: this.#server.id,
+      groupId,
+      callId: ++this.#lastCallId,
+      toLeader: true,
+      timeoutMs: 0,
+      type: WRITE,
+      message,
+      repliedCallIds: [],
+      slidingWindowEntry: undefined,
+      routingTable: undefined,
+      spanContext: undefined,
+    });
+  }
+
+  openStream(groupId: RaftGroupId, header: Uint8Array): Promise<LocalStream> | undefined {
+    const { environment, store } = this.#deps;
+    if (environment.signal.aborted || this.#server.findDivision(groupId) === undefined) {
+      return undefined;
+    }
+    const opening = openBlockStream(environment, store, groupId.uuid, header);
+    return opening.then((sink) => this.#streamOf(sink));
+  }
+
+  #streamOf(sink: Pick<BlockSink, 'writev' | 'cleanUp'>): LocalStream {
+    const { environment, tasks } = this.#deps;
+    const { runtime, signal } = environment;
+    const cleanUp = (): void => {
+      if (!signal.aborted) tasks.add('end a stream', sink.cleanUp());
+    };
+    let offset = 0;
+    return {
+      async write(parts) {
+        signal.throwIfAborted();
+        await sink.writev(parts, offset);
+        for (const part of parts) offset += part.length;
+      },
+      abandon: cleanUp,
+      close: () => {
+        const timeoutMs = this.#server.properties.get('kontiki.datastream.server.link.timeout');
+        runtime.timers.schedule(timeoutMs, cleanUp, true);
+      },
+    };
+  }
+}

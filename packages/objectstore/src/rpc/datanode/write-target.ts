@@ -1,0 +1,20 @@
+import type { RaftClientReply, RaftGroupId } from 'kontiki';
+
+/** The bytes of one block, on their way into its file on this process's datanode. */
+export interface LocalStream {
+  /** Appends bytes, which are in use until the promise settles. */
+  write(parts: readonly Uint8Array[]): Promise<void>;
+  /** Keeps the bytes for a PutBlock. They are removed if none comes. */
+  close(): void;
+  /** Removes the bytes, unless a log entry refers to them. */
+  abandon(): void;
+}
+
+/** The datanode of this process, which is written to without a socket. */
+export interface WriteTarget {
+  readonly nodeId: string;
+  /** Undefined unless it leads the pipeline. */
+  submit(groupId: RaftGroupId, message: Uint8Array): Promise<RaftClientReply> | undefined;
+  /** Undefined unless it runs a member of the pipeline. `header` is a StreamInit. */
+  openStream(groupId: RaftGroupId, header: Uint8Array): Promise<LocalStream> | undefined;
+}
