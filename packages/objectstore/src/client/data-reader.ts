@@ -1,6 +1,7 @@
 import type { Logger, Runtime } from 'kontiki';
 import type { BlockRef, NodeRef } from '../model/blocks.js';
 import { isStoreError, StoreError } from '../model/errors.js';
+import { bytesOfInline } from '../model/inline.js';
 import type { BlockClient } from '../rpc/block-client.js';
 import type { ScmClient } from '../rpc/scm-api.js';
 import { backoffMs, sleep } from '../rpc/time.js';
@@ -106,6 +107,7 @@ export class DataReader {
     const { blocks, settings, runtime } = this.#deps;
     const { block, end } = slice;
     let { start } = slice;
+    if (block.inline !== undefined) return yield bytesOfInline(block.inline).subarray(start, end);
     let deadlineMs: number | undefined;
     let corruptRounds = 0;
     for (let round = 0; ; round++) {

@@ -411,7 +411,8 @@ export class ObjectStore implements AsyncDisposable {
         yield chunk;
       }
     }
-    return { info, chunks: counted() };
+    const blocks = info.blocks.filter(({ inline }) => inline === undefined);
+    return { info: { ...info, blocks }, chunks: counted() };
   }
 
   #getKey(

@@ -158,7 +158,8 @@ export class Objects {
   async locate(name: ObjectName): Promise<ObjectPlacement> {
     const { scm } = this.#cluster;
     const bytesIn = new Map<number, number>();
-    for (const { containerId, length } of (await this.#find('GetObjectTagging', name)).blocks) {
+    const { blocks } = await this.#find('GetObjectTagging', name);
+    for (const { containerId, length } of blocks.filter(({ inline }) => inline === undefined)) {
       bytesIn.set(containerId, (bytesIn.get(containerId) ?? 0) + length);
     }
     const { nodes } = await scm.call('getStatus', {});

@@ -105,6 +105,10 @@ export class ReplicatedService<CommandApi, QueryApi> {
     return this.#member.members;
   }
 
+  get voters(): readonly NodeRef[] {
+    return this.#member.roster.voters;
+  }
+
   async start(): Promise<void> {
     const { fileSystem, directory } = this.#context;
     const roots = this.raft.properties.get('raft.server.storage.dir');

@@ -49,6 +49,8 @@ export interface BlockRef extends BlockId {
    * that Ozone's clients or the first release wrote.
    */
   readonly digest?: number;
+  /** In place of a block: the bytes of a new object that are still in the OM. @internal */
+  readonly inline?: { readonly base64: string; readonly digest: number };
 }
 
 /** What a writer has failed on, and does not want again. */

@@ -70,6 +70,7 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
       ...keys,
       isMasterKeyLost: options.masterKeyLost,
       scm: client.scm,
+      access: client,
       settings,
       postJson,
     }),

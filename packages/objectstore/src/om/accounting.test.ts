@@ -155,7 +155,11 @@ async function deleteEverything(world: World): Promise<void> {
     rows.push(...page.map(([key]) => key).filter((key) => !key.startsWith('_')));
   }
   await records.close();
-  assert.deepEqual(rows, ['count/']);
+  // The revision is a counter too, which exists once a bucket was changed.
+  assert.deepEqual(
+    rows.filter((key) => key !== 'revision/'),
+    ['count/'],
+  );
 }
 
 test('every block is used or deleted, never both, and deleting all leaves no row', async () => {

@@ -14,6 +14,7 @@ import { bucketCommands, bucketQueries } from './methods/buckets.js';
 import { deletionCommand } from './methods/deletion.js';
 import { directoryCommands, directoryQueries } from './methods/directories.js';
 import { eventCommands, eventQueries } from './methods/events.js';
+import { inlineCommands } from './methods/inline.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
 import { keyCommands } from './methods/keys.js';
 import { listingQueries } from './methods/listing.js';
@@ -36,6 +37,8 @@ export interface OmDefinitionOptions {
   readonly keyring?: Keyring;
   /** Is asked on the leader. Default: never. */
   readonly isTimeInDoubt?: () => boolean;
+  /** Is asked on the leader: `accepted`, or why it takes no inline bytes. Default: it takes none. */
+  readonly admitInline?: () => string;
 }
 
 /** The OM's state machine, with its internal commands. */
@@ -53,7 +56,8 @@ export function omDefinition(
       ...volumeCommands,
       ...bucketCommands,
       ...allocationCommands(new BlockAllocator(scm, runtime.clock, settings), settings),
-      ...keyCommands(keyring),
+      ...keyCommands(keyring, options.admitInline ?? (() => 'no-pipeline')),
+      ...inlineCommands,
       deleteKeys: deletionCommand(noteClock),
       setLock: lockCommand(noteClock),
       ...eventCommands(keyring),

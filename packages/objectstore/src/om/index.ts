@@ -3,11 +3,13 @@ import { unknownMethod } from '../db/executor.js';
 import { ReplicatedService, type ServiceContext } from '../db/replicated-service.js';
 import { isStoreError } from '../model/errors.js';
 import type { MasterKey } from '../model/master-keys.js';
-import type { OmClock, OmCommands, OmQueries } from '../rpc/om-api.js';
+import type { ControlRequest } from '../rpc/control-protocol.js';
+import type { OmClock, OmCommands, OmQueries, ReadOptions } from '../rpc/om-api.js';
 import type { ServiceRole } from '../rpc/role.js';
 import type { ScmClient } from '../rpc/scm-api.js';
 import type { ResultOf } from '../rpc/service.js';
 import { omDefinition } from './definition.js';
+import { type BlockAccess, readWithBlocks } from './inline-moves.js';
 import type { ClusterTime } from './leader/cluster-time.js';
 import type { PostJson } from './leader/event-delivery.js';
 import { OmLeader } from './leader/om-leader.js';
@@ -33,6 +35,8 @@ export interface OmContext extends ServiceContext {
   readonly isMasterKeyLost?: boolean | undefined;
   /** Without it, the events of webhooks wait. */
   readonly postJson?: PostJson | undefined;
+  /** Moves inline bytes to blocks. Without it, this member takes none. */
+  readonly access?: BlockAccess | undefined;
 }
 
 type OmService = ReplicatedService<OmCommands & InternalCommands, OmQueries>;
@@ -44,8 +48,9 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   const keyring = new Keyring(context.masterKeys ?? [], runtime.random);
   let leader: OmLeader | undefined;
   const isTimeInDoubt = (): boolean => leader?.time.doubt() !== undefined;
+  const admitInline = (): string => leader?.inline?.admit() ?? 'no-pipeline';
   const service: OmService = new ReplicatedService(
-    omDefinition({ scm, runtime, settings, keyring, isTimeInDoubt }),
+    omDefinition({ scm, runtime, settings, keyring, isTimeInDoubt, admitInline }),
     context,
     (leadership) => {
       leader = new OmLeader({ context, service, leadership, settings, keyring, counters });
@@ -86,6 +91,9 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     handle(request) {
       if (WITHOUT_LOG.has(request.method)) return handleWithoutLog(request.method);
       if (request.method !== 'probeMember') counters.requests.increment();
+      if (context.access !== undefined && needsBlocks(request)) {
+        return readWithBlocks(context.access, () => service.handle(request));
+      }
       return Object.hasOwn(internalCommands, request.method)
         ? Promise.reject(unknownMethod('om', request.method))
         : service.handle(request);
@@ -96,6 +104,14 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
 }
 
 const WITHOUT_LOG = new Set(['getTime', 'acceptClock', 'describeMasterKeys', 'prepareEncryption']);
+
+const KEY_READS = new Set(['getKey', 'lookup', 'listDirectory']);
+
+/** Whether the caller reads keys, and does not know of inline bytes. */
+function needsBlocks({ method, args }: ControlRequest): boolean {
+  const { withBlocks, knownLevel } = (args ?? {}) as ReadOptions;
+  return withBlocks === true && !knownLevel && KEY_READS.has(method);
+}
 
 function describeTime(time: ClusterTime, settings: OmSettings): ResultOf<OmClock, 'getTime'> {
   const doubt = time.doubt();

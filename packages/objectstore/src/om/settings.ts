@@ -34,9 +34,13 @@ export interface OmSettings {
   readonly digestIntervalMs?: number;
   /** How often the metadata is backed up to the disks of the datanodes; 0 turns that off. */
   readonly backupIntervalMs?: number;
+  /** How long the bytes of tiny objects gather in the OM before they are moved to blocks. */
+  readonly inlineDelayMs?: number;
+  /** While the OM holds this many such bytes, tiny objects are written to blocks at once. */
+  readonly maxInlineBytes?: number;
 }
 
-export const DEFAULT_OM_SETTINGS: OmSettings = {
+export const DEFAULT_OM_SETTINGS: Required<OmSettings> = {
   openKeyMs: 10 * 60_000,
   longLivedOpenKeyMs: 7 * DAY_MS,
   leaseMs: 5 * 60_000,
@@ -53,6 +57,8 @@ export const DEFAULT_OM_SETTINGS: OmSettings = {
   scmTimeoutMs: 5000,
   digestIntervalMs: 60 * 60_000,
   backupIntervalMs: 15 * 60_000,
+  inlineDelayMs: 200,
+  maxInlineBytes: 16 * 1024 * 1024,
 };
 
 const MAY_BE_ZERO = new Set([
@@ -60,6 +66,7 @@ const MAY_BE_ZERO = new Set([
   'minPartBytes',
   'containerCacheMs',
   'backupIntervalMs',
+  'maxInlineBytes',
 ]);
 
 /** Fills in the defaults. Fails with `InvalidConfiguration`. */

@@ -6,6 +6,7 @@
  */
 import type { AllocatedBlock, BlockId, BlockRef, Exclusions, Pipeline } from '../model/blocks.js';
 import type { ErrorRecord } from '../model/errors.js';
+import type { InlineBytes } from '../model/inline.js';
 import type {
   AccessKey,
   BucketInfo,
@@ -88,6 +89,11 @@ export interface WrittenData {
   readonly blocks: readonly BlockRef[];
   readonly openId?: number;
   readonly leaseId?: number;
+  /**
+   * For `commitKey` from level 2, in place of blocks. If the leader declines them, it logs nothing,
+   * and its error has the detail `needsBlock`.
+   */
+  readonly inline?: InlineBytes;
 }
 
 /** Consecutive block ids in one container, for small keys. Each can be committed once. */
@@ -139,7 +145,7 @@ export interface ReadOptions {
   readonly select?: Selection;
   /**
    * The level that the caller knows. Without it, the caller is taken to know neither policies nor
-   * encryption, and is refused what has them.
+   * encryption, and is refused what has them. It also gets a block in place of inline bytes.
    */
   readonly knownLevel?: number;
 }
@@ -256,6 +262,8 @@ export interface OmCommands extends OmRecovery, ProtectionCommands {
         /** For the event of a copy whose bytes were written anew. */
         isCopy?: boolean;
         data: WrittenData;
+        /** That of a lookup. If a bucket has changed since: `PreconditionFailed`. From level 2. */
+        ifRevision?: number;
         owner: string;
         etag?: string;
         checksum?: ObjectChecksum;
@@ -263,6 +271,13 @@ export interface OmCommands extends OmRecovery, ProtectionCommands {
         conditions?: Conditions;
       },
   ): Written;
+  /**
+   * Replaces inline bytes by leased blocks with the same bytes. A block is `spare`, and is freed, if
+   * those are gone; `expired` means that its lease no longer holds it.
+   */
+  commitInline(args: { moves: readonly { id: number; leaseId: number; block: BlockRef }[] }): {
+    results: readonly ('used' | 'spare' | 'expired')[];
+  };
   /**
    * Shares the blocks of `source`, which is resolved in the same entry. `PreconditionFailed` has
    * the detail `sourceChanged` if the source is no longer `sourceObjectId`. A copy is
@@ -402,6 +417,8 @@ export interface OmQueries extends ProtectionQueries {
     },
   ): {
     level?: number;
+    /** From level 2. It changes with every change of a bucket's settings. */
+    revision?: number;
     accessKey?: AccessKey;
     bucket?: BucketInfo;
     key?: FoundKey;

@@ -25,6 +25,7 @@ import type { Exchange } from './http/exchange.js';
 import type { Limiter } from './http/limiter.js';
 import type { S3Request } from './http/request.js';
 import type { Turnstile } from './http/turnstile.js';
+import type { InlineCommits } from './inline-commits.js';
 import type { S3Settings } from './settings.js';
 
 type Slots = Pick<Limiter, 'acquire' | 'release'>;
@@ -37,6 +38,7 @@ export const TINY_BODY_BYTES = 16 * 1024;
 export interface Services extends IntakeServices {
   readonly om: OmClient;
   readonly data: DataAccess;
+  readonly commits: Pick<InlineCommits, 'commit' | 'upload'>;
   readonly hashes: Pick<HashPool, 'start'>;
   /** The bodies that stream at full speed. Nobody waits for one of these places. */
   readonly transfers: Places;
@@ -86,6 +88,8 @@ export interface Call {
   client(): Client;
   /** That of the OM's rules. */
   readonly level: number;
+  /** Set if the access key and the bucket are from an earlier lookup: its revision. */
+  readonly ifRevision?: number | undefined;
   /** The upload that the request names, if its route asks for it. */
   readonly upload: FoundUpload | undefined;
   readonly verifier: ChunkVerifier | undefined;

@@ -7,7 +7,7 @@ import { CURRENT } from '../rpc/om-api.js';
 import { authorize, authorizeRead } from './access.js';
 import { type RequestCredentials, verifyWith } from './auth/credentials.js';
 import { readCredentials } from './auth/index.js';
-import { authenticate, readSession } from './auth/sessions.js';
+import { authenticate, readSession, type Session } from './auth/sessions.js';
 import {
   type BucketCall,
   type Call,
@@ -26,6 +26,7 @@ import { corsHeaders } from './operations/cors.js';
 import { isMinioPath, serveMinioPath } from './operations/minio.js';
 import { selectionOf } from './operations/ranges.js';
 import { isStsRequest, serveSts, stsErrorReply } from './operations/sts.js';
+import { type Found, RecentLookups, recentNameOf } from './recent-lookups.js';
 import { type Route, routeOf } from './routes.js';
 import { accessLogLine, type RequestMeter, type Trace } from './telemetry.js';
 
@@ -42,9 +43,17 @@ export interface HandlerOptions {
   readonly logger: Logger;
 }
 
+/** A request whose route is known, and who it says that it comes from. */
+interface Routed extends Pick<Call, 'request' | 'client'> {
+  readonly route: Route;
+  readonly credentials: RequestCredentials | undefined;
+  readonly session: Session | undefined;
+}
+
 /** Takes a request through routing, authentication and authorization to its operation. */
 export class Handler {
   readonly #options: HandlerOptions;
+  readonly #recent = new RecentLookups();
 
   constructor(options: HandlerOptions) {
     this.#options = options;
@@ -115,7 +124,41 @@ export class Handler {
     const id = credentials?.accessKeyId;
     const session =
       id === undefined ? undefined : readSession(id, request.headers.get('x-amz-security-token'));
+    const routed = { request, route, credentials, session, client };
+    const name = recentNameOf(route, request, session?.parentId ?? id);
+    if (name !== undefined && (await this.#tryRecent(trace, routed, name))) return;
     const found = await this.#lookUp(request, route, session?.parentId ?? id);
+    await this.#perform(trace, routed, found);
+    if (name !== undefined) this.#recent.remember(name, found);
+  }
+
+  /** False if the request has had no effect, and must be judged by a lookup of its own. */
+  async #tryRecent(trace: Trace, routed: Routed, name: string): Promise<boolean> {
+    const found = this.#recent.get(name);
+    if (found === undefined) return false;
+    const { exchange } = trace;
+    const headerCount = exchange.commonHeaders.length;
+    exchange.keepBody();
+    try {
+      await this.#perform(trace, routed, found, found.revision);
+      return true;
+    } catch (error) {
+      this.#recent.forget(name);
+      // After any other failure, the commit may have taken effect.
+      const isRefusal = toS3Error(error).status < 500 && exchange.status === 0;
+      if (!isRefusal || !exchange.rewindBody()) throw error;
+      exchange.commonHeaders.length = headerCount;
+      trace.caller = undefined;
+      return false;
+    }
+  }
+
+  /** Authenticates and authorizes a request by what a lookup has found, and answers it. */
+  async #perform(trace: Trace, routed: Routed, found: Found, ifRevision?: number): Promise<void> {
+    const { services } = this.#options;
+    const { exchange } = trace;
+    const { request, route, credentials, session, client } = routed;
+    const id = credentials?.accessKeyId;
     const { bucket, key: object, upload, level = 1 } = found;
     const cors = bucket?.cors ?? services.defaultCors;
     if (cors) exchange.commonHeaders.push(...corsHeaders(cors, request));
@@ -135,6 +178,7 @@ export class Handler {
       verifier,
       client,
       level,
+      ifRevision,
       bucket,
       object,
       upload,

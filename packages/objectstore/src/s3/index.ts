@@ -13,6 +13,7 @@ import { parseProxies } from './http/client-address.js';
 import { Limiter } from './http/limiter.js';
 import { HttpServer, type HttpServerOptions, type S3Tls } from './http/server.js';
 import { Turnstile } from './http/turnstile.js';
+import { InlineCommits } from './inline-commits.js';
 import { corsOfOrigins } from './operations/cors.js';
 import { DEFAULT_S3_SETTINGS, type S3Settings } from './settings.js';
 import { RequestMeter, S3_METRICS } from './telemetry.js';
@@ -101,6 +102,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     slowReads: new Turnstile(SLOW_PER_TURN, runtime.timers),
     slowWrites: new Turnstile(SLOW_PER_TURN, runtime.timers),
     slices: new MessagePool(runtime.timers),
+    commits: new InlineCommits(om, data, runtime),
     intakeMemory: { bytes: 0 },
     allowsAnonymousWrites: options.allowAnonymousWrites ?? false,
     defaultCors: corsOfOrigins(options.allowedOrigins),

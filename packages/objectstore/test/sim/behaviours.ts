@@ -68,6 +68,11 @@ const OTHERS = [
   'former majority returned',
   'event delivered',
   'event repeated',
+  'inline bytes committed',
+  'inline bytes declined',
+  'move of inline bytes: used',
+  'move of inline bytes: spare',
+  'write refused after the loss of its right',
 ];
 
 export const REACHABLE: readonly string[] = [

@@ -3,6 +3,7 @@
  * redundancy returns, and deleting everything frees all space.
  */
 import type { ClusterStatus } from '#src/index.js';
+import { leftInlineBytes } from './invariants/inline-bytes.js';
 import { askGate, readStatus, repair } from './operator.js';
 import { Repairs } from './repairs.js';
 import type { Run } from './run.js';
@@ -156,6 +157,6 @@ export class Recovery {
       const [path] = volume.blockFiles.find(([, file]) => file.sizeBytes > 0) ?? [];
       if (path !== undefined) return `${volume.name}${path} is still there`;
     }
-    return undefined;
+    return leftInlineBytes(run);
   }
 }

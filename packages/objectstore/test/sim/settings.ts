@@ -58,6 +58,8 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     blockIdStock: 300,
     containerCacheMs: 300,
     scmTimeoutMs: 2000,
+    inlineDelayMs: 300,
+    maxInlineBytes: 1500,
     backupIntervalMs: scenario.backupIntervalMs ?? 0,
     digestIntervalMs,
   };
@@ -92,6 +94,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
   return {
     insecure: true,
     accessKey: ACCESS_KEY,
+    s3: { settings: { inlineBytes: 1200 } },
     om: { settings: om, raft: RAFT },
     scm: { settings: scm, raft: RAFT },
     datanode: { settings: datanode, raft: PIPELINE_RAFT },

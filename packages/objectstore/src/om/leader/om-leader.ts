@@ -6,6 +6,7 @@ import type { ClockDoubt, OmCommands, OmQueries } from '../../rpc/om-api.js';
 import type { OmKeys } from '../../rpc/protection-api.js';
 import type { ScmClient } from '../../rpc/scm-api.js';
 import type { ResultOf } from '../../rpc/service.js';
+import type { BlockAccess } from '../inline-moves.js';
 import type { InternalCommands } from '../methods/internal.js';
 import type { OmCounters } from '../metrics.js';
 import type { OmSettings } from '../settings.js';
@@ -13,6 +14,7 @@ import type { Keyring } from '../state/keyring.js';
 import { TRUSTED_TIME } from '../state/tables.js';
 import { ClusterTime } from './cluster-time.js';
 import { EventDelivery, type PostJson } from './event-delivery.js';
+import { InlineQueue } from './inline-queue.js';
 import { KeyRotation } from './key-rotation.js';
 import { sweepLifecycle } from './lifecycle-sweep.js';
 import {
@@ -30,6 +32,7 @@ export interface OmLeaderDependencies {
     readonly isMasterKeyOnDemand?: boolean | undefined;
     readonly isMasterKeyLost?: boolean | undefined;
     readonly postJson?: PostJson | undefined;
+    readonly access?: BlockAccess | undefined;
   };
   readonly service: ReplicatedService<OmCommands & InternalCommands, OmQueries>;
   readonly leadership: Leadership;
@@ -44,6 +47,7 @@ const CALL_TIMEOUT_MS = 1500;
 export class OmLeader {
   readonly time: ClusterTime;
   readonly keys: KeyRotation;
+  readonly inline: InlineQueue | undefined;
   readonly #deps: OmLeaderDependencies;
   readonly #work: Maintenance;
   #doubtKind: ClockDoubt['kind'] | undefined;
@@ -65,6 +69,9 @@ export class OmLeader {
       now: () => Math.floor(time.nowMs()),
       doubt: () => time.doubt(),
     };
+    const { access, runtime, logger } = context;
+    const voters = () => service.voters.length;
+    this.inline = access && new InlineQueue(this.#work, { access, runtime, logger, voters });
     this.keys = new KeyRotation(this.#work, {
       keyring,
       isOnDemand: context.isMasterKeyOnDemand ?? false,
@@ -90,7 +97,11 @@ export class OmLeader {
       await events?.maintain();
       await this.keys.maintain();
     };
+    const watchPipelines = async () => await this.inline?.watchPipelines();
+    const moveInlineBytes = async () => await this.inline?.moveLeftovers();
     await Promise.all([
+      repeat(work, context, intervalMs, watchPipelines),
+      repeat(work, context, intervalMs, moveInlineBytes),
       repeat(work, context, intervalMs, watchClock),
       repeat(work, context, intervalMs, expireAllocations),
       repeat(work, context, intervalMs, collectGarbage),

@@ -6,6 +6,7 @@ import type { VolumeInfo } from '../../model/namespace.js';
 import {
   addUsage,
   bucketInfo,
+  changeBucket,
   countBuckets,
   requireBucket,
   requireCaller,
@@ -95,7 +96,7 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
     }),
     since: ({ set }) => levelOfSettings(set),
     prepare: ({ bucket, set }) => prepareSettings(bucket, set),
-    apply(tx, { set, unset = [], ...ref }, { prepared }) {
+    apply(tx, { set, unset = [], ...ref }, { prepared, level }) {
       const before = requireBucket(tx, ref);
       const kept = { ...before };
       for (const setting of unset) delete kept[setting];
@@ -111,7 +112,7 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
         throw new StoreError('InvalidArgument', 'versioning cannot be unset: suspend it instead');
       }
       checkSettings(tx, bucket, set ?? {}, prepared);
-      tx.put(BUCKETS, childKey(bucket.volumeId, bucket.name), bucket);
+      changeBucket(tx, bucket, level);
       return {};
     },
   },

@@ -2,14 +2,15 @@
 import * as v from 'valibot';
 import { StoreError } from '../../model/errors.js';
 import type { KeyAttributes } from '../../model/namespace.js';
-import type { Protection, WriteIntent } from '../../rpc/om-api.js';
+import type { Protection, WriteIntent, WrittenData } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
 import { commitData, discardData, openKeyOf } from '../state/allocations.js';
-import { requireBucket, withinQuota } from '../state/buckets.js';
+import { requireBucket, requireRevision, withinQuota } from '../state/buckets.js';
 import { checkDefaultEncryption, concealCipher, sizeOf } from '../state/ciphers.js';
 import { retainContent } from '../state/content.js';
-import { checkParent, namesDirectory, notAFile } from '../state/entries.js';
+import { checkParent, findSlot, namesDirectory, notAFile } from '../state/entries.js';
 import { noteChange } from '../state/events.js';
+import { storeInline } from '../state/inline.js';
 import { etagOf, storedChecksum, writtenOf } from '../state/key-rows.js';
 import { checkConditions, withVersion, writeKey } from '../state/key-writes.js';
 import type { Keyring } from '../state/keyring.js';
@@ -26,15 +27,30 @@ export function levelOfWrite(args: Protection & { readonly attributes?: KeyAttri
   return (args.lock ?? args.cipher ?? args.attributes?.grants) ? 2 : 1;
 }
 
-export function keyCommands(keyring: Keyring): SomeCommands<'commitKey' | 'copyKey' | 'updateKey'> {
-  return { commitKey: { ...commitKey, conceal: concealCipher(keyring) }, copyKey, updateKey };
+/** `admitInline` runs on the leader, and returns `accepted` or why inline bytes are declined. */
+export function keyCommands(
+  keyring: Keyring,
+  admitInline: () => string,
+): SomeCommands<'commitKey' | 'copyKey' | 'updateKey'> {
+  const prepare = ({ data }: { readonly data: WrittenData }): undefined => {
+    const admission = data.inline === undefined ? 'accepted' : admitInline();
+    if (admission === 'accepted') return;
+    const message = `the OM takes no inline bytes now (${admission}): write a block`;
+    throw new StoreError('NotSupported', message, { details: { needsBlock: true } });
+  };
+  return {
+    commitKey: { ...commitKey, prepare, conceal: concealCipher(keyring) },
+    copyKey,
+    updateKey,
+  };
 }
 
 const commitKey: PreparedCommand<'commitKey', undefined> = {
-  since: levelOfWrite,
+  since: (args) => (args.data.inline || args.ifRevision !== undefined ? 2 : levelOfWrite(args)),
   parse: fields({
     ...{ ...keyRef, ...protection, owner, checksum, attributes, conditions },
-    ...{ data: schema.writtenData, etag: v.optional(schema.etag), isForm: flag, isCopy: flag },
+    ...{ data: schema.keyData, etag: v.optional(schema.etag), isForm: flag, isCopy: flag },
+    ifRevision: v.optional(count),
   }),
   apply(tx, given, { timeMs, level }) {
     const { intent, parentId } = openKeyOf(tx, given.data) ?? {};
@@ -44,7 +60,9 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
     return commitData(tx, { data, target, timeMs, level }, (claim) => {
       const bucket = requireBucket(tx, args);
       if (parentId !== undefined) checkParent(tx, bucket, key, parentId);
-      const content = claim();
+      requireRevision(tx, args.ifRevision);
+      const place = () => findSlot(tx, bucket, key)?.rowKey ?? '';
+      const content = data.inline ? storeInline(tx, data.inline, data.size, place()) : claim();
       if (data.size === 0 && namesDirectory(bucket, key)) {
         // This is how S3 clients make a folder.
         const { slot, row } = makeDirectory(tx, bucket, key.slice(0, -1), { owner, timeMs });

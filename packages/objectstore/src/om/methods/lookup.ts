@@ -7,7 +7,7 @@ import { StoreError } from '../../model/errors.js';
 import type { AccessKey } from '../../model/namespace.js';
 import type { FoundKey, ReadOptions, Selection } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
-import { bucketInfo, findBucket, requireBucket } from '../state/buckets.js';
+import { bucketInfo, findBucket, requireBucket, revisionOf } from '../state/buckets.js';
 import { cannotDecrypt, revealCipher } from '../state/ciphers.js';
 import { findSlot } from '../state/entries.js';
 import { extentOf } from '../state/extents.js';
@@ -62,8 +62,10 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
           const what = 'the bucket or the access key has a policy that this gateway cannot enforce';
           throw new StoreError('NotSupported', `${what}: upgrade it`);
         }
+        const level = levelOf(reader);
         const result = {
-          level: levelOf(reader),
+          level,
+          ...(level >= 2 && args.knownLevel && { revision: revisionOf(reader) }),
           ...(accessKey && { accessKey }),
           ...(bucket && { bucket: bucketInfo(reader, bucket) }),
         };

@@ -3,6 +3,8 @@ import * as v from 'valibot';
 import { MAX_POLICY_BYTES } from '../../model/access/policy.js';
 import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
 import { EVENT_NAMES, namesEvent } from '../../model/events.js';
+import { decodeInline, MAX_INLINE_BYTES } from '../../model/inline.js';
+import type { WrittenData } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
 import {
   MAX_BLOCKS_PER_KEY,
@@ -102,7 +104,7 @@ export const checksum = v.optional(
   ),
 );
 
-const block = v.object({
+export const block = v.object({
   containerId: count,
   localId: count,
   length: between(0, MAX_BLOCK_BYTES),
@@ -128,6 +130,27 @@ export const writtenData = v.pipe(
         : openId === undefined && blocks.length <= 1,
     'expected the blocks of one open key, or one block of a lease',
   ),
+);
+
+const inlineData = v.pipe(
+  v.object({
+    size: between(1, MAX_INLINE_BYTES),
+    blocks: listOf(block, 0),
+    inline: v.object({
+      base64: v.pipe(v.string(), v.maxLength(2 * MAX_INLINE_BYTES)),
+      digest: count,
+    }),
+  }),
+  v.check(
+    ({ size, inline }) => decodeInline(inline)?.length === size,
+    'expected inline bytes of that size and digest',
+  ),
+);
+
+export const keyData = v.lazy((data) =>
+  (data as Partial<WrittenData> | null | undefined)?.inline === undefined
+    ? writtenData
+    : inlineData,
 );
 
 export const exclusions = v.optional(

@@ -226,7 +226,11 @@ function claimBlocks(tx: Transaction, data: WrittenData, level: number): StoredB
 }
 
 /** Takes a block out of a lease. False if the lease does not hold it. */
-function useLeased(tx: Transaction, leaseId: number, { containerId, localId }: BlockId): boolean {
+export function useLeased(
+  tx: Transaction,
+  leaseId: number,
+  { containerId, localId }: BlockId,
+): boolean {
   const lease = tx.get(LEASES, numberKey(leaseId));
   if (lease?.containerId !== containerId) return false;
   const offset = localId - lease.firstLocalId;

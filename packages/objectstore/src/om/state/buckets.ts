@@ -11,6 +11,7 @@ import {
   BUCKETS,
   type Bucket,
   childKey,
+  REVISION,
   USAGE,
   type Usage,
   VOLUMES,
@@ -41,6 +42,20 @@ export function requireVolume(reader: Reader, name: string): VolumeInfo {
 export function findBucket(reader: Reader, volume: string, name: string): Bucket | undefined {
   const volumeId = findVolume(reader, volume)?.id;
   return volumeId === undefined ? undefined : reader.get(BUCKETS, childKey(volumeId, name));
+}
+
+export const revisionOf = (reader: Reader): number => reader.get(REVISION, '') ?? 0;
+
+/** Stores the changed settings of a bucket. */
+export function changeBucket(tx: Transaction, bucket: Bucket, level: number): void {
+  tx.put(BUCKETS, childKey(bucket.volumeId, bucket.name), bucket);
+  if (level >= 2) tx.put(REVISION, '', revisionOf(tx) + 1);
+}
+
+/** Refuses a call that was authorized by settings that may have changed since (spec: O-36). */
+export function requireRevision(reader: Reader, revision: number | undefined): void {
+  if (revision === undefined || revision === revisionOf(reader)) return;
+  throw new StoreError('PreconditionFailed', 'a bucket has changed meanwhile: try again');
 }
 
 export function requireBucket(reader: Reader, ref: BucketRef): Bucket {

@@ -12,6 +12,7 @@ import type { PartInfo } from '../../model/namespace.js';
 import { assertRule } from '../../model/rules.js';
 import { storedSizeOf } from '../../model/segments.js';
 import { addCount, nextId } from './counters.js';
+import { dropInline } from './inline.js';
 import {
   BLOCKS,
   type Content,
@@ -119,6 +120,7 @@ export function dissolveContent(tx: Transaction, content: Content | undefined): 
   const isShared = listOf(tx, content).references > 1;
   assertRule(!isShared, 'O-16', `the block list ${content} would be dissolved while it is shared`);
   tx.delete(LISTS, numberKey(content));
+  if (blocks.length === 0) dropInline(tx, content);
   dropIndex(tx, content);
   for (let page = 0; page * BLOCKS_PER_ROW < blocks.length; page++) {
     tx.delete(LIST_PAGES, pairKey(content, page));

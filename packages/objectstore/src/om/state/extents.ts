@@ -5,6 +5,7 @@ import type { PartInfo } from '../../model/namespace.js';
 import { type PartRun, storedRangeOf, storedSizeOf } from '../../model/segments.js';
 import type { FoundKey, Selection } from '../../rpc/om-api.js';
 import { blocksOf, PARTS_PER_ROW, pageOfBlocks, pageOfParts, partsOf } from './content.js';
+import { inlineRefOf } from './inline.js';
 import { blockRefOf } from './key-rows.js';
 import { type KeyRow, LIST_INDEXES, type ListIndex, type StoredBlock } from './tables.js';
 
@@ -57,7 +58,12 @@ export function extentOf(
   }
   const { blocks, blocksOffset } = blocksIn(layout, start, withBlocks ? end : start);
   const extent = { partCount, blocksOffset, partsOffset: offset, partsStoredOffset: storedOffset };
-  return { blocks: blocks.map(blockRefOf), ...(run && { parts: run.parts }), extent };
+  const inline = withBlocks && blocks.length === 0 ? inlineRefOf(reader, row.data) : undefined;
+  return {
+    blocks: inline ? [inline] : blocks.map(blockRefOf),
+    ...(run && { parts: run.parts }),
+    extent,
+  };
 }
 
 function rangeOf(size: number, { start = 0, end = size, suffix }: Selection): [number, number] {

@@ -9,6 +9,7 @@ import {
 } from '../../model/namespace.js';
 import type { Written } from '../../rpc/om-api.js';
 import { blocksOf, partsOf } from './content.js';
+import { inlineRefOf } from './inline.js';
 import type { Content, KeyRow, StoredBlock } from './tables.js';
 import { versionIdOf } from './versions.js';
 
@@ -66,7 +67,9 @@ export function blockRefOf(block: StoredBlock): BlockRef {
 }
 
 export function blockRefsOf(reader: Reader, content: Content | undefined): BlockRef[] {
-  return blocksOf(reader, content).map(blockRefOf);
+  const blocks = blocksOf(reader, content);
+  const inline = blocks.length === 0 ? inlineRefOf(reader, content) : undefined;
+  return inline === undefined ? blocks.map(blockRefOf) : [inline];
 }
 
 /** Without its blocks and parts. */

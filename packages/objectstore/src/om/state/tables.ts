@@ -6,6 +6,7 @@
 import { numberKey, textKey } from '../../db/keys.js';
 import { table } from '../../db/types.js';
 import type { BucketEvent } from '../../model/events.js';
+import type { InlineBytes } from '../../model/inline.js';
 import type {
   AccessKey,
   BucketInfo,
@@ -153,6 +154,12 @@ export interface LeaseRow {
   readonly spent: readonly number[];
 }
 
+export interface InlineRow extends InlineBytes {
+  readonly length: number;
+  /** Where in `KEYS` its key was written. */
+  readonly rowKey: string;
+}
+
 export interface GarbageRow {
   /**
    * The entries of a directory, a block list, the parts of an upload, a bucket's uploads, a
@@ -170,6 +177,8 @@ export const USAGE = table<Usage>('use', { isCached: true });
 export const VOLUMES = table<VolumeInfo>('vol', { isCached: true });
 /** By volume id and name. */
 export const BUCKETS = table<Bucket>('bucket', { isCached: true });
+/** Under the empty key: how many changes of buckets' settings there were, from level 2 on. */
+export const REVISION = table<number>('revision', { isCached: true });
 export const ACCESS_KEYS = table<AccessKeyRow>('access', { isCached: true });
 /** The store keys, oldest first, under the empty key. */
 export const KEYRING = table<readonly StoreKeyRow[]>('ring', { isCached: true });
@@ -204,6 +213,10 @@ export const LIST_PARTS = table<readonly PartInfo[]>('parts');
 export const LIST_INDEXES = table<ListIndex>('index');
 /** By list id and page number, for the lists with an index. */
 export const PART_PAGES = table<readonly PartInfo[]>('partpage');
+/** By list id: the bytes of a list that has no block yet. */
+export const INLINE = table<InlineRow>('inline');
+/** Their sum, under the empty key. Absent while it is 0. */
+export const INLINE_TOTAL = table<number>('inlined', { isCached: true });
 /** Blocks for the SCM, by the time they were freed (0: never committed) and the first of them. */
 export const FREED = table<readonly StoredBlockId[]>('freed');
 /** By id: what nothing refers to any more, and is taken apart in the background. */

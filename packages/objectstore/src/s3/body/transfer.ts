@@ -10,6 +10,7 @@ import type { WrittenData } from '../../rpc/om-api.js';
 import { type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
 import { S3Error } from '../errors.js';
 import { countOf } from '../http/request.js';
+import { inlineDataOf } from '../inline-commits.js';
 import type { OpenCipher } from '../operations/encryption.js';
 import { type DocumentType, parseXml } from '../xml/parse.js';
 import { announcedAlgorithm, checksumOf, SDK_ALGORITHM } from './checksums.js';
@@ -42,6 +43,8 @@ export interface StoreOptions {
   readonly algorithm: ChecksumAlgorithm | undefined;
   readonly encryption: Pick<OpenCipher, 'cipher' | 'dataKey'> | undefined;
   readonly partNumber: number;
+  /** The payload is tiny and is not written: `commit` gets its bytes. */
+  readonly isInline?: boolean;
 }
 
 /** What a slow upload hands on at a time, as one block. It is a multiple of every buffer's size. */
@@ -54,7 +57,7 @@ const BURST_BYTES = 4 * 1024 * 1024;
 export async function store<Result>(
   call: Call,
   payload: Payload,
-  { algorithm, encryption, partNumber }: StoreOptions,
+  { algorithm, encryption, partNumber, isInline }: StoreOptions,
   commit: (stored: Stored) => Promise<Result>,
 ): Promise<Result> {
   const { services } = call;
@@ -69,7 +72,7 @@ export async function store<Result>(
   const write: Write = (source, options) => {
     const { random } = services.runtime;
     const stored = encryption ? encrypt(source, { ...encryption, partNumber }, random) : source;
-    return services.data.write(stored, options);
+    return isInline ? inlineDataOf(stored) : services.data.write(stored, options);
   };
   let data: WrittenData;
   if (payload.length !== undefined && payload.length <= SMALL_BLOCK_BYTES) {

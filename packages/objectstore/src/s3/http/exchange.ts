@@ -50,6 +50,9 @@ export class Exchange {
   /** The bytes of the response that a client at the lowest rate would have read by now. */
   #dueBytes = 0;
   #controller: AbortController | undefined;
+  /** What was read of the body since `keepBody`, and what is to be read again. */
+  #kept: Buffer[] | undefined;
+  #rewound: Buffer[] | undefined;
 
   constructor(
     id: string,
@@ -90,13 +93,26 @@ export class Exchange {
     return this.#controller.signal;
   }
 
+  /** Lets a small body be read a second time. */
+  keepBody(): void {
+    this.#kept = [];
+  }
+
+  /** After `keepBody`: reading begins again. False if the client has timed out or is gone. */
+  rewindBody(): boolean {
+    [this.#rewound, this.#kept] = [this.#kept, undefined];
+    return !this.#mustClose && !this.isGone;
+  }
+
   /** The next bytes of the request body, or undefined at its end. */
   async read(): Promise<Buffer | undefined> {
     this.#sendContinue();
+    if (this.#rewound?.length) return this.#rewound.shift();
     for (;;) {
       const chunk: Buffer | null = this.message.read();
       if (chunk !== null) {
         this.bytesIn += chunk.length;
+        this.#kept?.push(chunk);
         return chunk;
       }
       if (this.message.complete) return undefined;

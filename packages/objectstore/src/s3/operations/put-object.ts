@@ -1,3 +1,4 @@
+import { MAX_INLINE_BYTES } from '../../model/inline.js';
 import type { KeyAttributes, ObjectLock, Pairs } from '../../model/namespace.js';
 import type { Conditions, Written } from '../../rpc/om-api.js';
 import { authorize, type Subject } from '../access.js';
@@ -54,6 +55,14 @@ export function argumentsOf(
   );
 }
 
+/** Encryption adds to the bytes. */
+const MAX_INLINE_PAYLOAD_BYTES = MAX_INLINE_BYTES - 4096;
+
+function isTiny({ level, services }: BucketCall, { length = 0 }: Payload): boolean {
+  const most = Math.min(services.settings.inlineBytes ?? 0, MAX_INLINE_PAYLOAD_BYTES);
+  return level >= 2 && length > 0 && length <= most;
+}
+
 /** Stores an object, and returns it with the headers of the response. */
 export async function writeObject(
   call: BucketCall,
@@ -67,9 +76,13 @@ export async function writeObject(
   }
   const { key, attributes, encryption } = object;
   const algorithm = payload.algorithm ?? requestedAlgorithm(headers);
-  const written = await store(call, payload, { algorithm, encryption, partNumber: 0 }, (stored) =>
-    call.services.om.call('commitKey', Object.assign(argumentsOf(call, object), stored, more)),
-  );
+  const { commits } = call.services;
+  const confirmed = compact({ ifRevision: call.ifRevision });
+  const write = (isInline: boolean): Promise<Written> =>
+    store(call, payload, { algorithm, encryption, partNumber: 0, isInline }, (stored) =>
+      commits.commit(Object.assign(argumentsOf(call, object), stored, more, confirmed)),
+    );
+  const written = await (isTiny(call, payload) ? commits.upload(write) : write(false));
   const reply = writtenHeaders(call.bucket, key, written, attributes);
   reply.push(
     'ETag',

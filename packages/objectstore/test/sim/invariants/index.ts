@@ -6,6 +6,7 @@ import { acknowledgedBlocks, heartbeats, identities, writeOffs } from './durable
 import { awaitedLogs, databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
 import { backups, freezes, repairs } from './incidents.js';
 import { indexOrder } from './index-order.js';
+import { inlineBytes } from './inline-bytes.js';
 import { linearizability } from './linearizability.js';
 import { nodes } from './nodes.js';
 import { bookkeeping, deletions, removals } from './removals.js';
@@ -16,6 +17,7 @@ import { trueStatus } from './true-status.js';
 export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   bookkeeping,
   acknowledgedBlocks,
+  inlineBytes,
   heartbeats,
   identities,
   writeOffs,

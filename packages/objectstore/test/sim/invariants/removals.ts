@@ -1,7 +1,7 @@
 /** Bytes leave a disk only for a committed deletion, or when enough other copies exist. */
 import { BLOCKS, CONTAINERS, keyOf } from '#src/datanode/storage/rows.js';
 import { numberOfKey } from '#src/db/keys.js';
-import type { WrittenData } from '#src/rpc/om-api.js';
+import type { OmCommands, WrittenData } from '#src/rpc/om-api.js';
 import type { HeartbeatReply, ScmApi } from '#src/rpc/scm-api.js';
 import type { Observer, Removal } from '../observer.js';
 import type { Run } from '../run.js';
@@ -9,6 +9,8 @@ import { copiesOf, describeBlock, holdersOf, holds } from '../workload/copies.js
 import type { Block } from '../workload/ledger.js';
 import type { Machine } from '../world/machine.js';
 import { changesOf, durableRow } from './index-rows.js';
+
+type MoveReply = ReturnType<OmCommands['commitInline']>;
 
 const NAME = 'safe removals';
 /** A copy that a fault destroys this shortly before a decision may count in that decision. */
@@ -18,8 +20,23 @@ const PROOF_VALID_MS = 60_000;
 
 /** Keeps the ledger: a block is needed from its commit until the OM asks for its deletion. */
 export function bookkeeping(run: Run): Observer {
+  /** The requests with inline bytes that may have taken effect without a reply. */
+  const unanswered = new Set<string>();
+  const commit = (data: WrittenData, isUsed: Promise<boolean>, isTentative: boolean): void => {
+    const { blocks, isNew } = run.ledger.committing(data, isTentative);
+    for (const block of isNew ? blocks : []) run.emit((one) => one.onAcknowledged?.(block));
+    if (isNew && Number.isFinite(run.tolerance.harmedAtMs)) run.tolerance.review(blocks);
+    const confirm = (isConfirmed: boolean): void => {
+      for (const block of isConfirmed ? blocks : []) {
+        block.isCommitted = true;
+        block.committedMs ??= run.nowMs;
+      }
+    };
+    // The caller gets the failure.
+    isUsed.then(confirm, () => undefined);
+  };
   return {
-    onCall(from, { service, method, args }, reply) {
+    onCall(from, { service, method, args, requestId }, reply) {
       if (from?.isClone) return;
       if (service === 'scm' && method === 'deleteBlocks') {
         const { blocks } = args as Parameters<ScmApi['deleteBlocks']>[0];
@@ -27,18 +44,28 @@ export function bookkeeping(run: Run): Observer {
           run.emit((one) => one.onDeletion?.(block, from));
         }
       }
-      if (method !== 'commitKey' && method !== 'commitPart') return;
-      const { blocks, isNew } = run.ledger.committing((args as { data: WrittenData }).data);
-      for (const block of isNew ? blocks : []) run.emit((one) => one.onAcknowledged?.(block));
-      if (isNew && Number.isFinite(run.tolerance.harmedAtMs)) run.tolerance.review(blocks);
-      const confirm = (): void => {
-        for (const block of blocks) {
-          block.isCommitted = true;
-          block.committedMs ??= run.nowMs;
+      if (method === 'commitInline') {
+        const { moves } = args as Parameters<OmCommands['commitInline']>[0];
+        for (const [at, { block }] of moves.entries()) {
+          const result = (reply as Promise<MoveReply>).then(({ results }) => {
+            run.reach(`move of inline bytes: ${results[at]}`);
+            return results[at] === 'used';
+          });
+          commit({ size: block.length, blocks: [block] }, result, true);
         }
-      };
-      // The caller gets the failure.
-      reply.then(confirm, () => undefined);
+      }
+      if (method !== 'commitKey' && method !== 'commitPart') return;
+      const { data, ifRevision } = args as { data: WrittenData; ifRevision?: number };
+      if (data.inline !== undefined) {
+        reply.catch((error) => error?.details?.needsBlock || unanswered.add(requestId));
+        return;
+      }
+      const isRepeated = unanswered.has(requestId);
+      commit(
+        data,
+        reply.then(() => !isRepeated),
+        isRepeated || ifRevision !== undefined,
+      );
     },
   };
 }
@@ -47,7 +74,7 @@ export function bookkeeping(run: Run): Observer {
 export function deletions(run: Run): Observer {
   return {
     onDeletion(block) {
-      if (run.tolerance.isRolledBack) return;
+      if (run.tolerance.isRolledBack || (block.isTentative && !block.isCommitted)) return;
       for (const [key, value] of run.history.certainValues()) {
         if (value === block.value)
           run.fail(NAME, `the OM deletes ${describeBlock(block)} of ${key}`);

@@ -60,22 +60,30 @@ export function storeEndpoint({ store, process }: Client): Endpoint {
   };
 }
 
-const SIGNER = new HttpClient(9878, {
-  accessKeyId: ACCESS_KEY.id,
-  secretAccessKey: ACCESS_KEY.secret,
-});
+type Key = typeof ACCESS_KEY;
 
 export class S3Endpoint implements Endpoint {
   readonly name: string;
   readonly #run: Run;
   readonly #client: Client;
   readonly #server: Machine;
+  readonly #signer: HttpClient;
 
-  constructor(run: Run, client: Client, server: Machine) {
+  constructor(run: Run, client: Client, server: Machine, { id, secret }: Key = ACCESS_KEY) {
     this.name = `${client.process.host} at ${server.host}`;
     this.#run = run;
     this.#client = client;
     this.#server = server;
+    this.#signer = new HttpClient(9878, { accessKeyId: id, secretAccessKey: secret });
+  }
+
+  withKey(key: Key): S3Endpoint {
+    return new S3Endpoint(this.#run, this.#client, this.#server, key);
+  }
+
+  /** False if it is refused with the expected code. */
+  async putUnless(name: string, body: Buffer, expected: string): Promise<boolean> {
+    return (await this.#send('PUT', name, { body, expected })).status === 200;
   }
 
   async get(name: string): Promise<Buffer | undefined> {
@@ -129,7 +137,10 @@ export class S3Endpoint implements Endpoint {
     const { process: client } = this.#client;
     const { body = Buffer.alloc(0), expected } = options;
     const url = `/${target}`;
-    const { headers } = SIGNER.sign(method, url, { ...options, timeMs: client.clock.wallTimeMs() });
+    const { headers } = this.#signer.sign(method, url, {
+      ...options,
+      timeMs: client.clock.wallTimeMs(),
+    });
     const route = { client, server: this.#server, timeoutMs: CALL_TIMEOUT_MS };
     const response = await sendHttp(this.#run, route, { method, url, headers, body });
     const isObject = method === 'GET' && response.status === 200;

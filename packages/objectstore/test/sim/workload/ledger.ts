@@ -21,6 +21,8 @@ export interface Block extends BlockId {
   /** The OM has confirmed that a key or a part uses it. */
   isCommitted: boolean;
   committedMs?: number;
+  /** Another block, or inline bytes, may hold its value instead. Only `isCommitted` tells. */
+  readonly isTentative: boolean;
   /** A fault has left it no reliable copy. */
   mayBeLost: boolean;
   /** The machines on which a fault has corrupted its copy. */
@@ -44,7 +46,7 @@ export class Ledger {
   readonly #run: Run;
   readonly #bodies = new Map<number, { value: Value; bytes: Buffer; startedMs: number }>();
   readonly #sizes = new Set<number>();
-  readonly #blocks = new Map<number, Block[]>();
+  readonly #blocks = new Map<string, Block[]>();
   readonly #deletedAtMs = new Map<string, number>();
 
   constructor(run: Run) {
@@ -74,8 +76,12 @@ export class Ledger {
   }
 
   /** The blocks of a commit. `isNew` is false for a further attempt of it. */
-  committing({ size, blocks }: WrittenData): { blocks: readonly Block[]; isNew: boolean } {
-    const known = this.#blocks.get(size);
+  committing(
+    { size, blocks }: WrittenData,
+    isTentative = false,
+  ): { blocks: readonly Block[]; isNew: boolean } {
+    const name = `${size} ${blocks.map(idOf)}`;
+    const known = this.#blocks.get(name);
     const body = this.#bodies.get(size);
     if (known !== undefined || body === undefined) return { blocks: known ?? [], isNew: false };
     const rotted = [...this.#run.tolerance.rottedAtMs].filter(([, atMs]) => atMs >= body.startedMs);
@@ -84,6 +90,7 @@ export class Ledger {
       end += length;
       const bytes = body.bytes.subarray(end - length, end);
       const state = {
+        isTentative,
         isCommitted: false,
         mayBeLost: false,
         destroyed: [],
@@ -92,7 +99,7 @@ export class Ledger {
       return { ...body, containerId, localId, bytes, ...state };
     };
     const fresh = blocks.map(blockOf).filter((block) => !this.#wasDeleted(block));
-    this.#blocks.set(size, fresh);
+    this.#blocks.set(name, fresh);
     this.needed.push(...fresh);
     return { blocks: fresh, isNew: true };
   }

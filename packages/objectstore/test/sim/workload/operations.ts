@@ -1,5 +1,7 @@
 /** What the clients do. To add an operation, add a row. */
 import type { SeededRandom } from 'kontiki/internal/simulator';
+import { isStoreError } from '#src/model/errors.js';
+import { S3_VOLUME } from '#src/model/namespace.js';
 import { bytesOf, sizeOf, type Value } from '../../chaos/contents.js';
 import type { Run } from '../run.js';
 import { DAY_MS } from '../settings.js';
@@ -7,6 +9,7 @@ import { BRIEF, FLAT, TREE } from './buckets.js';
 import type { Client } from './client.js';
 import { type Endpoint, type S3Endpoint, split } from './endpoints.js';
 import { PROTECTION_OPERATIONS } from './protection.js';
+import { RIGHTS_OPERATIONS } from './rights.js';
 import { VERSION_OPERATIONS } from './versions.js';
 
 export interface OperationContext {
@@ -115,9 +118,9 @@ function abortPut(context: OperationContext): Promise<unknown> {
 }
 
 /** The copy shares the blocks of its source, and must outlive it. */
-function copy(context: OperationContext): Promise<unknown> {
+function copy(context: OperationContext, source = storedKey(context)): Promise<unknown> {
   const { run, gateway } = context;
-  const [from, value] = storedKey(context) ?? [];
+  const [from, value] = source ?? [];
   if (from === undefined || value === undefined) return Promise.resolve();
   const key = newKey(context);
   return run.history.call(gateway.name, [{ kind: 'put', key, value }], async () => {
@@ -126,9 +129,9 @@ function copy(context: OperationContext): Promise<unknown> {
   });
 }
 
-function rename(context: OperationContext): Promise<unknown> {
+function rename(context: OperationContext, source = storedKey(context, TREE)): Promise<unknown> {
   const { run, client } = context;
-  const [from, value] = storedKey(context, TREE) ?? [];
+  const [from, value] = source ?? [];
   if (from === undefined || value === undefined) return Promise.resolve();
   const key = newKey(context, TREE);
   const effects = [{ kind: 'delete', key: from } as const, { kind: 'put', key, value } as const];
@@ -159,6 +162,40 @@ function putExpiring(context: OperationContext): Promise<unknown> {
   return put(context, key);
 }
 
+/** As Ozone's clients and the first release read: they know nothing but blocks. */
+function getBlocks({ run, client }: OperationContext, name: string): Promise<unknown> {
+  const { om, data } = client.cluster;
+  const [bucket, key] = split(name);
+  return run.history.get(client.process.host, name, async () => {
+    const found = await om
+      .call('getKey', { volume: S3_VOLUME, bucket, key, withBlocks: true })
+      .catch((error) => {
+        if (!isStoreError(error, 'NoSuchKey')) throw error;
+      });
+    if (found === undefined) return undefined;
+    if (found.blocks.some(({ inline }) => inline)) run.fail('right bytes', `${name} has no block`);
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of data.read(found.blocks)) chunks.push(Buffer.from(chunk));
+    return Buffer.concat(chunks);
+  });
+}
+
+/** Uses a key at once, while its bytes may still be in the OM. */
+async function putAndUse(context: OperationContext): Promise<unknown> {
+  const { run, random, gateway, endpoint } = context;
+  const key = newKey(context);
+  await put({ ...context, endpoint: gateway }, key);
+  const value = run.history.certainValues().get(key);
+  if (value === undefined) return undefined;
+  const uses = [
+    () => run.history.get(endpoint.name, key, () => endpoint.get(key)),
+    () => getBlocks(context, key),
+    () => copy(context, [key, value]),
+    () => (key.startsWith(TREE) ? rename(context, [key, value]) : remove(context, key)),
+  ];
+  return await uses[random.below(uses.length)]?.();
+}
+
 export const OPERATIONS: readonly Operation[] = [
   { name: 'put', weight: 25, run: (context) => put(context, newKey(context)) },
   { name: 'overwrite', weight: 20, run: (context) => put(context, contendedKey(context.random)) },
@@ -175,4 +212,7 @@ export const OPERATIONS: readonly Operation[] = [
   { name: 'put an expiring key', weight: 3, run: putExpiring },
   ...VERSION_OPERATIONS,
   ...PROTECTION_OPERATIONS,
+  { name: 'put and use at once', weight: 20, run: putAndUse },
+  { name: 'get blocks', weight: 3, run: (one) => getBlocks(one, contendedKey(one.random)) },
+  ...RIGHTS_OPERATIONS,
 ];

@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { NULL_LOGGER, nodeRuntime } from 'kontiki';
+import type { BlockRef, Pipeline } from '../model/blocks.js';
+import { type BlockClientOptions, createBlockClient } from '../rpc/datanode/index.js';
+import { Datanodes, KIB, MIB, type TestNode, until } from './datanodes.test-support.js';
+
+const CONTAINER = 1;
+
+/** The client of a node's own process. */
+function clientAt(cluster: Datanodes, node: TestNode, more: Partial<BlockClientOptions> = {}) {
+  const localWrites = () => node.role?.writes;
+  const basics = { tls: undefined, runtime: nodeRuntime(), logger: NULL_LOGGER };
+  const client = createBlockClient({ ...basics, localWrites, ...more });
+  return {
+    async write(pipeline: Pipeline, length: number) {
+      const block = { containerId: CONTAINER, localId: cluster.newLocalId(), pipeline };
+      const bytes = randomBytes(length);
+      const parts = [bytes.subarray(0, 99), bytes.subarray(99)];
+      return { bytes, ref: await client.writeBlock(block, parts, { packedBytes: 2 * MIB }) };
+    },
+    [Symbol.asyncDispose]: () => client.close(),
+  };
+}
+
+async function assertHeld(cluster: Datanodes, written: { bytes: Buffer; ref: BlockRef }[]) {
+  for (const node of cluster.nodes) {
+    for (const { bytes, ref } of written) {
+      const applied = () => node.replicas.get(CONTAINER)?.commitSequenceId ?? -1;
+      await until('the block is applied', () => applied() >= ref.commitSequenceId);
+      assert.ok((await cluster.read(node, ref)).equals(bytes));
+    }
+  }
+}
+
+test('a node writes to its own pipeline without a socket', async () => {
+  await using cluster = await Datanodes.start(1);
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  const unused = () => assert.fail('a connection is opened');
+  const transport = { createChannel: unused, createServer: unused };
+  await using client = clientAt(cluster, node, { runtime: { ...nodeRuntime(), transport } });
+  const sizes = [4 * KIB, MIB, 3 * MIB + 1];
+  const written = await Promise.all(
+    sizes.map((size) => client.write({ ...pipeline, level: 2 }, size)),
+  );
+  await assertHeld(cluster, written);
+  assert.deepEqual(node.filesOf(CONTAINER), ['1.pack', '3.block']);
+});
+
+test('a block above 256 KiB goes into a pack only on a pipeline of level 2', async () => {
+  await using cluster = await Datanodes.start(1);
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  await using client = clientAt(cluster, node);
+  await client.write(pipeline, 256 * KIB + 1);
+  assert.deepEqual(node.filesOf(CONTAINER), ['1.block']);
+  await client.write({ ...pipeline, level: 2 }, 2 * MIB);
+  assert.deepEqual(node.filesOf(CONTAINER), ['1.block', '1.pack']);
+});
+
+test('the blocks of a leader and of a follower reach all members without a fetch', async () => {
+  await using cluster = await Datanodes.start(3);
+  const pipeline = { ...(await cluster.pipeline()), level: 2 };
+  for (const node of [cluster.node(0), cluster.node(2)]) {
+    await using client = clientAt(cluster, node);
+    await assertHeld(cluster, [
+      await client.write(pipeline, MIB),
+      await client.write(pipeline, 5 * MIB),
+    ]);
+  }
+  assert.deepEqual(
+    cluster.nodes.map((node) => node.metric('fetched')),
+    [0, 0, 0],
+  );
+});
+
+test('a write in process gives up on a datanode that hangs', async () => {
+  await using cluster = await Datanodes.start(1);
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  const never = () => new Promise<never>(() => undefined);
+  const localWrites = () => ({ nodeId: node.ref.id, submit: never, openStream: never });
+  for (const size of [4 * KIB, 3 * MIB]) {
+    await using client = clientAt(cluster, node, { localWrites, settings: { writeTimeoutMs: 50 } });
+    await assert.rejects(client.write(pipeline, size), {
+      reason: 'Unavailable',
+      message: /no reply within 50 ms/,
+    });
+  }
+});

@@ -1,0 +1,110 @@
+import type { Logger, Runtime, Timer } from 'kontiki';
+import { numberKey, numberOfKey } from '../../db/keys.js';
+import { isStoreError, messageOf } from '../../model/errors.js';
+import { type BlockAccess, moveInline } from '../inline-moves.js';
+import { DEFAULT_OM_SETTINGS } from '../settings.js';
+import { inlineTotalOf } from '../state/inline.js';
+import { INLINE } from '../state/tables.js';
+import type { Maintenance } from './maintenance.js';
+
+export interface InlineQueueDependencies {
+  readonly access: BlockAccess;
+  readonly runtime: Pick<Runtime, 'timers'>;
+  readonly logger: Logger;
+  /** The number of the OM's voters. */
+  voters(): number;
+}
+
+export type Admission = 'accepted' | 'no-pipeline' | 'too-few-voters' | 'moves-fail' | 'backlog';
+
+/** The objects of one move. */
+const MOVE_ROWS = 256;
+
+/** Decides whether the leader takes inline bytes, and moves them to blocks in batches. */
+export class InlineQueue {
+  readonly #work: Maintenance;
+  readonly #deps: InlineQueueDependencies;
+  /** The members of the largest pipeline that takes writes. Undefined if none is known to. */
+  #pipelineSize: number | undefined;
+  #areMovesFailing = false;
+  /** All rows before this key were moved. Ids grow, so no row is added there. */
+  #from = '';
+  #moving: Promise<void> | undefined;
+  #timer: Timer | undefined;
+
+  constructor(work: Maintenance, dependencies: InlineQueueDependencies) {
+    this.#work = work;
+    this.#deps = dependencies;
+  }
+
+  /**
+   * Inline bytes must have as many durable copies as their block would have (spec: O-34). They are
+   * also refused while blocks cannot be written, so that a full cluster still refuses uploads.
+   */
+  admit(): Admission {
+    const { maxInlineBytes = DEFAULT_OM_SETTINGS.maxInlineBytes } = this.#work.settings;
+    if (this.#pipelineSize === undefined) return 'no-pipeline';
+    if (this.#deps.voters() < this.#pipelineSize) return 'too-few-voters';
+    if (this.#areMovesFailing) return 'moves-fail';
+    if (this.#work.read(inlineTotalOf) >= maxInlineBytes) return 'backlog';
+    this.#moveSoon();
+    return 'accepted';
+  }
+
+  /** Looks whether blocks can be written. */
+  async watchPipelines(): Promise<void> {
+    const { scm, settings, signal } = this.#work;
+    try {
+      const options = { signal, timeoutMs: settings.scmTimeoutMs };
+      const { containers } = await scm.call('writableContainers', {}, options);
+      const sizes = containers.map(({ pipeline }) => pipeline.members.length);
+      this.#pipelineSize = sizes.length === 0 ? undefined : Math.max(...sizes);
+    } catch (error) {
+      this.#pipelineSize = undefined;
+      // Writers now ask for blocks, and get this error themselves.
+      if (!isStoreError(error)) throw error;
+    }
+  }
+
+  /** Moves what an earlier leader or a failed move has left, unless a move is due anyway. */
+  async moveLeftovers(): Promise<void> {
+    if (this.#timer === undefined) await this.#move();
+  }
+
+  #move(): Promise<void> {
+    this.#moving ??= this.#moveAll().finally(() => {
+      this.#moving = undefined;
+    });
+    return this.#moving;
+  }
+
+  #moveSoon(): void {
+    const { settings, signal } = this.#work;
+    const { inlineDelayMs = DEFAULT_OM_SETTINGS.inlineDelayMs } = settings;
+    const start = (): void => {
+      this.#timer = undefined;
+      if (signal.aborted) return;
+      if (this.#moving !== undefined) this.#moveSoon();
+      // The next round of maintenance tries again, and reports a failure.
+      else this.#move().catch((error) => this.#deps.logger.log('debug', messageOf(error)));
+    };
+    this.#timer ??= this.#deps.runtime.timers.schedule(inlineDelayMs, start, true);
+  }
+
+  async #moveAll(): Promise<void> {
+    const { read, signal } = this.#work;
+    for (let isLast = false; !isLast && read(inlineTotalOf) > 0; ) {
+      const rows = await read((reader) =>
+        reader.scan(INLINE, { from: this.#from }).take(MOVE_ROWS),
+      );
+      const items = new Map(rows.map(([key, row]) => [numberOfKey(key), row]));
+      await moveInline(this.#deps.access, items, signal).catch((error) => {
+        this.#areMovesFailing = true;
+        throw error;
+      });
+      if (rows.length > 0) this.#from = numberKey(Math.max(...items.keys()) + 1);
+      isLast = rows.length < MOVE_ROWS;
+    }
+    this.#areMovesFailing = false;
+  }
+}

@@ -1,0 +1,43 @@
+/**
+ * Lets a tiny PutObject do without its lookup. It is authorized by the access key and the bucket
+ * that an earlier one has found, and its commit confirms that neither has changed (spec: O-36). No
+ * refusal is ever based on them: the request then begins again, with a lookup.
+ */
+import type { OmQueries } from '../rpc/om-api.js';
+import type { ResultOf } from '../rpc/service.js';
+import { TINY_BODY_BYTES } from './call.js';
+import type { S3Request } from './http/request.js';
+import type { Route } from './routes.js';
+
+export type Found = ResultOf<OmQueries, 'lookup'>;
+
+const MAX_ENTRIES = 1024;
+
+/** The name under which the lookup of a request is kept. Undefined if it needs its own. */
+export function recentNameOf(route: Route, { headers, bucket }: S3Request, accessKeyId = '') {
+  const isPlainPut = route.name === 'PutObject' && route.needs === undefined;
+  // The body is kept, in case the request begins again.
+  const isTiny = Number(headers.get('content-length')) <= TINY_BODY_BYTES;
+  return isPlainPut && isTiny && !headers.has('expect')
+    ? JSON.stringify([bucket, accessKeyId])
+    : undefined;
+}
+
+export class RecentLookups {
+  readonly #entries = new Map<string, Found>();
+
+  get(name: string): Found | undefined {
+    return this.#entries.get(name);
+  }
+
+  /** For a lookup by which a PutObject has succeeded. */
+  remember(name: string, found: Found): void {
+    if (found.revision === undefined) return;
+    if (this.#entries.size >= MAX_ENTRIES) this.#entries.clear();
+    this.#entries.set(name, found);
+  }
+
+  forget(name: string): void {
+    this.#entries.delete(name);
+  }
+}

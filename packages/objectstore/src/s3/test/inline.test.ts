@@ -1,0 +1,191 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { after, test } from 'node:test';
+import { StoreError } from '../../model/errors.js';
+import { inlineOf } from '../../model/inline.js';
+import { S3_VOLUME } from '../../model/namespace.js';
+import { CURRENT, type OmClient, type WrittenData } from '../../rpc/om-api.js';
+import { type HttpClient, outcome } from './http-client.test-support.js';
+import { eventually, startTestStore, type TestStore, versioning } from './store.test-support.js';
+
+/** Its OM moves nothing unless a reader needs a block. */
+const store = await startTestStore({ inlineDelayMs: 3_600_000, maintenanceIntervalMs: 50 });
+after(() => store.close());
+
+function refOf(path: string) {
+  const [, bucket = '', ...key] = path.split('/');
+  return { volume: S3_VOLUME, bucket, key: key.join('/'), withBlocks: true };
+}
+
+const blocksOf = async (path: string, { om }: TestStore = store) =>
+  (await om.call('getKey', { ...refOf(path), ...CURRENT })).blocks;
+const isInline = async (path: string, own = store) =>
+  (await blocksOf(path, own))[0]?.inline !== undefined;
+const bytesAt = async (path: string, headers = {}) =>
+  (await store.alice.send('GET', path, { headers })).bytes;
+
+async function untilInline(path: string, own = store): Promise<void> {
+  await eventually('the OM takes inline bytes', async () => {
+    await own.alice.put(path, 'first');
+    return await isInline(path, own);
+  });
+}
+
+/** As a caller reads that knows nothing of inline bytes. */
+async function readBlocks(path: string): Promise<Buffer> {
+  const { blocks } = await store.om.call('getKey', refOf(path));
+  assert.deepEqual(
+    blocks.map(({ inline }) => inline),
+    [undefined],
+  );
+  const chunks: Buffer[] = [];
+  for await (const chunk of store.data.read(blocks)) chunks.push(Buffer.from(chunk));
+  return Buffer.concat(chunks);
+}
+
+/** A gateway whose calls to the OM are noted, and pass through `around`. */
+async function watched(around = (call: () => Promise<unknown>, _args: unknown) => call()) {
+  const calls: string[] = [];
+  const om = {
+    call(method, args, options) {
+      calls.push(method);
+      return around(() => store.om.call(method, args, options), args);
+    },
+  } as OmClient;
+  return { ...(await store.gateway({ om })), calls };
+}
+
+await untilInline(`${await store.bucket()}/first`);
+
+test('a tiny object is read, whole and in ranges, before and after its move (O-34)', async () => {
+  const [path, body] = [`${await store.bucket()}/key`, randomBytes(16 * 1024)];
+  await store.alice.put(path, body);
+  const { bucket, key } = refOf(path);
+  for (const wasInline of [true, false]) {
+    assert.equal(await isInline(path), wasInline);
+    assert.deepEqual(await bytesAt(path), body);
+    assert.deepEqual(await bytesAt(path, { range: 'bytes=5-9' }), body.subarray(5, 10));
+    assert.deepEqual(await store.client.getBytes(bucket, key), body);
+    assert.equal((await store.client.admin.fsck()).isHealthy, true);
+    assert.deepEqual(await readBlocks(path), body);
+  }
+  await store.alice.put(path, randomBytes(16 * 1024 + 1));
+  assert.equal(await isInline(path), false);
+});
+
+test('a copy and an earlier version keep inline bytes when they are moved', async () => {
+  const bucket = await store.bucket();
+  await store.alice.put(`${bucket}?versioning`, versioning('Enabled'));
+  const { headers } = await store.alice.put(`${bucket}/a`, 'old');
+  await store.alice.put(`${bucket}/copy`, '', { 'x-amz-copy-source': `${bucket}/a` });
+  await store.alice.put(`${bucket}/a`, 'new');
+  assert.equal(`${await readBlocks(`${bucket}/copy`)}`, 'old');
+  assert.equal(`${await bytesAt(`${bucket}/a?versionId=${headers['x-amz-version-id']}`)}`, 'old');
+  assert.equal(`${await bytesAt(`${bucket}/a`)}`, 'new');
+});
+
+test('inline bytes are encrypted', async () => {
+  const path = `${await store.bucket()}/key`;
+  await store.alice.put(path, 'a secret text', { 'x-amz-server-side-encryption': 'AES256' });
+  const [block] = await blocksOf(path);
+  assert.equal(Buffer.from(block!.inline!.base64, 'base64').includes('secret'), false);
+  assert.equal(`${await bytesAt(path)}`, 'a secret text');
+});
+
+test('the OM refuses inline bytes that do not match their size or digest', async () => {
+  const ref = { ...refOf(`${await store.bucket()}/key`), owner: 'alice' };
+  const inline = inlineOf(Buffer.from('abc'));
+  const wrong: WrittenData[] = [
+    { size: 4, blocks: [], inline },
+    { size: 3, blocks: [], inline: { ...inline, base64: 'YWJk' } },
+    { size: 70_000, blocks: [], inline: inlineOf(randomBytes(70_000)) },
+  ];
+  for (const data of wrong) {
+    await assert.rejects(store.om.call('commitKey', { ...ref, data }), {
+      reason: 'InvalidArgument',
+    });
+  }
+});
+
+test('the OM moves inline bytes by itself, and takes none beyond its limit', async (t) => {
+  const own = await startTestStore({
+    maxInlineBytes: 3,
+    maintenanceIntervalMs: 50,
+    inlineDelayMs: 1500,
+  });
+  t.after(() => own.close());
+  const bucket = await own.bucket();
+  await untilInline(`${bucket}/a`, own);
+  await own.alice.put(`${bucket}/b`, 'second');
+  assert.equal(await isInline(`${bucket}/b`, own), false);
+  await eventually('the bytes are moved', async () => !(await isInline(`${bucket}/a`, own)));
+  assert.equal((await own.alice.send('GET', `${bucket}/a`)).text, 'first');
+});
+
+test('a commit that is declined after it has taken effect is applied once (O-35)', async () => {
+  const bucket = await store.bucket();
+  await store.alice.put(`${bucket}?versioning`, versioning('Enabled'));
+  await using gateway = await watched(async (call, args) => {
+    const result = await call();
+    if ((args as { data?: WrittenData }).data?.inline === undefined) return result;
+    throw new StoreError('NotSupported', 'declined', { details: { needsBlock: true } });
+  });
+  await gateway.client.put(`${bucket}/key`, 'once');
+  assert.deepEqual(gateway.calls, ['lookup', 'commitKey', 'commitKey']);
+  const { items } = await store.om.call('listVersions', { ...refOf(bucket), limit: 9 });
+  assert.equal(items.length, 1);
+});
+
+test('a second tiny PUT needs no lookup, and follows a change of its bucket (O-36)', async () => {
+  const bucket = await store.bucket();
+  await using gateway = await watched();
+  await gateway.client.put(`${bucket}/a`, 'a');
+  await gateway.client.put(`${bucket}/b`, 'b');
+  assert.deepEqual(gateway.calls.splice(0), ['lookup', 'commitKey', 'commitKey']);
+  await store.alice.put(`${bucket}?versioning`, versioning('Enabled'));
+  const { headers } = await gateway.client.put(`${bucket}/c`, 'the same body');
+  assert.deepEqual(gateway.calls, ['commitKey', 'lookup', 'commitKey']);
+  assert.match(`${headers['x-amz-version-id']}`, /^\w{8,}$/);
+  assert.equal(`${await bytesAt(`${bucket}/c`)}`, 'the same body');
+});
+
+test('a right that was taken away allows no further PUT (O-36)', async () => {
+  const put = async (client: HttpClient, path: string) =>
+    outcome(await client.send('PUT', path, { body: 'text' }));
+  const bucket = await store.bucket();
+  const setPolicy = (Effect: string) => {
+    const Statement = [
+      {
+        Effect,
+        Principal: '*',
+        Action: 's3:PutObject',
+        Resource: `arn:aws:s3:::${bucket.slice(1)}/*`,
+      },
+    ];
+    return store.alice.send('PUT', `${bucket}?policy`, {
+      body: JSON.stringify({ Version: '2012-10-17', Statement }),
+    });
+  };
+  const second = await store.createKey({ user: 'alice' });
+  assert.equal(await put(second, `${bucket}/allowed`), '200');
+  await store.om.call('revokeAccessKey', { id: second.credentials!.accessKeyId });
+  assert.equal(await put(second, `${bucket}/revoked`), '403 InvalidAccessKeyId');
+  assert.equal(await put(store.alice, `${bucket}/allowed`), '200');
+  await setPolicy('Deny');
+  assert.equal(await put(store.alice, `${bucket}/denied`), '403 AccessDenied');
+  const { items } = await store.om.call('listKeys', { ...refOf(bucket), limit: 9 });
+  assert.deepEqual(
+    items.map(({ key }) => key),
+    ['allowed'],
+  );
+});
+
+test('a bucket that was replaced takes the next PUT', async () => {
+  const bucket = await store.bucket();
+  await store.alice.put(`${bucket}/key`, 'first');
+  await store.alice.send('DELETE', `${bucket}/key`);
+  await store.alice.send('DELETE', bucket);
+  await store.alice.put(bucket, '');
+  await store.alice.put(`${bucket}/key`, 'second');
+  assert.equal(`${await bytesAt(`${bucket}/key`)}`, 'second');
+});
