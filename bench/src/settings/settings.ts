@@ -5,9 +5,12 @@ import { isInNamespace, runInNamespace } from '../store/workspace.js';
 import { connections } from './connections.js';
 import { parseSettingsOptions, SETTINGS_OPTIONS_HELP } from './options.js';
 import type { SettingsPart } from './part.js';
+import { compose, dfsio } from './store-parts.js';
 
 const PARTS: Readonly<Record<string, SettingsPart>> = {
   connections,
+  compose,
+  dfsio,
 };
 
 export const SETTINGS_HELP = `

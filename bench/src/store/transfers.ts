@@ -16,7 +16,15 @@ function settingsOf({ client, compose, connections }: Run): string[] {
 }
 
 export async function runTransfers(options: StoreOptions, failures: Failures): Promise<void> {
-  const planned = planRuns(options);
+  printTransfers(await measureRuns(planRuns(options), options, failures), options);
+}
+
+/** The results of those that have succeeded, in their order. Ozone has `options.compose[0]`. */
+export async function measureRuns(
+  planned: readonly Run[],
+  options: StoreOptions,
+  failures: Failures,
+): Promise<RunResult[]> {
   const results = new Map<Run, RunResult>();
   const clusterOf = (run: Run) => [run.servers, ...settingsOf(run)].join();
   const firsts = planned.filter(
@@ -47,8 +55,5 @@ export async function runTransfers(options: StoreOptions, failures: Failures): P
       );
     });
   }
-  printTransfers(
-    planned.flatMap((run) => results.get(run) ?? []),
-    options,
-  );
+  return planned.flatMap((run) => results.get(run) ?? []);
 }
