@@ -1,13 +1,14 @@
 import type { Logger, Runtime } from 'kontiki';
 import type { AllocatedBlock, BlockRef, Exclusions } from '../model/blocks.js';
-import { isStoreError, StoreError } from '../model/errors.js';
+import { isStoreError, messageOf, StoreError } from '../model/errors.js';
 import type { BlockClient } from '../rpc/block-client.js';
 import { backoffMs, sleep, unlessAborted } from '../rpc/time.js';
+import type { GrowingBlock } from './growing-block.js';
 import type { TransferSettings } from './settings.js';
 import { Suspects } from './suspects.js';
 
 export interface BlockWriterDependencies {
-  readonly blocks: Pick<BlockClient, 'writeBlock'>;
+  readonly blocks: Pick<BlockClient, 'writeBlock' | 'streamBlock'>;
   readonly settings: TransferSettings;
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -51,13 +52,38 @@ export class BlockWriter {
       } catch (error) {
         signal?.throwIfAborted();
         if (!isStoreError(error) || isStoreError(error, 'Closed', 'InvalidArgument')) throw error;
-        if (error.reason === 'Unavailable') this.#pipelines.add(block.pipeline.id);
-        else this.#containers.add(block.containerId);
+        this.#avoid(block, error);
         if (runtime.clock.nowMs() >= deadlineMs) throw gaveUp(error, attempt + 1);
         logger.log('debug', `writing to container ${block.containerId} failed: ${error.message}`);
       }
       if (attempt > 0) await sleep(runtime, backoffMs(attempt, 500), signal);
     }
+  }
+
+  /**
+   * One attempt with bytes that still arrive. It never rejects: without a `ref` the caller goes on
+   * with `write`, which reports a failure that lasts. A `block` without a `ref` has failed.
+   */
+  async tryEarly<Block extends AllocatedBlock>(
+    data: GrowingBlock,
+    allocate: () => Promise<Block>,
+  ): Promise<{ readonly block?: Block; readonly ref?: BlockRef | undefined }> {
+    let block: Block | undefined;
+    try {
+      block = await unlessAborted(allocate(), data.signal);
+      const ref = await this.#deps.blocks.streamBlock(block, data, data.signal);
+      return ref === undefined ? {} : { block, ref };
+    } catch (error) {
+      this.#deps.logger.log('debug', `a block is written once it is whole: ${messageOf(error)}`);
+      if (block === undefined || data.signal.aborted || !isStoreError(error)) return {};
+      this.#avoid(block, error);
+      return { block };
+    }
+  }
+
+  #avoid({ pipeline, containerId }: AllocatedBlock, { reason }: StoreError): void {
+    if (reason === 'Unavailable') this.#pipelines.add(pipeline.id);
+    else this.#containers.add(containerId);
   }
 }
 

@@ -7,6 +7,10 @@ export interface WriteDataOptions {
   readonly signal?: AbortSignal | undefined;
   /** Cuts blocks of this size, and writes each before it takes more from the source. */
   readonly blockBytes?: number | undefined;
+  /**
+   * The source has no more than this. With it, a single block is written while it still arrives.
+   */
+  readonly expectedBytes?: number | undefined;
   /** Called with the number of bytes that are durable so far. */
   readonly onProgress?: ((bytes: number) => void) | undefined;
 }

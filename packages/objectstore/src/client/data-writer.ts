@@ -1,9 +1,10 @@
-import { SMALL_BLOCK_BYTES } from '../model/blocks.js';
+import { type BlockRef, SMALL_BLOCK_BYTES } from '../model/blocks.js';
 import { isStoreError, messageOf, StoreError } from '../model/errors.js';
 import type { OmClient, WrittenData } from '../rpc/om-api.js';
 import { BlockBuffer } from './block-buffer.js';
 import { BlockWriter, type BlockWriterDependencies } from './block-writer.js';
 import type { ByteSource, WriteDataOptions } from './data-access.js';
+import { GrowingBlock } from './growing-block.js';
 import { type LeasedBlock, Leases } from './leases.js';
 import { Upload, type UploadDependencies } from './upload.js';
 
@@ -19,6 +20,9 @@ const MANY_UPLOADS = 32;
 const LEASED_BYTES = 8 * 1024 * 1024;
 /** A lease is in one container, so these stay few enough to spread over the pipelines. */
 const LARGE_LEASES = { first: 2, most: 32 };
+/** A block is written while it arrives if its first bytes promise the rest within this time. */
+const SOON_MS = 1000;
+const SAMPLE_BYTES = 1024 * 1024;
 const ABORT_TIMEOUT_MS = 5000;
 
 /** Cuts a stream of bytes into blocks, and writes them. */
@@ -49,6 +53,21 @@ export class DataWriter {
   }
 
   async write(source: ByteSource, options: WriteDataOptions = {}): Promise<WrittenData> {
+    const {
+      blockBytes,
+      packedBytes = SMALL_BLOCK_BYTES,
+      uploadMemoryBytes,
+      writePath,
+    } = this.#deps.settings;
+    const { expectedBytes = 0 } = options;
+    const isOneStream =
+      expectedBytes > packedBytes && expectedBytes <= blockBytes && writePath !== 'raft';
+    return await (isOneStream && this.#heldBytes + expectedBytes <= uploadMemoryBytes
+      ? this.#writeGrowing(source, expectedBytes, options)
+      : this.#writeBlocks(source, options));
+  }
+
+  async #writeBlocks(source: ByteSource, options: WriteDataOptions): Promise<WrittenData> {
     const { parallelBlocks, uploadMemoryBytes, ...settings } = this.#deps.settings;
     const { blockBytes = settings.blockBytes } = options;
     const isPaced = options.blockBytes !== undefined;
@@ -105,12 +124,58 @@ export class DataWriter {
     await Promise.all(this.#aborts);
   }
 
-  async #writeLeased(buffer: BlockBuffer, options: WriteDataOptions): Promise<WrittenData> {
+  /** The bytes are kept, so that after a failure or a pause they can go into another block. */
+  async #writeGrowing(
+    source: ByteSource,
+    expectedBytes: number,
+    options: WriteDataOptions,
+  ): Promise<WrittenData> {
+    const { clock, timers } = this.#deps.runtime;
+    const [buffer, growing, startMs] = [new BlockBuffer(), new GrowingBlock(), clock.nowMs()];
+    const abandon = (): void => growing.abandon();
+    const allocate = () => this.#largeLeases.take(() => this.#writer.exclusions, undefined);
+    let early: Promise<{ block?: LeasedBlock; ref?: BlockRef | undefined }> | undefined;
+    this.#heldBytes += expectedBytes;
+    options.signal?.addEventListener('abort', abandon);
+    try {
+      for await (const chunk of source instanceof Uint8Array ? [source] : source) {
+        options.signal?.throwIfAborted();
+        if (buffer.length + chunk.length > expectedBytes) throw tooLong(expectedBytes);
+        buffer.add(chunk);
+        growing.add(chunk);
+        if (early !== undefined || buffer.length < Math.min(SAMPLE_BYTES, expectedBytes)) continue;
+        const leftMs = (clock.nowMs() - startMs) * (expectedBytes / buffer.length - 1);
+        if (leftMs > SOON_MS) continue;
+        growing.abandonAfter(3 * SOON_MS, timers);
+        early = this.#writer.tryEarly(growing, allocate);
+      }
+      growing.end();
+      const { block, ref } = (await early) ?? {};
+      if (block === undefined || ref === undefined) {
+        return await this.#writeLeased(buffer, options, block);
+      }
+      options.onProgress?.(ref.length);
+      return { size: ref.length, blocks: [ref], leaseId: block.leaseId };
+    } finally {
+      options.signal?.removeEventListener('abort', abandon);
+      abandon();
+      await early;
+      buffer.release();
+      this.#heldBytes -= expectedBytes;
+    }
+  }
+
+  /** `failedBefore` is the block of an earlier attempt. */
+  async #writeLeased(
+    buffer: BlockBuffer,
+    options: WriteDataOptions,
+    failedBefore?: LeasedBlock,
+  ): Promise<WrittenData> {
     if (buffer.length === 0) return { size: 0, blocks: [] };
     const leases = buffer.length <= SMALL_BLOCK_BYTES ? this.#smallLeases : this.#largeLeases;
     const { block, ref } = await this.#writer.write<LeasedBlock>(
       buffer.chunks,
-      (failed) => leases.take(() => this.#writer.exclusions, failed),
+      (failed) => leases.take(() => this.#writer.exclusions, failed ?? failedBefore),
       options.signal,
     );
     options.onProgress?.(ref.length);
@@ -128,6 +193,10 @@ export class DataWriter {
       .finally(() => this.#aborts.delete(aborted));
     this.#aborts.add(aborted);
   }
+}
+
+function tooLong(expectedBytes: number): StoreError {
+  return new StoreError('Internal', `a source has more than its ${expectedBytes} bytes`);
 }
 
 function notBytes(chunk: unknown): StoreError {

@@ -32,6 +32,17 @@ export interface BlockClient {
   ): Promise<BlockRef>;
 
   /**
+   * Like `writeBlock` on the path `stream`, for bytes that still arrive. Each iteration of `data`
+   * must yield all of them, within seconds. Undefined if the pipeline takes no stream now: the
+   * caller then writes another block.
+   */
+  streamBlock(
+    block: AllocatedBlock,
+    data: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<BlockRef | undefined>;
+
+  /**
    * Yields the bytes from `start` to `end` (exclusive) of one replica, each verified before it is
    * yielded, with back-pressure. Fails with `NoSuchBlock` (also if the replica is behind),
    * `Corrupt` or `Unavailable`; the caller continues at another replica.

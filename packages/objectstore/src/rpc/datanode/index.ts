@@ -112,6 +112,15 @@ class DatanodeClient implements BlockClient {
     return await this.#writerOf(block.pipeline).write(write, pathFor(length, path, mostPacked));
   }
 
+  async streamBlock(
+    block: AllocatedBlock,
+    data: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<BlockRef | undefined> {
+    signal.throwIfAborted();
+    return await this.#writerOf(block.pipeline).stream({ id: block, data, signal });
+  }
+
   readBlock(
     node: NodeRef,
     block: BlockRef,

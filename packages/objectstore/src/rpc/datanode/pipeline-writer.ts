@@ -10,7 +10,7 @@ import {
 } from 'kontiki';
 import { loanOf, type MessagePool } from 'kontiki/internal';
 import { type BlockId, type BlockRef, CHUNK_BYTES, type Pipeline } from '../../model/blocks.js';
-import { type Chunk, digestOf, RunningChecksums } from '../../model/checksums.js';
+import { type Chunk, digestOf, lengthOf, RunningChecksums } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { frameRequest } from '../../proto/datanode-request.js';
 import { decodeResponse } from '../../proto/datanode-response.js';
@@ -46,6 +46,13 @@ export interface BlockWrite {
   readonly signal: AbortSignal | undefined;
 }
 
+type Parts = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
+/** One whose bytes may still arrive. Each iteration yields all of them. */
+export interface BlockStream extends Pick<BlockWrite, 'id' | 'signal'> {
+  readonly data: Parts;
+}
+
 /** Whether a request must reach the leader after those that the Raft client has sent before it. */
 type Order = 'in order' | 'alone';
 
@@ -61,10 +68,10 @@ const CHUNK_WINDOW = 8;
 const STREAM_PAUSE_MS = 5000;
 
 /** The data in pieces of `size` bytes, each a list of views. */
-function* piecesOf(data: readonly Uint8Array[], size: number): Generator<Uint8Array[]> {
+async function* piecesOf(data: Parts, size: number): AsyncGenerator<Uint8Array[]> {
   let piece: Uint8Array[] = [];
   let left = size;
-  for (const part of data) {
+  for await (const part of data) {
     for (let start = 0; start < part.length; ) {
       const view = part.subarray(start, start + left);
       piece.push(view);
@@ -115,21 +122,17 @@ export class PipelineWriter {
     });
   }
 
-  async write(write: BlockWrite, path: WritePath | 'small'): Promise<BlockRef> {
-    this.watchdog.begin();
-    try {
+  write(write: BlockWrite, path: WritePath | 'small'): Promise<BlockRef> {
+    return this.#watched(write, async () => {
       if (path === 'small') return await this.#putSmallFile(write);
-      const mayStream = path === 'stream' && this.#streamPause === undefined;
-      const streamed = mayStream ? await this.#stream(write) : undefined;
-      return await (streamed === undefined
-        ? this.#writeChunks(write)
-        : this.#putBlock(write, streamed, 'alone'));
-    } catch (error) {
-      write.signal?.throwIfAborted();
-      throw this.#translate(error);
-    } finally {
-      this.watchdog.end();
-    }
+      const streamed = path === 'stream' ? await this.#streamAndCommit(write) : undefined;
+      return streamed ?? (await this.#writeChunks(write));
+    });
+  }
+
+  /** Undefined if the pipeline takes no data stream now. */
+  stream(write: BlockStream): Promise<BlockRef | undefined> {
+    return this.#watched(write, () => this.#streamAndCommit(write));
   }
 
   close(): Promise<void> {
@@ -137,6 +140,23 @@ export class PipelineWriter {
     this.#isClosed = true;
     for (const end of this.#localWaits) end(closed());
     return this.client.close();
+  }
+
+  async #watched<Result>({ signal }: BlockStream, work: () => Promise<Result>): Promise<Result> {
+    this.watchdog.begin();
+    try {
+      return await work();
+    } catch (error) {
+      signal?.throwIfAborted();
+      throw this.#translate(error);
+    } finally {
+      this.watchdog.end();
+    }
+  }
+
+  async #streamAndCommit(write: BlockStream): Promise<BlockRef | undefined> {
+    const chunks = this.#streamPause === undefined ? await this.#stream(write) : undefined;
+    return chunks && (await this.#putBlock(write, chunks, 'alone'));
   }
 
   #putSmallFile(write: BlockWrite): Promise<BlockRef> {
@@ -154,7 +174,7 @@ export class PipelineWriter {
     const running = new RunningChecksums();
     const chunks: Chunk[] = [];
     const sent: Promise<unknown>[] = [];
-    for (const piece of piecesOf(write.data, WRITE_CHUNK_BYTES)) {
+    for await (const piece of piecesOf(write.data, WRITE_CHUNK_BYTES)) {
       if (sent.length >= CHUNK_WINDOW) await sent.shift();
       for (const part of piece) running.add(part);
       const request = createRequest(Command.WriteChunk, write.id.containerId, write.id.localId);
@@ -171,9 +191,9 @@ export class PipelineWriter {
   }
 
   /** Sends the bytes to all members. Undefined if that failed. */
-  async #stream(write: BlockWrite): Promise<Chunk[] | undefined> {
+  async #stream(write: BlockStream): Promise<Chunk[] | undefined> {
     const { pipeline, runtime, logger } = this.#options;
-    const { id, length, signal } = write;
+    const { id, signal } = write;
     const header = frameRequest(createRequest(Command.StreamInit, id.containerId, id.localId));
     const local = this.#options.localWrites?.();
     const remote = pipeline.members
@@ -183,15 +203,15 @@ export class PipelineWriter {
     const opening = remote.length === 1 ? undefined : local?.openStream(this.#groupId, header);
     const chain = opening === undefined ? pipeline.members.map((member) => member.id) : remote;
     const running = new RunningChecksums();
+    const isAlone = chain.length === 0;
     const sends = [
-      opening && this.#untilClosed(this.#streamLocally(opening, write)),
-      chain.length > 0 && this.#streamDown(chain, header, write, running),
+      opening && this.#untilClosed(this.#streamLocally(opening, write, isAlone && running)),
+      !isAlone && this.#streamDown(chain, header, write, running),
     ];
-    if (chain.length === 0) for (const part of write.data) running.add(part);
     // The data is in use until both have ended.
     const failed = (await Promise.allSettled(sends)).find((one) => one.status === 'rejected');
     if (failed === undefined) {
-      return Array.from({ length: Math.ceil(length / CHUNK_BYTES) }, (_, n) =>
+      return Array.from({ length: Math.ceil(running.length / CHUNK_BYTES) }, (_, n) =>
         chunkAt(running, n * CHUNK_BYTES, CHUNK_BYTES),
       );
     }
@@ -206,12 +226,17 @@ export class PipelineWriter {
     return undefined;
   }
 
-  async #streamLocally(opening: Promise<LocalStream>, { data, signal }: BlockWrite): Promise<void> {
+  async #streamLocally(
+    opening: Promise<LocalStream>,
+    { data, signal }: BlockStream,
+    running: RunningChecksums | false,
+  ): Promise<void> {
     const stream = await opening;
     try {
-      for (const piece of piecesOf(data, LOCAL_WRITE_BYTES)) {
+      for await (const piece of piecesOf(data, LOCAL_WRITE_BYTES)) {
         signal?.throwIfAborted();
         if (this.#isClosed) throw closed();
+        if (running) for (const part of piece) running.add(part);
         await stream.write(piece);
         this.watchdog.progress();
       }
@@ -226,7 +251,7 @@ export class PipelineWriter {
   async #streamDown(
     members: readonly string[],
     header: Uint8Array,
-    { data, signal }: BlockWrite,
+    { data, signal }: BlockStream,
     running: RunningChecksums,
   ): Promise<void> {
     const { leaderId } = this.client;
@@ -241,23 +266,27 @@ export class PipelineWriter {
     });
     // `close` reports the error.
     output.on('error', () => undefined);
-    for (const piece of piecesOf(data, PACKET_BYTES)) {
-      if (output.destroyed) break;
-      const written = new Promise((done) => {
-        output.cork();
-        for (const part of piece) output.write(part, part === piece.at(-1) ? done : undefined);
-        output.uncork();
-      });
-      for (const part of piece) running.add(part);
-      await written;
-      if (!output.destroyed) this.watchdog.progress();
+    try {
+      for await (const piece of piecesOf(data, PACKET_BYTES)) {
+        if (output.destroyed) break;
+        const written = new Promise((done) => {
+          output.cork();
+          for (const part of piece) output.write(part, part === piece.at(-1) ? done : undefined);
+          output.uncork();
+        });
+        for (const part of piece) running.add(part);
+        await written;
+        if (!output.destroyed) this.watchdog.progress();
+      }
+    } finally {
+      await output.close();
     }
-    await output.close();
     this.watchdog.progress();
   }
 
-  #putBlock(write: BlockWrite, chunks: Chunk[], order: Order): Promise<BlockRef> {
-    const request = createRequest(Command.PutBlock, write.id.containerId, write.id.localId);
+  #putBlock({ id, signal }: BlockStream, chunks: Chunk[], order: Order): Promise<BlockRef> {
+    const request = createRequest(Command.PutBlock, id.containerId, id.localId);
+    const write = { id, signal, length: lengthOf(chunks) };
     request.chunks = chunks;
     request.isLast = true;
     return this.#send(frameRequest(request), write, digestOf(chunks), order);
@@ -265,7 +294,7 @@ export class PipelineWriter {
 
   async #send(
     message: Uint8Array,
-    write: BlockWrite,
+    write: Omit<BlockWrite, 'data'>,
     digest: number,
     order: Order,
   ): Promise<BlockRef> {

@@ -80,8 +80,8 @@ export async function store<Result>(
     onEnd(await digestsOf(names, bytes));
     data = await write(bytes, {});
   } else {
-    const blockBytes = encryption ? storedSizeOf(BURST_BYTES) : BURST_BYTES;
-    data = await writeLarge(call, payload, blockBytes, (source, options) =>
+    const sizeOf = encryption ? storedSizeOf : (bytes: number): number => bytes;
+    data = await writeLarge(call, payload, sizeOf, (source, options) =>
       write(hashed(services, source, names, onEnd), options),
     );
   }
@@ -112,7 +112,7 @@ type Write<Source = ByteSource> = (
 async function writeLarge(
   { services, exchange }: Call,
   payload: Payload,
-  blockBytes: number,
+  storedBytesOf: (bytes: number) => number,
   write: Write<Pick<Payload, 'read'>>,
 ): Promise<WrittenData> {
   const { transfers, bursts } = services;
@@ -121,7 +121,8 @@ async function writeLarge(
   using intake = new Intake(payload, { services, exchange });
   await intake.fill(SMALL_BLOCK_BYTES);
   if (!intake.isSlow && transfers.tryAcquire()) {
-    return await write(intake, { signal }).finally(() => transfers.release());
+    const expectedBytes = payload.length && storedBytesOf(payload.length);
+    return await write(intake, { signal, expectedBytes }).finally(() => transfers.release());
   }
   let [left, isHeld] = [0, false];
   const release = (): void => {
@@ -139,7 +140,7 @@ async function writeLarge(
     left -= bytes?.length ?? 0;
     return bytes;
   };
-  return await write({ read }, { signal, blockBytes }).finally(release);
+  return await write({ read }, { signal, blockBytes: storedBytesOf(BURST_BYTES) }).finally(release);
 }
 
 /** The whole of a payload. Only once it is there does it take one of the buffers in memory. */
