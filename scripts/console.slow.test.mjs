@@ -311,6 +311,8 @@ async function editSettings({ page, role, see }, client) {
   await see('retained for 2 days, in compliance mode');
 
   await press('Quota', 'Edit');
+  await page.getByLabel('Objects').pressSequentially('1,5');
+  assert.equal(await page.getByLabel('Objects').evaluate((input) => input.checkValidity()), false);
   await page.getByLabel('Objects').fill('7');
   await submit();
   await see('At most 3 MiB and 7 objects');

@@ -129,16 +129,23 @@ export const Field = (props: {
   </label>
 );
 
-/** For a whole number, or none. */
+/** For a whole number, or none. A browser's own number field turns `1,5` into 15 as it is typed. */
 export const NumberField = (props: {
   label: string;
   name: string;
-  min: number;
+  min: 0 | 1;
   value: number | null | undefined;
 }) => (
   <label class="field">
     <span>{props.label}</span>
-    <input type="number" name={props.name} min={props.min} defaultValue={`${props.value ?? ''}`} />
+    <input
+      inputMode="numeric"
+      pattern={props.min === 0 ? '\\s*[0-9]{1,16}\\s*' : '\\s*0*[1-9][0-9]{0,14}\\s*'}
+      title={`A whole number from ${props.min}, in digits alone`}
+      autocomplete="off"
+      name={props.name}
+      defaultValue={`${props.value ?? ''}`}
+    />
   </label>
 );
 

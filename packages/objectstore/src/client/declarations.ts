@@ -6,7 +6,7 @@ import {
   KEY_POLICY_NAMES,
   keyPolicyText,
 } from '../model/access/named-policies.js';
-import { parsePolicy } from '../model/access/policy.js';
+import { parseNewPolicy } from '../model/access/new-policies.js';
 import { cleanCredential } from '../model/credentials.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import { type BucketSettings, S3_VOLUME } from '../model/namespace.js';
@@ -137,7 +137,7 @@ function keyOf(
   { id, secret, user = id, admin, readOnly, buckets, policy }: DeclaredKey,
 ) {
   const text = policy && keyPolicyText(resolve(declared, policy, KEY_POLICY_NAMES));
-  if (text) parsePolicy(text);
+  if (text) parseNewPolicy(text);
   return {
     ...{ id: cleanCredential('its id', id), secret: cleanCredential('its secret', secret), user },
     ...(admin && { isAdmin: true }),
@@ -158,7 +158,7 @@ function settingsOf(declared: Declarations, bucket: DeclaredBucket): BucketSetti
   } = bucket;
   const policy =
     bucket.policy && bucketPolicyText(resolve(declared, bucket.policy, ['download']), name);
-  if (policy) parsePolicy(policy, name);
+  if (policy) parseNewPolicy(policy, name);
   return {
     ...(versioning !== undefined && { versioning: versioning ? 'enabled' : 'suspended' }),
     ...(encrypted !== undefined && { isEncrypted: encrypted }),

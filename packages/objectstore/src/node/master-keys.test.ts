@@ -131,3 +131,37 @@ test('a start with a renamed preset key warns once that the former one still wor
   assert.equal(warnings.length, 1);
   assert.match(warnings.join(), /key revoke root`/);
 });
+
+test('what a lost master key protects is reported, and rotated when it is back', async (t) => {
+  const { start } = await setUp(t);
+  const until = (node: Awaited<ReturnType<typeof start>>, pattern: RegExp) => {
+    const findings = async () =>
+      (await node.client.admin.status()).findings.map(({ what }) => what);
+    return eventually(`${pattern}`, async () => pattern.test(`${await findings()}`), 60_000);
+  };
+  {
+    await using node = await start({ masterKeys: [FIRST] });
+    for (const key of ['kept', 'dropped'])
+      await node.client.put('data', key, key, { encrypt: true });
+  }
+  {
+    await using node = await start({ masterKeys: [SECOND], masterKeyLost: true });
+    await until(
+      node,
+      /cannot read 2 objects or secrets, such as the object dropped, the object kept/,
+    );
+    await node.client.delete('data', 'dropped');
+    await until(node, /cannot read 1 /);
+  }
+  {
+    await using node = await start({ masterKeys: [SECOND, FIRST] });
+    await until(node, /^$/);
+  }
+  {
+    await using node = await start({ masterKeys: [SECOND] });
+    assert.equal(`${await node.client.getBytes('data', 'kept')}`, 'kept');
+    await node.client.delete('data', 'kept');
+  }
+  await using node = await start({ masterKeys: [FIRST], masterKeyLost: true });
+  await until(node, /^$/);
+});

@@ -3,7 +3,7 @@ import type { VirtualFileSystem } from 'kontiki';
 import { isStoreError, StoreError } from '../model/errors.js';
 import { error, type Finding, warning } from '../model/findings.js';
 import { type MasterKey, parseMasterKeys } from '../model/master-keys.js';
-import type { OmKeys } from '../rpc/protection-api.js';
+import type { LockedOut, OmKeys } from '../rpc/protection-api.js';
 import type { ServiceRole } from '../rpc/role.js';
 import type { ResultOf } from '../rpc/service.js';
 import type { NodeOptions } from './options.js';
@@ -58,8 +58,11 @@ export async function masterKeyFindings(
   // A member that cannot answer is reported as such.
   const [reply] = om === undefined ? [] : await Promise.allSettled([describe(om)]);
   if (reply?.status !== 'fulfilled') return [];
-  const { ids, masterKeyId, isOnDemand } = reply.value;
-  if (masterKeyId === ids[0] || (masterKeyId === undefined && isOnDemand)) return [];
+  const { ids, masterKeyId, isOnDemand, neededIds = [], lockedOut } = reply.value;
+  if (masterKeyId === ids[0] && neededIds.length === 0) {
+    return lockedOut === undefined ? [] : [lockedOutFinding(address, lockedOut)];
+  }
+  if (masterKeyId === undefined && isOnDemand) return [];
   if (masterKeyId === undefined || ids.includes(masterKeyId)) {
     const next =
       'Start every member of the OM with the same first key, and keep the former one until then';
@@ -68,4 +71,16 @@ export async function masterKeyFindings(
   const next =
     'Restart it with that key. If the key is lost, give every member of the OM a new one';
   return [error(`${address} lacks the store's master key ${masterKeyId}`, next)];
+}
+
+function lockedOutFinding(address: string, { masterKeyIds, count, examples }: LockedOut): Finding {
+  const key = `${address} lacks the former master key ${masterKeyIds.join(', ')}`;
+  if (count === undefined) return warning(key, 'Wait while it looks for what still needs that key');
+  const next =
+    'Add it below the present key of every member of the OM, and restart them. ' +
+    'If it is lost, replace or delete them';
+  return error(
+    `${key}, so it cannot read ${count} objects or secrets, such as ${examples.join(', ')}`,
+    next,
+  );
 }

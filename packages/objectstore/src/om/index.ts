@@ -13,6 +13,7 @@ import { type BlockAccess, readWithBlocks } from './inline-moves.js';
 import type { ClusterTime } from './leader/cluster-time.js';
 import type { PostJson } from './leader/event-delivery.js';
 import { OmLeader } from './leader/om-leader.js';
+import { LockedOutSearch } from './locked-out.js';
 import { statisticsOf } from './methods/accounting.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
 import { OM_METRICS, observeOm } from './metrics.js';
@@ -66,12 +67,19 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     }
   });
 
+  const lockedOut = new LockedOutSearch({
+    ...{ database: () => service.database, keyring },
+    ...{ clock: runtime.clock, logger: context.logger },
+  });
+
   async function handleWithoutLog(method: string): Promise<unknown> {
     if (method === 'describeMasterKeys') {
       return {
         ids: keyring.ids,
         isOnDemand: context.isMasterKeyOnDemand,
         masterKeyId: storeKeysOf(service.database).at(-1)?.masterKeyId,
+        neededIds: keyring.neededIds(service.database),
+        lockedOut: lockedOut.describe(),
       };
     }
     if (leader === undefined || leader.hasEnded) throw service.notLeader();

@@ -70,6 +70,14 @@ export interface ProtectionQueries {
   findUnknownUsers(args: { users: readonly string[] }): { users: readonly string[] };
 }
 
+/** The objects and secrets that are sealed under master keys which a member lacks. */
+export interface LockedOut {
+  readonly masterKeyIds: readonly string[];
+  /** Absent until they have been counted. */
+  readonly count?: number;
+  readonly examples: readonly string[];
+}
+
 /** What a member answers without the log. */
 export interface OmKeys {
   /** The ids of its own master keys, and what `getKeyring` would say. */
@@ -77,6 +85,9 @@ export interface OmKeys {
     ids: readonly string[];
     masterKeyId?: string;
     isOnDemand?: boolean;
+    /** Earlier ones of `ids` that some of the store's keys are still sealed with. */
+    neededIds?: readonly string[];
+    lockedOut?: LockedOut | undefined;
   };
   /** Fails, with the next step, unless the store can encrypt. Only the leader answers. */
   prepareEncryption(args: Empty): Empty;

@@ -10,6 +10,7 @@ const STATUSES = {
   EntityTooLarge: 400,
   EntityTooSmall: 400,
   ExpiredToken: 400,
+  InvalidToken: 400,
   IllegalVersioningConfigurationException: 400,
   IncompleteBody: 400,
   InvalidArgument: 400,
@@ -147,6 +148,10 @@ export function toS3Error(error: unknown): S3Error {
   const options = { cause: error };
   if (isStoreError(error, 'Unavailable', 'ContainerClosed', 'Closed')) {
     return new S3Error('ServiceUnavailable', 'The store is unavailable. Try again.', options);
+  }
+  if (isStoreError(error) && error.details['lacksMasterKey']) {
+    const message = 'The store lacks the master key that protects this object or access key.';
+    return new S3Error('InternalError', `${message} Its operator must supply it.`, options);
   }
   if (isStoreError(error)) {
     const named = `${error.details['s3Code']}`;

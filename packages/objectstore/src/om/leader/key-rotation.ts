@@ -36,7 +36,10 @@ export class KeyRotation {
     const [first] = this.#deps.keyring.ids;
     const used = this.#work.read(storeKeysOf).at(-1)?.masterKeyId;
     if (first === undefined || (used === undefined && this.#deps.isOnDemand)) return;
-    if (used !== first) {
+    if (
+      used !== first ||
+      this.#work.read((rows) => this.#deps.keyring.neededIds(rows).length > 0)
+    ) {
       await this.#rotate().catch((error) => {
         if (!isStoreError(error) || !error.details['hasOtherKey']) throw error;
       });

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
-import { parsePolicy } from '../../model/access/policy.js';
+import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { StoreError } from '../../model/errors.js';
 import { noSuchAccessKey, requireCaller } from '../state/buckets.js';
 import { addCount, admit, countersOf } from '../state/counters.js';
@@ -50,7 +50,7 @@ export function createAccessKeyCommand(
     since: ({ key, replaces }) => (key.policy !== undefined || replaces ? 2 : 1),
     parse: fields({ key: accessKey, ifNone: flag, replaces: flag, ...caller }),
     prepare({ key }) {
-      if (key.policy !== undefined) parsePolicy(key.policy);
+      if (key.policy !== undefined) parseNewPolicy(key.policy);
       return undefined;
     },
     conceal(args, rows) {

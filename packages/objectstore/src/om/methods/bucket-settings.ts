@@ -3,7 +3,8 @@
  */
 import type { Reader } from '../../db/types.js';
 import { aclOf, isPublicGrant } from '../../model/access/acl.js';
-import { isPublicPolicy, parsePolicy } from '../../model/access/policy.js';
+import { parseNewPolicy } from '../../model/access/new-policies.js';
+import { isPublicPolicy } from '../../model/access/policy.js';
 import { StoreError } from '../../model/errors.js';
 import type { BucketSettings } from '../../model/namespace.js';
 import { NO_MASTER_KEY, storeKeysOf } from '../state/keyring.js';
@@ -33,7 +34,7 @@ export function restrictsAccess({ policy, publicAccessBlock, objectOwnership }: 
 export function prepareSettings(bucket: string, { policy }: BucketSettings = {}) {
   return policy === undefined
     ? undefined
-    : { isPublic: isPublicPolicy(parsePolicy(policy, bucket)) };
+    : { isPublic: isPublicPolicy(parseNewPolicy(policy, bucket)) };
 }
 
 export type PreparedSettings = ReturnType<typeof prepareSettings>;

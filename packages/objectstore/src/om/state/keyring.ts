@@ -36,6 +36,12 @@ export class Keyring {
     return this.#masterKeys.map(({ id }) => id);
   }
 
+  /** Those after the first that a rotation has yet to replace, such as a lost one that is back. */
+  neededIds(rows: Rows): string[] {
+    const used = storeKeysOf(rows).map(({ masterKeyId }) => masterKeyId);
+    return this.ids.slice(1).filter((id) => used.includes(id));
+  }
+
   canSeal(rows: Rows): boolean {
     return this.#open(storeKeysOf(rows).at(-1)) !== undefined;
   }

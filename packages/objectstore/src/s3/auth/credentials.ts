@@ -73,9 +73,14 @@ export function verifyWith<Result>(secret: string, verify: (secret: string) => R
 }
 
 export function unknownAccessKey(id: string): S3Error {
-  return new S3Error('InvalidAccessKeyId', 'This access key does not exist, or was revoked.', {
-    fields: { AWSAccessKeyId: id },
-  });
+  const hint = id.startsWith('ASIA') ? ' A temporary one needs its own, whole session token.' : '';
+  return new S3Error(
+    'InvalidAccessKeyId',
+    `This access key does not exist, or was revoked.${hint}`,
+    {
+      fields: { AWSAccessKeyId: id },
+    },
+  );
 }
 
 export function missingDate(): S3Error {

@@ -40,15 +40,24 @@ export function createSession(
 }
 
 /**
- * Clients send a token that is left over in their environment with any key. That one is ignored.
+ * Clients send a token that is left over in their environment with any key. That one is ignored,
+ * unless it comes from this very key: its sender then believes that the session's policy holds.
  */
 export function readSession(accessKeyId: string, token: string | undefined): Session | undefined {
-  if (!token || !accessKeyId.startsWith(ID_PREFIX)) return undefined;
+  const claims = token ? claimsOf(token) : undefined;
+  if (claims?.parentId === accessKeyId) {
+    const next = 'Sign with the access key and the secret that came with it, or leave it out.';
+    throw new S3Error('InvalidToken', `This session token is not for a permanent key. ${next}`);
+  }
+  const isOwn = accessKeyId.startsWith(ID_PREFIX) && claims?.id === accessKeyId;
+  return token && isOwn ? { ...claims, token } : undefined;
+}
+
+function claimsOf(token: string): v.InferOutput<typeof CLAIMS> | undefined {
   try {
     const limit = { maxOutputLength: 8 * MAX_SESSION_POLICY_BYTES };
     const text = inflateRawSync(Buffer.from(token, 'base64url'), limit).toString();
-    const claims = v.parse(CLAIMS, JSON.parse(text));
-    return claims.id === accessKeyId ? { ...claims, token } : undefined;
+    return v.parse(CLAIMS, JSON.parse(text));
   } catch {
     // It is no token of ours, so the id is looked up as that of an ordinary key.
     return undefined;

@@ -1,6 +1,7 @@
 /** The policy of a bucket, and its public access block. */
 import { isUtf8 } from 'node:buffer';
 import { aclOf, isPublicGrant } from '../../model/access/acl.js';
+import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { isPublicPolicy, MAX_POLICY_BYTES, parsePolicy } from '../../model/access/policy.js';
 import { readBody, readXml } from '../body/transfer.js';
 import { type BucketCall, changeBucket } from '../call.js';
@@ -20,7 +21,7 @@ export async function putBucketPolicy(call: BucketCall): Promise<Reply> {
   const body = await readBody(call, { maxBytes: 2 * MAX_POLICY_BYTES });
   if (!isUtf8(body)) throw new S3Error('MalformedPolicy', 'A policy must be saved as UTF-8.');
   const policy = body.toString().replace(/^\ufeff/, '');
-  parsePolicy(policy, call.bucket.name);
+  parseNewPolicy(policy, call.bucket.name);
   await changeBucket(call, 'policies', { policy });
   return NO_CONTENT;
 }

@@ -1,7 +1,7 @@
 /** The calls of Amazon's STS that clients of a store use. They come as a form to the root. */
 import { hash } from 'node:crypto';
 import { NEEDS_CREDENTIALS } from '../../model/access/decide.js';
-import { parsePolicy } from '../../model/access/policy.js';
+import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { isStoreError } from '../../model/errors.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT } from '../../rpc/om-api.js';
@@ -110,7 +110,7 @@ function checkedPolicy(policy: string | undefined): string | undefined {
     throw new S3Error('PackedPolicyTooLarge', message);
   }
   try {
-    parsePolicy(policy);
+    parseNewPolicy(policy);
     return policy;
   } catch (cause) {
     if (!isStoreError(cause)) throw cause;

@@ -120,6 +120,7 @@ export function describeAccess(store: TestStore): void {
       await session.put(`${b}/t/k`, '', headers);
       await session.expect(DENIED, `PUT ${b}/k`, { headers });
       await session.expect('403 InvalidAccessKeyId', `PUT ${b}/t/k`);
+      await parent.expect('400 InvalidToken', `PUT ${b}/k`, { headers });
       const claims = JSON.parse(`${inflateRawSync(Buffer.from(token!, 'base64url'))}`);
       const forged = deflateRawSync(JSON.stringify({ ...claims, policy: undefined })).toString(
         'base64url',
