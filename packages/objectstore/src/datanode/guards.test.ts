@@ -22,6 +22,25 @@ test('a pack that is mostly live is not compacted', async () => {
   deepEqual(node.filesOf(1), ['1.pack']);
 });
 
+test('a pack from an old copy of the disk keeps a block that is nowhere else', async () => {
+  await using cluster = await Datanodes.start(1);
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  const blocks = [];
+  for (let n = 0; n < 4; n++) blocks.push(await cluster.write(pipeline, 1, 4 * KIB));
+  const pathOf = (name: string) => `${node.containerDirectory(1)}/${name}`;
+  const old = readFileSync(pathOf('1.pack'));
+  await node.deleteBlocks(1, [1, 2, 3]);
+  await until('compaction', () => `${node.filesOf(1)}` === '2.pack');
+  await node.stop();
+  rmSync(pathOf('2.pack'));
+  writeFileSync(pathOf('1.pack'), old);
+  await node.start();
+  await node.deleteBlocks(1, [99]);
+  const isReadable = () => cluster.read(node, blocks[3]!).then(Boolean, () => false);
+  await until('the block is found', isReadable);
+  await cluster.assertStored(blocks.slice(3));
+});
+
 test('a chunk without a checksum is durable when it is acknowledged', async () => {
   await using cluster = await Datanodes.start(1);
   const node = cluster.node(0);

@@ -16,6 +16,11 @@ export interface Exception {
 
 const EXCEPTIONS: readonly Exception[] = [
   {
+    mutant: 'rule a pack with the only readable copy',
+    reason: 'Few seeds put back a copy of a disk from just before a compaction.',
+    test: ['datanode/guards.test.ts', 'a pack from an old copy of the disk'],
+  },
+  {
     mutant: 'sync db/database.ts capacity:',
     reason: 'No run has 65,536 changes pending.',
     test: ['db/flushes.test.ts', 'a writer that is too far ahead'],

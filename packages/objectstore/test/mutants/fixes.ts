@@ -5,6 +5,12 @@ import { type Mutant, readSource } from './mutant.js';
 type Row = readonly [title: string, source: string, from: string, to: string];
 
 const ROWS: readonly Row[] = [
+  [
+    'a pack with the only readable copy is removed',
+    'datanode/storage/deletion.ts',
+    'container.row.isCorrupt === true',
+    'false',
+  ],
   ['a retention protects nothing', 'om/state/locks.ts', 'retention.untilMs <= nowMs', 'true'],
   [
     'an event is forgotten although its webhook has failed',

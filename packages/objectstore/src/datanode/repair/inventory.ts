@@ -45,6 +45,11 @@ export class Inventory {
     this.#startIfDue(WHEN_IDLE);
   }
 
+  /** Resolves when the first pass has ended. */
+  async untilChecked(): Promise<void> {
+    if (this.#last === undefined) await this.#running;
+  }
+
   async findings(address: string): Promise<NodeFinding[]> {
     const { runtime } = this.#environment;
     this.#startIfDue(WHEN_ASKED);

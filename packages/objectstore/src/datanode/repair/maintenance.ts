@@ -18,7 +18,7 @@ const RETRY_MS = 30_000;
 const CHECKS_PER_MARK = 5;
 
 export interface Chores {
-  readonly inventory: Pick<Inventory, 'patrol'>;
+  readonly inventory: Pick<Inventory, 'patrol' | 'untilChecked'>;
   readonly scrubber: Pick<Scrubber, 'patrol' | 'resume'>;
   readonly balancer: Pick<DiskBalancer, 'run'>;
 }
@@ -33,6 +33,8 @@ export class Maintenance {
   readonly #timers = new Set<Timer>();
   #store: Store | undefined;
   #isTidying = false;
+  /** Compaction must know which containers lack files before it removes others. */
+  #checked: Promise<void> | undefined;
 
   constructor(environment: Environment, tasks: Tasks) {
     this.#environment = environment;
@@ -66,6 +68,7 @@ export class Maintenance {
       this.#forgetIdleBlocks(store),
     );
     inventory.patrol();
+    this.#checked = inventory.untilChecked();
     this.#every(PATROL_MS, 'check the files', async () => inventory.patrol());
     this.#scheduleTidying();
   }
@@ -91,6 +94,7 @@ export class Maintenance {
     this.#isTidying = true;
     this.#after(this.#environment.settings.compactionDelayMs, 'tidy containers', async () => {
       try {
+        await this.#checked;
         for (const container of [...this.#untidy]) {
           this.#environment.signal.throwIfAborted();
           await container.exclusive(() => this.#tidy(store, container));

@@ -5,8 +5,9 @@ import { assertRule } from '../../model/rules.js';
 import { isDoubtful, setAside } from '../disk/set-aside.js';
 import { type Environment, removeFile } from '../environment.js';
 import { allFinished } from '../limits.js';
-import { readPiece } from './block-reader.js';
+import { hasChunks, readPiece } from './block-reader.js';
 import type { Container } from './container.js';
+import { recordsIn } from './packs.js';
 import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
 
 /** A pack is compacted when at most this part of it is live. */
@@ -111,6 +112,7 @@ export async function compact(environment: Environment, container: Container): P
     }
     const row = index.get(PACKS, key);
     if (row !== undefined) await moveBlocks(environment, container, pack, row);
+    if (container.row.isCorrupt === true) await salvage(environment, container, pack);
     // A corrupt block stays until it is repaired.
     if (index.get(PACKS, key) !== undefined) continue;
     // This fsyncs the new pack, and then the index.
@@ -125,6 +127,26 @@ export async function compact(environment: Environment, container: Container): P
     metrics.compactions.increment();
   }
   return isComplete;
+}
+
+/**
+ * A disk that was put back from a copy may have a block only where it was before a compaction. A
+ * block that cannot be read at its place gets the place that it has in this pack.
+ */
+async function salvage(
+  environment: Environment,
+  container: Container,
+  pack: number,
+): Promise<void> {
+  const content = await environment.fs.readFile(container.packs.pathOf(pack));
+  const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+  for (const { localId, position: record } of recordsIn(bytes, [pack, 0])) {
+    const block = container.find(localId);
+    if (typeof block !== 'object' || (await hasChunks(environment, container, block))) continue;
+    const found = { ...block, record };
+    if (block.record === undefined || !(await hasChunks(environment, container, found))) continue;
+    environment.index.write((tx) => container.replace(tx, localId, [block, found]));
+  }
 }
 
 async function moveBlocks(
