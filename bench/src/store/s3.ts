@@ -43,7 +43,7 @@ const HEADINGS: Readonly<Record<number, string>> = {
 };
 
 /** The measurements of a row, after one turn of warm-up. */
-const TURNS = 3;
+const TURNS = 4;
 /** The row whose objects show the use of the disk. */
 const DISK_ROW = 'puts';
 
@@ -91,11 +91,12 @@ class Contender {
 
   /** Also lets the compilers of the server and the client do their first work. */
   async warmUp(seconds: number): Promise<void> {
-    const { lean } = this.clients;
+    const { lean, sdk } = this.clients;
     await retry(START_TIMEOUT_MS, () => lean.createBucket());
     // A cluster can take a bucket before all its nodes take data.
     await retry(START_TIMEOUT_MS, () => lean.put('first', { inFlight: 16, count: 64 }));
-    await lean.put('warm', { inFlight: 16, seconds });
+    await lean.put('warm', { inFlight: 32, seconds });
+    await sdk.put('warm-sdk', 4096, { inFlight: 8, seconds });
   }
 
   async takeTurn(row: S3Row, seconds: number, isWarmUp: boolean): Promise<void> {
@@ -121,7 +122,9 @@ async function measure(row: S3Row, all: readonly Contender[], seconds: number): 
   const counted = row.name === DISK_ROW ? contenders : [];
   const before = counted.map(({ service }) => diskUse(service.directory));
   for (let turn = 0; turn < TURNS; turn++) {
-    for (const one of contenders) await one.takeTurn(row, seconds / 2 / TURNS, false);
+    // The client is still getting faster, which would favor the system that always comes last.
+    const inOrder = turn % 2 === 0 ? contenders.toReversed() : contenders;
+    for (const one of inOrder) await one.takeTurn(row, seconds / 2 / TURNS, false);
   }
   for (const [at, one] of counted.entries()) {
     const added = diskUse(one.service.directory) - (before[at] ?? 0);

@@ -106,6 +106,10 @@ describe("Ozone's shell and library", () => {
     const put = { Bucket: 'both', Key: 'from-s3', Body: bytes, Metadata: { color: 'red' } };
     await s3.send(new PutObjectCommand({ ...put, Tagging: 'a=b' }));
     await lab.expectKey('/s3v/both', 'from-s3', bytes);
+    // The bytes of this one come inline, and Ozone's client must be given a block.
+    const tiny = bytes.subarray(0, 4096);
+    await s3.send(new PutObjectCommand({ Bucket: 'both', Key: 'tiny', Body: tiny }));
+    await lab.expectKey('/s3v/both', 'tiny', tiny);
     const info = JSON.parse(await lab.ok('sh', 'key', 'info', '/s3v/both/from-s3'));
     assert.deepEqual(info.metadata, { color: 'red', ETag: md5(bytes) });
     await lab.ok('use', 's3v', 'both');

@@ -35,6 +35,9 @@ const STREAM_BYTES = 7 * 1024 * 1024;
 /** What a download fetches at a time while memory is short. */
 const PIECE_BYTES = 1024 * 1024;
 
+/** The default reason of an abort is a new exception, whose stack trace every download would pay for. */
+const READ_ENDED = new Error('the download has ended');
+
 /** Reads ranges of keys from whichever replicas answer. */
 export class DataReader {
   readonly #deps: DataReaderDependencies;
@@ -98,7 +101,7 @@ export class DataReader {
       }
     } finally {
       outer?.removeEventListener('abort', abort);
-      controller.abort();
+      controller.abort(READ_ENDED);
       await Promise.allSettled([current?.rest.return(undefined), next?.rest.return(undefined)]);
     }
   }
