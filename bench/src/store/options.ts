@@ -18,7 +18,8 @@ Options of upload, dfsio, keys, s3, node, million and slow (name several to run 
   --nodes LIST        s3: 1, beside MinIO; 3, beside SeaweedFS and Garage (1,3)
   --rows NAMES        s3: of put-N and get-N (the SDK, with N KiB), put, get and sse (all sizes),
                       puts, latency, gets, list, ranges and multipart (all)
-  --size SIZE         of the file of upload (1GB), and of the multipart object of s3 (512MiB)
+  --size SIZE         of the file of upload (1GB), and of the multipart object of s3 (256MiB)
+                      and of node (512MiB)
   --files N           dfsio: files, all in parallel (8)
   --file-size SIZE    dfsio: the size of each (64MiB)
   --connections LIST  dfsio: adds a row on the Raft path for each number of connections per peer
@@ -113,7 +114,7 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
     nodes: among('--nodes', values.nodes.split(','), ['1', '3']).map(Number),
     rows: values.rows?.split(','),
     uploadBytes: size('size', values.size ?? '1GB'),
-    multipartBytes: size('size', values.size ?? '512MiB'),
+    multipartBytes: size('size', values.size ?? (positionals.includes('s3') ? '256MiB' : '512MiB')),
     files: whole('files', values.files, 1, 64),
     fileBytes: size('file-size', values['file-size']),
     connections: connections?.split(',').map((one) => whole('connections', one, 1, 16)) ?? [],

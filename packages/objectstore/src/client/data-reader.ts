@@ -35,7 +35,7 @@ const STREAM_BYTES = 7 * 1024 * 1024;
 /** What a download fetches at a time while memory is short. */
 const PIECE_BYTES = 1024 * 1024;
 
-/** The default reason of an abort is a new exception, whose stack trace every download would pay for. */
+/** An abort's default reason is a new exception, whose stack trace each download would pay for. */
 const READ_ENDED = new Error('the download has ended');
 
 /** Reads ranges of keys from whichever replicas answer. */

@@ -13,8 +13,8 @@ export interface LeaseSizes {
 }
 
 /**
- * Hands out the block ids of keys with one block from a lease, so that they need no open key. A client that
- * uses up its leases takes larger ones.
+ * Hands out the block ids of keys with one block from a lease, so that they need no open key. A
+ * client that uses up its leases takes larger ones.
  */
 export class Leases {
   readonly #om: OmClient;

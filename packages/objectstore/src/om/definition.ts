@@ -37,7 +37,7 @@ export interface OmDefinitionOptions {
   readonly keyring?: Keyring;
   /** Is asked on the leader. Default: never. */
   readonly isTimeInDoubt?: () => boolean;
-  /** Is asked on the leader: `accepted`, or why it takes no inline bytes. Default: it takes none. */
+  /** Is asked on the leader: `accepted`, or why it takes no inline bytes. Default: none. */
   readonly admitInline?: () => string;
 }
 

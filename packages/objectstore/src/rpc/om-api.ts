@@ -272,8 +272,8 @@ export interface OmCommands extends OmRecovery, ProtectionCommands {
       },
   ): Written;
   /**
-   * Replaces inline bytes by leased blocks with the same bytes. A block is `spare`, and is freed, if
-   * those are gone; `expired` means that its lease no longer holds it.
+   * Replaces inline bytes by leased blocks with the same bytes. A block is `spare`, and is freed,
+   * if those are gone; `expired` means that its lease no longer holds it.
    */
   commitInline(args: { moves: readonly { id: number; leaseId: number; block: BlockRef }[] }): {
     results: readonly ('used' | 'spare' | 'expired')[];

@@ -78,12 +78,17 @@ export function checkS3Options(
   corsOfOrigins(options.allowedOrigins);
 }
 
+/** In lower case, longest first. */
+function domainsOf({ domains = [] }: S3GatewayOptions): string[] {
+  return ['localhost', ...domains]
+    .map((domain) => domain.toLowerCase())
+    .sort((left, right) => right.length - left.length);
+}
+
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
   const { om, data, host, tls, accessLog, metrics, runtime, logger } = options;
   const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
-  const domains = ['localhost', ...(options.domains ?? [])]
-    .map((domain) => domain.toLowerCase())
-    .sort((left, right) => right.length - left.length);
+  const domains = domainsOf(options);
   const hashes = new HashPool(settings, runtime.timers, options.platform?.startHashThread);
   const limiter = (most: number) => new Limiter(most, settings.queueTimeoutMs, runtime.timers);
   const requests = limiter(settings.maxRequests);

@@ -70,7 +70,7 @@ export class BlockSink implements DataStreamSink {
     const localId = this.#localId;
     const isCurrent = container.openBlocks.get(localId) === this.#block;
     if (!isCurrent || !this.#block.endStream(this.#stream)) return;
-    // A repair may have put the block there since. Otherwise the container's sweep removes the file.
+    // A repair may have put the block there since. If not, the container's sweep removes the file.
     if (container.row.state !== 'open') return;
     await this.#block.remove();
     if (this.#block.heldEnd === 0 && this.#block.logged === undefined) {
