@@ -1,6 +1,7 @@
 import { Loan } from '../common/loans.js';
 import type { Timers } from '../common/runtime.js';
 import { BufferPool, roundedCapacity } from './buffer-pool.js';
+import { BufferStock } from './buffer-stock.js';
 
 const IDLE_BYTES_MAX = 256 * 1_024 * 1_024;
 /** V8 ignores shared memory when it schedules garbage collection, so it needs its own limit. */
@@ -13,11 +14,13 @@ const SHARED_BYTES_MAX = 256 * 1_024 * 1_024;
 export class MessagePool {
   readonly #buffers: BufferPool;
   readonly #isShared: boolean;
+  readonly #stock: BufferStock | undefined;
   #lentBytes = 0;
 
   /** `isShared`: other threads can see the buffers. */
   constructor(timers: Timers, isShared = false) {
     this.#isShared = isShared;
+    this.#stock = isShared ? undefined : new BufferStock(timers);
     this.#buffers = new BufferPool({
       capacityFor: roundedCapacity,
       allocate: (capacity) =>
@@ -32,6 +35,16 @@ export class MessagePool {
   /** @internal */
   get idleBytes(): number {
     return this.#buffers.idleBytes;
+  }
+
+  /**
+   * For the large messages that are not lent. A worker thread has none: it transfers each message in
+   * a buffer of its exact size.
+   *
+   * @internal
+   */
+  get stock(): BufferStock | undefined {
+    return this.#stock;
   }
 
   /** Whether `lend` would need no new memory. @internal */

@@ -1,5 +1,6 @@
 import { loanOf } from '../../common/loans.js';
 import { copyInto } from '../../runtime/copy-into.js';
+import type { BufferStock } from '../buffer-stock.js';
 import type { MessagePool } from '../message-pool.js';
 import { type RpcStatus, StatusCode } from '../transport.js';
 import { FRAME_HEAD_BYTES } from './frame-encoder.js';
@@ -29,6 +30,8 @@ const CHUNK_OVERHEAD_BYTES = 128;
 export class FrameDecoder {
   /** If set, messages of more than 64 KiB are lent from it. */
   pool: MessagePool | undefined;
+  /** If set, it allocates the messages of more than 64 KiB that are not lent. */
+  stock: BufferStock | undefined;
   readonly #maxMessageBytes: number;
   readonly #hasCapacity: (byteCount: number) => boolean;
   readonly #isEncodingUnsupported: boolean;
@@ -191,12 +194,16 @@ export class FrameDecoder {
     return this.#chunkBytes - overheadBytes - this.#offset >= needed;
   }
 
+  #bufferFor(length: number): Uint8Array {
+    if (length <= PROMPT_BYTES) return allocate(length);
+    return this.pool?.lend(length) ?? this.stock?.take(length) ?? allocate(length);
+  }
+
   #readBody(): Uint8Array | undefined {
     if (this.#body === undefined) {
       if (!this.#hasEnoughToAllocate()) return undefined;
       if (this.#length > PROMPT_BYTES && !this.#hasCapacity(this.#length)) return undefined;
-      const lent = this.#length > PROMPT_BYTES ? this.pool?.lend(this.#length) : undefined;
-      this.#body = lent ?? allocate(this.#length);
+      this.#body = this.#bufferFor(this.#length);
       this.#bodyBytes = 0;
     }
     const body = this.#body;

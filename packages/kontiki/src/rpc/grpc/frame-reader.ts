@@ -1,4 +1,5 @@
 import type { Timers } from '../../common/runtime.js';
+import type { BufferStock } from '../buffer-stock.js';
 import type { MessagePool } from '../message-pool.js';
 import type { RpcStatus } from '../transport.js';
 import { FrameDecoder } from './frame-decoder.js';
@@ -12,6 +13,8 @@ export interface FrameReaderOptions {
   readonly isEncodingUnsupported?: boolean;
   /** Accounts for the buffered bytes; undefined disables the accounting. */
   readonly memory?: ConnectionMemory;
+  /** Allocates the large messages that are not lent. */
+  readonly stock?: BufferStock | undefined;
 }
 
 /** The flow control of the stream that is read. */
@@ -56,6 +59,7 @@ export class FrameReader implements InboundStream {
       (byteCount) => this.#memory?.reserve(byteCount) ?? true,
       options.isEncodingUnsupported,
     );
+    this.#decoder.stock = options.stock;
     if (options.isPaused) source.pause();
   }
 

@@ -111,6 +111,7 @@ export class ServerExchange implements OutboundStream {
         isPaused: paused,
         isEncodingUnsupported,
         memory,
+        stock: this.context.pool.stock,
       },
       {
         onMessage: (message) => this.#guard((to) => to.onMessage(message)),
