@@ -5,6 +5,8 @@
  */
 
 const loans = new WeakMap<ArrayBufferLike, Loan>();
+/** Most threads never lend, and reading an array's `buffer` is a call into the runtime. */
+let hasLent = false;
 
 /** One use of a buffer. It starts with one reference, that of the message's receiver. */
 export class Loan {
@@ -17,6 +19,7 @@ export class Loan {
 
   /** `giveBack` is called when the last reference is released. @internal */
   static start(buffer: ArrayBufferLike, giveBack: () => void): void {
+    hasLent = true;
     loans.set(buffer, new Loan(giveBack));
   }
 
@@ -37,10 +40,10 @@ export class Loan {
 
 /** The loan of the buffer that `bytes` are a view of; undefined for ordinary memory. */
 export function loanOf(bytes: Uint8Array | undefined): Loan | undefined {
-  return bytes === undefined ? undefined : loans.get(bytes.buffer);
+  return bytes === undefined || !hasLent ? undefined : loans.get(bytes.buffer);
 }
 
 /** `bytes`, or a copy if they are lent. */
 export function lastingBytes<T extends Uint8Array | undefined>(bytes: T): T | Uint8Array {
-  return bytes === undefined || !loans.has(bytes.buffer) ? bytes : new Uint8Array(bytes);
+  return bytes === undefined || loanOf(bytes) === undefined ? bytes : new Uint8Array(bytes);
 }
