@@ -54,7 +54,13 @@ export type EngineCommand =
     }
   /** Leader: append a configuration or metadata entry of its own. */
   | { readonly kind: 'appendOwn'; readonly header: EntryHeader; readonly generation: number }
-  | { readonly kind: 'replyVote'; readonly requestId: number; readonly reply: VoteReply }
+  | {
+      readonly kind: 'replyVote';
+      readonly requestId: number;
+      readonly reply: VoteReply;
+      /** Why the vote is refused, for the log. */
+      readonly refusal?: string | undefined;
+    }
   /**
    * `malformed` says why no correct candidate sends this; without it, the server is not running.
    */

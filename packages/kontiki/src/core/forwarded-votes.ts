@@ -55,6 +55,12 @@ export function replyForwarded(
   s.emit({ kind: 'electionEnded', electionId });
   const { requestId, reply } = forwarded;
   const shouldShutdown = leaderReply?.shouldShutdown === true;
-  s.emitWhenPersisted({ kind: 'replyVote', requestId, reply: { ...reply, shouldShutdown } });
+  const refusal = 'not-a-member';
+  s.emitWhenPersisted({
+    kind: 'replyVote',
+    requestId,
+    reply: { ...reply, shouldShutdown },
+    refusal,
+  });
   return true;
 }

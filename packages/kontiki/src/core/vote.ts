@@ -46,14 +46,16 @@ export function onVoteRequest(s: CoreState, requestId: number, request: VoteRequ
     s.emit({ kind: 'failVote', requestId, malformed: implausible(request.candidateTerm) });
     return;
   }
-  const accepted = checkCandidate(s, request) === 'accepted';
+  const admission = checkCandidate(s, request);
+  const accepted = admission === 'accepted';
   const isElection = !request.preVote;
   // A listener votes only for a newer log, which may hold the entry that makes it a voter.
   if (accepted && isElection && s.role === LISTENER && !isCandidateLogNewer(s, request)) {
     s.emit({ kind: 'failVote', requestId });
     return;
   }
-  const granted = accepted && checkLog(s, request) === 'granted';
+  const decision = accepted ? checkLog(s, request) : admission;
+  const granted = decision === 'granted';
   // This server is the better candidate, so it ends its election back-off.
   if (accepted && !granted) s.silentRounds = 0;
   if (accepted && isElection) s.roles.stepToFollower(request.candidateTerm, { freshTimer: true });
@@ -68,7 +70,12 @@ export function onVoteRequest(s: CoreState, requestId: number, request: VoteRequ
     lastEntry: s.log.lastEntry ?? INITIAL_TERM_INDEX,
   };
   if (accepted || reply.shouldShutdown || !forwardVote(s, requestId, request, reply)) {
-    s.emitWhenPersisted({ kind: 'replyVote', requestId, reply });
+    s.emitWhenPersisted({
+      kind: 'replyVote',
+      requestId,
+      reply,
+      refusal: granted ? undefined : decision,
+    });
   }
 }
 

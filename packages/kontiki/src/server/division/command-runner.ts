@@ -85,7 +85,7 @@ export class CommandRunner {
         appends.fail(command.requestId, command.failure);
         return;
       case 'replyVote':
-        votes.reply(command.requestId, command.reply);
+        votes.reply(command.requestId, command.reply, command.refusal);
         return;
       case 'failVote':
         votes.fail(command.requestId, command.malformed);

@@ -14,7 +14,7 @@ import type { OperatorLog } from '../telemetry/operator-log.js';
 export interface VotesDependencies {
   readonly groupId: RaftGroupId;
   readonly memberId: string;
-  readonly operatorLog: Pick<OperatorLog, 'peerReplied' | 'peerFailed'>;
+  readonly operatorLog: Pick<OperatorLog, 'peerReplied' | 'peerFailed' | 'voteRefused'>;
   readonly engine: Pick<RaftEngine, 'configuration' | 'onVoteReply' | 'onVoteRequest'>;
   readonly identity: ReplyCheck;
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
@@ -25,7 +25,7 @@ export interface VotesDependencies {
 /** Handles incoming and outgoing vote requests (spec: consensus 2.4, 2.5). */
 export class Votes {
   readonly #deps: VotesDependencies;
-  readonly #pending = new Map<number, Outcome<VoteReply>>();
+  readonly #pending = new Map<number, { request: VoteRequest; done: Outcome<VoteReply> }>();
   /** The ids of undecided elections. */
   readonly #elections = new Set<number>();
   readonly #calls = new Set<PendingCall>();
@@ -40,12 +40,16 @@ export class Votes {
     const { submit, engine, nowMs } = this.#deps;
     submit(() => {
       const id = this.#nextId++;
-      this.#pending.set(id, done);
+      this.#pending.set(id, { request, done });
       engine.onVoteRequest(id, request, nowMs());
     });
   }
 
-  reply(requestId: number, reply: VoteReply): void {
+  reply(requestId: number, reply: VoteReply, refusal?: string): void {
+    const request = this.#pending.get(requestId)?.request;
+    if (request !== undefined && refusal !== undefined) {
+      this.#deps.operatorLog.voteRefused(request, refusal);
+    }
     this.#take(requestId)?.(undefined, reply);
   }
 
@@ -96,7 +100,7 @@ export class Votes {
   }
 
   #take(requestId: number): Outcome<VoteReply> | undefined {
-    const done = this.#pending.get(requestId);
+    const done = this.#pending.get(requestId)?.done;
     this.#pending.delete(requestId);
     return done;
   }

@@ -1,4 +1,5 @@
 import type { Logger } from '../../common/logger.js';
+import type { VoteRequest } from '../../core/messages.js';
 import { isMisrouted, isOtherGroup } from '../../protocol/misrouting.js';
 import { RaftPeerRole, roleName } from '../../protocol/peer.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
@@ -56,6 +57,13 @@ export class OperatorLog {
     this.#silentPeers.clear();
     this.#misrouted.clear();
     this.#logger.log('info', `follows ${leaderId}, the leader of term ${term}`);
+  }
+
+  /** Refusals are part of most elections, and a cut-off candidate asks again and again. */
+  voteRefused(request: VoteRequest, reason: string): void {
+    const { preVote, candidateId, candidateTerm } = request;
+    const what = `${preVote ? 'pre-vote' : 'vote'} for ${candidateId} at term ${candidateTerm}`;
+    this.#logger.log('debug', `refuses the ${what}: ${reason}`);
   }
 
   noLeaderForLong(): void {
