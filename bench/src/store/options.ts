@@ -14,7 +14,8 @@ export type BenchmarkName = keyof typeof STORE_BENCHMARKS;
 
 export const STORE_HELP = `
 Options of upload, dfsio, keys, s3, node, million and slow (name several to run them together):
-  --only NAMES        of kontiki, ozone, minio, seaweedfs and garage, separated by commas (all)
+  --only NAMES        of kontiki, ozone, minio, seaweedfs and garage, separated by commas
+                      (all but garage, which adds four minutes)
   --nodes LIST        s3: 1, beside MinIO; 3, beside SeaweedFS and Garage (1,3)
   --rows NAMES        s3: of put-N and get-N (the SDK, with N KiB), put, get and sse (all sizes),
                       puts, latency, gets, list, ranges and multipart (all)
@@ -94,7 +95,7 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
     args: [...args],
     allowPositionals: true,
     options: {
-      ...{ only: text(SYSTEMS.join()), directory: text(tmpdir()), programs: optional },
+      ...{ only: text('kontiki,ozone,minio,seaweedfs'), directory: text(tmpdir()), programs: optional },
       ...{ nodes: text('1,3'), rows: optional },
       ...{ size: optional, files: text('8'), 'file-size': text('64MiB'), keys: optional },
       ...{ connections: optional, compose: optional, seconds: text('8') },

@@ -105,11 +105,13 @@ function leanRows({ inFlight, listedKeys: keys }: StoreOptions): S3Row[] {
 
 /** The rows that `--rows` selects, in the order in which they run. `put` selects all `put-N`. */
 export function s3RowsOf(options: StoreOptions): S3Row[] {
+  const lean = leanRows(options);
   const all = [
+    ...lean.slice(0, 1),
     ...SDK_SIZES_KIB.map((kib) => sdkPut(kib, false)),
     ...[4, 1024].map((kib) => sdkPut(kib, true)),
     ...SDK_SIZES_KIB.map(sdkGet),
-    ...leanRows(options),
+    ...lean.slice(1),
     multipart(options, false),
     multipart(options, true),
   ];

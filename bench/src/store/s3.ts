@@ -44,7 +44,7 @@ const HEADINGS: Readonly<Record<number, string>> = {
 
 /** The measurements of a row, after one turn of warm-up. */
 const TURNS = 4;
-/** The row whose objects show the use of the disk. */
+/** The first row. Up to its end all objects have 4 KiB, and show the use of the disk. */
 const DISK_ROW = 'puts';
 
 /** The turns of one row on one system, added up. */
@@ -82,6 +82,8 @@ class Contender {
   readonly clients: Clients;
   readonly service: S3Service;
   #prefixes = 0;
+  #emptyBytes = 0;
+  #requests = 0;
 
   constructor(system: System, service: S3Service, sdk: SdkLoad) {
     this.system = system;
@@ -95,8 +97,15 @@ class Contender {
     await retry(START_TIMEOUT_MS, () => lean.createBucket());
     // A cluster can take a bucket before all its nodes take data.
     await retry(START_TIMEOUT_MS, () => lean.put('first', { inFlight: 16, count: 64 }));
-    await lean.put('warm', { inFlight: 32, seconds });
-    await sdk.put('warm-sdk', 4096, { inFlight: 8, seconds });
+    this.#emptyBytes = diskUse(this.service.directory);
+    const many = await lean.put('warm', { inFlight: 32, seconds });
+    const few = await sdk.put('warm-sdk', 4096, { inFlight: 8, seconds });
+    this.#requests = many.taskSeconds.length + few.taskSeconds.length;
+  }
+
+  measureDisk(): void {
+    const addedBytes = diskUse(this.service.directory) - this.#emptyBytes;
+    this.kibibytesPerObject = quotient(addedBytes / 1024, this.#requests);
   }
 
   async takeTurn(row: S3Row, seconds: number, isWarmUp: boolean): Promise<void> {
@@ -106,6 +115,7 @@ class Contender {
       row.run(this.clients, prefix, seconds),
     );
     flushPageCache(directory);
+    this.#requests += sample.taskSeconds.length;
     if (isWarmUp) return;
     const total = this.totals.get(row.name) ?? new Total();
     this.totals.set(row.name, total);
@@ -119,17 +129,12 @@ async function measure(row: S3Row, all: readonly Contender[], seconds: number): 
     await row.prepare?.(one.clients);
     await one.takeTurn(row, seconds / 4, true);
   }
-  const counted = row.name === DISK_ROW ? contenders : [];
-  const before = counted.map(({ service }) => diskUse(service.directory));
   for (let turn = 0; turn < TURNS; turn++) {
     // The client is still getting faster, which would favor the system that always comes last.
     const inOrder = turn % 2 === 0 ? contenders.toReversed() : contenders;
     for (const one of inOrder) await one.takeTurn(row, seconds / 2 / TURNS, false);
   }
-  for (const [at, one] of counted.entries()) {
-    const added = diskUse(one.service.directory) - (before[at] ?? 0);
-    one.kibibytesPerObject = quotient(added / 1024, one.totals.get(row.name)?.taskSeconds.length);
-  }
+  if (row.name === DISK_ROW) for (const one of contenders) one.measureDisk();
 }
 
 /** Starts the systems one after the other, and runs `action` while all are up. */
