@@ -47,4 +47,6 @@ export async function noteLogCreated(
     if (await fs.exists(`${log}/current`)) await fs.syncDirectory(`${log}/current`);
   }
   await fs.unlink(`${directory}/${AWAITS_LOG}`);
+  // If a power failure brought the file back, a log that is deleted later would not be missed.
+  await fs.syncDirectory(directory);
 }

@@ -16,6 +16,11 @@ export interface Exception {
 
 const EXCEPTIONS: readonly Exception[] = [
   {
+    mutant: 'sync db/lost-log.ts noteLogCreated: fs.syncDirectory(directory)',
+    reason: 'Few seeds cut the power and delete a log before another fsync of that directory.',
+    scenario: 'deleted-log-after-a-power-failure',
+  },
+  {
     mutant: 'rule a pack with the only readable copy',
     reason: 'Few seeds put back a copy of a disk from just before a compaction.',
     test: ['datanode/guards.test.ts', 'a pack from an old copy of the disk'],
