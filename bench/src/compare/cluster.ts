@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createCertificateAuthority, findFreePorts } from 'kontiki/testing';
 import { LoadClient } from './load-client.js';
 import { Program } from './program.js';
-import type { ClusterSetup, Launch, Layout, System } from './system.js';
+import type { ClusterSetup, Launch, Layout, Peer, System } from './system.js';
 
 const NAMES = ['n0', 'n1', 'n2'];
 const READY_TIMEOUT_MS = 180_000;
@@ -38,11 +38,20 @@ async function createLayout(setup: ClusterSetup): Promise<Layout> {
 
 /** Three server processes of one system, and the client processes that load them. */
 export class Cluster {
+  readonly #system: System;
   readonly #layout: Layout;
   readonly #servers: Program[] = [];
   readonly #clients: Program[] = [];
+  /** Rejects when a server exits that was not killed on purpose. */
+  readonly #failure: Promise<never>;
+  #fail: (error: unknown) => void = () => undefined;
+  readonly #killed = new Set<Program>();
 
-  private constructor(layout: Layout) {
+  private constructor(system: System, layout: Layout) {
+    this.#failure = new Promise((_, reject) => {
+      this.#fail = reject;
+    });
+    this.#system = system;
     this.#layout = layout;
   }
 
@@ -61,19 +70,14 @@ export class Cluster {
     action: (cluster: Cluster) => Promise<T>,
   ): Promise<T> {
     const layout = await createLayout(setup);
-    const cluster = new Cluster(layout);
+    const cluster = new Cluster(system, layout);
     const servers = cluster.#servers;
     const removeFiles = () => rmSync(layout.directory, { recursive: true, force: true });
     // After an interrupt, files left on a tmpfs would hold gigabytes of memory.
     process.once('exit', removeFiles);
     try {
-      for (const peer of layout.peers) {
-        servers.push(cluster.#launch(`${system.name}-${peer.id}`, system.server(layout, peer)));
-      }
-      if (system.reportsReady) {
-        await Promise.all(servers.map((server) => server.event('ready', READY_TIMEOUT_MS)));
-      }
-      return await Promise.race([action(cluster), ...servers.map((server) => server.failure())]);
+      const started = Promise.all(layout.peers.map((_, at) => cluster.#startServer(at)));
+      return await Promise.race([started.then(() => action(cluster)), cluster.#failure]);
     } finally {
       await Promise.all([...cluster.#clients, ...servers].map((program) => program.kill()));
       process.off('exit', removeFiles);
@@ -89,6 +93,26 @@ export class Cluster {
     this.#clients.push(program);
     await program.event('ready', READY_TIMEOUT_MS);
     return new LoadClient(program, this.serverPids);
+  }
+
+  /** Kills a server, waits for `meanwhile`, and starts the server again on its directory. */
+  async restart(at: number, meanwhile: () => Promise<void>): Promise<void> {
+    const server = this.#servers[at] as Program;
+    this.#killed.add(server);
+    await server.kill();
+    await meanwhile();
+    await this.#startServer(at);
+  }
+
+  async #startServer(at: number): Promise<void> {
+    const system = this.#system;
+    const peer = this.#layout.peers[at] as Peer;
+    const server = this.#launch(`${system.name}-${peer.id}`, system.server(this.#layout, peer));
+    this.#servers[at] = server;
+    server.failure().catch((error) => {
+      if (!this.#killed.has(server)) this.#fail(error);
+    });
+    if (system.reportsReady) await server.event('ready', READY_TIMEOUT_MS);
   }
 
   #launch(name: string, launch: Launch): Program {

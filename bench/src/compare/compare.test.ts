@@ -30,8 +30,9 @@ async function run(args: string[], faults: { unbuilt?: SystemName; failing?: Sys
 
 test('rows share measurements, and a ratio says whether Kontiki is better', async () => {
   const { measured, ratios } = await run(['--only', 'large', '--only', 'values']);
-  assert.deepEqual(measured, ['kontiki', 'ratis', 'kontiki', 'hashicorp', 'etcd']);
-  assert.deepEqual(ratios, ['2.00 (better)', '2.00 (worse)', '0.50 (worse)', '1.00']);
+  assert.deepEqual(measured, ['kontiki', 'ratis', 'kontiki', 'kontiki', 'hashicorp', 'etcd']);
+  const large = ['2.00 (better)', '2.00 (worse)'];
+  assert.deepEqual(ratios, [...large, ...large, '0.50 (worse)', '1.00']);
 });
 
 test('a system that fails gets a row with the reason, and the run continues', async () => {
@@ -42,7 +43,7 @@ test('a system that fails gets a row with the reason, and the run continues', as
 test('nothing is measured that needs a system which cannot be built', async () => {
   const { measured, ratios } = await run(['--only', 'large'], { unbuilt: 'ratis' });
   assert.deepEqual(measured, []);
-  assert.deepEqual(ratios, ['no result: cannot build ratis', 'no result: cannot build ratis']);
+  assert.deepEqual(ratios, Array(4).fill('no result: cannot build ratis'));
 });
 
 test('the result says which flags and settings the servers had', async () => {

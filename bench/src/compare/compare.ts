@@ -26,7 +26,9 @@ interface Job {
 /** Each workload once on each system that a row needs, Kontiki first. */
 function jobsFor({ rows }: CompareOptions): Job[] {
   return [...new Set(rows.map(({ workload }) => workload))].flatMap((workload) => {
-    const others = rows.flatMap((row) => (row.workload === workload && row.against) || []);
+    const others = rows.flatMap(
+      (row) => ((row.otherWorkload ?? row.workload) === workload && row.against) || [],
+    );
     return [...new Set<SystemName>(['kontiki', ...others])].map((system) => ({ workload, system }));
   });
 }
@@ -82,8 +84,7 @@ export async function measureAll(
     }
   }
   const titles = Object.fromEntries(compared.map((name) => [name, SYSTEMS[name].title()]));
-  const { scale, tuning } = options;
-  return { machine, scale, fullJit: tuning.fullJit, titles, workloads: described, measurements };
+  return { machine, scale: options.scale, titles, workloads: described, measurements };
 }
 
 /** Measures the selected rows and prints the table. Returns false if a row has no result. */

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RaftClient, RaftException, type RaftGroup, RaftPeerRole, RaftProperties } from 'kontiki';
 import { closedLoop } from '../load.js';
-import { decodeEchoState } from '../machines/echo.js';
+import { decodeEchoState, type EchoState } from '../machines/echo.js';
 import { checksumOfValue, encodeLargeValue } from '../machines/large-value.js';
 import { type CommandLine, numberOf, parseCommandLine, textOf } from './command-line.js';
 import { emit, groupsOf, settingsOf, tlsOf } from './kontiki-setup.js';
@@ -97,15 +97,37 @@ async function run(command: CommandLine, targets: readonly Target[]): Promise<vo
   emit('result', { count, seconds, p50: latencyMs.percentile(0.5) });
 }
 
+async function write(command: CommandLine, target: Target): Promise<void> {
+  const request = requestOf('write', numberOf(command, 'sizeBytes'));
+  let left = numberOf(command, 'count');
+  const writer = async (): Promise<void> => {
+    while (left > 0) await request(target, --left);
+  };
+  await Promise.all(Array.from({ length: numberOf(command, 'inFlight') }, writer));
+  emit('written');
+}
+
+/** The exception if the server is not ready, as after a restart. */
+async function stateOf(client: RaftClient, id: string): Promise<EchoState | RaftException> {
+  try {
+    return decodeEchoState((await client.io().sendStaleRead('', 0, id)).message);
+  } catch (error) {
+    if (error instanceof RaftException) return error;
+    throw error;
+  }
+}
+
 /** Rejects unless every server ends up with exactly the acknowledged writes. */
 async function check(targets: readonly Target[]): Promise<void> {
   const deadlineMs = performance.now() + CHECK_TIMEOUT_MS;
   for (const { group, client, writes, checksum } of targets) {
     for (const { id } of group.peers) {
       for (;;) {
-        const state = decodeEchoState((await client.io().sendStaleRead('', 0, id)).message);
-        if (state.writes === writes && state.checksum === checksum) break;
+        const state = await stateOf(client, id);
+        const isRefused = state instanceof RaftException;
+        if (!isRefused && state.writes === writes && state.checksum === checksum) break;
         if (performance.now() > deadlineMs) {
+          if (isRefused) throw state;
           throw new Error(`${id} differs from what was written (${state.writes} of ${writes})`);
         }
         await sleep(POLL_MS);
@@ -121,6 +143,7 @@ emit('ready');
 for await (const line of createInterface({ input: process.stdin })) {
   const command = parseCommandLine(line);
   if (command.name === 'run') await run(command, targets);
+  else if (command.name === 'write') await write(command, targets[0] as Target);
   else if (command.name === 'check') await check(targets);
   else throw new Error(`unknown command: ${command.name}`);
 }

@@ -4,14 +4,20 @@
  */
 import { createConsoleLogger, RaftServer } from 'kontiki';
 import ValuesMachine from '../machines/values.js';
-import { parseCommandLine, textOf } from './command-line.js';
+import { numberOf, parseCommandLine, textOf } from './command-line.js';
 import { emit, groupsOf, settingsOf, tlsOf } from './kontiki-setup.js';
 
 const setup = parseCommandLine(process.argv[2] ?? '');
+const valueFiles = setup.arguments.has('borrowsData')
+  ? {
+      borrowsData: textOf(setup, 'borrowsData') === 'true',
+      rotatedFiles: numberOf(setup, 'rotatedFiles'),
+    }
+  : undefined;
 const server = RaftServer.create({
   id: textOf(setup, 'id'),
   groups: groupsOf(setup),
-  stateMachineRegistry: () => new ValuesMachine(),
+  stateMachineRegistry: () => new ValuesMachine(valueFiles),
   options: { ...settingsOf(setup), 'raft.server.storage.dir': textOf(setup, 'storage') },
   logger: createConsoleLogger({ level: 'warn' }),
   tls: { default: tlsOf(setup) },

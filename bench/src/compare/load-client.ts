@@ -25,6 +25,7 @@ export interface PhaseFigures extends ServerUsage {
 
 /** How late a client may be before it counts as hung. It waits up to 60 s for followers. */
 const GRACE_MS = 90_000;
+const SLOWEST_WRITE_MS = 200;
 
 /** Controls a client process of any system. */
 export class LoadClient {
@@ -54,6 +55,12 @@ export class LoadClient {
       this.#program.onProgress = undefined;
       display.done();
     }
+  }
+
+  /** Writes `count` values to the first group, untimed. Only Kontiki's client has this command. */
+  async write(count: number, inFlight: number, sizeBytes: number): Promise<void> {
+    this.#program.send(commandLine('write', { count, inFlight, sizeBytes }));
+    await this.#program.event('written', GRACE_MS + count * SLOWEST_WRITE_MS);
   }
 
   /** Rejects unless every server holds exactly the writes that this client saw acknowledged. */

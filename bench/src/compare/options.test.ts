@@ -6,7 +6,7 @@ test('--only and --against select rows', () => {
   const select = (...args: string[]) =>
     parseCompareOptions(args).rows.map(({ name, against }) => `${name} ${against}`);
   assert.deepEqual(select('--only', 'values'), ['values hashicorp', 'values etcd']);
-  assert.deepEqual(select('--only', 'latency', '--against', 'ratis'), ['latency ratis']);
+  assert.deepEqual(select('--only', 'latency', '--against', 'etcd'), ['latency etcd']);
 });
 
 for (const [args, message] of [

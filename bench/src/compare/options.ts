@@ -19,7 +19,6 @@ Options of compare:
   --against SYSTEM   only the rows against this system, repeatable: ${COMPARED.join(', ')}
   --save             store the run in bench/results/ and update docs/performance.md
   --scale N          multiply all durations by N, up to ${SCALE_MAX} (default 1)
-  --full-jit         let the JVM use its optimizing compiler; needs about --scale 10
   --node-option=FLAG a Node flag for Kontiki's embedded servers, repeatable
   -D KEY=VALUE       a setting for Kontiki's embedded servers, repeatable
   --disk DIR         a directory on a disk (default: the temporary directory)
@@ -42,7 +41,6 @@ export function parseCompareOptions(args: readonly string[]): CompareOptions {
       against: { type: 'string', multiple: true, default: [] },
       save: { type: 'boolean', default: false },
       scale: { type: 'string', default: '1' },
-      'full-jit': { type: 'boolean', default: false },
       'node-option': { type: 'string', multiple: true, default: [] },
       define: { type: 'string', short: 'D', multiple: true, default: [] },
       disk: { type: 'string', default: tmpdir() },
@@ -63,7 +61,6 @@ export function parseCompareOptions(args: readonly string[]): CompareOptions {
   const tuning = {
     nodeOptions: values['node-option'],
     properties: Object.fromEntries(values.define.map(parseSetting)),
-    fullJit: values['full-jit'],
   };
   return { rows, save: values.save, scale, disk: values.disk, tmpfs: values.tmpfs, tuning };
 }

@@ -16,7 +16,6 @@ export interface Measurement {
 export interface CompareResult {
   readonly machine: Machine;
   readonly scale: number;
-  readonly fullJit: boolean;
   /** Product names with versions. */
   readonly titles: Readonly<Record<string, string>>;
   /** For each workload: its load, and how Kontiki's servers were started. */
@@ -36,15 +35,15 @@ export interface RowResult extends Row {
 
 export function evaluate(row: Row, { measurements }: CompareResult): RowResult {
   let problem: string | undefined;
-  const figureOf = (system: SystemName) => {
-    const found = measurements.find((m) => m.workload === row.workload && m.system === system);
+  const figureOf = (system: SystemName, workload = row.workload) => {
+    const found = measurements.find((m) => m.workload === workload && m.system === system);
     const value = found?.figures?.[row.figure];
     if (value !== undefined && Number.isFinite(value)) return value;
     problem ??= found?.error ?? 'not measured';
     return undefined;
   };
   const own = figureOf('kontiki');
-  const other = row.against === undefined ? undefined : figureOf(row.against);
+  const other = row.against === undefined ? undefined : figureOf(row.against, row.otherWorkload);
   const ratio = own === undefined || other === undefined ? undefined : own / other;
   return { ...row, own, other, ratio, problem };
 }

@@ -11,6 +11,8 @@ export interface Row {
   readonly figure: string;
   readonly workload: WorkloadName;
   readonly against?: ComparedName;
+  /** The other system's workload, if it has no counterpart of what `workload` changes. */
+  readonly otherWorkload?: WorkloadName;
 }
 
 type Metric = Omit<Row, 'workload' | 'against'>;
@@ -27,33 +29,33 @@ function rows(workload: WorkloadName, metrics: readonly Metric[], against?: Comp
   return metrics.map((metric) => ({ ...metric, workload, ...(against && { against }) }));
 }
 
-const LARGE = [
-  higher('large', 'write.megabytesPerSecond', 'MB/s', '1 MB entries in 12 groups'),
-  lower('large', 'write.cpuSecondsPerGigabyte', 's/GB', '1 MB entries: server CPU'),
+const large = (how: string) => [
+  higher('large', 'write.megabytesPerSecond', 'MB/s', `1 MB entries, ${how}`),
+  lower('large', 'write.cpuSecondsPerGigabyte', 's/GB', `1 MB entries, ${how}: server CPU`),
 ];
 const SMALL = [
-  higher('writes', 'write256.perSecond', '/s', 'small writes, 256 in flight'),
-  lower('writes', 'write256.cpuMicrosPerRequest', 'µs', 'small writes: server CPU per write'),
+  higher('writes', 'first.perSecond', '/s', 'small writes in the first 10 s'),
+  higher('writes', 'write256.perSecond', '/s', 'small writes, warm'),
+  lower('writes', 'write256.cpuMicrosPerRequest', 'µs', 'small writes, warm: server CPU per write'),
   lower('latency', 'write1.p50Ms', 'ms', 'single write: median latency'),
   higher('reads', 'read256.perSecond', '/s', 'linearizable reads, 256 in flight'),
 ];
 const VALUES = [higher('values', 'write.megabytesPerSecond', 'MB/s', '1 MiB values in one group')];
 
 export const ROWS: readonly Row[] = [
-  ...rows('large', LARGE, 'ratis'),
-  ...rows('small-tmpfs', SMALL, 'ratis'),
-  ...rows('small-disk', SMALL, 'hashicorp'),
+  ...rows('large', large('borrowed'), 'ratis'),
+  ...rows('large-kept', large('not borrowed'), 'ratis').map(
+    (row): Row => ({ ...row, otherWorkload: 'large' }),
+  ),
+  ...rows('small', SMALL, 'hashicorp'),
   ...rows('large-disk', VALUES, 'hashicorp'),
-  ...rows('small-disk', SMALL, 'etcd'),
+  ...rows('small', SMALL, 'etcd'),
   ...rows('large-disk', VALUES, 'etcd'),
-  ...rows('workers', [
-    lower('main-thread', 'write.leaderMainThreadPercent', '%', "main thread's share of leader CPU"),
-  ]),
   ...rows('mixed', [
     lower('mixed', 'beside.p50Ms', 'ms', 'small writes beside large ones: median'),
     lower('mixed', 'slowdown', 'times', 'the same, relative to small writes alone'),
   ]),
-  ...rows('small-tmpfs', [
+  ...rows('small', [
     lower('memory', 'write256.leaderMegabytes', 'MB', 'leader memory after 70 s of writes'),
   ]),
   ...rows('failover', [

@@ -8,7 +8,6 @@ const TICKS_PER_SECOND = 100;
 export interface ServerUsage {
   /** Of all servers together. */
   readonly cpuSeconds: number;
-  readonly leaderMainThreadPercent: number;
   readonly leaderBusiestThreadPercent: number;
   /** Resident memory at the end. */
   readonly leaderMegabytes: number;
@@ -56,7 +55,6 @@ export function measureServers(pids: readonly number[]): () => ServerUsage {
       (100 * ((after.threads.get(id) ?? 0) - (before.threads.get(id) ?? 0))) / leaderSeconds;
     return {
       cpuSeconds: after.all - before.all,
-      leaderMainThreadPercent: percentOf(leaderPid),
       leaderBusiestThreadPercent: Math.max(...[...after.threads.keys()].map(percentOf)),
       leaderMegabytes: after.leader.memoryBytes / 1e6,
     };

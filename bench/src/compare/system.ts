@@ -1,3 +1,4 @@
+import type { ValueFilesOptions } from '../machines/value-files.js';
 import type { ProgramOptions } from './program.js';
 
 /** The systems that Kontiki is compared with. */
@@ -11,8 +12,6 @@ export interface Tuning {
   readonly nodeOptions: readonly string[];
   /** Settings for Kontiki's servers. */
   readonly properties: Readonly<Record<string, string>>;
-  /** Lets the JVM use its optimizing compiler, which takes minutes to warm up. */
-  readonly fullJit: boolean;
 }
 
 /** How to set up the servers of a measurement. All connections use mutual TLS. */
@@ -23,6 +22,12 @@ export interface ClusterSetup {
   /** Whether the values are about a megabyte each. */
   readonly largeValues: boolean;
   readonly tuning: Tuning;
+  /** How Kontiki's state machine stores large values. */
+  readonly valueFiles?: Partial<ValueFilesOptions>;
+  /** Settings for the servers of both Kontiki and Ratis. */
+  readonly properties?: Readonly<Record<string, string>>;
+  /** Memory is measured, so a JVM starts with a small heap and touches only what it needs. */
+  readonly measuresMemory?: boolean;
 }
 
 export interface Peer {

@@ -2,16 +2,15 @@ import { readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { REPOSITORY } from '../machine.js';
+import { VALUE_FILES_DEFAULTS } from '../machines/value-files.js';
 import { commandLine } from './command-line.js';
-import type { Launch, Layout, Peer, System, SystemName } from './system.js';
+import type { ClusterSetup, Launch, Layout, Peer, System, SystemName } from './system.js';
 
 const KONTIKI_SERVER = fileURLToPath(new URL('./kontiki-server.js', import.meta.url));
 const KONTIKI_LOAD = fileURLToPath(new URL('./kontiki-load.js', import.meta.url));
 export const GO_TARGET = join(REPOSITORY, 'bench/go/target');
 const JAVA_SERVER_HEAP_MEGABYTES = 4096;
 const JAVA_CLIENT_HEAP_MEGABYTES = 1024;
-/** Ratis needs no more than this for small values. */
-const JAVA_INITIAL_HEAP_MEGABYTES = 1024;
 
 /** For Kontiki and Ratis. A busy leader must keep its groups, and the first election is quick. */
 const SERVER_PROPERTIES = {
@@ -52,6 +51,8 @@ function serverArguments(layout: Layout, { id }: Peer): Record<string, string> {
   return { ...clientArguments(layout, id), id, storage: join(layout.directory, id) };
 }
 
+const propertiesOf = ({ setup }: Layout) => ({ ...SERVER_PROPERTIES, ...setup.properties });
+
 function loadCommand(layout: Layout): string {
   return commandLine('load', { ...clientArguments(layout), ...CLIENT_PROPERTIES });
 }
@@ -62,7 +63,12 @@ const kontiki: System = {
   reportsReady: true,
   server: (layout, peer) => {
     const { nodeOptions, properties } = layout.setup.tuning;
-    const values = { ...serverArguments(layout, peer), ...SERVER_PROPERTIES, ...properties };
+    const { borrowsData, rotatedFiles } = { ...VALUE_FILES_DEFAULTS, ...layout.setup.valueFiles };
+    const fileArguments = { borrowsData: `${borrowsData}`, rotatedFiles: `${rotatedFiles}` };
+    const values = {
+      ...{ ...serverArguments(layout, peer), ...propertiesOf(layout), ...properties },
+      ...(layout.setup.largeValues ? fileArguments : {}),
+    };
     return {
       command: process.execPath,
       arguments: [...nodeOptions, KONTIKI_SERVER, commandLine('serve', values)],
@@ -74,10 +80,13 @@ const kontiki: System = {
   }),
 };
 
-/**
- * The flags help the JVM reach a steady state within the warm-up. Its heap is touched at start-up,
- * because fresh pages are expensive in a virtual machine.
- */
+/** A heap is touched at start-up, because fresh pages are expensive in a virtual machine. */
+function heapFlags({ measuresMemory }: ClusterSetup, megabytes: number): string[] {
+  const start = measuresMemory ? ['-Xms32m'] : [`-Xms${megabytes}m`, '-XX:+AlwaysPreTouch'];
+  return [`-Xmx${megabytes}m`, ...start];
+}
+
+/** A JVM with its default compilers and collector. */
 export function java(
   { setup }: Layout,
   heapMegabytes: number,
@@ -89,17 +98,7 @@ export function java(
   return {
     command: 'java',
     arguments: [
-      ...[`-Xmx${heapMegabytes}m`, '-XX:+UseG1GC', '-XX:+AlwaysPreTouch'],
-      // On two cores, compiling in the foreground halves the warm-up.
-      '-Xbatch',
-      ...(setup.tuning.fullJit ? [] : ['-XX:TieredStopAtLevel=1']),
-      ...(setup.largeValues
-        ? [`-Xms${heapMegabytes}m`]
-        : [
-            `-Xms${JAVA_INITIAL_HEAP_MEGABYTES}m`,
-            '-XX:+UseTransparentHugePages',
-            '-XX:GCTimeRatio=1',
-          ]),
+      ...heapFlags(setup, heapMegabytes),
       '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
       ...['-cp', [join(target, 'classes'), classpath].join(delimiter)],
       `kontiki.interop.${program}`,
@@ -116,7 +115,11 @@ const ratis: System = {
   title: () => `Apache Ratis ${ratisVersion()}`,
   reportsReady: true,
   server: (layout, peer) => {
-    const values = { ...serverArguments(layout, peer), ...SERVER_PROPERTIES, ...RATIS_PROPERTIES };
+    const values = {
+      ...serverArguments(layout, peer),
+      ...propertiesOf(layout),
+      ...RATIS_PROPERTIES,
+    };
     return java(layout, JAVA_SERVER_HEAP_MEGABYTES, 'BenchServer', commandLine('serve', values));
   },
   client: (layout) => java(layout, JAVA_CLIENT_HEAP_MEGABYTES, 'BenchLoad', loadCommand(layout)),

@@ -21,11 +21,10 @@ export function ratioText({ ratio, better, problem }: RowResult): string {
 }
 
 /** One sentence on where and how a run was made. */
-export function describeRun({ machine, scale, fullJit }: CompareResult): string {
+export function describeRun({ machine, scale }: CompareResult): string {
   const details = [
     `Node ${machine.node}`,
     ...(scale === 1 ? [] : [`all durations multiplied by ${scale}`]),
-    ...(fullJit ? ['the JVM with its optimizing compiler'] : []),
   ];
   return `Measured on ${machine.processors}, with ${details.join(', ')}.`;
 }

@@ -31,12 +31,6 @@ const FAILOVERS = 9;
 
 const SMALL_WRITES = { kind: 'write', inFlight: 256, sizeBytes: 128 } as const;
 const LARGE_WRITES = { kind: 'write', inFlight: 8, sizeBytes: MEGABYTE } as const;
-const FOUR_WORKERS = {
-  'raft.grpc.server.log.appender.connections': '4',
-  'kontiki.grpc.server.log.appender.connection-policy': 'balanced',
-  'raft.grpc.client.worker-group.size': '4',
-  'raft.grpc.server.worker-group.size': '4',
-};
 
 function scaled(phase: Phase, scale: number): Phase {
   const seconds = Math.max(1, phase.seconds * scale);
@@ -69,51 +63,39 @@ function twelveGroups({ tmpfs, tuning }: Environment): ClusterSetup {
 const large: Workload = {
   description:
     '12 groups with one leader, 1 MB entries as state machine data, 8 in flight per group, ' +
-    "tmpfs, Ratis' Java client for both systems",
+    "tmpfs, Ratis' Java client for both systems; Kontiki's state machine borrows the data",
   needs: 'ratis',
-  measure: (system, environment) => {
-    const programs = { servers: system, client: SYSTEMS.ratis };
-    return runPhases(programs, twelveGroups(environment), environment.scale, {
-      // Long enough to fill the files in rotation, whose first write allocates their pages.
-      write: { ...LARGE_WRITES, warmupSeconds: 40, seconds: 12 },
-    });
-  },
+  measure: (system, environment) => measureLarge(system, environment, true),
 };
 
-const workers: Workload = {
-  description:
-    "as `large`, with Kontiki's client, 4 connections per peer and worker groups of 4 threads",
-  measure: (system, environment) => {
-    const properties = { ...FOUR_WORKERS, ...environment.tuning.properties };
-    const setup = twelveGroups({ ...environment, tuning: { ...environment.tuning, properties } });
-    return runPhases({ servers: system, client: system }, setup, environment.scale, {
-      write: { ...LARGE_WRITES, warmupSeconds: 7, seconds: 6 },
-    });
-  },
+const largeKept: Workload = {
+  description: 'as `large`, with a state machine that does not borrow the data',
+  needs: 'ratis',
+  measure: (system, environment) => measureLarge(system, environment, false),
 };
 
-const smallDisk: Workload = {
-  description: 'one group, 128-byte values, disk',
+function measureLarge(system: System, environment: Environment, borrowsData: boolean) {
+  const setup = { ...twelveGroups(environment), valueFiles: { borrowsData } };
+  // Long enough to fill the files in rotation, whose first write allocates their pages, and for the
+  // JVMs to compile the path of an entry: more than 3,000 entries each.
+  const warmupSeconds = system.name === 'ratis' ? 80 : 42;
+  return runPhases({ servers: system, client: SYSTEMS.ratis }, setup, environment.scale, {
+    write: { ...LARGE_WRITES, warmupSeconds, seconds: 12 },
+  });
+}
+
+const small: Workload = {
+  description: 'one group, 128-byte values, 256 in flight or a single one, disk',
   measure: (system, { disk, scale, tuning }) => {
     const setup = { groups: 1, parentDirectory: disk, largeValues: false, tuning };
+    // Go is compiled ahead of time. Kontiki's memory is read at the end of `write256`, when its
+    // retry cache is full.
+    const isKontiki = system.name === 'kontiki';
     return runPhases({ servers: system, client: system }, setup, scale, {
-      write256: { ...SMALL_WRITES, warmupSeconds: 6, seconds: 5 },
-      write1: { ...SMALL_WRITES, inFlight: 1, warmupSeconds: 2, seconds: 3 },
-      read256: { ...SMALL_WRITES, kind: 'read', warmupSeconds: 1.5, seconds: 3 },
-    });
-  },
-};
-
-const smallTmpfs: Workload = {
-  description: 'one group, 128-byte values, tmpfs (a disk halves the rate of Ratis)',
-  measure: (system, { tmpfs, scale, tuning }) => {
-    const setup = { groups: 1, parentDirectory: tmpfs, largeValues: false, tuning };
-    // Kontiki's memory is read at the end of this phase. By then its retry cache is full.
-    const warmupSeconds = system.name === 'kontiki' ? 62 : 30;
-    return runPhases({ servers: system, client: system }, setup, scale, {
-      write256: { ...SMALL_WRITES, warmupSeconds, seconds: 8 },
-      write1: { ...SMALL_WRITES, inFlight: 1, warmupSeconds: 2, seconds: 3 },
-      read256: { ...SMALL_WRITES, kind: 'read', warmupSeconds: 3, seconds: 3 },
+      first: { ...SMALL_WRITES, warmupSeconds: 0, seconds: 10 },
+      write256: { ...SMALL_WRITES, warmupSeconds: isKontiki ? 52 : 1, seconds: 8 },
+      write1: { ...SMALL_WRITES, inFlight: 1, warmupSeconds: isKontiki ? 15 : 1, seconds: 4 },
+      read256: { ...SMALL_WRITES, kind: 'read', warmupSeconds: isKontiki ? 3 : 1, seconds: 3 },
     });
   },
 };
@@ -139,8 +121,8 @@ const mixed: Workload = {
         cluster.connect(system, 1),
       ]);
       const { scale } = environment;
-      const small = scaled({ ...SMALL_WRITES, inFlight: 16, warmupSeconds: 4, seconds: 4 }, scale);
-      const alone = await smallClient.load(small);
+      const few = scaled({ ...SMALL_WRITES, inFlight: 16, warmupSeconds: 4, seconds: 4 }, scale);
+      const alone = await smallClient.load(few);
       // The large writes start before the small ones and end after them.
       const bulk = { ...LARGE_WRITES, inFlight: 4, warmupSeconds: 4 * scale };
       let onWarm = (): void => undefined;
@@ -148,8 +130,8 @@ const mixed: Workload = {
         onWarm = resolve;
       });
       const [beside, background]: [PhaseFigures, PhaseFigures] = await Promise.all([
-        warm.then(() => smallClient.load({ ...small, warmupSeconds: 1 })),
-        largeClient.load({ ...bulk, seconds: small.seconds + 2 }, onWarm),
+        warm.then(() => smallClient.load({ ...few, warmupSeconds: 1 })),
+        largeClient.load({ ...bulk, seconds: few.seconds + 2 }, onWarm),
       ]);
       await Promise.all([smallClient.check(), largeClient.check()]);
       return {
@@ -173,10 +155,9 @@ const failover: Workload = {
 
 export const WORKLOADS = {
   large,
-  'small-tmpfs': smallTmpfs,
-  'small-disk': smallDisk,
+  'large-kept': largeKept,
+  small,
   'large-disk': largeDisk,
-  workers,
   mixed,
   failover,
 } as const;

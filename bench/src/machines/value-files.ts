@@ -15,6 +15,17 @@ const ENTRIES_PER_FILE = 16;
 /** The same number as in the Java state machine. */
 const FILES_OPEN = 6;
 
+export interface ValueFilesOptions {
+  readonly borrowsData: boolean;
+  /** How many files are overwritten in rotation on a tmpfs. */
+  readonly rotatedFiles: number;
+}
+
+export const VALUE_FILES_DEFAULTS: ValueFilesOptions = {
+  borrowsData: true,
+  rotatedFiles: FILES_OPEN,
+};
+
 interface ValueFile {
   readonly handle: Promise<VirtualFile>;
   isDirty: boolean;
@@ -25,12 +36,18 @@ interface ValueFile {
  * files are kept. A tmpfs is too small for that, so there a few files are overwritten in rotation.
  */
 export class ValueFiles implements StateMachineDataApi {
-  readonly borrowsData = true;
+  readonly borrowsData: boolean;
+  readonly #rotatedFiles: number;
   readonly #fs = nodeFileSystem();
   readonly #files = new Map<number, ValueFile>();
   #directory = '';
   #keepsAll = true;
   #valueBytes = 0;
+
+  constructor({ borrowsData, rotatedFiles }: ValueFilesOptions) {
+    this.borrowsData = borrowsData;
+    this.#rotatedFiles = rotatedFiles;
+  }
 
   async prepare(directory: string): Promise<void> {
     this.#directory = directory;
@@ -88,7 +105,7 @@ export class ValueFiles implements StateMachineDataApi {
 
   #nameOf(index: number): number {
     const number = Math.floor(index / ENTRIES_PER_FILE);
-    return this.#keepsAll ? number : number % FILES_OPEN;
+    return this.#keepsAll ? number : number % this.#rotatedFiles;
   }
 
   #fileOf(index: number): ValueFile {

@@ -6,28 +6,34 @@ import {
 } from 'kontiki';
 import { decodeEchoState, encodeEchoState, encodeReply } from './echo.js';
 import { checksumOfValue, HEADER_BYTES, isLarge } from './large-value.js';
-import { ValueFiles } from './value-files.js';
+import { ValueFiles, type ValueFilesOptions } from './value-files.js';
 
 /**
  * Counts values and adds up their checksums, like the state machines of the other systems. Of a
  * large value only the header is logged; the content is state machine data.
  */
 export default class ValuesMachine extends BaseStateMachine {
-  readonly #files = new ValueFiles();
+  readonly #files: ValueFiles | undefined;
   #writes = 0;
   #checksum = 0;
 
-  override get dataApi(): ValueFiles {
+  /** Without `files` it has no data API, and takes only small values. */
+  constructor(files: ValueFilesOptions | undefined) {
+    super();
+    this.#files = files && new ValueFiles(files);
+  }
+
+  override get dataApi(): ValueFiles | undefined {
     return this.#files;
   }
 
   override async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
     await super.initialize(server, storage);
-    await this.#files.prepare(storage.stateMachineDirectory);
+    await this.#files?.prepare(storage.stateMachineDirectory);
   }
 
   override async close(): Promise<void> {
-    await this.#files.close();
+    await this.#files?.close();
   }
 
   override startTransaction(context: TransactionContext): void {

@@ -8,26 +8,39 @@ import { figure, printTable, quotient } from '../store/markdown.js';
 import type { SettingsOptions } from './options.js';
 import type { SettingsPart } from './part.js';
 
-const CONNECTIONS = [1, 2, 4];
-const WINDOWS = ['1MB', '5MB'];
-/** Enough for every connection to a follower to have a thread that is not the main thread. */
-const WORKERS = '4';
+interface Variant {
+  readonly workers: number;
+  readonly connections: number;
+  readonly window: string;
+}
 
-function measure(count: number, window: string, options: SettingsOptions): Promise<PhaseFigures> {
+/** The defaults first. A connection stays on one thread, so the others have threads for all four. */
+const VARIANTS: readonly Variant[] = [
+  { workers: 0, connections: 1, window: '1MB' },
+  ...['1MB', '5MB'].flatMap((window) =>
+    [1, 2, 4].map((connections) => ({ workers: 4, connections, window })),
+  ),
+];
+
+function measure(variant: Variant, options: SettingsOptions): Promise<PhaseFigures> {
   const properties = {
-    'raft.grpc.server.log.appender.connections': `${count}`,
+    'raft.grpc.server.log.appender.connections': `${variant.connections}`,
     'kontiki.grpc.server.log.appender.connection-policy': 'balanced',
-    'raft.grpc.flow.control.window': window,
-    'raft.grpc.client.worker-group.size': WORKERS,
-    'raft.grpc.server.worker-group.size': WORKERS,
+    'raft.grpc.flow.control.window': variant.window,
+    'raft.grpc.client.worker-group.size': `${variant.workers}`,
+    'raft.grpc.server.worker-group.size': `${variant.workers}`,
   };
-  const tuning = { nodeOptions: [], properties, fullJit: false };
-  const setup = { groups: 12, parentDirectory: options.tmpfs, largeValues: true, tuning };
+  const setup = {
+    ...{ groups: 12, parentDirectory: options.tmpfs, largeValues: true },
+    tuning: { nodeOptions: [], properties },
+    // The warm-up must allocate all pages of the files.
+    valueFiles: { rotatedFiles: 1 },
+  };
   return Cluster.run(SYSTEMS.kontiki, setup, async (cluster) => {
     const client = await cluster.connect(SYSTEMS.kontiki);
     const figures = await client.load({
       ...{ kind: 'write', inFlight: 8, sizeBytes: 1_000_000 },
-      ...{ warmupSeconds: 12 * options.scale, seconds: Math.max(1, 5 * options.scale) },
+      ...{ warmupSeconds: 11 * options.scale, seconds: Math.max(1, 6 * options.scale) },
     });
     await client.check();
     return figures;
@@ -41,25 +54,24 @@ export const connections: SettingsPart = {
     using _awake = keepCpusAwake();
     const rows: string[][] = [];
     let firstRate: number | undefined;
-    for (const window of WINDOWS) {
-      for (const count of CONNECTIONS) {
-        await failures.attempt(`connections: ${count}, window ${window}`, async () => {
-          const figures = await measure(count, window, options);
-          firstRate ??= figures.megabytesPerSecond;
-          rows.push([
-            ...[`${count}`, window, figure(figures.megabytesPerSecond)],
-            figure(quotient(figures.megabytesPerSecond, firstRate)),
-            figure(figures.cpuSecondsPerGigabyte),
-            figure(figures.leaderBusiestThreadPercent, '%'),
-          ]);
-        });
-      }
+    for (const variant of VARIANTS) {
+      const cells = [`${variant.workers}`, `${variant.connections}`, variant.window];
+      await failures.attempt(`workers, connections and window: ${cells.join(', ')}`, async () => {
+        const figures = await measure(variant, options);
+        if (variant === VARIANTS[0]) firstRate = figures.megabytesPerSecond;
+        rows.push([
+          ...[...cells, figure(figures.megabytesPerSecond)],
+          figure(quotient(figures.megabytesPerSecond, firstRate)),
+          figure(figures.cpuSecondsPerGigabyte),
+          figure(figures.leaderBusiestThreadPercent, '%'),
+        ]);
+      });
     }
     printTable(
-      `Twelve groups with one leader, 1 MB entries, mutual TLS, worker groups of ${WORKERS}:`,
+      'Twelve groups with one leader, 1 MB entries, mutual TLS:',
       [
-        ...['connections', 'window', 'MB/s', 'ratio to the first row', 'CPU s/GB'],
-        "busiest thread's share of leader CPU",
+        ...['worker-group size', 'connections', 'window', 'MB/s', 'ratio to the first row'],
+        ...['CPU s/GB', "busiest thread's share of leader CPU"],
       ],
       rows,
     );

@@ -6,9 +6,11 @@ import { connections } from './connections.js';
 import { parseSettingsOptions, SETTINGS_OPTIONS_HELP } from './options.js';
 import type { SettingsPart } from './part.js';
 import { compose, dfsio } from './store-parts.js';
+import { workers } from './workers.js';
 
 const PARTS: Readonly<Record<string, SettingsPart>> = {
   connections,
+  workers,
   compose,
   dfsio,
 };

@@ -138,7 +138,7 @@ function peakMegabytesOf(pid: number): number {
 function measure(path: Path, tls: boolean, options: StreamOptions): Promise<Row> {
   const { fileBytes, streams, seconds } = options;
   const system = systemOf(path, tls, options);
-  const tuning = { nodeOptions: [], properties: {}, fullJit: true };
+  const tuning = { nodeOptions: [], properties: {} };
   const setup = { groups: 1, parentDirectory: options.directory, largeValues: true, tuning };
   return Cluster.run(system, setup, async (cluster) => {
     const { directory, peers } = cluster.layout;

@@ -13,6 +13,7 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.util.NetUtils;
 
 /**
@@ -42,6 +43,7 @@ public final class BenchServer {
     final RaftServer server = RaftServer.newBuilder()
         .setServerId(id)
         .setGroup(first)
+        .setOption(RaftStorage.StartupOption.RECOVER)
         .setProperties(properties)
         .setParameters(Settings.parameters(command, properties))
         .setStateMachineRegistry(groupId -> new BenchMachine())
