@@ -105,7 +105,7 @@ function noticesOf(home, inputs) {
 /**
  * Bundles the library in `home`. `compiled` has the `text`, `imports` and `exports` of each module
  * by its path below `dist`. Returns the texts of the bundle, its source map and the re-exporting
- * `modules`, by the same paths. With `isTuned`, the bundle gets the rewrites of `fast-bindings.mjs`.
+ * `modules`, by the same paths. With `isTuned`, `fast-bindings.mjs` rewrites the bundle.
  */
 export async function bundleLibrary(home, compiled, isTuned = false) {
   const modules = modulesOf(compiled);

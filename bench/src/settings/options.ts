@@ -14,7 +14,8 @@ export interface SettingsOptions {
   readonly tmpfs: string;
 }
 
-export const SETTINGS_OPTIONS_HELP = `  --scale N     multiply all durations and sizes by N, up to ${SCALE_MAX} (default 1)
+export const SETTINGS_OPTIONS_HELP = `\
+  --scale N     multiply all durations and sizes by N, up to ${SCALE_MAX} (default 1)
   --alone       leave out the rows of Ratis and Ozone
   --disk DIR    a directory on a disk (default: the temporary directory)
   --tmpfs DIR   a directory in memory (default /dev/shm)

@@ -14,7 +14,7 @@ import type { SettingsPart } from './part.js';
 const SIZES = [0, 2, 8];
 /** The last server, which is restarted. The first one leads. */
 const FOLLOWER = 2;
-/** The same work for both systems, whatever their speed: writes of 1 MB before and in the outage. */
+/** The same work for both systems: writes of 1 MB, before the outage and again during it. */
 const WRITES = 150;
 /** A server's memory follows its load with a delay. */
 const SETTLE_MS = 500;

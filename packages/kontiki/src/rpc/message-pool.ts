@@ -38,8 +38,8 @@ export class MessagePool {
   }
 
   /**
-   * For the large messages that are not lent. A worker thread has none: it transfers each message in
-   * a buffer of its exact size.
+   * For the large messages that are not lent. A worker thread has none: it transfers each message
+   * in a buffer of its exact size.
    *
    * @internal
    */

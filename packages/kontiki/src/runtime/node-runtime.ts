@@ -49,7 +49,7 @@ const nodeTimers: Timers = {
   defer: (callback) => {
     setImmediate(callback);
   },
-  // `queueMicrotask` creates an async resource and runs its hooks, which costs several times as much.
+  // `queueMicrotask` creates an async resource and runs its hooks, which costs much more.
   enqueue: (callback) => void RESOLVED.then(callback),
 };
 

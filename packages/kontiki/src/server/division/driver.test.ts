@@ -33,7 +33,7 @@ function fixture() {
   return { calls, commands, onWork, wakeUps, driver };
 }
 
-test('a step flushes proposals, runs the commands, works once and sets the earlier deadline', () => {
+test('a step flushes proposals, runs the commands, works once and sets a deadline', () => {
   const { calls, commands, wakeUps, driver } = fixture();
   driver.submit(() => commands.push(commit(1), commit(2)));
   assert.deepEqual(calls, ['flush', '1', '2', 'work']);
