@@ -95,7 +95,11 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
     args: [...args],
     allowPositionals: true,
     options: {
-      ...{ only: text('kontiki,ozone,minio,seaweedfs'), directory: text(tmpdir()), programs: optional },
+      ...{
+        only: text('kontiki,ozone,minio,seaweedfs'),
+        directory: text(tmpdir()),
+        programs: optional,
+      },
       ...{ nodes: text('1,3'), rows: optional },
       ...{ size: optional, files: text('8'), 'file-size': text('64MiB'), keys: optional },
       ...{ connections: optional, compose: optional, seconds: text('8') },
