@@ -27,7 +27,7 @@ export const DEFAULT_TRANSFER_SETTINGS: TransferSettings = {
   downloadMemoryBytes: 128 * 1024 * 1024,
   retryTimeoutMs: 45_000,
   writePath: 'auto',
-  packedBytes: 2 * 1024 * 1024,
+  packedBytes: 512 * 1024,
 };
 
 const MIN_BLOCK_BYTES = 64 * 1024;

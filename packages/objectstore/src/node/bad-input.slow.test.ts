@@ -178,7 +178,7 @@ test('every port refuses malformed frames, while a good client goes on', async (
   const store = await cluster.connect();
   using s3 = s3Of(node);
   const useEveryPort = async (): Promise<void> => {
-    const [small, large] = [randomBytes(1000), randomBytes(300_000)];
+    const [small, large] = [randomBytes(1000), randomBytes(600_000)];
     await store.put('good', 'small', small);
     await s3.send(new PutObjectCommand({ Bucket: 'good', Key: 'large', Body: large }));
     assert.ok(small.equals(await getOverS3(s3, 'good', 'small')));
@@ -236,7 +236,7 @@ test('a key name never becomes a file name', async () => {
   await store.createBucket('marked-flat');
   await store.createBucket('marked-directories', { layout: 'directories' });
   for (const [index, key] of keys.entries()) {
-    const body = randomBytes(index % 2 === 0 ? 300_000 : 100);
+    const body = randomBytes(index % 2 === 0 ? 600_000 : 100);
     await s3.send(new PutObjectCommand({ Bucket: 'marked-flat', Key: key, Body: body }));
     assert.ok(body.equals(await store.getBytes('marked-flat', key)), key);
     const upload = await store.createMultipartUpload('marked-flat', key);

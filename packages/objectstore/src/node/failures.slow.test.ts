@@ -23,7 +23,7 @@ class Objects {
 
   /** One block in a pack, and one in a file of its own. */
   async add(store: ObjectStore, name: string): Promise<void> {
-    for (const size of [2000, 300_000]) {
+    for (const size of [2000, 600_000]) {
       const body = randomBytes(size);
       await store.put(BUCKET, `${name}/${size}`, body);
       this.bodies.set(`${name}/${size}`, body);

@@ -191,7 +191,7 @@ test('block files that were deleted or truncated are found without a read', asyn
     await client.admin.status();
     const paths = (await Promise.all([1, 2].map(filesOf))).flat();
     const sizes = paths.map((path) => statSync(path, { throwIfNoEntry: false })?.size ?? 0);
-    return sizes.filter((size) => size >= 300_000).length === 8;
+    return sizes.filter((size) => size >= 600_000).length === 8;
   };
   await eventually('the files are back', isRepaired, WAIT_MS);
   await check(client);

@@ -46,7 +46,7 @@ function startLoad(store: ObjectStore) {
   let [count, isRunning] = [0, true];
   const done = (async () => {
     for (; isRunning; count++) {
-      const body = randomBytes(count % 10 === 0 ? 300_000 : 2000);
+      const body = randomBytes(count % 10 === 0 ? 600_000 : 2000);
       await store.put('data', `key${count}`, body);
       bodies.set(`key${count}`, body);
       if (count % 3 === 2 && bodies.delete(`key${count - 1}`)) {

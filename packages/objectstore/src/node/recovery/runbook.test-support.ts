@@ -62,7 +62,7 @@ export async function runbook(size: number, more: readonly string[] = []) {
       withStore(n, async (store) => {
         await store.createBucket('data', { ifMissing: true });
         for (let at = 0; at < count; at++) {
-          objects.set(`${name}${at}`, randomBytes(at % 4 === 3 ? 300_000 : 2000));
+          objects.set(`${name}${at}`, randomBytes(at % 4 === 3 ? 600_000 : 2000));
           await store.put('data', `${name}${at}`, objects.get(`${name}${at}`)!);
         }
       }),
