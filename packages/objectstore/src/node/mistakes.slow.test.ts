@@ -202,7 +202,11 @@ test('the copy that replaces a pack takes later writes, and a moved directory no
   const [directory, node] = [cluster.directoryOf(0), await cluster.start(0)];
   const checks = [await fill(node.client, 'early', 16)];
   const swap = async (path: string) => {
-    await cp(path, `${directory}-copy`, { recursive: true });
+    // The running node may rename a temporary file between its listing and its copy.
+    await cp(path, `${directory}-copy`, {
+      recursive: true,
+      filter: (one) => !one.endsWith('.new'),
+    });
     await rename(path, `${directory}-${basename(path)}`);
     await rename(`${directory}-copy`, path);
   };
