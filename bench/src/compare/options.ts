@@ -40,6 +40,8 @@ export function parseCompareOptions(args: readonly string[]): CompareOptions {
       only: { type: 'string', multiple: true, default: [] },
       against: { type: 'string', multiple: true, default: [] },
       save: { type: 'boolean', default: false },
+      // A released flag. What it asked for is now always so.
+      'full-jit': { type: 'boolean', default: false },
       scale: { type: 'string', default: '1' },
       'node-option': { type: 'string', multiple: true, default: [] },
       define: { type: 'string', short: 'D', multiple: true, default: [] },
