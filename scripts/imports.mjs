@@ -10,6 +10,7 @@ import { cruise } from 'dependency-cruiser';
 import extractTsConfig from 'dependency-cruiser/config-utl/extract-ts-config';
 import { report, rootArgument } from './lib/files.mjs';
 import * as layers from './lib/layers.mjs';
+import { danglingImports } from './lib/test-imports.mjs';
 import { workspaces } from './lib/workspaces.mjs';
 
 const configuration = createRequire(import.meta.url)('../.dependency-cruiser.cjs')(layers);
@@ -36,4 +37,5 @@ const problems = violations.map(({ from, to, rule, cycle }) => {
   const way = cycle === undefined ? to : cycle.map((step) => step.name).join(' -> ');
   return `${from} -> ${way}: ${rule.name}`;
 });
+problems.push(...workspaces().flatMap(({ folder }) => danglingImports(root, folder)));
 report('imports', [...new Set(problems)], `${totalCruised} modules`);

@@ -95,6 +95,13 @@ refusesImport('a bare Node module in the engine', 'core/x.ts', 'fs', /pure-layer
 refusesImport('a socket in a test of the engine', 'core/x.test.ts', 'node:net', /few-node-modules/);
 refusesImport('the transport to know of Raft', 'rpc/grpc/x.ts', '../../core/vote.js', /grpc-knows/);
 refusesImport('an import of nothing', 'core/x.ts', './nowhere.js', /resolvable/);
+refuses(
+  'imports.mjs',
+  'an import of nothing in a test folder',
+  'packages/kontiki/test/x.ts',
+  "import { A } from '#src/core/nowhere.js';\n",
+  /nowhere.js: resolvable/,
+);
 refusesImport('a test as part of the library', 'server/x.ts', './server.test.js', /only-tests/);
 refuses(
   'imports.mjs',

@@ -5,7 +5,7 @@ import { decodeIdentityClaim, encodeIdentityClaim } from '#src/proto/convert/ide
 import { fromHex, readTestData } from '#src/proto/vectors.test-support.js';
 import { MalformedMessageError } from '#src/proto/wire/errors.js';
 import { NumberOutOfRangeException } from '#src/protocol/exceptions.js';
-import { BufferPool } from '#src/rpc/datastream/buffer-pool.js';
+import { packetBuffers } from '#src/rpc/datastream/packet-buffers.js';
 import type { Direction } from '#src/rpc/datastream/packet-codec.js';
 import { PacketReader, ReceiveMemory } from '#src/rpc/datastream/packet-reader.js';
 import { decodeEnvelope } from '#src/rpc/netty/envelope.js';
@@ -65,7 +65,7 @@ const JAVA_EXCEPTIONS: FuzzTarget = {
 };
 
 function packetsOf(input: Uint8Array, direction: Direction, chunkBytes: number): unknown[] {
-  const memory = new ReceiveMemory(new BufferPool());
+  const memory = new ReceiveMemory(packetBuffers());
   const packets: unknown[] = [];
   const reader = new PacketReader({
     ...{ direction, memory, packetBytesMax: LIMIT_BYTES, onResume: () => undefined },
