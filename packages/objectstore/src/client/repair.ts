@@ -57,12 +57,15 @@ export async function repair(cluster: Cluster, options: RepairOptions): Promise<
   if (!(await options.confirm(plan))) return { schema, ...plan, isDone: false };
 
   await checkAllPresent(cluster, signal, 'andNotFrozen');
+  // A removed node or a written-off disk may have returned while the plan awaited its confirmation.
+  const stillLost = await provenLost(cluster, lost, options);
+  const doomed = keys.filter(([, block]) => stillLost.get(block.containerId)?.has(block.localId));
   const unknownIds = [...(await unknownContainers(cluster, signal)).keys()];
   for (const containerIds of batchesOf(unknownIds)) {
     await cluster.scm.call('adoptContainers', { containerIds }, { signal });
   }
   let lockedKeys = 0;
-  for (const [key, block] of keys) {
+  for (const [key, block] of doomed) {
     if ((await cluster.om.call('dismissKey', { ...key, block }, { signal })).isLocked) lockedKeys++;
   }
   for (const blocks of batchesOf(leaked))
@@ -71,7 +74,8 @@ export async function repair(cluster: Cluster, options: RepairOptions): Promise<
   for (const [{ address }, path] of paths) {
     await removeUnaccounted(cluster.connections, { address, path }, call);
   }
-  return { schema, ...plan, isDone: true, ...(lockedKeys > 0 && { lockedKeys }) };
+  const done = { ...plan, lostKeys: doomed.map(([key]) => key), isDone: true };
+  return { schema, ...done, ...(lockedKeys > 0 && { lockedKeys }) };
 }
 
 /** Those of the blocks that every datanode has denied to have. */

@@ -1,9 +1,9 @@
 /** What an operator does by the manual. The mistakes and the recovery are made of these steps. */
-import type { ClusterStatus, NodeOptions } from '#src/index.js';
+import type { ClusterStatus, LostKey, NodeOptions } from '#src/index.js';
 import { isStoreError } from '#src/model/errors.js';
 import type { Run } from './run.js';
 import { VERSIONED } from './workload/buckets.js';
-import { command } from './workload/client.js';
+import { type Client, command } from './workload/client.js';
 import { storeEndpoint } from './workload/endpoints.js';
 import type { Machine } from './world/machine.js';
 
@@ -51,25 +51,32 @@ export async function unfreeze(run: Run): Promise<boolean> {
 
 /** Runs `fsck --repair`, and confirms its plan. That must name no readable object (O-29). */
 export async function repair(run: Run): Promise<void> {
+  const nameOf = ({ bucket, key, versionId }: LostKey): string =>
+    `${bucket}/${key}${bucket === VERSIONED ? `?versionId=${versionId}` : ''}`;
+  // No plan can know the blocks of a removed node that is yet to return. They must still be spared.
+  const mayReturn = run.nodes.some(({ mayBeForgotten }) => mayBeForgotten);
+  const readable = new Set<string>();
+  const check = async (client: Client, name: string): Promise<void> => {
+    run.history.mayDismiss(name);
+    // The others may have been written again since.
+    if (run.history.written.get(name)?.size !== 1 || name.includes('/hot/')) return;
+    const read = await run.history.get('operator', name, () => storeEndpoint(client).get(name));
+    if (typeof read !== 'string') return;
+    readable.add(name);
+    if (!mayReturn) run.fail('safe repairs', `${name} is readable, and called lost`);
+  };
   const { result, error } = await command(run, (client) =>
     client.store.admin.repair({
       async confirm({ lostKeys }) {
-        for (const { bucket, key, versionId } of lostKeys) {
-          const name = `${bucket}/${key}${bucket === VERSIONED ? `?versionId=${versionId}` : ''}`;
-          run.history.mayDismiss(name);
-          // The others may have been written again since.
-          if (run.history.written.get(name)?.size !== 1 || name.includes('/hot/')) continue;
-          const read = await run.history.get('operator', name, () =>
-            storeEndpoint(client).get(name),
-          );
-          if (typeof read === 'string')
-            run.fail('safe repairs', `${name} is readable, and called lost`);
-        }
+        // Each read of a lost key takes seconds, which count against the time for the recovery.
+        await Promise.all(lostKeys.map((key) => check(client, nameOf(key))));
         return true;
       },
     }),
   );
   const { leakedBlocks = 0, lostKeys = [], paths = [] } = result ?? {};
+  const victim = lostKeys.map(nameOf).find((name) => readable.has(name));
+  if (victim !== undefined) run.fail('safe repairs', `${victim} is readable, and is dismissed`);
   const done = `${leakedBlocks} blocks, ${lostKeys.length} keys and ${paths.length} paths are gone`;
   run.note('fault', `the operator runs fsck --repair: ${error?.message ?? done}`);
   if (leakedBlocks > 0) run.reach('leaked block freed');
