@@ -238,13 +238,15 @@ export class Pipelines {
       // Without the log's end, other files may be all that is left of acknowledged blocks.
       container.update({ state: 'sealed', logEnd, isUntidy: logEnd !== undefined });
     }
+    // Both are decided before the flush: what a repair changes during it is not durable after it.
+    const isWaiting = this.#absent(id).length > 0;
+    const isNeeded = logEnd === undefined && store.unclosed(id).some(({ row }) => !row.logEnd);
     await index.flush();
-    member.isWaiting = this.#absent(id).length > 0;
+    member.isWaiting = isWaiting;
     if (member.isWaiting) return onNews();
     const isSealed = store.unclosed(id).every(({ row }) => row.state === 'sealed');
     assertRule(isSealed, 'O-12', `the log of pipeline ${id} would go before its open containers`);
     if (directory !== undefined) {
-      const isNeeded = logEnd === undefined && store.unclosed(id).some(({ row }) => !row.logEnd);
       await (isNeeded
         ? fs.rename(directory, directory + KEPT_LOG_SUFFIX)
         : fs.removeTree(directory));
