@@ -267,7 +267,7 @@ async function examine(
     }
   }
   const after = await accountedBlocks(cluster, containerId);
-  const isDeleting = ((await containerStatus(cluster, containerId))?.pendingDeletions ?? 0) > 0;
+  const isDeleting = await pendingDeletions(cluster, containerId, options.signal);
 
   for (const { localId, state, length = 0 } of before.values()) {
     if (state !== 'used' || after.get(localId)?.state !== 'used') continue;
@@ -286,7 +286,7 @@ async function examine(
   for (const [node, blocks] of replicas) {
     for (const { localId, length } of blocks.values()) {
       const state = (after.get(localId) ?? before.get(localId))?.state;
-      if (state === undefined && !isDeleting) {
+      if (state === undefined && !isDeleting(localId)) {
         add('leaked', `${length} bytes`, { localId, node });
         found.lengths.set(localId, length);
       } else if (state !== 'used') pending.add(localId);
@@ -294,6 +294,30 @@ async function examine(
   }
   found.pendingBlocks = pending.size;
   return found;
+}
+
+/** Tells which blocks the SCM is deleting from a container. Others in it may still be leaked. */
+async function pendingDeletions(
+  cluster: Cluster,
+  containerId: number,
+  signal: AbortSignal | undefined,
+): Promise<(localId: number) => boolean> {
+  const localIds = new Set<number>();
+  const count = (await containerStatus(cluster, containerId))?.pendingDeletions ?? 0;
+  try {
+    // Deletions that come later are of blocks that the OM has just accounted for.
+    for (let after: number | undefined = 0; after !== undefined && localIds.size < count; ) {
+      const args: { containerId: number; after: number } = { containerId, after };
+      const page = await cluster.scm.call('listDeleting', args, { signal });
+      for (const localId of page.localIds) localIds.add(localId);
+      after = page.last;
+    }
+  } catch (error) {
+    // An earlier release cannot list them, so any block may be among them.
+    if (isStoreError(error, 'NotSupported')) return () => true;
+    throw error;
+  }
+  return (localId) => localIds.has(localId);
 }
 
 async function containerStatus({ scm }: Cluster, id: number): Promise<ContainerStatus | undefined> {

@@ -21,6 +21,14 @@ export interface ScmRecovery {
   /** The containers of a datanode that the SCM has no record of. */
   listUnknown(args: { nodeId: string }): { node: NodeRef; containerIds: readonly number[] };
   /**
+   * A page of the blocks whose deletion from a container is pending. `last` is the `after` of the
+   * next page, and is absent when none is left.
+   */
+  listDeleting(args: { containerId: number; after: number }): {
+    localIds: readonly number[];
+    last?: number;
+  };
+  /**
    * Makes a record for each of up to 1,000 such containers, after which it is repaired and its
    * blocks can be deleted. One whose replicas differ in their origin is left out.
    */

@@ -116,6 +116,7 @@ export const PARSERS: { readonly [Name in keyof ScmApi]: (args: unknown) => Args
     findUnknown: parser(v.object({ containerIds: list(count, 10_000) })),
     setFrozen: parser(v.object({ isFrozen: v.boolean() })),
     listUnknown: parser(byNode),
+    listDeleting: parser(v.object({ containerId, after: count })),
     adoptContainers: parser(v.object({ containerIds: list(count, 1000) })),
     takeAudits: parser(v.object({})),
     finishAudit: parser(v.object({ containerId, auditId: count, lostBlocks: count })),

@@ -6,6 +6,7 @@ import type { ContainerState } from './state.js';
 
 /** The deletions of one container that are sent or dropped at a time. */
 const MAX_DELETIONS = 256;
+const MAX_LISTED_BLOCKS = 10_000;
 
 export interface Deletion {
   readonly sequence: number;
@@ -46,6 +47,19 @@ export function readDeletions(
     blocks += localIds.length;
   }
   return deletions;
+}
+
+/** A page of the pending deletions after the one with the number `after`. */
+export function listDeleting(
+  cluster: Cluster,
+  containerId: number,
+  after: number,
+): { localIds: number[]; last?: number } {
+  const row = cluster.containers.get(containerId)?.row;
+  if (row === undefined) return { localIds: [] };
+  const page = readDeletions(cluster, row, Math.max(after, row.droppedDeletion), MAX_LISTED_BLOCKS);
+  const last = page.at(-1)?.sequence;
+  return { localIds: page.flatMap(({ localIds }) => localIds), ...(last && { last }) };
 }
 
 /** Notes that some of the deletions up to `last` are done. The container is then reviewed again. */

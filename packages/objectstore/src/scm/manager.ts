@@ -5,7 +5,7 @@ import { adopt, listUnknown } from './adoption.js';
 import { finishAudit, takeAudits } from './audits.js';
 import { Balancer } from './balancer.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
-import { logDeletions } from './deletion-log.js';
+import { listDeleting, logDeletions } from './deletion-log.js';
 import { beginMaintenance, endMaintenance, expireMaintenance } from './maintenance.js';
 import { NodeRegistry } from './node-registry.js';
 import {
@@ -228,6 +228,10 @@ export class Manager implements ScmApi {
 
   listUnknown({ nodeId }: Args<'listUnknown'>): Result<'listUnknown'> {
     return listUnknown(this.cluster, nodeId);
+  }
+
+  listDeleting({ containerId, after }: Args<'listDeleting'>): Result<'listDeleting'> {
+    return listDeleting(this.cluster, containerId, after);
   }
 
   adoptContainers({ containerIds }: Args<'adoptContainers'>): Result<'adoptContainers'> {
