@@ -26,6 +26,7 @@ import { type RaftRoleName, raftPropertiesFor } from './raft-properties.js';
 import { BackupRounds } from './recovery/backup-rounds.js';
 import { hasOldMembers } from './recovery/moves.js';
 import {
+  checkNotSucceeded,
   type SuccessionContext,
   settleSuccession,
   watchSuccession,
@@ -132,6 +133,7 @@ export class NodeCore {
       onFailure: this.#deps.onFailure,
     };
     await this.#startServices(environment);
+    await this.#askUnlistedMembers(cluster);
     if (this.#record.roles.includes('datanode')) {
       this.roles.datanode = resources.add('datanode', await startDatanodeRole(environment));
     }
@@ -226,6 +228,18 @@ export class NodeCore {
     await checkCluster(context, cluster);
     await settleSuccession({ ...this.#succession(), signal });
     return this.#record.cluster ?? cluster;
+  }
+
+  /**
+   * A node that was killed soon after others joined has them only in its Raft logs. The store may
+   * have been restored on one of them, so they are asked before this node serves (spec: O-31).
+   */
+  async #askUnlistedMembers({ om, scm }: ClusterDescription): Promise<void> {
+    const listed = new Set([...om, ...scm, this.#record.address]);
+    const members = SERVICES.flatMap((name) => membersOf(this.roles[name], name));
+    const seeds = members.filter((address) => !listed.has(address));
+    if (seeds.length === 0) return;
+    await checkNotSucceeded({ ...this.#succession(), seeds, signal: this.#deps.signal });
   }
 
   #succession(): Omit<SuccessionContext, 'signal'> {

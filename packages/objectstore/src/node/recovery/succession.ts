@@ -109,10 +109,7 @@ export function watchSuccession(
     for (;;) {
       await sleep(context.runtime, WATCH_MS, signal);
       context.learnMembers();
-      const successor = successorOf(context.record(), await askOthers({ ...context, signal }));
-      if (successor === undefined) continue;
-      const next = 'Start this node again, and it joins that cluster with its blocks';
-      throw new MustRejoin(`the store was restored or recovered on ${successor.address}. ${next}`);
+      await checkNotSucceeded({ ...context, signal });
     }
   };
   const watching = watch().catch((error) => {
@@ -125,6 +122,14 @@ export function watchSuccession(
       await watching;
     },
   };
+}
+
+/** Throws `MustRejoin` if one of the nodes that this one knows is in a successor of its cluster. */
+export async function checkNotSucceeded(context: SuccessionContext): Promise<void> {
+  const successor = successorOf(context.record(), await askOthers(context));
+  if (successor === undefined) return;
+  const next = 'Start this node again, and it joins that cluster with its blocks';
+  throw new MustRejoin(`the store was restored or recovered on ${successor.address}. ${next}`);
 }
 
 /** The nodes that answer, and belong to this store in any of its clusters. */
