@@ -75,7 +75,11 @@ export class Tolerance {
     if (this.isAnotherDamaged(machine)) return false;
     // A join that fails must leave the cluster as it was.
     if (machine.isJoining) return true;
-    const members = this.#run.nodes.filter(({ isMember }) => isMember);
+    // A member is ready before it votes (O-22), and listeners cannot replace a voter.
+    const members = this.#run.nodes.filter(
+      ({ isMember, listensIn }) =>
+        isMember && [...listensIn].every((group) => machine.listensIn.has(group)),
+    );
     return !machine.mayBeMember || members.filter((one) => one !== machine).length >= FULL_SIZE - 1;
   }
 

@@ -8,7 +8,7 @@ import { backups, freezes, repairs } from './incidents.js';
 import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
 import { linearizability } from './linearizability.js';
-import { nodes } from './nodes.js';
+import { listeners, nodes } from './nodes.js';
 import { bookkeeping, deletions, removals } from './removals.js';
 import { stopGate } from './stop-gate.js';
 import { trueStatus } from './true-status.js';
@@ -16,6 +16,7 @@ import { trueStatus } from './true-status.js';
 /** Those that watch a run. What must hold once the faults have ended is in `recovery.ts`. */
 export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   bookkeeping,
+  listeners,
   acknowledgedBlocks,
   inlineBytes,
   heartbeats,

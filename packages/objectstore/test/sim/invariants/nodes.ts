@@ -5,6 +5,20 @@ import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { HOME } from '../world/machine.js';
 
+/** Follows the promotions of listeners, which decide what the cluster can spare. */
+export function listeners(run: Run): Observer {
+  return {
+    onLog(machine, _level, message) {
+      const [, group, role] = /^(om|scm): (LISTENER|CANDIDATE) at term/.exec(message) ?? [];
+      if (group !== undefined) machine.listensIn[role === 'LISTENER' ? 'add' : 'delete'](group);
+      const [, led = '', voters] = /^(om|scm): the voters .* are now (.*)/.exec(message) ?? [];
+      for (const { address, listensIn } of voters === undefined ? [] : run.nodes) {
+        if (voters?.split(', ').includes(address)) listensIn.delete(led);
+      }
+    },
+  };
+}
+
 export function nodes(run: Run): Observer {
   const checkError = (who: string, error: unknown): void => {
     if (isProgrammingError(error)) run.fail('assertions', `${who}: ${error.stack}`);

@@ -44,6 +44,8 @@ export class Machine {
   failures = 0;
   /** It was a member of the OM and the SCM when it last became ready; undefined before that. */
   isMember: boolean | undefined;
+  /** The groups, of `om` and `scm`, in which it is a listener that has not been made a voter. */
+  readonly listensIn = new Set<string>();
   /** An operator is working on it, so it may refuse to start. */
   isMishandled = false;
   /** Its metadata is old or corrupt, so it may refuse to run until it is wiped. */
