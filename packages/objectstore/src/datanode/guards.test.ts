@@ -41,6 +41,32 @@ test('a pack from an old copy of the disk keeps a block that is nowhere else', a
   await cluster.assertStored(blocks.slice(3));
 });
 
+test('a block is not written to a pack that was removed while it is open (O-3)', async () => {
+  await using cluster = await Datanodes.start(1, { settings: { diskCheckMs: 600_000 } });
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  await cluster.write(pipeline, 1, KIB);
+  rmSync(`${node.containerDirectory(1)}/1.pack`);
+  const block = await cluster.write(pipeline, 1, KIB);
+  deepEqual(node.filesOf(1), ['2.pack']);
+  await until('the report', () => node.replicas.get(1)?.isCorrupt);
+  await cluster.assertStored([block]);
+});
+
+test('compaction keeps a pack if the one that took its blocks was removed', async () => {
+  await using cluster = await Datanodes.start(1, { settings: { diskCheckMs: 600_000 } });
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  const blocks = [];
+  for (let n = 0; n < 4; n++) blocks.push(await cluster.write(pipeline, 1, 4 * KIB));
+  node.lossy.intercept = (operation, path) => {
+    if (operation === 'sync' && path.endsWith('/2.pack')) rmSync(path, { force: true });
+  };
+  await node.deleteBlocks(1, [1, 2, 3]);
+  await until('the report', () => node.replicas.get(1)?.isCorrupt);
+  const isReadable = () => cluster.read(node, blocks[3]!).then(Boolean, () => false);
+  await until('the block is found', isReadable);
+  deepEqual(node.filesOf(1), ['1.pack']);
+});
+
 test('a chunk without a checksum is durable when it is acknowledged', async () => {
   await using cluster = await Datanodes.start(1);
   const node = cluster.node(0);

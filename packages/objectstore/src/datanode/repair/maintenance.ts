@@ -138,10 +138,7 @@ export class Maintenance {
   /** A write to an open file succeeds even if the file was removed or replaced since. */
   async #reopenFiles(store: Store): Promise<void> {
     for (const container of store.unclosed().filter(({ isReplica }) => isReplica)) {
-      const isLost = await container.packs.hasLostActive().catch((error) => {
-        store.onWriteError(container, error);
-      });
-      if (isLost === true) container.markCorrupt('a pack was removed or replaced while in use');
+      await container.packs.checkActive().catch((error) => store.onWriteError(container, error));
     }
     for (const { path } of store.disks.working) this.#environment.files.forgetDirectory(path);
   }

@@ -112,11 +112,14 @@ export async function compact(environment: Environment, container: Container): P
     }
     const row = index.get(PACKS, key);
     if (row !== undefined) await moveBlocks(environment, container, pack, row);
-    if (container.row.isCorrupt === true) await salvage(environment, container, pack);
-    // A corrupt block stays until it is repaired.
-    if (index.get(PACKS, key) !== undefined) continue;
+    const wasEmptied = index.get(PACKS, key) === undefined;
     // This fsyncs the new pack, and then the index.
     await index.flush();
+    // If the new pack was removed meanwhile, its blocks go back to the old one.
+    if (row !== undefined) await packs.checkActive();
+    if (container.row.isCorrupt === true) await salvage(environment, container, pack);
+    // A corrupt block stays until it is repaired.
+    if (index.get(PACKS, key) !== undefined || !wasEmptied) continue;
     // After a failed fsync, the old pack may have the only durable copies until the repair.
     if (container.disk === undefined || container.row.isUnsynced === true) break;
     const isUnused = index.get(PACKS, key) === undefined;
@@ -138,6 +141,8 @@ async function salvage(
   container: Container,
   pack: number,
 ): Promise<void> {
+  // An open descriptor would hide that the block's present pack is gone.
+  environment.files.forgetDirectory(container.directory);
   const content = await environment.fs.readFile(container.packs.pathOf(pack));
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
   for (const { localId, position: record } of recordsIn(bytes, [pack, 0])) {

@@ -42,6 +42,16 @@ export interface PackOwner {
   readonly row: { readonly recoverFrom?: PackPosition | undefined };
   /** Has a file, or with no path the directory, fsynced before the next flush of the index. */
   syncLater(path?: string): void;
+  markCorrupt(why: string): void;
+}
+
+/** The pack that takes the appends. */
+interface ActivePack {
+  readonly pack: number;
+  /** Includes the write in flight, which `writtenBytes` does not. */
+  sizeBytes: number;
+  writtenBytes: number;
+  isLost?: true;
 }
 
 interface Queued {
@@ -89,8 +99,7 @@ export class Packs {
   readonly #owner: PackOwner;
   readonly #queue: Queued[] = [];
   #writing: Promise<void> | undefined;
-  /** `sizeBytes` includes the write in flight, and `writtenBytes` does not. */
-  #active: { readonly pack: number; sizeBytes: number; writtenBytes: number } | undefined;
+  #active: ActivePack | undefined;
   #lastPack: number | undefined;
 
   constructor(environment: Environment, owner: PackOwner) {
@@ -127,19 +136,20 @@ export class Packs {
   }
 
   /**
-   * Whether the pack that takes the appends was removed, or replaced by an earlier copy of itself,
-   * while it was open. The appends to it then end.
+   * If the pack that takes the appends was removed, or replaced by an earlier copy of itself, while
+   * it was open, the appends to it end, and the container is marked as corrupt.
    */
-  async hasLostActive(): Promise<boolean> {
+  async checkActive(): Promise<void> {
     const active = this.#active;
     const writtenBytes = active?.writtenBytes ?? 0;
-    if (active === undefined || writtenBytes === 0) return false;
+    if (active === undefined || writtenBytes === 0) return;
     const found = await this.#environment.fs.stat(this.pathOf(active.pack)).catch((error) => {
       if (codeOf(error) !== 'ENOENT') throw error;
     });
-    if (this.#active !== active || (found?.sizeBytes ?? 0) >= writtenBytes) return false;
+    if (this.#active !== active || (found?.sizeBytes ?? 0) >= writtenBytes) return;
+    active.isLost = true;
     this.#active = undefined;
-    return true;
+    this.#owner.markCorrupt('a pack was removed or replaced while in use');
   }
 
   /** Ends the appends to a pack, unless a log entry that is not applied yet has a record in it. */
@@ -219,11 +229,17 @@ export class Packs {
     });
     const path = this.pathOf(active.pack);
     const syncsNow = settings.syncWrites && placed.some(({ index }) => index > 0);
-    await files.use(path, start === 0 ? 'new' : 'existing', async (file) => {
+    const written = files.use(path, start === 0 ? 'new' : 'existing', async (file) => {
       if (syncsNow && file.writeThrough !== undefined) return file.writeThrough(buffers, start);
       await file.writev(buffers, start);
       if (syncsNow) await file.datasync();
     });
+    // A write to an open file succeeds even if the file was removed. The check runs beside it.
+    const checked = this.checkActive();
+    await Promise.allSettled([written, checked]);
+    await checked;
+    if (active.isLost === true) return await this.#write(batch, active.pack);
+    await written;
     active.writtenBytes = active.sizeBytes;
     if (start === 0) await fs.syncDirectory(this.#owner.directory);
     if (!syncsNow) this.#owner.syncLater(path);
