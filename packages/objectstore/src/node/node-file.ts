@@ -104,6 +104,8 @@ export class NodeDirectory {
         if (mayBeBroken && isStoreError(error, 'Corrupt')) return undefined;
         throw error;
       });
+      // The last process may have renamed the file into place, and ended before its fsync.
+      if (directory.#record !== undefined) await fs.syncDirectory(path);
       await directory.#finishSwap();
     } catch (error) {
       await lock.release();
