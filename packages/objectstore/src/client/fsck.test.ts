@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeRuntime } from 'kontiki';
+import { StoreError } from '../model/errors.js';
 import { fsck } from './fsck.js';
 
 /** One block on one node, which the SCM hears of at its fourth `getStatus`. */
@@ -25,6 +26,38 @@ function storeWithNewLeader() {
     from.localId <= block.localId ? [block] : [];
   return { om: { call }, scm: { call }, blocks: { listBlocks }, runtime: nodeRuntime() };
 }
+
+/** One node with the blocks 7 to 9, which no key names, and of which two are being deleted. */
+function storeWithDeletions(listDeleting: (args: { after: number }) => unknown) {
+  const replicas = [{ node: { id: 'a', address: '127.0.0.1:1' }, isAlive: true }];
+  const answers: Record<string, (args: { after: number }) => unknown> = {
+    getStatus: () => ({ replicas: 1, containers: { total: 1 }, nodes: [] }),
+    listContainers: ({ after }) => ({
+      items: after === 0 ? [{ containerId: 1, replicas, pendingDeletions: 2 }] : [],
+    }),
+    listDeleting,
+  };
+  const call = async (method: string, args: never) => answers[method]?.(args) ?? { items: [] };
+  const listBlocks = async (_node: unknown, from: { localId: number }) =>
+    [7, 8, 9].filter((id) => id >= from.localId).map((localId) => ({ localId, length: 5 }));
+  return { om: { call }, scm: { call }, blocks: { listBlocks }, runtime: nodeRuntime() } as never;
+}
+
+test('a leaked block is found beside blocks that are being deleted', async () => {
+  const pages = [{ localIds: [7], last: 1 }, { localIds: [9], last: 2 }, { localIds: [] }];
+  const store = storeWithDeletions(({ after }) => pages[after]);
+  const { problems, pendingBlocks } = await fsck(store, {});
+  const found = problems.map(({ kind, localId }) => `${kind} ${localId}`);
+  assert.deepEqual([found, pendingBlocks], [['leaked 8'], 2]);
+});
+
+test('no block counts as leaked if the SCM cannot list its pending deletions', async () => {
+  const store = storeWithDeletions(() => {
+    throw new StoreError('NotSupported', 'there is no such method');
+  });
+  const { problems, pendingBlocks } = await fsck(store, {});
+  assert.deepEqual([problems, pendingBlocks], [[], 3]);
+});
 
 test('blocks do not count as lost while a new leader of the SCM waits for reports', async () => {
   const report = await fsck(storeWithNewLeader() as never, {});

@@ -26,6 +26,41 @@ const EXCEPTIONS: readonly Exception[] = [
     test: ['datanode/guards.test.ts', 'a pack from an old copy of the disk'],
   },
   {
+    mutant: 'rule a key that has returned',
+    reason: 'Few seeds bring back the only intact copy during a repair.',
+    scenario: 'node-that-returns-during-a-repair',
+  },
+  {
+    mutant: 'rule a pending deletion hides',
+    reason: 'Few seeds run their last repair while deletions are pending.',
+    test: ['client/fsck.test.ts', 'beside blocks that are being deleted'],
+  },
+  {
+    mutant: 'rule a start asks only',
+    reason: 'Few seeds restore a store within seconds after its nodes have joined.',
+    scenario: 'restore-on-a-member-that-is-not-listed',
+  },
+  {
+    mutant: 'rule a log goes for a seal',
+    reason: 'Few seeds begin a copy during the flush that ends a pipeline.',
+    test: ['datanode/write/pipelines.test.ts', 'a seal that was made during the last flush'],
+  },
+  {
+    mutant: 'rule a removed pack takes',
+    reason: 'Few seeds remove the open pack of a single node just before a write.',
+    test: ['datanode/guards.test.ts', 'a pack that was removed while it is open'],
+  },
+  {
+    mutant: 'rule compaction trusts',
+    reason: 'Few seeds remove a pack while compaction fills it.',
+    test: ['datanode/guards.test.ts', 'the one that took its blocks was removed'],
+  },
+  {
+    mutant: 'sync node/node-file.ts open:',
+    reason: 'Few seeds kill a node between the last rename of its start and the fsync.',
+    test: ['node/node-file.test.ts', 'the record that a start reads'],
+  },
+  {
     mutant: 'sync db/database.ts capacity:',
     reason: 'No run has 65,536 changes pending.',
     test: ['db/flushes.test.ts', 'a writer that is too far ahead'],

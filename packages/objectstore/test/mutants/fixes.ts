@@ -214,6 +214,27 @@ const ROWS: readonly Row[] = [
     'placed.some(({ index }) => index > 0) && active.sizeBytes - start < 256 * 1024',
   ],
   ['safe-to-stop ignores the containers', 'scm/safety.ts', 'endangered > 0', 'false'],
+  [
+    'a key that has returned is dismissed',
+    'client/repair.ts',
+    'await provenLost(cluster, lost, options)',
+    'lost',
+  ],
+  ['a pending deletion hides all leaks', 'client/fsck.ts', 'localIds.has(localId)', 'count > 0'],
+  ['a start asks only the listed members', 'node/node-core.ts', 'seeds.length === 0', 'true'],
+  [
+    'a log goes for a seal that is not durable',
+    'datanode/write/pipelines.ts',
+    'member.isWaiting = isWaiting',
+    'member.isWaiting = this.#absent(id).length > 0',
+  ],
+  ['a removed pack takes writes', 'datanode/storage/packs.ts', 'active.isLost === true', 'false'],
+  [
+    'compaction trusts a removed pack',
+    'datanode/storage/deletion.ts',
+    'packs.checkActive()',
+    'undefined',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 
