@@ -18,7 +18,7 @@ const EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'sync db/lost-log.ts noteLogCreated: fs.syncDirectory(directory)',
     reason: 'Few seeds cut the power and delete a log before another fsync of that directory.',
-    scenario: 'deleted-log-after-a-power-failure',
+    test: ['db/lost-log.test.ts', 'is durably gone'],
   },
   {
     mutant: 'rule a pack with the only readable copy',
