@@ -31,6 +31,13 @@ export function recordFor(
     };
   }
   const dropped = stored.startedRoles.filter((role) => !roles.includes(role));
+  if (dropped.some((role) => role !== 'datanode') && stored.succession?.lastIndex !== undefined) {
+    throw new StoreError(
+      'InvalidConfiguration',
+      'the OM and the SCM were restored on this node, and --roles leaves them out. Start it ' +
+        `without --roles. The former members do not ask it, so start them with --join ${address}`,
+    );
+  }
   if (dropped.length > 0) {
     throw new StoreError(
       'InvalidConfiguration',

@@ -1,7 +1,9 @@
 /** Follows the advice of `status`, so that advice which does not work fails the recovery. */
 import type { Finding } from '#src/index.js';
+import { messageOf } from '#src/model/errors.js';
 import { giveZone } from './faults/planned-work.js';
-import { repair, unfreeze, writeOff } from './operator.js';
+import type { Observer } from './observer.js';
+import { joinFlags, repair, unfreeze, writeOff } from './operator.js';
 import type { Run } from './run.js';
 import { command } from './workload/client.js';
 import type { Machine } from './world/machine.js';
@@ -84,6 +86,17 @@ const ADVICE: readonly Advice[] = [
     },
   },
 ];
+
+/** A datanode on which the store was restored does not start with its former flags. */
+export function startAdvice(run: Run): Observer {
+  return {
+    onFailure(machine, error) {
+      if (!/Start it without --roles.* start them with --join/.test(messageOf(error))) return;
+      machine.flags = { ...machine.flags, roles: undefined };
+      for (const other of run.nodes) if (other !== machine) other.flags = joinFlags(run, other);
+    },
+  };
+}
 
 /** One repair deals with all the findings that advise it. */
 export async function followAdvice(run: Run, findings: readonly Finding[]): Promise<void> {

@@ -1,6 +1,7 @@
 import { loadDataStreams, REAL_WORLD } from 'kontiki/internal/simulator';
 import { VIOLATIONS } from '#src/model/rules.js';
 import { loadSaxes } from '#src/s3/xml/parse.js';
+import { startAdvice } from './advice.js';
 import { behaviours } from './behaviours.js';
 import { FaultRunner } from './faults/runner.js';
 import { INVARIANTS } from './invariants/index.js';
@@ -95,6 +96,7 @@ export async function simulate(scenario: Scenario): Promise<SimulationResult> {
   const run = new Run(scenario);
   const { loop } = run.world;
   run.observers.push(...INVARIANTS.map((invariant) => invariant(run)), behaviours(run));
+  run.observers.push(startAdvice(run));
   // A rejection or an exception that nobody handles would end a real node.
   const onCrash = (error: unknown): void =>
     run.fail('assertions', `unhandled: ${(error as Error)?.stack ?? error}`);
