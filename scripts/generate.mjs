@@ -1,7 +1,8 @@
 /**
  * Generates the code of our `.proto` files, those of the wire protocol, the examples, the recipes
- * and the object store, the reference of configuration keys in `docs`, and the fields of the root
- * `package.json` that mirror the library. Works without a network: the plugin is a dev dependency.
+ * and the object store, the WebAssembly kernel of the Reed-Solomon codec, the reference of
+ * configuration keys in `docs`, and the fields of the root `package.json` that mirror the library.
+ * Works without a network: the plugin and the assembler are dev dependencies.
  *
  *   node scripts/generate.mjs             writes
  *   node scripts/generate.mjs --check     compares, and fails when the generated files are out of
@@ -12,6 +13,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { cp, mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { generateKernel } from './lib/codec-kernel.mjs';
 import { listFiles, REPOSITORY, report, rootArgument } from './lib/files.mjs';
 import { generateReference } from './lib/reference.mjs';
 import { generateManifests } from './lib/root-manifest.mjs';
@@ -107,7 +109,9 @@ if (!modules.includes(MODULES[0])) {
       }
     }
     const reference = await generateReference(root, { check });
-    count += reference.count;
+    const kernel = await generateKernel(root, { check });
+    count += reference.count + kernel.count;
+    problems.push(...kernel.problems);
     problems.push(...reference.problems, ...generateManifests(root, { check }));
     if (check) {
       report('generated files', problems, `${count} in step`);

@@ -68,7 +68,7 @@ export function isTestFile(path) {
 
 /** Code that a tool writes is checked by being generated again, not by reading it. */
 export function isGenerated(path) {
-  return /\/(proto|filestore|store)\/gen\//.test(path);
+  return /\/(proto|filestore|store|codec)\/gen\//.test(path);
 }
 
 /**

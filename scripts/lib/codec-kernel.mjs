@@ -1,0 +1,98 @@
+/**
+ * The source of the Reed-Solomon kernel, in WebAssembly text, and its assembly into a source file
+ * of the object store. The text is a template, because WebAssembly has no macros to unroll loops.
+ *
+ * The kernel multiplies a matrix over GF(2^8) by slices of the input pieces. A coefficient `a` is
+ * two tables of 16 bytes, a * x and a * 16x for x from 0 to 15. The product with 16 bytes is the
+ * XOR of two swizzles: the first table by their low nibbles, and the second by their high nibbles.
+ */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+const FOLDER = 'packages/objectstore/src/model/codec';
+const OUTPUT = `${FOLDER}/gen/kernel.ts`;
+
+const MAX_INPUTS = 16;
+const MAX_OUTPUTS = 4;
+const SLICE_BYTES = 16384;
+const STRIDE = SLICE_BYTES + 64;
+const TABLES = 0;
+const INPUTS = TABLES + MAX_INPUTS * MAX_OUTPUTS * 32;
+const OUTPUTS = INPUTS + MAX_INPUTS * STRIDE;
+const PAGES = Math.ceil((OUTPUTS + MAX_OUTPUTS * STRIDE) / 65536);
+
+/** The text for each number below `count`. */
+const each = (count, text) => Array.from({ length: count }, (_, index) => text(index)).join('\n');
+
+/** `multiplyN(inputs, bytes)` computes N outputs in one pass, `width` vectors at a time. */
+const multiply = (outputs, width) => `
+  (func (export "multiply${outputs}") (param $inputs i32) (param $bytes i32)
+    (local $at i32) (local $input i32) (local $table i32) (local $end i32)
+    (local $mask v128) (local $products v128)
+    ${each(width, (v) => `(local $low${v} v128) (local $high${v} v128)`)}
+    ${each(outputs, (p) => each(width, (v) => `(local $sum${p}_${v} v128)`))}
+    (local.set $mask (i8x16.splat (i32.const 15)))
+    (local.set $end (i32.mul (local.get $inputs) (i32.const ${outputs * 32})))
+    (loop $positions
+      ${each(outputs, (p) => each(width, (v) => clear(p, v)))}
+      (local.set $input (local.get $at))
+      (local.set $table (i32.const 0))
+      (loop $terms
+        ${each(width, split)}
+        ${each(outputs, (p) => add(p, 'low', width) + add(p, 'high', width))}
+        (local.set $input (i32.add (local.get $input) (i32.const ${STRIDE})))
+        (local.set $table (i32.add (local.get $table) (i32.const ${outputs * 32})))
+        (br_if $terms (i32.lt_u (local.get $table) (local.get $end))))
+      ${each(outputs, (p) => each(width, (v) => store(p, v)))}
+      (local.set $at (i32.add (local.get $at) (i32.const ${width * 16})))
+      (br_if $positions (i32.lt_u (local.get $at) (local.get $bytes)))))`;
+
+const clear = (p, v) => `(local.set $sum${p}_${v} (v128.const i64x2 0 0))`;
+
+const split = (v) => `
+  (local.set $low${v} (v128.load offset=${INPUTS + v * 16} (local.get $input)))
+  (local.set $high${v}
+    (v128.and (i16x8.shr_u (local.get $low${v}) (i32.const 4)) (local.get $mask)))
+  (local.set $low${v} (v128.and (local.get $low${v}) (local.get $mask)))`;
+
+const add = (p, nibble, width) => `
+  (local.set $products
+    (v128.load offset=${TABLES + p * 32 + (nibble === 'low' ? 0 : 16)} (local.get $table)))
+  ${each(
+    width,
+    (v) => `(local.set $sum${p}_${v} (v128.xor (local.get $sum${p}_${v})
+      (i8x16.swizzle (local.get $products) (local.get $${nibble}${v}))))`,
+  )}`;
+
+const store = (p, v) =>
+  `(v128.store offset=${OUTPUTS + p * STRIDE + v * 16} (local.get $at) (local.get $sum${p}_${v}))`;
+
+const MODULE = `(module
+  (memory (export "memory") ${PAGES} ${PAGES})
+  ${multiply(1, 4)} ${multiply(2, 2)} ${multiply(3, 2)} ${multiply(4, 2)})`;
+
+async function sourceFile() {
+  const { default: loadWabt } = await import('wabt');
+  const module = (await loadWabt()).parseWat('kernel.wat', MODULE);
+  module.validate();
+  const base64 = Buffer.from(module.toBinary({}).buffer).toString('base64');
+  const layout = { SLICE_BYTES, STRIDE, TABLES, INPUTS, OUTPUTS };
+  return [
+    '// Generated from scripts/lib/codec-kernel.mjs by `npm run generate`. Do not edit.',
+    ...Object.entries(layout).map(([name, value]) => `export const ${name} = ${value};`),
+    `export const MODULE_BASE64: string =\n  '${base64}';\n`,
+  ].join('\n');
+}
+
+/** Compares the generated file with its source and, unless checking only, rewrites it. */
+export async function generateKernel(root, { check }) {
+  if (!existsSync(join(root, FOLDER))) return { problems: [], count: 0 };
+  const file = join(root, OUTPUT);
+  const text = await sourceFile();
+  if (existsSync(file) && readFileSync(file, 'utf8') === text) return { problems: [], count: 1 };
+  if (!check) {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, text);
+  }
+  return { problems: [`${OUTPUT}: out of step with what it is generated from`], count: 1 };
+}
