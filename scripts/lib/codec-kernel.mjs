@@ -71,16 +71,27 @@ const MODULE = `(module
   (memory (export "memory") ${PAGES} ${PAGES})
   ${multiply(1, 4)} ${multiply(2, 2)} ${multiply(3, 2)} ${multiply(4, 2)})`;
 
+/**
+ * A plain swizzle must give zero for an index above 15, which takes extra work on x86. The relaxed
+ * one leaves that case to the processor. Nibbles are never above 15, so the results are the same.
+ */
+const RELAXED_MODULE = MODULE.replaceAll('i8x16.swizzle', 'i8x16.relaxed_swizzle');
+
 async function sourceFile() {
   const { default: loadWabt } = await import('wabt');
-  const module = (await loadWabt()).parseWat('kernel.wat', MODULE);
-  module.validate();
-  const base64 = Buffer.from(module.toBinary({}).buffer).toString('base64');
+  const wabt = await loadWabt();
+  const assemble = (text) => {
+    const features = { relaxed_simd: true };
+    const module = wabt.parseWat('kernel.wat', text, features);
+    module.validate(features);
+    return Buffer.from(module.toBinary({}).buffer).toString('base64');
+  };
   const layout = { SLICE_BYTES, STRIDE, TABLES, INPUTS, OUTPUTS };
   return [
     '// Generated from scripts/lib/codec-kernel.mjs by `npm run generate`. Do not edit.',
     ...Object.entries(layout).map(([name, value]) => `export const ${name} = ${value};`),
-    `export const MODULE_BASE64: string =\n  '${base64}';\n`,
+    `export const MODULE_BASE64: string =\n  '${assemble(MODULE)}';`,
+    `export const RELAXED_MODULE_BASE64: string =\n  '${assemble(RELAXED_MODULE)}';\n`,
   ].join('\n');
 }
 

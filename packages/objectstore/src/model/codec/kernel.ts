@@ -1,7 +1,15 @@
 /** Feeds the WebAssembly kernel, whose source is `scripts/lib/codec-kernel.mjs`. */
 import { messageOf, StoreError } from '../errors.js';
 import { multiply } from './field.js';
-import { INPUTS, MODULE_BASE64, OUTPUTS, SLICE_BYTES, STRIDE, TABLES } from './gen/kernel.js';
+import {
+  INPUTS,
+  MODULE_BASE64,
+  OUTPUTS,
+  RELAXED_MODULE_BASE64,
+  SLICE_BYTES,
+  STRIDE,
+  TABLES,
+} from './gen/kernel.js';
 
 /** An input, and its coefficient for each output. */
 export interface Term {
@@ -16,6 +24,7 @@ type Exports = { readonly memory: { readonly buffer: ArrayBuffer } } & {
 
 /** TypeScript declares this global only with the types of browsers. */
 declare const WebAssembly: {
+  validate(bytes: Uint8Array): boolean;
   Module: new (bytes: Uint8Array) => object;
   Instance: new (module: object) => { readonly exports: Exports };
 };
@@ -41,7 +50,10 @@ function load(): Kernel {
 
 function instantiate(): { readonly exports: Exports } {
   try {
-    return new WebAssembly.Instance(new WebAssembly.Module(Buffer.from(MODULE_BASE64, 'base64')));
+    // Relaxed SIMD is faster, but Node 20 does not have it.
+    const relaxed = Buffer.from(RELAXED_MODULE_BASE64, 'base64');
+    const bytes = WebAssembly.validate(relaxed) ? relaxed : Buffer.from(MODULE_BASE64, 'base64');
+    return new WebAssembly.Instance(new WebAssembly.Module(bytes));
   } catch (cause) {
     throw new StoreError(
       'NotSupported',
