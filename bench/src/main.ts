@@ -4,6 +4,7 @@
  *   npm run bench -- NAME [options]
  */
 
+import { CODING_HELP, runCoding } from './coding.js';
 import { compare } from './compare/compare.js';
 import { COMPARE_HELP } from './compare/options.js';
 import { measureGroups } from './groups/groups.js';
@@ -121,6 +122,7 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     run: withDefaults(HISTORY_DEFAULTS, async ({ inFlight }) => runHistories(inFlight)),
   },
   ...Object.fromEntries(STORE_ENTRIES),
+  coding: { help: CODING_HELP, run: runCoding },
   scale: { help: SCALE_HELP, run: runScale },
 };
 
