@@ -1,4 +1,5 @@
 import type { BlockRef } from '../model/blocks.js';
+import type { Redundancy } from '../model/redundancy.js';
 import type { WrittenData } from '../rpc/om-api.js';
 
 export type ByteSource = Uint8Array | AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
@@ -11,6 +12,8 @@ export interface WriteDataOptions {
    * The source has no more than this. With it, a single block is written while it still arrives.
    */
   readonly expectedBytes?: number | undefined;
+  /** The policy of the bucket, if it has its own. */
+  readonly redundancy?: Redundancy | undefined;
   /** Called with the number of bytes that are durable so far. */
   readonly onProgress?: ((bytes: number) => void) | undefined;
 }

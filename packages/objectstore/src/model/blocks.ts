@@ -2,6 +2,7 @@
  * Blocks, containers and pipelines. All numeric ids are safe integers that start at 1; node and
  * pipeline ids are UUIDs in lower case.
  */
+import type { Layout, LocatedLayout } from './pieces.js';
 
 export const MAX_BLOCK_BYTES = 256 * 1024 * 1024;
 export const CHUNK_BYTES = 4 * 1024 * 1024;
@@ -26,6 +27,8 @@ export interface Pipeline {
   readonly leaderId?: string;
   /** The level that all its members are known to have. Absent for 1. @internal */
   readonly level?: number;
+  /** Present if it is no Raft group: `members` then hold the shards, in order. @internal */
+  readonly layout?: Layout;
 }
 
 export interface BlockId {
@@ -66,4 +69,9 @@ export interface ContainerLocation {
   readonly containerId: number;
   /** Empty if no replica is known at the moment. */
   readonly replicas: readonly NodeRef[];
+  /**
+   * Present if it has shards. Their holders are then among `replicas`, since they decode for
+   * readers that cannot, and `wholeCount` says how many of those have a replica. @internal
+   */
+  readonly coded?: { readonly wholeCount: number; readonly layouts: readonly LocatedLayout[] };
 }

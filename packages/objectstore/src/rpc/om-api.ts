@@ -28,6 +28,7 @@ import type {
 } from '../model/namespace.js';
 import type { Cipher, ProtectionCommands, ProtectionQueries } from './protection-api.js';
 import type { OmRecovery } from './recovery-api.js';
+import type { WriteWish } from './coding-api.js';
 import type { Empty, ServiceClient } from './service.js';
 
 /** The access key that a call was authorized with. Once it is revoked: `NoSuchAccessKey`. */
@@ -232,6 +233,7 @@ export interface OmCommands extends OmRecovery, ProtectionCommands {
   openKey(args: {
     blockCount: number;
     exclude?: Exclusions;
+    wish?: WriteWish;
     /** Checked now, to fail early. With `file`, by the rules of Hadoop's `create`. */
     target?: KeyRef & { uploadId?: string; file?: { overwrite: boolean; parents: boolean } };
     /**
@@ -243,13 +245,13 @@ export interface OmCommands extends OmRecovery, ProtectionCommands {
     intent?: WriteIntent;
   }): { openId: number; blocks: readonly AllocatedBlock[]; validMs: number };
   /** Also renews the upload; `blockCount` may be 0. Fails with `UploadExpired`. */
-  allocateBlocks(args: { openId: number; blockCount: number; exclude?: Exclusions }): {
+  allocateBlocks(args: { openId: number; blockCount: number; exclude?: Exclusions; wish?: WriteWish }): {
     blocks: readonly AllocatedBlock[];
   };
   /** Frees the blocks of an upload; does nothing if it was committed or has expired. */
   abortKey(args: { openId: number }): Empty;
   /** When the lease expires, the ids that were not committed are freed. */
-  leaseBlocks(args: { count: number; exclude?: Exclusions }): BlockLease;
+  leaseBlocks(args: { count: number; exclude?: Exclusions; wish?: WriteWish }): BlockLease;
 
   /**
    * Makes a key visible, creating its parents in a bucket of directories. Repeating it with the

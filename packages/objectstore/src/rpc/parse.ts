@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { StoreError } from '../model/errors.js';
+import { isRedundancy, type Redundancy } from '../model/redundancy.js';
 
 /** A safe integer from 0. */
 export const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -19,3 +20,9 @@ export function parser<Args>(schema: v.GenericSchema): (args: unknown) => Args {
     throw new StoreError('InvalidArgument', `${v.getDotPath(issue) ?? 'the argument'}: ${what}`);
   };
 }
+
+export const redundancy = v.custom<Redundancy>(isRedundancy, 'expected a redundancy policy');
+
+export const writeWish = v.optional(
+  v.object({ redundancy: v.optional(redundancy), size: v.optional(v.picklist(['small', 'large'])) }),
+);

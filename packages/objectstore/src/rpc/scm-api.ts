@@ -4,6 +4,15 @@
  */
 import type { TermIndex } from 'kontiki';
 import type { BlockId, ContainerLocation, Exclusions, NodeRef, Pipeline } from '../model/blocks.js';
+import type { ShardOf } from '../model/pieces.js';
+import type { Redundancy } from '../model/redundancy.js';
+import type {
+  CodingCommand,
+  ContainerCoding,
+  Holding,
+  RedundancyStatus,
+  WriteWish,
+} from './coding-api.js';
 import type { ScmRecovery } from './recovery-api.js';
 import type { Empty, ServiceClient } from './service.js';
 
@@ -41,6 +50,12 @@ export interface ReplicaReport {
   readonly logEnd?: TermIndex;
   /** Only on a node with several disks. */
   readonly diskId?: string;
+  /** Present in a shard, whose `origin` is that of its owner. */
+  readonly shard?: ShardOf;
+  /** Of a shard: the size of the whole blocks that it has pieces of. */
+  readonly wholeBytes?: number;
+  /** That of the last `buildContainer` that succeeded. */
+  readonly stamp?: number;
 }
 
 export interface DiskReport {
@@ -91,6 +106,8 @@ export interface Heartbeat {
   readonly node: NodeRef;
   /** From 2 on, it verifies the other replicas before it deletes an excess one. Default: 1. */
   readonly level?: number;
+  /** It knows erasure coding. */
+  readonly knowsShards?: boolean;
   /** If it is the cluster's third datanode, the replica count becomes three. */
   readonly raisesReplicas?: boolean;
   /** Without one, the node stays in the zone that it last named. */
@@ -130,6 +147,7 @@ export interface ContainerHistory {
 
 /** Every command is idempotent. The SCM repeats it until reports show its effect. */
 export type DatanodeCommand =
+  | CodingCommand
   /** Never sent once the pipeline has opened: a member that lost its log must not rejoin. */
   | { kind: 'createPipeline'; pipeline: Pipeline }
   /** The pipeline's leader logs the close. A member without the container creates it, empty. */
@@ -167,7 +185,9 @@ export type DatanodeCommand =
       kind: 'deleteContainer';
       containerId: number;
       keptOn?: readonly NodeRef[];
-    } & ContainerHistory);
+    } & ContainerHistory)
+  /** Like the deletion of an excess replica, where shards are deleted or stay. */
+  | { kind: 'retireContainer'; containerId: number; origin: string; kept: readonly Holding[] };
 
 export interface HeartbeatReply {
   /** The SCM leader's term. Commands of an older term than the highest seen are ignored. */
@@ -217,6 +237,9 @@ export interface ContainerStatus {
   /** Blocks whose deletion not every replica has applied. */
   readonly pendingDeletions: number;
   readonly replicas: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
+  readonly coding?: ContainerCoding;
+  /** Of all its coded forms. */
+  readonly shards?: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
 }
 
 export interface BalancerStatus {
@@ -247,6 +270,8 @@ export interface StorageStatus {
   /** `soleContainers` have no intact replica in another zone. Absent until all are reviewed. */
   readonly zones?: readonly { readonly name: string; readonly soleContainers: number }[];
   readonly balancer?: BalancerStatus;
+  /** Absent in the first release. */
+  readonly redundancy?: RedundancyStatus;
   readonly repairs: readonly {
     containerId: number;
     nodeId: string;
@@ -270,7 +295,7 @@ export interface ScmApi extends ScmRecovery {
    * Open containers on open pipelines, at least one, to spread writes over. Fails with
    * `ClusterFull`, or with `Unavailable` while there is none yet.
    */
-  writableContainers(args: { exclude?: Exclusions }): {
+  writableContainers(args: { exclude?: Exclusions; wish?: WriteWish }): {
     containers: readonly { containerId: number; pipeline: Pipeline }[];
   };
   /** Up to 1,000. Fails with `Unavailable` while a new leader still waits for reports. */
@@ -287,6 +312,13 @@ export interface ScmApi extends ScmRecovery {
   };
   /** The number of replicas of every container, 1 to 3. With `ifLower`, it never lowers it. */
   setReplicas(args: { replicas: number; ifLower?: boolean }): Empty;
+  /**
+   * The policy of the cluster. It is refused if the nodes and disks cannot hold it. With `isCheck`,
+   * nothing else happens. With `ifUnset`, a policy that was ever set stays. Returns the one in force.
+   */
+  setRedundancy(args: { policy: Redundancy; isCheck?: boolean; ifUnset?: boolean }): {
+    policy: Redundancy;
+  };
   /** Why the node must not be stopped or wiped now; empty if it may. Without an id, any node. */
   checkStop(args: { nodeId?: string }): { reasons: readonly string[] };
   /** The containers that should be compared with the OM's blocks now. */
