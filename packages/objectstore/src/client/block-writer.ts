@@ -1,11 +1,13 @@
 import type { Logger, Runtime } from 'kontiki';
 import type { AllocatedBlock, BlockRef, Exclusions } from '../model/blocks.js';
 import { isStoreError, messageOf, StoreError } from '../model/errors.js';
+import { MIN_CODED_WRITE_BYTES } from '../model/pieces.js';
 import type { BlockClient } from '../rpc/block-client.js';
+import type { WriteWish } from '../rpc/coding-api.js';
+import { Suspects } from '../rpc/suspects.js';
 import { backoffMs, sleep, unlessAborted } from '../rpc/time.js';
 import type { GrowingBlock } from './growing-block.js';
 import type { TransferSettings } from './settings.js';
-import { Suspects } from './suspects.js';
 
 export interface BlockWriterDependencies {
   readonly blocks: Pick<BlockClient, 'writeBlock' | 'streamBlock'>;
@@ -32,6 +34,12 @@ export class BlockWriter {
   /** Where writes of this client have failed lately. */
   get exclusions(): Exclusions {
     return { pipelineIds: this.#pipelines.list(), containerIds: this.#containers.list() };
+  }
+
+  /** What to ask the OM for, for a block of this size. */
+  wishFor(length: number, { redundancy }: Pick<WriteWish, 'redundancy'>): WriteWish {
+    const isLarge = length >= Math.min(MIN_CODED_WRITE_BYTES, this.#deps.settings.blockBytes);
+    return { size: isLarge ? 'large' : 'small', ...(redundancy && { redundancy }) };
   }
 
   /** `allocate` gets the block that the previous attempt failed on. */

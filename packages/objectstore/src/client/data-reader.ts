@@ -1,18 +1,19 @@
 import type { Logger, Runtime } from 'kontiki';
-import type { BlockRef, NodeRef } from '../model/blocks.js';
+import type { BlockRef, ContainerLocation, NodeRef } from '../model/blocks.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import { bytesOfInline } from '../model/inline.js';
 import type { BlockClient } from '../rpc/block-client.js';
+import { type Range, readCoded } from '../rpc/datanode/coded-reads.js';
+import { Locations } from '../rpc/locations.js';
 import type { ScmClient } from '../rpc/scm-api.js';
+import { Suspects } from '../rpc/suspects.js';
 import { backoffMs, sleep } from '../rpc/time.js';
 import type { ReadDataOptions } from './data-access.js';
-import { Locations } from './locations.js';
 import type { TransferSettings } from './settings.js';
-import { Suspects } from './suspects.js';
 
 export interface DataReaderDependencies {
   readonly scm: ScmClient;
-  readonly blocks: Pick<BlockClient, 'readBlock'>;
+  readonly blocks: Pick<BlockClient, 'readBlock' | 'connect'>;
   readonly settings: TransferSettings;
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -25,6 +26,12 @@ interface Slice {
   readonly block: BlockRef;
   readonly start: number;
   readonly end: number;
+}
+
+/** One way to read a block: a replica on `node`, or the shards of a layout. */
+interface Attempt {
+  readonly node?: NodeRef;
+  read(range: Range): AsyncIterable<Uint8Array>;
 }
 
 const AVOID_NODE_MS = 10_000;
@@ -107,7 +114,7 @@ export class DataReader {
   }
 
   async *#readSlice(slice: Slice, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array> {
-    const { blocks, settings, runtime } = this.#deps;
+    const { settings, runtime } = this.#deps;
     const { block, end } = slice;
     let { start } = slice;
     if (block.inline !== undefined) return yield bytesOfInline(block.inline).subarray(start, end);
@@ -115,20 +122,24 @@ export class DataReader {
     let corruptRounds = 0;
     for (let round = 0; ; round++) {
       const failures: StoreError[] = [];
-      for (const node of this.#inOrder(await this.#locations.get(block.containerId), block)) {
+      const location = await this.#locations.get(block.containerId);
+      for (const { node, read } of this.#attempts(location, block, signal)) {
         try {
-          for await (const bytes of blocks.readBlock(node, block, { start, end }, signal)) {
+          for await (const bytes of read({ start, end })) {
             start += bytes.length;
             deadlineMs = undefined;
             yield bytes;
           }
           if (start === end) return;
-          throw new StoreError('Unavailable', `${node.address} ended the block early`);
+          throw new StoreError(
+            'Unavailable',
+            `${node?.address ?? 'a shard'} ended the block early`,
+          );
         } catch (error) {
           signal?.throwIfAborted();
           if (!isStoreError(error) || error.reason === 'Closed') throw error;
           if (start === end) return;
-          if (error.reason === 'Unavailable') this.#suspects.add(node.id);
+          if (error.reason === 'Unavailable' && node !== undefined) this.#suspects.add(node.id);
           failures.push(error);
         }
       }
@@ -141,6 +152,20 @@ export class DataReader {
       this.#locations.refresh(block.containerId);
       await sleep(runtime, isCorrupt ? 500 : backoffMs(round, 500), signal);
     }
+  }
+
+  #attempts({ replicas, coded }: ContainerLocation, block: BlockRef, signal?: AbortSignal) {
+    const { blocks } = this.#deps;
+    const whole = coded === undefined ? replicas : replicas.slice(0, coded.wholeCount);
+    const attempts = this.#inOrder(whole, block).map(
+      (node): Attempt => ({ node, read: (range) => blocks.readBlock(node, block, range, signal) }),
+    );
+    for (const layout of coded?.layouts ?? []) {
+      const connect = (node: NodeRef) => blocks.connect(node);
+      const access = { connect, suspects: this.#suspects, signal };
+      attempts.push({ read: (range) => readCoded(access, layout, block, range) });
+    }
+    return attempts;
   }
 
   /** The local replica, then the others in turn by block, then those that failed lately. */

@@ -5,7 +5,7 @@ import { BlockBuffer } from './block-buffer.js';
 import { BlockWriter, type BlockWriterDependencies } from './block-writer.js';
 import type { ByteSource, WriteDataOptions } from './data-access.js';
 import { GrowingBlock } from './growing-block.js';
-import { type LeasedBlock, Leases } from './leases.js';
+import { type LeasedBlock, Leases, SMALL_LEASES } from './leases.js';
 import { Upload, type UploadDependencies } from './upload.js';
 
 export interface DataWriterDependencies extends BlockWriterDependencies {
@@ -29,8 +29,8 @@ const ABORT_TIMEOUT_MS = 5000;
 export class DataWriter {
   readonly #deps: DataWriterDependencies;
   readonly #writer: BlockWriter;
-  readonly #smallLeases: Leases;
-  readonly #largeLeases: Leases;
+  /** By the size and the policy of their blocks. */
+  readonly #leases = new Map<string, Leases>();
   readonly #uploadDeps: UploadDependencies;
   readonly #aborts = new Set<Promise<unknown>>();
   #heldBytes = 0;
@@ -40,8 +40,6 @@ export class DataWriter {
   constructor(deps: DataWriterDependencies) {
     this.#deps = deps;
     this.#writer = new BlockWriter(deps);
-    this.#smallLeases = new Leases(deps.om, deps.runtime.clock);
-    this.#largeLeases = new Leases(deps.om, deps.runtime.clock, LARGE_LEASES);
     this.#uploadDeps = {
       ...deps,
       writer: this.#writer,
@@ -133,7 +131,8 @@ export class DataWriter {
     const { clock, timers } = this.#deps.runtime;
     const [buffer, growing, startMs] = [new BlockBuffer(), new GrowingBlock(), clock.nowMs()];
     const abandon = (): void => growing.abandon();
-    const allocate = () => this.#largeLeases.take(() => this.#writer.exclusions, undefined);
+    const leases = this.#leasesFor(expectedBytes, options);
+    const allocate = () => leases.take(() => this.#writer.exclusions, undefined);
     let early: Promise<{ block?: LeasedBlock; ref?: BlockRef | undefined }> | undefined;
     this.#heldBytes += expectedBytes;
     options.signal?.addEventListener('abort', abandon);
@@ -172,7 +171,7 @@ export class DataWriter {
     failedBefore?: LeasedBlock,
   ): Promise<WrittenData> {
     if (buffer.length === 0) return { size: 0, blocks: [] };
-    const leases = buffer.length <= SMALL_BLOCK_BYTES ? this.#smallLeases : this.#largeLeases;
+    const leases = this.#leasesFor(buffer.length, options);
     const { block, ref } = await this.#writer.write<LeasedBlock>(
       buffer.chunks,
       (failed) => leases.take(() => this.#writer.exclusions, failed ?? failedBefore),
@@ -180,6 +179,16 @@ export class DataWriter {
     );
     options.onProgress?.(ref.length);
     return { size: ref.length, blocks: [ref], leaseId: block.leaseId };
+  }
+
+  #leasesFor(blockBytes: number, options: WriteDataOptions): Leases {
+    const { om, runtime } = this.#deps;
+    const wish = this.#writer.wishFor(blockBytes, options);
+    const sizes = blockBytes <= SMALL_BLOCK_BYTES ? SMALL_LEASES : LARGE_LEASES;
+    const name = `${sizes.most} ${wish.size} ${wish.redundancy}`;
+    const leases = this.#leases.get(name) ?? new Leases(om, runtime.clock, sizes, wish);
+    this.#leases.set(name, leases);
+    return leases;
   }
 
   #abort(openId: number): void {

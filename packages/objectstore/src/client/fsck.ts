@@ -1,35 +1,17 @@
 /** Compares the blocks that the OM accounts for with those that the datanodes hold. */
 import type { BlockId, NodeRef } from '../model/blocks.js';
-import { isStoreError, messageOf, StoreError } from '../model/errors.js';
-import type { StoredBlock } from '../rpc/block-client.js';
-import type { OmQueries } from '../rpc/om-api.js';
-import type { ContainerStatus } from '../rpc/scm-api.js';
+import { isStoreError, StoreError } from '../model/errors.js';
 import { sleep } from '../rpc/time.js';
-import type { ClusterClient } from './cluster-client.js';
+import {
+  type Cluster,
+  type Examination,
+  examine,
+  type FsckOptions,
+  type FsckProblem,
+} from './fsck-container.js';
 import { type LostKey, lostKeys } from './lost-keys.js';
-import { itemsOf, PAGE_SIZE } from './pages.js';
 
-export interface FsckOptions {
-  /** Reads every replica of every block, and verifies its checksums. Default: true. */
-  readonly verify?: boolean | undefined;
-  /** Is called after each container, with the number of those that the SCM knows. */
-  readonly onProgress?: ((checked: number, total: number) => void) | undefined;
-  readonly signal?: AbortSignal | undefined;
-}
-
-export interface FsckProblem {
-  /**
-   * `lost`: a block of a key has no intact replica on a running node. `underReplicated`: it has too
-   * few. `corrupt`: one replica of it is bad. `leaked`: a node holds a block that nothing accounts
-   * for. `unreachable`: a replica could not be examined.
-   */
-  readonly kind: 'lost' | 'underReplicated' | 'corrupt' | 'leaked' | 'unreachable';
-  readonly containerId: number;
-  readonly localId?: number;
-  /** The address of the replica. */
-  readonly node?: string;
-  readonly detail: string;
-}
+export type { FsckOptions, FsckProblem } from './fsck-container.js';
 
 export interface FsckReport {
   readonly schema: 'kontiki.objectstore.fsck/1';
@@ -50,32 +32,9 @@ export interface FsckReport {
   readonly lostKeys: readonly LostKey[];
 }
 
-type Cluster = Pick<ClusterClient, 'om' | 'scm' | 'blocks' | 'runtime'>;
-type Accounted = ReturnType<OmQueries['listBlocks']>['items'][number];
-
-interface Examination {
-  blocks: number;
-  bytes: number;
-  pendingBlocks: number;
-  readonly problems: FsckProblem[];
-  /** The lengths of the leaked blocks, by local id. */
-  readonly lengths: Map<number, number>;
-}
-
-interface Scope extends FsckOptions {
-  /** The nodes that hold each container that the SCM does not know. */
-  readonly unknown?: ReadonlyMap<number, readonly NodeRef[]>;
-  /** Are asked instead of the nodes that the SCM names. Not all of them have the container. */
-  readonly nodes?: readonly NodeRef[];
-  /** Is awaited before a container with problems is examined again. */
-  beforeRepeat?(): Promise<void>;
-}
-
 const MAX_PROBLEMS = 1000;
 const MAX_LOST_KEYS = 100_000;
 const MAX_LEAKED_BLOCKS = 1_000_000;
-/** A verified page is read whole within one call. */
-const VERIFIED_PAGE = 256;
 const REVIEW_POLL_MS = 250;
 const REVIEW_TIMEOUT_MS = 300_000;
 
@@ -231,127 +190,4 @@ async function nextContainer({ om, scm }: Cluster, previous: number): Promise<nu
   ]);
   const ids = pages.flatMap(({ items }) => items.map(({ containerId }) => containerId));
   return ids.length === 0 ? undefined : Math.min(...ids);
-}
-
-/**
- * A block is first with the OM, then on the datanodes, and its deletion passes from the OM to the
- * SCM to the datanodes. The order of the reads below follows from that.
- */
-async function examine(
-  cluster: Cluster,
-  containerId: number,
-  wanted: number,
-  options: Scope,
-): Promise<Examination> {
-  const totals = { blocks: 0, bytes: 0, pendingBlocks: 0 };
-  const found: Examination = { ...totals, problems: [], lengths: new Map() };
-  const add = (kind: FsckProblem['kind'], detail: string, more: object = {}): void => {
-    found.problems.push({ kind, containerId, ...more, detail });
-  };
-  const before = await accountedBlocks(cluster, containerId);
-  const replicas = new Map<string, Map<number, StoredBlock>>();
-  const holders: readonly { node: NodeRef; isCorrupt?: boolean }[] | undefined =
-    options.nodes?.map((node) => ({ node })) ??
-    (await containerStatus(cluster, containerId))?.replicas.filter(({ isAlive }) => isAlive) ??
-    options.unknown?.get(containerId)?.map((node) => ({ node }));
-  for (const { node, isCorrupt } of holders ?? []) {
-    if (isCorrupt === true && options.verify === false) {
-      add('corrupt', 'its node has found a block that it cannot read', { node: node.address });
-    }
-    try {
-      replicas.set(node.address, await storedBlocks(cluster, node, containerId, options));
-    } catch (error) {
-      if (options.nodes !== undefined && isStoreError(error, 'NoSuchBlock')) continue;
-      if (options.nodes !== undefined || !isStoreError(error)) throw error;
-      add('unreachable', messageOf(error), { node: node.address });
-    }
-  }
-  const after = await accountedBlocks(cluster, containerId);
-  const isDeleting = await pendingDeletions(cluster, containerId, options.signal);
-
-  for (const { localId, state, length = 0 } of before.values()) {
-    if (state !== 'used' || after.get(localId)?.state !== 'used') continue;
-    found.blocks++;
-    found.bytes += length;
-    let intact = 0;
-    for (const [node, blocks] of replicas) {
-      const stored = blocks.get(localId);
-      if (stored?.corruption !== undefined) add('corrupt', stored.corruption, { localId, node });
-      else if (stored !== undefined && stored.length >= length) intact++;
-    }
-    const detail = `${intact} of ${wanted} replicas are intact`;
-    if (intact < wanted) add(intact === 0 ? 'lost' : 'underReplicated', detail, { localId });
-  }
-  const pending = new Set<number>();
-  for (const [node, blocks] of replicas) {
-    for (const { localId, length } of blocks.values()) {
-      const state = (after.get(localId) ?? before.get(localId))?.state;
-      if (state === undefined && !isDeleting(localId)) {
-        add('leaked', `${length} bytes`, { localId, node });
-        found.lengths.set(localId, length);
-      } else if (state !== 'used') pending.add(localId);
-    }
-  }
-  found.pendingBlocks = pending.size;
-  return found;
-}
-
-/** Tells which blocks the SCM is deleting from a container. Others in it may still be leaked. */
-async function pendingDeletions(
-  cluster: Cluster,
-  containerId: number,
-  signal: AbortSignal | undefined,
-): Promise<(localId: number) => boolean> {
-  const localIds = new Set<number>();
-  const count = (await containerStatus(cluster, containerId))?.pendingDeletions ?? 0;
-  try {
-    // Deletions that come later are of blocks that the OM has just accounted for.
-    for (let after: number | undefined = 0; after !== undefined && localIds.size < count; ) {
-      const args: { containerId: number; after: number } = { containerId, after };
-      const page = await cluster.scm.call('listDeleting', args, { signal });
-      for (const localId of page.localIds) localIds.add(localId);
-      after = page.last;
-    }
-  } catch (error) {
-    // An earlier release cannot list them, so any block may be among them.
-    if (isStoreError(error, 'NotSupported')) return () => true;
-    throw error;
-  }
-  return (localId) => localIds.has(localId);
-}
-
-async function containerStatus({ scm }: Cluster, id: number): Promise<ContainerStatus | undefined> {
-  const { items } = await scm.call('listContainers', { after: id - 1, limit: 1 });
-  return items.find(({ containerId }) => containerId === id);
-}
-
-async function accountedBlocks(
-  { om }: Cluster,
-  containerId: number,
-): Promise<Map<number, Accounted>> {
-  const blocks = new Map<number, Accounted>();
-  const all = itemsOf((last: Accounted | undefined) => {
-    const after = last && { after: { containerId, localId: last.localId } };
-    return om.call('listBlocks', { containerId, limit: PAGE_SIZE, ...after });
-  });
-  for await (const block of all) blocks.set(block.localId, block);
-  return blocks;
-}
-
-async function storedBlocks(
-  { blocks }: Cluster,
-  node: NodeRef,
-  containerId: number,
-  { verify = true, signal }: FsckOptions,
-): Promise<Map<number, StoredBlock>> {
-  const stored = new Map<number, StoredBlock>();
-  const limit = verify ? VERIFIED_PAGE : PAGE_SIZE;
-  for (let localId = 0; ; ) {
-    signal?.throwIfAborted();
-    const page = await blocks.listBlocks(node, { containerId, localId }, { limit, verify });
-    const last = page.at(-1);
-    if (last === undefined) return stored;
-    for (const block of page) stored.set(block.localId, block);
-    localId = last.localId + 1;
-  }
 }

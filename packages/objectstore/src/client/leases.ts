@@ -1,5 +1,6 @@
 import type { Clock } from 'kontiki';
 import type { AllocatedBlock, Exclusions } from '../model/blocks.js';
+import type { WriteWish } from '../rpc/coding-api.js';
 import type { BlockLease, OmClient } from '../rpc/om-api.js';
 
 export interface LeasedBlock extends AllocatedBlock {
@@ -12,6 +13,8 @@ export interface LeaseSizes {
   readonly most: number;
 }
 
+export const SMALL_LEASES: LeaseSizes = { first: 8, most: 512 };
+
 /**
  * Hands out the block ids of keys with one block from a lease, so that they need no open key. A
  * client that uses up its leases takes larger ones.
@@ -20,11 +23,13 @@ export class Leases {
   readonly #om: OmClient;
   readonly #clock: Clock;
   readonly #sizes: LeaseSizes;
+  readonly #wish: WriteWish;
   #current: { lease: BlockLease; used: number; startedMs: number } | undefined;
   #renewal: Promise<void> | undefined;
   #count: number;
 
-  constructor(om: OmClient, clock: Clock, sizes: LeaseSizes = { first: 8, most: 512 }) {
+  constructor(om: OmClient, clock: Clock, sizes: LeaseSizes = SMALL_LEASES, wish: WriteWish = {}) {
+    this.#wish = wish;
     this.#sizes = sizes;
     this.#count = sizes.first;
     this.#om = om;
@@ -63,7 +68,11 @@ export class Leases {
 
   async #renew(exclude: Exclusions): Promise<void> {
     const startedMs = this.#clock.nowMs();
-    const lease = await this.#om.call('leaseBlocks', { count: this.#count, exclude });
+    const lease = await this.#om.call('leaseBlocks', {
+      count: this.#count,
+      exclude,
+      wish: this.#wish,
+    });
     this.#current = { lease, used: 0, startedMs };
   }
 }

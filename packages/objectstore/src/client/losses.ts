@@ -31,16 +31,23 @@ export function lossesOf(placement: Placement): LossOutcome[] | undefined {
   const zoneOf = (id: string): string | undefined =>
     storage.nodes.find((node) => node.id === id)?.zone ??
     replies.find(({ node }) => node.id === id)?.zone;
-  const none = 'some containers already have no replica that is known to be complete';
+  const isCoded = (storage.redundancy?.codedContainers ?? 0) > 0;
+  const none = isCoded
+    ? 'some containers cannot be read already'
+    : 'some containers already have no replica that is known to be complete';
+  const one = isCoded
+    ? 'some containers would have too few shards, or no replica'
+    : 'some containers have only one intact replica';
   const already = fewestReplicas === 0 ? [none] : [];
-  const single = fewestReplicas === 1 ? ['some containers have only one intact replica'] : [];
+  const single = fewestReplicas === 1 ? [one] : [];
   const names = new Set([
     ...zones.map(({ name }) => name),
-    ...replies.flatMap((one) => one.zone ?? []),
+    ...replies.flatMap((reply) => reply.zone ?? []),
   ]);
   const ofZone = (zone: string): LossOutcome => {
     const sole = zones.find(({ name }) => name === zone)?.soleContainers ?? 0;
-    const lost = sole > 0 ? [`no other zone has a replica of ${counted(sole, 'container')}`] : [];
+    const lack = isCoded ? 'the other zones have too little' : 'no other zone has a replica';
+    const lost = sole > 0 ? [`${lack} of ${counted(sole, 'container')}`] : [];
     const stops = outages(placement, (ids) => ids.filter((id) => zoneOf(id) !== zone).length);
     return { zone, ...outcomeOf([...already, ...lost], stops) };
   };

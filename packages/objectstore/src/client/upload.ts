@@ -8,7 +8,7 @@ import type { WriteDataOptions } from './data-access.js';
 
 export interface UploadDependencies {
   readonly om: OmClient;
-  readonly writer: Pick<BlockWriter, 'write' | 'exclusions'>;
+  readonly writer: Pick<BlockWriter, 'write' | 'exclusions' | 'wishFor'>;
   readonly runtime: Runtime;
   readonly logger: Logger;
   /** Called when a block is written or has failed, and its memory is free. */
@@ -43,7 +43,7 @@ export class Upload {
     const position = this.#blockCount++;
     const { writer, release } = this.#deps;
     const written = writer
-      .write(buffer.chunks, () => this.#allocate(), this.#controller.signal)
+      .write(buffer.chunks, () => this.#allocate(buffer.length), this.#controller.signal)
       .then(({ ref }) => {
         this.#refs[position] = ref;
         this.#durableBytes += ref.length;
@@ -87,20 +87,21 @@ export class Upload {
     this.#options.signal?.removeEventListener('abort', this.#onAbort);
   }
 
-  async #allocate(): Promise<AllocatedBlock> {
+  async #allocate(length: number): Promise<AllocatedBlock> {
     const { om, writer } = this.#deps;
     const { signal } = this.#controller;
+    const wish = writer.wishFor(length, this.#options);
     let allocation: Promise<{ blocks: readonly AllocatedBlock[] }>;
     if (this.#opening === undefined) {
       // Not aborted: without the reply, the open key could not be freed.
-      const opened = om.call('openKey', { blockCount: 1, exclude: writer.exclusions });
+      const opened = om.call('openKey', { blockCount: 1, exclude: writer.exclusions, wish });
       this.#opening = opened.then(({ openId, validMs }) => {
         this.#renewLater(openId, validMs);
         return openId;
       });
       allocation = this.#opening.then(() => opened);
     } else {
-      const args = { openId: await this.#opening, blockCount: 1, exclude: writer.exclusions };
+      const args = { openId: await this.#opening, blockCount: 1, exclude: writer.exclusions, wish };
       allocation = om.call('allocateBlocks', args, { signal });
     }
     const [block] = (await allocation).blocks;

@@ -1,22 +1,25 @@
 import { setMaxListeners } from 'node:events';
 import { NotLeaderException } from 'kontiki';
-import type { NodeRef } from '../model/blocks.js';
 import { messageOf, StoreError } from '../model/errors.js';
+import type { Holding } from '../rpc/coding-api.js';
 import type { DatanodeCommand, Heartbeat } from '../rpc/scm-api.js';
 import { sleep } from '../rpc/time.js';
-import { Semaphore, type Tasks } from './limits.js';
 import {
-  ContainerRepair,
-  type RepairDependencies,
-  type RepairOrder,
-} from './repair/container-repair.js';
+  type BuildDependencies,
+  type BuildOrder,
+  ContainerBuild,
+} from './coding/container-build.js';
+import type { ShardWrites } from './coding/shard-writes.js';
+import { Semaphore, type Tasks } from './limits.js';
+import { ContainerRepair, type RepairOrder } from './repair/container-repair.js';
 import type { Maintenance } from './repair/maintenance.js';
 import { compareWithKept, judge, type Proof } from './repair/trimming.js';
 import type { Container } from './storage/container.js';
 import { deleteBlocks } from './storage/deletion.js';
 import type { Pipelines } from './write/pipelines.js';
 
-export interface CommandsDependencies extends RepairDependencies {
+export interface CommandsDependencies extends BuildDependencies {
+  readonly shardWrites: Pick<ShardWrites, 'open' | 'close'>;
   readonly pipelines: Pipelines;
   readonly maintenance: Pick<Maintenance, 'resweep'>;
   readonly tasks: Tasks;
@@ -24,6 +27,9 @@ export interface CommandsDependencies extends RepairDependencies {
 }
 
 type CommandOf<Kind> = Extract<DatanodeCommand, { kind: Kind }>;
+
+type Repair = ContainerRepair | ContainerBuild;
+type Trim = CommandOf<'deleteContainer' | 'retireContainer'>;
 
 /** The pause before an excess replica is compared again after a failure. */
 const TRIM_RETRY_MS = 2000;
@@ -39,7 +45,7 @@ export class Commands {
   readonly failedRepairs = new Map<number, string>();
   readonly #deps: CommandsDependencies;
   readonly #running = new Set<string>();
-  readonly #repairs = new Map<number, { repair: ContainerRepair; controller: AbortController }>();
+  readonly #repairs = new Map<number, { repair: Repair; controller: AbortController }>();
   readonly #repairPermits: Semaphore;
   /** Excess replicas are compared one at a time, beside the copies that repair. */
   readonly #comparisons = new Semaphore(1);
@@ -73,7 +79,7 @@ export class Commands {
   }
 
   async #run(command: DatanodeCommand): Promise<void> {
-    const { pipelines } = this.#deps;
+    const { pipelines, shardWrites } = this.#deps;
     switch (command.kind) {
       case 'createPipeline':
         return pipelines.create(command.pipeline);
@@ -91,6 +97,13 @@ export class Commands {
           if (container.row.logEnd === undefined) await container.preserve();
           container.update({ state: 'closed', logEnd: undefined, isUntidy: true });
         });
+      case 'openShard':
+        return shardWrites.open(command.containerId, command.origin, command.shard);
+      case 'closeShard':
+        return this.#with(command.containerId, (container) => shardWrites.close(container));
+      case 'retireContainer':
+        return this.#trim(command, command.kept);
+      case 'buildContainer':
       case 'syncContainer':
         return this.#repair(command);
       case 'deleteBlocks':
@@ -98,7 +111,10 @@ export class Commands {
       case 'deleteContainer':
         return command.keptOn === undefined
           ? this.#deleteContainer(command)
-          : this.#trim(command, command.keptOn);
+          : this.#trim(
+              command,
+              command.keptOn.map((node) => ({ node })),
+            );
       default: {
         const { kind } = command satisfies never as DatanodeCommand;
         throw new StoreError('NotSupported', `the command ${kind} is unknown: upgrade this node`);
@@ -135,27 +151,34 @@ export class Commands {
    * other replicas to keep meanwhile, and two nodes must never delete on the strength of each
    * other.
    */
-  async #trim(command: CommandOf<'deleteContainer'>, keptOn: readonly NodeRef[]): Promise<void> {
+  async #trim(command: Trim, kept: readonly Holding[]): Promise<void> {
     const { store, environment, nodeId } = this.#deps;
     const { runtime, signal } = environment;
     const container = store.containers.get(command.containerId);
     if (container?.isReplica !== true || container.row.state === 'open') return;
     if (container.isForeignTo(command.origin) || this.#repairs.has(container.id)) return;
-    if (keptOn.length === 0 || keptOn.some(({ id }) => id === nodeId)) {
+    const ownerId = container.row.shard?.ownerId ?? container.id;
+    const isItself = ({ node, shardId = ownerId }: Holding): boolean =>
+      node.id === nodeId && shardId === container.id;
+    if (kept.length === 0 || kept.some(isItself)) {
       throw new StoreError('Internal', 'an excess replica needs other replicas that stay');
     }
     const nowMs = runtime.clock.nowMs();
-    const step = judge(this.#proofs.get(container), container, { keptOn, nowMs });
-    if (step === 'wait') return;
+    const step = judge(this.#proofs.get(container), container, { kept, nowMs });
+    // The SCM has the form that stays fetch what it lacks.
+    if (step === 'wait' || (step === 'merge' && command.kind === 'retireContainer')) return;
     this.#proofs.delete(container);
     if (step === 'delete') {
       const { state, logEnd } = container.row;
-      if (command.isForced && state === 'sealed' && !logEnd) await container.preserve();
+      const isDoubtful = command.kind === 'retireContainer' || command.isForced;
+      if (isDoubtful && state === 'sealed' && !logEnd) await container.preserve();
       return await this.#deleteContainer(command);
     }
     try {
-      if (step === 'merge') return await this.#repair({ ...command, sources: keptOn });
-      const compare = () => compareWithKept(this.#deps, container, keptOn);
+      if (step === 'merge') {
+        return await this.#repair({ ...command, sources: kept.map(({ node }) => node) });
+      }
+      const compare = () => compareWithKept(this.#deps, container, kept);
       this.#proofs.set(container, await this.#comparisons.run(compare));
       this.#deps.onNews();
     } catch (error) {
@@ -164,7 +187,7 @@ export class Commands {
     }
   }
 
-  #deleteContainer({ containerId, origin }: CommandOf<'deleteContainer'>): Promise<void> {
+  #deleteContainer({ containerId, origin }: Trim): Promise<void> {
     this.#repairs.get(containerId)?.controller.abort(new StoreError('Closed', 'it was deleted'));
     return this.#with(containerId, async (container) => {
       if (container.row.state === 'deleted' || container.isForeignTo(origin)) return;
@@ -174,13 +197,16 @@ export class Commands {
     });
   }
 
-  async #repair(order: RepairOrder): Promise<void> {
+  async #repair(order: RepairOrder | BuildOrder): Promise<void> {
     const { containerId } = order;
     if (this.#repairs.has(containerId)) return;
     const { environment, store, maintenance, onNews } = this.#deps;
     const controller = new AbortController();
     setMaxListeners(0, controller.signal);
-    const repair = new ContainerRepair(this.#deps, order, controller.signal);
+    const repair =
+      'stamp' in order
+        ? new ContainerBuild(this.#deps, order, controller.signal)
+        : new ContainerRepair(this.#deps, order, controller.signal);
     this.#repairs.set(containerId, { repair, controller });
     try {
       await this.#repairPermits.run(() => repair.run());

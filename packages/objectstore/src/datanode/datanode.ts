@@ -19,10 +19,14 @@ import { error as errorFinding, type Finding } from '../model/findings.js';
 import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
 import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.js';
 import type { StoreFileSystem } from '../rpc/file-system.js';
+import { Locations } from '../rpc/locations.js';
 import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { DatanodeRole, RoleContext } from '../rpc/role.js';
 import type { DiskReport, ScmClient } from '../rpc/scm-api.js';
+import { Suspects } from '../rpc/suspects.js';
 import { transportOf } from '../rpc/transport.js';
+import { DecodedReads } from './coding/decoded-reads.js';
+import { ShardWrites } from './coding/shard-writes.js';
 import { Commands } from './commands.js';
 import { DiskBackups } from './disk/disk-backups.js';
 import { DiskBalancer } from './disk/disk-balancer.js';
@@ -33,6 +37,7 @@ import { findingsOf, unaccountedIn } from './findings.js';
 import { Heartbeats } from './heartbeats.js';
 import { Semaphore, Tasks, Throttle } from './limits.js';
 import { DATANODE_METRICS } from './metrics.js';
+import { LargeReads } from './read/large-reads.js';
 import { LocalReads } from './read/local-reads.js';
 import { ReadRequests } from './read/read-requests.js';
 import { type ReadServiceDependencies, ReadStream } from './read/read-service.js';
@@ -62,6 +67,7 @@ export interface DatanodeContext extends RoleContext, EngineChoice, DiskPaths {
 const MAX_FETCHES = 4;
 const MAX_LARGE_READS = 16;
 const PEER_TIMEOUT_MS = 5000;
+const AVOID_PEER_MS = 10_000;
 const MAX_CONNECTIONS = 4096;
 const INBOUND_MEMORY_BYTES = 128 * 1024 * 1024;
 
@@ -120,7 +126,10 @@ export class Datanode implements DatanodeRole {
     const fetches = new Semaphore(MAX_FETCHES);
     const pipelines = new Pipelines({ ...shared, memory, fetches }, this.raft);
     const throttle = new Throttle(runtime, settings.syncBytesPerSecond);
-    const commands = new Commands({ ...shared, pipelines, maintenance, throttle });
+    const connect = (peer: NodeRef) => (peer.id === node.id ? this.reads : connections.to(peer));
+    const shardWrites = new ShardWrites(environment, store);
+    const parts = { pipelines, maintenance, throttle, connect, shardWrites };
+    const commands = new Commands({ ...shared, ...parts });
     this.#environment = environment;
     this.#tasks = tasks;
     this.#store = store;
@@ -141,8 +150,14 @@ export class Datanode implements DatanodeRole {
       raisesReplicas: context.raisesReplicas === true,
     };
     this.#heartbeats = new Heartbeats({ ...reporting, store, pipelines, commands });
-    const largeReads = new Semaphore(MAX_LARGE_READS);
-    const service = { requests: new ReadRequests(environment, store), metrics, largeReads };
+    const access = {
+      connect,
+      suspects: new Suspects<string>(runtime.clock, AVOID_PEER_MS),
+      signal,
+    };
+    const decoded = new DecodedReads(new Locations(context), access);
+    const requests = new ReadRequests(environment, store, { decoded, writes: shardWrites });
+    const service = { requests, metrics, largeReads: new LargeReads(store, MAX_LARGE_READS) };
     this.#readServer = this.#createReadServer(service);
     this.reads = new LocalReads(service, environment, { ...node, timeoutMs: PEER_TIMEOUT_MS });
     this.writes = new LocalWrites(shared, this.raft);

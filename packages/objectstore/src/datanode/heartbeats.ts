@@ -145,6 +145,7 @@ export class Heartbeats {
     return {
       node,
       level: RELEASE_LEVEL,
+      knowsShards: true,
       ...(this.#deps.raisesReplicas && { raisesReplicas: true }),
       ...(zone !== undefined && { zone }),
       startId: this.#startId,

@@ -3,6 +3,7 @@ import type { Runtime, Timer } from 'kontiki';
 import { StoreError } from '../model/errors.js';
 import type { Change } from './cursor.js';
 import type { DatabaseStorage, StoredRow, StoredRows } from './engine/types.js';
+import { FORMAT, isReadable } from './format.js';
 import { endOfPrefix, numberKey, numberOfKey } from './keys.js';
 import { PendingChanges } from './pending.js';
 import { corruption, DatabaseError, encodeRecord, unavailable } from './records.js';
@@ -33,7 +34,6 @@ export interface Records {
   close(): Promise<void>;
 }
 
-const FORMAT = table<DatabaseOptions['format']>('_format');
 /**
  * One row, which each flush replaces by the next. LevelDB silently skips a corrupt batch of its
  * log; the row that this batch should have deleted gives it away.
@@ -246,7 +246,7 @@ export class Database {
   async #check(): Promise<void> {
     const { directory, format } = this.#options;
     const found = this.get(FORMAT, '');
-    if (found !== undefined && (found.name !== format.name || found.version !== format.version)) {
+    if (found !== undefined && !isReadable(found, format)) {
       throw new StoreError(
         'UnsupportedFormat',
         `${directory} holds ${found.name} data of version ${found.version}, and this release ` +

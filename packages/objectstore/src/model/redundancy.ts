@@ -25,7 +25,9 @@ const POLICY = /^(?:rs-([2-9]|1[0-6])-([1-4])|mirror-([2-5])|replicas)$/;
 export const isRedundancy = (text: unknown): text is Redundancy =>
   typeof text === 'string' && POLICY.test(text);
 
-/** Reads a policy as people type it. Ozone's cell size, as in `rs-3-2-1024k`, has no meaning here. */
+/**
+ * Reads a policy as people type it. Ozone's cell size, as in `rs-3-2-1024k`, has no meaning here.
+ */
 export function parseRedundancy(text: unknown): Redundancy {
   const plain = `${text}`
     .trim()

@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { create } from '@bufbuild/protobuf';
 import type { Logger, Runtime } from 'kontiki';
-import { Locations } from '../client/locations.js';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';
 import type { NodeRef, Pipeline } from '../model/blocks.js';
 import { isStoreError, messageOf } from '../model/errors.js';
@@ -14,6 +13,7 @@ import {
   ReplicationFactor,
   ReplicationType,
 } from '../proto/gen/hdds_pb.js';
+import { Locations } from '../rpc/locations.js';
 import type { ScmClient } from '../rpc/scm-api.js';
 import { nameOf, unsupported } from './refusals.js';
 
@@ -89,7 +89,7 @@ export class Placement {
     isForced = false,
   ): Promise<Map<number, PipelineMessage>> {
     const locate = async (id: number): Promise<[number, PipelineMessage]> => {
-      const replicas = await (isForced ? this.#locations.fetch(id) : this.#locations.get(id));
+      const { replicas } = await (isForced ? this.#locations.fetch(id) : this.#locations.get(id));
       return [id, readPipeline(replicas)];
     };
     return new Map(await Promise.all([...new Set(containerIds)].map(locate)));

@@ -1,5 +1,6 @@
 /** The messages that requests and responses share. */
 import { CHECKSUM_BYTES, type ChecksumType, type Chunk } from '../model/checksums.js';
+import type { WholeBlock } from '../model/pieces.js';
 import { malformed, type WireReader, type WireWriter } from './wire.js';
 
 export interface WireBlockId {
@@ -13,6 +14,7 @@ export interface WireBlock extends WireBlockId {
   corruption: string | undefined;
   /** It lists only the chunks since the last PutBlock. */
   isIncremental: boolean;
+  whole?: WholeBlock;
 }
 
 type Checksums = Pick<Chunk, 'checksumType' | 'bytesPerChecksum' | 'checksums'>;
@@ -106,8 +108,28 @@ export function readBlock(reader: WireReader): WireBlock {
     else if (field === 3) block.isIncremental ||= keyOf(reader.message()) === 'incremental';
     else if (field === 4) block.chunks.push(readChunk(reader.message()));
     else if (field === 1000) block.corruption = reader.text();
+    else if (field === 1001) block.whole = readWhole(reader.message());
   }
   return block;
+}
+
+export function writeWhole(writer: WireWriter, field: number, whole: WholeBlock): void {
+  const start = writer.begin(field);
+  writer.number(1, whole.length);
+  writer.number(2, whole.digest);
+  for (const chunk of whole.chunks ?? []) writeChunk(writer, 3, chunk);
+  writer.end(start);
+}
+
+export function readWhole(reader: WireReader): WholeBlock {
+  const whole = { length: 0, digest: 0 };
+  const chunks: Chunk[] = [];
+  for (let field = reader.next(); field !== 0; field = reader.next()) {
+    if (field === 1) whole.length = reader.number();
+    else if (field === 2) whole.digest = reader.number();
+    else if (field === 3) chunks.push(readChunk(reader.message()));
+  }
+  return chunks.length === 0 ? whole : { ...whole, chunks };
 }
 
 /** The nested message with this field number. */

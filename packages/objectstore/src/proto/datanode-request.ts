@@ -4,10 +4,12 @@ import {
   readBlock,
   readBlockId,
   readChunk,
+  readWhole,
   required,
   type WireBlockId,
   writeBlockId,
   writeChunk,
+  writeWhole,
 } from './datanode-parts.js';
 import { Command, createRequest, type DatanodeRequest } from './datanode-types.js';
 import { asBuffer, malformed, WireReader, WireWriter } from './wire.js';
@@ -165,7 +167,7 @@ const BODIES = new Map<number, Body>([
   [Command.ReadBlock, READ_BLOCK],
 ]);
 
-/** A ContainerCommandRequestProto without chunk bytes. */
+/** A ContainerCommandRequestProto, up to `request.data`, which the caller sends after it. */
 export function encodeRequest(request: DatanodeRequest): Buffer {
   const writer = new WireWriter();
   writer.number(1, request.command);
@@ -179,10 +181,15 @@ export function encodeRequest(request: DatanodeRequest): Buffer {
     writer.end(start);
   }
   if (request.digest !== 0) writer.number(1000, request.digest);
+  if (request.whole !== undefined) {
+    writeWhole(writer, 1001, request.whole);
+    for (const chunk of request.chunks) writeChunk(writer, 1002, chunk);
+  }
+  if (request.data !== undefined) writer.tail(1003, request.data.length);
   return writer.finish();
 }
 
-/** Throws `InvalidArgument`. The result does not refer to `bytes`. */
+/** Throws `InvalidArgument`. Only `data` refers to `bytes`. */
 export function decodeRequest(bytes: Uint8Array): DatanodeRequest {
   const buffer = asBuffer(bytes);
   const request = createRequest(0, 0);
@@ -192,6 +199,9 @@ export function decodeRequest(bytes: Uint8Array): DatanodeRequest {
     else if (field === 2) request.traceId = reader.text();
     else if (field === 3) request.containerId = reader.number();
     else if (field === 1000) request.digest = reader.number();
+    else if (field === 1001) request.whole = readWhole(reader.message());
+    else if (field === 1002) request.chunks.push(readChunk(reader.message()));
+    else if (field === 1003) request.data = reader.bytes();
   }
   if (request.command === 0) throw malformed('it has no command');
   if (request.traceId.length > MAX_TRACE_ID_LENGTH) throw malformed('its traceID is too long');

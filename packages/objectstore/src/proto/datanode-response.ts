@@ -8,6 +8,7 @@ import {
   writeBlockId,
   writeChecksums,
   writeChunk,
+  writeWhole,
 } from './datanode-parts.js';
 import {
   type BlockData,
@@ -36,6 +37,12 @@ export function encodeResponse(request: DatanodeRequest, response: DatanodeRespo
   if (request.traceId !== '') writer.text(2, request.traceId);
   writer.number(3, response.result);
   if (response.message !== undefined) writer.text(4, response.message);
+  if (response.wholeLength !== undefined) writer.number(1001, response.wholeLength);
+  for (const { id, k, m, firstId } of response.shards ?? []) {
+    const start = writer.begin(1000);
+    for (const [n, value] of [id, k, m, firstId].entries()) writer.number(n + 1, value);
+    writer.end(start);
+  }
   const field = FIELDS.get(request.command);
   if (field !== undefined && response.result === Result.SUCCESS) {
     const start = writer.begin(field);
@@ -75,7 +82,7 @@ function writeBody(writer: WireWriter, request: DatanodeRequest, response: Datan
 }
 
 function writeBlock(writer: WireWriter, containerId: number, block: BlockData): void {
-  const { localId, commitSequenceId, chunks, corruption } = block;
+  const { localId, commitSequenceId, chunks, corruption, whole } = block;
   const start = writer.begin(1);
   writeBlockId(writer, 1, { containerId, localId, commitSequenceId });
   for (const [n, chunk] of chunks.entries()) {
@@ -83,6 +90,7 @@ function writeBlock(writer: WireWriter, containerId: number, block: BlockData): 
   }
   writer.number(5, lengthOf(chunks));
   if (corruption !== undefined) writer.text(1000, corruption);
+  if (whole !== undefined) writeWhole(writer, 1001, whole);
   writer.end(start);
 }
 
@@ -100,9 +108,20 @@ export function decodeResponse(bytes: Uint8Array): DatanodeResponse {
     else if (field === 16) readChunkData(reader.message(), response);
     else if (field === 20) readChunkData(required(reader.message(), 1), response);
     else if (field === 25) readPiece(reader.message(), response);
+    else if (field === 1000) readShard(reader.message(), response);
+    else if (field === 1001) response.wholeLength = reader.number();
   }
   if (response.result === 0) throw malformed('it has no result');
   return response;
+}
+
+function readShard(reader: WireReader, response: DatanodeResponse): void {
+  const values: number[] = [];
+  for (let field = reader.next(); field !== 0; field = reader.next()) {
+    if (field <= 4) values[field] = reader.number();
+  }
+  const [, id = 0, k = 0, m = 0, firstId = 0] = values;
+  response.shards = [...(response.shards ?? []), { id, k, m, firstId }];
 }
 
 function readCommitted(reader: WireReader, response: DatanodeResponse): void {

@@ -1,5 +1,6 @@
 /** The messages of `datanode.proto`, flattened. */
 import type { Chunk } from '../model/checksums.js';
+import type { Layout, WholeBlock } from '../model/pieces.js';
 
 export const READ_SERVICE_PATH = '/hadoop.hdds.datanode.XceiverClientProtocolService/send';
 
@@ -52,6 +53,8 @@ export const Result = {
   UNABLE_TO_FIND_CHUNK: 17,
   UNKNOWN_BCSID: 37,
   CONTAINER_NOT_OPEN: 39,
+  /** Our own: the block of this piece is longer than the reader assumes. */
+  OTHER_BLOCK_LENGTH: 1000,
 } as const;
 
 /** A field that a command does not have is 0, false or empty. */
@@ -64,7 +67,7 @@ export interface DatanodeRequest {
   commitSequenceId: number;
   /** WriteChunk, PutSmallFile and ReadChunk. */
   chunk: Chunk | undefined;
-  /** PutBlock and PutSmallFile. */
+  /** PutBlock, PutSmallFile, and the last write of a piece. */
   chunks: Chunk[];
   isLast: boolean;
   /** ReadBlock. A length of 0 means to the end. */
@@ -76,6 +79,10 @@ export interface DatanodeRequest {
   isUncommitted: boolean;
   /** A read: what `digestOf` must give for the block. */
   digest: number;
+  /** The last write of a piece: its block. A read of one: the length that the reader assumes. */
+  whole: WholeBlock | undefined;
+  /** A write of a piece: the bytes of `chunk`. */
+  data: Uint8Array | undefined;
   /** A feature that the request uses and we do not support. */
   unsupported: string | undefined;
 }
@@ -101,6 +108,8 @@ export function createRequest(
     verify: false,
     isUncommitted: false,
     digest: 0,
+    whole: undefined,
+    data: undefined,
     unsupported: undefined,
   };
 }
@@ -110,6 +119,8 @@ export interface BlockData {
   readonly commitSequenceId: number;
   readonly chunks: readonly Chunk[];
   readonly corruption?: string | undefined;
+  /** Present if this is a piece. */
+  readonly whole?: WholeBlock | undefined;
 }
 
 export interface BlockPage {
@@ -129,6 +140,10 @@ export interface DatanodeResponse {
   block?: BlockData;
   /** ListBlock. */
   page?: BlockPage;
+  /** ListContainer: the node's shards of the container. */
+  shards?: readonly (Layout & { readonly id: number })[];
+  /** With `OTHER_BLOCK_LENGTH`. */
+  wholeLength?: number;
   /** ReadChunk, GetSmallFile and ReadBlock. */
   chunk?: Chunk;
   data?: Uint8Array;

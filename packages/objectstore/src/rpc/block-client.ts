@@ -1,5 +1,7 @@
 import type { TlsOptions } from 'kontiki';
 import type { AllocatedBlock, BlockId, BlockRef, NodeRef } from '../model/blocks.js';
+import type { Layout, WholeBlock } from '../model/pieces.js';
+import type { ReadSource } from './datanode/read-connections.js';
 
 /** How the bytes of a block reach the datanodes. */
 export type WritePath = 'raft' | 'stream';
@@ -9,15 +11,17 @@ export interface StoredBlock {
   readonly length: number;
   /** Why the block cannot be read, if verification was asked for and failed. */
   readonly corruption?: string;
+  /** Present if this is a piece. */
+  readonly whole?: WholeBlock;
 }
 
 /** Writes and reads single blocks, with Ozone's datanode messages. */
 export interface BlockClient {
   /**
-   * Writes and commits a whole block, durably on a majority. `data` is not modified, and is in use
-   * until the promise settles. After a failure the caller takes another block: `ContainerClosed`
-   * means in another container, `Unavailable` on another pipeline if there is one. It fails within
-   * seconds when the pipeline makes no progress.
+   * Writes and commits a whole block, durably on a majority, or as pieces on all shards. `data` is
+   * not modified, and is in use until the promise settles. After a failure the caller takes another
+   * block: `ContainerClosed` means in another container, `Unavailable` on another pipeline if there
+   * is one. It fails within seconds when the pipeline makes no progress.
    */
   writeBlock(
     block: AllocatedBlock,
@@ -60,6 +64,12 @@ export interface BlockClient {
     from: BlockId,
     options: { readonly limit: number; readonly verify: boolean },
   ): Promise<readonly StoredBlock[]>;
+
+  /** A node's own word on which shards of a container it has. */
+  listShards(node: NodeRef, containerId: number): Promise<readonly (Layout & { id: number })[]>;
+
+  /** For reads of pieces; see `coded-reads.ts`. */
+  connect(node: NodeRef): ReadSource;
 
   /** Renews the certificates for new connections. */
   updateTls(tls: TlsOptions): void;

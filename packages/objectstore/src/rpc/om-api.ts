@@ -26,9 +26,9 @@ import type {
   Quota,
   VolumeInfo,
 } from '../model/namespace.js';
+import type { WriteWish } from './coding-api.js';
 import type { Cipher, ProtectionCommands, ProtectionQueries } from './protection-api.js';
 import type { OmRecovery } from './recovery-api.js';
-import type { WriteWish } from './coding-api.js';
 import type { Empty, ServiceClient } from './service.js';
 
 /** The access key that a call was authorized with. Once it is revoked: `NoSuchAccessKey`. */
@@ -245,7 +245,12 @@ export interface OmCommands extends OmRecovery, ProtectionCommands {
     intent?: WriteIntent;
   }): { openId: number; blocks: readonly AllocatedBlock[]; validMs: number };
   /** Also renews the upload; `blockCount` may be 0. Fails with `UploadExpired`. */
-  allocateBlocks(args: { openId: number; blockCount: number; exclude?: Exclusions; wish?: WriteWish }): {
+  allocateBlocks(args: {
+    openId: number;
+    blockCount: number;
+    exclude?: Exclusions;
+    wish?: WriteWish;
+  }): {
     blocks: readonly AllocatedBlock[];
   };
   /** Frees the blocks of an upload; does nothing if it was committed or has expired. */

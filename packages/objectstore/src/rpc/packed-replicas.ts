@@ -21,7 +21,8 @@ export function packReplicas(reports: readonly ReplicaReport[]): {
   const numbers: number[] = [];
   const others: ReplicaReport[] = [];
   for (const report of reports) {
-    if (report.state !== 'closed' || report.isCorrupt === true || report.logEnd !== undefined) {
+    const hasMore = (report.logEnd ?? report.shard ?? report.stamp) !== undefined;
+    if (report.state !== 'closed' || report.isCorrupt === true || hasMore) {
       others.push(report);
       continue;
     }

@@ -24,5 +24,8 @@ export function parser<Args>(schema: v.GenericSchema): (args: unknown) => Args {
 export const redundancy = v.custom<Redundancy>(isRedundancy, 'expected a redundancy policy');
 
 export const writeWish = v.optional(
-  v.object({ redundancy: v.optional(redundancy), size: v.optional(v.picklist(['small', 'large'])) }),
+  v.object({
+    redundancy: v.optional(redundancy),
+    size: v.optional(v.picklist(['small', 'large'])),
+  }),
 );

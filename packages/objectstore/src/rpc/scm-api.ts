@@ -314,7 +314,8 @@ export interface ScmApi extends ScmRecovery {
   setReplicas(args: { replicas: number; ifLower?: boolean }): Empty;
   /**
    * The policy of the cluster. It is refused if the nodes and disks cannot hold it. With `isCheck`,
-   * nothing else happens. With `ifUnset`, a policy that was ever set stays. Returns the one in force.
+   * nothing else happens. With `ifUnset`, a policy that was ever set stays. Returns the one in
+   * force.
    */
   setRedundancy(args: { policy: Redundancy; isCheck?: boolean; ifUnset?: boolean }): {
     policy: Redundancy;

@@ -4,7 +4,7 @@ import type { ScmRecovery } from '../rpc/recovery-api.js';
 import type { ResultOf } from '../rpc/service.js';
 import type { Cluster } from './cluster.js';
 import { isDeletable } from './lifecycle.js';
-import { replicasOf } from './replicas.js';
+import { ownerIdOf, replicasOf, shardsOf } from './replicas.js';
 import { MAX_REPLICAS, refOf } from './state.js';
 
 export function listUnknown(
@@ -15,10 +15,10 @@ export function listUnknown(
   if (node === undefined) throw new StoreError('NoSuchNode', `no datanode has the id ${nodeId}`);
   const unknown = [...node.replicas.values()].filter(
     (report) =>
-      !cluster.containers.has(report.containerId) &&
-      !isDeletable(cluster.tombstones.get(report.containerId), report),
+      !cluster.containers.has(ownerIdOf(report)) &&
+      !isDeletable(cluster.tombstones.get(ownerIdOf(report)), report),
   );
-  return { node: refOf(node), containerIds: unknown.map(({ containerId }) => containerId) };
+  return { node: refOf(node), containerIds: [...new Set(unknown.map(ownerIdOf))] };
 }
 
 /**
@@ -27,7 +27,9 @@ export function listUnknown(
  * either, and new ones are numbered after them.
  */
 export function adopt(cluster: Cluster, id: number): boolean {
-  const reports = replicasOf(cluster, id).map(({ report }) => report);
+  const reports = [...replicasOf(cluster, id), ...shardsOf(cluster, id)].map(
+    ({ report }) => report,
+  );
   const origins = new Set(reports.flatMap(({ origin }) => origin ?? []));
   const applied = Math.max(0, ...reports.map(({ deletionSequence }) => deletionSequence));
   const [pipelineId] = origins;

@@ -1,9 +1,10 @@
 /** Checks the arguments of the SCM's methods, which come from the network. */
 import * as v from 'valibot';
 import { parseAddress } from '../model/address.js';
+import { MAX_DATA_PIECES, MAX_PARITY_PIECES } from '../model/redundancy.js';
 import { ZONE_PATTERN } from '../model/zones.js';
 import { MAX_CONTAINER_ID } from '../rpc/packed-replicas.js';
-import { count, parser } from '../rpc/parse.js';
+import { count, parser, redundancy, writeWish } from '../rpc/parse.js';
 import type { ScmApi } from '../rpc/scm-api.js';
 import type { ArgsOf } from '../rpc/service.js';
 import { MAX_MAINTENANCE_MS } from './maintenance.js';
@@ -58,6 +59,16 @@ const replica = v.object({
   deletionSequence: count,
   logEnd: v.optional(v.object({ term: amount, index: amount })),
   diskId: v.optional(text),
+  shard: v.optional(
+    v.object({
+      ownerId: containerId,
+      firstId: containerId,
+      k: between(1, MAX_DATA_PIECES),
+      m: between(1, MAX_PARITY_PIECES),
+    }),
+  ),
+  wholeBytes: v.optional(amount),
+  stamp: v.optional(count),
 });
 
 /** A page has a thousand, and a schema for each would cost a tenth of a new leader's time. */
@@ -68,6 +79,7 @@ const heartbeat = v.object({
   node: v.object({ id: uuid, address }),
   level: v.optional(count),
   raisesReplicas: flag,
+  knowsShards: flag,
   zone: v.optional(v.pipe(v.string(), v.regex(ZONE_PATTERN))),
   startId: text,
   disks: list(disk, 1024),
@@ -102,7 +114,7 @@ export const PARSERS: { readonly [Name in keyof ScmApi]: (args: unknown) => Args
   {
     heartbeat: parser(heartbeat),
     reserveBlockIds: parser(v.object({ count: between(1, 2 ** 24) })),
-    writableContainers: parser(v.object({ exclude: v.optional(exclusions) })),
+    writableContainers: parser(v.object({ exclude: v.optional(exclusions), wish: writeWish })),
     locateContainers: parser(v.object({ containerIds: list(count, 1000) })),
     deleteBlocks: parser(
       v.object({ blocks: list(v.object({ containerId: count, localId: count }), 10_000) }),
@@ -112,6 +124,7 @@ export const PARSERS: { readonly [Name in keyof ScmApi]: (args: unknown) => Args
       v.object({ after: v.optional(count), limit: between(1, 10_000), onlyUnhealthy: flag }),
     ),
     setReplicas: parser(v.object({ replicas: between(1, MAX_REPLICAS), ifLower: flag })),
+    setRedundancy: parser(v.object({ policy: redundancy, isCheck: flag, ifUnset: flag })),
     checkStop: parser(v.object({ nodeId: v.optional(uuid) })),
     findUnknown: parser(v.object({ containerIds: list(count, 10_000) })),
     setFrozen: parser(v.object({ isFrozen: v.boolean() })),

@@ -18,8 +18,10 @@ const MAX_AUDITS_PER_CALL = 16;
 const REPEAT_MS = 10_000;
 
 /** Whether its replicas have applied all that they will, so that a lacking block is lost. */
-function isSettled({ view, row, latest, unreported }: ContainerReplicas): boolean {
+function isSettled({ view, row, latest, shards, unreported }: ContainerReplicas): boolean {
   if (unreported.some(isHealthy)) return false;
+  // Every shard has applied a write before it is acknowledged.
+  if (row.layout !== undefined) return shards.length > 0;
   if (row.state === 'closed') return latest.length > 0;
   const pipeline = view.pipelines.get(row.pipelineId);
   return pipeline !== undefined && leaderOf(view, pipeline) !== undefined;

@@ -7,7 +7,9 @@
 import { BALANCER_OFF_PERCENT, isWorthMoving, shareOf, type Usage } from '../model/balance.js';
 import type { BalancerStatus } from '../rpc/scm-api.js';
 import type { Cluster } from './cluster.js';
-import { type ContainerReplicas, holdersAtRest } from './replicas.js';
+import { domainOf } from './coding/domains.js';
+import { spreadWithout } from './coding/shard-placement.js';
+import { type ContainerReplicas, holdersAtRest, shardsOf } from './replicas.js';
 import {
   type ClusterView,
   type ContainerState,
@@ -41,6 +43,8 @@ interface Movable {
   readonly id: number;
   readonly bytes: number;
   readonly holders: readonly NodeState[];
+  /** Of a shard: whether its layout would be spread as well with it on this node. */
+  suits?(node: NodeState): boolean;
 }
 
 const takesPart = (node: NodeState): boolean =>
@@ -90,7 +94,8 @@ export class Balancer {
   /** Starts the moves that are due. */
   plan(): void {
     const { census, replicas } = this.#cluster;
-    if (census.inServiceCount <= replicas || !this.#hasCapacity() || this.#mustPause()) return;
+    const hasChoice = census.inServiceCount > (this.#cluster.coded.size > 0 ? 1 : replicas);
+    if (!hasChoice || !this.#hasCapacity() || this.#mustPause()) return;
     const loads = this.#loads().sort((a, b) => shareOf(a) - shareOf(b));
     if (census.isEveryNodeZoned) this.#spreadOverZones(loads);
     const { balanceThresholdPercent } = this.#cluster.settings;
@@ -176,14 +181,15 @@ export class Balancer {
     const offset = this.#offsets.get(source.node) ?? 0;
     for (let n = 0; n < Math.min(ids.length, MAX_CANDIDATES); n++) {
       this.#offsets.set(source.node, (offset + n + 1) % ids.length);
-      const container = cluster.containers.get(ids[(offset + n) % ids.length] ?? 0);
-      const movable = container && movableOf(cluster, container);
+      const id = ids[(offset + n) % ids.length] ?? 0;
+      const container = cluster.containers.get(id);
+      const movable = container ? movableOf(cluster, container) : movableShard(cluster, id);
       if (movable === undefined) continue;
       const others = movable.holders.filter((node) => node !== source.node);
       const zones = others.map(zoneOf);
       const mayShareZone = countZones(others) === countZones(movable.holders);
       const isFit = (load: Load): boolean =>
-        (mayShareZone || !zones.includes(zoneOf(load.node))) &&
+        (movable.suits?.(load.node) ?? (mayShareZone || !zones.includes(zoneOf(load.node)))) &&
         isWorthMoving(source, load, movable.bytes, balanceThresholdPercent) &&
         this.#takes(load, movable);
       const best = targets.find(isFit);
@@ -239,4 +245,20 @@ function movableOf(view: ClusterView, container: ContainerState): Movable | unde
   const bytes = holders?.[0]?.replicas.get(id)?.usedBytes;
   if (holders === undefined || bytes === undefined || holders.some(isPaused)) return undefined;
   return { id, bytes, holders };
+}
+
+/** One shard of a container at rest moves at a time. */
+function movableShard(cluster: Cluster, id: number): Movable | undefined {
+  const { containers, shards, reviews, moves } = cluster;
+  const row = containers.get(shards.ownerOf(id) ?? 0)?.row;
+  if (row?.layout === undefined || row.needsAudit || reviews.unsettled.has(row.id))
+    return undefined;
+  const all = shardsOf(cluster, row.id);
+  const own = all.find(({ report }) => report.containerId === id);
+  const isBusy = all.some(({ node, report }) => isPaused(node) || moves.has(report.containerId));
+  if (own === undefined || isBusy || domainOf(cluster, row.layout) === 'disk') return undefined;
+  const spread = spreadWithout(cluster, row.layout, all, own);
+  const suits = (node: NodeState): boolean =>
+    spread.fits(node) && spread.costOf(node) <= spread.costOf(own.node);
+  return { id, bytes: own.report.usedBytes, holders: [own.node], suits };
 }

@@ -1,15 +1,20 @@
 import type { Logger, Random } from 'kontiki';
+import { CODED_VERSION, FORMAT } from '../db/format.js';
 import { numberKey } from '../db/keys.js';
 import type { Table } from '../db/types.js';
 import { StoreError } from '../model/errors.js';
+import { shardIdsOf } from '../model/pieces.js';
+import { type Code, type Redundancy, widthOf } from '../model/redundancy.js';
 import { assertRule } from '../model/rules.js';
 import type { PipelineReport } from '../rpc/scm-api.js';
 import { type Census, takeCensus } from './census.js';
+import { ShardIndex } from './coding/shard-index.js';
 import { ContainerTable, isPlain, NOBODY, newContainer } from './container-table.js';
 import { Copies } from './copies.js';
 import { IdMap } from './id-map.js';
 import type { Condition } from './repair.js';
 import { ReplicaIndex } from './replica-index.js';
+import { shardsOf } from './replicas.js';
 import { Reviews } from './reviews.js';
 import {
   CLUSTER,
@@ -23,6 +28,7 @@ import {
   PIPELINES,
   type PipelineRow,
   type RowChange,
+  SCM_DEFINITION,
   type StoredRows,
   TOMBSTONES,
   type Tombstone,
@@ -46,6 +52,7 @@ export type ScmEvent =
   | 'syncsStarted'
   | 'syncsFailed'
   | 'movesStarted'
+  | 'conversions'
   | 'blocksDeleted';
 
 export interface ClusterOptions {
@@ -94,6 +101,14 @@ export class Cluster implements ClusterView {
   readonly containers = new ContainerTable();
   readonly tombstones = new IdMap<Tombstone>();
   readonly index = new ReplicaIndex<NodeState>();
+  readonly shards = new ShardIndex();
+  /** The containers whose present form is shards, and those of them that are open. */
+  readonly coded = new Set<ContainerState>();
+  readonly openCoded = new Set<ContainerState>();
+  /** The closed containers with another form than their policy's, and those that have a plan. */
+  readonly unconverted = new Set<number>();
+  readonly converting = new Set<ContainerState>();
+  reservedBytes = 0;
   readonly copies: Copies;
   readonly reviews: Reviews = new Reviews(this);
   /** The containers that are under-replicated. */
@@ -121,6 +136,7 @@ export class Cluster implements ClusterView {
   readonly #unleapt = new Set<Counter>();
   #lastAuditId: number;
   #lastOrdinal = 0;
+  #isMarkedCoded = false;
   #census: Census | undefined;
   #zoneCount: number;
   /** By the id of each member. */
@@ -174,7 +190,7 @@ export class Cluster implements ClusterView {
   /** Only between two calls, when no container is in a local variable. */
   packContainers(): void {
     const isHeld = (id: number): boolean =>
-      this.reviews.unsettled.has(id) || this.misplaced.has(id);
+      this.reviews.unsettled.has(id) || this.misplaced.has(id) || this.shards.has(id);
     this.containers.pack(this.nowMs - this.settings.closeTimeoutMs, isHeld);
   }
 
@@ -230,6 +246,22 @@ export class Cluster implements ClusterView {
 
   get replicas(): number {
     return this.#row.replicas;
+  }
+
+  get policy(): Redundancy | undefined {
+    return this.#row.policy;
+  }
+
+  setPolicy(policy: Redundancy): void {
+    if (policy !== 'replicas') this.#markCoded();
+    this.update({ policy });
+    this.noteSetting();
+  }
+
+  reserve(bytes: number): void {
+    if (bytes === this.reservedBytes) return;
+    this.reservedBytes = bytes;
+    this.forgetCensus();
   }
 
   get changeCount(): number {
@@ -324,20 +356,39 @@ export class Cluster implements ClusterView {
     this.write(PIPELINES, row.id, null);
   }
 
-  createContainer(pipeline: PipelineState): void {
+  createContainer({ row }: PipelineState, policy?: Redundancy): void {
     const id = this.takeIds('nextContainerId', 1);
+    this.#create({
+      id,
+      pipelineId: row.id,
+      memberCount: row.members.length,
+      ...(policy && { policy }),
+    });
+  }
+
+  /** Opens a container as shards. `origin` stands where a pipeline's id would. */
+  createCoded(origin: string, code: Code, policy: Redundancy | undefined): ContainerState {
+    const id = this.takeIds('nextContainerId', 1 + widthOf(code));
+    const layout = { ...code, firstId: id + 1 };
+    return this.#create({
+      id,
+      pipelineId: origin,
+      memberCount: 1,
+      layout,
+      ...(policy && { policy }),
+    });
+  }
+
+  #create(
+    row: Pick<ContainerRow, 'id' | 'pipelineId' | 'memberCount' | 'layout' | 'policy'>,
+  ): ContainerState {
+    const { id } = row;
     const isNew = !this.containers.has(id) && !this.tombstones.has(id);
     assertRule(isNew, 'O-17', `the container id ${id} would be used twice`);
-    const container = this.#addContainer({
-      id,
-      state: 'open',
-      pipelineId: pipeline.row.id,
-      memberCount: pipeline.row.members.length,
-      droppedDeletion: 0,
-      lastDeletion: 0,
-      pendingBlocks: 0,
-    });
+    const deletions = { droppedDeletion: 0, lastDeletion: 0, pendingBlocks: 0 };
+    const container = this.#addContainer({ ...row, state: 'open', ...deletions });
     this.updateContainer(container, {});
+    return container;
   }
 
   /** For a container that only datanodes know. A tombstone with its id is from another history. */
@@ -360,14 +411,16 @@ export class Cluster implements ClusterView {
     }
     this.totals.pending += row.pendingBlocks - container.row.pendingBlocks;
     container.row = row;
+    this.#noteForms(container);
+    if ((row.policy ?? row.layout ?? row.plan) !== undefined) this.#markCoded();
     this.#noteSuspicion(container);
     this.write(CONTAINERS, numberKey(row.id), row);
     this.reviews.changed.add(row.id);
   }
 
-  /** Stops offering a container to writers, if it is open. */
+  /** Stops offering a container, or the owner of a shard, to writers, if it is open. */
   closeContainer(containerId: number): void {
-    const container = this.containers.get(containerId);
+    const container = this.containers.get(this.shards.ownerOf(containerId) ?? containerId);
     if (container?.row.state === 'open') this.updateContainer(container, { state: 'closing' });
   }
 
@@ -382,7 +435,7 @@ export class Cluster implements ClusterView {
   /** Its deletions must have been dropped. `commitSequenceId` is the last of any replica. */
   deleteContainer(container: ContainerState, commitSequenceId: number): void {
     const { id, pipelineId: origin, state } = container.row;
-    const replicas = this.index.of(id);
+    const replicas = [...this.index.of(id), ...shardsOf(this, id)];
     const areAllEmpty = replicas.every(({ report }) => report.blockCount === 0);
     assertRule(
       state === 'closed' && areAllEmpty && this.census.isEveryNodeLive,
@@ -392,7 +445,9 @@ export class Cluster implements ClusterView {
     const tombstone = { id, origin, commitSequenceId };
     this.containers.delete(container);
     this.reviews.unsettled.delete(id);
-    for (const { node } of replicas) node.unlisted.add(id);
+    for (const { node, report } of replicas) node.unlisted.add(report.containerId);
+    for (const containers of [this.coded, this.converting]) containers.delete(container);
+    this.unconverted.delete(id);
     this.lacking.delete(container);
     this.suspects.delete(container);
     this.moves.delete(id);
@@ -430,6 +485,27 @@ export class Cluster implements ClusterView {
     if (zone !== undefined) this.confined.set(zone, (this.confined.get(zone) ?? 0) + 1);
   }
 
+  #noteForms(container: ContainerState): void {
+    const { id, state, layout, plan } = container.row;
+    const keep = (containers: Set<ContainerState>, isMember: boolean): void => {
+      if (isMember) containers.add(container);
+      else containers.delete(container);
+    };
+    keep(this.coded, layout !== undefined);
+    keep(this.openCoded, layout !== undefined && state === 'open');
+    keep(this.converting, plan !== undefined);
+    for (const form of [layout, plan]) {
+      if (typeof form === 'object')
+        for (const shardId of shardIdsOf(form)) this.shards.add(id, shardId);
+    }
+  }
+
+  #markCoded(): void {
+    if (!this.#isMarkedCoded)
+      this.write(FORMAT, '', { name: SCM_DEFINITION.name, version: CODED_VERSION });
+    this.#isMarkedCoded = true;
+  }
+
   #forgetAudit(container: ContainerState): void {
     container.audit = undefined;
     container.auditId = ++this.#lastAuditId;
@@ -465,6 +541,7 @@ export class Cluster implements ClusterView {
   #addContainer(row: ContainerRow): ContainerState {
     const container = newContainer(row, Math.floor(this.nowMs), this.#lastAuditId);
     this.#noteSuspicion(container);
+    this.#noteForms(container);
     this.containers.add(container);
     this.totals.healthy++;
     this.totals.pending += row.pendingBlocks;

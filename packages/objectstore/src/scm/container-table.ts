@@ -31,6 +31,7 @@ export function newContainer(row: ContainerRow, sinceMs: number, auditId: number
     isCorrupt: false,
     soleZone: undefined,
     toKeep: undefined,
+    coding: undefined,
     auditId,
     audit: undefined,
   };
@@ -40,6 +41,7 @@ export function newContainer(row: ContainerRow, sinceMs: number, auditId: number
 export function isPlain(row: ContainerRow): boolean {
   const { state, droppedDeletion, lastDeletion, pendingBlocks, forced, needsAudit } = row;
   const isDone = droppedDeletion === lastDeletion && pendingBlocks === 0 && lastDeletion < ABSENT;
+  if ((row.policy ?? row.layout ?? row.plan) !== undefined) return false;
   return state === 'closed' && isDone && forced === undefined && needsAudit === undefined;
 }
 

@@ -5,8 +5,10 @@ import { counted } from '../model/text.js';
 import type { DiskReport } from '../rpc/scm-api.js';
 import { isMissed } from './audits.js';
 import type { Cluster } from './cluster.js';
+import { codingFindings } from './coding/coding-status.js';
 import { isDeletable } from './lifecycle.js';
 import { eligibleNodes, isClusterFull } from './placement.js';
+import { ownerIdOf } from './replicas.js';
 import { isFull, isInService, isLive, MAX_REPLICAS, majorityOf, type NodeState } from './state.js';
 
 const FIND_KEYS = '`kontiki-objectstore fsck` names the keys';
@@ -14,6 +16,7 @@ const FIND_KEYS = '`kontiki-objectstore fsck` names the keys';
 export function findingsOf(cluster: Cluster, nodes: readonly NodeState[]): Finding[] {
   return [
     ...lossFindings(cluster),
+    ...codingFindings(cluster),
     ...capacityFindings(cluster),
     ...zoneFindings(cluster, nodes),
     ...nodes.flatMap((node) => nodeFindings(cluster, node)),
@@ -30,7 +33,10 @@ function lossFindings(cluster: Cluster): Finding[] {
   const suspects = [...cluster.suspects];
   const missing = suspects.filter(isMissed).length;
   if (missing > 0) {
-    const what = `No running node has a replica of ${counted(missing, 'container')}`;
+    const which = counted(missing, 'container');
+    const what = suspects.some((one) => isMissed(one) && one.row.layout !== undefined)
+      ? `The running nodes and working disks have too few shards of ${which}`
+      : `No running node has a replica of ${which}`;
     findings.push(error(what, `Start the nodes that are down, with their disks. ${FIND_KEYS}`));
   }
   const lostBlocks = suspects
@@ -41,14 +47,15 @@ function lossFindings(cluster: Cluster): Finding[] {
     const next = 'Start the nodes that are down, with their current directories and disks';
     findings.push(error(what, `${next}. ${FIND_KEYS}: upload them again, or delete them`));
   }
-  const corrupt = [...cluster.lacking].filter(({ isCorrupt }) => isCorrupt).length;
+  const replicated = [...cluster.lacking].filter(({ row }) => row.layout === undefined);
+  const corrupt = replicated.filter(({ isCorrupt }) => isCorrupt).length;
   if (corrupt > 0) {
     const which = counted(corrupt, 'container');
     const what = `Every replica of ${which} is corrupt, so objects may be lost`;
     const end = 'This error ends when their blocks are repaired or freed';
     findings.push(error(what, `${FIND_KEYS}: upload them again, or delete them. ${end}`));
   }
-  const lacking = cluster.lacking.size - corrupt;
+  const lacking = replicated.length - corrupt;
   if (lacking > 0) {
     const away = cluster.census.paused.find((node) => !isLive(node));
     let next =
@@ -94,7 +101,11 @@ function capacityFindings(cluster: Cluster): Finding[] {
     const what = `The cluster has fewer datanodes (${registered}) than replicas (${replicas})`;
     return [warning(what, 'Add a node, or lower the replica count')];
   }
-  if (replicas === 1 && registered >= MAX_REPLICAS) {
+  if (
+    replicas === 1 &&
+    registered >= MAX_REPLICAS &&
+    (cluster.policy ?? 'replicas') === 'replicas'
+  ) {
     const what = 'Each block has one replica, so objects are unreadable while any datanode is down';
     return [warning(what, 'Run `kontiki-objectstore replicas 3`')];
   }
@@ -183,15 +194,17 @@ function stateFindings(cluster: Cluster, node: NodeState): Finding[] {
     findings.push(warning(what, 'Keep it running'));
   }
   for (const [id, { count, message }] of node.replicationFailures) {
-    const container = cluster.containers.get(id);
-    if (count < 2 || container?.health !== 'underReplicated' || container.isCorrupt) continue;
+    const container = cluster.containers.get(cluster.shards.ownerOf(id) ?? id);
+    const isNeeded = container?.health === 'underReplicated' || container?.row.plan !== undefined;
+    if (count < 2 || !isNeeded || container?.isCorrupt === true) continue;
     const what = `${address} cannot copy container ${id}: ${message}`;
     findings.push(warning(what, 'Check its disks and its network. The copy is retried'));
     break;
   }
   const unknown = [...node.unlisted].filter((id) => {
-    const report = cluster.containers.has(id) ? undefined : node.replicas.get(id);
-    return report !== undefined && !isDeletable(cluster.tombstones.get(id), report);
+    const report = node.replicas.get(id);
+    if (report === undefined || cluster.containers.has(ownerIdOf(report))) return false;
+    return !isDeletable(cluster.tombstones.get(ownerIdOf(report)), report);
   });
   const strangers = unknown.length + node.foreign.size;
   if (strangers > 0) {

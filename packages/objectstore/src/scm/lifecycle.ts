@@ -120,6 +120,8 @@ export function isEmpty({
   writing,
   replicating,
 }: ContainerReplicas): boolean {
+  // Its shards are retired first.
+  if (view.shards.has(row.id)) return false;
   if (row.state !== 'closed' || row.needsAudit || writing.length + replicating.length > 0)
     return false;
   if (!intact.some(({ report }) => rankOf(row, report) >= 0)) return false;
@@ -159,7 +161,12 @@ export function lastDroppableDeletion(replicaSet: ContainerReplicas): number {
     holders = view.pipelines.get(row.pipelineId)?.row.members.map(({ id }) => id) ?? [];
   }
   if (holders.length === 0) return row.droppedDeletion;
-  return Math.max(row.droppedDeletion, Math.min(row.lastDeletion, ...holders.map(appliedBy)));
+  const shards = replicaSet.shards.filter(({ node }) => node.liveness !== 'dead');
+  const applied = [
+    ...holders.map(appliedBy),
+    ...shards.map(({ report }) => report.deletionSequence),
+  ];
+  return Math.max(row.droppedDeletion, Math.min(row.lastDeletion, ...applied));
 }
 
 /** The nodes that lack deletions, each with the last one that it has. */

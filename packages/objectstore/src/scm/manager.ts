@@ -5,6 +5,9 @@ import { adopt, listUnknown } from './adoption.js';
 import { finishAudit, takeAudits } from './audits.js';
 import { Balancer } from './balancer.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
+import { CodedWrites } from './coding/coded-writes.js';
+import { Converter } from './coding/converter.js';
+import { checkPolicy } from './coding/domains.js';
 import { listDeleting, logDeletions } from './deletion-log.js';
 import { beginMaintenance, endMaintenance, expireMaintenance } from './maintenance.js';
 import { NodeRegistry } from './node-registry.js';
@@ -13,6 +16,7 @@ import {
   awaitsPipeline,
   maintainPipelines,
   openContainers,
+  openContainersFor,
   pipelineCommands,
 } from './pipelines.js';
 import { ReplicationManager } from './replication-manager.js';
@@ -58,6 +62,8 @@ export class Manager implements ScmApi {
   readonly #registry: NodeRegistry;
   readonly #replication: ReplicationManager;
   readonly #balancer: Balancer;
+  readonly #converter: Converter;
+  readonly #codedWrites: CodedWrites;
   #clockMs: number;
   #placedAtMs = Number.NEGATIVE_INFINITY;
   #callsSincePlacement = 0;
@@ -68,6 +74,8 @@ export class Manager implements ScmApi {
     this.#registry = new NodeRegistry(this.cluster, rows.removed);
     this.#replication = new ReplicationManager(this.cluster);
     this.#balancer = new Balancer(this.cluster);
+    this.#converter = new Converter(this.cluster);
+    this.#codedWrites = new CodedWrites(this.cluster);
     this.#clockMs = options.nowMs();
   }
 
@@ -92,6 +100,8 @@ export class Manager implements ScmApi {
       cluster.checkZones();
       this.#replication.wake();
       this.#balancer.plan();
+      this.#converter.plan();
+      this.#codedWrites.maintain();
     }
     this.#maintain(REVIEWS_PER_TICK);
     cluster.packContainers();
@@ -125,8 +135,8 @@ export class Manager implements ScmApi {
     const commands = [...pipelineCommands(cluster, node), ...this.#replication.commandsFor(node)];
     const isStarting =
       cluster.pipelineCounts.open === 0 && cluster.nowMs < 2 * settings.silentAfterMs;
-    const intervalMs =
-      isStarting || awaitsPipeline(cluster, node) ? hurriedMs : settings.heartbeatMs;
+    const isAwaited = awaitsPipeline(cluster, node) || this.#codedWrites.awaits(node);
+    const intervalMs = isStarting || isAwaited ? hurriedMs : settings.heartbeatMs;
     const reply = { ...always, needsFullReport: false, commands, intervalMs };
     return this.#hasCaughtUp(node) ? reply : { ...reply, isCatchingUp: true };
   }
@@ -135,14 +145,20 @@ export class Manager implements ScmApi {
     return { firstLocalId: this.cluster.takeIds('nextLocalId', count) };
   }
 
-  writableContainers({ exclude = {} }: Args<'writableContainers'>): Result<'writableContainers'> {
+  writableContainers(args: Args<'writableContainers'>): Result<'writableContainers'> {
     const { cluster } = this;
-    let containers = chooseWritable(cluster, exclude);
+    const { exclude = {}, wish = {} } = args;
+    const coded = this.#codedWrites.choose(wish, exclude);
+    if (coded.length > 0) return { containers: coded };
+    const policy = wish.redundancy;
+    if (policy !== undefined) openContainersFor(cluster, policy);
+    let containers = chooseWritable(cluster, exclude, policy);
     if (containers.length === 0) {
       // The writer has failed on every open container, so it gets new ones.
       for (const id of exclude.containerIds ?? []) cluster.closeContainer(id);
       openContainers(cluster);
-      containers = chooseWritable(cluster, exclude);
+      if (policy !== undefined) openContainersFor(cluster, policy);
+      containers = chooseWritable(cluster, exclude, policy);
     }
     if (containers.length === 0) throw notWritable(cluster);
     return { containers };
@@ -183,6 +199,19 @@ export class Manager implements ScmApi {
     cluster.update({ replicas });
     cluster.noteSetting();
     return this.#maintain(REVIEWS_PER_CALL);
+  }
+
+  setRedundancy({ policy, isCheck, ifUnset }: Args<'setRedundancy'>): Result<'setRedundancy'> {
+    const { cluster } = this;
+    if (ifUnset === true && cluster.policy !== undefined) return { policy: cluster.policy };
+    checkPolicy(cluster, policy);
+    if (isCheck !== true && policy !== cluster.policy) {
+      cluster.setPolicy(policy);
+      this.#converter.closeUsed();
+      this.#codedWrites.maintain();
+      this.#maintain(REVIEWS_PER_CALL);
+    }
+    return { policy: cluster.policy ?? 'replicas' };
   }
 
   checkStop({ nodeId }: Args<'checkStop'>): Result<'checkStop'> {

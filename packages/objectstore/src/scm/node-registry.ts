@@ -2,7 +2,9 @@ import type { Usage } from '../model/balance.js';
 import { StoreError } from '../model/errors.js';
 import type { DiskReport, Heartbeat } from '../rpc/scm-api.js';
 import type { Cluster } from './cluster.js';
+import { checkShardsFit } from './coding/domains.js';
 import { ReplicaReports } from './replica-reports.js';
+import { ownerIdOf } from './replicas.js';
 import { REMOVED, type RemovedRow } from './rows.js';
 import {
   isFull,
@@ -46,6 +48,7 @@ export class NodeRegistry {
     const { zone = node.row.zone } = heartbeat;
     if (zone !== undefined && zone !== node.row.zone) cluster.updateNode(node, { zone });
     node.level = heartbeat.level ?? 1;
+    node.knowsShards = heartbeat.knowsShards === true;
     node.startId = heartbeat.startId;
     node.heardAtMs = cluster.nowMs;
     if (!isLive(node)) node.returnedAtMs = cluster.nowMs;
@@ -98,6 +101,7 @@ export class NodeRegistry {
           'replicas. Add a node first, or lower the replica count',
       );
     }
+    checkShardsFit(this.#cluster, node, remaining);
     this.#cluster.updateNode(node, { service: 'decommissioning' });
   }
 
@@ -240,7 +244,8 @@ export class NodeRegistry {
     if (node.row.service !== 'decommissioning') return;
     if (node.pipelines.size > 0 || node.replications.size > 0) return;
     if (node.replicas.size > node.unlisted.size) return;
-    for (const id of node.replicas.keys()) if (cluster.containers.has(id)) return;
+    for (const report of node.replicas.values())
+      if (cluster.containers.has(ownerIdOf(report))) return;
     cluster.log('info', `the datanode ${node.row.address} is decommissioned, and can be removed`);
     cluster.updateNode(node, { service: 'decommissioned' });
   }

@@ -1,8 +1,9 @@
 /** Takes pipelines through their states, and keeps open containers on them. */
 import type { Random } from 'kontiki';
+import type { Redundancy } from '../model/redundancy.js';
 import type { DatanodeCommand } from '../rpc/scm-api.js';
 import type { Cluster } from './cluster.js';
-import { isDrained, isWritable, placePipelines, retirePipelines } from './placement.js';
+import { defectOf, isDrained, isWritable, placePipelines, retirePipelines } from './placement.js';
 import {
   type ClusterView,
   hasQuorum,
@@ -14,6 +15,8 @@ import {
   type PipelineState,
   refOf,
 } from './state.js';
+
+const PIPELINES_PER_POLICY = 16;
 
 /** Looks at every node and every pipeline. */
 export function maintainPipelines(cluster: Cluster): void {
@@ -71,8 +74,26 @@ export function openContainers(cluster: Cluster): void {
   }
 }
 
-export function openContainersOf(view: ClusterView, pipeline: PipelineState): number[] {
-  return [...pipeline.containerIds].filter((id) => view.containers.get(id)?.row.state === 'open');
+/** Gives some writable pipelines an open container for the buckets with a policy of their own. */
+export function openContainersFor(cluster: Cluster, policy: Redundancy): void {
+  const writable = [...cluster.pipelines.values()].filter((one) => isWritable(cluster, one));
+  const sound = writable.filter((pipeline) => defectOf(cluster, pipeline) === undefined);
+  for (const pipeline of (sound.length > 0 ? sound : writable).slice(0, PIPELINES_PER_POLICY)) {
+    if (openContainersOf(cluster, pipeline, policy).length > 0) continue;
+    cluster.createContainer(pipeline, policy);
+  }
+}
+
+/** Without `policy`, those that follow the cluster's. */
+export function openContainersOf(
+  view: ClusterView,
+  pipeline: PipelineState,
+  policy?: Redundancy,
+): number[] {
+  return [...pipeline.containerIds].filter((id) => {
+    const row = view.containers.get(id)?.row;
+    return row?.state === 'open' && row.policy === policy;
+  });
 }
 
 /** Whether its heartbeats should hurry, since a pipeline waits for it or for another member. */
@@ -100,7 +121,7 @@ export function pipelineCommands(view: Cluster, node: NodeState): DatanodeComman
   return commands;
 }
 
-function randomUuid(random: Random): string {
+export function randomUuid(random: Random): string {
   const hex = Buffer.from(random.bytes(16)).toString('hex');
   return hex.replace(/^(.{8})(.{4}).(.{3}).(.{3})/, '$1-$2-4$3-8$4-');
 }

@@ -216,12 +216,14 @@ export function conditionOf(replicaSet: ContainerReplicas): Condition {
 
 /** Where to read, in order of preference. Dead nodes are listed only if there is no other. */
 export function rankForReading(replicas: readonly Replica[]): NodeState[] {
+  return sortForReading(preferring(replicas, ({ node }) => node.liveness !== 'dead')).map(nodeOf);
+}
+
+export function sortForReading(replicas: readonly Replica[]): Replica[] {
   const penalty = ({ node, report }: Replica): number =>
     (isLive(node) ? 0 : 8) +
     (report.state === 'closed' ? 0 : 4) +
     (report.isCorrupt === true ? 2 : 0) +
     scatter(report.containerId, node);
-  return preferring(replicas, ({ node }) => node.liveness !== 'dead')
-    .toSorted((a, b) => penalty(a) - penalty(b))
-    .map(nodeOf);
+  return replicas.toSorted((a, b) => penalty(a) - penalty(b));
 }

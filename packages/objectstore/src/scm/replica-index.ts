@@ -27,6 +27,7 @@ const MAX_WORD = 2 ** 32 - 1;
 export function isOrdinary(report: ReplicaReport): boolean {
   const { state, isCorrupt, logEnd, blockCount, deletionSequence, idSum = 0 } = report;
   const isPlain = state === 'closed' && isCorrupt !== true && logEnd === undefined;
+  if (report.shard !== undefined || report.stamp !== undefined) return false;
   return isPlain && Math.max(blockCount, deletionSequence, idSum) <= MAX_WORD;
 }
 

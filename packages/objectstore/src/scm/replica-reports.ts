@@ -1,8 +1,10 @@
 /** Takes in the replicas that nodes report, and decides when each sends its full report. */
+import { widthOf } from '../model/redundancy.js';
 import { unpackReplicas } from '../rpc/packed-replicas.js';
 import type { Heartbeat, ReplicaReport, ReportPage } from '../rpc/scm-api.js';
 import type { Cluster } from './cluster.js';
 import { isOrdinary } from './replica-index.js';
+import { ownerIdOf } from './replicas.js';
 import type { NodeState } from './state.js';
 
 /**
@@ -69,9 +71,15 @@ export class ReplicaReports {
     let highestId = 0;
     for (const report of reports) {
       const id = report.containerId;
-      const origin = containers.originOf(id);
-      highestId = Math.max(highestId, id);
-      if (isForeign(report, origin ?? cluster.tombstones.get(id)?.origin)) {
+      const { shard } = report;
+      const origin = containers.originOf(ownerIdOf(report));
+      highestId = Math.max(highestId, shard ? shard.firstId + widthOf(shard) - 1 : id);
+      const isOther =
+        isForeign(report, origin ?? cluster.tombstones.get(ownerIdOf(report))?.origin) ||
+        (shard === undefined
+          ? cluster.shards.ownerOf(id) !== undefined
+          : containers.has(id) || !cluster.shards.add(shard.ownerId, id));
+      if (isOther) {
         node.unlisted.delete(id);
         node.replicas.delete(id);
         node.foreign.add(id);

@@ -23,6 +23,8 @@ export interface ContainerReplicas {
   /** All that were reported, also by nodes that have died since. */
   readonly all: readonly Replica[];
   readonly live: readonly Replica[];
+  /** The reported shards of a conversion, or left from one. They count in no other field. */
+  readonly shards: readonly Replica[];
   /** The live, closed replicas with the latest content. They may be corrupt. */
   readonly latest: readonly Replica[];
   /** Those of them that are not corrupt. */
@@ -38,13 +40,29 @@ export function replicasOf(view: ClusterView, containerId: number): Replica[] {
   return view.index.of(containerId).sort((a, b) => a.node.ordinal - b.node.ordinal);
 }
 
+/** The reported shards of all layouts of a container. */
+export function shardsOf(view: ClusterView, ownerId: number): Replica[] {
+  return [...view.shards.idsOf(ownerId)]
+    .sort((a, b) => a - b)
+    .flatMap((id) => replicasOf(view, id))
+    .filter(({ report }) => report.shard?.ownerId === ownerId);
+}
+
+/** The container that a replica or a shard has blocks of. */
+export const ownerIdOf = ({ shard, containerId }: ReplicaReport): number =>
+  shard?.ownerId ?? containerId;
+
+/** Whether it has shards, or is planned to have some. */
+export const hasShards = (view: ClusterView, row: ContainerRow): boolean =>
+  view.shards.has(row.id) || row.layout !== undefined;
+
 /**
  * The holders of a container that is at rest (see `reviews.ts`), and otherwise undefined. A full
  * review would find such a container healthy, and would give no node any work.
  */
 export function holdersAtRest(view: ClusterView, { row }: ContainerState): NodeState[] | undefined {
   if (row.state !== 'closed' || row.droppedDeletion !== row.lastDeletion) return undefined;
-  if (view.moves.has(row.id)) return undefined;
+  if (view.moves.has(row.id) || hasShards(view, row)) return undefined;
   const holders = view.index.holdersIfEqual(row.id, row.lastDeletion);
   if (holders?.length !== view.replicas || view.copies.targetsOf(row.id).length > 0) {
     return undefined;
@@ -93,7 +111,9 @@ export function classifyReplicas(view: ClusterView, container: ContainerState): 
   const replicating = view.copies.targetsOf(row.id).filter(({ liveness }) => liveness !== 'dead');
   const { unreported } = view.census;
   const writing = writersOf(view, container);
-  return { view, container, row, all, live, latest, intact, writing, replicating, unreported };
+  const shards = shardsOf(view, row.id);
+  const classes = { all, live, shards, latest, intact, writing, replicating, unreported };
+  return { view, container, row, ...classes };
 }
 
 function writersOf(view: ClusterView, { row, sinceMs }: ContainerState): NodeState[] {

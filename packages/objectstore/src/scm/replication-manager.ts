@@ -2,6 +2,14 @@ import { assertRule } from '../model/rules.js';
 import type { ContainerHistory, DatanodeCommand } from '../rpc/scm-api.js';
 import { isOver } from './balancer.js';
 import type { Cluster } from './cluster.js';
+import {
+  advanceCoded,
+  buildCommand,
+  type CodingNeeds,
+  codingNeeds,
+} from './coding/coded-review.js';
+import { isUnconverted } from './coding/converter.js';
+import { forgetShards, reconsider } from './coding/form-changes.js';
 import { forgetDeletions, readDeletions, settleDeletions, skipDeletions } from './deletion-log.js';
 import {
   chooseFinalization,
@@ -18,7 +26,14 @@ import {
   chooseTargets,
   conditionOf,
 } from './repair.js';
-import { type ContainerReplicas, classifyReplicas, holdersAtRest, replicasOf } from './replicas.js';
+import {
+  type ContainerReplicas,
+  classifyReplicas,
+  hasShards,
+  holdersAtRest,
+  replicasOf,
+  shardsOf,
+} from './replicas.js';
 import { type ContainerRow, keptAfterOf } from './rows.js';
 import {
   type ContainerState,
@@ -44,6 +59,7 @@ interface Needs {
   readonly commands: ReadonlyMap<NodeState, DatanodeCommand>;
   readonly backlog: ReadonlyMap<NodeState, number>;
   readonly targets: readonly NodeState[];
+  readonly coding?: Omit<CodingNeeds, 'forms'> & Partial<Pick<CodingNeeds, 'forms'>>;
 }
 
 const NO_NEEDS: Needs = {
@@ -103,7 +119,8 @@ export class ReplicationManager {
     for (const containerId of firstOf(node.work, MAX_CONTAINERS)) {
       if (blocksLeft <= 0) break;
       node.work.delete(containerId);
-      const { replicaSet, commands: wanted, backlog } = this.#review(containerId);
+      const { replicaSet, commands: wanted, backlog, coding } = this.#review(containerId);
+      if (coding !== undefined) blocksLeft -= this.#addCodingCommands(node, coding, commands);
       const command = wanted.get(node);
       const applied = backlog.get(node);
       if (command !== undefined) commands.push(command);
@@ -121,6 +138,29 @@ export class ReplicationManager {
     return commands;
   }
 
+  /** Returns the number of blocks that they delete. */
+  #addCodingCommands(
+    node: NodeState,
+    { forms, commands: wanted, backlog }: NonNullable<Needs['coding']>,
+    commands: DatanodeCommand[],
+  ): number {
+    const cluster = this.#cluster;
+    const own = wanted.flatMap(([target, command]) => (target === node ? [command] : []));
+    // A write proves that this member still leads, before anything is retired.
+    if (own.some(({ kind }) => kind === 'retireContainer')) cluster.update({});
+    commands.push(...own);
+    let blocks = 0;
+    for (const { report } of backlog.filter((one) => one.node === node)) {
+      const { containerId, deletionSequence } = report;
+      const deletions = forms
+        ? readDeletions(cluster, forms.row, deletionSequence, MAX_DELETED_BLOCKS)
+        : [];
+      for (const { localIds } of deletions) blocks += localIds.length + 1;
+      if (deletions.length > 0) commands.push({ kind: 'deleteBlocks', containerId, deletions });
+    }
+    return blocks;
+  }
+
   #replicationsFor(node: NodeState): DatanodeCommand[] {
     const commands: DatanodeCommand[] = [];
     const { copies } = this.#cluster;
@@ -129,7 +169,15 @@ export class ReplicationManager {
       for (const containerId of firstOf(queue, MAX_CONTAINERS)) {
         if (reviews++ >= MAX_CONTAINERS || !copies.mayStart(node, urgency)) return commands;
         queue.delete(containerId);
-        const { replicaSet, targets } = this.#review(containerId);
+        const { replicaSet, targets, coding } = this.#review(containerId);
+        const build = coding?.builds.find((one) => one.node === node && one.urgency <= urgency);
+        if (build !== undefined && coding?.forms !== undefined) {
+          copies.set(node, build.id, 0);
+          this.#cluster.options.count('syncsStarted', 1);
+          commands.push(buildCommand(coding.forms, build));
+          this.#cluster.reviews.changed.add(containerId);
+          continue;
+        }
         if (replicaSet === undefined || !targets.includes(node)) continue;
         if (urgencyOf(replicaSet) > urgency) continue;
         queue.delete(containerId);
@@ -147,26 +195,37 @@ export class ReplicationManager {
     return commands;
   }
 
-  #review(containerId: number): Needs {
+  /** `id` may be that of a shard. */
+  #review(id: number): Needs {
     const cluster = this.#cluster;
     const { changed, unsettled } = cluster.reviews;
+    const containerId = cluster.shards.ownerOf(id) ?? id;
+    changed.delete(id);
     changed.delete(containerId);
     cluster.options.count('reviews', 1);
     const container = cluster.containers.get(containerId);
+    if (container !== undefined && hasShards(cluster, container.row))
+      reconsider(cluster, container);
+    if (container !== undefined && isUnconverted(cluster, container))
+      cluster.unconverted.add(containerId);
+    else cluster.unconverted.delete(containerId);
     const holders = container && holdersAtRest(cluster, container);
     if (container !== undefined && holders !== undefined) {
       if (unsettled.delete(containerId)) cluster.containers.offer(container);
       container.toKeep = undefined;
+      container.coding = undefined;
       cluster.setHealth(container, { health: 'healthy', holders, isCorrupt: false });
       return NO_NEEDS;
     }
     if (container !== undefined) unsettled.set(containerId, container);
-    const replicaSet = container === undefined ? undefined : this.#advance(container);
     const wanted =
-      container === undefined || replicaSet === undefined
-        ? this.#needsOfUnlisted(containerId)
-        : this.#needsOf(container, replicaSet);
+      (container && this.#needsOfAllForms(container)) ?? this.#needsOfUnlisted(containerId);
     const needs = cluster.row.isFrozen ? withoutDeletions(wanted) : wanted;
+    const { replicaSet, coding } = needs;
+    for (const [node] of coding?.commands ?? []) node.work.add(containerId);
+    for (const { node } of coding?.backlog ?? []) node.work.add(containerId);
+    for (const { node, urgency } of coding?.builds ?? [])
+      cluster.copies.enqueue(node, containerId, urgency);
     for (const node of [...needs.commands.keys(), ...needs.backlog.keys()]) {
       node.work.add(containerId);
     }
@@ -175,6 +234,26 @@ export class ReplicationManager {
         cluster.copies.enqueue(node, containerId, urgencyOf(replicaSet));
     }
     return needs;
+  }
+
+  /** Undefined if it was deleted. */
+  #needsOfAllForms(container: ContainerState): Needs | undefined {
+    const cluster = this.#cluster;
+    const { id, layout } = container.row;
+    let needs = NO_NEEDS;
+    if (layout === undefined) {
+      const replicaSet = this.#advance(container);
+      if (replicaSet === undefined) return undefined;
+      needs = this.#needsOf(container, replicaSet);
+      if (!hasShards(cluster, container.row)) return needs;
+    } else {
+      container.toKeep = undefined;
+      if (!advanceCoded(cluster, container)) return undefined;
+    }
+    const coding = codingNeeds(cluster, container);
+    if (coding.isWaiting) this.#waiting.add(id);
+    if (coding.isAtRest && layout !== undefined) cluster.reviews.unsettled.delete(id);
+    return { ...needs, coding };
   }
 
   /** Makes the changes that are due in the container's row. Undefined if it was deleted. */
@@ -186,7 +265,8 @@ export class ReplicationManager {
       cluster.updateContainer(container, { state });
       replicaSet = classifyReplicas(cluster, container);
     }
-    const applied = Math.max(0, ...replicaSet.all.map(({ report }) => report.deletionSequence));
+    const holders = [...replicaSet.all, ...replicaSet.shards];
+    const applied = Math.max(0, ...holders.map(({ report }) => report.deletionSequence));
     skipDeletions(cluster, container, applied);
     if (replicaSet.row !== container.row) replicaSet = classifyReplicas(cluster, container);
     const isUnused = isEmpty(replicaSet);
@@ -289,14 +369,31 @@ export class ReplicationManager {
       if (!isDeletable(tombstone, report)) continue;
       commands.set(node, { kind: 'deleteContainer', containerId, ...origin });
     }
-    return { replicaSet: undefined, commands, backlog: new Map(), targets: [] };
+    forgetShards(this.#cluster, containerId);
+    const doomed = shardsOf(this.#cluster, containerId).filter(({ report }) =>
+      isDeletable(tombstone, report),
+    );
+    const coding = {
+      ...{ backlog: [], builds: [], isWaiting: false, isAtRest: false },
+      commands: doomed.map(
+        ({ node, report }) =>
+          [node, { kind: 'deleteContainer', containerId: report.containerId, ...origin }] as const,
+      ),
+    };
+    return { replicaSet: undefined, commands, backlog: new Map(), targets: [], coding };
   }
 }
 
 /** A frozen store deletes nothing (spec: O-28). */
 function withoutDeletions(needs: Needs): Needs {
-  const commands = [...needs.commands].filter(([, { kind }]) => kind !== 'deleteContainer');
-  return { ...needs, commands: new Map(commands), backlog: new Map() };
+  const isHarmless = ([, { kind }]: readonly [NodeState, DatanodeCommand]): boolean =>
+    kind !== 'deleteContainer' && kind !== 'retireContainer';
+  const commands = new Map([...needs.commands].filter(isHarmless));
+  const { coding } = needs;
+  const rest = coding && {
+    coding: { ...coding, commands: coding.commands.filter(isHarmless), backlog: [] },
+  };
+  return { ...needs, commands, backlog: new Map(), ...rest };
 }
 
 function historyOf(row: ContainerRow): ContainerHistory {

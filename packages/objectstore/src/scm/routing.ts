@@ -1,10 +1,13 @@
 /** Tells clients where to write and where to read. Pure. */
 import type { ContainerLocation, Exclusions, Pipeline } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
+import type { Redundancy } from '../model/redundancy.js';
+import { closedAmong, locateLayouts, suffices } from './coding/forms.js';
 import { openContainersOf } from './pipelines.js';
 import { defectOf, eligibleNodes, isClusterFull, isWritable } from './placement.js';
-import { rankForReading } from './repair.js';
-import { preferring, replicasOf } from './replicas.js';
+import { rankForReading, sortForReading } from './repair.js';
+import { preferring, type Replica, replicasOf, shardsOf } from './replicas.js';
+import type { ContainerRow } from './rows.js';
 import {
   type ClusterView,
   isHealthy,
@@ -33,10 +36,14 @@ export function describePipeline(view: ClusterView, pipeline: PipelineState): Pi
 }
 
 /** Excluded pipelines and nodes are avoided only while there are others. */
-export function chooseWritable(view: ClusterView, exclude: Exclusions): WritableContainer[] {
+export function chooseWritable(
+  view: ClusterView,
+  exclude: Exclusions,
+  policy?: Redundancy,
+): WritableContainer[] {
   const { containerIds = [], pipelineIds = [], nodeIds = [] } = exclude;
   const offered = (pipeline: PipelineState): number[] =>
-    openContainersOf(view, pipeline).filter((id) => !containerIds.includes(id));
+    openContainersOf(view, pipeline, policy).filter((id) => !containerIds.includes(id));
   let pipelines: readonly PipelineState[] = [...view.pipelines.values()].filter(
     (pipeline) => isWritable(view, pipeline) && offered(pipeline).length > 0,
   );
@@ -63,6 +70,9 @@ export function chooseWritable(view: ClusterView, exclude: Exclusions): Writable
 
 /** Why there is no container to write to. */
 export function notWritable(view: ClusterView): StoreError {
+  if (isClusterFull(view) && view.reservedBytes > 0) {
+    return new StoreError('Unavailable', 'uploads wait while a conversion frees space');
+  }
   if (isClusterFull(view)) {
     const next = 'Delete objects, free disk space, or add nodes';
     return new StoreError('ClusterFull', `too few datanodes have free space. ${next}`);
@@ -76,21 +86,31 @@ export function notWritable(view: ClusterView): StoreError {
   return new StoreError('Unavailable', why);
 }
 
+function isLocated(row: ContainerRow, replicas: Replica[], shards: Replica[]): boolean {
+  return row.layout ? suffices(shards, row.layout) : closedAmong(replicas).length > 0;
+}
+
 export function locate(view: ClusterView, containerId: number): ContainerLocation {
   const row = view.containers.get(containerId)?.row;
   const replicas = replicasOf(view, containerId);
   const pipeline = row === undefined ? undefined : view.pipelines.get(row.pipelineId);
-  let nodes = rankForReading(replicas);
+  const shards = shardsOf(view, containerId);
+  // Where shards are the present form, a leftover replica is not worth a timeout.
+  let nodes = rankForReading(row?.layout ? replicas.filter(({ node }) => isLive(node)) : replicas);
   if (pipeline !== undefined && row?.state !== 'closed') {
     // Members may have blocks that they have not reported yet, and the leader has them first.
     const leader = leaderOf(view, pipeline);
     const order = (node: NodeState): number => (node === leader ? 0 : isLive(node) ? 1 : 2);
     const members = membersOf(view, pipeline).sort((a, b) => order(a) - order(b));
     nodes = [...new Set([...members, ...nodes])];
-  } else if (row !== undefined && !replicas.some(({ report }) => report.state === 'closed')) {
+  } else if (row !== undefined && !isLocated(row, replicas, shards)) {
     if (view.census.unreported.some(isHealthy)) {
       throw new StoreError('Unavailable', 'the SCM is waiting for the reports of datanodes');
     }
   }
-  return { containerId, replicas: nodes.map(refOf) };
+  if (shards.length === 0) return { containerId, replicas: nodes.map(refOf) };
+  const holders = sortForReading(preferring(shards, ({ node }) => node.liveness !== 'dead'));
+  const coded = { wholeCount: nodes.length, layouts: locateLayouts(holders, row?.layout) };
+  const all = new Set([...nodes, ...holders.map(({ node }) => node)]);
+  return { containerId, replicas: [...all].map(refOf), coded };
 }

@@ -8,6 +8,8 @@ import { numberKey } from '../db/keys.js';
 import { type Reader, type Table, table } from '../db/types.js';
 import type { NodeRef } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
+import type { Layout } from '../model/pieces.js';
+import type { Redundancy } from '../model/redundancy.js';
 import type { NodeStatus, PipelineStatus } from '../rpc/scm-api.js';
 import type { Empty } from '../rpc/service.js';
 
@@ -17,6 +19,8 @@ export interface ClusterRow {
   readonly nextLocalId: number;
   /** No datanode is told to delete anything. */
   readonly isFrozen?: true | undefined;
+  /** Absent until one is set, which means `replicas`. */
+  readonly policy?: Redundancy | undefined;
 }
 
 export interface NodeRow extends NodeRef {
@@ -72,6 +76,12 @@ export interface ContainerRow {
   readonly forced?: ForcedClose;
   /** See `audits.ts`. */
   readonly needsAudit?: true | undefined;
+  /** That of the buckets for which it was opened. Without one, it follows the cluster's. */
+  readonly policy?: Redundancy | undefined;
+  /** Its present form, unless that is replicas; see `coding/forms.ts`. */
+  readonly layout?: Layout | undefined;
+  /** The form that it is being converted to. */
+  readonly plan?: Layout | 'replicas' | undefined;
 }
 
 export const keptAfterOf = (row: ContainerRow): number => row.keptAfter ?? row.droppedDeletion;

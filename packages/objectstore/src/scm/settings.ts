@@ -37,6 +37,14 @@ export interface ScmSettings {
   readonly balanceThresholdPercent: number;
   /** The average rate at which the balancer moves data to or from one node. */
   readonly balanceBytesPerSecond: number;
+  /** The containers that are converted to another redundancy policy at a time. */
+  readonly conversionsInAll?: number;
+  /** An open container that is to be coded is closed when it has not grown for this long. */
+  readonly idleCloseMs?: number;
+  /** It must hold this much for that. */
+  readonly idleCloseBytes?: number;
+  /** With a single replica, it is closed this long after its first block, whatever its size. */
+  readonly unprotectedCloseMs?: number;
   /** How often the members compare their state. Give all members the same value. */
   readonly digestIntervalMs?: number;
 }
@@ -58,6 +66,10 @@ export const DEFAULT_SCM_SETTINGS: ScmSettings = {
   trimDelayMs: 10_000,
   balanceThresholdPercent: 10,
   balanceBytesPerSecond: 32 * MIB,
+  conversionsInAll: 8,
+  idleCloseMs: 60 * 60_000,
+  idleCloseBytes: 64 * MIB,
+  unprotectedCloseMs: 30_000,
   digestIntervalMs: 60 * 60_000,
 };
 
@@ -70,7 +82,7 @@ export function resolveSettings(given: Partial<ScmSettings> = {}): ScmSettings {
   }
   // A shorter timeout shortens the defaults of those that must come before it.
   const { deadAfterMs } = merged;
-  const before = (name: Exclude<keyof ScmSettings, 'digestIntervalMs'>, limit: number): number =>
+  const before = (name: `${'stale' | 'silent'}AfterMs` | 'heartbeatMs', limit: number): number =>
     given[name] ?? Math.min(merged[name], Math.ceil(limit));
   const staleAfterMs = before('staleAfterMs', deadAfterMs / 2);
   const silentAfterMs = before('silentAfterMs', staleAfterMs);

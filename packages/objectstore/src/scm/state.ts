@@ -1,8 +1,11 @@
 /** The leader's picture of the cluster: the stored rows, and what heartbeats have told it. */
 import type { Usage } from '../model/balance.js';
 import type { NodeRef } from '../model/blocks.js';
+import type { Redundancy } from '../model/redundancy.js';
+import type { Tolerance } from '../rpc/coding-api.js';
 import type { ContainerStatus, DiskReport, PipelineReport, ReportPage } from '../rpc/scm-api.js';
 import type { Census } from './census.js';
+import type { ShardIndex } from './coding/shard-index.js';
 import type { ContainerTable } from './container-table.js';
 import type { NodeReplicas, ReplicaIndex } from './replica-index.js';
 import type { ContainerRow, NodeRow, PipelineRow } from './rows.js';
@@ -47,6 +50,7 @@ export interface NodeState {
   lastPage: ReportPage | undefined;
   /** See `Heartbeat.level`. */
   level: number;
+  knowsShards: boolean;
   /** Since its start, it was seen to have the data that it should hold. */
   hasCaughtUp: boolean;
   /** The bytes copied so far, by container. It changes through `Copies`. */
@@ -84,6 +88,35 @@ export interface Move {
   readonly sinceMs: number;
 }
 
+export interface CodedCondition {
+  /** -1 if it cannot be read now, and infinite if it has no block. */
+  readonly survives: Tolerance;
+  /** Those without which it could not be read. */
+  readonly neededNodes: readonly NodeState[];
+  readonly neededZones: readonly string[];
+  /** The nodes that build one of its shards, or should repair one. */
+  readonly builders: readonly NodeState[];
+  readonly wholeBytes: number;
+  readonly storedBytes: number;
+}
+
+/** What the leader remembers of a container that has shards. */
+export interface CodingState {
+  /** Present if its present form is shards. */
+  condition?: CodedCondition | undefined;
+  /** The holders that stay when the others are retired, and since when they have been intact. */
+  kept?: { readonly name: string; readonly sinceMs: number } | undefined;
+  /** Of a container that this leader has opened: the shards that are not reported yet. */
+  unopened?: Map<number, NodeState>;
+  /** What its shards held when they last gave a reason for an audit. */
+  auditedStamp?: number;
+}
+
+export function codingOf(container: ContainerState): CodingState {
+  container.coding ??= {};
+  return container.coding;
+}
+
 export interface ContainerState {
   row: ContainerRow;
   /** When it entered its state, as far as this leader knows. */
@@ -96,6 +129,7 @@ export interface ContainerState {
   /** The zone of all its holders, if they share one. */
   soleZone: string | undefined;
   toKeep: ReplicasToKeep | undefined;
+  coding: CodingState | undefined;
   /** Changes with each reason for an audit. */
   auditId: number;
   audit: { readonly lostBlocks: number; readonly atMs: number } | undefined;
@@ -107,6 +141,10 @@ export interface ClusterView {
   /** The time since this leadership began, without pauses of this process. */
   readonly nowMs: number;
   readonly replicas: number;
+  readonly policy: Redundancy | undefined;
+  /** The space that uploads leave on each node for the conversions that are about to run. */
+  readonly reservedBytes: number;
+  readonly shards: Pick<ShardIndex, 'has' | 'idsOf' | 'ownerOf'>;
   readonly nodes: ReadonlyMap<string, Readonly<NodeState>>;
   readonly pipelines: ReadonlyMap<string, Readonly<PipelineState>>;
   readonly containers: Pick<ContainerTable, 'size' | 'get' | 'has' | 'ids' | 'values'>;
@@ -147,6 +185,7 @@ export function newNode(
     unconfirmedForeign: new Set(),
     lastPage: undefined,
     level: 1,
+    knowsShards: false,
     hasCaughtUp: false,
     replications: new Map(),
     replicationFailures: new Map(),
@@ -178,7 +217,7 @@ export const isInService = (node: NodeState): boolean => node.row.service === 'i
 export const isPaused = (node: NodeState): boolean => node.row.maintenance !== undefined;
 
 export const isFull = (view: ClusterView, node: NodeState): boolean =>
-  node.hasReported && node.freeBytes < view.settings.minFreeBytes;
+  node.hasReported && node.freeBytes < view.settings.minFreeBytes + view.reservedBytes;
 
 /** The members that have not been removed from the cluster. */
 export function membersOf(view: ClusterView, pipeline: PipelineState): NodeState[] {

@@ -2,10 +2,13 @@
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/scm-api.js';
 import { isMissed, outstanding } from './audits.js';
 import type { Cluster } from './cluster.js';
+import { codedConditions, describeCoding, redundancyStatusOf } from './coding/coding-status.js';
+import { formsOf, wholeBytesOf } from './coding/forms.js';
+import { shardBytesOf } from './coding/shard-placement.js';
 import { findingsOf, pendingAudits } from './findings.js';
 import { openContainersOf } from './pipelines.js';
 import { conditionOf } from './repair.js';
-import { classifyReplicas } from './replicas.js';
+import { classifyReplicas, type Replica } from './replicas.js';
 import { describePipeline } from './routing.js';
 import {
   type ClusterView,
@@ -22,8 +25,15 @@ export function healthOfNode(node: NodeState): NodeStatus['health'] {
   return node.hasReported && isHealthy(node) ? 'healthy' : 'stale';
 }
 
-function sizeOf(view: ClusterView, containerId: number): number {
-  return Math.max(0, ...view.index.of(containerId).map(({ report }) => report.usedBytes));
+/** Of a replica or a shard, once it is whole. */
+function sizeOf(view: ClusterView, id: number): number {
+  const row = view.containers.get(view.shards.ownerOf(id) ?? id)?.row;
+  if (row === undefined) return 0;
+  const layout = [row.plan, row.layout].find((one) => typeof one === 'object' && id >= one.firstId);
+  const forms = formsOf(view, row);
+  return typeof layout === 'object' && id !== row.id
+    ? shardBytesOf(forms, layout)
+    : wholeBytesOf(forms);
 }
 
 /** Puts `host9` before `host10`. */
@@ -38,7 +48,8 @@ export function statusOf(cluster: Cluster): StorageStatus {
   }));
   const { underReplicated, overReplicated } = cluster.totals;
   const { missing, pendingDeletions } = outstanding(cluster);
-  const open = pipelines.reduce((sum, { openContainers }) => sum + openContainers, 0);
+  const open = pipelines.reduce((sum, one) => sum + one.openContainers, cluster.openCoded.size);
+  const isReviewed = !cluster.reviews.isAllDue && !cluster.reviews.isSweeping;
   const findings = findingsOf(cluster, nodes);
   return {
     replicas: cluster.replicas,
@@ -48,7 +59,8 @@ export function statusOf(cluster: Cluster): StorageStatus {
       ...{ total: cluster.containers.size, open, underReplicated, overReplicated, missing },
       misplaced: cluster.misplaced.size,
     },
-    ...(!cluster.reviews.isAllDue && !cluster.reviews.isSweeping && redundancyOf(cluster)),
+    ...(isReviewed && redundancyOf(cluster)),
+    redundancy: redundancyStatusOf(cluster, isReviewed ? fewestOfReplicated(cluster) : undefined),
     repairs: nodes.filter(isHealthy).flatMap((node) =>
       [...node.replications].map(([containerId, copiedBytes]) => ({
         containerId,
@@ -66,15 +78,28 @@ export function statusOf(cluster: Cluster): StorageStatus {
   };
 }
 
+function fewestOfReplicated(cluster: Cluster): number {
+  let fewest = [...cluster.suspects].some(isMissed) ? 0 : cluster.replicas;
+  for (const { row, holders } of cluster.lacking) {
+    if (row.layout === undefined) fewest = Math.min(fewest, holders.length);
+  }
+  return fewest;
+}
+
+/** A coded container counts as the number of replicas that would survive as many nodes. */
 function redundancyOf(cluster: Cluster): Pick<StorageStatus, 'fewestReplicas' | 'zones'> {
-  let fewestReplicas = [...cluster.suspects].some(isMissed) ? 0 : cluster.replicas;
-  for (const { holders } of cluster.lacking) {
-    fewestReplicas = Math.min(fewestReplicas, holders.length);
+  let fewestReplicas = fewestOfReplicated(cluster);
+  const confined = new Map(cluster.confined);
+  if (cluster.coded.size > 0) {
+    fewestReplicas = (redundancyStatusOf(cluster, fewestReplicas).survives?.nodes ?? -1) + 1;
+  }
+  for (const { neededZones } of codedConditions(cluster)) {
+    for (const zone of neededZones) confined.set(zone, (confined.get(zone) ?? 0) + 1);
   }
   const names = new Set([...cluster.nodes.values()].flatMap(({ row }) => row.zone ?? []));
   const zones = [...names]
     .sort()
-    .map((name) => ({ name, soleContainers: cluster.confined.get(name) ?? 0 }));
+    .map((name) => ({ name, soleContainers: confined.get(name) ?? 0 }));
   return { fewestReplicas, zones };
 }
 
@@ -106,16 +131,20 @@ export function listContainers(
     if (items.length === args.limit) return { items, isTruncated: true };
     const { id: containerId, state, pipelineId, pendingBlocks } = container.row;
     const replicaSet = classifyReplicas(cluster, container);
+    const { all, shards } = replicaSet;
+    const coding = describeCoding(container.row);
+    const describe = ({ node, report }: Replica) =>
+      Object.assign({ node: refOf(node), isAlive: healthOfNode(node) === 'healthy' }, report);
     items.push({
       containerId,
       state,
-      ...(state === 'closed' ? {} : { pipelineId }),
-      usedBytes: Math.max(0, ...replicaSet.all.map(({ report }) => report.usedBytes)),
-      health: conditionOf(replicaSet).health,
+      ...(state === 'closed' || coding?.layout ? {} : { pipelineId }),
+      usedBytes: wholeBytesOf({ all: [...all, ...shards] }),
+      health: coding?.layout ? container.health : conditionOf(replicaSet).health,
       pendingDeletions: pendingBlocks,
-      replicas: replicaSet.all.map(({ node, report }) =>
-        Object.assign({ node: refOf(node), isAlive: healthOfNode(node) === 'healthy' }, report),
-      ),
+      replicas: all.map(describe),
+      ...(coding && { coding }),
+      ...(shards.length > 0 && { shards: shards.map(describe) }),
     });
   }
   return { items, isTruncated: false };

@@ -17,6 +17,7 @@ import { PIECE_BYTES, piecesOf, readPiece } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import { readChunkAt } from '../storage/open-block.js';
 import { RECORD_HEADER_BYTES } from '../storage/packs.js';
+import { MANIFEST } from '../storage/rows.js';
 import type { Disk } from './disk.js';
 import { readDiskIdentity } from './disk-identity.js';
 import { isDoubtful, OWN_FILE, setAside } from './set-aside.js';
@@ -94,7 +95,7 @@ async function copyFiles(environment: Environment, order: MoveOrder, folder: str
   const { container, target, throttle } = order;
   const buffer = Buffer.allocUnsafe(PIECE_BYTES);
   for (const { name } of await fs.list(container.directory)) {
-    if (!OWN_FILE.test(name)) {
+    if (!OWN_FILE.test(name) && name !== MANIFEST) {
       if (isDoubtful(container, name)) await setAside(environment, container, name);
       continue;
     }

@@ -68,7 +68,7 @@ export class DiskBalancer {
   }
 
   #next(): MoveOrder | undefined {
-    const { disks, containers, unexpected } = this.#store;
+    const { disks, containers } = this.#store;
     const { balanceThresholdPercent: threshold, packBytes } = this.#environment.settings;
     if (disks.working.length < 2 || !this.#isAllowed()) return undefined;
     const rankOf = (disk: Disk): number => (disk.isEmptying ? 2 : shareOf(usageOf(disk)));
@@ -82,17 +82,36 @@ export class DiskBalancer {
       const targets = (named.length > 0 ? named : usable).filter((one) => fits(one, 0));
       for (const container of targets.length > 0 ? containers.values() : []) {
         if (container.disk !== source || !isMovable(container)) continue;
-        const { id, row } = container;
+        const { row } = container;
         if (this.#failures.has(container) || (row.usedBytes === 0 && !source.isEmptying)) continue;
         const target = targets.find(
-          (one) => fits(one, row.usedBytes) && !unexpected.has(`${one.containersDirectory}/${id}`),
+          (one) => fits(one, row.usedBytes) && this.#takes(one, container) !== 'crowds',
         );
-        if (target === undefined) continue;
-        const isAllowed = (): boolean => this.#isAllowed() && !target.isEmptying;
-        const throttle = source.isEmptying ? this.#emptying : this.#evening;
-        return { container, target, throttle, isAllowed };
+        if (target !== undefined) return this.#orderOf(container, target);
       }
     }
+    // Shards of one layout share a disk if the node had too few when they were made.
+    for (const container of containers.values()) {
+      const { shard, usedBytes } = container.row;
+      if (shard === undefined || !isMovable(container) || this.#failures.has(container)) continue;
+      const target = usable.find(
+        (one) =>
+          one.freeBytes >= usedBytes + packBytes && this.#takes(one, container) === 'spreads',
+      );
+      if (target !== undefined) return this.#orderOf(container, target);
+    }
     return undefined;
+  }
+
+  #takes(target: Disk, container: Container): 'spreads' | 'allowed' | 'crowds' {
+    const { unexpected, shards } = this.#store;
+    const isTaken = unexpected.has(`${target.containersDirectory}/${container.id}`);
+    return isTaken ? 'crowds' : shards.judgeMove(container, target);
+  }
+
+  #orderOf(container: Container, target: Disk): MoveOrder {
+    const isAllowed = (): boolean => this.#isAllowed() && !target.isEmptying;
+    const throttle = container.disk?.isEmptying === true ? this.#emptying : this.#evening;
+    return { container, target, throttle, isAllowed };
   }
 }

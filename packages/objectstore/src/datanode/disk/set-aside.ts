@@ -5,6 +5,7 @@
 
 import { codeOf, type Environment, makeDirectory } from '../environment.js';
 import type { Container } from '../storage/container.js';
+import { MANIFEST } from '../storage/rows.js';
 import type { Disk } from './disk.js';
 
 export const setAsideDirectoryOf = (disk: Disk): string => `${disk.path}/set-aside`;
@@ -13,6 +14,7 @@ export const OWN_FILE = /^\d+\.(block|pack)$/;
 
 /** Whether a file of a container may hold bytes that no committed deletion has named. */
 export function isDoubtful(container: Container, name: string): boolean {
+  if (name === MANIFEST || name === `${MANIFEST}.new`) return false;
   if (!OWN_FILE.test(name)) return !/^\d+\.block\.new$/.test(name);
   const { preservedPacks } = container.row;
   const number = Number.parseInt(name, 10);

@@ -1,12 +1,19 @@
 import type { Runtime } from 'kontiki';
 import { StoreError } from '../../model/errors.js';
-import type { DatanodeRequest, DatanodeResponse } from '../../proto/datanode-types.js';
+import {
+  Command,
+  type DatanodeRequest,
+  type DatanodeResponse,
+} from '../../proto/datanode-types.js';
 import { type ReadSource, refusalOf } from '../../rpc/datanode/read-connections.js';
 import { Watchdog } from '../../rpc/datanode/watchdog.js';
 import { unlessAborted } from '../../rpc/time.js';
 import type { Environment } from '../environment.js';
 import { failureOf } from './read-requests.js';
 import type { ReadServiceDependencies } from './read-service.js';
+
+/** The write of a piece waits for two fsyncs, behind those of other writes. */
+const WRITE_PATIENCE = 3;
 
 /**
  * The read service for a client in the datanode's own process. It fails as a connection would, so
@@ -33,7 +40,9 @@ export class LocalReads implements ReadSource {
   }
 
   async call(request: DatanodeRequest, signal: AbortSignal | undefined): Promise<DatanodeResponse> {
-    const read = this.#watch(() => this.#deps.requests.answer(request));
+    const timeoutMs =
+      this.#timeoutMs * (request.command === Command.WriteChunk ? WRITE_PATIENCE : 1);
+    const read = this.#watch(() => this.#deps.requests.answer(request, true), timeoutMs);
     return this.#counted(await unlessAborted(read, signal));
   }
 
@@ -43,7 +52,8 @@ export class LocalReads implements ReadSource {
     signal: AbortSignal | undefined,
   ): AsyncGenerator<DatanodeResponse, void> {
     const pieces = this.#deps.requests.pieces(request);
-    const readNext = () => this.#watch(() => this.#deps.largeReads.run(() => pieces.next()));
+    const readNext = () =>
+      this.#watch(() => this.#deps.largeReads.run(request, () => pieces.next()));
     for (let next = readNext(); ; ) {
       const { done, value } = await unlessAborted(next, signal);
       if (done === true) return;
@@ -59,11 +69,11 @@ export class LocalReads implements ReadSource {
     return response;
   }
 
-  #watch<Result>(read: () => Promise<Result>): Promise<Result> {
+  #watch<Result>(read: () => Promise<Result>, timeoutMs = this.#timeoutMs): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#signal.aborted) throw this.#unavailable('it is closed');
-      const watchdog = new Watchdog(this.#runtime, this.#timeoutMs, () =>
-        reject(this.#unavailable(`no bytes within ${this.#timeoutMs} ms`)),
+      const watchdog = new Watchdog(this.#runtime, timeoutMs, () =>
+        reject(this.#unavailable(`no bytes within ${timeoutMs} ms`)),
       );
       watchdog.begin();
       read().then(

@@ -12,6 +12,8 @@ import {
   Result,
 } from '../../proto/datanode-types.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
+import type { DecodedReads } from '../coding/decoded-reads.js';
+import type { ShardWrites } from '../coding/shard-writes.js';
 import type { Environment } from '../environment.js';
 import {
   findCommitted,
@@ -38,9 +40,25 @@ const RESULTS: Partial<Record<Reason, number>> = {
   NotSupported: Result.UNSUPPORTED_REQUEST,
   NoSuchBlock: Result.NO_SUCH_BLOCK,
   Corrupt: Result.CHECKSUM_MISMATCH,
+  ContainerClosed: Result.CONTAINER_NOT_OPEN,
 };
 
+/** A block, and the way to its verified bytes. */
+export interface ReadableBlock {
+  readonly block: Block;
+  read(piece: Chunk): Promise<Uint8Array>;
+}
+
+export interface CodingRequests {
+  readonly decoded: Pick<DecodedReads, 'find'>;
+  readonly writes: Pick<ShardWrites, 'write'>;
+}
+
 export function failureOf(error: unknown): DatanodeResponse {
+  if (isStoreError(error) && error.details['wholeLength'] !== undefined) {
+    const wholeLength = Number(error.details['wholeLength']);
+    return { result: Result.OTHER_BLOCK_LENGTH, message: error.message, wholeLength };
+  }
   const known = isStoreError(error)
     ? (error.details['result'] ?? RESULTS[error.reason])
     : undefined;
@@ -51,24 +69,36 @@ export function failureOf(error: unknown): DatanodeResponse {
 export class ReadRequests {
   readonly #environment: Environment;
   readonly #store: Store;
+  readonly #coding: CodingRequests;
 
-  constructor(environment: Environment, store: Store) {
+  constructor(environment: Environment, store: Store, coding: CodingRequests) {
+    this.#coding = coding;
     this.#environment = environment;
     this.#store = store;
   }
 
-  /** Any request but ReadBlock. */
-  async answer(request: DatanodeRequest): Promise<DatanodeResponse> {
+  /** Any request but ReadBlock. The checksums of a writer in this process need no check. */
+  async answer(request: DatanodeRequest, isLocal = false): Promise<DatanodeResponse> {
     switch (request.command) {
       case Command.GetBlock:
-        return { result: Result.SUCCESS, block: this.#block(this.#container(request), request) };
+        return { result: Result.SUCCESS, block: (await this.#find(request)).block };
       case Command.GetSmallFile:
         return this.#smallFile(request);
       case Command.ReadChunk:
         return this.#chunk(request);
       case Command.ListBlock:
         return this.#list(request);
+      case Command.ListContainer: {
+        const shards = this.#store.shards.of(request.containerId);
+        const described = shards.flatMap(({ id, row }) => (row.shard ? { id, ...row.shard } : []));
+        return { result: Result.SUCCESS, shards: described };
+      }
       default: {
+        const isPiece = request.data !== undefined || request.whole !== undefined;
+        if (request.command === Command.WriteChunk && isPiece) {
+          await this.#coding.writes.write(request, isLocal);
+          return { result: Result.SUCCESS };
+        }
         const name = commandName(request.command);
         throw new StoreError('NotSupported', `the command ${name} is not supported on this port`);
       }
@@ -77,16 +107,22 @@ export class ReadRequests {
 
   /** The responses to ReadBlock. */
   async *pieces(request: DatanodeRequest): AsyncGenerator<DatanodeResponse, void> {
-    const container = this.#container(request);
-    const block = this.#block(container, request);
+    const { block, read } = await this.#find(request);
     const { offset, length, limit } = request;
     if (offset >= block.length) throw outOfRange(request, block);
     const end = length === 0 ? block.length : offset + length;
     const size = limit === 0 ? PIECE_BYTES : Math.min(limit, 4 * PIECE_BYTES);
     for (const chunk of piecesOf(block, offset, end, size)) {
-      const data = await readPiece(this.#environment, container, block, chunk);
-      yield { result: Result.SUCCESS, chunk, data };
+      yield { result: Result.SUCCESS, chunk, data: await read(chunk) };
     }
+  }
+
+  #find(request: DatanodeRequest): ReadableBlock | Promise<ReadableBlock> {
+    if (this.#store.decodes(request.containerId)) return this.#coding.decoded.find(request);
+    const container = this.#container(request);
+    const block = this.#block(container, request);
+    checkWholeLength(request, block);
+    return { block, read: (piece) => readPiece(this.#environment, container, block, piece) };
   }
 
   #container({ containerId }: DatanodeRequest): Container {
@@ -99,7 +135,8 @@ export class ReadRequests {
   #block(container: Container, request: DatanodeRequest): Block {
     const block = findCommitted(container, request.localId, request.commitSequenceId);
     if (block !== undefined) {
-      if (request.digest === 0 || request.digest === digestOf(block.chunks)) return block;
+      const { digest } = request;
+      if (digest === 0 || digest === (block.whole?.digest ?? digestOf(block.chunks))) return block;
       const text = `${nameOf(request)} has other bytes here than those that its key committed`;
       throw new StoreError('Corrupt', text);
     }
@@ -112,14 +149,13 @@ export class ReadRequests {
 
   /** Of a block that has grown beyond a small one, the start. */
   async #smallFile(request: DatanodeRequest): Promise<DatanodeResponse> {
-    const container = this.#container(request);
-    const block = this.#block(container, request);
+    const found = await this.#find(request);
+    const { block } = found;
     const [only] = block.chunks;
     if (only !== undefined && only.length === block.length && only.length <= SMALL_BLOCK_BYTES) {
-      const data = await readPiece(this.#environment, container, block, only);
-      return { result: Result.SUCCESS, chunk: only, data };
+      return { result: Result.SUCCESS, chunk: only, data: await found.read(only) };
     }
-    const data = await this.#range(container, block, 0, Math.min(block.length, SMALL_BLOCK_BYTES));
+    const data = await rangeOf(found, 0, Math.min(block.length, SMALL_BLOCK_BYTES));
     return { result: Result.SUCCESS, chunk: chunkOf(0, data), data };
   }
 
@@ -128,26 +164,17 @@ export class ReadRequests {
     if (chunk === undefined || chunk.length < 1 || chunk.length > MAX_CHUNK_BYTES) {
       throw new StoreError('InvalidArgument', `ReadChunk reads 1 to ${MAX_CHUNK_BYTES} bytes`);
     }
-    const container = this.#container(request);
     if (request.isUncommitted) {
+      const container = this.#container(request);
       const data = await readLogged(this.#environment, container, { localId, index, chunk });
       if (data !== undefined) return { result: Result.SUCCESS, chunk, data };
       throw new StoreError('NoSuchBlock', `these bytes of ${nameOf(request)} are not here`);
     }
-    const block = this.#block(container, request);
+    const found = await this.#find(request);
     const end = chunk.offset + chunk.length;
-    if (end > block.length) throw outOfRange(request, block);
-    const data = await this.#range(container, block, chunk.offset, end);
+    if (end > found.block.length) throw outOfRange(request, found.block);
+    const data = await rangeOf(found, chunk.offset, end);
     return { result: Result.SUCCESS, chunk, data };
-  }
-
-  async #range(container: Container, block: Block, start: number, end: number): Promise<Buffer> {
-    const parts: Buffer[] = [];
-    for (const piece of piecesOf(block, start, end, MAX_CHUNK_BYTES)) {
-      const data = await readPiece(this.#environment, container, block, piece);
-      parts.push(data.subarray(Math.max(0, start - piece.offset), end - piece.offset));
-    }
-    return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
   }
 
   async #list(request: DatanodeRequest): Promise<DatanodeResponse> {
@@ -169,7 +196,7 @@ export class ReadRequests {
         const listed = request.verify ? await this.#verified(container, block) : block;
         if (listed === undefined) continue;
         blocks.push(listed);
-        checksumBytes += block.chunks.reduce(addChecksums, 0);
+        checksumBytes += [...block.chunks, ...(block.whole?.chunks ?? [])].reduce(addChecksums, 0);
         if (request.verify) verifiedBytes += block.length;
       }
       if (isFull()) break;
@@ -196,6 +223,26 @@ export class ReadRequests {
       throw error;
     }
   }
+}
+
+async function rangeOf({ block, read }: ReadableBlock, start: number, end: number) {
+  const parts: Uint8Array[] = [];
+  for (const piece of piecesOf(block, start, end, MAX_CHUNK_BYTES)) {
+    const data = await read(piece);
+    parts.push(data.subarray(Math.max(0, start - piece.offset), end - piece.offset));
+  }
+  return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
+}
+
+/** A piece is never taken for a block, nor for a piece of a block that is cut in another way. */
+function checkWholeLength(request: DatanodeRequest, { whole }: Block): void {
+  const [assumed, actual] = [request.whole?.length, whole?.length];
+  if (assumed === actual || request.command === Command.GetBlock) return;
+  if (assumed === undefined || actual === undefined || actual < assumed) {
+    throw new StoreError('NoSuchBlock', `${nameOf(request)} is not here in this form`);
+  }
+  const details = { wholeLength: actual };
+  throw new StoreError('InvalidRange', `${nameOf(request)} has ${actual} bytes`, { details });
 }
 
 function addChecksums(sum: number, chunk: Chunk): number {

@@ -9,15 +9,14 @@ import {
   type DatanodeRequest,
   type DatanodeResponse,
 } from '../../proto/datanode-types.js';
-import type { Semaphore } from '../limits.js';
 import type { DatanodeMetrics } from '../metrics.js';
+import type { LargeReads } from './large-reads.js';
 import { failureOf, type ReadRequests } from './read-requests.js';
 
 export interface ReadServiceDependencies {
   readonly requests: ReadRequests;
   readonly metrics: DatanodeMetrics;
-  /** Bounds the reads of more than a small block that all streams have in flight. */
-  readonly largeReads: Semaphore;
+  readonly largeReads: Pick<LargeReads, 'run'>;
 }
 
 /** The requests of a stream in flight. A large read counts as several. */
@@ -25,10 +24,14 @@ const STREAM_CAPACITY = 32;
 const LARGE_READ_WEIGHT = 8;
 /** A stream is not read while this many of its requests wait. */
 const MAX_QUEUED = 256;
+/** Nor while they have this many bytes of pieces. */
+const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
+const PIECE_WRITE_WEIGHT = 2;
 
 function weightOf({ command, chunk }: DatanodeRequest): number {
   // The responses to ReadBlock must not mix with others.
   if (command === Command.ReadBlock) return STREAM_CAPACITY;
+  if (command === Command.WriteChunk) return PIECE_WRITE_WEIGHT;
   const isLarge = command === Command.ListBlock || (chunk?.length ?? 0) > SMALL_BLOCK_BYTES;
   return isLarge ? LARGE_READ_WEIGHT : 1;
 }
@@ -89,7 +92,8 @@ export class ReadStream implements StreamListener {
       this.#inFlight += weight;
       void this.#serve(next, weight);
     }
-    const shouldPause = this.#queue.length >= MAX_QUEUED;
+    const queuedBytes = this.#queue.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
+    const shouldPause = this.#queue.length >= MAX_QUEUED || queuedBytes >= MAX_QUEUED_BYTES;
     if (shouldPause !== this.#isPaused) {
       this.#isPaused = shouldPause;
       if (shouldPause) this.#stream.pause();
@@ -103,8 +107,8 @@ export class ReadStream implements StreamListener {
     const { requests, largeReads, metrics } = this.#deps;
     try {
       if (request.command === Command.ReadBlock) await this.#sendPieces(request);
-      else if (weight === 1) this.#send(request, await requests.answer(request));
-      else this.#send(request, await largeReads.run(() => requests.answer(request)));
+      else if (weight < LARGE_READ_WEIGHT) this.#send(request, await requests.answer(request));
+      else this.#send(request, await largeReads.run(request, () => requests.answer(request)));
     } catch (error) {
       metrics.failedReads.increment();
       this.#send(request, failureOf(error));
@@ -117,7 +121,7 @@ export class ReadStream implements StreamListener {
     const pieces = this.#deps.requests.pieces(request);
     while (!this.#hasEnded) {
       // The next piece is read while the last one is sent.
-      const { done, value } = await this.#deps.largeReads.run(() => pieces.next());
+      const { done, value } = await this.#deps.largeReads.run(request, () => pieces.next());
       if (done === true) return;
       while (this.#isFull && !this.#hasEnded) {
         await new Promise<void>((resolve) => {

@@ -1,14 +1,16 @@
 /**
  * Proves that an excess replica may be deleted. The SCM knows only what nodes report, and a replica
  * whose bits have rotted unread reports nothing. So this node has every block of the replicas that
- * stay read and verified, and compares their lists with its own.
+ * stay read and verified, and compares their lists with its own. The same proof lets a replica go
+ * for shards, and a shard for replicas or other shards: each of them must have every block.
  */
-import type { NodeRef } from '../../model/blocks.js';
 import { chunksAgree, lengthOf } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import type { BlockData } from '../../proto/datanode-types.js';
+import type { Holding } from '../../rpc/coding-api.js';
 import { listPage } from '../../rpc/datanode/reads.js';
 import type { Container } from '../storage/container.js';
+import { wholeOf } from '../storage/rows.js';
 import type { RepairDependencies } from './container-repair.js';
 
 /** The result of one comparison. */
@@ -25,22 +27,26 @@ const PAGE_BLOCKS = 256;
 /** A proof that waited longer for its command is made again. */
 const PROOF_VALID_MS = 60_000;
 
-const idsOf = (keptOn: readonly NodeRef[]): string => `${keptOn.map(({ id }) => id).sort()}`;
+const idsOf = (kept: readonly Holding[]): string =>
+  `${kept.map(({ node, shardId = '' }) => `${node.id} ${shardId}`).sort()}`;
 
 /** Rejects if a kept replica is corrupt, which its node then reports to the SCM. */
 export async function compareWithKept(
   deps: RepairDependencies,
   container: Container,
-  keptOn: readonly NodeRef[],
+  kept: readonly Holding[],
 ): Promise<Proof> {
   const { connections, throttle, environment } = deps;
   const { signal, runtime } = environment;
   const uncovered = new Set<number>();
   let deletionSequence = 0;
-  for (const holder of keptOn) {
+  for (const { node: holder, shardId } of kept) {
     for (let localId = 0; Number.isFinite(localId); ) {
       const options = { limit: PAGE_BLOCKS, verify: true, signal };
-      const from = { containerId: container.id, localId };
+      const from = {
+        containerId: shardId ?? container.row.shard?.ownerId ?? container.id,
+        localId,
+      };
       const page = await listPage(connections, holder, from, options);
       const corruption = page.blocks.find((block) => block.corruption)?.corruption;
       if (!page.isClosed || corruption !== undefined) {
@@ -55,16 +61,16 @@ export async function compareWithKept(
     }
   }
   const atMs = runtime.clock.nowMs();
-  return { holderIds: idsOf(keptOn), atMs, uncovered: [...uncovered], deletionSequence };
+  return { holderIds: idsOf(kept), atMs, uncovered: [...uncovered], deletionSequence };
 }
 
 /** What to do with an excess replica now. `merge`: it has blocks that the others need first. */
 export function judge(
   proof: Proof | undefined,
   container: Container,
-  { keptOn, nowMs }: { readonly keptOn: readonly NodeRef[]; readonly nowMs: number },
+  { kept, nowMs }: { readonly kept: readonly Holding[]; readonly nowMs: number },
 ): 'compare' | 'wait' | 'merge' | 'delete' {
-  if (proof?.holderIds !== idsOf(keptOn) || nowMs - proof.atMs > PROOF_VALID_MS) return 'compare';
+  if (proof?.holderIds !== idsOf(kept) || nowMs - proof.atMs > PROOF_VALID_MS) return 'compare';
   if (proof.uncovered.every((id) => typeof container.find(id) !== 'object')) return 'delete';
   return container.row.deletionSequence < proof.deletionSequence ? 'wait' : 'merge';
 }
@@ -76,15 +82,23 @@ async function lackedBy(
   from: number,
   to: number,
 ): Promise<number[]> {
-  const chunksById = new Map(listed.map(({ localId, chunks }) => [localId, chunks]));
+  const listedById = new Map(listed.map((block) => [block.localId, block]));
   const lacked: number[] = [];
   for await (const page of container.blocks(from)) {
-    for (const { localId, chunks, length } of page) {
-      if (localId > to) return lacked;
-      const other = chunksById.get(localId);
-      const isCovered = other !== undefined && chunksAgree(chunks, other);
-      if (!isCovered || lengthOf(other) < length) lacked.push(localId);
+    for (const block of page) {
+      if (block.localId > to) return lacked;
+      const other = listedById.get(block.localId);
+      if (other === undefined || !covers(other, block)) lacked.push(block.localId);
     }
   }
   return lacked;
+}
+
+/** Whether `other` is the same block as `own`, or a piece of it, or has `own` as its start. */
+function covers(other: BlockData, own: BlockData): boolean {
+  const [theirs, ours] = [wholeOf(other), wholeOf(own)];
+  if (theirs.length < ours.length) return false;
+  if (theirs.chunks && ours.chunks) return chunksAgree(ours.chunks, theirs.chunks);
+  // If it is longer, the shards that have the writer's checksums decide.
+  return theirs.length > ours.length ? ours.chunks !== undefined : theirs.digest === ours.digest;
 }

@@ -39,7 +39,7 @@ export function findCommitted(
   const found = container.find(localId);
   if (found === 'deleted') return undefined;
   if (found !== undefined && found.commitSequenceId >= commitSequenceId) return found;
-  if (container.row.state !== 'open') return undefined;
+  if (container.row.state !== 'open' || container.row.shard !== undefined) return undefined;
   const staged = container.packs.staged.get(commitSequenceId);
   if (staged?.localId === localId && staged.chunk !== undefined) {
     return createBlock(localId, commitSequenceId, [staged.chunk], staged.position);

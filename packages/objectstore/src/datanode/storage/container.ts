@@ -30,6 +30,9 @@ export interface ContainerListener {
 /** A block, `deleted` while its tombstone exists, or undefined. */
 export type Found = Block | 'deleted' | undefined;
 
+const wholeBytesOf = (found: Found): number =>
+  typeof found === 'object' ? (found.whole?.length ?? 0) : 0;
+
 const PAGE_ROWS = 256;
 const LOCAL_ID_AT = numberKey(0).length;
 
@@ -68,7 +71,9 @@ export class Container {
   readonly openBlocks = new Map<number, OpenBlock>();
   /** Leader: the small blocks that are logged and not applied, by local id. */
   readonly proposed = new Map<number, Chunk>();
-  /** Leader: its close is logged and not applied. */
+  /** Of a shard: the segments of pieces that are being written. */
+  readonly pieceWrites = new Set<Promise<unknown>>();
+  /** Its close is logged and not applied, or waits for `pieceWrites`. */
   isClosing = false;
   /** Counts the fsyncs of `syncLater` that have failed. */
   failedFsyncs = 0;
@@ -135,7 +140,7 @@ export class Container {
 
   get report(): ReplicaReport | undefined {
     const { state, usedBytes, blockCount, commitSequenceId, deletionSequence } = this.#row;
-    const { isCorrupt, logEnd, idSum } = this.#row;
+    const { isCorrupt, logEnd, idSum, shard, wholeBytes = 0, diskId, stamp } = this.#row;
     const origin = originOf(this.#row);
     if (state === 'copying' || state === 'deleted' || this.disk === undefined) return undefined;
     return {
@@ -144,6 +149,8 @@ export class Container {
       ...(idSum !== undefined && { idSum }),
       ...(isCorrupt === true && { isCorrupt }),
       ...(state === 'sealed' && logEnd !== undefined && { logEnd }),
+      ...(shard !== undefined && { shard, wholeBytes, diskId }),
+      ...(stamp !== undefined && { stamp }),
     };
   }
 
@@ -169,7 +176,7 @@ export class Container {
   /** Resolves when no write to its files is pending. */
   async settled(): Promise<void> {
     const blocks = [...this.openBlocks.values()].map((block) => block.settled());
-    await Promise.allSettled([this.ready, this.#packs?.settled(), ...blocks]);
+    await Promise.allSettled([this.ready, this.#packs?.settled(), ...blocks, ...this.pieceWrites]);
   }
 
   openBlock(localId: number): OpenBlock {
@@ -239,7 +246,12 @@ export class Container {
     const added = blockCount - this.#row.blockCount;
     const sum = this.#row.idSum;
     const idSum = sum === undefined ? undefined : (sum + added * hashOf(localId)) >>> 0;
-    this.update(Object.assign({ usedBytes, blockCount, idSum }, change), tx);
+    const totals: Partial<ContainerRow> = { usedBytes, blockCount, idSum };
+    if (this.#row.shard !== undefined) {
+      const wholeBytes = (this.#row.wholeBytes ?? 0) + wholeBytesOf(after) - wholeBytesOf(before);
+      Object.assign(totals, { wholeBytes });
+    }
+    this.update(Object.assign(totals, change), tx);
   }
 
   /** Deletes the rows of its blocks and packs, or only the tombstones. */

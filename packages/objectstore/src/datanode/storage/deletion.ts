@@ -41,7 +41,7 @@ export async function deleteBlocks(
         if (found?.record === undefined) withFiles.push(localId);
         if (found !== undefined) metrics.blocksDeleted.increment();
       }
-      container.update({ deletionSequence: sequence, isUntidy: true }, tx);
+      container.update({ deletionSequence: sequence, isUntidy: true, stamp: undefined }, tx);
     });
     await index.capacity();
   }

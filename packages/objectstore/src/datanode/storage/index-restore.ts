@@ -6,6 +6,7 @@
  */
 import type { VirtualFileSystem } from 'kontiki';
 import type { Database } from '../../db/database.js';
+import { markCoded } from '../../db/format.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table } from '../../db/types.js';
 import { matchesChunk } from '../../model/checksums.js';
@@ -20,6 +21,7 @@ import {
   type ContainerRow,
   DISKS,
   fromBlockRow,
+  INDEX_FORMAT,
   INDEX_ID,
   keyOf,
   MARKS,
@@ -102,8 +104,9 @@ async function clear(index: Database, rows: Table<unknown>, prefix = ''): Promis
   });
 }
 
-async function reconcile(
-  { index, fs }: IndexRestore,
+/** Keeps those rows of a container whose bytes are in its folder, and stores `row` with totals. */
+export async function reconcile(
+  { index, fs }: Pick<IndexRestore, 'index' | 'fs'>,
   id: number,
   row: ContainerRow,
   directory: string,
@@ -118,6 +121,7 @@ async function reconcile(
   const records = await findRecords(fs, directory, names, blocks);
   await clear(index, PACKS, prefix);
   const totals = { usedBytes: 0, blockCount: 0, idSum: 0 };
+  let wholeBytes = 0;
   index.write((tx) => {
     for (const [localId, old] of blocks) {
       const hasFile = old.length === 0 || names.has(`${localId}.block`);
@@ -131,11 +135,13 @@ async function reconcile(
       tx.put(BLOCKS, keyOf(id, localId), toBlockRow(block));
       countRecord(tx, id, block, 1);
       totals.usedBytes += block.length;
+      wholeBytes += block.whole?.length ?? 0;
       totals.blockCount++;
       totals.idSum = (totals.idSum + hashOf(localId)) >>> 0;
     }
     const idSum = row.idSum === undefined ? undefined : totals.idSum;
-    tx.put(CONTAINERS, prefix, { ...row, ...totals, idSum });
+    tx.put(CONTAINERS, prefix, { ...row, ...totals, idSum, ...(row.shard && { wholeBytes }) });
+    if (row.shard !== undefined) markCoded(tx, INDEX_FORMAT.name);
   });
 }
 

@@ -3,12 +3,16 @@ import type { TermIndex } from 'kontiki';
 import { numberKey } from '../../db/keys.js';
 import { table } from '../../db/types.js';
 import type { Pipeline } from '../../model/blocks.js';
-import { type ChecksumType, type Chunk, lengthOf } from '../../model/checksums.js';
+import { type ChecksumType, type Chunk, digestOf, lengthOf } from '../../model/checksums.js';
+import type { ShardOf, WholeBlock } from '../../model/pieces.js';
 import type { BlockData } from '../../proto/datanode-types.js';
 import type { ScrubResult } from '../../rpc/node-api.js';
 import type { ReplicaState } from '../../rpc/scm-api.js';
 
 export const INDEX_FORMAT = { name: 'datanode', version: 1 } as const;
+
+/** The file in a container's folder that has a copy of its rows; see `manifest.ts`. */
+export const MANIFEST = 'manifest';
 
 /** The random id that ties disks to this index, under the empty key. */
 export const INDEX_ID = table<string>('i');
@@ -82,6 +86,11 @@ export interface ContainerRow {
   readonly replacedDiskId?: string | undefined;
   /** Its disk or directory is missing, and nothing waits for its return. */
   readonly isWrittenOff?: boolean | undefined;
+  /** Present if its blocks are pieces. */
+  readonly shard?: ShardOf | undefined;
+  /** See `ReplicaReport`. */
+  readonly wholeBytes?: number | undefined;
+  readonly stamp?: number | undefined;
 }
 
 export const originOf = (row: ContainerRow): string | undefined => row.origin ?? row.pipelineId;
@@ -93,7 +102,8 @@ type ChunkRow = readonly [length: number, type: ChecksumType, per: number, base6
 export type BlockRow = readonly [
   commitSequenceId: number,
   chunks: readonly ChunkRow[],
-  record?: PackPosition,
+  record?: PackPosition | null,
+  whole?: readonly [length: number, digest: number, chunks: readonly ChunkRow[]],
 ];
 
 /** In place of a deleted block, until its container is closed. */
@@ -127,24 +137,43 @@ export function createBlock(
   return { localId, commitSequenceId, chunks, length: lengthOf(chunks), record };
 }
 
-export function toBlockRow({ commitSequenceId, chunks, record }: Block): BlockRow {
-  const rows = chunks.map(
-    ({ length, checksumType, bytesPerChecksum, checksums }): ChunkRow => [
-      length,
-      checksumType,
-      bytesPerChecksum,
-      checksums.toString('base64'),
-    ],
-  );
-  return record === undefined ? [commitSequenceId, rows] : [commitSequenceId, rows, record];
+/** What a block says of itself, and a piece of its block. */
+export function wholeOf({ whole, chunks }: BlockData): WholeBlock {
+  return whole ?? { length: lengthOf(chunks), digest: digestOf(chunks), chunks };
 }
 
-export function fromBlockRow(localId: number, [commitSequenceId, rows, record]: BlockRow): Block {
+function toChunkRows(chunks: readonly Chunk[]): ChunkRow[] {
+  return chunks.map(({ length, checksumType, bytesPerChecksum, checksums }) => [
+    length,
+    checksumType,
+    bytesPerChecksum,
+    checksums.toString('base64'),
+  ]);
+}
+
+function fromChunkRows(rows: readonly ChunkRow[]): Chunk[] {
   let end = 0;
-  const chunks = rows.map(([length, checksumType, bytesPerChecksum, text]): Chunk => {
+  return rows.map(([length, checksumType, bytesPerChecksum, text]) => {
     end += length;
     const checksums = Buffer.from(text, 'base64');
     return { offset: end - length, length, checksumType, bytesPerChecksum, checksums };
   });
-  return { localId, commitSequenceId, chunks, length: end, record };
+}
+
+export function toBlockRow({ commitSequenceId, chunks, record, whole }: Block): BlockRow {
+  const rows = toChunkRows(chunks);
+  if (whole !== undefined) {
+    const original = toChunkRows(whole.chunks ?? []);
+    return [commitSequenceId, rows, record ?? null, [whole.length, whole.digest, original]];
+  }
+  return record === undefined ? [commitSequenceId, rows] : [commitSequenceId, rows, record];
+}
+
+export function fromBlockRow(localId: number, row: BlockRow): Block {
+  const [commitSequenceId, rows, record, whole] = row;
+  const block = createBlock(localId, commitSequenceId, fromChunkRows(rows), record ?? undefined);
+  if (whole === undefined) return block;
+  const [length, digest, original] = whole;
+  const chunks = original.length === 0 ? undefined : fromChunkRows(original);
+  return { ...block, whole: { length, digest, chunks } };
 }

@@ -1,5 +1,7 @@
+import { markCoded } from '../../db/format.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import { messageOf, StoreError } from '../../model/errors.js';
+import type { ShardOf } from '../../model/pieces.js';
 import { assertRule } from '../../model/rules.js';
 import type { DiskReport } from '../../rpc/scm-api.js';
 import { incomingDirectoryOf } from '../disk/container-move.js';
@@ -10,7 +12,9 @@ import { isDoubtful, setAside, takeBack } from '../disk/set-aside.js';
 import { codeOf, type Environment, makeDirectory } from '../environment.js';
 import { allFinished } from '../limits.js';
 import { Container, type ContainerListener } from './container.js';
-import { CONTAINERS, type ContainerRow, PIPELINES } from './rows.js';
+import { adoptFolder } from './manifest.js';
+import { CONTAINERS, type ContainerRow, INDEX_FORMAT, PIPELINES } from './rows.js';
+import { Shards } from './shards.js';
 
 /** What a store tells its datanode. */
 export interface StoreEvents {
@@ -23,6 +27,7 @@ export interface StoreEvents {
 export class Store {
   readonly containers = new Map<number, Container>();
   readonly disks: Disks;
+  readonly shards = new Shards();
   /** The containers whose reports have changed. The heartbeat takes them out. */
   readonly changed = new Set<number>();
   /** What was found among the containers and is none, by its path, with its last pack's number. */
@@ -67,6 +72,10 @@ export class Store {
     for (const container of this.containers.values()) {
       if (container.disk === undefined) this.#onUnavailable(container);
       if (container.row.state === 'copying') container.update({ state: 'deleted', isUntidy: true });
+      // This node may be an old copy of itself. Only closed shards are compared with each other.
+      if (container.row.shard !== undefined && this.#unclosed.has(container)) {
+        container.update({ state: 'closed', isUntidy: true });
+      }
       if (container.row.isUntidy === true) this.#events.onUntidy(container);
     }
     await this.disks.renewMarks();
@@ -101,6 +110,12 @@ export class Store {
     return pipelineId === undefined ? all : all.filter(({ row }) => row.pipelineId === pipelineId);
   }
 
+  /** Whether it serves the blocks of a container by decoding: it has a shard, and no replica. */
+  decodes(containerId: number): boolean {
+    if (this.containers.get(containerId)?.isReplica === true) return false;
+    return this.shards.of(containerId).length > 0;
+  }
+
   /** The disk that the next container would get. */
   chooseDisk(): Disk | undefined {
     const open = this.unclosed();
@@ -124,20 +139,29 @@ export class Store {
   }
 
   /** Makes an empty container. One with this id must have been cleared. */
-  create(id: number, state: 'open' | 'copying', pipelineId: string | undefined): Container {
+  create(
+    id: number,
+    state: 'open' | 'copying',
+    pipelineId: string | undefined,
+    { origin, shard }: { readonly origin?: string; readonly shard?: ShardOf | undefined } = {},
+  ): Container {
     const { fs, index, runtime } = this.#environment;
-    const disk = this.chooseDisk();
+    const disk = shard ? this.shards.chooseDisk(shard, this.disks.lasting) : this.chooseDisk();
+    if (shard !== undefined) index.write((tx) => markCoded(tx, INDEX_FORMAT.name));
     const directory = `${disk?.containersDirectory}/${id}`;
     const row: ContainerRow = {
       ...{ state, pipelineId, diskId: disk?.id ?? '', scrubbedAtMs: runtime.clock.wallTimeMs() },
       ...{ usedBytes: 0, blockCount: 0, idSum: 0, commitSequenceId: 0, deletionSequence: 0 },
       ...{ logEnd: undefined, isCorrupt: undefined, isUntidy: undefined, recoverFrom: undefined },
-      ...{ origin: undefined, replacedDiskId: undefined, isWrittenOff: undefined },
+      ...{ shard, wholeBytes: undefined, stamp: undefined },
+      ...{ origin, replacedDiskId: undefined, isWrittenOff: undefined },
       ...{ isUnsynced: undefined, preservedPacks: this.unexpected.get(directory) },
     };
     this.unexpected.delete(directory);
     const container = this.containers.get(id) ?? this.#add(id, row);
+    this.shards.delete(container);
     container.update(row);
+    this.shards.add(container);
     this.#events.onNews();
     if (disk === undefined) {
       this.#writeOff(container);
@@ -165,6 +189,7 @@ export class Store {
     if (pipelineId !== undefined && index.get(PIPELINES, pipelineId) !== undefined) return;
     index.write((tx) => tx.delete(CONTAINERS, numberKey(container.id)));
     this.containers.delete(container.id);
+    this.shards.delete(container);
   }
 
   /** Removes the files and the blocks of a container that is no replica any more. */
@@ -185,7 +210,7 @@ export class Store {
     }
     await container.clearRows('all');
     container.openBlocks.clear();
-    container.update({ usedBytes: 0, blockCount: 0, idSum: 0 });
+    container.update({ usedBytes: 0, blockCount: 0, idSum: 0, wholeBytes: undefined });
   }
 
   /**
@@ -315,6 +340,7 @@ export class Store {
         await fs.removeTree(path);
         continue;
       }
+      if (copy === undefined && (await this.#adopt(disk, name))) continue;
       const files = (await fs.stat(path)).isDirectory ? await this.#namesIn(path) : [name];
       const packs = files.map((file) => Number(/^(\d+)\.pack$/.exec(file)?.[1] ?? 0));
       // A crash can leave the empty folder of a container whose row was never flushed.
@@ -324,6 +350,16 @@ export class Store {
           packs.reduce((a, b) => Math.max(a, b)),
         );
     }
+  }
+
+  async #adopt(disk: Disk, name: string): Promise<boolean> {
+    if (!/^[1-9]\d*$/.test(name)) return false;
+    const [id, directory] = [Number(name), `${disk.containersDirectory}/${name}`];
+    const row = await adoptFolder(this.#environment, { id, diskId: disk.id, directory });
+    if (row === undefined) return false;
+    this.#add(id, row).place(disk);
+    this.#environment.logger.log('info', `${directory} is taken into the block index`);
+    return true;
   }
 
   async #namesIn(directory: string): Promise<string[]> {
@@ -338,6 +374,7 @@ export class Store {
   #add(id: number, row: ContainerRow): Container {
     const container = new Container(this.#environment, this.#listener, id, row);
     this.containers.set(id, container);
+    this.shards.add(container);
     if (row.state === 'open' || row.state === 'sealed') this.#unclosed.add(container);
     return container;
   }

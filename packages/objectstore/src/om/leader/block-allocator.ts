@@ -1,11 +1,18 @@
 import type { Runtime } from 'kontiki';
 import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
+import type { WriteWish } from '../../rpc/coding-api.js';
 import type { ScmClient } from '../../rpc/scm-api.js';
 import type { BlockSupply } from '../methods/allocation.js';
 import type { OmSettings } from '../settings.js';
 
 type Container = Omit<AllocatedBlock, 'localId'>;
+
+/** The containers that the SCM has lately offered for one wish. */
+interface Offer {
+  cache?: { containers: readonly Container[]; expiresMs: number } | undefined;
+  refreshing?: Promise<readonly Container[]> | undefined;
+}
 
 /**
  * Allocates blocks from a reserved range of ids and a recent list of writable containers, so that
@@ -17,8 +24,7 @@ export class BlockAllocator implements BlockSupply {
   readonly #settings: OmSettings;
   #reserved = { next: 0, end: 0 };
   #reserving: Promise<void> | undefined;
-  #cache: { containers: readonly Container[]; expiresMs: number } | undefined;
-  #refreshing: Promise<readonly Container[]> | undefined;
+  readonly #offers = new Map<string, Offer>();
   #turn = 0;
 
   constructor(scm: ScmClient, clock: Runtime['clock'], settings: OmSettings) {
@@ -27,15 +33,15 @@ export class BlockAllocator implements BlockSupply {
     this.#settings = settings;
   }
 
-  async blocks(count: number, exclude?: Exclusions): Promise<AllocatedBlock[]> {
+  async blocks(count: number, exclude?: Exclusions, wish?: WriteWish): Promise<AllocatedBlock[]> {
     if (count === 0) return [];
-    const containers = await this.#containers(exclude);
+    const containers = await this.#containers(exclude, wish);
     const first = await this.#takeIds(count);
     return Array.from({ length: count }, (_, offset) => this.#place(containers, first + offset));
   }
 
-  async range(count: number, exclude?: Exclusions): Promise<AllocatedBlock> {
-    const containers = await this.#containers(exclude);
+  async range(count: number, exclude?: Exclusions, wish?: WriteWish): Promise<AllocatedBlock> {
+    const containers = await this.#containers(exclude, wish);
     return this.#place(containers, await this.#takeIds(count));
   }
 
@@ -64,16 +70,19 @@ export class BlockAllocator implements BlockSupply {
     this.#reserved = { next: firstLocalId, end: firstLocalId + count };
   }
 
-  async #containers(exclude: Exclusions = {}): Promise<readonly Container[]> {
+  async #containers(exclude: Exclusions = {}, wish: WriteWish = {}): Promise<readonly Container[]> {
+    const name = `${wish.size} ${wish.redundancy}`;
+    const offer = this.#offers.get(name) ?? {};
+    this.#offers.set(name, offer);
     const { containerIds = [], pipelineIds = [], nodeIds = [] } = exclude;
-    const allowed = (await this.#recentContainers()).filter(
+    const allowed = (await this.#recentContainers(offer, wish)).filter(
       ({ containerId, pipeline }) =>
         !containerIds.includes(containerId) && !pipelineIds.includes(pipeline.id),
     );
     if (allowed.length === 0) {
       // All have failed a writer, so the list is probably out of date for the others too.
-      this.#cache = undefined;
-      return await this.#fetch({ exclude });
+      offer.cache = undefined;
+      return await this.#fetch({ exclude, wish });
     }
     const preferred = allowed.filter(({ pipeline }) =>
       pipeline.members.every(({ id }) => !nodeIds.includes(id)),
@@ -81,23 +90,26 @@ export class BlockAllocator implements BlockSupply {
     return preferred.length > 0 ? preferred : allowed;
   }
 
-  #recentContainers(): readonly Container[] | Promise<readonly Container[]> {
-    if (this.#cache !== undefined && this.#clock.nowMs() < this.#cache.expiresMs) {
-      return this.#cache.containers;
+  #recentContainers(
+    offer: Offer,
+    wish: WriteWish,
+  ): readonly Container[] | Promise<readonly Container[]> {
+    if (offer.cache !== undefined && this.#clock.nowMs() < offer.cache.expiresMs) {
+      return offer.cache.containers;
     }
-    this.#refreshing ??= this.#fetch({})
+    offer.refreshing ??= this.#fetch({ wish })
       .then((containers) => {
         const expiresMs = this.#clock.nowMs() + this.#settings.containerCacheMs;
-        this.#cache = { containers, expiresMs };
+        offer.cache = { containers, expiresMs };
         return containers;
       })
       .finally(() => {
-        this.#refreshing = undefined;
+        offer.refreshing = undefined;
       });
-    return this.#refreshing;
+    return offer.refreshing;
   }
 
-  async #fetch(args: { exclude?: Exclusions }): Promise<readonly Container[]> {
+  async #fetch(args: { exclude?: Exclusions; wish: WriteWish }): Promise<readonly Container[]> {
     const timeoutMs = this.#settings.scmTimeoutMs;
     const { containers } = await this.#scm.call('writableContainers', args, { timeoutMs });
     if (containers.length > 0) return alternatePipelines(containers);

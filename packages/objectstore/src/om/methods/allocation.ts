@@ -2,8 +2,9 @@
 import * as v from 'valibot';
 import type { Reader, Transaction } from '../../db/types.js';
 import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
+import type { WriteWish } from '../../rpc/coding-api.js';
 import type { BlockLease, Conditions, OmCommands } from '../../rpc/om-api.js';
-import { count } from '../../rpc/parse.js';
+import { count, writeWish as wish } from '../../rpc/parse.js';
 import type { ArgsOf } from '../../rpc/service.js';
 import type { OmSettings } from '../settings.js';
 import { closeOpenKey, createLease, createOpenKey, extendOpenKey } from '../state/allocations.js';
@@ -37,9 +38,9 @@ import {
 /** Gives out block ids that nobody else has had. */
 export interface BlockSupply {
   /** Spread over the writable containers. */
-  blocks(count: number, exclude?: Exclusions): Promise<AllocatedBlock[]>;
+  blocks(count: number, exclude?: Exclusions, wish?: WriteWish): Promise<AllocatedBlock[]>;
   /** The first of `count` consecutive blocks in one container. */
-  range(count: number, exclude?: Exclusions): Promise<AllocatedBlock>;
+  range(count: number, exclude?: Exclusions, wish?: WriteWish): Promise<AllocatedBlock>;
 }
 
 const blockCount = between(0, MAX_BLOCKS_PER_CALL);
@@ -57,12 +58,13 @@ export function allocationCommands(
     parse: fields({
       blockCount,
       exclude: exclusions,
+      wish,
       target: v.optional(target),
       isLongLived: flag,
       intent: v.optional(v.object({ owner, etag: v.optional(etag), attributes, conditions })),
     }),
-    prepare: async ({ blockCount, exclude, isLongLived }) => ({
-      blocks: await supply.blocks(blockCount, exclude),
+    prepare: async ({ blockCount, exclude, wish, isLongLived }) => ({
+      blocks: await supply.blocks(blockCount, exclude, wish),
       validMs: isLongLived ? settings.longLivedOpenKeyMs : settings.openKeyMs,
     }),
     apply(tx, { target, intent, isLongLived }, { timeMs, level, prepared: { blocks, validMs } }) {
@@ -75,8 +77,8 @@ export function allocationCommands(
     },
   };
   const allocateBlocks: PreparedCommand<'allocateBlocks', AllocatedBlock[]> = {
-    parse: fields({ openId: count, blockCount, exclude: exclusions }),
-    prepare: ({ blockCount, exclude }) => supply.blocks(blockCount, exclude),
+    parse: fields({ openId: count, blockCount, exclude: exclusions, wish }),
+    prepare: ({ blockCount, exclude, wish }) => supply.blocks(blockCount, exclude, wish),
     apply(tx, { openId }, { timeMs, prepared: blocks }) {
       extendOpenKey(tx, openId, blocks, timeMs);
       return { blocks };
@@ -90,9 +92,9 @@ export function allocationCommands(
     },
   };
   const leaseBlocks: PreparedCommand<'leaseBlocks', Omit<BlockLease, 'leaseId'>> = {
-    parse: fields({ count: between(1, MAX_BLOCKS_PER_CALL), exclude: exclusions }),
-    async prepare({ count, exclude }) {
-      const { containerId, localId, pipeline } = await supply.range(count, exclude);
+    parse: fields({ count: between(1, MAX_BLOCKS_PER_CALL), exclude: exclusions, wish }),
+    async prepare({ count, exclude, wish }) {
+      const { containerId, localId, pipeline } = await supply.range(count, exclude, wish);
       return { containerId, pipeline, firstLocalId: localId, count, validMs: settings.leaseMs };
     },
     apply: (tx, _args, { timeMs, prepared: lease }) => ({

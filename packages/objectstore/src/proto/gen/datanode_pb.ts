@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file datanode.proto.
  */
 export const file_datanode: GenFile = /*@__PURE__*/
-  fileDesc("Cg5kYXRhbm9kZS5wcm90bxIUaGFkb29wLmhkZHMuZGF0YW5vZGUirAYKHENvbnRhaW5lckNvbW1hbmRSZXF1ZXN0UHJvdG8SKwoHY21kVHlwZRgBIAIoDjIaLmhhZG9vcC5oZGRzLmRhdGFub2RlLlR5cGUSDwoHdHJhY2VJRBgCIAEoCRITCgtjb250YWluZXJJRBgDIAIoAxIUCgxkYXRhbm9kZVV1aWQYBCACKAkSEgoKcGlwZWxpbmVJRBgFIAEoCRJICg5jbG9zZUNvbnRhaW5lchgLIAEoCzIwLmhhZG9vcC5oZGRzLmRhdGFub2RlLkNsb3NlQ29udGFpbmVyUmVxdWVzdFByb3RvEjwKCHB1dEJsb2NrGAwgASgLMiouaGFkb29wLmhkZHMuZGF0YW5vZGUuUHV0QmxvY2tSZXF1ZXN0UHJvdG8SPAoIZ2V0QmxvY2sYDSABKAsyKi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5HZXRCbG9ja1JlcXVlc3RQcm90bxI+CglsaXN0QmxvY2sYDyABKAsyKy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5MaXN0QmxvY2tSZXF1ZXN0UHJvdG8SPgoJcmVhZENodW5rGBAgASgLMisuaGFkb29wLmhkZHMuZGF0YW5vZGUuUmVhZENodW5rUmVxdWVzdFByb3RvEkAKCndyaXRlQ2h1bmsYESABKAsyLC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5Xcml0ZUNodW5rUmVxdWVzdFByb3RvEkQKDHB1dFNtYWxsRmlsZRgUIAEoCzIuLmhhZG9vcC5oZGRzLmRhdGFub2RlLlB1dFNtYWxsRmlsZVJlcXVlc3RQcm90bxJECgxnZXRTbWFsbEZpbGUYFSABKAsyLi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5HZXRTbWFsbEZpbGVSZXF1ZXN0UHJvdG8SFAoMZW5jb2RlZFRva2VuGBcgASgJEg8KB3ZlcnNpb24YGCABKA0SPgoJcmVhZEJsb2NrGBwgASgLMisuaGFkb29wLmhkZHMuZGF0YW5vZGUuUmVhZEJsb2NrUmVxdWVzdFByb3RvEhQKC2Jsb2NrRGlnZXN0GOgHIAEoDSKuBQodQ29udGFpbmVyQ29tbWFuZFJlc3BvbnNlUHJvdG8SKwoHY21kVHlwZRgBIAIoDjIaLmhhZG9vcC5oZGRzLmRhdGFub2RlLlR5cGUSDwoHdHJhY2VJRBgCIAEoCRIsCgZyZXN1bHQYAyACKA4yHC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5SZXN1bHQSDwoHbWVzc2FnZRgEIAEoCRI9CghwdXRCbG9jaxgLIAEoCzIrLmhhZG9vcC5oZGRzLmRhdGFub2RlLlB1dEJsb2NrUmVzcG9uc2VQcm90bxI9CghnZXRCbG9jaxgMIAEoCzIrLmhhZG9vcC5oZGRzLmRhdGFub2RlLkdldEJsb2NrUmVzcG9uc2VQcm90bxI/CglsaXN0QmxvY2sYDiABKAsyLC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5MaXN0QmxvY2tSZXNwb25zZVByb3RvEkEKCndyaXRlQ2h1bmsYDyABKAsyLS5oYWRvb3AuaGRkcy5kYXRhbm9kZS5Xcml0ZUNodW5rUmVzcG9uc2VQcm90bxI/CglyZWFkQ2h1bmsYECABKAsyLC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5SZWFkQ2h1bmtSZXNwb25zZVByb3RvEkUKDHB1dFNtYWxsRmlsZRgTIAEoCzIvLmhhZG9vcC5oZGRzLmRhdGFub2RlLlB1dFNtYWxsRmlsZVJlc3BvbnNlUHJvdG8SRQoMZ2V0U21hbGxGaWxlGBQgASgLMi8uaGFkb29wLmhkZHMuZGF0YW5vZGUuR2V0U21hbGxGaWxlUmVzcG9uc2VQcm90bxI/CglyZWFkQmxvY2sYGSABKAsyLC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5SZWFkQmxvY2tSZXNwb25zZVByb3RvImwKD0RhdGFub2RlQmxvY2tJRBITCgtjb250YWluZXJJRBgBIAIoAxIPCgdsb2NhbElEGAIgAigDEh0KFWJsb2NrQ29tbWl0U2VxdWVuY2VJZBgDIAEoBBIUCgxyZXBsaWNhSW5kZXgYBCABKAUi2AEKCUJsb2NrRGF0YRI2CgdibG9ja0lEGAEgAigLMiUuaGFkb29wLmhkZHMuZGF0YW5vZGUuRGF0YW5vZGVCbG9ja0lEEg0KBWZsYWdzGAIgASgDEjAKCG1ldGFkYXRhGAMgAygLMh4uaGFkb29wLmhkZHMuZGF0YW5vZGUuS2V5VmFsdWUSLwoGY2h1bmtzGAQgAygLMh8uaGFkb29wLmhkZHMuZGF0YW5vZGUuQ2h1bmtJbmZvEgwKBHNpemUYBSABKAMSEwoKY29ycnVwdGlvbhjoByABKAkipwEKCUNodW5rSW5mbxIRCgljaHVua05hbWUYASACKAkSDgoGb2Zmc2V0GAIgAigEEgsKA2xlbhgDIAIoBBIwCghtZXRhZGF0YRgEIAMoCzIeLmhhZG9vcC5oZGRzLmRhdGFub2RlLktleVZhbHVlEjgKDGNoZWNrc3VtRGF0YRgFIAIoCzIiLmhhZG9vcC5oZGRzLmRhdGFub2RlLkNoZWNrc3VtRGF0YSJtCgxDaGVja3N1bURhdGESMAoEdHlwZRgBIAIoDjIiLmhhZG9vcC5oZGRzLmRhdGFub2RlLkNoZWNrc3VtVHlwZRIYChBieXRlc1BlckNoZWNrc3VtGAIgAigNEhEKCWNoZWNrc3VtcxgDIAMoDCImCghLZXlWYWx1ZRILCgNrZXkYASACKAkSDQoFdmFsdWUYAiABKAkizQEKFldyaXRlQ2h1bmtSZXF1ZXN0UHJvdG8SNgoHYmxvY2tJRBgBIAIoCzIlLmhhZG9vcC5oZGRzLmRhdGFub2RlLkRhdGFub2RlQmxvY2tJRBIyCgljaHVua0RhdGEYAiABKAsyHy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5DaHVua0luZm8SDAoEZGF0YRgDIAEoDBI5CgVibG9jaxgEIAEoCzIqLmhhZG9vcC5oZGRzLmRhdGFub2RlLlB1dEJsb2NrUmVxdWVzdFByb3RvIhkKF1dyaXRlQ2h1bmtSZXNwb25zZVByb3RvIlcKFFB1dEJsb2NrUmVxdWVzdFByb3RvEjIKCWJsb2NrRGF0YRgBIAIoCzIfLmhhZG9vcC5oZGRzLmRhdGFub2RlLkJsb2NrRGF0YRILCgNlb2YYAiABKAgicQoVUHV0QmxvY2tSZXNwb25zZVByb3RvElgKFGNvbW1pdHRlZEJsb2NrTGVuZ3RoGAEgAigLMjouaGFkb29wLmhkZHMuZGF0YW5vZGUuR2V0Q29tbWl0dGVkQmxvY2tMZW5ndGhSZXNwb25zZVByb3RvIpcBChhQdXRTbWFsbEZpbGVSZXF1ZXN0UHJvdG8SOQoFYmxvY2sYASACKAsyKi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5QdXRCbG9ja1JlcXVlc3RQcm90bxIyCgljaHVua0luZm8YAiACKAsyHy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5DaHVua0luZm8SDAoEZGF0YRgDIAIoDCJ1ChlQdXRTbWFsbEZpbGVSZXNwb25zZVByb3RvElgKFGNvbW1pdHRlZEJsb2NrTGVuZ3RoGAEgAigLMjouaGFkb29wLmhkZHMuZGF0YW5vZGUuR2V0Q29tbWl0dGVkQmxvY2tMZW5ndGhSZXNwb25zZVByb3RvInMKJEdldENvbW1pdHRlZEJsb2NrTGVuZ3RoUmVzcG9uc2VQcm90bxI2CgdibG9ja0lEGAEgAigLMiUuaGFkb29wLmhkZHMuZGF0YW5vZGUuRGF0YW5vZGVCbG9ja0lEEhMKC2Jsb2NrTGVuZ3RoGAIgAigDIhwKGkNsb3NlQ29udGFpbmVyUmVxdWVzdFByb3RvIk4KFEdldEJsb2NrUmVxdWVzdFByb3RvEjYKB2Jsb2NrSUQYASACKAsyJS5oYWRvb3AuaGRkcy5kYXRhbm9kZS5EYXRhbm9kZUJsb2NrSUQiSwoVR2V0QmxvY2tSZXNwb25zZVByb3RvEjIKCWJsb2NrRGF0YRgBIAIoCzIfLmhhZG9vcC5oZGRzLmRhdGFub2RlLkJsb2NrRGF0YSLbAQoVUmVhZENodW5rUmVxdWVzdFByb3RvEjYKB2Jsb2NrSUQYASACKAsyJS5oYWRvb3AuaGRkcy5kYXRhbm9kZS5EYXRhbm9kZUJsb2NrSUQSMgoJY2h1bmtEYXRhGAIgAigLMh8uaGFkb29wLmhkZHMuZGF0YW5vZGUuQ2h1bmtJbmZvEkAKEHJlYWRDaHVua1ZlcnNpb24YAyABKA4yJi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5SZWFkQ2h1bmtWZXJzaW9uEhQKC3VuY29tbWl0dGVkGOgHIAEoCCKSAQoWUmVhZENodW5rUmVzcG9uc2VQcm90bxI2CgdibG9ja0lEGAEgAigLMiUuaGFkb29wLmhkZHMuZGF0YW5vZGUuRGF0YW5vZGVCbG9ja0lEEjIKCWNodW5rRGF0YRgCIAIoCzIfLmhhZG9vcC5oZGRzLmRhdGFub2RlLkNodW5rSW5mbxIMCgRkYXRhGAMgASgMIpcBChhHZXRTbWFsbEZpbGVSZXF1ZXN0UHJvdG8SOQoFYmxvY2sYASACKAsyKi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5HZXRCbG9ja1JlcXVlc3RQcm90bxJAChByZWFkQ2h1bmtWZXJzaW9uGAIgASgOMiYuaGFkb29wLmhkZHMuZGF0YW5vZGUuUmVhZENodW5rVmVyc2lvbiJXChlHZXRTbWFsbEZpbGVSZXNwb25zZVByb3RvEjoKBGRhdGEYASACKAsyLC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5SZWFkQ2h1bmtSZXNwb25zZVByb3RvIokBChVSZWFkQmxvY2tSZXF1ZXN0UHJvdG8SNgoHYmxvY2tJRBgBIAIoCzIlLmhhZG9vcC5oZGRzLmRhdGFub2RlLkRhdGFub2RlQmxvY2tJRBIOCgZvZmZzZXQYAiACKAQSDgoGbGVuZ3RoGAMgASgEEhgKEHJlc3BvbnNlRGF0YVNpemUYBCABKA0icAoWUmVhZEJsb2NrUmVzcG9uc2VQcm90bxI4CgxjaGVja3N1bURhdGEYASACKAsyIi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5DaGVja3N1bURhdGESDgoGb2Zmc2V0GAIgAigEEgwKBGRhdGEYAyACKAwiTQoVTGlzdEJsb2NrUmVxdWVzdFByb3RvEhQKDHN0YXJ0TG9jYWxJRBgCIAEoAxINCgVjb3VudBgDIAIoDRIPCgZ2ZXJpZnkY6AcgASgIIpMBChZMaXN0QmxvY2tSZXNwb25zZVByb3RvEjIKCWJsb2NrRGF0YRgBIAMoCzIfLmhhZG9vcC5oZGRzLmRhdGFub2RlLkJsb2NrRGF0YRIPCgZjbG9zZWQY6AcgASgIEhkKEGNvbW1pdFNlcXVlbmNlSWQY6QcgASgEEhkKEGRlbGV0aW9uU2VxdWVuY2UY6gcgASgEKrgDCgRUeXBlEhMKD0NyZWF0ZUNvbnRhaW5lchABEhEKDVJlYWRDb250YWluZXIQAhITCg9VcGRhdGVDb250YWluZXIQAxITCg9EZWxldGVDb250YWluZXIQBBIRCg1MaXN0Q29udGFpbmVyEAUSDAoIUHV0QmxvY2sQBhIMCghHZXRCbG9jaxAHEg8KC0RlbGV0ZUJsb2NrEAgSDQoJTGlzdEJsb2NrEAkSDQoJUmVhZENodW5rEAoSDwoLRGVsZXRlQ2h1bmsQCxIOCgpXcml0ZUNodW5rEAwSDQoJTGlzdENodW5rEA0SEAoMQ29tcGFjdENodW5rEA4SEAoMUHV0U21hbGxGaWxlEA8SEAoMR2V0U21hbGxGaWxlEBASEgoOQ2xvc2VDb250YWluZXIQERIbChdHZXRDb21taXR0ZWRCbG9ja0xlbmd0aBASEg4KClN0cmVhbUluaXQQExIPCgtTdHJlYW1Xcml0ZRAUEhEKDUZpbmFsaXplQmxvY2sQFRIICgRFY2hvEBYSHAoYR2V0Q29udGFpbmVyQ2hlY2tzdW1JbmZvEBcSDQoJUmVhZEJsb2NrEBgqqAMKBlJlc3VsdBILCgdTVUNDRVNTEAESFwoTVU5TVVBQT1JURURfUkVRVUVTVBACEhUKEU1BTEZPUk1FRF9SRVFVRVNUEAMSHAoYQ09OVEFJTkVSX0lOVEVSTkFMX0VSUk9SEAQSFwoTQ09OVEFJTkVSX05PVF9GT1VORBAJEhAKDElPX0VYQ0VQVElPThAKEhEKDU5PX1NVQ0hfQkxPQ0sQDBIVChFDSEVDS1NVTV9NSVNNQVRDSBAQEhgKFFVOQUJMRV9UT19GSU5EX0NIVU5LEBESFwoTQ0xPU0VEX0NPTlRBSU5FUl9JTxAWEhUKEURJU0tfT1VUX09GX1NQQUNFEB0SFwoTQkxPQ0tfTk9UX0NPTU1JVFRFRBAjEhcKE0NPTlRBSU5FUl9VTkhFQUxUSFkQJBIRCg1VTktOT1dOX0JDU0lEECUSEgoOQkNTSURfTUlTTUFUQ0gQJhIWChJDT05UQUlORVJfTk9UX09QRU4QJxIVChFDT05UQUlORVJfTUlTU0lORxAoEhwKGENIVU5LX0ZJTEVfSU5DT05TSVNURU5DWRArKkQKDENoZWNrc3VtVHlwZRIICgROT05FEAESCQoFQ1JDMzIQAhIKCgZDUkMzMkMQAxIKCgZTSEEyNTYQBBIHCgNNRDUQBSoiChBSZWFkQ2h1bmtWZXJzaW9uEgYKAlYwEAASBgoCVjEQATKTAQocWGNlaXZlckNsaWVudFByb3RvY29sU2VydmljZRJzCgRzZW5kEjIuaGFkb29wLmhkZHMuZGF0YW5vZGUuQ29udGFpbmVyQ29tbWFuZFJlcXVlc3RQcm90bxozLmhhZG9vcC5oZGRzLmRhdGFub2RlLkNvbnRhaW5lckNvbW1hbmRSZXNwb25zZVByb3RvKAEwAQ");
+  fileDesc("Cg5kYXRhbm9kZS5wcm90bxIUaGFkb29wLmhkZHMuZGF0YW5vZGUiqQcKHENvbnRhaW5lckNvbW1hbmRSZXF1ZXN0UHJvdG8SKwoHY21kVHlwZRgBIAIoDjIaLmhhZG9vcC5oZGRzLmRhdGFub2RlLlR5cGUSDwoHdHJhY2VJRBgCIAEoCRITCgtjb250YWluZXJJRBgDIAIoAxIUCgxkYXRhbm9kZVV1aWQYBCACKAkSEgoKcGlwZWxpbmVJRBgFIAEoCRJICg5jbG9zZUNvbnRhaW5lchgLIAEoCzIwLmhhZG9vcC5oZGRzLmRhdGFub2RlLkNsb3NlQ29udGFpbmVyUmVxdWVzdFByb3RvEjwKCHB1dEJsb2NrGAwgASgLMiouaGFkb29wLmhkZHMuZGF0YW5vZGUuUHV0QmxvY2tSZXF1ZXN0UHJvdG8SPAoIZ2V0QmxvY2sYDSABKAsyKi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5HZXRCbG9ja1JlcXVlc3RQcm90bxI+CglsaXN0QmxvY2sYDyABKAsyKy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5MaXN0QmxvY2tSZXF1ZXN0UHJvdG8SPgoJcmVhZENodW5rGBAgASgLMisuaGFkb29wLmhkZHMuZGF0YW5vZGUuUmVhZENodW5rUmVxdWVzdFByb3RvEkAKCndyaXRlQ2h1bmsYESABKAsyLC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5Xcml0ZUNodW5rUmVxdWVzdFByb3RvEkQKDHB1dFNtYWxsRmlsZRgUIAEoCzIuLmhhZG9vcC5oZGRzLmRhdGFub2RlLlB1dFNtYWxsRmlsZVJlcXVlc3RQcm90bxJECgxnZXRTbWFsbEZpbGUYFSABKAsyLi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5HZXRTbWFsbEZpbGVSZXF1ZXN0UHJvdG8SFAoMZW5jb2RlZFRva2VuGBcgASgJEg8KB3ZlcnNpb24YGCABKA0SPgoJcmVhZEJsb2NrGBwgASgLMisuaGFkb29wLmhkZHMuZGF0YW5vZGUuUmVhZEJsb2NrUmVxdWVzdFByb3RvEhQKC2Jsb2NrRGlnZXN0GOgHIAEoDRIwCgV3aG9sZRjpByABKAsyIC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5XaG9sZUJsb2NrEjUKC3BpZWNlQ2h1bmtzGOoHIAMoCzIfLmhhZG9vcC5oZGRzLmRhdGFub2RlLkNodW5rSW5mbxISCglwaWVjZURhdGEY6wcgASgMIl0KCldob2xlQmxvY2sSDgoGbGVuZ3RoGAEgASgEEg4KBmRpZ2VzdBgCIAEoDRIvCgZjaHVua3MYAyADKAsyHy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5DaHVua0luZm8iTgoFU2hhcmQSCgoCaWQYASABKAQSEgoKZGF0YVBpZWNlcxgCIAEoDRIUCgxwYXJpdHlQaWVjZXMYAyABKA0SDwoHZmlyc3RJZBgEIAEoBCLyBQodQ29udGFpbmVyQ29tbWFuZFJlc3BvbnNlUHJvdG8SKwoHY21kVHlwZRgBIAIoDjIaLmhhZG9vcC5oZGRzLmRhdGFub2RlLlR5cGUSDwoHdHJhY2VJRBgCIAEoCRIsCgZyZXN1bHQYAyACKA4yHC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5SZXN1bHQSDwoHbWVzc2FnZRgEIAEoCRI9CghwdXRCbG9jaxgLIAEoCzIrLmhhZG9vcC5oZGRzLmRhdGFub2RlLlB1dEJsb2NrUmVzcG9uc2VQcm90bxI9CghnZXRCbG9jaxgMIAEoCzIrLmhhZG9vcC5oZGRzLmRhdGFub2RlLkdldEJsb2NrUmVzcG9uc2VQcm90bxI/CglsaXN0QmxvY2sYDiABKAsyLC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5MaXN0QmxvY2tSZXNwb25zZVByb3RvEkEKCndyaXRlQ2h1bmsYDyABKAsyLS5oYWRvb3AuaGRkcy5kYXRhbm9kZS5Xcml0ZUNodW5rUmVzcG9uc2VQcm90bxI/CglyZWFkQ2h1bmsYECABKAsyLC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5SZWFkQ2h1bmtSZXNwb25zZVByb3RvEkUKDHB1dFNtYWxsRmlsZRgTIAEoCzIvLmhhZG9vcC5oZGRzLmRhdGFub2RlLlB1dFNtYWxsRmlsZVJlc3BvbnNlUHJvdG8SRQoMZ2V0U21hbGxGaWxlGBQgASgLMi8uaGFkb29wLmhkZHMuZGF0YW5vZGUuR2V0U21hbGxGaWxlUmVzcG9uc2VQcm90bxI/CglyZWFkQmxvY2sYGSABKAsyLC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5SZWFkQmxvY2tSZXNwb25zZVByb3RvEiwKBnNoYXJkcxjoByADKAsyGy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5TaGFyZBIUCgt3aG9sZUxlbmd0aBjpByABKAQibAoPRGF0YW5vZGVCbG9ja0lEEhMKC2NvbnRhaW5lcklEGAEgAigDEg8KB2xvY2FsSUQYAiACKAMSHQoVYmxvY2tDb21taXRTZXF1ZW5jZUlkGAMgASgEEhQKDHJlcGxpY2FJbmRleBgEIAEoBSKKAgoJQmxvY2tEYXRhEjYKB2Jsb2NrSUQYASACKAsyJS5oYWRvb3AuaGRkcy5kYXRhbm9kZS5EYXRhbm9kZUJsb2NrSUQSDQoFZmxhZ3MYAiABKAMSMAoIbWV0YWRhdGEYAyADKAsyHi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5LZXlWYWx1ZRIvCgZjaHVua3MYBCADKAsyHy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5DaHVua0luZm8SDAoEc2l6ZRgFIAEoAxITCgpjb3JydXB0aW9uGOgHIAEoCRIwCgV3aG9sZRjpByABKAsyIC5oYWRvb3AuaGRkcy5kYXRhbm9kZS5XaG9sZUJsb2NrIqcBCglDaHVua0luZm8SEQoJY2h1bmtOYW1lGAEgAigJEg4KBm9mZnNldBgCIAIoBBILCgNsZW4YAyACKAQSMAoIbWV0YWRhdGEYBCADKAsyHi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5LZXlWYWx1ZRI4CgxjaGVja3N1bURhdGEYBSACKAsyIi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5DaGVja3N1bURhdGEibQoMQ2hlY2tzdW1EYXRhEjAKBHR5cGUYASACKA4yIi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5DaGVja3N1bVR5cGUSGAoQYnl0ZXNQZXJDaGVja3N1bRgCIAIoDRIRCgljaGVja3N1bXMYAyADKAwiJgoIS2V5VmFsdWUSCwoDa2V5GAEgAigJEg0KBXZhbHVlGAIgASgJIs0BChZXcml0ZUNodW5rUmVxdWVzdFByb3RvEjYKB2Jsb2NrSUQYASACKAsyJS5oYWRvb3AuaGRkcy5kYXRhbm9kZS5EYXRhbm9kZUJsb2NrSUQSMgoJY2h1bmtEYXRhGAIgASgLMh8uaGFkb29wLmhkZHMuZGF0YW5vZGUuQ2h1bmtJbmZvEgwKBGRhdGEYAyABKAwSOQoFYmxvY2sYBCABKAsyKi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5QdXRCbG9ja1JlcXVlc3RQcm90byIZChdXcml0ZUNodW5rUmVzcG9uc2VQcm90byJXChRQdXRCbG9ja1JlcXVlc3RQcm90bxIyCglibG9ja0RhdGEYASACKAsyHy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5CbG9ja0RhdGESCwoDZW9mGAIgASgIInEKFVB1dEJsb2NrUmVzcG9uc2VQcm90bxJYChRjb21taXR0ZWRCbG9ja0xlbmd0aBgBIAIoCzI6LmhhZG9vcC5oZGRzLmRhdGFub2RlLkdldENvbW1pdHRlZEJsb2NrTGVuZ3RoUmVzcG9uc2VQcm90byKXAQoYUHV0U21hbGxGaWxlUmVxdWVzdFByb3RvEjkKBWJsb2NrGAEgAigLMiouaGFkb29wLmhkZHMuZGF0YW5vZGUuUHV0QmxvY2tSZXF1ZXN0UHJvdG8SMgoJY2h1bmtJbmZvGAIgAigLMh8uaGFkb29wLmhkZHMuZGF0YW5vZGUuQ2h1bmtJbmZvEgwKBGRhdGEYAyACKAwidQoZUHV0U21hbGxGaWxlUmVzcG9uc2VQcm90bxJYChRjb21taXR0ZWRCbG9ja0xlbmd0aBgBIAIoCzI6LmhhZG9vcC5oZGRzLmRhdGFub2RlLkdldENvbW1pdHRlZEJsb2NrTGVuZ3RoUmVzcG9uc2VQcm90byJzCiRHZXRDb21taXR0ZWRCbG9ja0xlbmd0aFJlc3BvbnNlUHJvdG8SNgoHYmxvY2tJRBgBIAIoCzIlLmhhZG9vcC5oZGRzLmRhdGFub2RlLkRhdGFub2RlQmxvY2tJRBITCgtibG9ja0xlbmd0aBgCIAIoAyIcChpDbG9zZUNvbnRhaW5lclJlcXVlc3RQcm90byJOChRHZXRCbG9ja1JlcXVlc3RQcm90bxI2CgdibG9ja0lEGAEgAigLMiUuaGFkb29wLmhkZHMuZGF0YW5vZGUuRGF0YW5vZGVCbG9ja0lEIksKFUdldEJsb2NrUmVzcG9uc2VQcm90bxIyCglibG9ja0RhdGEYASACKAsyHy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5CbG9ja0RhdGEi2wEKFVJlYWRDaHVua1JlcXVlc3RQcm90bxI2CgdibG9ja0lEGAEgAigLMiUuaGFkb29wLmhkZHMuZGF0YW5vZGUuRGF0YW5vZGVCbG9ja0lEEjIKCWNodW5rRGF0YRgCIAIoCzIfLmhhZG9vcC5oZGRzLmRhdGFub2RlLkNodW5rSW5mbxJAChByZWFkQ2h1bmtWZXJzaW9uGAMgASgOMiYuaGFkb29wLmhkZHMuZGF0YW5vZGUuUmVhZENodW5rVmVyc2lvbhIUCgt1bmNvbW1pdHRlZBjoByABKAgikgEKFlJlYWRDaHVua1Jlc3BvbnNlUHJvdG8SNgoHYmxvY2tJRBgBIAIoCzIlLmhhZG9vcC5oZGRzLmRhdGFub2RlLkRhdGFub2RlQmxvY2tJRBIyCgljaHVua0RhdGEYAiACKAsyHy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5DaHVua0luZm8SDAoEZGF0YRgDIAEoDCKXAQoYR2V0U21hbGxGaWxlUmVxdWVzdFByb3RvEjkKBWJsb2NrGAEgAigLMiouaGFkb29wLmhkZHMuZGF0YW5vZGUuR2V0QmxvY2tSZXF1ZXN0UHJvdG8SQAoQcmVhZENodW5rVmVyc2lvbhgCIAEoDjImLmhhZG9vcC5oZGRzLmRhdGFub2RlLlJlYWRDaHVua1ZlcnNpb24iVwoZR2V0U21hbGxGaWxlUmVzcG9uc2VQcm90bxI6CgRkYXRhGAEgAigLMiwuaGFkb29wLmhkZHMuZGF0YW5vZGUuUmVhZENodW5rUmVzcG9uc2VQcm90byKJAQoVUmVhZEJsb2NrUmVxdWVzdFByb3RvEjYKB2Jsb2NrSUQYASACKAsyJS5oYWRvb3AuaGRkcy5kYXRhbm9kZS5EYXRhbm9kZUJsb2NrSUQSDgoGb2Zmc2V0GAIgAigEEg4KBmxlbmd0aBgDIAEoBBIYChByZXNwb25zZURhdGFTaXplGAQgASgNInAKFlJlYWRCbG9ja1Jlc3BvbnNlUHJvdG8SOAoMY2hlY2tzdW1EYXRhGAEgAigLMiIuaGFkb29wLmhkZHMuZGF0YW5vZGUuQ2hlY2tzdW1EYXRhEg4KBm9mZnNldBgCIAIoBBIMCgRkYXRhGAMgAigMIk0KFUxpc3RCbG9ja1JlcXVlc3RQcm90bxIUCgxzdGFydExvY2FsSUQYAiABKAMSDQoFY291bnQYAyACKA0SDwoGdmVyaWZ5GOgHIAEoCCKTAQoWTGlzdEJsb2NrUmVzcG9uc2VQcm90bxIyCglibG9ja0RhdGEYASADKAsyHy5oYWRvb3AuaGRkcy5kYXRhbm9kZS5CbG9ja0RhdGESDwoGY2xvc2VkGOgHIAEoCBIZChBjb21taXRTZXF1ZW5jZUlkGOkHIAEoBBIZChBkZWxldGlvblNlcXVlbmNlGOoHIAEoBCq4AwoEVHlwZRITCg9DcmVhdGVDb250YWluZXIQARIRCg1SZWFkQ29udGFpbmVyEAISEwoPVXBkYXRlQ29udGFpbmVyEAMSEwoPRGVsZXRlQ29udGFpbmVyEAQSEQoNTGlzdENvbnRhaW5lchAFEgwKCFB1dEJsb2NrEAYSDAoIR2V0QmxvY2sQBxIPCgtEZWxldGVCbG9jaxAIEg0KCUxpc3RCbG9jaxAJEg0KCVJlYWRDaHVuaxAKEg8KC0RlbGV0ZUNodW5rEAsSDgoKV3JpdGVDaHVuaxAMEg0KCUxpc3RDaHVuaxANEhAKDENvbXBhY3RDaHVuaxAOEhAKDFB1dFNtYWxsRmlsZRAPEhAKDEdldFNtYWxsRmlsZRAQEhIKDkNsb3NlQ29udGFpbmVyEBESGwoXR2V0Q29tbWl0dGVkQmxvY2tMZW5ndGgQEhIOCgpTdHJlYW1Jbml0EBMSDwoLU3RyZWFtV3JpdGUQFBIRCg1GaW5hbGl6ZUJsb2NrEBUSCAoERWNobxAWEhwKGEdldENvbnRhaW5lckNoZWNrc3VtSW5mbxAXEg0KCVJlYWRCbG9jaxAYKsEDCgZSZXN1bHQSCwoHU1VDQ0VTUxABEhcKE1VOU1VQUE9SVEVEX1JFUVVFU1QQAhIVChFNQUxGT1JNRURfUkVRVUVTVBADEhwKGENPTlRBSU5FUl9JTlRFUk5BTF9FUlJPUhAEEhcKE0NPTlRBSU5FUl9OT1RfRk9VTkQQCRIQCgxJT19FWENFUFRJT04QChIRCg1OT19TVUNIX0JMT0NLEAwSFQoRQ0hFQ0tTVU1fTUlTTUFUQ0gQEBIYChRVTkFCTEVfVE9fRklORF9DSFVOSxAREhcKE0NMT1NFRF9DT05UQUlORVJfSU8QFhIVChFESVNLX09VVF9PRl9TUEFDRRAdEhcKE0JMT0NLX05PVF9DT01NSVRURUQQIxIXChNDT05UQUlORVJfVU5IRUFMVEhZECQSEQoNVU5LTk9XTl9CQ1NJRBAlEhIKDkJDU0lEX01JU01BVENIECYSFgoSQ09OVEFJTkVSX05PVF9PUEVOECcSFQoRQ09OVEFJTkVSX01JU1NJTkcQKBIcChhDSFVOS19GSUxFX0lOQ09OU0lTVEVOQ1kQKxIXChJPVEhFUl9CTE9DS19MRU5HVEgQ6AcqRAoMQ2hlY2tzdW1UeXBlEggKBE5PTkUQARIJCgVDUkMzMhACEgoKBkNSQzMyQxADEgoKBlNIQTI1NhAEEgcKA01ENRAFKiIKEFJlYWRDaHVua1ZlcnNpb24SBgoCVjAQABIGCgJWMRABMpMBChxYY2VpdmVyQ2xpZW50UHJvdG9jb2xTZXJ2aWNlEnMKBHNlbmQSMi5oYWRvb3AuaGRkcy5kYXRhbm9kZS5Db250YWluZXJDb21tYW5kUmVxdWVzdFByb3RvGjMuaGFkb29wLmhkZHMuZGF0YW5vZGUuQ29udGFpbmVyQ29tbWFuZFJlc3BvbnNlUHJvdG8oATAB");
 
 /**
  * @generated from message hadoop.hdds.datanode.ContainerCommandRequestProto
@@ -110,6 +110,24 @@ export type ContainerCommandRequestProto = Message<"hadoop.hdds.datanode.Contain
    * @generated from field: optional uint32 blockDigest = 1000;
    */
   blockDigest: number;
+
+  /**
+   * In a read of a piece, the length that the reader assumes. In a WriteChunk on the read port,
+   * which writes a piece, it commits the piece with the chunks `pieceChunks`.
+   *
+   * @generated from field: optional hadoop.hdds.datanode.WholeBlock whole = 1001;
+   */
+  whole?: WholeBlock | undefined;
+
+  /**
+   * @generated from field: repeated hadoop.hdds.datanode.ChunkInfo pieceChunks = 1002;
+   */
+  pieceChunks: ChunkInfo[];
+
+  /**
+   * @generated from field: optional bytes pieceData = 1003;
+   */
+  pieceData: Uint8Array;
 };
 
 /**
@@ -118,6 +136,67 @@ export type ContainerCommandRequestProto = Message<"hadoop.hdds.datanode.Contain
  */
 export const ContainerCommandRequestProtoSchema: GenMessage<ContainerCommandRequestProto> = /*@__PURE__*/
   messageDesc(file_datanode, 0);
+
+/**
+ * The block that a piece belongs to.
+ *
+ * @generated from message hadoop.hdds.datanode.WholeBlock
+ */
+export type WholeBlock = Message<"hadoop.hdds.datanode.WholeBlock"> & {
+  /**
+   * @generated from field: optional uint64 length = 1;
+   */
+  length: bigint;
+
+  /**
+   * @generated from field: optional uint32 digest = 2;
+   */
+  digest: number;
+
+  /**
+   * @generated from field: repeated hadoop.hdds.datanode.ChunkInfo chunks = 3;
+   */
+  chunks: ChunkInfo[];
+};
+
+/**
+ * Describes the message hadoop.hdds.datanode.WholeBlock.
+ * Use `create(WholeBlockSchema)` to create a new message.
+ */
+export const WholeBlockSchema: GenMessage<WholeBlock> = /*@__PURE__*/
+  messageDesc(file_datanode, 1);
+
+/**
+ * @generated from message hadoop.hdds.datanode.Shard
+ */
+export type Shard = Message<"hadoop.hdds.datanode.Shard"> & {
+  /**
+   * @generated from field: optional uint64 id = 1;
+   */
+  id: bigint;
+
+  /**
+   * @generated from field: optional uint32 dataPieces = 2;
+   */
+  dataPieces: number;
+
+  /**
+   * @generated from field: optional uint32 parityPieces = 3;
+   */
+  parityPieces: number;
+
+  /**
+   * @generated from field: optional uint64 firstId = 4;
+   */
+  firstId: bigint;
+};
+
+/**
+ * Describes the message hadoop.hdds.datanode.Shard.
+ * Use `create(ShardSchema)` to create a new message.
+ */
+export const ShardSchema: GenMessage<Shard> = /*@__PURE__*/
+  messageDesc(file_datanode, 2);
 
 /**
  * @generated from message hadoop.hdds.datanode.ContainerCommandResponseProto
@@ -182,6 +261,20 @@ export type ContainerCommandResponseProto = Message<"hadoop.hdds.datanode.Contai
    * @generated from field: optional hadoop.hdds.datanode.ReadBlockResponseProto readBlock = 25;
    */
   readBlock?: ReadBlockResponseProto | undefined;
+
+  /**
+   * ListContainer: the node's shards of the container.
+   *
+   * @generated from field: repeated hadoop.hdds.datanode.Shard shards = 1000;
+   */
+  shards: Shard[];
+
+  /**
+   * With OTHER_BLOCK_LENGTH.
+   *
+   * @generated from field: optional uint64 wholeLength = 1001;
+   */
+  wholeLength: bigint;
 };
 
 /**
@@ -189,7 +282,7 @@ export type ContainerCommandResponseProto = Message<"hadoop.hdds.datanode.Contai
  * Use `create(ContainerCommandResponseProtoSchema)` to create a new message.
  */
 export const ContainerCommandResponseProtoSchema: GenMessage<ContainerCommandResponseProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 1);
+  messageDesc(file_datanode, 3);
 
 /**
  * @generated from message hadoop.hdds.datanode.DatanodeBlockID
@@ -223,7 +316,7 @@ export type DatanodeBlockID = Message<"hadoop.hdds.datanode.DatanodeBlockID"> & 
  * Use `create(DatanodeBlockIDSchema)` to create a new message.
  */
 export const DatanodeBlockIDSchema: GenMessage<DatanodeBlockID> = /*@__PURE__*/
-  messageDesc(file_datanode, 2);
+  messageDesc(file_datanode, 4);
 
 /**
  * @generated from message hadoop.hdds.datanode.BlockData
@@ -260,6 +353,11 @@ export type BlockData = Message<"hadoop.hdds.datanode.BlockData"> & {
    * @generated from field: optional string corruption = 1000;
    */
   corruption: string;
+
+  /**
+   * @generated from field: optional hadoop.hdds.datanode.WholeBlock whole = 1001;
+   */
+  whole?: WholeBlock | undefined;
 };
 
 /**
@@ -267,7 +365,7 @@ export type BlockData = Message<"hadoop.hdds.datanode.BlockData"> & {
  * Use `create(BlockDataSchema)` to create a new message.
  */
 export const BlockDataSchema: GenMessage<BlockData> = /*@__PURE__*/
-  messageDesc(file_datanode, 3);
+  messageDesc(file_datanode, 5);
 
 /**
  * @generated from message hadoop.hdds.datanode.ChunkInfo
@@ -306,7 +404,7 @@ export type ChunkInfo = Message<"hadoop.hdds.datanode.ChunkInfo"> & {
  * Use `create(ChunkInfoSchema)` to create a new message.
  */
 export const ChunkInfoSchema: GenMessage<ChunkInfo> = /*@__PURE__*/
-  messageDesc(file_datanode, 4);
+  messageDesc(file_datanode, 6);
 
 /**
  * One checksum for each bytesPerChecksum from the start of the chunk. A CRC is big-endian.
@@ -335,7 +433,7 @@ export type ChecksumData = Message<"hadoop.hdds.datanode.ChecksumData"> & {
  * Use `create(ChecksumDataSchema)` to create a new message.
  */
 export const ChecksumDataSchema: GenMessage<ChecksumData> = /*@__PURE__*/
-  messageDesc(file_datanode, 5);
+  messageDesc(file_datanode, 7);
 
 /**
  * @generated from message hadoop.hdds.datanode.KeyValue
@@ -357,7 +455,7 @@ export type KeyValue = Message<"hadoop.hdds.datanode.KeyValue"> & {
  * Use `create(KeyValueSchema)` to create a new message.
  */
 export const KeyValueSchema: GenMessage<KeyValue> = /*@__PURE__*/
-  messageDesc(file_datanode, 6);
+  messageDesc(file_datanode, 8);
 
 /**
  * @generated from message hadoop.hdds.datanode.WriteChunkRequestProto
@@ -391,7 +489,7 @@ export type WriteChunkRequestProto = Message<"hadoop.hdds.datanode.WriteChunkReq
  * Use `create(WriteChunkRequestProtoSchema)` to create a new message.
  */
 export const WriteChunkRequestProtoSchema: GenMessage<WriteChunkRequestProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 7);
+  messageDesc(file_datanode, 9);
 
 /**
  * @generated from message hadoop.hdds.datanode.WriteChunkResponseProto
@@ -404,7 +502,7 @@ export type WriteChunkResponseProto = Message<"hadoop.hdds.datanode.WriteChunkRe
  * Use `create(WriteChunkResponseProtoSchema)` to create a new message.
  */
 export const WriteChunkResponseProtoSchema: GenMessage<WriteChunkResponseProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 8);
+  messageDesc(file_datanode, 10);
 
 /**
  * @generated from message hadoop.hdds.datanode.PutBlockRequestProto
@@ -428,7 +526,7 @@ export type PutBlockRequestProto = Message<"hadoop.hdds.datanode.PutBlockRequest
  * Use `create(PutBlockRequestProtoSchema)` to create a new message.
  */
 export const PutBlockRequestProtoSchema: GenMessage<PutBlockRequestProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 9);
+  messageDesc(file_datanode, 11);
 
 /**
  * @generated from message hadoop.hdds.datanode.PutBlockResponseProto
@@ -445,7 +543,7 @@ export type PutBlockResponseProto = Message<"hadoop.hdds.datanode.PutBlockRespon
  * Use `create(PutBlockResponseProtoSchema)` to create a new message.
  */
 export const PutBlockResponseProtoSchema: GenMessage<PutBlockResponseProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 10);
+  messageDesc(file_datanode, 12);
 
 /**
  * @generated from message hadoop.hdds.datanode.PutSmallFileRequestProto
@@ -472,7 +570,7 @@ export type PutSmallFileRequestProto = Message<"hadoop.hdds.datanode.PutSmallFil
  * Use `create(PutSmallFileRequestProtoSchema)` to create a new message.
  */
 export const PutSmallFileRequestProtoSchema: GenMessage<PutSmallFileRequestProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 11);
+  messageDesc(file_datanode, 13);
 
 /**
  * @generated from message hadoop.hdds.datanode.PutSmallFileResponseProto
@@ -489,7 +587,7 @@ export type PutSmallFileResponseProto = Message<"hadoop.hdds.datanode.PutSmallFi
  * Use `create(PutSmallFileResponseProtoSchema)` to create a new message.
  */
 export const PutSmallFileResponseProtoSchema: GenMessage<PutSmallFileResponseProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 12);
+  messageDesc(file_datanode, 14);
 
 /**
  * @generated from message hadoop.hdds.datanode.GetCommittedBlockLengthResponseProto
@@ -511,7 +609,7 @@ export type GetCommittedBlockLengthResponseProto = Message<"hadoop.hdds.datanode
  * Use `create(GetCommittedBlockLengthResponseProtoSchema)` to create a new message.
  */
 export const GetCommittedBlockLengthResponseProtoSchema: GenMessage<GetCommittedBlockLengthResponseProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 13);
+  messageDesc(file_datanode, 15);
 
 /**
  * Only a pipeline's leader submits it.
@@ -526,7 +624,7 @@ export type CloseContainerRequestProto = Message<"hadoop.hdds.datanode.CloseCont
  * Use `create(CloseContainerRequestProtoSchema)` to create a new message.
  */
 export const CloseContainerRequestProtoSchema: GenMessage<CloseContainerRequestProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 14);
+  messageDesc(file_datanode, 16);
 
 /**
  * @generated from message hadoop.hdds.datanode.GetBlockRequestProto
@@ -543,7 +641,7 @@ export type GetBlockRequestProto = Message<"hadoop.hdds.datanode.GetBlockRequest
  * Use `create(GetBlockRequestProtoSchema)` to create a new message.
  */
 export const GetBlockRequestProtoSchema: GenMessage<GetBlockRequestProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 15);
+  messageDesc(file_datanode, 17);
 
 /**
  * @generated from message hadoop.hdds.datanode.GetBlockResponseProto
@@ -560,7 +658,7 @@ export type GetBlockResponseProto = Message<"hadoop.hdds.datanode.GetBlockRespon
  * Use `create(GetBlockResponseProtoSchema)` to create a new message.
  */
 export const GetBlockResponseProtoSchema: GenMessage<GetBlockResponseProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 16);
+  messageDesc(file_datanode, 18);
 
 /**
  * @generated from message hadoop.hdds.datanode.ReadChunkRequestProto
@@ -594,7 +692,7 @@ export type ReadChunkRequestProto = Message<"hadoop.hdds.datanode.ReadChunkReque
  * Use `create(ReadChunkRequestProtoSchema)` to create a new message.
  */
 export const ReadChunkRequestProtoSchema: GenMessage<ReadChunkRequestProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 17);
+  messageDesc(file_datanode, 19);
 
 /**
  * @generated from message hadoop.hdds.datanode.ReadChunkResponseProto
@@ -621,7 +719,7 @@ export type ReadChunkResponseProto = Message<"hadoop.hdds.datanode.ReadChunkResp
  * Use `create(ReadChunkResponseProtoSchema)` to create a new message.
  */
 export const ReadChunkResponseProtoSchema: GenMessage<ReadChunkResponseProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 18);
+  messageDesc(file_datanode, 20);
 
 /**
  * @generated from message hadoop.hdds.datanode.GetSmallFileRequestProto
@@ -643,7 +741,7 @@ export type GetSmallFileRequestProto = Message<"hadoop.hdds.datanode.GetSmallFil
  * Use `create(GetSmallFileRequestProtoSchema)` to create a new message.
  */
 export const GetSmallFileRequestProtoSchema: GenMessage<GetSmallFileRequestProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 19);
+  messageDesc(file_datanode, 21);
 
 /**
  * @generated from message hadoop.hdds.datanode.GetSmallFileResponseProto
@@ -660,7 +758,7 @@ export type GetSmallFileResponseProto = Message<"hadoop.hdds.datanode.GetSmallFi
  * Use `create(GetSmallFileResponseProtoSchema)` to create a new message.
  */
 export const GetSmallFileResponseProtoSchema: GenMessage<GetSmallFileResponseProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 20);
+  messageDesc(file_datanode, 22);
 
 /**
  * @generated from message hadoop.hdds.datanode.ReadBlockRequestProto
@@ -694,7 +792,7 @@ export type ReadBlockRequestProto = Message<"hadoop.hdds.datanode.ReadBlockReque
  * Use `create(ReadBlockRequestProtoSchema)` to create a new message.
  */
 export const ReadBlockRequestProtoSchema: GenMessage<ReadBlockRequestProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 21);
+  messageDesc(file_datanode, 23);
 
 /**
  * One of several pieces, which cover the range widened to checksum boundaries.
@@ -723,7 +821,7 @@ export type ReadBlockResponseProto = Message<"hadoop.hdds.datanode.ReadBlockResp
  * Use `create(ReadBlockResponseProtoSchema)` to create a new message.
  */
 export const ReadBlockResponseProtoSchema: GenMessage<ReadBlockResponseProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 22);
+  messageDesc(file_datanode, 24);
 
 /**
  * @generated from message hadoop.hdds.datanode.ListBlockRequestProto
@@ -752,7 +850,7 @@ export type ListBlockRequestProto = Message<"hadoop.hdds.datanode.ListBlockReque
  * Use `create(ListBlockRequestProtoSchema)` to create a new message.
  */
 export const ListBlockRequestProtoSchema: GenMessage<ListBlockRequestProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 23);
+  messageDesc(file_datanode, 25);
 
 /**
  * A page may be shorter than was asked for; only an empty one is the end.
@@ -788,7 +886,7 @@ export type ListBlockResponseProto = Message<"hadoop.hdds.datanode.ListBlockResp
  * Use `create(ListBlockResponseProtoSchema)` to create a new message.
  */
 export const ListBlockResponseProtoSchema: GenMessage<ListBlockResponseProto> = /*@__PURE__*/
-  messageDesc(file_datanode, 24);
+  messageDesc(file_datanode, 26);
 
 /**
  * @generated from enum hadoop.hdds.datanode.Type
@@ -1019,6 +1117,11 @@ export const Result = {
    * @generated from enum value: CHUNK_FILE_INCONSISTENCY = 43;
    */
   CHUNK_FILE_INCONSISTENCY: 43,
+
+  /**
+   * @generated from enum value: OTHER_BLOCK_LENGTH = 1000;
+   */
+  OTHER_BLOCK_LENGTH: 1000,
 } as const;
 
 /**

@@ -10,9 +10,12 @@ import {
   SMALL_BLOCK_BYTES,
 } from '../../model/blocks.js';
 import { lengthOf } from '../../model/checksums.js';
-import { StoreError } from '../../model/errors.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
+import type { Layout } from '../../model/pieces.js';
+import { Command, createRequest } from '../../proto/datanode-types.js';
 import type { BlockClient, StoredBlock, WritePath } from '../block-client.js';
 import type { StoreRuntime } from '../transport.js';
+import { writeCoded } from './coded-writes.js';
 import { groupOf } from './pipeline-group.js';
 import { PipelineWriter } from './pipeline-writer.js';
 import { ReadConnections, type ReadSource } from './read-connections.js';
@@ -106,6 +109,11 @@ class DatanodeClient implements BlockClient {
     if (length > MAX_BLOCK_BYTES) {
       throw new StoreError('LimitExceeded', `a block holds at most ${MAX_BLOCK_BYTES} bytes`);
     }
+    const { layout, members } = block.pipeline;
+    if (layout !== undefined) {
+      const [buffers, connect] = [this.#frames, (node: NodeRef) => this.connect(node)];
+      return await writeCoded({ block, layout, members, data, signal, buffers, connect });
+    }
     const write = { id: block, data, length, signal };
     const { level = 1 } = block.pipeline;
     const mostPacked = level >= 2 ? packedBytes : Math.min(packedBytes, SMALL_BLOCK_BYTES);
@@ -118,6 +126,7 @@ class DatanodeClient implements BlockClient {
     signal: AbortSignal,
   ): Promise<BlockRef | undefined> {
     signal.throwIfAborted();
+    if (block.pipeline.layout !== undefined) return undefined;
     return await this.#writerOf(block.pipeline).stream({ id: block, data, signal });
   }
 
@@ -127,8 +136,25 @@ class DatanodeClient implements BlockClient {
     range: { readonly start: number; readonly end: number },
     signal?: AbortSignal,
   ): AsyncIterable<Uint8Array> {
-    const connect = () => this.#options.localReads?.(node.id) ?? this.#reads.to(node);
-    return readBlock(connect, block, range, signal);
+    return readBlock(() => this.connect(node), block, range, signal);
+  }
+
+  connect(node: NodeRef): ReadSource {
+    return this.#options.localReads?.(node.id) ?? this.#reads.to(node);
+  }
+
+  async listShards(
+    node: NodeRef,
+    containerId: number,
+  ): Promise<readonly (Layout & { id: number })[]> {
+    try {
+      const request = createRequest(Command.ListContainer, containerId);
+      return (await this.#reads.to(node).call(request, undefined)).shards ?? [];
+    } catch (error) {
+      // The first release has none.
+      if (isStoreError(error, 'NotSupported')) return [];
+      throw error;
+    }
   }
 
   async listBlocks(
@@ -141,9 +167,9 @@ class DatanodeClient implements BlockClient {
       const next = { ...from, localId: (found.at(-1)?.localId ?? from.localId - 1) + 1 };
       const page = await listPage(this.#reads, node, next, { limit: limit - found.length, verify });
       if (page.blocks.length === 0) break;
-      for (const { localId, chunks, corruption } of page.blocks) {
-        const length = lengthOf(chunks);
-        found.push({ localId, length, ...(corruption !== undefined && { corruption }) });
+      for (const { localId, chunks, corruption, whole } of page.blocks) {
+        const more = { ...(corruption !== undefined && { corruption }), ...(whole && { whole }) };
+        found.push({ localId, length: lengthOf(chunks), ...more });
       }
     }
     return found;

@@ -45,6 +45,8 @@ const REASONS = new Map<number, Reason>([
   [Result.UNABLE_TO_FIND_CHUNK, 'NoSuchBlock'],
   [Result.UNKNOWN_BCSID, 'NoSuchBlock'],
   [Result.CHECKSUM_MISMATCH, 'Corrupt'],
+  [Result.CONTAINER_NOT_OPEN, 'ContainerClosed'],
+  [Result.OTHER_BLOCK_LENGTH, 'InvalidRange'],
 ]);
 
 /** A stream is not read while this many of its responses wait for their consumer. */
@@ -64,9 +66,10 @@ export interface ReadSource {
 }
 
 export function refusalOf(address: string, response: DatanodeResponse): StoreError {
-  const { result, message = `result ${result}` } = response;
+  const { result, message = `result ${result}`, wholeLength } = response;
   const text = `the datanode at ${address}: ${message}`;
-  return new StoreError(REASONS.get(result) ?? 'Unavailable', text);
+  const details = wholeLength === undefined ? {} : { wholeLength };
+  return new StoreError(REASONS.get(result) ?? 'Unavailable', text, { details });
 }
 
 type Settle = (outcome: DatanodeResponse | StoreError) => void;
@@ -112,7 +115,8 @@ class ReadConnection {
       this.#watchdog.begin();
       request.traceId = traceId;
       this.#shared ??= this.#openShared();
-      this.#shared.send(encodeRequest(request));
+      const head = encodeRequest(request);
+      this.#shared.send(request.data === undefined ? head : [head, request.data]);
     });
   }
 

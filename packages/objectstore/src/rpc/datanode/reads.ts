@@ -17,10 +17,10 @@ import type { ReadConnections, ReadSource } from './read-connections.js';
 /** A page may have to wait for the disk to read all its blocks. */
 const LISTING_TIMEOUT_MS = 60_000;
 
-/** See `BlockClient.readBlock`. */
+/** See `BlockClient.readBlock`. For a piece, `wholeLength` is the length of its block. */
 export async function* readBlock(
   connect: () => ReadSource,
-  block: BlockRef,
+  block: BlockRef & { readonly wholeLength?: number },
   { start, end }: { readonly start: number; readonly end: number },
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array, void> {
@@ -28,11 +28,13 @@ export async function* readBlock(
     throw new StoreError('InvalidRange', `${nameOf(block)} has no bytes from ${start} to ${end}`);
   }
   if (start === end) return;
-  const { containerId, localId, commitSequenceId, digest = 0 } = block;
+  const { containerId, localId, commitSequenceId, digest = 0, wholeLength } = block;
+  const whole = wholeLength === undefined ? undefined : { length: wholeLength, digest: 0 };
   let position = start;
   if (block.length <= SMALL_BLOCK_BYTES) {
     const request = createRequest(Command.GetSmallFile, containerId, localId, commitSequenceId);
     request.digest = digest;
+    request.whole = whole;
     const source = connect();
     const data = verified(source, await source.call(request, signal), block, start, end);
     position += data.length;
@@ -41,6 +43,7 @@ export async function* readBlock(
   }
   const request = createRequest(Command.ReadBlock, containerId, localId, commitSequenceId);
   request.digest = digest;
+  request.whole = whole;
   request.offset = position;
   request.length = end - position;
   const source = connect();

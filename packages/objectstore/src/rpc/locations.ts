@@ -1,7 +1,7 @@
 import type { Logger, Runtime } from 'kontiki';
-import type { NodeRef } from '../model/blocks.js';
+import type { ContainerLocation } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
-import type { ScmClient } from '../rpc/scm-api.js';
+import type { ScmClient } from './scm-api.js';
 
 const MAX_CONTAINERS = 10_000;
 const FRESH_MS = 10_000;
@@ -12,18 +12,18 @@ const FRESH_MS = 10_000;
  */
 export class Locations {
   readonly #deps: { scm: ScmClient; runtime: Runtime; logger: Logger };
-  readonly #cache = new Map<number, { replicas: readonly NodeRef[]; atMs: number }>();
-  readonly #fetches = new Map<number, Promise<readonly NodeRef[]>>();
+  readonly #cache = new Map<number, { location: ContainerLocation; atMs: number }>();
+  readonly #fetches = new Map<number, Promise<ContainerLocation>>();
 
   constructor(deps: { scm: ScmClient; runtime: Runtime; logger: Logger }) {
     this.#deps = deps;
   }
 
-  get(containerId: number): readonly NodeRef[] | Promise<readonly NodeRef[]> {
+  get(containerId: number): ContainerLocation | Promise<ContainerLocation> {
     const cached = this.#cache.get(containerId);
     if (cached === undefined) return this.fetch(containerId);
     if (this.#deps.runtime.clock.nowMs() - cached.atMs > FRESH_MS) this.refresh(containerId);
-    return cached.replicas;
+    return cached.location;
   }
 
   /** Asks the SCM again, in the background. */
@@ -35,7 +35,7 @@ export class Locations {
   }
 
   /** Asks the SCM again. */
-  fetch(containerId: number): Promise<readonly NodeRef[]> {
+  fetch(containerId: number): Promise<ContainerLocation> {
     let fetch = this.#fetches.get(containerId);
     if (fetch === undefined) {
       fetch = this.#ask(containerId).finally(() => this.#fetches.delete(containerId));
@@ -44,14 +44,14 @@ export class Locations {
     return fetch;
   }
 
-  async #ask(containerId: number): Promise<readonly NodeRef[]> {
+  async #ask(containerId: number): Promise<ContainerLocation> {
     const { scm, runtime } = this.#deps;
     const { locations } = await scm.call('locateContainers', { containerIds: [containerId] });
-    const replicas = locations[0]?.replicas ?? [];
+    const location = locations[0] ?? { containerId, replicas: [] };
     this.#cache.delete(containerId);
-    this.#cache.set(containerId, { replicas, atMs: runtime.clock.nowMs() });
+    this.#cache.set(containerId, { location, atMs: runtime.clock.nowMs() });
     const [oldest = 0] = this.#cache.keys();
     if (this.#cache.size > MAX_CONTAINERS) this.#cache.delete(oldest);
-    return replicas;
+    return location;
   }
 }

@@ -1,0 +1,144 @@
+/** Shards that take pieces from writers who encode (spec: O-52). */
+import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { type Chunk, digestOf, lengthOf, matchesChunk } from '../../model/checksums.js';
+import { StoreError } from '../../model/errors.js';
+import {
+  CODED_COMMIT,
+  keepsChunks,
+  pieceAt,
+  pieceBytesOf,
+  type ShardOf,
+  type WholeBlock,
+} from '../../model/pieces.js';
+import type { DatanodeRequest } from '../../proto/datanode-types.js';
+import { nameOf } from '../../rpc/datanode/reads.js';
+import type { Environment } from '../environment.js';
+import type { Container } from '../storage/container.js';
+import { createBlock, type PackPosition } from '../storage/rows.js';
+import type { Store } from '../storage/store.js';
+
+export class ShardWrites {
+  readonly #environment: Environment;
+  readonly #store: Store;
+
+  constructor(environment: Environment, store: Store) {
+    this.#environment = environment;
+    this.#store = store;
+  }
+
+  /** Creates a shard that takes writes, unless this node has had it. */
+  async open(id: number, origin: string, shard: ShardOf): Promise<void> {
+    if (this.#store.containers.has(id)) return;
+    await this.#store.create(id, 'open', undefined, { origin, shard }).ready;
+  }
+
+  /** The caller holds `Container.exclusive`. */
+  async close(container: Container): Promise<void> {
+    if (container.row.shard === undefined || container.row.state !== 'open') return;
+    container.isClosing = true;
+    await container.settled();
+    container.update({ state: 'closed', isUntidy: true });
+  }
+
+  /** Stores a segment of a piece. If the request has `whole`, the piece is durable afterwards. */
+  async write(request: DatanodeRequest, isVerified: boolean): Promise<void> {
+    const container = this.#store.containers.get(request.containerId);
+    const shard = container?.row.shard;
+    if (container === undefined || shard === undefined) throw notOpen(request, 'is not here');
+    checkRequest(request, shard, isVerified);
+    if (container.isClosing || container.disk?.freeBytes === 0) {
+      throw notOpen(request, 'is closed or full');
+    }
+    this.#checkWritable(container, request);
+    const written = this.#write(container, request);
+    container.pieceWrites.add(written);
+    try {
+      await written;
+    } catch (error) {
+      this.#store.onWriteError(container, error);
+      throw error;
+    } finally {
+      container.pieceWrites.delete(written);
+    }
+  }
+
+  #checkWritable(container: Container, request: DatanodeRequest): void {
+    if (container.row.state !== 'open' || !container.isReplica) throw notOpen(request, 'is closed');
+    if (container.find(request.localId) === undefined) return;
+    throw notOpen(request, `has committed or deleted the block ${request.localId}`);
+  }
+
+  async #write(container: Container, request: DatanodeRequest): Promise<void> {
+    const { index, settings, metrics } = this.#environment;
+    const { localId, chunk, data, whole, chunks } = request;
+    container.disk?.consume(data?.length ?? 0);
+    metrics.written.increment(data?.length ?? 0);
+    if (chunk === undefined || data === undefined) {
+      await container.ready;
+      this.#commit(container, request, undefined);
+    } else if (whole !== undefined && chunks.length === 1 && chunk.length <= SMALL_BLOCK_BYTES) {
+      // As a staged record it is fsynced at once, and compaction leaves its pack alone.
+      const entry = { term: 0, index: localId };
+      try {
+        const record = await container.packs.append({ localId, chunk, data, entry });
+        this.#commit(container, request, record);
+      } finally {
+        container.packs.staged.delete(entry.index);
+      }
+    } else {
+      const file = container.openBlock(localId);
+      await file.write(chunk, data);
+      if (whole === undefined) return;
+      if (!chunks.every((one) => file.holds(one))) throw notOpen(request, 'lacks earlier segments');
+      await file.sync();
+      this.#commit(container, request, undefined);
+      container.openBlocks.delete(localId);
+    }
+    // No log could replay the row.
+    if (settings.syncWrites) await index.flush();
+    if (!container.isReplica) throw notOpen(request, 'has lost its disk');
+  }
+
+  #commit(container: Container, request: DatanodeRequest, record: PackPosition | undefined): void {
+    const { localId, chunks, whole } = request;
+    this.#checkWritable(container, request);
+    const block = { ...createBlock(localId, CODED_COMMIT, chunks, record), whole };
+    // Ids grow, so a tombstone with this number covers the blocks so far, and no later ones.
+    const commitSequenceId = Math.max(container.row.commitSequenceId, localId);
+    this.#environment.index.write((tx) =>
+      container.replace(tx, localId, [undefined, block], { commitSequenceId }),
+    );
+    this.#environment.metrics.blockCommits.increment();
+  }
+}
+
+function checkRequest(request: DatanodeRequest, shard: ShardOf, isVerified: boolean): void {
+  const { containerId, localId, chunk, data, whole, chunks } = request;
+  const refuse = (why: string): StoreError =>
+    new StoreError('InvalidArgument', `a piece of ${nameOf(request)} ${why}`);
+  if (localId < 1) throw refuse('has no id');
+  if (chunk === undefined || data === undefined) {
+    if (whole === undefined || chunks.length > 0) throw refuse('has no bytes');
+  } else if (chunk.offset + chunk.length > MAX_BLOCK_BYTES || chunk.length === 0) {
+    throw refuse('is out of range');
+  } else if (!isVerified && !matchesChunk(chunk, data)) throw refuse('fails its checksums');
+  if (whole === undefined) return;
+  const piece = pieceAt(shard, localId, containerId - shard.firstId);
+  const end = chunk === undefined ? 0 : chunk.offset + chunk.length;
+  const isComplete = isGapless(chunks) && end === lengthOf(chunks);
+  if (!isComplete || end !== pieceBytesOf(shard, whole.length, piece)) {
+    throw refuse('has the wrong length');
+  }
+  if (keepsChunks(shard, piece) && !isDescribed(whole)) throw refuse("lacks its block's checksums");
+}
+
+const isGapless = (chunks: readonly Chunk[]): boolean =>
+  chunks.every(({ offset }, n) => offset === lengthOf(chunks.slice(0, n)));
+
+function isDescribed({ length, digest, chunks = [] }: WholeBlock): boolean {
+  return isGapless(chunks) && lengthOf(chunks) === length && digestOf(chunks) === digest;
+}
+
+function notOpen({ containerId }: DatanodeRequest, why: string): StoreError {
+  return new StoreError('ContainerClosed', `the shard ${containerId} ${why}`);
+}

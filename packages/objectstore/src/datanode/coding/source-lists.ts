@@ -1,0 +1,166 @@
+/** Lists the blocks of all forms of a container side by side, and says which can be read. */
+import type { BlockRef, NodeRef } from '../../model/blocks.js';
+import type { Chunk } from '../../model/checksums.js';
+import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
+import { isDecodable, type LocatedLayout } from '../../model/pieces.js';
+import type { BlockData, BlockPage } from '../../proto/datanode-types.js';
+import type { Sources } from '../../rpc/coding-api.js';
+import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
+import { listPage } from '../../rpc/datanode/reads.js';
+import { wholeOf } from '../storage/rows.js';
+
+/** A replica, or the shard `id` of `layout`. */
+interface Source {
+  readonly node: NodeRef;
+  readonly id: number;
+  readonly layout: LocatedLayout | undefined;
+}
+
+/** A block that the sources can supply, unless its bytes are corrupt. */
+export interface Supply {
+  readonly block: BlockRef & { readonly digest: number };
+  /** The writer's checksums. */
+  readonly chunks: readonly Chunk[];
+  /** Only those that have this block. */
+  readonly sources: Sources;
+}
+
+export interface Window {
+  /** The last local id that it covers. Infinite in the last window. */
+  readonly to: number;
+  readonly supplies: ReadonlyMap<number, Supply>;
+  /** Some source has a piece of a block of which too few are listed. */
+  readonly hasFragments: boolean;
+}
+
+export interface ListsOptions {
+  readonly connections: ReadConnections;
+  readonly ownerId: number;
+  readonly sources: Sources;
+  /** Of the layout that is being built. Its shards must agree on the version of each block. */
+  readonly firstId: number | undefined;
+  readonly signal: AbortSignal;
+}
+
+const PAGE_BLOCKS = 256;
+
+type Row = readonly [Source, BlockData];
+
+export class SourceLists {
+  /** The earliest of the sources. Each has applied the deletions up to it before it was listed. */
+  readonly deletionSequence: number;
+  readonly commitSequenceId: number;
+  /** Why some sources are left out. */
+  readonly failures: readonly string[];
+  readonly #options: ListsOptions;
+  readonly #sources: readonly Source[];
+
+  private constructor(
+    options: ListsOptions,
+    heads: ReadonlyMap<Source, BlockPage>,
+    failures: readonly string[],
+  ) {
+    this.failures = failures;
+    this.#options = options;
+    this.#sources = [...heads.keys()];
+    this.deletionSequence = Math.min(...[...heads.values()].map((one) => one.deletionSequence));
+    this.commitSequenceId = Math.max(...[...heads.values()].map((one) => one.commitSequenceId));
+  }
+
+  /**
+   * Rejects unless a closed replica answers, or enough closed shards of one layout (spec: O-54).
+   */
+  static async open(options: ListsOptions): Promise<SourceLists> {
+    const { ownerId, sources, signal } = options;
+    const all: Source[] = [
+      ...sources.replicas.map((node) => ({ node, id: ownerId, layout: undefined })),
+      ...sources.layouts.flatMap((layout) =>
+        layout.holders.flatMap((nodes, index) =>
+          nodes.map((node) => ({ node, id: layout.firstId + index, layout })),
+        ),
+      ),
+    ];
+    const results = await Promise.allSettled(all.map((source) => list(options, source, 0, 1)));
+    signal.throwIfAborted();
+    const heads = new Map<Source, BlockPage>();
+    const failures: string[] = [];
+    for (const [n, result] of results.entries()) {
+      if (result.status === 'fulfilled') heads.set(all[n] as Source, result.value);
+      else if (isStoreError(result.reason)) failures.push(messageOf(result.reason));
+      else throw result.reason;
+    }
+    const closed = [...heads].flatMap(([source, { isClosed }]) => (isClosed ? [source] : []));
+    const isEnough = ({ layout }: Source): boolean =>
+      layout === undefined ||
+      new Set(closed.filter((one) => one.layout === layout).map(({ id }) => id)).size >= layout.k;
+    if (closed.some(isEnough)) return new SourceLists(options, heads, failures);
+    throw new StoreError('Unavailable', `too few sources answer: ${failures.join('; ')}`);
+  }
+
+  /** The blocks from a local id on, as far as a page of every source reaches. */
+  async window(from: number, limit = PAGE_BLOCKS): Promise<Window> {
+    const pages = await Promise.all(
+      this.#sources.map((source) => list(this.#options, source, from, limit)),
+    );
+    const to = Math.min(
+      ...pages.map(({ blocks }) => blocks.at(-1)?.localId ?? Number.POSITIVE_INFINITY),
+    );
+    const rowsById = new Map<number, Row[]>();
+    for (const [n, { blocks }] of pages.entries()) {
+      for (const block of blocks.filter(({ localId }) => localId <= to)) {
+        const rows = rowsById.get(block.localId) ?? [];
+        rows.push([this.#sources[n] as Source, block]);
+        rowsById.set(block.localId, rows);
+      }
+    }
+    const supplies = new Map<number, Supply>();
+    for (const [localId, rows] of [...rowsById].sort(([a], [b]) => a - b)) {
+      const supply = this.#supplyOf(rows);
+      if (supply !== undefined) supplies.set(localId, supply);
+    }
+    return { to, supplies, hasFragments: supplies.size < rowsById.size };
+  }
+
+  /** A replica that was sealed early may have only the start of a block. The longest is taken. */
+  #supplyOf(rows: readonly Row[]): Supply | undefined {
+    const { ownerId: containerId, firstId } = this.#options;
+    const isOwn = ([{ layout }]: Row): number =>
+      Number(firstId !== undefined && layout?.firstId === firstId);
+    const described = rows.map((row) => ({ row, whole: wholeOf(row[1]) }));
+    described.sort((a, b) => isOwn(b.row) - isOwn(a.row) || b.whole.length - a.whole.length);
+    for (const { row, whole } of described) {
+      const { length, digest, chunks } = whole;
+      if (chunks === undefined) continue;
+      const { localId, commitSequenceId } = row[1];
+      const holders = described
+        .filter((one) => one.whole.length === length && one.whole.digest === digest)
+        .map((one) => one.row[0]);
+      const sources = sourcesAmong(holders, { localId, length });
+      if (sources.replicas.length + sources.layouts.length === 0) continue;
+      return { block: { containerId, localId, length, commitSequenceId, digest }, chunks, sources };
+    }
+    return undefined;
+  }
+}
+
+function sourcesAmong(holders: readonly Source[], block: { localId: number; length: number }) {
+  const replicas = holders.flatMap(({ node, layout }) => (layout === undefined ? [node] : []));
+  const layouts = [...new Set(holders.flatMap(({ layout }) => layout ?? []))]
+    .map((layout) => {
+      const nodesOf = (id: number): NodeRef[] =>
+        holders.filter((one) => one.layout === layout && one.id === id).map(({ node }) => node);
+      return { ...layout, holders: layout.holders.map((_, n) => nodesOf(layout.firstId + n)) };
+    })
+    .filter((layout) => isDecodable(layout, block, (n) => (layout.holders[n]?.length ?? 0) > 0));
+  return { replicas, layouts };
+}
+
+function list(options: ListsOptions, { node, id }: Source, localId: number, limit: number) {
+  const { connections, signal } = options;
+  return listPage(
+    connections,
+    node,
+    { containerId: id, localId },
+    { limit, verify: false, signal },
+  );
+}

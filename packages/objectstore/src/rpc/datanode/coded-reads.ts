@@ -1,0 +1,223 @@
+/**
+ * Reads a range of a coded block (spec: O-51). A healthy read takes each byte from the one data
+ * piece that has it. For a piece that fails, the same range of `k` others is read and decoded.
+ */
+import { loanOf } from 'kontiki/internal';
+import type { BlockRef, NodeRef } from '../../model/blocks.js';
+import { computePieces } from '../../model/codec/reed-solomon.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
+import {
+  cellBytesOf,
+  indexesOf,
+  type LocatedLayout,
+  pieceBytesOf,
+  shardIndexOf,
+} from '../../model/pieces.js';
+import { policyOf } from '../../model/redundancy.js';
+import type { ReadSource } from './read-connections.js';
+import { nameOf, readBlock } from './reads.js';
+
+export interface Range {
+  readonly start: number;
+  /** Exclusive. */
+  readonly end: number;
+}
+
+export interface PieceAccess {
+  connect(node: NodeRef): ReadSource;
+  /** The nodes that have failed lately, by id. They are asked last. */
+  readonly suspects?: { has(id: string): boolean; add(id: string): void } | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** What is decoded at a time. A degraded read holds about `2 * k` times this. */
+const SLICE_BYTES = 1024 * 1024;
+const NO_BYTES = new Uint8Array(0);
+
+/**
+ * Fails with `Corrupt` if too few pieces are intact, with `NoSuchBlock` if no shard knows the
+ * block, and with `Unavailable` if a shard that is away could help. `details.isUnreachable` says
+ * that a holder which was asked did not answer.
+ */
+export async function* readCoded(
+  access: PieceAccess,
+  layout: LocatedLayout,
+  block: BlockRef,
+  { start, end }: Range,
+): AsyncGenerator<Uint8Array, void> {
+  let position = start;
+  // A key may use only the first part of its block, and the cut follows from the whole length.
+  for (let { length } = block, isRetry = false; ; isRetry = true) {
+    try {
+      const read = new CodedBlock(access, layout, { ...block, length });
+      for await (const bytes of read.range(position, end)) {
+        position += bytes.length;
+        yield bytes;
+      }
+      return;
+    } catch (error) {
+      if (!isOtherLength(error) || isRetry) throw error;
+      length = Number(error.details['wholeLength']);
+    }
+  }
+}
+
+const isOtherLength = (error: unknown): error is StoreError =>
+  isStoreError(error) && error.details['wholeLength'] !== undefined;
+
+/** Joins a range, and releases the lent buffers that it came in. */
+export async function gather(
+  parts: AsyncIterable<Uint8Array>,
+  length: number,
+): Promise<Uint8Array> {
+  let joined: Buffer | undefined;
+  let end = 0;
+  let only: Uint8Array = NO_BYTES;
+  for await (const part of parts) {
+    if (part.length === length) {
+      only = part;
+      continue;
+    }
+    joined ??= Buffer.allocUnsafeSlow(length);
+    joined.set(part, end);
+    end += part.length;
+    loanOf(part)?.release();
+  }
+  return joined ?? only;
+}
+
+/** One block in one layout. `block.length` is its whole length. */
+export class CodedBlock {
+  readonly #access: PieceAccess;
+  readonly #layout: LocatedLayout;
+  readonly #block: BlockRef;
+
+  constructor(access: PieceAccess, layout: LocatedLayout, block: BlockRef) {
+    this.#access = access;
+    this.#layout = layout;
+    this.#block = block;
+  }
+
+  async *range(start: number, end: number): AsyncGenerator<Uint8Array, void> {
+    const cell = cellBytesOf(this.#layout, this.#block.length);
+    for (let piece = Math.floor(start / cell); piece * cell < end; piece++) {
+      const base = piece * cell;
+      yield* this.#data(piece, Math.max(0, start - base), Math.min(cell, end - base));
+    }
+  }
+
+  /** A range of one piece as it is stored, from any of its holders. Beyond its end it is empty. */
+  async stored(piece: number, { start, end }: Range): Promise<Uint8Array> {
+    const range = { start, end: Math.min(end, this.#lengthOf(piece)) };
+    if (range.end <= start) return NO_BYTES;
+    let failure = new StoreError('Unavailable', `no running node has piece ${piece}`);
+    for (const node of this.#holdersOf(piece)) {
+      try {
+        return await gather(this.#from(node, piece, range), range.end - start);
+      } catch (error) {
+        failure = this.#noted(node, error);
+      }
+    }
+    throw failure;
+  }
+
+  async *#data(piece: number, from: number, end: number): AsyncGenerator<Uint8Array, void> {
+    let start = from;
+    for (const node of this.#holdersOf(piece)) {
+      if (this.#access.suspects?.has(node.id) === true) continue;
+      try {
+        for await (const bytes of this.#from(node, piece, { start, end })) {
+          start += bytes.length;
+          yield bytes;
+        }
+        return;
+      } catch (error) {
+        // If decoding fails too, this piece is asked again, and its failure is reported.
+        this.#noted(node, error);
+      }
+    }
+    const decodeFrom = (at: number): Promise<Uint8Array> | undefined => {
+      if (at >= end) return undefined;
+      const sliceEnd = Math.min(end, at - (at % SLICE_BYTES) + SLICE_BYTES);
+      const slice = this.#decode(piece, { start: at, end: sliceEnd });
+      // A failure is thrown when its turn comes, or is of no interest by then.
+      slice.catch(() => undefined);
+      return slice;
+    };
+    for (let next = decodeFrom(start); next !== undefined; ) {
+      const bytes = await next;
+      start += bytes.length;
+      next = decodeFrom(start);
+      yield bytes;
+    }
+  }
+
+  async #decode(wanted: number, range: Range): Promise<Uint8Array> {
+    const layout = this.#layout;
+    const costOf = (piece: number): number => {
+      if (piece === wanted) return 3;
+      if (this.#lengthOf(piece) <= range.start) return 0;
+      const [best] = this.#holdersOf(piece);
+      return best === undefined || this.#access.suspects?.has(best.id) === true ? 2 : 1;
+    };
+    const untried = indexesOf(layout).sort((a, b) => costOf(a) - costOf(b));
+    const known = new Map<number, Uint8Array>();
+    const failures: StoreError[] = [];
+    const fetchOne = async (): Promise<void> => {
+      for (let piece = untried.shift(); piece !== undefined; piece = untried.shift()) {
+        try {
+          known.set(piece, await this.stored(piece, range));
+          return;
+        } catch (error) {
+          if (!isPieceFailure(error)) throw error;
+          failures.push(error);
+        }
+      }
+    };
+    await Promise.all(Array.from({ length: layout.k }, fetchOne));
+    const own = known.get(wanted);
+    if (own !== undefined) return own;
+    if (known.size < layout.k) throw this.#undecodable(failures);
+    const [decoded] = computePieces(layout, known, [wanted], range.end - range.start);
+    for (const bytes of known.values()) loanOf(bytes)?.release();
+    return decoded as Uint8Array;
+  }
+
+  #from(node: NodeRef, piece: number, range: Range): AsyncIterable<Uint8Array> {
+    const { connect, signal } = this.#access;
+    const { localId, length: wholeLength } = this.#block;
+    const containerId = this.#layout.firstId + shardIndexOf(this.#layout, localId, piece);
+    const stored = { ...this.#block, containerId, length: this.#lengthOf(piece), wholeLength };
+    return readBlock(() => connect(node), stored, range, signal);
+  }
+
+  #lengthOf(piece: number): number {
+    return pieceBytesOf(this.#layout, this.#block.length, piece);
+  }
+
+  #holdersOf(piece: number): readonly NodeRef[] {
+    return this.#layout.holders[shardIndexOf(this.#layout, this.#block.localId, piece)] ?? [];
+  }
+
+  /** Throws what no other piece can make up for. */
+  #noted(node: NodeRef, error: unknown): StoreError {
+    this.#access.signal?.throwIfAborted();
+    if (!isPieceFailure(error)) throw error;
+    if (error.reason !== 'Unavailable') return error;
+    this.#access.suspects?.add(node.id);
+    const details = { isUnreachable: true };
+    return new StoreError('Unavailable', error.message, { cause: error, details });
+  }
+
+  #undecodable(failures: readonly StoreError[]): StoreError {
+    const has = (reason: string): boolean => failures.some((one) => one.reason === reason);
+    const isUnreachable = failures.some(({ details }) => details['isUnreachable'] === true);
+    const why = [...new Set(failures.map(({ message }) => message))].join('; ');
+    const what = `too few pieces of ${nameOf(this.#block)} are left for ${policyOf(this.#layout)}`;
+    const reason = has('Unavailable') ? 'Unavailable' : has('Corrupt') ? 'Corrupt' : 'NoSuchBlock';
+    return new StoreError(reason, `${what} (${why})`, { details: { isUnreachable } });
+  }
+}
+
+const isPieceFailure = (error: unknown): error is StoreError =>
+  isStoreError(error) && error.reason !== 'Closed' && !isOtherLength(error);

@@ -1,0 +1,196 @@
+/**
+ * Containers that are opened as shards, without a pipeline, for writers who encode (spec: O-52).
+ */
+import type { Exclusions } from '../../model/blocks.js';
+import { StoreError } from '../../model/errors.js';
+import { layoutOf, shardIdsOf } from '../../model/pieces.js';
+import { type Code, codeOf, type Redundancy, sameCode, widthOf } from '../../model/redundancy.js';
+import type { WriteWish } from '../../rpc/coding-api.js';
+import type { DatanodeCommand } from '../../rpc/scm-api.js';
+import type { Cluster } from '../cluster.js';
+import { randomUuid } from '../pipelines.js';
+import { preferring, type Replica, shardsOf } from '../replicas.js';
+import type { WritableContainer } from '../routing.js';
+import {
+  type ClusterView,
+  type ContainerState,
+  codingOf,
+  isFull,
+  isHealthy,
+  isInService,
+  isLive,
+  type NodeState,
+  refOf,
+} from '../state.js';
+import { countDisks, writeCodeOf } from './domains.js';
+import { countShards, inForm, withId } from './forms.js';
+import { Spread } from './shard-placement.js';
+
+/** The most open containers of one policy. */
+const MAX_OPEN = 32;
+
+const holdersOf = (view: ClusterView, { row }: ContainerState): Replica[] =>
+  inForm(shardsOf(view, row.id), row.layout);
+
+/** Takes a coded container from open to closed. */
+export function advanceOpen(cluster: Cluster, container: ContainerState): void {
+  const { row } = container;
+  if (row.state === 'closed' || row.layout === undefined) return;
+  const holders = holdersOf(cluster, container);
+  const { unopened } = codingOf(container);
+  for (const { report } of holders) unopened?.delete(report.containerId);
+  const isKnown = !cluster.census.unreported.some(isHealthy);
+  const isLate = cluster.nowMs - container.sinceMs > cluster.settings.closeTimeoutMs;
+  const awaited = isLate ? 0 : (unopened?.size ?? 0);
+  const lacksShard = isKnown && countShards(holders) + awaited < widthOf(row.layout);
+  if (row.state === 'open' && (lacksShard || holders.some((one) => mustClose(cluster, one)))) {
+    cluster.closeContainer(row.id);
+  }
+  if (container.row.state !== 'closing') return;
+  const isAnyClosed = holders.some(({ report }) => report.state === 'closed');
+  if (isAnyClosed || (isKnown && holders.length === 0)) {
+    cluster.updateContainer(container, { state: 'closed' });
+    if (countShards(holders) < widthOf(row.layout)) cluster.requestAudit(row.id);
+  }
+}
+
+function mustClose(view: ClusterView, { node, report }: Replica): boolean {
+  const { containerBytes, containerBlocks } = view.settings;
+  if (!isHealthy(node) || !isInService(node) || isFull(view, node)) return true;
+  if (report.state !== 'open' || report.isCorrupt === true) return true;
+  // Only a closed container is deleted, with the tombstones and the folders of its shards.
+  if (report.blockCount === 0 && report.commitSequenceId > 0 && report.deletionSequence > 0)
+    return true;
+  return (report.wholeBytes ?? 0) >= containerBytes || report.blockCount >= containerBlocks;
+}
+
+/** A shard that was reported once is never created again: it would lack acknowledged pieces. */
+export function openingCommands(container: ContainerState) {
+  const { id: ownerId, state, layout, pipelineId: origin } = container.row;
+  const unopened = state === 'open' ? container.coding?.unopened : undefined;
+  if (layout === undefined || unopened === undefined) return [];
+  const shard = { ...layout, ownerId };
+  return [...unopened].map(([containerId, node]): readonly [NodeState, DatanodeCommand] => [
+    node,
+    { kind: 'openShard', containerId, origin, shard },
+  ]);
+}
+
+export class CodedWrites {
+  readonly #cluster: Cluster;
+  /** The policies of buckets that writers have asked for, and undefined for the cluster's. */
+  readonly #policies = new Map<Redundancy | undefined, { openedAtMs: number }>();
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+    this.#policies.set(undefined, { openedAtMs: Number.NEGATIVE_INFINITY });
+  }
+
+  /** Whether heartbeats should hurry, since writers may wait for a shard on this node. */
+  awaits(node: NodeState): boolean {
+    return [...this.#cluster.openCoded].some(({ coding }) =>
+      [...(coding?.unopened?.values() ?? [])].includes(node),
+    );
+  }
+
+  /** Closes the containers whose code is no longer the one to write with, and opens others. */
+  maintain(): void {
+    const cluster = this.#cluster;
+    if (cluster.census.awaitsReports) return;
+    for (const { row } of cluster.openCoded) {
+      const code = writeCodeOf(cluster, row.policy);
+      const isWaiting = code === undefined && codeOf(row.policy ?? cluster.policy) !== undefined;
+      if (!isWaiting && !sameCode(code, row.layout)) cluster.closeContainer(row.id);
+    }
+    for (const policy of this.#policies.keys()) this.#replenish(policy);
+  }
+
+  /**
+   * Empty if the writer should take a replicated container. With a single replica that would have
+   * no redundancy, so blocks of every size are encoded, and a writer waits for open shards.
+   */
+  choose({ redundancy: policy, size }: WriteWish, exclude: Exclusions): WritableContainer[] {
+    const cluster = this.#cluster;
+    const isOnlyProtection = cluster.replicas === 1;
+    if (size === undefined || (size === 'small' && !isOnlyProtection)) return [];
+    if (codeOf(policy ?? cluster.policy) === undefined) return [];
+    const { containerIds = [], pipelineIds = [] } = exclude;
+    const code = writeCodeOf(cluster, policy);
+    const ready = this.#openWith(policy).flatMap((one) =>
+      sameCode(code, one.row.layout) ? (this.#offerOf(one) ?? []) : [],
+    );
+    const allowed = ready.filter(({ containerId }) => !containerIds.includes(containerId));
+    const isSound = ({ pipeline }: WritableContainer): boolean =>
+      !pipelineIds.includes(pipeline.id);
+    const offered = isOnlyProtection ? preferring(allowed, isSound) : allowed.filter(isSound);
+    if (offered.length > 0) return [...offered];
+    // The writer has failed on each of them, so it gets new ones.
+    if (allowed.length === 0)
+      for (const { containerId } of ready) cluster.closeContainer(containerId);
+    if (!this.#policies.has(policy))
+      this.#policies.set(policy, { openedAtMs: Number.NEGATIVE_INFINITY });
+    this.#replenish(policy);
+    if (isOnlyProtection) refuseUnprotected(cluster, code);
+    return [];
+  }
+
+  #openWith(policy: Redundancy | undefined): ContainerState[] {
+    return [...this.#cluster.openCoded].filter(({ row }) => row.policy === policy);
+  }
+
+  #offerOf(container: ContainerState): WritableContainer | undefined {
+    const { id: containerId, pipelineId: id, layout } = container.row;
+    const holders = holdersOf(this.#cluster, container).filter(
+      (one) => isLive(one.node) && !mustClose(this.#cluster, one),
+    );
+    if (layout === undefined || countShards(holders) < widthOf(layout)) return undefined;
+    const members = shardIdsOf(layout).map((shardId) =>
+      refOf((withId(holders, shardId)[0] as Replica).node),
+    );
+    return { containerId, pipeline: { id, members, layout: layoutOf(layout) } };
+  }
+
+  #replenish(policy: Redundancy | undefined): void {
+    const cluster = this.#cluster;
+    const { settings, census, nowMs } = cluster;
+    const [code, last] = [writeCodeOf(cluster, policy), this.#policies.get(policy)];
+    if (code === undefined || last === undefined || census.awaitsReports) return;
+    // If new shards fail at once, as on a disk that is filling up, this bounds their number.
+    if (nowMs - last.openedAtMs < settings.heartbeatMs / 2) return;
+    const groups = Math.max(1, Math.floor(census.eligible.length / widthOf(code)));
+    const wanted = Math.min(MAX_OPEN, groups * settings.containersPerPipeline);
+    const isUsable = (one: ContainerState): boolean =>
+      holdersOf(cluster, one).every(({ node }) => isLive(node));
+    for (let count = this.#openWith(policy).filter(isUsable).length; count < wanted; count++) {
+      if (this.#open(policy, code)) last.openedAtMs = nowMs;
+    }
+  }
+
+  #open(policy: Redundancy | undefined, code: Code): boolean {
+    const cluster = this.#cluster;
+    const spread = new Spread(cluster, code);
+    const homes: NodeState[] = [];
+    const isEligible = (node: NodeState): boolean => !isFull(cluster, node);
+    while (homes.length < widthOf(code)) {
+      const node = spread.choose(cluster.row.nextContainerId + homes.length, 0, isEligible);
+      if (node === undefined) return false;
+      spread.add(node);
+      homes.push(node);
+    }
+    const container = cluster.createCoded(randomUuid(cluster.options.random), code, policy);
+    const { firstId = 0 } = container.row.layout ?? {};
+    codingOf(container).unopened = new Map(homes.map((node, index) => [firstId + index, node]));
+    return true;
+  }
+}
+
+/** Only a node that is down to one working disk stores a block once, as a degraded mirror does. */
+function refuseUnprotected(view: ClusterView, code: Code | undefined): void {
+  if (code !== undefined || view.census.awaitsReports) {
+    throw new StoreError('Unavailable', 'no shards are open for writes yet');
+  }
+  const [only, another] = [...view.nodes.values()].filter(isInService);
+  if (only === undefined || another !== undefined || !isLive(only) || countDisks(only) < 2) return;
+  const next = 'Delete objects, free disk space, or add a disk';
+  throw new StoreError('ClusterFull', `too few disks have free space for the parity. ${next}`);
+}

@@ -1,0 +1,135 @@
+/** Describes erasure coding to the operator. Pure. */
+import { error, type Finding, warning } from '../../model/findings.js';
+import { codeOf, policyOf, sameCode } from '../../model/redundancy.js';
+import { counted } from '../../model/text.js';
+import type { ContainerCoding, RedundancyStatus, Tolerance } from '../../rpc/coding-api.js';
+import { isMissed } from '../audits.js';
+import type { Cluster } from '../cluster.js';
+import type { ContainerRow } from '../rows.js';
+import type { CodedCondition } from '../state.js';
+import { usedToCode } from './converter.js';
+import { domainOf, lackOf, writeCodeOf } from './domains.js';
+import { plannedLayoutOf } from './form-changes.js';
+
+/** Those of the coded containers, apart from missing ones that no key needs. */
+export function* codedConditions({ coded }: Cluster): Generator<CodedCondition> {
+  for (const container of coded) {
+    const condition = container.coding?.condition;
+    if (condition && (container.health !== 'missing' || isMissed(container))) yield condition;
+  }
+}
+
+/** The replicated containers that may have data. */
+function countReplicated(cluster: Cluster): number {
+  const { containers, coded, pipelines, index, suspects } = cluster;
+  const unclosed = [...pipelines.values()].flatMap(({ containerIds }) => [...containerIds]);
+  const empty = unclosed.filter((id) =>
+    index.of(id).every(({ report }) => report.blockCount === 0),
+  );
+  const unneeded = [...suspects].filter(
+    (one) =>
+      !one.row.layout && one.row.state === 'closed' && one.health === 'missing' && !isMissed(one),
+  );
+  return containers.size - coded.size - empty.length - unneeded.length;
+}
+
+/** `fewestReplicas` is that of the replicated containers, and undefined until all are reviewed. */
+export function redundancyStatusOf(cluster: Cluster, fewestReplicas?: number): RedundancyStatus {
+  const policy = cluster.policy ?? 'replicas';
+  const code = codeOf(policy);
+  const isAllCoded = code !== undefined && countReplicated(cluster) === 0;
+  const spare = isAllCoded ? Number.POSITIVE_INFINITY : (fewestReplicas ?? 0) - 1;
+  const least = { nodes: spare, disks: spare };
+  const totals = { codedContainers: 0, codedBytes: 0, storedBytes: 0 };
+  for (const { survives, wholeBytes, storedBytes } of codedConditions(cluster)) {
+    least.nodes = Math.min(least.nodes, survives.nodes);
+    least.disks = Math.min(least.disks, survives.disks);
+    totals.codedContainers += Number(wholeBytes > 0);
+    totals.codedBytes += wholeBytes;
+    totals.storedBytes += storedBytes;
+  }
+  const survives = Number.isFinite(least.nodes) ? least : toleranceOfNewData(cluster);
+  return {
+    policy,
+    domain: code === undefined ? 'node' : domainOf(cluster, code),
+    ...totals,
+    unconverted: cluster.unconverted.size,
+    converting: cluster.converting.size,
+    savedBytes: totals.codedBytes * cluster.replicas - totals.storedBytes,
+    ...(fewestReplicas !== undefined && survives.nodes >= 0 && { survives }),
+  };
+}
+
+/** For a store without data: what the least spread placement of its policy would survive. */
+function toleranceOfNewData(cluster: Cluster): Tolerance {
+  const code = writeCodeOf(cluster, undefined);
+  if (code === undefined) return { nodes: cluster.replicas - 1, disks: cluster.replicas - 1 };
+  return { nodes: Number(domainOf(cluster, code) === 'node'), disks: 1 };
+}
+
+export function codingFindings(cluster: Cluster): Finding[] {
+  const findings: Finding[] = [];
+  const lacking = [...cluster.lacking].filter(({ row }) => row.layout !== undefined);
+  const corrupt = lacking.filter(({ isCorrupt }) => isCorrupt).length;
+  if (corrupt > 0) {
+    const what = `Too few shards of ${counted(corrupt, 'container')} are intact, so objects may be lost`;
+    const next = '`kontiki-objectstore fsck` names the keys: upload them again, or delete them';
+    findings.push(error(what, `Start the nodes that are down, with their disks. ${next}`));
+  }
+  const degraded = lacking.filter(({ isCorrupt }) => !isCorrupt);
+  if (degraded.length > 0) {
+    const isRebuilt = degraded.every(({ coding }) => coding?.condition?.builders.length);
+    const next = isRebuilt
+      ? 'Wait while they are rebuilt'
+      : 'Start the nodes that are down, replace failed disks, or add a node. Otherwise choose a ' +
+        'code with fewer pieces with `kontiki-objectstore redundancy`';
+    findings.push(warning(`Shards are lacking for ${counted(degraded.length, 'container')}`, next));
+  }
+  return [...findings, ...policyFindings(cluster)];
+}
+
+function policyFindings(cluster: Cluster): Finding[] {
+  const { census, replicas, unconverted } = cluster;
+  const code = codeOf(cluster.policy);
+  if (census.unreported.length > 0) return [];
+  const lack = code && lackOf(cluster, code);
+  if (code !== undefined && lack !== undefined) {
+    const used = writeCodeOf(cluster, undefined);
+    const instead = sameCode(used, code)
+      ? 'It survives the loss of a disk, and not of a node'
+      : `New data gets ${used ? policyOf(used) : counted(replicas, 'replica')}`;
+    const how = '`kontiki-objectstore redundancy` changes the policy';
+    return [warning(`The policy ${lack.what}. ${instead}`, `${lack.next}. ${how}`)];
+  }
+  const findings: Finding[] = [];
+  const conditions = replicas > 1 ? [...codedConditions(cluster)] : [];
+  const crowded = conditions.filter(({ survives }) => survives.nodes === 0 && survives.disks > 0);
+  if (crowded.length > 0 && cluster.lacking.size === 0) {
+    const what = `One node has too many shards of ${counted(crowded.length, 'container')}`;
+    findings.push(warning(what, 'Wait while they are moved. If the number stays, add a node'));
+  }
+  if (replicas === 1 && hasUncoded(cluster)) {
+    const what = 'Some data has a single copy until it is coded';
+    const isStuck = unconverted.size > 0 && cluster.row.isFrozen === true;
+    const next = isStuck
+      ? 'Run `kontiki-objectstore unfreeze`'
+      : 'Wait. It needs free space on each disk';
+    findings.push(warning(what, next));
+  }
+  return findings;
+}
+
+function hasUncoded(cluster: Cluster): boolean {
+  if (!usedToCode(cluster).next().done) return true;
+  for (const id of cluster.unconverted) {
+    if (cluster.containers.get(id)?.row.layout === undefined) return true;
+  }
+  return false;
+}
+
+export function describeCoding(row: ContainerRow): ContainerCoding | undefined {
+  const { policy, layout, plan } = row;
+  if (policy === undefined && layout === undefined && plan === undefined) return undefined;
+  const becoming = plan && policyOf(plannedLayoutOf(row));
+  return { ...(policy && { policy }), ...(layout && { layout }), ...(becoming && { becoming }) };
+}

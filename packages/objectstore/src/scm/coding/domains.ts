@@ -1,0 +1,123 @@
+/** Decides which codes the nodes and disks can hold (spec: O-53). Pure. */
+import { StoreError } from '../../model/errors.js';
+import {
+  type Code,
+  codeOf,
+  domainsFor,
+  policyOf,
+  type Redundancy,
+  sameCode,
+  widthOf,
+} from '../../model/redundancy.js';
+import { counted } from '../../model/text.js';
+import type { ContainerRow } from '../rows.js';
+import {
+  type ClusterView,
+  hasYetToReport,
+  isHealthy,
+  isInService,
+  type NodeState,
+} from '../state.js';
+
+export const wantedCodeOf = (view: ClusterView, { policy }: ContainerRow): Code | undefined =>
+  codeOf(policy ?? view.policy);
+
+/** Nodes that are down count, so that a code never settles for less than the cluster can give. */
+export const domainOf = (view: ClusterView, code: Code): 'node' | 'disk' =>
+  view.census.inServiceCount >= domainsFor(code) ? 'node' : 'disk';
+
+/** The disks that work, are not being emptied, and have this much space. */
+export function countDisks({ disks }: NodeState, freeBytes = 0): number {
+  return disks.filter((one) => !one.failure && !one.isEmptying && one.freeBytes >= freeBytes)
+    .length;
+}
+
+/** The most shards of one layout that a node may hold. */
+export function capacityOf(view: ClusterView, code: Code, node: NodeState): number {
+  if (!node.knowsShards) return 0;
+  if (domainOf(view, code) === 'node') return code.m;
+  return code.m * countDisks(node, view.settings.minFreeBytes);
+}
+
+/**
+ * Whether new data may get this code now. A code that only spreads over disks would give up the
+ * loss of a node, so it is used only where replicas do not survive that either.
+ */
+export function canPlace(view: ClusterView, code: Code, nodes = view.census.eligible): boolean {
+  if (domainOf(view, code) === 'disk' && view.replicas > 1) return false;
+  let capacity = 0;
+  for (const node of nodes) {
+    capacity += capacityOf(view, code, node);
+    if (capacity >= widthOf(code)) return true;
+  }
+  return false;
+}
+
+/**
+ * The code for blocks that are encoded as they are written. While a single node lacks a disk, it
+ * has fewer data pieces, so that new blocks keep their parity. They are converted later.
+ */
+export function writeCodeOf(view: ClusterView, policy: Redundancy | undefined): Code | undefined {
+  const code = codeOf(policy ?? view.policy);
+  if (code === undefined) return undefined;
+  const least = view.census.inServiceCount === 1 ? 1 : code.k;
+  for (let { k } = code; k >= least; k--) if (canPlace(view, { ...code, k })) return { ...code, k };
+  return undefined;
+}
+
+/** What the cluster lacks for a code, with the next step. Undefined if it can hold it. */
+export function lackOf(view: ClusterView, code: Code): { what: string; next: string } | undefined {
+  const nodes = [...view.nodes.values()].filter(isInService);
+  const [only] = nodes;
+  const isSingle = only !== undefined && nodes.length === 1 && view.replicas === 1;
+  const [needed, count] = [domainsFor(code), isSingle ? countDisks(only) : nodes.length];
+  if (count >= needed) return undefined;
+  const [name, unit] = [policyOf(code), isSingle ? 'working disk' : 'datanode'];
+  const what =
+    `${name} needs ${counted(needed, unit)}, so that none holds more than ${code.m} of its ` +
+    `${widthOf(code)} pieces, and the ${isSingle ? 'node' : 'cluster'} has ${count}`;
+  const add = `Add ${counted(needed - count, isSingle ? 'disk' : 'node')}`;
+  const k = (count - 1) * code.m;
+  return { what, next: k < 1 ? add : `${add}, or choose ${policyOf({ k, m: code.m })}` };
+}
+
+/** Refuses a policy that the cluster cannot hold. */
+export function checkPolicy(view: ClusterView, policy: Redundancy): void {
+  const code = codeOf(policy);
+  if (code === undefined) return;
+  const nodes = [...view.nodes.values()];
+  if (nodes.length === 0 || nodes.some((node) => hasYetToReport(node) && isHealthy(node))) {
+    throw new StoreError('Unavailable', 'the SCM is waiting for the reports of datanodes');
+  }
+  const outdated = nodes.find((node) => node.hasReported && !node.knowsShards);
+  if (outdated !== undefined) {
+    const what = `${outdated.row.address} runs a release without erasure coding`;
+    throw new StoreError('PreconditionFailed', `${what}. Upgrade every node first`);
+  }
+  const lack = lackOf(view, code);
+  if (lack !== undefined) throw new StoreError('InvalidArgument', `${lack.what}. ${lack.next}`);
+}
+
+/** Refuses to empty a node whose shards the others could not take without crowding them. */
+export function checkShardsFit(
+  view: ClusterView,
+  node: NodeState,
+  others: readonly NodeState[],
+): void {
+  const held = [...node.replicas.values()].flatMap(({ shard }) => {
+    const row = shard && view.containers.get(shard.ownerId)?.row;
+    return (row && wantedCodeOf(view, row)) ?? [];
+  });
+  for (const code of [codeOf(view.policy), ...held]) {
+    if (code === undefined || others.length >= domainsFor(code)) continue;
+    const k = (others.length - 1) * code.m;
+    const what = `without ${node.row.address}, ${counted(others.length, 'datanode')} would remain`;
+    const next = `run \`kontiki-objectstore redundancy ${policyOf(k < 1 ? undefined : { ...code, k })}\``;
+    const isClusters = sameCode(code, codeOf(view.policy));
+    throw new StoreError(
+      'InvalidArgument',
+      `${what}, and ${policyOf(code)} needs ${domainsFor(code)}. Add a node first, or ` +
+        (isClusters ? next : 'copy the objects of the buckets with that policy to other buckets'),
+    );
+  }
+}

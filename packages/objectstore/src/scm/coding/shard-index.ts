@@ -1,0 +1,33 @@
+/** Which container each shard belongs to. The reports of shards are in the replica index. */
+export class ShardIndex {
+  readonly #owners = new Map<number, number>();
+  readonly #shards = new Map<number, Set<number>>();
+
+  ownerOf(shardId: number): number | undefined {
+    return this.#owners.get(shardId);
+  }
+
+  has(ownerId: number): boolean {
+    return this.#shards.has(ownerId);
+  }
+
+  /** Those that were reported or planned, until `delete`. */
+  idsOf(ownerId: number): Iterable<number> {
+    return this.#shards.get(ownerId) ?? [];
+  }
+
+  /** False if the id is that of another container's shard, as it can be after a restore. */
+  add(ownerId: number, shardId: number): boolean {
+    if ((this.#owners.get(shardId) ?? ownerId) !== ownerId) return false;
+    this.#owners.set(shardId, ownerId);
+    this.#shards.set(ownerId, (this.#shards.get(ownerId) ?? new Set<number>()).add(shardId));
+    return true;
+  }
+
+  delete(shardId: number): void {
+    const ownerId = this.#owners.get(shardId) ?? 0;
+    const ids = this.#shards.get(ownerId);
+    this.#owners.delete(shardId);
+    if (ids?.delete(shardId) && ids.size === 0) this.#shards.delete(ownerId);
+  }
+}
