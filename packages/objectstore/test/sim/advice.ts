@@ -1,9 +1,10 @@
 /** Follows the advice of `status`, so that advice which does not work fails the recovery. */
 import type { Finding } from '#src/index.js';
 import { messageOf } from '#src/model/errors.js';
+import { parseRedundancy } from '#src/model/redundancy.js';
 import { giveZone } from './faults/planned-work.js';
 import type { Observer } from './observer.js';
-import { joinFlags, repair, unfreeze, writeOff } from './operator.js';
+import { joinFlags, repair, setRedundancy, unfreeze, writeOff } from './operator.js';
 import type { Run } from './run.js';
 import { command } from './workload/client.js';
 import type { Machine } from './world/machine.js';
@@ -60,6 +61,10 @@ const ADVICE: readonly Advice[] = [
       if (!run.tolerance.wasRestored) return false;
       return 'repair';
     },
+  },
+  {
+    text: /^The policy .* Add \d+ \w+(?:, or choose ([\w-]+))?\. /,
+    follow: (run, _machine, [, policy = 'replicas']) => setRedundancy(run, parseRedundancy(policy)),
   },
   { text: /run `kontiki-objectstore unfreeze`/, follow: unfreeze },
   {

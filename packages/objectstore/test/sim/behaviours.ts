@@ -15,6 +15,10 @@ const COMMANDS = [
   'syncContainer',
   'deleteBlocks',
   'deleteContainer',
+  'openShard',
+  'closeShard',
+  'buildContainer',
+  'retireContainer',
 ];
 
 const LOGGED: readonly (readonly [name: string, line: RegExp])[] = [
@@ -23,6 +27,8 @@ const LOGGED: readonly (readonly [name: string, line: RegExp])[] = [
   ['replica moved to another node', /the balancer moves container/],
   ['corrupt container found', /is corrupt, and is reported/],
   ['close forced', /lost too many replicas before it was closed/],
+  ['container taken from shards that the SCM did not name', /is taken from its \S+ shards/],
+  ['folder adopted by its manifest', /is taken into the block index/],
   ['disk failed', /the disk \S+ is not used/],
   ['pipeline failed', /must be closed/],
   ['snapshot taken', /took a snapshot/],
@@ -66,6 +72,8 @@ const OTHERS = [
   'store restored',
   'store recovered',
   'former majority returned',
+  'block encoded on write',
+  'removal covered by shards',
   'event delivered',
   'event repeated',
   'inline bytes committed',

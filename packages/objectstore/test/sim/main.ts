@@ -5,7 +5,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '#src/model/errors.js';
 import { readCorpus, readScenario } from './corpus.js';
 import { FAULTS } from './faults/index.js';
-import { drawScenario, type Scenario, withFault } from './scenario.js';
+import { drawCoded, drawScenario, type Scenario, withFault } from './scenario.js';
 import type { Order } from './seed-process.js';
 import { shrink } from './shrink.js';
 import { simulate } from './simulate.js';
@@ -19,6 +19,7 @@ interface Options {
   readonly minutes?: number;
   readonly workers: number;
   readonly corpus?: true;
+  readonly coded?: true;
   readonly seed?: number;
   readonly scenario?: string;
   readonly fault?: string;
@@ -53,6 +54,9 @@ const command = new Command('npm run sim -- --store')
       .choices(FAULTS.map(({ name }) => name))
       .conflicts(['corpus', 'scenario']),
   )
+  .addOption(
+    new Option('--coded', 'gives every seed erasure coding').conflicts(['corpus', 'scenario']),
+  )
   .option('--shrink', 'looks for the smallest scenario that fails in the same way')
   .option('--save <file>', 'writes the scenario, after shrinking it')
   .option('--log', 'adds every request and log line to the timeline');
@@ -74,11 +78,13 @@ async function replay(given: Scenario, options: Options): Promise<boolean> {
   return violation === undefined;
 }
 
-function scenarioOf(seed: number, fault: string | undefined): Scenario {
-  return fault === undefined ? drawScenario(seed) : withFault(drawScenario(seed), fault);
+function scenarioOf(seed: number, { fault, coded }: Options): Scenario {
+  const scenario = coded ? drawCoded(seed) : drawScenario(seed);
+  return fault === undefined ? scenario : withFault(scenario, fault);
 }
 
-function* seedsOf({ seeds, from, minutes, fault }: Options): Generator<Order> {
+function* seedsOf(options: Options): Generator<Order> {
+  const { seeds, from, minutes, fault, coded } = options;
   const first = from ?? (minutes === undefined ? 1 : 1_000_000 + (Date.now() % 1_000_000_000));
   const endMs = performance.now() + (minutes ?? 0) * 60_000;
   print(`seeds from ${first}`);
@@ -87,7 +93,7 @@ function* seedsOf({ seeds, from, minutes, fault }: Options): Generator<Order> {
     minutes === undefined ? seed < first + seeds : performance.now() < endMs;
     seed++
   ) {
-    yield fault === undefined ? seed : scenarioOf(seed, fault);
+    yield fault === undefined && !coded ? seed : scenarioOf(seed, options);
   }
 }
 
@@ -95,7 +101,8 @@ async function campaign(options: Options): Promise<boolean> {
   const corpus = options.corpus ? readCorpus() : undefined;
   const nameOf = (order: Order): string => {
     if (typeof order === 'number') return `--seed ${order}`;
-    if (corpus === undefined) return `--seed ${order.seed} --fault '${options.fault}'`;
+    const flags = `${options.coded ? ' --coded' : ''}${options.fault ? ` --fault '${options.fault}'` : ''}`;
+    if (corpus === undefined) return `--seed ${order.seed}${flags}`;
     const [name] = [...corpus].find(([, scenario]) => scenario === order) ?? [];
     return `--scenario packages/objectstore/test/sim/testdata/${name}`;
   };
@@ -113,7 +120,7 @@ async function campaign(options: Options): Promise<boolean> {
 function main(): Promise<boolean> {
   const options = command.parse().opts<Options>();
   if (options.scenario !== undefined) return replay(readScenario(options.scenario), options);
-  if (options.seed !== undefined) return replay(scenarioOf(options.seed, options.fault), options);
+  if (options.seed !== undefined) return replay(scenarioOf(options.seed, options), options);
   if (options.shrink || options.save !== undefined || options.log) {
     throw new Error('--shrink, --save and --log need --seed or --scenario');
   }

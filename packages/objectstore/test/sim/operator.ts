@@ -1,6 +1,7 @@
 /** What an operator does by the manual. The mistakes and the recovery are made of these steps. */
 import type { ClusterStatus, LostKey, NodeOptions } from '#src/index.js';
 import { isStoreError } from '#src/model/errors.js';
+import type { Redundancy } from '#src/model/redundancy.js';
 import type { Run } from './run.js';
 import { VERSIONED } from './workload/buckets.js';
 import { type Client, command } from './workload/client.js';
@@ -31,6 +32,15 @@ export async function setReplicas(run: Run, replicas: number): Promise<void> {
   const confirm = run.tolerance.setsReplicas(replicas);
   const { error } = await command(run, ({ store }) => store.admin.setReplicas(replicas));
   if (error === undefined) confirm();
+}
+
+/** Resolves to whether the store has confirmed it. */
+export async function setRedundancy(run: Run, policy: Redundancy): Promise<boolean> {
+  const { error } = await command(run, ({ cluster }) =>
+    cluster.scm.call('setRedundancy', { policy }),
+  );
+  run.note('fault', `the operator sets the policy ${policy}: ${error?.message ?? 'done'}`);
+  return error === undefined;
 }
 
 export async function writeOff(run: Run, address: string, path: string): Promise<void> {

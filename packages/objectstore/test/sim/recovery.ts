@@ -10,9 +10,16 @@ import type { Run } from './run.js';
 import { pick } from './scenario.js';
 import { emptyBuckets, listAll } from './workload/buckets.js';
 import { type Client, command } from './workload/client.js';
-import { copiesOf, describeBlock, holdersDespiteHeader, holdersOf } from './workload/copies.js';
+import {
+  type Copy,
+  copiesDespiteHeader,
+  copiesOf,
+  describeBlock,
+  holdersOf,
+} from './workload/copies.js';
 import { split, storeEndpoint } from './workload/endpoints.js';
 import { FAILED } from './workload/history.js';
+import { isFullyCoded, survivesOne } from './workload/pieces.js';
 import { undeliveredEvent } from './workload/protection.js';
 
 const STEP_MS = 1000;
@@ -130,10 +137,12 @@ export class Recovery {
     const lost = new Set(
       run.ledger.needed.filter((one) => one.mayBeLost).map((one) => one.containerId),
     );
+    const placeOf = ({ volume }: Copy) => (storage?.replicas === 1 ? volume : volume.owner);
     for (const block of run.ledger.needed) {
       if (!block.isCommitted || lost.has(block.containerId)) continue;
-      const holders = holdersOf(copiesOf(block, run.volumes));
-      const { size } = new Set([...holders, ...holdersDespiteHeader(block)]);
+      const copies = [...copiesOf(block, run.volumes), ...copiesDespiteHeader(block)];
+      if (isFullyCoded(block, copies) && survivesOne(block, copies, placeOf)) continue;
+      const { size } = holdersOf(copies);
       if (size < (storage?.replicas ?? 1)) return `${describeBlock(block)} has ${size} copies`;
     }
     const needsRepair = report.counts.leaked + report.counts.lost > 0 && run.tolerance.wasRestored;
@@ -141,6 +150,8 @@ export class Recovery {
     if (hasLostContainers) return undefined;
     const excess = storage?.containers.overReplicated ?? 0;
     if (excess > 0) return `${excess} containers have too many replicas`;
+    const unconverted = storage?.redundancy?.unconverted ?? 0;
+    if (unconverted > 0) return `${unconverted} containers do not have the form of their policy`;
     if (findings[0] !== undefined) return `status finds: ${findings[0].what}`;
     return report.isHealthy ? undefined : `fsck finds: ${JSON.stringify(report.problems[0])}`;
   }

@@ -1,5 +1,7 @@
 /** What a run consists of. A scenario is JSON, so that it can be shrunk, printed and kept. */
 import { mix, SeededRandom } from 'kontiki/internal/simulator';
+import type { Redundancy } from '#src/model/redundancy.js';
+import { POLICY_CHANGE } from './faults/coding.js';
 import { FAULTS, START_FAULTS } from './faults/index.js';
 import { OPERATIONS } from './workload/operations.js';
 
@@ -18,6 +20,8 @@ export interface Scenario {
   readonly joiners: number;
   /** The disks of each node. With 0, the blocks are in its directory. */
   readonly disks: number;
+  /** The policy that the cluster gets before the clients start. Default: none. */
+  readonly redundancy?: Redundancy;
   readonly syncWrites: boolean;
   readonly containerBlocks: number;
   readonly pipelinesPerNode: number;
@@ -89,11 +93,13 @@ export function withFault(scenario: Scenario, name: string): Scenario {
 }
 
 /** A run has only some kinds of fault and operation, so that each gets runs that it dominates. */
-export function drawScenario(seed: number): Scenario {
+function drawReplicated(seed: number): Scenario {
   const random = new SeededRandom(mix(seed, 0x5703e));
   const { founders, joiners } = pickByWeight(random, SHAPES);
   const durationMs = 4000 + random.below(7000);
-  const kinds = random.shuffle(FAULTS).slice(0, 3 + random.below(12));
+  const kinds = random
+    .shuffle(FAULTS.filter(({ weight }) => weight > 0))
+    .slice(0, 3 + random.below(12));
   const operations = OPERATIONS.filter(({ weight }) => weight >= 10 || random.chance(60));
   return {
     seed,
@@ -116,4 +122,30 @@ export function drawScenario(seed: number): Scenario {
     faults: plan(random, kinds, 2 + random.below(7), durationMs),
     ...(random.chance(20) && { backupIntervalMs: 3000 }),
   };
+}
+
+const CODED_SHAPES: readonly (Partial<Scenario> & { readonly weight: number })[] = [
+  { weight: 6, founders: 3, joiners: 0, redundancy: 'rs-2-1' },
+  { weight: 4, founders: 3, joiners: 1, redundancy: 'rs-2-1' },
+  { weight: 2, founders: 3, joiners: 1, redundancy: 'rs-3-1' },
+  { weight: 1, founders: 3, joiners: 1, redundancy: 'rs-2-2' },
+  { weight: 2, founders: 3, joiners: 0, disks: 2, redundancy: 'rs-3-2' },
+  { weight: 1, founders: 3, joiners: 0, redundancy: 'mirror-2' },
+  { weight: 4, founders: 1, joiners: 0, disks: 3, redundancy: 'rs-2-1' },
+  { weight: 2, founders: 1, joiners: 0, disks: 2, redundancy: 'mirror-2' },
+];
+
+/** The scenario of a seed with erasure coding, whose policy may change among its other faults. */
+export function drawCoded(seed: number): Scenario {
+  const base = drawReplicated(seed);
+  const random = new SeededRandom(mix(seed, 0xc0ded));
+  const { weight: _, ...shape } = pickByWeight(random, CODED_SHAPES);
+  const changes = plan(random, [{ ...POLICY_CHANGE, weight: 1 }], random.below(3), base.durationMs);
+  const faults = [...base.faults, ...changes].sort((a, b) => a.atMs - b.atMs);
+  return { ...base, ...shape, largePercent: pick(random, [2, 10, 20]), faults };
+}
+
+/** Every third seed has erasure coding. */
+export function drawScenario(seed: number): Scenario {
+  return seed % 3 === 0 ? drawCoded(seed) : drawReplicated(seed);
 }

@@ -76,6 +76,10 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     closeTimeoutMs: 1500,
     syncRetryMs: 200,
     trimDelayMs: TRIM_DELAY_MS,
+    conversionsInAll: 4,
+    idleCloseMs: 2500,
+    idleCloseBytes: 1,
+    unprotectedCloseMs: 1500,
     digestIntervalMs,
   };
   const datanode = {

@@ -5,7 +5,7 @@ import { startAdvice } from './advice.js';
 import { behaviours } from './behaviours.js';
 import { FaultRunner } from './faults/runner.js';
 import { INVARIANTS } from './invariants/index.js';
-import { askGate, prepareJoiner, readStatus } from './operator.js';
+import { askGate, prepareJoiner, readStatus, setRedundancy } from './operator.js';
 import { Recovery } from './recovery.js';
 import { Run, type TimelineEntry, type Violation } from './run.js';
 import { pick, type Scenario } from './scenario.js';
@@ -34,7 +34,7 @@ const STATUS_EVERY_MS = 1500;
 const MAX_EVENTS = 1_500_000;
 
 async function formCluster(run: Run, faults: FaultRunner): Promise<boolean> {
-  const { founders, joiners, startFaults } = run.scenario;
+  const { founders, joiners, startFaults, redundancy } = run.scenario;
   const first = Array.from({ length: founders }, () => run.addMachine());
   const peers = first.map(({ address }) => address);
   for (const machine of founders > 1 ? first : []) machine.flags = { ...machine.flags, peers };
@@ -44,6 +44,7 @@ async function formCluster(run: Run, faults: FaultRunner): Promise<boolean> {
   while (run.nowMs < FORMED_WITHIN_MS) {
     await run.sleep(100);
     if (!run.nodes.every(({ isReady }) => isReady)) continue;
+    if (redundancy !== undefined && !(await setRedundancy(run, redundancy))) continue;
     if ((await command(run, createBuckets)).error === undefined) return true;
   }
   run.fail('availability', 'the cluster has not formed');

@@ -1,5 +1,7 @@
 import type { Run } from './run.js';
-import { copiesOf } from './workload/copies.js';
+import { copiesOf, replicasAmong } from './workload/copies.js';
+import type { Block } from './workload/ledger.js';
+import { isRecoverable } from './workload/pieces.js';
 import type { Machine } from './world/machine.js';
 import type { Volume } from './world/volume.js';
 
@@ -130,22 +132,34 @@ export class Tolerance {
   harm(machine: Machine, volumes: readonly Volume[], change: () => void, isSilent = false): void {
     const { ledger, nowMs } = this.#run;
     const held = ledger.needed.filter((block) => copiesOf(block, volumes).length > 0);
+    const countsOf = (block: Block): [replicas: number, pieces: number] => {
+      const copies = copiesOf(block, volumes);
+      return [replicasAmong(copies).length, copies.length - replicasAmong(copies).length];
+    };
+    const before = new Map(held.map((block) => [block, countsOf(block)]));
     const containers = volumes.flatMap((volume) => volume.containerNames);
     change();
     this.harmedAtMs = nowMs;
     if (isSilent) this.rottedAtMs.set(machine, nowMs);
     for (const volume of volumes) volume.isHarmed = true;
     for (const block of held) {
-      const isGone = machine.isRetired || copiesOf(block, volumes).length === 0;
+      const [replicas = 0, pieces = 0] = before.get(block) ?? [];
+      const [replicasLeft, piecesLeft] = machine.isRetired ? [0, 0] : countsOf(block);
+      const isGone = replicas > 0 && replicasLeft === 0;
       if (isGone) block.destroyed.push({ machine, atMs: nowMs });
-      if (isGone && isSilent) block.rottenOn.add(machine);
+      if (piecesLeft < pieces) block.pieceLostAtMs = nowMs;
+      if ((isGone || piecesLeft < pieces) && isSilent) block.rottenOn.add(machine);
     }
     const others = this.#reliableVolumes().filter(({ owner }) => owner !== machine);
     const elsewhere = new Set(others.flatMap((volume) => volume.containerNames));
-    if (
-      this.replicasSince(this.#firstWriteMs) < 2 ||
-      containers.some((name) => !elsewhere.has(name))
-    ) {
+    const isElsewhere = (name: string): boolean => {
+      const shard = ledger.shards.get(Number(name));
+      if (shard === undefined) return elsewhere.has(name);
+      const isSibling = (other: string) =>
+        ledger.shards.get(Number(other))?.firstId === shard.firstId;
+      return [...elsewhere].filter(isSibling).length >= shard.k;
+    };
+    if (this.replicasSince(this.#firstWriteMs) < 2 || !containers.every(isElsewhere)) {
       this.hasLostContainers = true;
     }
     this.review(held);
@@ -156,7 +170,7 @@ export class Tolerance {
     const volumes = this.#reliableVolumes();
     for (const block of blocks) {
       const copies = copiesOf(block, volumes).filter(({ file }) => file !== without);
-      if (copies.length > 0) continue;
+      if (isRecoverable(block, copies)) continue;
       block.mayBeLost = true;
       this.hasLostContainers = true;
     }

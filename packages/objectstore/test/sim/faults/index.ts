@@ -1,4 +1,5 @@
 import { CLUSTER_CHANGES } from './cluster-changes.js';
+import { POLICY_CHANGE } from './coding.js';
 import { COINCIDENCES } from './coincidences.js';
 import { DATA_MISTAKES } from './data-mistakes.js';
 import { DISASTERS } from './disasters.js';
@@ -23,4 +24,5 @@ export const FAULTS: readonly Fault[] = [
   ...COINCIDENCES,
   ...INCIDENTS,
   ...DISASTERS,
+  POLICY_CHANGE,
 ];

@@ -1,6 +1,7 @@
 /** The SCM commands nothing that its rules forbid, whether or not the datanode would obey. */
 import { CONTAINERS, originOf } from '#src/datanode/storage/rows.js';
 import { numberKey } from '#src/db/keys.js';
+import type { Holding } from '#src/rpc/coding-api.js';
 import type { DatanodeCommand, Heartbeat, HeartbeatReply } from '#src/rpc/scm-api.js';
 import { CONTAINERS as SCM_CONTAINERS } from '#src/scm/rows.js';
 import type { Observer } from '../observer.js';
@@ -31,10 +32,14 @@ export function commands(run: Run): Observer {
       return 'its replica has another origin';
     }
     // O-10: an earlier command to delete one of those must have had the time to take effect.
-    const fresh = (command.kind === 'deleteContainer' ? (command.keptOn ?? []) : []).find(
-      ({ id }) => run.nowMs - (closedAtMs.get(`${id} ${containerId}`) ?? run.nowMs) < TRIM_DELAY_MS,
-    );
-    return fresh && `the replica that stays at ${fresh.address} has only just been reported`;
+    const ownerId = run.ledger.shards.get(containerId)?.ownerId ?? containerId;
+    const keptOn = command.kind === 'deleteContainer' ? (command.keptOn ?? []) : [];
+    const kept =
+      command.kind === 'retireContainer' ? command.kept : keptOn.map((node) => ({ node }));
+    const fresh = kept.find(({ node, shardId = ownerId }: Holding) => {
+      return run.nowMs - (closedAtMs.get(`${node.id} ${shardId}`) ?? run.nowMs) < TRIM_DELAY_MS;
+    });
+    return fresh && `what stays at ${fresh.node.address} has only just been reported`;
   };
 
   return {

@@ -1,6 +1,6 @@
 /** Whatever a node promises to another is durable when the promise leaves. */
 import { SimInode } from 'kontiki/internal/simulator';
-import { CONTAINERS, PIPELINES } from '#src/datanode/storage/rows.js';
+import { BLOCKS, CONTAINERS, keyOf, PIPELINES } from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import type { AllocatedBlock } from '#src/model/blocks.js';
 import type { Heartbeat, ReplicaReport } from '#src/rpc/scm-api.js';
@@ -8,6 +8,7 @@ import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { copiesOf, describeBlock, holdersOf } from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
+import { isFullyCoded } from '../workload/pieces.js';
 import { HOME, type Machine } from '../world/machine.js';
 import { changesOf, durableRow, findDisk } from './index-rows.js';
 import { reportsOf } from './reports.js';
@@ -15,13 +16,30 @@ import { reportsOf } from './reports.js';
 const NAME = 'durable promises';
 const PROGRESS = ['open', 'sealed', 'closed'];
 
-/** A client commits a block only after a majority of its pipeline has acknowledged it. */
+/** A client commits a block only after a majority of its pipeline, or every shard, has it. */
 export function acknowledgedBlocks(run: Run): Observer {
   const pipelineSizes = new Map<number, number>();
+  const codedIds = new Set<number>();
   const noteAllocation = (reply: unknown): void => {
     const { blocks = [reply as AllocatedBlock] } = reply as { blocks?: AllocatedBlock[] };
     for (const { containerId, pipeline } of blocks) {
       pipelineSizes.set(containerId, pipeline.members.length);
+      if (pipeline.layout !== undefined) codedIds.add(containerId);
+    }
+  };
+  /** No log could replay the row of a piece. */
+  const checkRows = (block: Block): void => {
+    const ids = codedIds.has(block.containerId) && run.scenario.syncWrites ? [...block.shards] : [];
+    const isLacking = ([id, { firstId }]: (typeof ids)[number]): boolean =>
+      firstId === block.containerId + 1 &&
+      run.nodes.every((one) => one.databases.has('datanode')) &&
+      run.nodes.every((one) => !durableRow(one, ['datanode', BLOCKS], keyOf(id, block.localId)));
+    const isConverted = ids.some(([, { firstId }]) => firstId !== block.containerId + 1);
+    if (!isConverted && ids.some(isLacking)) {
+      run.fail(
+        NAME,
+        `${describeBlock(block)} was acknowledged before the row of a piece was durable`,
+      );
     }
   };
   const check = (block: Block): void => {
@@ -31,7 +49,10 @@ export function acknowledgedBlocks(run: Run): Observer {
       block,
       run.machines.flatMap(({ volumes }) => volumes),
     );
-    const { size } = holdersOf(copies.filter(({ isDurable }) => isDurable || !scenario.syncWrites));
+    const durable = copies.filter(({ isDurable }) => isDurable || !scenario.syncWrites);
+    const { size } = holdersOf(durable);
+    if (codedIds.has(block.containerId)) run.reach('block encoded on write');
+    if (isFullyCoded(block, durable)) return checkRows(block);
     const members = pipelineSizes.get(block.containerId) ?? 1;
     // A slow client's container may have been closed, and trimmed to a lower count, since.
     const needed = Math.min((members >> 1) + 1, tolerance.replicasSince(block.startedMs));

@@ -27,7 +27,7 @@ export function freezes(run: Run): Observer {
       if (method !== 'heartbeat' || frozen === undefined) return;
       const check = (result: unknown): void => {
         const command = (result as HeartbeatReply).commands.find(({ kind }) =>
-          /^delete/.test(kind),
+          /^(delete|retire)/.test(kind),
         );
         if (command && run.frozen === frozen) fail(`${from?.host} gets ${JSON.stringify(command)}`);
       };

@@ -74,11 +74,12 @@ function* copyProblems(run: Run, machine: Machine, batch: Batch): Generator<stri
     if (row?.state !== 'closed' || row.isCorrupt) continue;
     if (durableRow(machine, ['datanode', CONTAINERS], key)?.state !== 'copying') continue;
     const [volume, path] = findDisk(machine, row.diskId) ?? [];
-    for (const { containerId: id, localId } of run.ledger.needed) {
-      if (volume === undefined || id !== numberOfKey(key)) continue;
-      const block = durableRow(machine, ['datanode', BLOCKS], keyOf(id, localId), batch);
-      if (!block || hasDurably(volume, `${path}/containers/${id}`, fromBlockRow(localId, block)))
-        continue;
+    const id = numberOfKey(key);
+    for (const { containerId, localId } of run.ledger.needed) {
+      if (volume === undefined || containerId !== (row.shard?.ownerId ?? id)) continue;
+      const stored = durableRow(machine, ['datanode', BLOCKS], keyOf(id, localId), batch);
+      const block = stored ? fromBlockRow(localId, stored) : undefined;
+      if (!block?.length || hasDurably(volume, `${path}/containers/${id}`, block)) continue;
       yield `closes its copy of container ${id}, whose block ${localId} is not durable`;
     }
   }

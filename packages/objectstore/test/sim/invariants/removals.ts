@@ -5,8 +5,9 @@ import type { OmCommands, WrittenData } from '#src/rpc/om-api.js';
 import type { HeartbeatReply, ScmApi } from '#src/rpc/scm-api.js';
 import type { Observer, Removal } from '../observer.js';
 import type { Run } from '../run.js';
-import { copiesOf, describeBlock, holdersOf, holds } from '../workload/copies.js';
+import { copiesOf, describeBlock, holdersOf, holds, partIn } from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
+import { isFullyCoded, isRecoverable } from '../workload/pieces.js';
 import type { Machine } from '../world/machine.js';
 import { changesOf, durableRow } from './index-rows.js';
 
@@ -36,6 +37,11 @@ export function bookkeeping(run: Run): Observer {
     isUsed.then(confirm, () => undefined);
   };
   return {
+    onBatch(_machine, database, batch) {
+      for (const [key, row] of database === 'datanode' ? changesOf(batch, CONTAINERS) : []) {
+        if (row?.shard !== undefined) run.ledger.noteShard(numberOfKey(key), row.shard);
+      }
+    },
     onCall(from, { service, method, args, requestId }, reply) {
       if (from?.isClone) return;
       if (service === 'scm' && method === 'deleteBlocks') {
@@ -89,7 +95,7 @@ function replicaWatch() {
   const indexed = new Map<Machine, Set<string>>();
   /** The containers whose copy to a machine has not finished, and so is no replica yet. */
   const unfinished = new Set<string>();
-  const isIndexed = (machine: Machine, { containerId, localId }: Block): boolean => {
+  const isIndexed = (machine: Machine, containerId: number, { localId }: Block): boolean => {
     if (unfinished.has(`${machine.host} ${containerId}`)) return false;
     const key = keyOf(containerId, localId);
     if (indexed.get(machine)?.has(BLOCKS.prefix + key)) return true;
@@ -126,23 +132,33 @@ export function removals(run: Run): Observer {
    */
   const orderedAtMs = new Map<string, number>();
   const { watch, isIndexed } = replicaWatch();
-  const check = (block: Block, { machine, volume, path, file, replacement }: Removal): void => {
+  /** `id` is that of the block's container, or of one of its shards. */
+  const check = (block: Block, id: number, removal: Removal): void => {
+    const { machine, volume, path, file, replacement } = removal;
     const { tolerance, nowMs } = run;
-    if (replacement !== undefined && holds(`${block.localId}.block`, replacement.durable, block))
-      return;
+    const part = partIn(block, id) ?? block;
+    if (replacement && holds(`${block.localId}.block`, replacement.durable, part)) return;
     const others = copiesOf(block, run.volumes).filter((copy) => copy.file !== file);
-    const holders = holdersOf(others.filter(({ isDurable }) => isDurable));
-    if (holders.has(volume.owner)) return;
-    const decidedMs = orderedAtMs.get(`${machine.host} ${block.containerId}`) ?? nowMs;
+    const durable = others.filter(({ isDurable }) => isDurable);
+    const isSame = ({ shardId = block.containerId }) => shardId === id;
+    if (durable.some((copy) => isSame(copy) && copy.volume.owner === volume.owner)) return;
+    const holders = holdersOf(durable);
+    const decidedMs = orderedAtMs.get(`${machine.host} ${id}`) ?? nowMs;
     const sinceMs = decidedMs - VERIFIED_FOR_MS;
     for (const lost of block.destroyed) {
-      if (lost.atMs >= sinceMs && lost.machine !== volume.owner) holders.add(lost.machine);
+      const isOther = lost.machine !== volume.owner || id !== block.containerId;
+      if (lost.atMs >= sinceMs && isOther) holders.add(lost.machine);
     }
     // Bytes that belong to no replica may go, unless they are the last.
     // A majority from old copies may overwrite an entry that this node did not know was committed.
     const least = block.startedMs < (tolerance.rolledBackAtMs ?? 0) ? 0 : 1;
-    const needed = isIndexed(machine, block) ? tolerance.replicasSince(sinceMs) : least;
-    if (holders.size >= needed || block.mayBeLost) {
+    const isKnown = isIndexed(machine, id, block);
+    const needed = isKnown ? tolerance.replicasSince(sinceMs) : least;
+    const isCoded =
+      (isKnown && !tolerance.isRolledBack ? isFullyCoded : isRecoverable)(block, durable) ||
+      (block.pieceLostAtMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
+    if (isCoded && block.shards.size > 0) run.reach('removal covered by shards');
+    if (holders.size >= needed || (isCoded && block.shards.size > 0) || block.mayBeLost) {
       if (Number.isFinite(tolerance.harmedAtMs)) tolerance.review([block], file);
       return;
     }
@@ -156,7 +172,7 @@ export function removals(run: Run): Observer {
       const sentMs = run.nowMs;
       const note = (result: unknown): void => {
         for (const command of (result as HeartbeatReply).commands) {
-          if (command.kind !== 'deleteContainer') continue;
+          if (command.kind !== 'deleteContainer' && command.kind !== 'retireContainer') continue;
           const name = `${from.host} ${command.containerId}`;
           const isRepeated = sentMs - (orderedAtMs.get(name) ?? -PROOF_VALID_MS) < PROOF_VALID_MS;
           if (!isRepeated) orderedAtMs.set(name, sentMs);
@@ -170,8 +186,10 @@ export function removals(run: Run): Observer {
       const [, id, name = ''] = /\/containers\/(\d+)\/([^/]+)$/.exec(path) ?? [];
       if (id === undefined || volume.owner.isClone) return;
       for (const block of run.ledger.needed) {
-        if (block.containerId !== Number(id) || !holds(name, file.content, block)) continue;
-        if (!holds(name, file.content.subarray(0, keptBytes), block)) check(block, removal);
+        const part = partIn(block, Number(id));
+        if (part === undefined || !holds(name, file.content, part)) continue;
+        if (!holds(name, file.content.subarray(0, keptBytes), part))
+          check(block, Number(id), removal);
       }
     },
   };

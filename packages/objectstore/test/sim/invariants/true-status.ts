@@ -3,6 +3,7 @@ import type { ClusterStatus } from '#src/index.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { copiesOf, describeBlock, holdersOf } from '../workload/copies.js';
+import { isFullyCoded, survivesOne } from '../workload/pieces.js';
 import { HOME, type Machine } from '../world/machine.js';
 import { VOLUME_BYTES } from '../world/volume.js';
 
@@ -31,7 +32,11 @@ function* blockProblems(run: Run): Generator<string> {
   const mounted = run.nodes.flatMap((machine) => [machine.root, ...machine.mounts.values()]);
   for (const block of tolerance.isRolledBack ? [] : ledger.needed) {
     if (!block.isCommitted) continue;
-    const holders = holdersOf(copiesOf(block, mounted));
+    const copies = copiesOf(block, mounted);
+    const holders = holdersOf(copies);
+    const isSpread = replicas === 1 || survivesOne(block, copies, ({ volume }) => volume.owner);
+    if (isFullyCoded(block, copies) && isSpread) continue;
+    if (block.shards.size > 0 && block.rottenOn.size > 0) continue;
     for (const machine of block.rottenOn) holders.add(machine);
     if (holders.size < replicas) yield `${describeBlock(block)} lacks copies`;
   }

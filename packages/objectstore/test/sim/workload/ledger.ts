@@ -1,4 +1,5 @@
 import type { BlockId, BlockRef } from '#src/index.js';
+import type { ShardOf } from '#src/model/pieces.js';
 import type { WrittenData } from '#src/rpc/om-api.js';
 import { bytesOf, type Value, valueFor } from '../../chaos/contents.js';
 import type { Run } from '../run.js';
@@ -27,7 +28,11 @@ export interface Block extends BlockId {
   mayBeLost: boolean;
   /** The machines on which a fault has corrupted its copy. */
   readonly rottenOn: Set<Machine>;
-  /** The copies that faults have destroyed. */
+  /** Every shard that its container has ever had, by id. */
+  readonly shards: ReadonlyMap<number, ShardOf>;
+  /** When a fault last destroyed one of its pieces. */
+  pieceLostAtMs?: number;
+  /** The replicas that faults have destroyed. */
   readonly destroyed: { readonly machine: Machine; readonly atMs: number }[];
 }
 
@@ -43,6 +48,9 @@ export class Ledger {
   /** The blocks whose deletion the OM has not asked for. */
   needed: Block[] = [];
   firstWriteMs: number | undefined;
+  /** Every shard that a datanode has had, by id. */
+  readonly shards = new Map<number, ShardOf>();
+  readonly #shardsByOwner = new Map<number, Map<number, ShardOf>>();
   readonly #run: Run;
   readonly #bodies = new Map<number, { value: Value; bytes: Buffer; startedMs: number }>();
   readonly #sizes = new Set<number>();
@@ -94,6 +102,7 @@ export class Ledger {
         isCommitted: false,
         mayBeLost: false,
         destroyed: [],
+        shards: this.#shardsOf(containerId),
         rottenOn: new Set(rotted.map(([machine]) => machine)),
       };
       return { ...body, containerId, localId, bytes, ...state };
@@ -119,6 +128,17 @@ export class Ledger {
     for (const block of [...this.#blocks.values()].flat()) {
       if (!this.needed.includes(block)) block.mayBeLost = true;
     }
+  }
+
+  noteShard(id: number, shard: ShardOf): void {
+    this.shards.set(id, shard);
+    this.#shardsOf(shard.ownerId).set(id, shard);
+  }
+
+  #shardsOf(ownerId: number): Map<number, ShardOf> {
+    const shards = this.#shardsByOwner.get(ownerId) ?? new Map<number, ShardOf>();
+    this.#shardsByOwner.set(ownerId, shards);
+    return shards;
   }
 
   find(id: BlockId): Block | undefined {

@@ -15,6 +15,8 @@ import { Volume } from './volume.js';
 export const HOME = '/srv/node';
 export const PORT = 9854;
 export const DISK_PATHS = ['/mnt/a', '/mnt/b'] as const;
+/** Only a scenario that uses the third has it. */
+const ALL_DISK_PATHS = [...DISK_PATHS, '/mnt/c'];
 
 const RESTART_MS = 700;
 
@@ -27,6 +29,7 @@ export class Machine {
   /** Holds the node's directory. */
   readonly home: Volume;
   readonly disks: readonly Volume[];
+  readonly #diskPaths: readonly string[];
   readonly mounts = new Map<string, Volume>();
   /** The open databases. Their engines have only rows that are durable. */
   readonly databases = new Map<DatabaseName, { directory: string; rows: StoredRows }>();
@@ -73,10 +76,11 @@ export class Machine {
     this.address = `${host}:${PORT}`;
     this.root = this.#newVolume('/');
     this.home = this.#newVolume(HOME);
-    this.disks = DISK_PATHS.map((path) => this.#newVolume(path));
+    this.#diskPaths = ALL_DISK_PATHS.slice(0, Math.max(DISK_PATHS.length, run.scenario.disks));
+    this.disks = this.#diskPaths.map((path) => this.#newVolume(path));
     this.mountAll();
     const { disks } = run.scenario;
-    if (disks > 0) this.flags = { disks: DISK_PATHS.slice(0, disks) };
+    if (disks > 0) this.flags = { disks: ALL_DISK_PATHS.slice(0, disks) };
   }
 
   get volumes(): Volume[] {
@@ -151,10 +155,10 @@ export class Machine {
 
   /** Mounts each volume at its place, and drops what was written to the mount points. */
   mountAll(): void {
-    const points = ['/srv', HOME, '/mnt', ...DISK_PATHS];
+    const points = ['/srv', HOME, '/mnt', ...this.#diskPaths];
     this.root.restore(points.map((path) => [path, undefined]));
     this.mounts.set(HOME, this.home);
-    for (const [n, path] of DISK_PATHS.entries()) this.mounts.set(path, this.disks[n]!);
+    for (const [n, path] of this.#diskPaths.entries()) this.mounts.set(path, this.disks[n]!);
   }
 
   /** Keeps the supervisor from starting the node, until `release`. A new machine is held once. */
