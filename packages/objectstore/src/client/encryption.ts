@@ -1,12 +1,15 @@
 /** Encrypts and decrypts the bytes of objects, in the segments of `model/segments.ts`. */
 import { type CipherGCM, createCipheriv } from 'node:crypto';
-import { loanOf } from 'kontiki/internal';
+import { loanOf, type MessagePool } from 'kontiki/internal';
 import { StoreError } from '../model/errors.js';
 import { CIPHER, KEY_BYTES, openSealed, type Random } from '../model/sealing.js';
 import { NONCE_BYTES, SEGMENT_BYTES, segmentsOf, storedRangeOf } from '../model/segments.js';
 import type { FoundKey } from '../rpc/om-api.js';
 import type { Cipher } from '../rpc/protection-api.js';
 import type { ByteSource, DataAccess } from './data-access.js';
+
+/** What is encrypted at a time. It is the size of the buffers of an S3 upload. */
+const STEP_BYTES = 8 * SEGMENT_BYTES;
 
 export interface Encryption {
   readonly dataKey: Uint8Array;
@@ -35,40 +38,87 @@ function placeOf(partNumber: number, index: number): Buffer {
   return place;
 }
 
-/** It holds nothing back while `source` waits at the end of a segment. */
+/** Turns the plaintext of one part into its stored segments, piece by piece. */
+class SegmentWriter {
+  readonly #encryption: Encryption;
+  /** A part can be uploaded again under the same key, so its nonces begin at random. */
+  readonly #prefix: Uint8Array;
+  #cipher: CipherGCM | undefined;
+  #index = 0;
+  #filled = 0;
+
+  constructor(encryption: Encryption, random: Random) {
+    this.#encryption = encryption;
+    this.#prefix = random.bytes(NONCE_BYTES - 4);
+  }
+
+  /** The nonces, ciphertexts and tags that these bytes add, in one buffer if `pool` lends one. */
+  add(plain: Uint8Array, pool: Pick<MessagePool, 'lend'> | undefined): Uint8Array[] {
+    const { dataKey, partNumber } = this.#encryption;
+    const stored: Uint8Array[] = [];
+    for (let offset = 0; offset < plain.length; ) {
+      if (this.#cipher === undefined) {
+        const place = placeOf(partNumber, this.#index++);
+        const nonce = Buffer.concat([this.#prefix, place.subarray(4)]);
+        this.#cipher = createCipheriv(CIPHER, dataKey, nonce).setAAD(place);
+        stored.push(nonce);
+      }
+      const piece = plain.subarray(offset, offset + SEGMENT_BYTES - this.#filled);
+      offset += piece.length;
+      this.#filled += piece.length;
+      stored.push(this.#cipher.update(piece));
+      if (this.#filled === SEGMENT_BYTES) stored.push(...this.endSegment());
+    }
+    return joined(stored, pool);
+  }
+
+  /** The tag of the current segment, if one is open. */
+  endSegment(): Uint8Array[] {
+    const cipher = this.#cipher;
+    [this.#cipher, this.#filled] = [undefined, 0];
+    cipher?.final();
+    return cipher === undefined ? [] : [cipher.getAuthTag()];
+  }
+}
+
+/**
+ * It holds nothing back while `source` waits at the end of a segment. With `buffers`, large chunks
+ * are yielded in buffers that are lent until the next is asked for, so that the cipher's own
+ * buffers die young.
+ */
 export async function* encrypt(
   source: ByteSource,
-  { dataKey, partNumber }: Encryption,
+  encryption: Encryption,
   random: Random,
+  buffers?: Pick<MessagePool, 'lend'>,
 ): AsyncGenerator<Uint8Array> {
-  // A part can be uploaded again under the same key, so its nonces begin at random.
-  const prefix = random.bytes(NONCE_BYTES - 4);
-  let cipher: CipherGCM | undefined;
-  let [index, filled] = [0, 0];
-  const finish = (current: CipherGCM): Buffer => {
-    current.final();
-    [cipher, filled] = [undefined, 0];
-    return current.getAuthTag();
-  };
+  const segments = new SegmentWriter(encryption, random);
   for await (const chunk of source instanceof Uint8Array ? [source] : source) {
     if (!(chunk instanceof Uint8Array)) {
       throw new StoreError('InvalidArgument', `the body yielded a ${typeof chunk}: expected bytes`);
     }
-    for (let offset = 0; offset < chunk.length; ) {
-      if (cipher === undefined) {
-        const place = placeOf(partNumber, index++);
-        const nonce = Buffer.concat([prefix, place.subarray(4)]);
-        cipher = createCipheriv(CIPHER, dataKey, nonce).setAAD(place);
-        yield nonce;
+    for (let offset = 0; offset < chunk.length; offset += STEP_BYTES) {
+      const plain = chunk.subarray(offset, offset + STEP_BYTES);
+      const pool = plain.length === STEP_BYTES ? buffers : undefined;
+      for (const stored of segments.add(plain, pool)) {
+        yield stored;
+        loanOf(stored)?.release();
       }
-      const piece = chunk.subarray(offset, offset + SEGMENT_BYTES - filled);
-      offset += piece.length;
-      filled += piece.length;
-      yield cipher.update(piece);
-      if (filled === SEGMENT_BYTES) yield finish(cipher);
     }
   }
-  if (cipher !== undefined) yield finish(cipher);
+  yield* segments.endSegment();
+}
+
+/** The pieces in one lent buffer, or as they are if there is none. */
+function joined(pieces: Uint8Array[], pool: Pick<MessagePool, 'lend'> | undefined): Uint8Array[] {
+  const all = pool?.lend(pieces.reduce((sum, piece) => sum + piece.length, 0));
+  if (all === undefined) return pieces;
+  let offset = 0;
+  for (const piece of pieces) {
+    all.set(piece, offset);
+    offset += piece.length;
+  }
+  return [all];
 }
 
 export type Content = Pick<FoundKey, 'blocks' | 'size' | 'extent'> & {

@@ -53,6 +53,8 @@ export interface Services extends IntakeServices {
   readonly slowDownloads: Set<Call>;
   /** Lends the small buffers in which bytes wait for slow clients. */
   readonly slices: Pick<MessagePool, 'lend'>;
+  /** Lends the buffers in which encrypted bodies wait for their write. */
+  readonly ciphertexts: Pick<MessagePool, 'lend'>;
   /** The operations that read stored bytes without sending them. */
   readonly copies: Pick<Limiter, 'run'>;
   readonly listeners: Places;

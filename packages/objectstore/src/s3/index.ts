@@ -106,7 +106,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     listeners: limiter(settings.maxListeners),
     slowReads: new Turnstile(SLOW_PER_TURN, runtime.timers),
     slowWrites: new Turnstile(SLOW_PER_TURN, runtime.timers),
-    slices: new MessagePool(runtime.timers),
+    ...{ slices: new MessagePool(runtime.timers), ciphertexts: new MessagePool(runtime.timers) },
     commits: new InlineCommits(om, data, runtime),
     intakeMemory: { bytes: 0 },
     allowsAnonymousWrites: options.allowAnonymousWrites ?? false,

@@ -16,15 +16,16 @@ export class AlignedCopies {
   #idle = new WeakRef<Buffer[]>([]);
   #used = 0;
 
-  /** Calls `write` with a copy of `data`. False, without a call, if `data` does not suit. */
+  /** Calls `write` with a copy of `parts`. False, without a call, if they do not suit. */
   async write(
-    data: Uint8Array,
+    parts: readonly Uint8Array[],
     position: number,
     write: (copy: readonly Uint8Array[]) => Promise<boolean>,
   ): Promise<boolean> {
-    const count = Math.ceil(data.length / SLAB_BYTES);
-    const isWholePages = data.length % ALIGNMENT_BYTES === 0 && position % ALIGNMENT_BYTES === 0;
-    if (!isWholePages || data.length < COPY_BYTES_MIN || this.#used + count > SLABS_MAX) {
+    const length = parts.reduce((sum, part) => sum + part.length, 0);
+    const count = Math.ceil(length / SLAB_BYTES);
+    const isWholePages = length % ALIGNMENT_BYTES === 0 && position % ALIGNMENT_BYTES === 0;
+    if (!isWholePages || length < COPY_BYTES_MIN || this.#used + count > SLABS_MAX) {
       return false;
     }
     const idle = this.#idle.deref() ?? [];
@@ -33,11 +34,7 @@ export class AlignedCopies {
       { length: count },
       () => idle.pop() ?? allocatePageAligned(SLAB_BYTES),
     );
-    const copy = slabs.map((slab, n) => {
-      const part = data.subarray(n * SLAB_BYTES, (n + 1) * SLAB_BYTES);
-      copyInto(slab, 0, part);
-      return slab.subarray(0, part.length);
-    });
+    const copy = gather(parts, slabs, length);
     this.#used += count;
     try {
       return await write(copy);
@@ -46,4 +43,18 @@ export class AlignedCopies {
       idle.push(...slabs);
     }
   }
+}
+
+/** Copies the parts into the slabs without gaps, and returns what is filled of each slab. */
+function gather(parts: readonly Uint8Array[], slabs: readonly Buffer[], length: number): Buffer[] {
+  let at = 0;
+  for (const part of parts) {
+    for (let start = 0; start < part.length; ) {
+      const piece = part.subarray(start, start + SLAB_BYTES - (at % SLAB_BYTES));
+      copyInto(slabs[Math.floor(at / SLAB_BYTES)] as Buffer, at % SLAB_BYTES, piece);
+      start += piece.length;
+      at += piece.length;
+    }
+  }
+  return slabs.map((slab, n) => slab.subarray(0, length - n * SLAB_BYTES));
 }

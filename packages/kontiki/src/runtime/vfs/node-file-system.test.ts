@@ -116,6 +116,21 @@ test('writeUncached writes many large unaligned buffers at a time', async (t) =>
   assert.ok((await readFile(path)).equals(content));
 });
 
+test('writeUncached gathers the buffers of a large write into whole pages', async (t) => {
+  const path = join(await folderOf(t), 'file');
+  const file = await fs.open(path, 'wx');
+  const parts = [12, 200 * PAGE, 0, 100 * PAGE - 28, 16].map((size) => randomBytes(size));
+  const write = t.mock.method(Descriptor.prototype, 'write');
+  await file.writeUncached?.(parts, 0);
+  await file.close();
+  assert.ok((await readFile(path)).equals(Buffer.concat(parts)));
+  const direct = await open(path, constants.O_WRONLY | constants.O_DIRECT).catch(() => undefined);
+  await direct?.close();
+  if (process.platform !== 'linux' || direct === undefined) return t.skip('no direct I/O here');
+  const lengths = write.mock.calls[0]?.arguments[0].map(({ length }) => length);
+  assert.deepEqual(lengths, [256 * PAGE, 44 * PAGE]);
+});
+
 test('writeUncached uses direct I/O, and the cache if that is refused', async (t) => {
   const path = join(await realpath(await folderOf(t)), 'file');
   const file = await fs.open(path, 'wx');

@@ -74,8 +74,8 @@ class NodeFile implements VirtualFile {
   }
 
   /**
-   * Leading buffers that are page-aligned bypass the page cache, and so does a copy of a single
-   * large one; the rest goes through it.
+   * Leading buffers that are page-aligned bypass the page cache, and so does a copy of a large
+   * write; the rest goes through it.
    */
   async writeUncached(buffers: readonly Uint8Array[], position: number): Promise<void> {
     let count = 0;
@@ -88,9 +88,8 @@ class NodeFile implements VirtualFile {
     if (count > 0 && (await this.#writeDirect(buffers.slice(0, count), position))) {
       return this.#file.write(buffers.slice(count), end);
     }
-    const only = buffers.length === 1 && !this.#refusesDirect ? buffers[0] : undefined;
     const writeCopy = (copy: readonly Uint8Array[]) => this.#writeDirect(copy, position);
-    if (only !== undefined && (await copies.write(only, position, writeCopy))) return;
+    if (!this.#refusesDirect && (await copies.write(buffers, position, writeCopy))) return;
     return this.#file.write(buffers, position);
   }
 

@@ -19,7 +19,7 @@ export interface VirtualFile {
   /**
    * `writev` for bulk data that is not read again soon. It saves the copy into the page cache where
    * the system and the buffers allow: on Linux, for the large packets of data streams, and for a
-   * single buffer of 512 KiB or more in whole pages. The data still needs `datasync`.
+   * write of 512 KiB or more in whole pages. The data still needs `datasync`.
    */
   writeUncached?(buffers: readonly Uint8Array[], position: number): Promise<void>;
   sync(): Promise<void>;

@@ -71,7 +71,9 @@ export async function store<Result>(
   };
   const write: Write = (source, options) => {
     const { random } = services.runtime;
-    const stored = encryption ? encrypt(source, { ...encryption, partNumber }, random) : source;
+    const stored = encryption
+      ? encrypt(source, { ...encryption, partNumber }, random, services.ciphertexts)
+      : source;
     return isInline ? inlineDataOf(stored) : services.data.write(stored, options);
   };
   let data: WrittenData;
