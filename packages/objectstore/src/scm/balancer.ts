@@ -11,7 +11,6 @@ import { domainOf } from './coding/domains.js';
 import { spreadWithout } from './coding/shard-placement.js';
 import { type ContainerReplicas, holdersAtRest, shardsOf } from './replicas.js';
 import {
-  type ClusterView,
   type ContainerState,
   isInService,
   isLive,
@@ -239,8 +238,10 @@ function book(load: Load | undefined, bytes: number): void {
 }
 
 /** Only a container at rest is moved, and none that may have lost blocks. */
-function movableOf(view: ClusterView, container: ContainerState): Movable | undefined {
+function movableOf(view: Cluster, container: ContainerState): Movable | undefined {
   const { id, needsAudit } = container.row;
+  // Its conversion is coming, and places it anew.
+  if (view.converting.size > 0 && view.unconverted.has(id)) return undefined;
   const holders = needsAudit ? undefined : holdersAtRest(view, container);
   const bytes = holders?.[0]?.replicas.get(id)?.usedBytes;
   if (holders === undefined || bytes === undefined || holders.some(isPaused)) return undefined;

@@ -99,8 +99,8 @@ export class Manager implements ScmApi {
       expireMaintenance(cluster);
       cluster.checkZones();
       this.#replication.wake();
-      this.#balancer.plan();
       this.#converter.plan();
+      this.#balancer.plan();
       this.#codedWrites.maintain();
     }
     this.#maintain(REVIEWS_PER_TICK);

@@ -1,4 +1,5 @@
 /** The mutants that drawn seeds do not find, each with the reason. */
+import { CODING_EXCEPTIONS } from './coding.js';
 import type { Mutant } from './mutant.js';
 
 /** A file below `src/`, and a part of a test's title. */
@@ -204,7 +205,7 @@ const EXCEPTIONS: readonly Exception[] = [
 /** Throws for an exception that does not name exactly one of all mutants. */
 export function exceptionsAmong(mutants: readonly Mutant[]): Map<Mutant, Exception> {
   return new Map(
-    EXCEPTIONS.map((exception) => {
+    [...EXCEPTIONS, ...CODING_EXCEPTIONS].map((exception) => {
       const isNamed = ({ title }: Mutant) => title.replace(/:\d+/, '').startsWith(exception.mutant);
       const [mutant, ...others] = mutants.filter(isNamed);
       if (mutant !== undefined && others.length === 0) return [mutant, exception];

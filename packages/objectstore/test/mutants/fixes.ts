@@ -1,8 +1,9 @@
 /** Each of these takes out one rule of the store. */
+import { CODING_ROWS } from './coding.js';
 import { type Mutant, readSource } from './mutant.js';
 
 /** `from` is an expression that occurs exactly once in the source. */
-type Row = readonly [title: string, source: string, from: string, to: string];
+export type Row = readonly [title: string, source: string, from: string, to: string];
 
 const ROWS: readonly Row[] = [
   [
@@ -27,13 +28,13 @@ const ROWS: readonly Row[] = [
   [
     'a read accepts another block with the same id',
     'datanode/read/read-requests.ts',
-    'request.digest === digestOf(block.chunks)',
+    'digest === (block.whole?.digest ?? digestOf(block.chunks))',
     'true',
   ],
   [
     'a replica is trimmed without reading those that stay',
     'datanode/commands.ts',
-    'judge(this.#proofs.get(container), container, { keptOn, nowMs })',
+    'judge(this.#proofs.get(container), container, { kept, nowMs })',
     "'delete'",
   ],
   [
@@ -239,7 +240,7 @@ const ROWS: readonly Row[] = [
 ];
 
 export function fixMutants(): Mutant[] {
-  return ROWS.map(([title, source, from, replacement]) => {
+  return [...ROWS, ...CODING_ROWS].map(([title, source, from, replacement]) => {
     const text = readSource(source);
     const start = text.indexOf(from);
     if (start < 0 || text.includes(from, start + 1)) {

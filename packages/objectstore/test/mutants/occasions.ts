@@ -2,7 +2,7 @@
  * Some mutants matter only after a certain fault, which few seeds draw, and other ones whenever the
  * list of faults changes. The search gives each seed the faults that such a mutant needs instead.
  */
-import { drawScenario, type Scenario } from '../sim/scenario.js';
+import { drawReplicated, drawScenario, type Scenario } from '../sim/scenario.js';
 import type { Mutant } from './mutant.js';
 
 export interface Occasion {
@@ -18,7 +18,26 @@ const ONE = { founders: 1, joiners: 0, disks: 1 };
 const THREE = { founders: 3, joiners: 0, disks: 1 };
 const thrice = (fault: string): string[] => [fault, fault, fault];
 
+const CODED = { ...THREE, redundancy: 'rs-2-1', largePercent: 30, containerBlocks: 4 } as const;
+
 const OCCASIONS: readonly Occasion[] = [
+  {
+    title: /^rule coding: replicas go/,
+    faults: thrice('flipped bit in a new shard'),
+    shape: CODED,
+  },
+  {
+    title: /^rule coding: shards share/,
+    faults: ['restart'],
+    shape: { ...CODED, ...ONE, disks: 3 },
+  },
+  { title: /^sync .*-build\.ts.* #fill:/, faults: ['failed fsync in a copy'], shape: CODED },
+  {
+    title: /^sync datanode\/coding\//,
+    faults: ['crash', 'replaced disk'],
+    shape: { ...CODED, redundancy: 'mirror-2', syncWrites: true },
+  },
+  { title: /^rule coding: |^\w+ \w+\/coding\//, faults: ['failing disk', 'crash'], shape: CODED },
   { title: /^sync .* formatDisk:/, faults: ['added disk'], shape: ONE },
   { title: /^sync .*disks\.ts.* #open:/, faults: ['disk replaced in use'], shape: ONE },
   { title: /^sync .* recoverCopy:/, faults: ['crash in a database copy'], shape: THREE },
@@ -118,5 +137,5 @@ export function scenarioFor(seed: number, occasion: Occasion | undefined): Scena
     seed: seed * 10 + n,
   }));
   const durationMs = FIRST_MS + (faults.length - 1) * gapMs + AFTER_MS;
-  return { ...drawScenario(seed), durationMs, ...shape, startFaults: [], faults };
+  return { ...drawReplicated(seed), durationMs, ...shape, startFaults: [], faults };
 }

@@ -1,7 +1,7 @@
 /** What a run consists of. A scenario is JSON, so that it can be shrunk, printed and kept. */
 import { mix, SeededRandom } from 'kontiki/internal/simulator';
 import type { Redundancy } from '#src/model/redundancy.js';
-import { POLICY_CHANGE } from './faults/coding.js';
+import { CODING_FAULTS } from './faults/coding.js';
 import { FAULTS, START_FAULTS } from './faults/index.js';
 import { OPERATIONS } from './workload/operations.js';
 
@@ -93,12 +93,12 @@ export function withFault(scenario: Scenario, name: string): Scenario {
 }
 
 /** A run has only some kinds of fault and operation, so that each gets runs that it dominates. */
-function drawReplicated(seed: number): Scenario {
+export function drawReplicated(seed: number): Scenario {
   const random = new SeededRandom(mix(seed, 0x5703e));
   const { founders, joiners } = pickByWeight(random, SHAPES);
   const durationMs = 4000 + random.below(7000);
   const kinds = random
-    .shuffle(FAULTS.filter(({ weight }) => weight > 0))
+    .shuffle(FAULTS.filter((one) => !CODING_FAULTS.includes(one)))
     .slice(0, 3 + random.below(12));
   const operations = OPERATIONS.filter(({ weight }) => weight >= 10 || random.chance(60));
   return {
@@ -140,7 +140,7 @@ export function drawCoded(seed: number): Scenario {
   const base = drawReplicated(seed);
   const random = new SeededRandom(mix(seed, 0xc0ded));
   const { weight: _, ...shape } = pickByWeight(random, CODED_SHAPES);
-  const changes = plan(random, [{ ...POLICY_CHANGE, weight: 1 }], random.below(3), base.durationMs);
+  const changes = plan(random, CODING_FAULTS, random.below(4), base.durationMs);
   const faults = [...base.faults, ...changes].sort((a, b) => a.atMs - b.atMs);
   return { ...base, ...shape, largePercent: pick(random, [2, 10, 20]), faults };
 }

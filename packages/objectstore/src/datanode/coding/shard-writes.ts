@@ -69,7 +69,7 @@ export class ShardWrites {
   }
 
   async #write(container: Container, request: DatanodeRequest): Promise<void> {
-    const { index, settings, metrics } = this.#environment;
+    const { index, metrics } = this.#environment;
     const { localId, chunk, data, whole, chunks } = request;
     container.disk?.consume(data?.length ?? 0);
     metrics.written.increment(data?.length ?? 0);
@@ -94,9 +94,11 @@ export class ShardWrites {
       this.#commit(container, request, undefined);
       container.openBlocks.delete(localId);
     }
-    // No log could replay the row.
-    if (settings.syncWrites) await index.flush();
-    if (!container.isReplica) throw notOpen(request, 'has lost its disk');
+    // No log could replay the row, so even without `syncWrites` it must not wait in memory.
+    await index.flush();
+    if (!container.isReplica || container.row.isUnsynced === true) {
+      throw notOpen(request, 'has a failing disk');
+    }
   }
 
   #commit(container: Container, request: DatanodeRequest, record: PackPosition | undefined): void {

@@ -38,6 +38,8 @@ type Other = NodeDescription & { readonly cluster: ClusterDescription };
 
 const TIMEOUT_MS = 2000;
 const WATCH_MS = 5000;
+/** How long a restored node waits for others that do not answer. One of them may be restarting. */
+const PATIENCE_MS = 5000;
 const REPORT_EVERY_MS = 10_000;
 
 /** Refuses while the OM of a former cluster has a leader, and so still takes writes. */
@@ -68,6 +70,7 @@ export async function checkFormerIsDown(
 /** Before the roles start: decides which cluster this node belongs to. */
 export async function settleSuccession(context: SuccessionContext): Promise<void> {
   const { runtime, logger, signal } = context;
+  const startMs = runtime.clock.nowMs();
   let reportedMs = Number.NEGATIVE_INFINITY;
   for (let attempt = 0; ; attempt++) {
     const record = context.record();
@@ -85,7 +88,11 @@ export async function settleSuccession(context: SuccessionContext): Promise<void
       await context.save({ succession: { addresses } });
     } else if (lastIndex !== undefined && restored.length === 0) {
       await checkFormerIsDown(context, addresses, cluster.formerIds ?? []);
-      return await context.save({ succession: undefined });
+      const isHeard = (address: string): boolean =>
+        address === record.address || others.some((other) => other.address === address);
+      if (addresses.every(isHeard) || runtime.clock.nowMs() - startMs >= PATIENCE_MS) {
+        return await context.save({ succession: undefined });
+      }
     } else if (runtime.clock.nowMs() - reportedMs > REPORT_EVERY_MS && attempt > 8) {
       reportedMs = runtime.clock.nowMs();
       const next = 'Start it. If it has a new address, name that with --join';
@@ -126,10 +133,32 @@ export function watchSuccession(
 
 /** Throws `MustRejoin` if one of the nodes that this one knows is in a successor of its cluster. */
 export async function checkNotSucceeded(context: SuccessionContext): Promise<void> {
-  const successor = successorOf(context.record(), await askOthers(context));
+  const others = await askOthers(context);
+  const successor = successorOf(context.record(), others);
+  reportRival(context, others);
   if (successor === undefined) return;
   const next = 'Start this node again, and it joins that cluster with its blocks';
   throw new MustRejoin(`the store was restored or recovered on ${successor.address}. ${next}`);
+}
+
+/**
+ * Two nodes that were restored and started out of each other's reach have begun two clusters. Both
+ * may have taken writes, so only an operator can choose between them.
+ */
+function reportRival({ record, logger }: SuccessionContext, others: readonly Other[]): void {
+  const { cluster } = record();
+  if (cluster === undefined) return;
+  const rival = others.find(
+    (other) =>
+      other.succession === undefined &&
+      !lineageOf(other.cluster).includes(cluster.id) &&
+      !lineageOf(cluster).includes(other.cluster.id),
+  );
+  if (rival === undefined) return;
+  const what = `the store was also restored on ${rival.address}, which runs as a second cluster`;
+  const next =
+    'Stop the nodes of one of the two, restore them again, and start them beside the other';
+  logger.log('error', `${what}. ${next}`);
 }
 
 /** The nodes that answer, and belong to this store in any of its clusters. */

@@ -22,7 +22,7 @@ import {
   type NodeState,
   refOf,
 } from '../state.js';
-import { countDisks, writeCodeOf } from './domains.js';
+import { countDisks, domainOf, writeCodeOf } from './domains.js';
 import { countShards, inForm, withId } from './forms.js';
 import { Spread } from './shard-placement.js';
 
@@ -43,7 +43,10 @@ export function advanceOpen(cluster: Cluster, container: ContainerState): void {
   const isLate = cluster.nowMs - container.sinceMs > cluster.settings.closeTimeoutMs;
   const awaited = isLate ? 0 : (unopened?.size ?? 0);
   const lacksShard = isKnown && countShards(holders) + awaited < widthOf(row.layout);
-  if (row.state === 'open' && (lacksShard || holders.some((one) => mustClose(cluster, one)))) {
+  if (
+    row.state === 'open' &&
+    (lacksShard || holders.some((one) => mustClose(cluster, one, holders)))
+  ) {
     cluster.closeContainer(row.id);
   }
   if (container.row.state !== 'closing') return;
@@ -54,9 +57,13 @@ export function advanceOpen(cluster: Cluster, container: ContainerState): void {
   }
 }
 
-function mustClose(view: ClusterView, { node, report }: Replica): boolean {
+function mustClose(view: ClusterView, { node, report }: Replica, all: readonly Replica[]): boolean {
   const { containerBytes, containerBlocks } = view.settings;
   if (!isHealthy(node) || !isInService(node) || isFull(view, node)) return true;
+  // It was opened on the disks of one node, and the cluster has grown since.
+  const { shard } = report;
+  const isCrowded = shard && all.filter((one) => one.node === node).length > shard.m;
+  if (isCrowded && (domainOf(view, shard) === 'node' || view.replicas > 1)) return true;
   if (report.state !== 'open' || report.isCorrupt === true) return true;
   // Only a closed container is deleted, with the tombstones and the folders of its shards.
   if (report.blockCount === 0 && report.commitSequenceId > 0 && report.deletionSequence > 0)
@@ -141,7 +148,7 @@ export class CodedWrites {
   #offerOf(container: ContainerState): WritableContainer | undefined {
     const { id: containerId, pipelineId: id, layout } = container.row;
     const holders = holdersOf(this.#cluster, container).filter(
-      (one) => isLive(one.node) && !mustClose(this.#cluster, one),
+      (one, _, all) => isLive(one.node) && !mustClose(this.#cluster, one, all),
     );
     if (layout === undefined || countShards(holders) < widthOf(layout)) return undefined;
     const members = shardIdsOf(layout).map((shardId) =>

@@ -1,8 +1,10 @@
-/** An operator changes the redundancy policy. Only runs that begin with a code have this fault. */
+/** The faults that only runs with a code have. */
+import { posix } from 'node:path';
 import type { Redundancy } from '#src/model/redundancy.js';
 import { setRedundancy } from '../operator.js';
 import { pick } from '../scenario.js';
-import type { Fault } from './fault.js';
+import { type Fault, type FaultContext, whileDown } from './fault.js';
+import { atStep } from './steps.js';
 
 /** The store refuses those that its nodes or disks cannot hold. */
 const POLICIES: readonly Redundancy[] = [
@@ -16,11 +18,54 @@ const POLICIES: readonly Redundancy[] = [
   'mirror-2',
 ];
 
-export const POLICY_CHANGE: Fault = {
-  name: 'redundancy policy',
-  weight: 0,
-  async run({ run, random, tell }) {
-    tell('the redundancy policy changes');
-    await setRedundancy(run, pick(random, POLICIES));
-  },
-};
+async function changePolicy({ run, random, tell }: FaultContext): Promise<void> {
+  tell('the redundancy policy changes');
+  await setRedundancy(run, pick(random, POLICIES));
+}
+
+/** The shards rot unread between their build and the retirement of the replicas (O-56). */
+async function rotNewShards(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const { path } = (await atStep(context, machine, /^rename .*\/manifest/, 1)) ?? {};
+  const volume = machine.blockVolumes.find(({ tree }) => path && tree.find(posix.dirname(path)));
+  if (path === undefined || volume === undefined) return;
+  const files = volume.blockFiles.filter(
+    ([name, file]) =>
+      name.startsWith(`${posix.dirname(path)}/`) &&
+      /\.(pack|block)$/.test(name) &&
+      file.sizeBytes > 0,
+  );
+  for (const [name, file] of files) {
+    tell(`the last bit of ${volume.name}${name} flips`);
+    run.tolerance.harm(
+      machine,
+      [volume],
+      () => file.rot(file.sizeBytes - 1, random.below(8)),
+      true,
+    );
+  }
+}
+
+/** The power fails at one step of a build. */
+async function crashInBuild(context: FaultContext): Promise<void> {
+  const { random, machine, tell } = context;
+  const step = pick(random, [
+    /\/manifest/,
+    /\.block\.new$/,
+    /^mkdir .*\/containers\//,
+    /^remove .*\/containers\//,
+  ]);
+  if (!(await atStep(context, machine, step, 2))) return;
+  tell(`${machine.host} loses its power at ${step}`);
+  await whileDown(
+    [machine],
+    (one) => one.losePower(),
+    () => undefined,
+  );
+}
+
+export const CODING_FAULTS: readonly Fault[] = [
+  { name: 'redundancy policy', weight: 6, run: changePolicy },
+  { name: 'flipped bit in a new shard', weight: 2, run: rotNewShards },
+  { name: 'crash in a build', weight: 2, run: crashInBuild },
+];

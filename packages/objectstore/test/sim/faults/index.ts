@@ -1,5 +1,5 @@
 import { CLUSTER_CHANGES } from './cluster-changes.js';
-import { POLICY_CHANGE } from './coding.js';
+import { CODING_FAULTS } from './coding.js';
 import { COINCIDENCES } from './coincidences.js';
 import { DATA_MISTAKES } from './data-mistakes.js';
 import { DISASTERS } from './disasters.js';
@@ -24,5 +24,5 @@ export const FAULTS: readonly Fault[] = [
   ...COINCIDENCES,
   ...INCIDENTS,
   ...DISASTERS,
-  POLICY_CHANGE,
+  ...CODING_FAULTS,
 ];

@@ -29,7 +29,7 @@ export function acknowledgedBlocks(run: Run): Observer {
   };
   /** No log could replay the row of a piece. */
   const checkRows = (block: Block): void => {
-    const ids = codedIds.has(block.containerId) && run.scenario.syncWrites ? [...block.shards] : [];
+    const ids = codedIds.has(block.containerId) ? [...block.shards] : [];
     const isLacking = ([id, { firstId }]: (typeof ids)[number]): boolean =>
       firstId === block.containerId + 1 &&
       run.nodes.every((one) => one.databases.has('datanode')) &&
@@ -52,7 +52,10 @@ export function acknowledgedBlocks(run: Run): Observer {
     const durable = copies.filter(({ isDurable }) => isDurable || !scenario.syncWrites);
     const { size } = holdersOf(durable);
     if (codedIds.has(block.containerId)) run.reach('block encoded on write');
-    if (isFullyCoded(block, durable)) return checkRows(block);
+    if (isFullyCoded(block, durable)) {
+      checkRows(block);
+      return;
+    }
     const members = pipelineSizes.get(block.containerId) ?? 1;
     // A slow client's container may have been closed, and trimmed to a lower count, since.
     const needed = Math.min((members >> 1) + 1, tolerance.replicasSince(block.startedMs));

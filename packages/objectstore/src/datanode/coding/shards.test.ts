@@ -1,0 +1,238 @@
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { appendFileSync, cpSync, existsSync, rmSync } from 'node:fs';
+import { test } from 'node:test';
+import type { BlockRef } from '../../model/blocks.js';
+import { type Chunk, chunkOf } from '../../model/checksums.js';
+import { shardIndexOf } from '../../model/pieces.js';
+import { Command, createRequest } from '../../proto/datanode-types.js';
+import { matchesWriter } from '../../rpc/datanode/form-reads.js';
+import { Datanodes, KIB, MIB, type TestNode, until } from '../datanodes.test-support.js';
+import { TestLayout } from './shards.test-support.js';
+
+const RS_2_1 = { k: 2, m: 1 };
+
+async function assertReadable(cluster: Datanodes, layout: TestLayout, blocks: BlockRef[]) {
+  for (const block of blocks) {
+    for (const lost of layout.indexes) {
+      const bytes = await layout.read(block, [lost]);
+      ok(bytes.equals(cluster.bytesOf(block)), `${block.length} bytes without shard ${lost}`);
+    }
+  }
+}
+
+const failuresOf = (node: TestNode) =>
+  node.heartbeats.flatMap(({ failedSyncs }) => failedSyncs.map(({ message }) => message));
+
+/** Container 1, closed on the first node, with blocks in a pack and in files. */
+async function replicated(cluster: Datanodes) {
+  const pipeline = await cluster.pipeline([cluster.node(0)]);
+  const blocks: BlockRef[] = [];
+  for (const length of [100, 70 * KIB, 700 * KIB + 1, 5 * MIB + 3]) {
+    blocks.push(await cluster.write(pipeline, 1, length));
+  }
+  await cluster.closeContainer(pipeline, 1);
+  const layout = new TestLayout(cluster, RS_2_1, 1, pipeline.id);
+  return { blocks, layout, sources: { replicas: [cluster.node(0).ref], layouts: [] } };
+}
+
+test('blocks around each boundary read back after any losses that the code allows', async () => {
+  await using cluster = await Datanodes.start(3);
+  const layout = new TestLayout(cluster, { k: 3, m: 2 }, 1);
+  const pipeline = await layout.open();
+  const edges = [16 * KIB, 64 * KIB, 192 * KIB, 240 * KIB].flatMap((n) => [n - 1, n, n + 1]);
+  const losses = layout.indexes.flatMap((a) => layout.indexes.slice(a).map((b) => [a, b]));
+  for (const length of [1, ...edges, 7 * MIB + 5]) {
+    const block = await cluster.write(pipeline, 1, length);
+    const bytes = cluster.bytesOf(block);
+    for (const lost of [[], ...losses]) {
+      const [start, end] = length > MIB ? [2 * MIB + 7, 3 * MIB] : [0, length];
+      const read = await layout.read(block, lost, start, end);
+      ok(read.equals(bytes.subarray(start, end)), `${length} bytes without the shards ${lost}`);
+    }
+    if (length <= 128 * KIB) continue;
+    await rejects(layout.read(block, [0, 1, 2]), { reason: 'Unavailable', message: /rs-3-2/ });
+  }
+});
+
+test('a key that uses the start of a block reads it, and one of another block fails', async () => {
+  await using cluster = await Datanodes.start(3);
+  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const block = await cluster.write(await layout.open(), 1, 900 * KIB);
+  const start = { ...block, length: 600 * KIB };
+  for (const lost of [[], [0], [1], [2]]) {
+    ok((await layout.read(start, lost)).equals(cluster.bytesOf(block).subarray(0, 600 * KIB)));
+  }
+  await rejects(layout.read({ ...block, digest: 5 }), { reason: 'Corrupt' });
+  await rejects(layout.read({ ...block, length: 901 * KIB }), { reason: 'NoSuchBlock' });
+  const asBlock = { ...block, containerId: layout.idOf(0), length: 10 };
+  await rejects(cluster.read(layout.nodeOf(0), asBlock), { reason: 'NoSuchBlock' });
+});
+
+test('acknowledged pieces survive a power failure, after which their shards are closed', async () => {
+  await using cluster = await Datanodes.start(3);
+  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const pipeline = await layout.open();
+  const blocks = [await cluster.write(pipeline, 1, MIB), await cluster.write(pipeline, 1, 300)];
+  for (const finish of cluster.nodes.map((node) => node.cutPower())) await finish();
+  for (const node of cluster.nodes) await node.start();
+  await assertReadable(cluster, layout, blocks);
+  await rejects(cluster.write(pipeline, 1, 300), { reason: 'ContainerClosed' });
+});
+
+test('a write fails if one shard refuses it, and a shard refuses a wrong piece', async () => {
+  await using cluster = await Datanodes.start(3);
+  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const pipeline = await layout.open();
+  const data = Buffer.from('piece');
+  const chunk = chunkOf(0, data);
+  const send = (change: object) => {
+    const request = createRequest(Command.WriteChunk, layout.idOf(0), 300);
+    Object.assign(
+      request,
+      { chunk, data, chunks: [chunk], whole: { length: 5, digest: 1 } },
+      change,
+    );
+    return cluster.client.connect(layout.nodeOf(0).ref).call(request, undefined);
+  };
+  await rejects(send({ data: Buffer.from('peace') }), /fails its checksums/);
+  await rejects(send({ whole: { length: 6, digest: 1 } }), /has the wrong length/);
+  await rejects(send({}), /lacks its block's checksums/);
+  await layout.nodeOf(1).deleteBlocks(layout.idOf(1), [1]);
+  await rejects(cluster.write(pipeline, 1, 100), /has committed or deleted the block 1/);
+  await layout.close([2]);
+  await rejects(cluster.write(pipeline, 1, 100), { reason: 'ContainerClosed' });
+});
+
+test('a replica becomes shards, is retired, and is built again from two of them', async () => {
+  await using cluster = await Datanodes.start(3);
+  const { blocks, layout, sources } = await replicated(cluster);
+  for (const index of layout.indexes) await layout.build(index, sources);
+  await assertReadable(cluster, layout, blocks);
+  const [first, { origin }] = [cluster.node(0), layout];
+  const retire = {
+    kind: 'retireContainer',
+    containerId: 1,
+    origin,
+    kept: layout.holdings,
+  } as const;
+  await first.command(retire, () => !first.replicas.has(1));
+  const from = { replicas: [], layouts: [layout.located([1])] };
+  const build = {
+    kind: 'buildContainer',
+    containerId: 1,
+    origin,
+    sources: from,
+    stamp: 1,
+  } as const;
+  await first.command(build, () => first.replicas.has(1));
+  await cluster.assertStored(blocks, [first]);
+});
+
+test('a replica is not retired for a shard that is corrupt, or that lacks a block', async () => {
+  await using cluster = await Datanodes.start(3);
+  const { blocks, layout, sources } = await replicated(cluster);
+  for (const index of layout.indexes) await layout.build(index, sources);
+  const [first, { origin }] = [cluster.node(0), layout];
+  const retire = {
+    kind: 'retireContainer',
+    containerId: 1,
+    origin,
+    kept: layout.holdings,
+  } as const;
+  layout.nodeOf(1).flipBit(layout.idOf(1), `${blocks[3]!.localId}.block`, 9);
+  await first.command(retire, () => layout.reportOf(1)?.isCorrupt);
+  await layout.build(1, sources);
+  equal(layout.reportOf(1)?.isCorrupt, undefined);
+  await layout.nodeOf(2).deleteBlocks(layout.idOf(2), [blocks[0]!.localId]);
+  await first.deleteBlocks(1, [999]);
+  const count = first.heartbeats.length;
+  await first.command(
+    retire,
+    () => first.heartbeats.length > count + 150 || !first.replicas.has(1),
+  );
+  equal(first.replicas.get(1)?.blockCount, 4);
+});
+
+test('two shards with different bad blocks repair each other', async () => {
+  await using cluster = await Datanodes.start(3);
+  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const pipeline = await layout.open();
+  const blocks = [await cluster.write(pipeline, 1, MIB), await cluster.write(pipeline, 1, MIB)];
+  await layout.close();
+  for (const [n, { localId }] of blocks.entries()) {
+    const [node, containerId] = [layout.nodeOf(n), layout.idOf(n)];
+    node.flipBit(containerId, `${localId}.block`, 70_000);
+    await cluster.client.listBlocks(node.ref, { containerId, localId }, { limit: 9, verify: true });
+    await until('the corruption is reported', () => layout.reportOf(n)?.isCorrupt);
+  }
+  for (const n of [0, 1]) await layout.build(n, { replicas: [], layouts: [layout.located()] });
+  deepEqual([layout.reportOf(0)?.isCorrupt, layout.reportOf(1)?.isCorrupt], [undefined, undefined]);
+  await assertReadable(cluster, layout, blocks);
+});
+
+test('nothing is built from too few shards, and an undecodable block leaves a corrupt shard', async () => {
+  await using cluster = await Datanodes.start(3);
+  const { blocks, layout, sources } = await replicated(cluster);
+  for (const index of [0, 1]) await layout.build(index, sources);
+  const target = layout.nodeOf(2);
+  const from = (without: number[]) => ({ replicas: [], layouts: [layout.located(without)] });
+  await layout.build(2, from([1, 2]), () => failuresOf(target).length > 0);
+  ok(/too few sources answer/.test(failuresOf(target)[0]!));
+  equal(layout.reportOf(2), undefined);
+  const bad = blocks.pop()!;
+  layout.nodeOf(0).flipBit(layout.idOf(0), `${bad.localId}.block`, 1);
+  await layout.build(2, from([2]), () => layout.reportOf(2));
+  deepEqual([layout.reportOf(2)?.isCorrupt, layout.reportOf(2)?.blockCount], [true, 4]);
+  await assertReadable(cluster, layout, blocks);
+  equal(shardIndexOf(layout.shard, bad.localId, 2), 0);
+  await rejects(layout.read(bad), { reason: 'Corrupt' });
+});
+
+test('a shard that gets a block goes back to the deletions of its sources', async () => {
+  await using cluster = await Datanodes.start(3);
+  const { blocks, layout, sources } = await replicated(cluster);
+  await layout.build(1, sources);
+  await layout.nodeOf(1).deleteBlocks(layout.idOf(1), [blocks[0]!.localId]);
+  await layout.build(1, sources);
+  deepEqual([layout.reportOf(1)?.blockCount, layout.reportOf(1)?.deletionSequence], [4, 0]);
+});
+
+test('an index from before a conversion adopts the shards by their manifests (O-57)', async () => {
+  await using cluster = await Datanodes.start(3);
+  const { blocks, layout, sources } = await replicated(cluster);
+  const others = [cluster.node(1), cluster.node(2)];
+  for (const node of others) {
+    await node.stop();
+    cpSync(`${node.directory}/index`, `${node.directory}/old`, { recursive: true });
+    await node.start();
+  }
+  for (const index of layout.indexes) await layout.build(index, sources);
+  for (const node of others) {
+    await node.stop();
+    rmSync(`${node.directory}/index`, { recursive: true });
+    cpSync(`${node.directory}/old`, `${node.directory}/index`, { recursive: true });
+  }
+  const damaged = cluster.node(2).containerDirectory(layout.idOf(2));
+  appendFileSync(`${damaged}/manifest`, '7\n');
+  for (const node of others) await node.start();
+  deepEqual([layout.reportOf(1)?.blockCount, layout.reportOf(2)], [4, undefined]);
+  for (const block of blocks) ok((await layout.read(block, [2])).equals(cluster.bytesOf(block)));
+  ok(existsSync(damaged));
+  deepEqual(await cluster.node(2).role?.unaccounted(), [damaged]);
+});
+
+test("a range is checked against the writer's checksums that lie within it", () => {
+  const bytes = Buffer.from(Array.from({ length: 50_000 }, (_, n) => n % 251));
+  // The second chunk starts at no multiple of what a checksum covers.
+  const chunks: Chunk[] = [chunkOf(0, bytes.subarray(0, 100)), chunkOf(100, bytes.subarray(100))];
+  const check = (start: number, end: number, flipped?: number): boolean => {
+    const copy = Buffer.from(bytes);
+    if (flipped !== undefined) copy[flipped]! ^= 1;
+    return matchesWriter(chunks, start, copy.subarray(start, end));
+  };
+  deepEqual([check(0, 50_000), check(50, 40_000), check(49_990, 50_000)], [true, true, true]);
+  deepEqual(
+    [check(0, 100, 99), check(50, 20_000, 100), check(40_000, 50_000, 49_999)],
+    [false, false, false],
+  );
+});

@@ -1,0 +1,196 @@
+import { deepEqual, equal, match, ok, throws } from 'node:assert/strict';
+import { test } from 'node:test';
+import { FORMAT } from '../../db/format.js';
+import type { Redundancy } from '../../model/redundancy.js';
+import { BLOCK_BYTES, CodingBed } from './coding-bed.test-support.js';
+
+function coded(bed: CodingBed, policy: Redundancy): CodingBed {
+  bed.run(500);
+  bed.manager.setRedundancy({ policy });
+  bed.run();
+  return bed;
+}
+
+const findingsOf = ({ manager }: CodingBed) => manager.getStatus().findings.map(({ what }) => what);
+const holdersOf = ({ nodes }: CodingBed, id: number) => nodes.filter(({ held }) => held.has(id));
+const countOf = ({ commands }: CodingBed, kind: string) =>
+  commands.filter((one) => one.kind === kind).length;
+
+test('a policy that the nodes or disks cannot hold is refused with what is missing', () => {
+  const bed = new CodingBed(3);
+  const set = (policy: Redundancy) => () => bed.manager.setRedundancy({ policy });
+  throws(set('rs-2-1'), { reason: 'Unavailable' });
+  bed.run(500);
+  throws(set('rs-3-1'), /needs 4 datanodes.*cluster has 3\. Add 1 node, or choose rs-2-1$/);
+  bed.nodes[1]!.knowsShards = false;
+  bed.run(100);
+  throws(set('rs-2-1'), /node1:9860 runs a release without erasure coding/);
+  equal(bed.changes.filter(([prefix]) => prefix === FORMAT.prefix).length, 0);
+  const single = new CodingBed(1, { replicas: 1 });
+  single.run(500);
+  throws(() => coded(single, 'rs-3-1'), /needs 4 working disks.*node has 1\. Add 3 disks$/);
+});
+
+test('replicas become shards and go, and the status says what that saves and survives', () => {
+  const bed = coded(new CodingBed(3), 'rs-3-2');
+  deepEqual([bed.spread.sort(), holdersOf(bed, 1)], [[1, 2, 2], []]);
+  const { redundancy, fewestReplicas } = bed.manager.getStatus();
+  const { storedBytes = 0, savedBytes = 0, ...rest } = redundancy ?? {};
+  deepEqual(rest, {
+    ...{ policy: 'rs-3-2', domain: 'node', codedContainers: 1, unconverted: 0, converting: 0 },
+    ...{ codedBytes: 10 * BLOCK_BYTES, survives: { nodes: 1, disks: 1 } },
+  });
+  deepEqual(
+    [Math.round(storedBytes), Math.round(savedBytes), fewestReplicas],
+    [16_666_667, 13_333_333, 2],
+  );
+  deepEqual(bed.changes.find(([prefix]) => prefix === FORMAT.prefix)?.[2], {
+    name: 'scm',
+    version: 2,
+  });
+  deepEqual([findingsOf(bed), bed.manager.checkStop({}).reasons], [[], []]);
+  coded(bed, 'replicas');
+  deepEqual([bed.spread, holdersOf(bed, 1).length, bed.rowOf(1).layout], [[0, 0, 0], 3, undefined]);
+});
+
+test('a frozen store neither converts nor retires', () => {
+  const bed = new CodingBed(3);
+  bed.run(500);
+  bed.manager.setRedundancy({ policy: 'rs-2-1' });
+  while (bed.rowOf(1).layout === undefined) bed.run(100);
+  bed.manager.setFrozen({ isFrozen: true });
+  bed.run();
+  deepEqual([holdersOf(bed, 1).length, bed.spread], [3, [1, 1, 1]]);
+  coded(bed, 'rs-2-2');
+  deepEqual(bed.spread, [1, 1, 1]);
+});
+
+test('a shard of a dead node waits for a node that has none, and another stop is refused', () => {
+  const bed = coded(new CodingBed(3), 'rs-2-1');
+  bed.nodes[2]!.isRunning = false;
+  bed.run();
+  deepEqual(
+    [bed.spread, bed.manager.getStatus().redundancy?.survives],
+    [[1, 1, 1], { nodes: 0, disks: 0 }],
+  );
+  ok(findingsOf(bed).includes('Shards are lacking for 1 container'));
+  match(`${bed.manager.checkStop({ nodeId: bed.nodes[0]!.ref.id }).reasons}`, /too few shards/);
+  bed.add();
+  bed.run();
+  equal(bed.spread[3], 1);
+  bed.nodes[2]!.isRunning = true;
+  bed.run();
+  equal(bed.spread[2]! + bed.spread[3]!, 1);
+});
+
+test('with a node gone for good, a narrower code takes over from the degraded one', () => {
+  const bed = coded(new CodingBed(4), 'rs-3-1');
+  const nodeId = bed.nodes[3]!.ref.id;
+  throws(() => bed.manager.decommissionNode({ nodeId }), /redundancy rs-2-1`$/);
+  bed.nodes.pop();
+  bed.run();
+  bed.manager.removeNode({ nodeId });
+  bed.run();
+  match(`${findingsOf(bed)}`, /The policy rs-3-1 needs 4 datanodes/);
+  coded(bed, 'rs-2-1');
+  deepEqual([bed.spread, bed.rowOf(1).layout?.k, findingsOf(bed)], [[1, 1, 1], 2, []]);
+});
+
+test('a decommissioned node gives its shard to one that has none', () => {
+  const bed = coded(new CodingBed(4), 'rs-2-1');
+  const leaving = bed.nodes.find(({ shards }) => shards.length > 0)!;
+  bed.manager.decommissionNode({ nodeId: leaving.ref.id });
+  bed.run();
+  deepEqual([leaving.held.size, bed.spread.sort()], [0, [0, 1, 1, 1]]);
+});
+
+test('shards spread over new nodes and over zones', () => {
+  const bed = coded(new CodingBed(3), 'rs-3-2');
+  for (const _ of [3, 4]) bed.add();
+  bed.run(5000);
+  deepEqual(
+    [bed.spread, bed.manager.getStatus().redundancy?.survives?.nodes],
+    [[1, 1, 1, 1, 1], 2],
+  );
+  const zoned = new CodingBed(5, { count: 6 });
+  for (const [n, node] of zoned.nodes.entries()) node.zone = 'aaabc'[n];
+  coded(zoned, 'rs-2-1').run();
+  deepEqual(zoned.spread.slice(3), [6, 6]);
+  equal(zoned.manager.getStatus().zones?.[0]?.soleContainers, 0);
+});
+
+test('the balancer moves shards to an empty node, and never two of one layout', () => {
+  const bed = new CodingBed(3, { count: 12, settings: { minFreeBytes: 1 } });
+  for (const node of bed.nodes) node.capacityBytes = 200 * BLOCK_BYTES;
+  coded(bed, 'rs-2-1');
+  const added = bed.add();
+  added.capacityBytes = 200 * BLOCK_BYTES;
+  bed.run(8000);
+  const owners = added.shards.map(({ shard }) => shard?.ownerId);
+  ok(owners.length >= 5, `${bed.spread}`);
+  deepEqual([new Set(owners).size, bed.spread.reduce((a, b) => a + b)], [owners.length, 36]);
+});
+
+test('a single node codes over its disks, and spreads the shards when it becomes a cluster', () => {
+  const bed = new CodingBed(1, { replicas: 1 });
+  bed.nodes[0]!.disks = 3;
+  coded(bed, 'rs-2-1');
+  const { domain, survives } = bed.manager.getStatus().redundancy ?? {};
+  deepEqual([bed.spread, domain, survives], [[3], 'disk', { nodes: 0, disks: 1 }]);
+  const offered = () => bed.manager.writableContainers({ wish: { size: 'small' } }).containers;
+  equal(offered()[0]?.pipeline.layout?.k, 2);
+  bed.nodes[0]!.disks = 2;
+  bed.run(1000);
+  equal(offered()[0]?.pipeline.layout?.k, 1);
+  bed.nodes[0]!.disks = 3;
+  bed.add();
+  bed.run();
+  deepEqual(bed.spread, [3, 0]);
+  bed.add();
+  bed.run(5000);
+  deepEqual(bed.spread, [1, 1, 1]);
+  for (const { pipeline } of offered())
+    equal(new Set(pipeline.members.map(({ id }) => id)).size, 3);
+});
+
+test('a shard that lacks a block gets it, and a fragment is not fetched again and again', () => {
+  const bed = coded(new CodingBed(3), 'rs-2-1');
+  const [first, second] = bed.nodes.map(({ held, shards }) => held.get(shards[0]!.containerId)!);
+  first!.blocks.delete(4);
+  second!.blocks.add(77);
+  bed.run();
+  deepEqual(
+    bed.nodes.map(({ shards }) => shards[0]?.blockCount),
+    [10, 11, 10],
+  );
+  const builds = countOf(bed, 'buildContainer');
+  bed.run();
+  deepEqual([countOf(bed, 'buildContainer'), findingsOf(bed)], [builds, []]);
+});
+
+test('an SCM from before a conversion takes the container from its shards', () => {
+  const bed = coded(new CodingBed(3), 'rs-2-1');
+  const { layout } = bed.rowOf(1);
+  bed.changes.length = 0;
+  bed.restore().setFrozen({ isFrozen: true });
+  bed.run();
+  deepEqual(bed.rowOf(1).layout, layout);
+  equal(bed.manager.locateContainers({ containerIds: [1] }).locations[0]?.coded?.layouts.length, 1);
+  equal(bed.manager.getStatus().containers.missing, 0);
+});
+
+test('only large blocks of a cluster are encoded on write, while all shards are live', () => {
+  const bed = coded(new CodingBed(3), 'rs-2-1');
+  const ask = (size: 'small' | 'large') => () => bed.manager.writableContainers({ wish: { size } });
+  deepEqual(
+    ask('large')().containers.map(
+      ({ pipeline }) => new Set(pipeline.members.map(({ id }) => id)).size,
+    ),
+    [3, 3],
+  );
+  // These datanodes open no pipeline, so a writer that is sent to one gets this.
+  throws(ask('small'), /no pipeline is open yet/);
+  bed.nodes[0]!.isRunning = false;
+  bed.run(600);
+  throws(ask('large'), /no pipeline is open yet/);
+});

@@ -1,0 +1,154 @@
+/** Each of these takes out one rule of erasure coding. */
+import type { Exception } from './exceptions.js';
+import type { Row } from './fixes.js';
+
+export const CODING_ROWS: readonly Row[] = [
+  [
+    'coding: a block is acknowledged without a piece',
+    'rpc/datanode/coded-writes.ts',
+    "result.status === 'rejected'",
+    'false',
+  ],
+  [
+    'coding: a writer sends no parity',
+    'rpc/datanode/coded-writes.ts',
+    'computePieces(layout, known, wanted, size, into)',
+    'into.map((bytes) => bytes.fill(0))',
+  ],
+  [
+    'coding: a build stores data as parity',
+    'datanode/coding/block-parts.ts',
+    'encode(code, inputs, piece)',
+    'inputs[0]',
+  ],
+  [
+    'coding: replicas go for shards that nobody has read',
+    'datanode/repair/trimming.ts',
+    '{ limit: PAGE_BLOCKS, verify: true, signal }',
+    '{ limit: PAGE_BLOCKS, verify: shardId === undefined, signal }',
+  ],
+  [
+    'coding: a plan counts before all its shards exist',
+    'scm/coding/form-changes.ts',
+    'keepers.length >= (layout ? widthOf(layout) : forms.view.replicas)',
+    'keepers.length > 0',
+  ],
+  [
+    'coding: leftovers go without a delay',
+    'scm/coding/retirement.ts',
+    'kept.some(({ node }) => node.heardAtMs < notBeforeMs)',
+    'false',
+  ],
+  [
+    'coding: shards share a disk',
+    'datanode/storage/shards.ts',
+    '[...(this.#byOwner.get(ownerId) ?? [])].filter(isThere).length',
+    '0',
+  ],
+  [
+    'coding: a node takes any number of shards',
+    'scm/coding/shard-placement.ts',
+    'this.#countOn(node) < capacityOf(this.#view, this.#code, node)',
+    'true',
+  ],
+  [
+    'coding: a form goes for one that lacks its blocks',
+    'datanode/repair/trimming.ts',
+    'other === undefined || !covers(other, block)',
+    'false',
+  ],
+  [
+    'coding: a block that a build adds misses its deletion',
+    'datanode/coding/container-build.ts',
+    'Math.min(container.row.deletionSequence, lists.deletionSequence)',
+    'container.row.deletionSequence',
+  ],
+  [
+    'coding: a shard is built from too few others',
+    'datanode/coding/source-lists.ts',
+    'closed.some(isEnough)',
+    'true',
+  ],
+  [
+    'coding: a shard has no manifest',
+    'datanode/coding/container-build.ts',
+    'writeManifest(environment, container, closed)',
+    'undefined',
+  ],
+  [
+    'coding: a shard stays open across a start',
+    'datanode/storage/store.ts',
+    'container.row.shard !== undefined && this.#unclosed.has(container)',
+    'false',
+  ],
+  [
+    'coding: shards are never compared',
+    'scm/coding/forms.ts',
+    '!sources.some(({ report }) => mayHaveMore(report, one.report))',
+    'true',
+  ],
+  [
+    'coding: a frozen store retires',
+    'scm/replication-manager.ts',
+    "kind !== 'retireContainer'",
+    'true',
+  ],
+  [
+    'coding: a restored SCM ignores shards',
+    'scm/coding/form-changes.ts',
+    'betterLayout(forms)',
+    'undefined',
+  ],
+];
+
+const SHARDS = 'datanode/coding/shards.test.ts';
+const SCM = 'scm/coding/coding.test.ts';
+const AFTER_RESTORE = 'Few seeds restore a node or the SCM between the steps of a conversion.';
+
+export const CODING_EXCEPTIONS: readonly Exception[] = [
+  {
+    mutant: 'rule coding: a node takes any',
+    reason: 'The shards are spread again when the node returns, before anything is checked.',
+    test: [SCM, 'waits for a node that has none'],
+  },
+  {
+    mutant: 'rule coding: a form goes for one',
+    reason: 'The SCM asks for no retirement while the reports of the forms differ.',
+    test: [SHARDS, 'that lacks a block'],
+  },
+  {
+    mutant: 'rule coding: a block that a build adds',
+    reason: 'Few seeds delete a block from a shard just before it is built again.',
+    test: [SHARDS, 'goes back to the deletions'],
+  },
+  {
+    mutant: 'rule coding: a shard is built from too few',
+    reason: 'Few seeds lose a source between the command and the build.',
+    test: [SHARDS, 'from too few shards'],
+  },
+  {
+    mutant: 'rule coding: a shard has no manifest',
+    reason: AFTER_RESTORE,
+    test: [SHARDS, 'by their manifests'],
+  },
+  {
+    mutant: 'rule coding: a shard stays open',
+    reason: AFTER_RESTORE,
+    test: [SHARDS, 'survive a power failure'],
+  },
+  {
+    mutant: 'rule coding: shards are never compared',
+    reason: AFTER_RESTORE,
+    test: [SCM, 'lacks a block gets it'],
+  },
+  {
+    mutant: 'rule coding: a restored SCM',
+    reason: AFTER_RESTORE,
+    test: [SCM, 'from before a conversion'],
+  },
+  {
+    mutant: 'rule coding: a frozen store',
+    reason: 'Few seeds freeze the store between a conversion and its retirements.',
+    test: [SCM, 'neither converts nor retires'],
+  },
+];
