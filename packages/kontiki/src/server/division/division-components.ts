@@ -56,7 +56,7 @@ export function createContext(
       storedLineage: opened.lineage,
       logsCommits: environment.config.engine.logMetadataEnabled,
     }),
-    replies: new Replies(selfId, groupId, () => commitInfos.list),
+    replies: new Replies(selfId, groupId, () => commitInfos.listFor(opened.engine.role)),
     // Bound functions are cheaper to call than closures until V8 has optimized their callers.
     nowMs: clock.nowMs.bind(clock),
     submit: driver.submit.bind(driver),

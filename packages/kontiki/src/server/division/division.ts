@@ -161,7 +161,8 @@ export class Division {
   }
 
   get commitInfos(): readonly CommitInfo[] {
-    return this.#life.core?.parts.commitInfos.list ?? [];
+    const parts = this.#life.core?.parts;
+    return parts?.commitInfos.listFor(parts.engine.role) ?? [];
   }
 
   /**

@@ -2,7 +2,7 @@ import { equalBytes } from '../../common/bytes.js';
 import type { CommitInfoMessage } from '../../proto/wire/types.js';
 import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
-import type { RaftPeer } from '../../protocol/peer.js';
+import { type RaftPeer, RaftPeerRole } from '../../protocol/peer.js';
 import type { CommitInfo } from '../../protocol/requests.js';
 
 /** Serializes and parses peers. */
@@ -27,6 +27,7 @@ export class CommitInfos {
   #peers: readonly RaftPeer[] = [];
   #encoded: readonly Uint8Array[] = [];
   #list: readonly CommitInfo[] | undefined;
+  #listOfAll: readonly CommitInfo[] | undefined;
   #messages: readonly CommitInfoMessage[] | undefined;
   /** Decoded peers by position in the message, cached because every message repeats them. */
   readonly #seen: { readonly bytes: Uint8Array; readonly id: RaftPeerId }[] = [];
@@ -110,7 +111,16 @@ export class CommitInfos {
 
   /** Like `list`, but includes members with an unknown commit index, as -1. */
   get listOfAll(): readonly CommitInfo[] {
-    return this.#peers.map((server) => ({ server, commitIndex: this.of(server.id) }));
+    this.#listOfAll ??= this.#peers.map((server) => ({ server, commitIndex: this.of(server.id) }));
+    return this.#listOfAll;
+  }
+
+  /**
+   * The list for clients. They learn the members from the leader's replies, so it also names those
+   * that it has not heard from, as a leader of Ratis does (spec: consensus 3.10).
+   */
+  listFor(role: RaftPeerRole): readonly CommitInfo[] {
+    return role === RaftPeerRole.LEADER ? this.listOfAll : this.list;
   }
 
   get messages(): readonly CommitInfoMessage[] {
@@ -132,6 +142,7 @@ export class CommitInfos {
 
   #changed(): void {
     this.#list = undefined;
+    this.#listOfAll = undefined;
     this.#messages = undefined;
   }
 }

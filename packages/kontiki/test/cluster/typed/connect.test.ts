@@ -44,6 +44,20 @@ test('one address leads to all members, and the client outlives that server', as
   assert.equal(await client.next(), 1);
 });
 
+test('the leader names a member that has never answered it', async (t) => {
+  const { addresses, start } = await groupOf(t, 3);
+  await using _first = await start('n0');
+  await using _second = await start('n1');
+  await using writer = await connect(counter, addresses, { connectTimeoutMs: 60_000 });
+  await writer.next();
+  const { leaderId } = writer.raft;
+  await using client = await connectClient(addresses[Number(leaderId.slice(1))]!);
+  const { commitInfos } = await client.groupManagement(leaderId).info(client.groupId);
+  assert.equal(commitInfos.find(({ server }) => server.id === 'n2')?.commitIndex, -1);
+  await using _third = await start('n2');
+  assert.deepEqual((await client.groupManagement('n2').list()).groupIds, [client.groupId]);
+});
+
 test('a failure to connect says what happened at each address', async (t) => {
   const { addresses, start } = await groupOf(t, 2);
   await using _node = await start('n0', { group: 'bank' });
