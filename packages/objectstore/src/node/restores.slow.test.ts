@@ -1,11 +1,11 @@
 /** Nodes of a cluster that come back as another state of themselves. */
 import assert from 'node:assert/strict';
-import { cp, rename, rm } from 'node:fs/promises';
+import { cp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { inProcessCluster, untilHealthy, WAIT_MS } from './cluster.test-support.js';
-import { blockFilesIn, fill, replace, untilFinding } from './mistakes.test-support.js';
+import { fill, replace, untilFinding } from './mistakes.test-support.js';
 
 type Cluster = Awaited<ReturnType<typeof inProcessCluster>>;
 
@@ -24,18 +24,32 @@ async function restoreTwo(cluster: Cluster) {
   return { checkEarly, checkLate };
 }
 
+/** The bytes of each block file and pack below a directory, by its path. */
+async function dataIn(directory: string): Promise<Map<string, Buffer>> {
+  const files = new Map<string, Buffer>();
+  for (const name of await readdir(directory, { recursive: true })) {
+    if (/\.(block|pack)$/.test(name)) files.set(name, await readFile(join(directory, name)));
+  }
+  return files;
+}
+
 test('a node with another history than a restored majority stops and keeps its data', async () => {
   await using cluster = await inProcessCluster(3);
   const { checkEarly } = await restoreTwo(cluster);
   const blocks = join(cluster.directoryOf(2), 'blocks');
-  const before = await blockFilesIn(blocks);
+  const before = await dataIn(blocks);
+  assert.equal([...before.keys()].filter((name) => name.endsWith('.block')).length, 2);
   const [{ client }] = await Promise.all([cluster.start(0), cluster.start(1)]);
   const checkNew = await fill(client, 'new');
   await assert.rejects(cluster.start(2), {
     reason: 'WrongCluster',
     message: /different histories/,
   });
-  assert.deepEqual(await blockFilesIn(blocks), before);
+  // Until the node stops, a pipeline whose history has not forked may add blocks to it.
+  const after = await dataIn(blocks);
+  for (const [name, bytes] of before) {
+    assert.ok(after.get(name)?.subarray(0, bytes.length).equals(bytes), `${name} has changed`);
+  }
   await checkEarly(client);
   await checkNew(client);
   await untilFinding(client, new RegExp(`^${cluster.addresses[2]}, a member .* does not answer`));
