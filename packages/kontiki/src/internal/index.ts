@@ -24,4 +24,5 @@ export {
 export { readDiskSpace } from '../runtime/vfs/disk-space.js';
 export { crc32c } from '../storage/crc32c.js';
 export { openLog, openStorage } from '../storage/index.js';
+export { syncAncestors } from '../storage/sync-ancestors.js';
 export type { RaftLog, RaftLogConfig } from '../storage/types.js';

@@ -28,3 +28,19 @@ test('the record that a start reads survives a power failure', async (t) => {
   lossy.capture([path])();
   assert.equal((await reopen()).record?.isSetUp, true);
 });
+
+test('a first start fsyncs the folders that a killed one has made', async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'kontiki-node-file-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  const lossy = new LossyFileSystem();
+  const open = () =>
+    NodeDirectory.open(join(root, 'a', 'b'), { fileSystem: lossy.fs, processId: 1 });
+  lossy.intercept = () => {
+    throw new Error('killed');
+  };
+  await assert.rejects(open(), /killed/);
+  const unsynced = new Set([root, join(root, 'a')]);
+  lossy.intercept = (_operation, path) => void unsynced.delete(path);
+  await (await open()).close();
+  assert.deepEqual([...unsynced], []);
+});

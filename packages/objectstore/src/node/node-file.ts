@@ -1,6 +1,7 @@
 /** `node.json`: who this node is, and which cluster it belongs to. */
 import { join, resolve } from 'node:path';
-import type { FileLock } from 'kontiki';
+import { type FileLock, NULL_LOGGER } from 'kontiki';
+import { syncAncestors } from 'kontiki/internal';
 import * as v from 'valibot';
 import { isStoreError, messageOf, StoreError } from '../model/errors.js';
 import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
@@ -104,8 +105,10 @@ export class NodeDirectory {
         if (mayBeBroken && isStoreError(error, 'Corrupt')) return undefined;
         throw error;
       });
-      // The last process may have renamed the file into place, and ended before its fsync.
+      // The last process may have renamed the file into place, or made the folders that lead to
+      // it, and ended before the fsync.
       if (directory.#record !== undefined) await fs.syncDirectory(path);
+      else await syncAncestors(fs, join(path, FILE_NAME), NULL_LOGGER);
       await directory.#finishSwap();
     } catch (error) {
       await lock.release();

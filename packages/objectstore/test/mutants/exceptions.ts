@@ -57,7 +57,12 @@ const EXCEPTIONS: readonly Exception[] = [
     test: ['datanode/guards.test.ts', 'the one that took its blocks was removed'],
   },
   {
-    mutant: 'sync node/node-file.ts open:',
+    mutant: 'sync node/node-file.ts open: syncAncestors',
+    reason: 'The directory of a simulated node is a mount point.',
+    test: ['node/node-file.test.ts', 'a first start fsyncs the folders'],
+  },
+  {
+    mutant: 'sync node/node-file.ts open: fs.syncDirectory',
     reason: 'Few seeds kill a node between the last rename of its start and the fsync.',
     test: ['node/node-file.test.ts', 'the record that a start reads'],
   },

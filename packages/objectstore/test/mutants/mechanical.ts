@@ -2,7 +2,8 @@
 import ts from 'typescript';
 import { type Mutant, readSource, simulatedSources } from './mutant.js';
 
-const SYNCS = /^(sync|datasync|syncDirectory|syncLater|syncFiles|flush|writeThrough)$/;
+const SYNCS =
+  /^(sync|datasync|syncDirectory|syncAncestors|syncLater|syncFiles|flush|writeThrough)$/;
 const DELETIONS =
   /^(unlink|removeTree|removeFile|removeBlockFiles|purge|deleteContainer|forgetDeletions)$/;
 /** The decisions of the SCM that do nothing but permit a deletion. */

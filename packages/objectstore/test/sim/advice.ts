@@ -74,6 +74,15 @@ const ADVICE: readonly Advice[] = [
   },
   { text: /run `kontiki-objectstore unfreeze`/, follow: unfreeze },
   {
+    text: /could not store the last backup .* run `kontiki-objectstore backup`/,
+    async follow(run, machine) {
+      // With a schedule, the finding must end by itself.
+      if (machine === undefined || run.scenario.backupIntervalMs !== undefined) return false;
+      await command(run, ({ store }) => store.admin.backUpToDisks());
+      return true;
+    },
+  },
+  {
     text: /^The disk (\S+) of (\S+) is (?:empty|being emptied)/,
     async follow(run, _machine, [, path = '', address = '']) {
       await command(run, ({ store }) => store.admin.emptyDisk(address, path, { cancel: true }));

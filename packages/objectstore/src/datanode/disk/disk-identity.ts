@@ -1,10 +1,10 @@
 /** `disk.json`: which cluster, node and block index a disk belongs to. */
-import { dirname } from 'node:path';
 import { RaftGroupId, type Runtime, type VirtualFileSystem } from 'kontiki';
+import { syncAncestors } from 'kontiki/internal';
 import * as v from 'valibot';
 import { StoreError } from '../../model/errors.js';
 import { decodeJson, encodeJson } from '../../rpc/control-protocol.js';
-import { codeOf, replaceFile } from '../environment.js';
+import { codeOf, type Environment, replaceFile } from '../environment.js';
 
 const FORMAT_VERSION = 1;
 const IDENTITY_FILE = 'disk.json';
@@ -82,7 +82,7 @@ export async function isEmptyDisk(fs: VirtualFileSystem, path: string): Promise<
 
 /** Makes an existing, empty directory a disk. */
 export async function formatDisk(
-  fs: VirtualFileSystem,
+  { fs, logger }: Pick<Environment, 'fs' | 'logger'>,
   path: string,
   identity: DiskIdentity,
 ): Promise<void> {
@@ -90,8 +90,10 @@ export async function formatDisk(
     const next = 'If it was a disk of the store, restore that file. Otherwise name an empty one';
     throw new Error(`it has no ${IDENTITY_FILE} and is not empty. ${next}`);
   }
+  // An earlier process may have made some of these folders, and ended before their fsync. This
+  // comes first, because a start that finds the identity relies on the path.
+  await syncAncestors(fs, path, logger);
   await writeDiskIdentity(fs, path, identity);
-  await fs.syncDirectory(dirname(path));
 }
 
 export function writeDiskIdentity(fs: VirtualFileSystem, path: string, identity: DiskIdentity) {

@@ -292,7 +292,7 @@ export class Disks {
       await createDirectory(fs, path, 0o777);
     }
     const identity = { id: randomUuid(runtime), ...this.#owner };
-    await formatDisk(fs, path, identity);
+    await formatDisk(this.#environment, path, identity);
     if (wasUsed) logger.log('warn', `the disk ${path} is empty, and is used as a new one`);
     return identity;
   }
