@@ -129,11 +129,11 @@ describe("Ozone's shell and library", () => {
 
   it('are refused by name what the store lacks', async () => {
     const lab = shared();
-    const coded = ['--type', 'EC', '--replication', 'rs-3-2-1024k'];
+    const coded = ['--type', 'EC', '--replication', 'xor-3-2-1024k'];
     for (const [name, ...args] of [
       ['GetAcl', 'bucket', 'getacl', '/vol/flat'],
-      ['erasure coding', 'key', 'put', ...coded, '/vol/flat/coded', lab.file(1).path],
-      ['erasure coding', 'bucket', 'create', ...coded, '/vol/coded'],
+      ['codec xor', 'key', 'put', ...coded, '/vol/flat/coded', lab.file(1).path],
+      ['codec xor', 'bucket', 'create', ...coded, '/vol/coded'],
       ['LEGACY', 'bucket', 'create', '--layout', 'LEGACY', '/vol/old'],
       ['bucket links', 'bucket', 'link', '/vol/flat', '/vol/link'],
       ['encryption', 'bucket', 'create', '--bucketkey', 'key', '/vol/secret'],

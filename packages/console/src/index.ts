@@ -41,6 +41,7 @@ export type {
   ObjectSummary,
   Page,
   PipelineStatus,
+  RedundancyStatus,
   RepairStatus,
   StorageStatus,
   StoreStatus,

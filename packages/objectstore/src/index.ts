@@ -62,6 +62,7 @@ export type {
   RetentionMode,
   VolumeInfo,
 } from './model/namespace.js';
+export type { Redundancy } from './model/redundancy.js';
 export {
   type EmbeddedStore,
   type ObjectStoreOptions,
@@ -83,6 +84,7 @@ export type { FirstKey } from './node/set-up.js';
 export { type StoreNode, startNode } from './node/store-node.js';
 export type { OmSettings } from './om/index.js';
 export type { OzoneSettings } from './ozone/settings.js';
+export type { RedundancyStatus, Tolerance } from './rpc/coding-api.js';
 export type { GroupMembers, MemberState } from './rpc/group-api.js';
 export type { RoleName, ScrubResult, ScrubStatus } from './rpc/node-api.js';
 export type { OmStatistics, Written } from './rpc/om-api.js';

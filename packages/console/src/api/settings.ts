@@ -75,6 +75,8 @@ export interface BucketSettings {
   readonly lock: Setting<{ readonly defaultRetention: DefaultRetention | null } | null> | null;
   readonly encryption: Setting<boolean> | null;
   readonly quota: Setting<BucketQuota> | null;
+  /** The policy of new objects, such as `rs-2-1`. Its value is null if it is the cluster's. */
+  readonly redundancy?: Setting<string | null> | null;
 }
 
 /** Each changes one setting, and of the lifecycle one rule. */
@@ -88,6 +90,7 @@ export type SettingChange =
   | { readonly action: 'enableRule' | 'disableRule' | 'deleteRule'; readonly id: string }
   | { readonly action: 'setLock'; readonly defaultRetention: DefaultRetention | null }
   | { readonly action: 'setEncryption'; readonly isEncrypted: boolean }
+  | { readonly action: 'setRedundancy'; readonly policy: string | null }
   | { readonly action: 'setQuota'; readonly quota: BucketQuota };
 
 export interface SettingRequest {

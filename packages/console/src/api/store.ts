@@ -59,8 +59,13 @@ export interface ContainerStatus {
   readonly state: string;
   readonly health: 'healthy' | 'underReplicated' | 'overReplicated' | 'missing';
   readonly usedBytes: number;
+  /** Such as `rs-2-1`, if it is coded. */
+  readonly code?: string;
+  /** With the shards of a coded container. */
   readonly replicas: readonly {
     readonly address: string;
+    /** Present if it is a shard: its number, from 1. */
+    readonly shard?: number;
     /** `leaving`: intact, but it does not count, because its node is being decommissioned. */
     readonly state: 'ok' | 'leaving' | 'unreachable' | 'corrupt';
   }[];
@@ -71,6 +76,24 @@ export interface RepairStatus {
   readonly address: string;
   readonly copiedBytes: number;
   readonly totalBytes: number;
+}
+
+export interface RedundancyStatus {
+  /** That of the cluster: `replicas`, `rs-K-M` or `mirror-N`. */
+  readonly policy: string;
+  /** What the pieces are spread over. */
+  readonly domain: 'node' | 'disk';
+  readonly codedContainers: number;
+  /** Closed containers that do not have the form of their policy yet, with those in conversion. */
+  readonly unconverted: number;
+  readonly converting: number;
+  /** The size of the coded data, and the space that it takes. */
+  readonly codedBytes: number;
+  readonly storedBytes: number;
+  /** Compared with replicas. It may be negative. */
+  readonly savedBytes: number;
+  /** How many further losses all data survives. Absent while that is unknown. */
+  readonly survives?: { readonly nodes: number; readonly disks: number };
 }
 
 export interface StorageStatus {
@@ -86,6 +109,7 @@ export interface StorageStatus {
   readonly unhealthy: readonly ContainerStatus[];
   readonly repairs: readonly RepairStatus[];
   readonly balancer?: BalancerStatus;
+  readonly redundancy?: RedundancyStatus;
 }
 
 /** A part is null if its service does not reply; `findings` then says why. */
@@ -110,7 +134,7 @@ export interface StoreStatus {
   readonly webhooks?: readonly WebhookStatus[];
 }
 
-/** Bytes a second over all datanodes, so that a write counts once for each replica. */
+/** Bytes a second over all datanodes, so that a write counts with all its replicas or pieces. */
 export interface ThroughputSample {
   readonly atMs: number;
   readonly written: number | null;

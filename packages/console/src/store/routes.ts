@@ -49,8 +49,10 @@ const BUCKET_ROUTES: Routes = {
     return account.listBuckets(query.prefix, query.cursor);
   }),
   'POST /api/store/buckets': withAccount(async (account, call) => {
-    const bucket = await call.json(v.strictObject({ name, isVersioned: flag }));
-    await account.createBucket(bucket.name, bucket.isVersioned);
+    const bucket = await call.json(
+      v.strictObject({ name, isVersioned: flag, redundancy: v.optional(name) }),
+    );
+    await account.createBucket(bucket.name, bucket.isVersioned, bucket.redundancy);
   }),
   'DELETE /api/store/buckets': withAccount((account, call) =>
     account.deleteBucket(call.query({ name }).name),

@@ -48,6 +48,7 @@ const REQUEST = v.strictObject({
     }),
     v.strictObject({ action: v.literal('setLock'), defaultRetention }),
     v.strictObject({ action: v.literal('setEncryption'), isEncrypted: v.boolean() }),
+    v.strictObject({ action: v.literal('setRedundancy'), policy: v.nullable(name) }),
     v.strictObject({ action: v.literal('setQuota'), quota }),
   ]),
 });

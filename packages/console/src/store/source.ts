@@ -71,7 +71,8 @@ export interface StoreAccount {
   operate?(operation: StoreOperation): Promise<string>;
 
   listBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>>;
-  createBucket(name: string, isVersioned: boolean): Promise<void>;
+  /** Without `redundancy`, the bucket follows the policy of the cluster. */
+  createBucket(name: string, isVersioned: boolean, redundancy?: string): Promise<void>;
   deleteBucket(name: string): Promise<void>;
   readSettings?(bucket: string): Promise<BucketSettings>;
   /** Resolves to a `warning`, and changes nothing, if the request lacks a `confirm` of that. */

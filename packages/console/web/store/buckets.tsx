@@ -18,12 +18,14 @@ import { Icon } from '../components/icon.js';
 import { Pager, usePaging } from '../components/pager.js';
 import { bytes, count, date } from '../format.js';
 import { link, type PageProps } from '../router.js';
+import { RedundancyField } from './settings/redundancy.js';
 
-function createBucket(): void {
+function createBucket(isAdmin: boolean): void {
   const run = async (fields: FormData) => {
     const name = textOf(fields, 'name');
+    const redundancy = (isAdmin && textOf(fields, 'redundancy')) || undefined;
     await request('POST', 'store/buckets', {
-      body: { name, isVersioned: fields.has('isVersioned') },
+      body: { name, isVersioned: fields.has('isVersioned'), redundancy },
     });
     return `Created ${name}`;
   };
@@ -32,6 +34,7 @@ function createBucket(): void {
     body: (
       <>
         <Field label="Name" name="name" hint="3 to 63 lower-case letters, digits, dots or dashes" />
+        {isAdmin && <RedundancyField />}
         <Check label="Keep earlier versions of objects" name="isVersioned" />
       </>
     ),
@@ -101,7 +104,11 @@ export function BucketsPage({ permissions }: PageProps) {
       <Header title="Buckets">
         {resource.error?.status === 403 && <Button label="Go to a folder" onClick={openFolder} />}
         {permissions.createBuckets && (
-          <button type="button" class="primary" onClick={createBucket}>
+          <button
+            type="button"
+            class="primary"
+            onClick={() => createBucket(permissions.manageKeys)}
+          >
             <Icon name="plus" />
             New bucket
           </button>

@@ -43,16 +43,32 @@ export const NodeState = ({
   </span>
 );
 
-export const ContainerHealth = ({ container: { health } }: { container: ContainerStatus }) => (
-  <Badge tone={CONTAINER[health][0]}>{CONTAINER[health][1]}</Badge>
+const CODED: Partial<Record<ContainerStatus['health'], string>> = {
+  underReplicated: 'Degraded',
+  overReplicated: 'Has spare copies',
+};
+
+export const ContainerHealth = ({
+  container: { health, code },
+}: {
+  container: ContainerStatus;
+}) => (
+  <span class="chips">
+    <Badge tone={CONTAINER[health][0]}>{(code && CODED[health]) ?? CONTAINER[health][1]}</Badge>
+    {code && <Badge>{code}</Badge>}
+  </span>
 );
 
 export const Replicas = ({ container: { replicas } }: { container: ContainerStatus }) => (
   <span class="chips">
     {replicas.length === 0 && 'None is known'}
-    {replicas.map(({ address, state }) => (
-      <Badge key={address} tone={REPLICA[state]}>
-        <Name text={state === 'ok' ? address : `${address}, ${state}`} />
+    {replicas.map(({ address, shard, state }) => (
+      <Badge key={`${address} ${shard}`} tone={REPLICA[state]}>
+        <Name
+          text={[address, shard && `shard ${shard}`, state !== 'ok' && state]
+            .filter(Boolean)
+            .join(', ')}
+        />
       </Badge>
     ))}
   </span>

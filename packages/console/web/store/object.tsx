@@ -114,7 +114,7 @@ function Placement({ target }: { target: Target }) {
   const shown = containers.length < containerCount ? `The first ${containers.length} of ` : '';
   return (
     <Card
-      title="Replicas"
+      title={containers.some(({ code }) => code) ? 'Placement' : 'Replicas'}
       aside={containerCount > 0 && shown + plural(containerCount, 'container')}
     >
       <Loaded resource={resource}>

@@ -62,7 +62,7 @@ export function scrub(node?: DatanodeStatus): void {
   const title = `Scrub ${node?.address ?? 'all datanodes'}?`;
   const effect =
     'Every block is read and verified in the background, at a limited rate. A corrupt container ' +
-    'is repaired from its other replicas.';
+    'is repaired from its other replicas or shards.';
   ask({ title, effect, label: 'Scrub' }, () => ({ action: 'scrub', node: node?.id }));
 }
 
@@ -76,8 +76,8 @@ export function pause({ id, address }: DatanodeStatus): void {
   const question = {
     title: `Maintenance of ${address}`,
     effect:
-      'Until the end, it gets no new data if the other nodes suffice, and its replicas are not ' +
-      'replaced while it is down. Run “safe-to-stop” before you stop it.',
+      'Until the end, it gets no new data if the other nodes suffice, and its data is not ' +
+      'rebuilt while it is down. Run “safe-to-stop” before you stop it.',
     label: 'Set maintenance',
     fields: <Choice label="Ends in" name="duration" options={DURATIONS} />,
   };

@@ -53,7 +53,7 @@ export function OperationsPage({ permissions: { changeCluster } }: PageProps) {
 function balancerNote({ state, moves, movingBytes, spreadPercent }: BalancerStatus): string {
   const spread = `the nodes' use differs by ${decimal(spreadPercent)} points`;
   if (state !== 'moving') return spread;
-  return `${plural(moves, 'replica')}, ${bytes(movingBytes)}; ${spread}`;
+  return `${plural(moves, 'move')}, ${bytes(movingBytes)}; ${spread}`;
 }
 
 function Summary({ report: { isFrozen, backupMs, storage } }: { report: StoreReport }) {

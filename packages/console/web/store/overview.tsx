@@ -15,6 +15,7 @@ import { Chart } from '../components/chart.js';
 import { bytes, bytesPerSecond, count, NONE, plural } from '../format.js';
 import { link } from '../router.js';
 import { ContainerHealth, NodeState, Replicas, spaceOf } from './labels.js';
+import { codingOf, policyText, Redundancy } from './redundancy.js';
 
 const THROUGHPUT = [
   ['Written', (sample: ThroughputSample) => sample.written],
@@ -40,6 +41,7 @@ export function OverviewPage() {
           <>
             <Findings findings={report.findings} />
             <Totals report={report} />
+            {report.storage && <Redundancy storage={report.storage} />}
             <Chart
               title="Throughput of all datanodes"
               samples={report.throughput}
@@ -65,13 +67,13 @@ function Totals({ report: { namespace, storage } }: { report: StoreReport }) {
   return (
     <dl class="stats">
       <Stat label="Stored" value={bytes(namespace?.usedBytes)}>
-        {storage ? `with ${plural(storage.replicas, 'replica')}` : 'unknown'}
+        {storage ? `with ${policyText(storage)}` : 'unknown'}
       </Stat>
       <Stat label="Objects" value={count(namespace?.objects)}>
         {namespace ? `in ${plural(namespace.buckets, 'bucket')}` : 'unknown'}
       </Stat>
       <Stat label="Free space" value={storage ? bytes(free) : NONE}>
-        {storage ? 'on all disks, before replication' : 'unknown'}
+        {storage ? 'on all disks, before redundancy' : 'unknown'}
       </Stat>
       <Stat
         label="Datanodes"
@@ -110,14 +112,18 @@ const Capacity = ({ storage }: { storage: StorageStatus }) => (
   </Card>
 );
 
-function Repairs({ repairs, containers }: Pick<StorageStatus, 'repairs' | 'containers'>) {
+function Repairs({ storage }: { storage: StorageStatus }) {
+  const { repairs, containers } = storage;
+  const work = codingOf(storage)
+    ? `Making ${plural(repairs.length, 'repair')}`
+    : `Copying ${plural(repairs.length, 'replica')}`;
   const waiting = containers.underReplicated - new Set(repairs.map((one) => one.container)).size;
   const copied = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0);
   const total = repairs.reduce((sum, { totalBytes }) => sum + totalBytes, 0);
   return (
     <div class="line disk">
       <p>
-        Copying {plural(repairs.length, 'replica')}: {bytes(copied)} of {bytes(total)}
+        {work}: {bytes(copied)} of {bytes(total)}
         {waiting > 0 && `, with ${plural(waiting, 'more container')} to follow`}
       </p>
       <Bar label="Copied in all" value={copied} max={total} />
@@ -125,27 +131,26 @@ function Repairs({ repairs, containers }: Pick<StorageStatus, 'repairs' | 'conta
   );
 }
 
-function Replication({
-  storage: { containers, unhealthy, repairs, nodes },
-}: {
-  storage: StorageStatus;
-}) {
+function Replication({ storage }: { storage: StorageStatus }) {
+  const { containers, unhealthy, repairs, nodes } = storage;
+  const isCoded = codingOf(storage) !== undefined;
   const { total, underReplicated, missing } = containers;
-  const lacking = `${count(underReplicated)} under-replicated, ${count(missing)} missing`;
+  const short = isCoded ? 'degraded' : 'under-replicated';
+  const lacking = `${count(underReplicated)} ${short}, ${count(missing)} missing`;
   const summary = `${plural(total, 'container')}, ${lacking}`;
   const isAllUp = nodes.every(({ health }) => health === 'healthy');
   return (
-    <Card title="Replication" aside={summary}>
+    <Card title={isCoded ? 'Containers' : 'Replication'} aside={summary}>
       {unhealthy.length === 0 && (
         <p class={isAllUp ? 'line good' : 'line'}>
           {isAllUp
-            ? 'Every container has its replicas.'
+            ? `Every container has its ${isCoded ? 'shards or ' : ''}replicas.`
             : 'A datanode is down. Repair starts once it is declared dead.'}
         </p>
       )}
-      {repairs.length > 0 && <Repairs repairs={repairs} containers={containers} />}
+      {repairs.length > 0 && <Repairs storage={storage} />}
       {unhealthy.length > 0 && (
-        <Table head={['Container', 'State', 'Replicas', 'Repair', '#Size']}>
+        <Table head={['Container', 'State', isCoded ? 'Datanodes' : 'Replicas', 'Repair', '#Size']}>
           {unhealthy.map((container) => {
             const own = repairs.filter((repair) => repair.container === container.id);
             return (

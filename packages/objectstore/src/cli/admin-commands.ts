@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
 import type { ClusterAdmin } from '../client/admin.js';
+import { shortfallOf } from '../client/redundancy.js';
 import { counted } from '../model/text.js';
-import { integer } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import { addEmptyCommand, addPauseCommands, addScrubCommand } from './maintenance-commands.js';
 import { printJson, printLine } from './output.js';
+import { addRedundancyCommands } from './redundancy-commands.js';
 
 const NODE_COMMANDS = [
   {
@@ -35,8 +36,10 @@ export function addAdminCommands(program: Command): void {
       .action((node: string, flags: ClientFlags) =>
         withStore(flags, async ({ admin }) => {
           await admin[method](node);
-          if (flags.json) printJson({ node });
-          else printLine(`${node} ${done}`);
+          const advice = name === 'remove' ? await adviceAfterRemoval(admin) : undefined;
+          if (flags.json) return printJson({ node, advice });
+          printLine(`${node} ${done}`);
+          if (advice !== undefined) printLine(advice);
         }),
       );
   }
@@ -66,14 +69,14 @@ export function addAdminCommands(program: Command): void {
       else printLine('the clock is trusted, and lifecycle rules and deletion go on');
     }),
   );
-  clientCommand(program, 'replicas', 'set the number of replicas of all data')
-    .argument('<count>', '1, 2 or 3', integer(1, 3))
-    .action((replicas: number, flags: ClientFlags) =>
-      withStore(flags, async ({ admin }) => {
-        await admin.setReplicas(replicas);
-        if (flags.json) printJson({ replicas });
-        else
-          printLine(`the replica count is ${replicas}; \`status\` shows the progress of copying`);
-      }),
-    );
+  addRedundancyCommands(program);
+}
+
+/** The pieces of a removed node are rebuilt only where the policy has room for them. */
+async function adviceAfterRemoval(admin: ClusterAdmin): Promise<string | undefined> {
+  const { storage } = await admin.status();
+  const short = storage && shortfallOf(storage.redundancy?.policy, storage);
+  if (short === undefined) return undefined;
+  const next = `Add a node, or run \`kontiki-objectstore redundancy ${short.narrower}\``;
+  return `Coded data stays short of pieces: ${short.what}. ${next}.`;
 }

@@ -7,6 +7,7 @@ import { ProgressBar, printLine, sizeText } from './output.js';
 
 export interface DemoFlags {
   readonly size: number;
+  readonly coded?: boolean;
   readonly console?: boolean;
 }
 
@@ -23,15 +24,20 @@ export async function runDemo(flags: DemoFlags): Promise<void> {
   try {
     printLine('Starting three nodes, each in a process of its own.');
     const args = ['--bucket', BUCKET, ...(flags.console ? QUICK_REPAIR : [])];
-    await using cluster = await StoreCluster.start({ args });
+    await using cluster = await StoreCluster.start({
+      args,
+      redundancy: flags.coded ? 'rs-2-1' : undefined,
+    });
     for (const { address, pid } of cluster.nodes) printLine(`  ${address}, process ${pid}`);
     await using store = await ObjectStore.connect(cluster.addresses, { signal });
     const size = flags.size * MIB;
     printLine();
-    printLine(`Uploading ${sizeText(size)} of random bytes, with three replicas and fsync.`);
+    const form = flags.coded ? 'two data pieces, one parity piece' : 'three replicas';
+    printLine(`Uploading ${sizeText(size)} of random bytes, with ${form} and fsync.`);
     const uploaded = await upload(store, cluster, size, signal);
     printLine();
     printLine('Downloading it from the two nodes that are left.');
+    if (flags.coded) printLine('The pieces of the lost node are decoded from theirs.');
     const downloaded = await download(store, signal);
     printLine();
     printLine(`SHA-256 of the upload:   ${uploaded}`);

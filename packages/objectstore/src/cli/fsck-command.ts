@@ -8,6 +8,7 @@ import { S3_VOLUME } from '../model/namespace.js';
 import { counted } from '../model/text.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import { ProgressLine, printJson, printLine, sizeText } from './output.js';
+import { redundancyLines, usesCoding } from './redundancy-text.js';
 
 interface FsckFlags extends ClientFlags {
   readonly quick?: boolean;
@@ -16,7 +17,11 @@ interface FsckFlags extends ClientFlags {
 }
 
 export function addFsckCommand(program: Command): void {
-  clientCommand(program, 'fsck', 'check every replica of every block; exits with 1 on a problem')
+  clientCommand(
+    program,
+    'fsck',
+    'check every copy and piece of every block; exits with 1 on a problem',
+  )
     .option('--quick', 'compare the indexes only, without reading the bytes')
     .option('--repair', 'list the leaked space and the lost keys that --yes would delete')
     .option('--yes', 'with --repair, delete them')
@@ -36,9 +41,12 @@ export function addFsckCommand(program: Command): void {
 
 async function check({ admin }: ObjectStore, options: FsckOptions, flags: FsckFlags) {
   const report = await admin.fsck(options);
-  if (flags.json) printJson(report);
-  else printFsck(report, flags.quick === true);
   if (!report.isHealthy) process.exitCode = ExitCode.FAILURE;
+  if (flags.json) return printJson(report);
+  const status = await admin.status({ signal: options.signal });
+  const isCoded = status.storage !== undefined && usesCoding(status.storage);
+  if (isCoded) for (const line of redundancyLines(status)) printLine(line);
+  printFsck(report, flags.quick === true, isCoded);
 }
 
 const isEmpty = ({ leakedBlocks, lostKeys, paths }: RepairPlan): boolean =>
@@ -73,7 +81,7 @@ function nameOf({ volume, bucket, key, versionId }: LostKey): string {
   return `${volume === S3_VOLUME ? '' : `/${volume}/`}${bucket}/${key}${version}`;
 }
 
-function printFsck(report: FsckReport, isQuick: boolean): void {
+function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void {
   const { containers, blocks, bytes, replicas, pendingBlocks, counts, problems } = report;
   for (const { kind, containerId, localId, node, detail } of problems) {
     const block = localId === undefined ? '' : `, block ${localId}`;
@@ -85,8 +93,9 @@ function printFsck(report: FsckReport, isQuick: boolean): void {
       `${pendingBlocks} more are being written or deleted.`,
   );
   if (report.isHealthy) {
-    const each =
+    const copies =
       replicas === 1 ? 'its one replica' : `${replicas} ${isQuick ? '' : 'intact '}replicas`;
+    const each = isCoded ? `all its pieces${isQuick ? '' : ' intact'}, or ${copies}` : copies;
     printLine(`Every block has ${each}, and no block has leaked.`);
     if (isQuick) printLine('No block was read. Without --quick their checksums are verified.');
     return;
@@ -102,6 +111,9 @@ function printFsck(report: FsckReport, isQuick: boolean): void {
   if (counts.leaked > 0) printLine('`fsck --repair` frees the blocks that no key names.');
   if (isQuick && counts.corrupt > 0) printLine('Run `fsck` without --quick to find the keys.');
   if (counts.underReplicated + counts.unreachable > 0) {
-    printLine('Start the nodes that are down. Replicas are repaired while an intact one exists.');
+    const repair = isCoded
+      ? 'Pieces and replicas are rebuilt while their block can be read'
+      : 'Replicas are repaired while an intact one exists';
+    printLine(`Start the nodes that are down. ${repair}.`);
   }
 }

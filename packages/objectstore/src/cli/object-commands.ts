@@ -6,6 +6,7 @@ import type { ListEntry, ObjectStore } from '../client/object-store.js';
 import { parseBucket, parseKeyPath } from '../client/paths.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import type { BucketLayout } from '../model/namespace.js';
+import { parseRedundancy } from '../model/redundancy.js';
 import { pairs } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import {
@@ -64,6 +65,7 @@ export function addObjectCommands(program: Command): void {
   clientCommand(program, 'mb', 'create a bucket, and its volume if that is missing')
     .argument('<bucket>', 'BUCKET, or /VOLUME/BUCKET')
     .addOption(layout.choices(['flat', 'directories']).default('flat'))
+    .option('--redundancy <policy>', "its own policy, such as rs-2-1 (default: the cluster's)")
     .action(makeBucket);
   clientCommand(program, 'rb', 'delete an empty bucket')
     .argument('<bucket>', 'BUCKET, or /VOLUME/BUCKET')
@@ -228,10 +230,14 @@ function remove(path: string, flags: RecursiveFlags): Promise<void> {
   });
 }
 
-function makeBucket(path: string, flags: ClientFlags & { layout: BucketLayout }): Promise<void> {
+function makeBucket(
+  path: string,
+  flags: ClientFlags & { layout: BucketLayout; redundancy?: string },
+): Promise<void> {
+  const redundancy = flags.redundancy === undefined ? undefined : parseRedundancy(flags.redundancy);
   const bucket = bucketOf(path);
   return withStore(flags, async (store, signal) => {
-    const create = () => store.createBucket(bucket, { layout: flags.layout, signal });
+    const create = () => store.createBucket(bucket, { layout: flags.layout, redundancy, signal });
     const info = await create().catch(async (error) => {
       if (!isStoreError(error, 'NoSuchVolume')) throw error;
       await store.createVolume(parseBucket(bucket).volume, { signal });

@@ -1,8 +1,10 @@
 /** The lines of `status` on where the data is, and on how well it is kept. */
+
 import type { LossOutcome } from '../client/losses.js';
 import type { ClusterStatus } from '../client/status.js';
 import { counted, sizeText } from '../model/text.js';
 import type { BalancerStatus } from '../rpc/scm-api.js';
+import { usesCoding } from './redundancy-text.js';
 
 export function placementLines({ storage, nodes = [], losses = [] }: ClusterStatus): string[] {
   const scrubs = nodes.flatMap(({ scrub }) => scrub ?? []);
@@ -14,13 +16,18 @@ export function placementLines({ storage, nodes = [], losses = [] }: ClusterStat
   const hasSeveral = (storage?.nodes.length ?? 0) > 1;
   return [
     ...(scrubs.length > 0 ? [`Scrub: all blocks written or verified ${verified}${busy}`] : []),
-    ...(storage?.balancer && hasSeveral ? [balancerLine(storage.balancer)] : []),
+    ...(storage?.balancer && hasSeveral
+      ? [balancerLine(storage.balancer, usesCoding(storage) ? 'container' : 'replica')]
+      : []),
     ...(hasSeveral ? losses.map(lossLine) : []),
   ];
 }
 
-function balancerLine({ state, moves, movingBytes, spreadPercent }: BalancerStatus): string {
-  const moving = `moving ${counted(moves, 'replica')} with ${sizeText(movingBytes)}`;
+function balancerLine(
+  { state, moves, movingBytes, spreadPercent }: BalancerStatus,
+  noun: string,
+): string {
+  const moving = `moving ${counted(moves, noun)} with ${sizeText(movingBytes)}`;
   const spread = `the nodes' use of their space differs by ${spreadPercent} %`;
   return `Balancer: ${state === 'moving' ? moving : state}; ${spread}`;
 }

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { badArgument } from 'kontiki/cli';
-import { list } from './arguments.js';
+import { list, repeated } from './arguments.js';
 import { listVariable } from './minio-environment.js';
 import type { StartFlags } from './start-options.js';
 
@@ -13,7 +13,14 @@ function listenerOf(flag: string, text: string): [host: string, port: number] {
   throw badArgument(`${flag}: write :PORT or HOST:PORT, and not ${text}`);
 }
 
-type SharedFlag = 'json' | 'declare' | 'port' | 'trustedProxies' | 'allowAnonymousWrites';
+type SharedFlag =
+  | 'json'
+  | 'disk'
+  | 'redundancy'
+  | 'declare'
+  | 'port'
+  | 'trustedProxies'
+  | 'allowAnonymousWrites';
 
 interface ServerFlags extends Pick<StartFlags, SharedFlag | 'masterKeyFile' | 'masterKeyLost'> {
   readonly address: string;
@@ -39,6 +46,8 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     )
     .option('-S, --certs-dir <directory>', 'serve HTTPS with its public.crt and private.key')
     .option('--port <port>', "the first of the node's six cluster ports, on loopback", port)
+    .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
+    .option('--redundancy <policy>', 'rs-K-M or mirror-N, if the store has no policy yet')
     .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')
     .option('--trusted-proxies <networks>', 'believe X-Forwarded-For and -Proto from these', list)
     .option('--allow-anonymous-writes', 'let policies and ACLs allow writes without credentials')
@@ -49,7 +58,9 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     .option('--json', 'print one line of JSON when the node is ready')
     .action(async ([dir = '', another]: string[], flags: ServerFlags) => {
       if (another !== undefined || /\{\d+\.\.\.\d+\}|^https?:/.test(dir)) {
-        throw badArgument('`server` takes one directory. For several disks or nodes, use `start`');
+        const next =
+          'For several disks add --disk and --redundancy, and for several nodes use `start`';
+        throw badArgument(`\`server\` takes one directory. ${next}`);
       }
       if (existsSync(join(dir, '.minio.sys'))) {
         const next = 'Use an empty directory, and copy the objects with `mc mirror`';

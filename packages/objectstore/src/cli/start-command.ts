@@ -16,7 +16,7 @@ export function addStartCommand(program: Command): void {
     .description('run a node; without options, a durable store on this machine')
     .option('--dir <directory>', `where the node keeps its data (default: ./${DEFAULT_DIRECTORY})`)
     .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
-    .option('--zone <name>', 'the rack or site of the node; replicas are spread over zones')
+    .option('--zone <name>', 'the rack or site of the node; data is spread over zones')
     .option('--bucket <names>', 'create these buckets if they are missing', list)
     .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')
     .option('--master-key-file <file>', 'the keys for encryption at rest, the current one first')
@@ -46,6 +46,7 @@ export function addStartCommand(program: Command): void {
       'raise the replica count to this (default: 3 with three nodes)',
       integer(1, 3),
     )
+    .option('--redundancy <policy>', 'rs-K-M or mirror-N, if the store has no policy yet')
     .option('--insecure', 'let ports without authentication listen beyond loopback')
     .option('--metrics-host <host>', 'the interface for /metrics and /readyz (default: 127.0.0.1)')
     .option('--metrics-port <port>', 'their port (default: the one after the cluster ports)', port)

@@ -1,9 +1,11 @@
 /** Turns the flags of `start` into the options of a node. */
+
 import { readFileSync } from 'node:fs';
 import { type Logger, type LogLevel, readConfigurationFile } from 'kontiki';
 import { badArgument, CliError, ExitCode, lineOf, type TlsFiles, tlsOf } from 'kontiki/cli';
 import type { Credentials } from '../client/access-keys.js';
 import { checkDeclarations, type Declarations } from '../client/declarations.js';
+import { parseRedundancy } from '../model/redundancy.js';
 import type { HttpsOptions, NodeOptions, OzoneOptions } from '../node/options.js';
 import { directoryIn } from '../node/ozone-properties.js';
 import { ROLE_NAMES, type RoleName } from '../rpc/node-api.js';
@@ -45,6 +47,7 @@ export interface StartFlags extends TlsFiles {
   readonly bind?: string;
   readonly roles?: readonly string[];
   readonly replicas?: number;
+  readonly redundancy?: string;
   readonly insecure?: boolean;
   readonly metricsHost?: string;
   readonly metricsPort?: number;
@@ -91,6 +94,7 @@ export function nodeOptionsOf(
     moved: flags.moved && Object.fromEntries(flags.moved.map(moveOf)),
     roles: flags.roles?.map(roleOf),
     replicas: flags.replicas,
+    redundancy: flags.redundancy === undefined ? undefined : parseRedundancy(flags.redundancy),
     tls: tlsOf(flags),
     insecure: flags.insecure,
     accessKey: presetKey(logger),

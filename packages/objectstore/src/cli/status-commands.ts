@@ -10,6 +10,7 @@ import { integer } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import { printJson, printLine, printTable, sizeText } from './output.js';
 import { placementLines } from './placement-text.js';
+import { redundancyLines, usesCoding } from './redundancy-text.js';
 
 type GateFlags = ClientFlags & { readonly wait?: number };
 
@@ -86,11 +87,15 @@ function printStatus(status: ClusterStatus): void {
   }
   if (storage !== undefined) {
     const { containers, pipelines, replicas, repairs } = storage;
+    const [title, lacking, mending] = usesCoding(storage)
+      ? ['Replicas of data that is not coded', 'degraded', 'being rebuilt']
+      : ['Replicas', 'under-replicated', 'being copied'];
     printLine(
-      `Replicas: ${replicas}. Pipelines: ${pipelines.length}. Containers: ${containers.total} ` +
-        `(${containers.underReplicated} under-replicated, ${containers.missing} missing, ` +
-        `${repairs.length} being copied)`,
+      `${title}: ${replicas}. Pipelines: ${pipelines.length}. Containers: ${containers.total} ` +
+        `(${containers.underReplicated} ${lacking}, ${containers.missing} missing, ` +
+        `${repairs.length} ${mending})`,
     );
+    if (usesCoding(storage)) for (const line of redundancyLines(status)) printLine(line);
   }
   for (const { name, backlog, dropped } of status.webhooks ?? []) {
     printLine(`Webhook ${name}: backlog ${backlog}, dropped ${dropped}`);

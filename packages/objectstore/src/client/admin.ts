@@ -4,6 +4,7 @@ import type { NodeRef } from '../model/blocks.js';
 import { cleanCredential } from '../model/credentials.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import type { AccessKey } from '../model/namespace.js';
+import { parseRedundancy, type Redundancy } from '../model/redundancy.js';
 import { describeDoubt } from '../rpc/clock-doubt.js';
 import type { GroupApi } from '../rpc/group-api.js';
 import type { LeaderClient } from '../rpc/leader-client.js';
@@ -26,6 +27,7 @@ import { type FsckOptions, type FsckReport, fsck } from './fsck.js';
 import { ABORTABLE, type Abortable } from './object-options.js';
 import { allPages, PAGE_SIZE } from './pages.js';
 import { requireCurrentOm } from './protection.js';
+import { shortfallOf } from './redundancy.js';
 import { type RepairOptions, type RepairReport, repair } from './repair.js';
 import { type ScrubOptions, type ScrubReport, scrub } from './scrub.js';
 import { type ClusterStatus, readStatus } from './status.js';
@@ -69,7 +71,7 @@ export class ClusterAdmin {
     return await readStatus(this.#cluster, options.signal);
   }
 
-  /** Checks that every block of every key has its replicas, and that no block has leaked. */
+  /** Checks that every block of every key has its replicas or pieces, and that none has leaked. */
   async fsck(options: FsckOptions = {}): Promise<FsckReport> {
     checkOptions('fsck', options, FSCK_OPTIONS);
     return await fsck(this.#cluster, options);
@@ -212,6 +214,15 @@ export class ClusterAdmin {
   }
 
   /**
+   * Sets the policy of all buckets that have none of their own. It is refused if the nodes and
+   * disks cannot hold it. Existing data is converted in the background; `status` shows how far.
+   */
+  async setRedundancy(policy: Redundancy, options: Abortable = {}): Promise<void> {
+    checkOptions('setRedundancy', options, ABORTABLE);
+    await this.#cluster.scm.call('setRedundancy', { policy: parseRedundancy(policy) }, options);
+  }
+
+  /**
    * Whether a node may be stopped or wiped now, without an outage and without a loss. With no
    * `node`, whether any one may. Ask before each step of a rolling restart.
    */
@@ -297,7 +308,21 @@ export class ClusterAdmin {
 
   /** Starts to move a node's data away. `status` shows it as decommissioned when that is done. */
   async decommissionNode(node: string): Promise<void> {
-    await this.#cluster.scm.call('decommissionNode', { nodeId: (await this.#find(node)).id });
+    const { scm } = this.#cluster;
+    const { id: nodeId, address } = await this.#find(node);
+    const storage = await scm.call('getStatus', {});
+    const isInService = storage.nodes.some(
+      (one) => one.id === nodeId && one.service === 'inService',
+    );
+    const short = isInService && shortfallOf(storage.redundancy?.policy, storage, nodeId);
+    if (short) {
+      const next = `Add a node first, or run \`kontiki-objectstore redundancy ${short.narrower}\``;
+      throw new StoreError(
+        'InvalidArgument',
+        `${address} cannot be emptied: ${short.what}. ${next}`,
+      );
+    }
+    await scm.call('decommissionNode', { nodeId });
   }
 
   async recommissionNode(node: string): Promise<void> {

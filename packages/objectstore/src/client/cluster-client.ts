@@ -10,6 +10,7 @@ import type { OmApi, OmClock } from '../rpc/om-api.js';
 import type { OmKeys } from '../rpc/protection-api.js';
 import type { ScmApi } from '../rpc/scm-api.js';
 import type { StoreRuntime } from '../rpc/transport.js';
+import { BucketDefaults } from './bucket-defaults.js';
 import type { DataAccess } from './data-access.js';
 import { DataReader } from './data-reader.js';
 import { DataWriter } from './data-writer.js';
@@ -43,6 +44,7 @@ export class ClusterClient {
   readonly scm: LeaderClient<ScmApi & GroupApi>;
   readonly blocks: ReturnType<typeof createBlockClient>;
   readonly data: DataAccess;
+  readonly bucketDefaults: BucketDefaults;
   readonly ciphers: UploadCiphers;
   readonly #writer: DataWriter;
   readonly #closed = new AbortController();
@@ -57,7 +59,8 @@ export class ClusterClient {
     this.connections = connections;
     this.om = new LeaderClient({ ...common, service: 'om', members: cluster.om });
     this.scm = new LeaderClient({ ...common, service: 'scm', members: cluster.scm });
-    this.ciphers = new UploadCiphers(this.om, runtime);
+    this.bucketDefaults = new BucketDefaults(this.om, runtime.clock);
+    this.ciphers = new UploadCiphers(this.om, runtime, this.bucketDefaults);
     this.blocks = createBlockClient({ tls, runtime, logger, ...local, ...(raft && { raft }) });
     const deps = { ...options, om: this.om, scm: this.scm, blocks: this.blocks };
     const reader = new DataReader(deps);

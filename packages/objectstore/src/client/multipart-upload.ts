@@ -1,6 +1,7 @@
 import type { PartInfo } from '../model/namespace.js';
 import type { OmClient, UploadRef, Written } from '../rpc/om-api.js';
 import { checkOptions } from '../rpc/options.js';
+import type { BucketDefaults } from './bucket-defaults.js';
 import type { ByteSource, DataAccess } from './data-access.js';
 import { ABORTABLE, type Abortable, PUT_OPTIONS, type PutOptions } from './object-options.js';
 import { allPages, PAGE_SIZE } from './pages.js';
@@ -10,18 +11,24 @@ import { writeBody } from './put.js';
 export class MultipartUpload {
   readonly #om: OmClient;
   readonly #data: DataAccess;
+  readonly #defaults: BucketDefaults;
   readonly #upload: UploadRef;
   readonly #encrypt: ((source: ByteSource, partNumber: number) => ByteSource) | undefined;
 
   /** @internal */
   constructor(
-    cluster: { readonly om: OmClient; readonly data: DataAccess },
+    cluster: {
+      readonly om: OmClient;
+      readonly data: DataAccess;
+      readonly bucketDefaults: BucketDefaults;
+    },
     upload: UploadRef,
     encrypt?: (source: ByteSource, partNumber: number) => ByteSource,
   ) {
     this.#encrypt = encrypt;
     this.#om = cluster.om;
     this.#data = cluster.data;
+    this.#defaults = cluster.bucketDefaults;
     this.#upload = upload;
   }
 
@@ -42,6 +49,7 @@ export class MultipartUpload {
     const part = { ...this.#upload, partNumber, ...(encrypt && { isEncrypted: true }) };
     return await writeBody(this.#data, body, options, {
       check: () => this.#om.call('getMultipartUpload', this.#upload, { signal }),
+      defaults: () => this.#defaults.of(this.#upload, signal),
       encrypter: async () => encrypt && ((source) => encrypt(source, partNumber)),
       commit: (data) => this.#om.call('commitPart', { ...part, data }, { signal }),
     });

@@ -1,7 +1,9 @@
 /** The options of `ObjectStore`'s methods, and their checks. */
+
 import type { Logger, RaftOptions, TlsOptions } from 'kontiki';
 import * as v from 'valibot';
 import type { BucketLayout, BucketSettings } from '../model/namespace.js';
+import type { Redundancy } from '../model/redundancy.js';
 import {
   anyObject,
   callback,
@@ -48,12 +50,15 @@ export const CONNECT_OPTIONS = {
 export interface CreateBucketOptions extends Abortable {
   /** Default: `flat`. `directories` has atomic renames of directories, for `ofs://`. */
   readonly layout?: BucketLayout | undefined;
-  /** Succeeds if the bucket exists, unless `layout` is given and the bucket has another. */
+  /** The bucket's own policy, such as `rs-2-1`. Default: it follows that of the cluster. */
+  readonly redundancy?: Redundancy | undefined;
+  /** Succeeds if the bucket exists, unless it differs from a given `layout` or `redundancy`. */
   readonly ifMissing?: boolean | undefined;
 }
 export const CREATE_BUCKET_OPTIONS = {
   signal,
   layout: v.optional(v.picklist(['flat', 'directories'])),
+  redundancy: text,
   ifMissing: flag,
 };
 
@@ -154,6 +159,7 @@ const SETTING_NAMES: readonly (keyof BucketSettings)[] = [
   'objectLock',
   'isEncrypted',
   'notifications',
+  'redundancy',
 ];
 export const UPDATE_BUCKET_OPTIONS = {
   signal,

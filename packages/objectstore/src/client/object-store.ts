@@ -55,6 +55,7 @@ import { allPages, compareNames, PAGE_SIZE } from './pages.js';
 import { parseBucket } from './paths.js';
 import { requireCurrentOm } from './protection.js';
 import { attributesOf, conditionsOf, writeBody } from './put.js';
+import { checkedBucketPolicy } from './redundancy.js';
 import { transferSettingsOf } from './settings.js';
 
 /** The user of the first access key, and of clients that name none. */
@@ -151,15 +152,20 @@ export class ObjectStore implements AsyncDisposable {
     checkOptions('createBucket', options, CREATE_BUCKET_OPTIONS);
     const { layout = 'flat', ifMissing, signal } = options;
     const name = parseBucket(bucket);
+    const redundancy = await checkedBucketPolicy(this.#cluster, options.redundancy, signal);
+    const settings = redundancy && { settings: { redundancy } };
     try {
-      return await this.#om.call(
-        'createBucket',
-        { ...name, layout, owner: this.#user },
-        { signal },
-      );
+      const args = { ...name, layout, owner: this.#user, ...settings };
+      const created = await this.#om.call('createBucket', args, { signal });
+      this.#cluster.bucketDefaults.forget();
+      return created;
     } catch (error) {
       if (!ifMissing || !isStoreError(error, 'BucketExists')) throw error;
       const existing = await this.#om.call('getBucket', name, { signal });
+      if (redundancy !== undefined && redundancy !== existing.redundancy) {
+        const what = `the bucket ${bucket} exists, and its own policy is not ${redundancy}`;
+        throw new StoreError('BucketExists', `${what}: change that, or choose another name`);
+      }
       if ((options.layout ?? existing.layout) === existing.layout) return existing;
       const what = `the bucket ${bucket} exists with the layout "${existing.layout}"`;
       throw new StoreError('BucketExists', `${what}: choose another name`);
@@ -174,11 +180,13 @@ export class ObjectStore implements AsyncDisposable {
   /** Changes some settings of a bucket, such as its policy or its default encryption. */
   async updateBucket(bucket: string, options: UpdateBucketOptions): Promise<void> {
     checkOptions('updateBucket', options, UPDATE_BUCKET_OPTIONS);
-    const { set = {}, unset = [], signal } = options;
+    const { unset = [], signal } = options;
     await requireCurrentOm(this.#om, 'updateBucket');
+    const redundancy = await checkedBucketPolicy(this.#cluster, options.set?.redundancy, signal);
+    const set = { ...options.set, ...(redundancy && { redundancy }) };
     if (set.isEncrypted) await this.#cluster.om.call('prepareEncryption', {}, { signal });
     await this.#om.call('updateBucket', { ...parseBucket(bucket), set, unset }, { signal });
-    this.#cluster.ciphers.forget();
+    this.#cluster.bucketDefaults.forget();
   }
 
   /**
@@ -235,6 +243,7 @@ export class ObjectStore implements AsyncDisposable {
     let protection: Protection = {};
     return await writeBody(access, body, options, {
       check: () => this.#om.call('getBucket', name, { signal }),
+      defaults: () => this.#cluster.bucketDefaults.of(name, signal),
       async encrypter() {
         const made = await ciphers.cipherFor(name, options);
         if (made !== undefined) protection = { cipher: made.cipher };

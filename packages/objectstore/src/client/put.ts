@@ -1,8 +1,9 @@
 /** What `ObjectStore.put` and the parts of a multipart upload have in common. */
+
 import { Readable } from 'node:stream';
 import { SMALL_BLOCK_BYTES } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
-import type { KeyAttributes } from '../model/namespace.js';
+import type { BucketSettings, KeyAttributes } from '../model/namespace.js';
 import { plainSizeOf } from '../model/segments.js';
 import type { Conditions, WrittenData } from '../rpc/om-api.js';
 import type { ByteSource, DataAccess } from './data-access.js';
@@ -34,6 +35,7 @@ export async function writeBody<Result>(
   options: Pick<PutOptions, 'signal' | 'size' | 'onProgress'>,
   steps: {
     check(): Promise<unknown>;
+    defaults(): Promise<{ readonly redundancy: BucketSettings['redundancy'] }>;
     /** Resolves to what encrypts the body, if that is wanted. */
     encrypter(): Promise<((source: ByteSource) => ByteSource) | undefined>;
     commit(data: WrittenData): Promise<Result>;
@@ -51,11 +53,16 @@ export async function writeBody<Result>(
   try {
     if (totalBytes === undefined || totalBytes > SMALL_BLOCK_BYTES) await steps.check();
     const encrypter = await steps.encrypter();
+    const { redundancy } = await steps.defaults();
     const sizeOf = (stored: number): number =>
       encrypter ? Math.max(0, plainSizeOf(stored)) : stored;
     const report =
       onProgress && ((bytes: number) => onProgress({ bytes: sizeOf(bytes), totalBytes }));
-    data = await access.write(encrypter?.(source) ?? source, { signal, onProgress: report });
+    data = await access.write(encrypter?.(source) ?? source, {
+      signal,
+      redundancy,
+      onProgress: report,
+    });
     if (totalBytes !== undefined && sizeOf(data.size) !== totalBytes) {
       const size = sizeOf(data.size);
       const what = `the body has ${size} bytes, not the ${totalBytes} of the option "size"`;

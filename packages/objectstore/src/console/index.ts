@@ -58,7 +58,8 @@ function accountOf(
     changeNode: (nodeId, action) => shown(admin[`${action}Node`](nodeId)),
     operate: (operation) => shown(operate(admin, operation)),
     listBuckets: (prefix, cursor) => shown(objects.listBuckets(prefix, cursor)),
-    createBucket: (name, isVersioned) => shown(objects.createBucket(name, isVersioned)),
+    createBucket: (name, isVersioned, redundancy) =>
+      shown(objects.createBucket(name, isVersioned, redundancy)),
     deleteBucket: (name) => shown(objects.deleteBucket(name)),
     readSettings: (bucket) => shown(settings.read(bucket)),
     changeSetting: (request) => shown(settings.change(request)),

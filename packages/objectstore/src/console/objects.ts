@@ -18,6 +18,7 @@ import type { ClusterClient } from '../client/cluster-client.js';
 import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/encryption.js';
 import { compareNames } from '../client/pages.js';
 import { attributesOf } from '../client/put.js';
+import { checkedBucketPolicy } from '../client/redundancy.js';
 import type { Action } from '../model/access/actions.js';
 import { isBucketShown } from '../model/access/rights.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
@@ -31,6 +32,7 @@ import {
 import type { FoundKey, Listing } from '../rpc/om-api.js';
 import type { Authorizer } from './authorizer.js';
 import { isPublic } from './setting-changes.js';
+import { requireAdministrator } from './settings.js';
 import { containerOf } from './status.js';
 
 /** Makes a presigned URL. Absent on a node that knows no S3 gateway. */
@@ -89,12 +91,17 @@ export class Objects {
     return { items, next: found.length > items.length ? (items.at(-1)?.name ?? null) : null };
   }
 
-  async createBucket(bucket: string, isVersioned: boolean): Promise<void> {
+  async createBucket(bucket: string, isVersioned: boolean, policy?: string): Promise<void> {
     const owner = this.#key.user;
     this.#access.authorize('CreateBucket', { bucket: { name: bucket, owner } });
     if (isVersioned)
       this.#access.authorize('PutBucketVersioning', { bucket: { name: bucket, owner } });
-    const settings = isVersioned ? ({ versioning: 'enabled' } as const) : {};
+    if (policy !== undefined) requireAdministrator(this.#key, 'a redundancy policy');
+    const redundancy = await checkedBucketPolicy(this.#cluster, policy);
+    const settings = {
+      ...(isVersioned && ({ versioning: 'enabled' } as const)),
+      ...(redundancy && { redundancy }),
+    };
     const args = { volume: S3_VOLUME, bucket, owner, layout: 'flat', settings } as const;
     await this.#cluster.om.call('createBucket', { ...args, ...this.#access.caller });
   }
@@ -196,7 +203,7 @@ export class Objects {
     }
     const data = await access.write(
       made ? encrypt(hashed(), { ...made, partNumber: 0 }, runtime.random) : hashed(),
-      { signal },
+      { signal, redundancy: bucket.redundancy },
     );
     const owner = bucket.objectOwnership === 'BucketOwnerEnforced' ? bucket.owner : this.#key.user;
     const rest = {

@@ -1,10 +1,12 @@
 /** What a change in the console does to a bucket, and what the user must be warned of. Pure. */
+
 import type { DefaultRetention, PublicAccessBlock, SettingChange } from 'kontiki-console';
 import { aclOf, isPlainAcl, isPublicGrant } from '../model/access/acl.js';
 import { bucketPolicyText } from '../model/access/named-policies.js';
 import { isPublicPolicy, parsePolicy } from '../model/access/policy.js';
 import { StoreError } from '../model/errors.js';
 import type { BucketInfo, BucketSettings } from '../model/namespace.js';
+import { parseRedundancy } from '../model/redundancy.js';
 import { counted } from '../model/text.js';
 import { changeRules, warningOf } from './lifecycle.js';
 
@@ -57,6 +59,10 @@ export function planChange(bucket: BucketInfo, change: SettingChange): Plan {
       return planLock(bucket, change.defaultRetention);
     case 'setEncryption':
       return change.isEncrypted ? { set: { isEncrypted: true } } : { unset: ['isEncrypted'] };
+    case 'setRedundancy':
+      return change.policy === null
+        ? { unset: ['redundancy'] }
+        : { set: { redundancy: parseRedundancy(change.policy) } };
     case 'setQuota': {
       const { bytes, objects: keys } = change.quota;
       if (bytes === null && keys === null) return { unset: ['quota'] };

@@ -1,4 +1,5 @@
 /** The settings of a bucket, as one access key may read and change them. */
+
 import { createHash } from 'node:crypto';
 import {
   ConsoleError,
@@ -9,11 +10,12 @@ import {
 } from 'kontiki-console';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { requireCurrentOm } from '../client/protection.js';
+import { checkedBucketPolicy } from '../client/redundancy.js';
 import { aclOf, isPublicGrant } from '../model/access/acl.js';
 import type { Action } from '../model/access/actions.js';
 import { isUnlimited } from '../model/access/rights.js';
 import { StoreError } from '../model/errors.js';
-import type { BucketInfo } from '../model/namespace.js';
+import type { AccessKey, BucketInfo } from '../model/namespace.js';
 import type { Authorizer } from './authorizer.js';
 import { viewOf } from './lifecycle.js';
 import { hasPublicPolicy, planChange } from './setting-changes.js';
@@ -21,7 +23,7 @@ import { hasPublicPolicy, planChange } from './setting-changes.js';
 type Name = keyof SettingsView;
 type Values = { readonly [Key in Name]: NonNullable<SettingsView[Key]>['value'] };
 
-/** The actions of S3 that read and change each setting. S3 has none for a quota. */
+/** The actions of S3 that read and change each setting. S3 has none for the last two. */
 const ACTIONS: Readonly<Record<Name, readonly [read: Action, change?: Action]>> = {
   policy: ['GetBucketPolicy', 'PutBucketPolicy'],
   acl: ['GetBucketAcl', 'PutBucketAcl'],
@@ -32,6 +34,7 @@ const ACTIONS: Readonly<Record<Name, readonly [read: Action, change?: Action]>> 
   encryption: ['GetEncryptionConfiguration', 'PutEncryptionConfiguration'],
   // Whoever sees the usage of a bucket sees its quota.
   quota: ['GetBucketVersioning'],
+  redundancy: ['GetBucketVersioning'],
 };
 
 const CHANGED: Readonly<Record<SettingChange['action'], Name>> = {
@@ -47,6 +50,7 @@ const CHANGED: Readonly<Record<SettingChange['action'], Name>> = {
   setLock: 'lock',
   setEncryption: 'encryption',
   setQuota: 'quota',
+  setRedundancy: 'redundancy',
 };
 
 const NO_BLOCK = {
@@ -72,6 +76,7 @@ function valuesOf(bucket: BucketInfo): Values {
     lock: objectLock ? { defaultRetention: objectLock.defaultRetention ?? null } : null,
     encryption: bucket.isEncrypted ?? false,
     quota: { bytes: quota?.bytes ?? null, objects: quota?.keys ?? null },
+    redundancy: bucket.redundancy ?? null,
   };
 }
 
@@ -81,11 +86,19 @@ const revisionOf = ({ id }: BucketInfo, value: unknown): string =>
     .update(JSON.stringify([id, value]))
     .digest('base64url');
 
+const isAdministrator = (key: AccessKey): boolean => key.isAdmin === true && isUnlimited(key);
+
+/** For the settings that decide how much of the disks a bucket takes. */
+export function requireAdministrator(key: AccessKey, setting: string): void {
+  if (isAdministrator(key)) return;
+  throw new StoreError('AccessDenied', `${setting} needs an administrator's key without limits`);
+}
+
 export class Settings {
-  readonly #cluster: Pick<ClusterClient, 'om' | 'ciphers'>;
+  readonly #cluster: Pick<ClusterClient, 'om' | 'scm' | 'bucketDefaults'>;
   readonly #access: Authorizer;
 
-  constructor(cluster: Pick<ClusterClient, 'om' | 'ciphers'>, access: Authorizer) {
+  constructor(cluster: Pick<ClusterClient, 'om' | 'scm' | 'bucketDefaults'>, access: Authorizer) {
     this.#cluster = cluster;
     this.#access = access;
   }
@@ -96,7 +109,9 @@ export class Settings {
     const settingOf = <Key extends Name>(name: Key): Setting<Values[Key]> | null => {
       const [read, change] = ACTIONS[name];
       if (!this.#access.may(read, { bucket })) return null;
-      const canChange = change ? this.#access.may(change, { bucket }) : this.#maySetQuota();
+      const canChange = change
+        ? this.#access.may(change, { bucket })
+        : isAdministrator(this.#access.key);
       return { value: values[name], canChange, revision: revisionOf(bucket, values[name]) };
     };
     const settings = {
@@ -108,6 +123,7 @@ export class Settings {
       lock: settingOf('lock'),
       encryption: settingOf('encryption'),
       quota: settingOf('quota'),
+      redundancy: settingOf('redundancy'),
     };
     if (Object.values(settings).some((setting) => setting !== null)) return settings;
     const what = 'This access key may not read any setting of the bucket';
@@ -116,7 +132,7 @@ export class Settings {
 
   /** With a `warning`, nothing has changed. */
   async change(request: SettingRequest): Promise<{ warning?: string }> {
-    const { om, ciphers } = this.#cluster;
+    const { om, bucketDefaults } = this.#cluster;
     const { change } = request;
     const name = CHANGED[change.action];
     // A change rests on what is there, so it takes the right to read that as well.
@@ -130,8 +146,9 @@ export class Settings {
     await requireCurrentOm(om, 'a change of settings');
     if (warning !== undefined && !request.confirm) return { warning };
     if (update.set?.isEncrypted) await om.call('prepareEncryption', {});
+    await checkedBucketPolicy(this.#cluster, update.set?.redundancy);
     await om.call('updateBucket', { ...ref, ...update });
-    if (name === 'encryption') ciphers.forget();
+    bucketDefaults.forget();
     return {};
   }
 
@@ -139,13 +156,10 @@ export class Settings {
     const removesPolicy = change.action === 'setPolicy' && change.policy === null;
     const action = removesPolicy ? 'DeleteBucketPolicy' : ACTIONS[CHANGED[change.action]][1];
     if (action !== undefined) this.#access.authorize(action, { bucket });
-    else if (!this.#maySetQuota()) {
-      throw new StoreError('AccessDenied', "a quota needs an administrator's key without limits");
-    }
-  }
-
-  #maySetQuota(): boolean {
-    const { key } = this.#access;
-    return key.isAdmin === true && isUnlimited(key);
+    else
+      requireAdministrator(
+        this.#access.key,
+        change.action === 'setQuota' ? 'a quota' : 'a redundancy policy',
+      );
   }
 }

@@ -12,6 +12,7 @@ import type { ClusterClient } from '../client/cluster-client.js';
 import { type ClusterStatus, type NodeSummary, readStatus } from '../client/status.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
+import { policyOf } from '../model/redundancy.js';
 import type { GroupMembers } from '../rpc/group-api.js';
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/scm-api.js';
 
@@ -113,7 +114,7 @@ function storageOf(
   unhealthy: readonly ContainerStatus[],
   replies: Replies,
 ): StorageView {
-  const { replicas, nodes, pipelines, containers, repairs, balancer } = storage;
+  const { replicas, nodes, pipelines, containers, repairs, balancer, redundancy } = storage;
   const { total, underReplicated, missing } = containers;
   return {
     replicas,
@@ -133,6 +134,7 @@ function storageOf(
       totalBytes,
     })),
     ...(balancer && { balancer }),
+    ...(redundancy && { redundancy }),
   };
 }
 
@@ -161,15 +163,25 @@ export function containerOf(
   nodes: readonly NodeStatus[],
 ): ContainerView {
   const { containerId, state, health, usedBytes } = container;
-  const replicas = container.replicas.map(({ node, isAlive, isCorrupt }) => {
+  const holders = [...container.replicas, ...(container.shards ?? [])];
+  const replicas = holders.map(({ containerId: id, shard, node, isAlive, isCorrupt }) => {
     const host = nodes.find(({ id }) => id === node.id);
     const isUp = isAlive && !(host !== undefined && isSilent(host));
     const intact = host === undefined || host.service === 'inService' ? 'ok' : 'leaving';
     return {
       address: node.address,
+      ...(shard && { shard: id - shard.firstId + 1 }),
       state: isUp ? (isCorrupt ? 'corrupt' : intact) : 'unreachable',
     } as const;
   });
   replicas.sort((a, b) => a.address.localeCompare(b.address));
-  return { id: containerId, state, health, usedBytes, replicas };
+  const layout = container.coding?.layout;
+  return {
+    id: containerId,
+    state,
+    health,
+    usedBytes,
+    replicas,
+    ...(layout && { code: policyOf(layout) }),
+  };
 }

@@ -1,5 +1,6 @@
 /** Volumes, buckets, keys and access keys. Times are milliseconds since the epoch. */
 import type { BlockRef } from './blocks.js';
+import type { Redundancy } from './redundancy.js';
 
 /** The volume whose buckets S3 serves. It always exists. */
 export const S3_VOLUME = 's3v';
@@ -133,6 +134,8 @@ export interface BucketSettings {
   /** Every new object is encrypted. */
   readonly isEncrypted?: boolean;
   readonly notifications?: readonly NotificationRule[];
+  /** How new objects are stored, in place of the cluster's policy. A change moves no data. */
+  readonly redundancy?: Redundancy;
 }
 
 export interface BucketInfo extends BucketSettings {
@@ -222,6 +225,8 @@ export interface MultipartUploadInfo {
   readonly createdMs: number;
   readonly checksumAlgorithm?: ChecksumAlgorithm;
   readonly checksumType?: ChecksumType;
+  /** The policy that an Ozone client has asked for, in place of the bucket's. */
+  readonly redundancy?: Redundancy;
 }
 
 /** A credential for S3 and the console. */

@@ -14,6 +14,7 @@ import type { StoreRuntime } from '../rpc/transport.js';
 import { Auditor } from './auditor.js';
 import { checkCluster, checkMove, checkVacated, findCluster } from './bootstrap.js';
 import { observeCluster } from './cluster-metrics.js';
+import { mirrorOfReplicas, setFirstPolicy } from './first-policy.js';
 import { membersOf } from './inspection.js';
 import { checkMasterKey } from './master-keys.js';
 import { ensureMembership, MustRejoin } from './membership.js';
@@ -166,7 +167,9 @@ export class NodeCore {
       await this.#save({ formerRoles, startedRoles, hasRejoined: true });
       throw new MustRejoin();
     }
-    await raiseReplicas(context, this.#record, cluster, options.replicas);
+    const { id, isSetUp } = this.#record;
+    const mirror = await mirrorOfReplicas(context, this.#record, cluster, options);
+    if (mirror === undefined) await raiseReplicas(context, this.#record, cluster, options.replicas);
     const startedRoles = this.#record.roles.filter((role) => role !== 's3');
     await this.#save({ startedRoles, isSetUp: true });
     this.#startBackgroundWork(client);
@@ -175,6 +178,9 @@ export class NodeCore {
     for (let attempt = 0; datanode?.isRegistered === false; attempt++) {
       await sleep(runtime, backoffMs(attempt), signal);
     }
+    const policy = options.redundancy ?? mirror;
+    const isFirstStart = !isSetUp && cluster.founders.some((founder) => founder.id === id);
+    if (policy !== undefined) await setFirstPolicy(context, cluster, { policy, isFirstStart });
   }
 
   get running(): readonly (readonly [name: RaftRoleName, role: Role])[] {

@@ -6,6 +6,7 @@ import type { TransferSettings } from '../client/settings.js';
 import type { DatanodeSettings } from '../datanode/index.js';
 import { cleanCredential } from '../model/credentials.js';
 import { StoreError } from '../model/errors.js';
+import { parseRedundancy, type Redundancy } from '../model/redundancy.js';
 import { checkZone } from '../model/zones.js';
 import type { OmSettings } from '../om/index.js';
 import type { OzoneSettings } from '../ozone/settings.js';
@@ -111,9 +112,15 @@ export interface NodeOptions {
   readonly roles?: readonly RoleName[] | undefined;
   /**
    * The replica count of a new cluster. It may raise that of an existing one, and never lowers it.
-   * Default: 1, and 3 from the time it has three nodes.
+   * Default: 1, and 3 from the time it has three nodes. On a single node with as many `disks`,
+   * 2 and 3 stand for the `redundancy` `mirror-2` and `mirror-3`.
    */
   readonly replicas?: number | undefined;
+  /**
+   * The policy of a store that has never been given one, such as `rs-2-1`. A start does not change
+   * an earlier choice. Default: `replicas`.
+   */
+  readonly redundancy?: Redundancy | undefined;
   /** Mutual TLS for the cluster's ports. Without it they listen on loopback only. */
   readonly tls?: TlsOptions | undefined;
   /** Lets ports without authentication listen beyond loopback. Anyone there has full control. */
@@ -169,6 +176,7 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
   moved: v.optional(v.record(v.string(), v.string())),
   roles: v.optional(v.pipe(v.array(v.picklist(ROLE_NAMES)), v.minLength(1))),
   replicas: v.optional(v.picklist([1, 2, 3])),
+  redundancy: text,
   tls: anyObject,
   insecure: flag,
   accessKey: v.optional(v.strictObject({ id: v.string(), secret: v.string() })),
@@ -215,6 +223,7 @@ export function checkNodeOptions(options: NodeOptions): void {
   if (options.disks?.some((disk) => disk.trim() === '')) {
     throw new StoreError('InvalidArgument', 'a directory in `disks` (--disk) is empty: name one');
   }
+  if (options.redundancy !== undefined) parseRedundancy(options.redundancy);
   if (options.zone !== undefined) checkZone(options.zone);
   if (options.accessKey !== undefined) cleanPresetKey(options.accessKey);
 }

@@ -1,7 +1,9 @@
 /** The keys of `ozone-site.xml` that have an effect here, besides those that set Raft keys. */
+
 import type { Logger } from 'kontiki';
 import { parseAddress } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
+import { isRedundancy } from '../model/redundancy.js';
 import type { NodeOptions } from './options.js';
 import { DEFAULT_OZONE_RPC_PORT } from './ozone.js';
 import { raftKeyOf } from './raft-properties.js';
@@ -58,9 +60,15 @@ const PORT: Reader = ['HOST:PORT', (text) => withPort(text)?.port];
 const OM_PORT: Reader = ['HOST:PORT', (text) => withPort(text)?.port ?? DEFAULT_OZONE_RPC_PORT];
 const FACTORS: Readonly<Record<string, number>> = { 1: 1, 3: 3, ONE: 1, THREE: 3 };
 const FACTOR: Reader = [
-  '1 or 3 (there is no erasure coding)',
+  '1 or 3, or with the type EC a code such as rs-3-2-1024k',
   (text) => Number(FACTORS[text]) || undefined,
 ];
+const CODE: Reader = [
+  'a Reed-Solomon code such as rs-3-2-1024k (there is no xor)',
+  (text) => [/^(rs-\d+-\d+)(-\d+k?)?$/.exec(text.toLowerCase())?.[1]].find(isRedundancy),
+];
+/** Each has a key that ends in `.type`, and with the type EC it names a code. */
+const REPLICATION_KEY = /^(ozone\.(?:server\.default\.)?replication)(\.type)?$/;
 
 /** Each key, the option that it sets, and how its value is read. */
 export const OZONE_KEYS: Readonly<Record<string, readonly [option: string, reader: Reader]>> = {
@@ -112,6 +120,18 @@ export function applyOzoneProperties(given: NodeOptions, logger: Logger): NodeOp
   const ignored: string[] = [];
   for (const [key, raw] of Object.entries(given.properties ?? {})) {
     const text = raw.trim();
+    const [, replicationKey, isType] = REPLICATION_KEY.exec(key) ?? [];
+    const type =
+      replicationKey && given.properties?.[`${replicationKey}.type`]?.trim().toUpperCase();
+    if (type === 'EC') {
+      const code = readValue(
+        `${replicationKey}`,
+        given.properties?.[`${replicationKey}`]?.trim() ?? '',
+        CODE,
+      );
+      options = withDefault(options, ['redundancy'], code);
+    }
+    if (type === 'EC' || (isType && type === 'RATIS')) continue;
     const known = Object.hasOwn(OZONE_KEYS, key) ? OZONE_KEYS[key] : undefined;
     if (known?.[0].startsWith('ozone.') && given.ozone === undefined) {
       // A key never opens ports that have no authentication.

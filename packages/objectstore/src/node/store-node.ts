@@ -12,6 +12,7 @@ import { PORTS_PER_NODE, parseAddress } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
 import type { RoleName } from '../rpc/node-api.js';
 import { watchDirectory } from './directory-watch.js';
+import { checkDisksHoldPolicy } from './first-policy.js';
 import { DEFAULT_HOST, localUrl, startFrontEnds, startWebConsole } from './front-ends.js';
 import { recordFor, withStoreAdvice } from './identity.js';
 import { checkListeners } from './listeners.js';
@@ -160,6 +161,8 @@ async function prepare(platform: Platform, options: NodeOptions, { resources }: 
   const addresses = await resolveAddresses(options, directory.record?.address, platform);
   const identity = recordFor(directory.record, addresses.address, options, platform.runtime);
   if (directory.record === undefined) await checkDisksAreUnused(platform, directory.path, options);
+  const isAlone = addresses.peers.length <= 1 && addresses.join.length === 0;
+  if (directory.record === undefined && isAlone) checkDisksHoldPolicy(options);
   await checkFrontEndPorts(platform, options, { ...identity, bindHost: addresses.bindHost });
   // The directory has the moves once they are stored, and loses them when they are complete.
   const stored = directory.record;

@@ -1,4 +1,5 @@
 /** Builds the first release from this repository's history, and upgrades three of its nodes. */
+
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -12,6 +13,7 @@ import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '../client/object-store.js';
 import { NodeProcess } from '../testing/index.js';
 import { untilHealthy, WAIT_MS } from './cluster.test-support.js';
+import { untilCoded } from './redundancy.test-support.js';
 
 const RELEASE = 'b2b68f0e';
 const cwd = fileURLToPath(new URL('../../../..', import.meta.url));
@@ -68,7 +70,9 @@ function startLoad(store: ObjectStore) {
   };
 }
 
-test('three nodes of the first release are upgraded in turn under load', { skip }, async (t) => {
+test('three nodes of the first release are upgraded in turn under load, and then coded', {
+  skip,
+}, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'kontiki-upgrade-'));
   t.after(() => rmSync(folder, { recursive: true }));
   await using cluster = await (await buildRelease(folder)).StoreCluster.start({ args });
@@ -94,7 +98,10 @@ test('three nodes of the first release are upgraded in turn under load', { skip 
     for (const [index, { directory, port }] of cluster.nodes.entries()) {
       // Now only members of this release can supply the copy.
       if (index === 2) await restart(index, nodes[index]!);
-      await restart(index, new NodeProcess({ directory, port, args }));
+      await restart(
+        index,
+        new NodeProcess({ directory, port, args: [...args, '--set', 'scm.trimDelayMs=1000'] }),
+      );
     }
     const bodies = await load.stop();
     await untilHealthy(store, 3);
@@ -105,6 +112,14 @@ test('three nodes of the first release are upgraded in turn under load', { skip 
     assert.deepEqual(listed, [...bodies.keys()].sort());
     const isFine = async () => (await store.admin.status()).findings.length === 0;
     await eventually('status finds no problem', isFine, WAIT_MS);
+
+    await store.admin.setRedundancy('rs-2-1');
+    const bytes = [...bodies.values()].reduce((sum, { length }) => sum + length, 0);
+    await untilCoded(store, bytes, 1.7);
+    await untilHealthy(store, 3);
+    await nodes[0]!.kill();
+    for (const [key, body] of bodies)
+      assert.ok(body.equals(await store.getBytes('data', key)), key);
   } finally {
     await Promise.allSettled([load.stop()]);
     await Promise.all(nodes.map((node) => node.kill()));

@@ -192,7 +192,6 @@ describe("Ozone's commands", () => {
     const hsync = { ...(await open(front, 'k'))(), hsync: true };
     for (const [response, name] of [
       [await front.submit('CreateTenant'), /the command CreateTenant/],
-      [await create({ type: ReplicationType.EC }), /erasure coding/],
       [await create({ type: ReplicationType.STAND_ALONE }), /STAND_ALONE/],
       [await front.submit('CommitKey', { commitKeyRequest: hsync }), /hsync/],
     ] as const) {

@@ -1,9 +1,11 @@
 /** A front end on an OM without Raft, and a minimal Hadoop RPC client. */
+
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
 import { MetricRegistries, NULL_LOGGER, nodeRuntime } from 'kontiki';
+import { StoreError } from '../model/errors.js';
 import { fakePipeline, localOm } from '../om/local-om.test-support.js';
 import {
   RequestHeaderProtoSchema,
@@ -78,12 +80,14 @@ export async function frontEnd(settings: Partial<OzoneSettings> = {}) {
     replicas: fakePipeline(1).members,
     stoppedIds: [] as string[],
     /** Runs before each call to the OM. */
-    beforeCall: (): Promise<unknown> => Promise.resolve(),
+    beforeCall: (_method: string, _args: object): Promise<unknown> => Promise.resolve(),
   };
-  const scm = async (method: string) =>
-    method === 'getStatus' ? { replicas: 1 } : { locations: [{ replicas: state.replicas }] };
+  const scm = async (method: string, { policy }: { policy?: string }) => {
+    if (policy === 'rs-10-4') throw new StoreError('InvalidArgument', 'too few nodes');
+    return method === 'getStatus' ? { replicas: 1 } : { locations: [{ replicas: state.replicas }] };
+  };
   const gated: OmClient['call'] = (method, args, options) =>
-    state.beforeCall().then(() => om.call(method, args, options));
+    state.beforeCall(method, args).then(() => om.call(method, args, options));
   const server = await startOzoneFrontEnd({
     om: { call: gated },
     scm: { call: scm as ScmClient['call'] },

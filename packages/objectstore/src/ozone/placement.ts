@@ -5,6 +5,7 @@ import type { Logger, Runtime } from 'kontiki';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';
 import type { NodeRef, Pipeline } from '../model/blocks.js';
 import { isStoreError, messageOf } from '../model/errors.js';
+import type { Redundancy } from '../model/redundancy.js';
 import {
   NodeOperationalState,
   type Pipeline as PipelineMessage,
@@ -15,7 +16,7 @@ import {
 } from '../proto/gen/hdds_pb.js';
 import { Locations } from '../rpc/locations.js';
 import type { ScmClient } from '../rpc/scm-api.js';
-import { nameOf, unsupported } from './refusals.js';
+import { type AskedReplication, policyAskedFor } from './coding.js';
 
 const PORTS = {
   RATIS: PORT_OFFSETS.datanodeRaft,
@@ -108,14 +109,13 @@ export class Placement {
     return replicationOf(known.count);
   }
 
-  /** Any factor gets the cluster's: `ofs://` asks for THREE by default, also of a single node. */
-  check({ type }: Replication): void {
-    if (type === ReplicationType.EC) {
-      throw unsupported('erasure coding (EC)', 'use the replication type RATIS');
+  /** The code that a request asks for, if any. Unless it is `known`, the cluster must hold it. */
+  async check(asked: AskedReplication, known?: Redundancy): Promise<Redundancy | undefined> {
+    const policy = policyAskedFor(asked);
+    if (policy !== undefined && policy !== known) {
+      await this.#deps.scm.call('setRedundancy', { policy, isCheck: true });
     }
-    if (type !== ReplicationType.RATIS && type !== ReplicationType.NONE) {
-      throw unsupported(`the replication type ${nameOf(ReplicationType, type)}`, 'use RATIS');
-    }
+    return policy;
   }
 
   #fetchReplicas(): Promise<number> {

@@ -4,6 +4,7 @@
  *
  * Names are ordered by their UTF-8 bytes. Every `after` is exclusive, and need not exist.
  */
+
 import type { AllocatedBlock, BlockId, BlockRef, Exclusions, Pipeline } from '../model/blocks.js';
 import type { ErrorRecord } from '../model/errors.js';
 import type { InlineBytes } from '../model/inline.js';
@@ -26,6 +27,7 @@ import type {
   Quota,
   VolumeInfo,
 } from '../model/namespace.js';
+import type { Redundancy } from '../model/redundancy.js';
 import type { WriteWish } from './coding-api.js';
 import type { Cipher, ProtectionCommands, ProtectionQueries } from './protection-api.js';
 import type { OmRecovery } from './recovery-api.js';
@@ -337,6 +339,7 @@ export interface OmCommands extends OmRecovery, ProtectionCommands {
         attributes?: KeyAttributes;
         checksumAlgorithm?: ChecksumAlgorithm;
         checksumType?: ChecksumType;
+        redundancy?: Redundancy;
       },
   ): MultipartUploadInfo;
   commitPart(

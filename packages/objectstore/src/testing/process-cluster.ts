@@ -3,12 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nodeRuntime } from 'kontiki';
 import { type Credentials, generateCredentials } from '../client/access-keys.js';
+import type { Redundancy } from '../model/redundancy.js';
 import { type PortRange, reservePorts } from '../node/ports.js';
 import { NodeProcess } from './node-process.js';
 
 export interface StoreClusterOptions {
   /** The nodes that form the cluster. Default: 3. */
   readonly size?: number | undefined;
+  /** The policy of the cluster. A single node needs a `--disk` in `args` for each piece. */
+  readonly redundancy?: Redundancy | undefined;
   /** Where the temporary directory is made. Default: the system's. */
   readonly parentDirectory?: string | undefined;
   /** Flags of `kontiki-objectstore start`, for all nodes or for each. */
@@ -39,7 +42,8 @@ export class StoreCluster implements AsyncDisposable {
       const ports: number[] = [];
       while (ports.length < (options.size ?? 3)) ports.push(await cluster.#reserve());
       const peers = ports.map((port) => `127.0.0.1:${port}`).join();
-      const nodes = ports.map((port) => cluster.#create(port, ['--peers', peers]));
+      const policy = options.redundancy === undefined ? [] : ['--redundancy', options.redundancy];
+      const nodes = ports.map((port) => cluster.#create(port, ['--peers', peers, ...policy]));
       await Promise.all(nodes.map((node) => node.start()));
       return cluster;
     } catch (error) {

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SeededRandom } from 'kontiki/testing';
+import type { Redundancy } from 'kontiki-objectstore';
 import {
   readEverything,
   untilEmpty,
@@ -19,6 +20,7 @@ export interface ChaosOptions {
   readonly faults: readonly FaultName[];
   /** Further `NAME=VALUE` settings of the nodes. */
   readonly settings: readonly string[];
+  readonly redundancy?: Redundancy | undefined;
   readonly requiresLossyDisk: boolean;
   /** Gets the faults and the progress, as they happen. */
   onEvent(line: string): void;
@@ -39,10 +41,10 @@ export class ChaosRun {
   readonly #workload: Workload;
 
   constructor(options: ChaosOptions) {
-    const { seed, settings, requiresLossyDisk, onEvent, onLog } = options;
+    const { seed, settings, redundancy, requiresLossyDisk, onEvent, onLog } = options;
     const onFinding = (what: string): void => this.#report(what);
     const bed = new TestBed({
-      ...{ settings, requiresLossyDisk, onLog, onCrash: onFinding },
+      ...{ settings, redundancy, requiresLossyDisk, onLog, onCrash: onFinding },
       onSkipped: (what, why) => onEvent(`without ${what}: ${why}`),
     });
     const history = new History({
@@ -54,7 +56,14 @@ export class ChaosRun {
     this.#waiting = { signal: this.#failed.signal, onWaiting: options.onWaiting };
     this.#bed = bed;
     this.#history = history;
-    this.#workload = new Workload({ history, seed, endpoints: () => bed.endpoints, onFinding });
+    const isCoded = redundancy !== undefined;
+    this.#workload = new Workload({
+      history,
+      seed,
+      isCoded,
+      endpoints: () => bed.endpoints,
+      onFinding,
+    });
   }
 
   /** Resolves to what went wrong. */
@@ -103,18 +112,21 @@ export class ChaosRun {
 
   /** Each fault comes once before any comes again. The seed decides the order and the victims. */
   async #injectFaults(): Promise<void> {
-    const { seed, durationMs, faults, onEvent } = this.#options;
+    const { seed, durationMs, faults, redundancy, onEvent } = this.#options;
     const [bed, history, workload] = [this.#bed, this.#history, this.#workload];
     const { signal } = this.#failed;
     const order = new SeededRandom(seed);
     const endMs = performance.now() + durationMs;
     const round: FaultName[] = [];
-    let wasDamaged = false;
+    let [wasDamaged, isDamaged] = [false, false];
     do {
       await sleep(order.between(1000, 3000), undefined, { signal });
       if (round.length === 0) round.push(...order.shuffle(faults));
       const name = round.pop() as FaultName;
       const fault: Fault = FAULTS[name];
+      // A code with one parity piece does not survive an outage on top of damage.
+      if (isDamaged && redundancy?.endsWith('-1')) await untilRepaired(bed, this.#waiting);
+      isDamaged = fault.isDestructive === true;
       if (fault.isDestructive) {
         await (wasDamaged ? untilRepaired : untilReplicated)(bed, this.#waiting);
         wasDamaged = true;
@@ -133,7 +145,7 @@ export class ChaosRun {
     await this.#workload.stop();
     onEvent('the faults and the load have ended');
     const { blocks, containers } = await untilRepaired(this.#bed, this.#waiting);
-    onEvent(`fsck: ${blocks} blocks in ${containers} containers have three intact replicas`);
+    onEvent(`fsck: ${blocks} blocks in ${containers} containers have their full redundancy`);
     const keys = await readEverything(this.#bed, this.#history);
     onEvent(`${keys.length} objects were read back`);
     await Promise.all(keys.map((key) => this.#bed.store.delete(BUCKET, key)));

@@ -2,8 +2,10 @@
  * Runs three nodes under real faults, while clients read and write through every gateway and
  * through the client library: `npm run chaos:objectstore -- --help`.
  */
+
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { Option } from 'commander';
+import type { Redundancy } from 'kontiki-objectstore';
 import { ChaosRun } from './chaos-run.js';
 import { FAULTS, type FaultName } from './faults.js';
 import { anySeed, minutes, print, runCommand, seedOption, testCommand } from './shared.js';
@@ -13,6 +15,7 @@ interface Options {
   readonly seed?: number;
   readonly faults?: readonly FaultName[];
   readonly set?: readonly string[];
+  readonly redundancy?: Redundancy;
   readonly log?: string;
   readonly requireLossyDisk?: true;
 }
@@ -28,6 +31,7 @@ const command = testCommand(
   .addOption(seedOption())
   .addOption(new Option('--faults <name...>', 'only these').choices(NAMES))
   .option('--set <name=value...>', 'settings of the nodes, such as datanode.syncWrites=false')
+  .option('--redundancy <policy>', 'the policy of the cluster, such as rs-2-1')
   .option('--log <file>', "writes the faults and the nodes' whole logs there")
   .option('--require-lossy-disk', 'fails if a disk that loses unsynced writes is unavailable');
 
@@ -44,6 +48,7 @@ async function main(): Promise<boolean> {
     durationMs: options.minutes * 60_000,
     faults: options.faults ?? NAMES,
     settings: options.set ?? [],
+    redundancy: options.redundancy,
     requiresLossyDisk: options.requireLossyDisk === true,
     onEvent(text) {
       const line = `${new Date().toISOString()} ${text}`;

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Redundancy } from 'kontiki-objectstore';
 import { ObjectStore } from 'kontiki-objectstore';
 import { type NodeProcess, StoreCluster } from 'kontiki-objectstore/testing';
 import { clientEndpoint, type Endpoint, Gateway } from './endpoints.js';
@@ -10,6 +11,7 @@ import { FaultyDisks, SmallDisk } from './shared.js';
 export interface TestBedOptions {
   /** Further `NAME=VALUE` settings of the nodes. */
   readonly settings: readonly string[];
+  readonly redundancy?: Redundancy | undefined;
   readonly requiresLossyDisk: boolean;
   onSkipped(what: string, why: string): void;
   onLog(node: number, line: string): void;
@@ -62,9 +64,11 @@ export class TestBed {
 
   async start(): Promise<void> {
     this.#mountDisks();
+    const { redundancy } = this.#options;
     const settings = [...NODE_SETTINGS, ...this.#options.settings];
     const cluster = await StoreCluster.start({
       parentDirectory: this.folder,
+      redundancy,
       args: (node) => [
         ...['--disk', this.diskOf(node), '--bucket', BUCKET, '--log-level', 'info'],
         ...[`transfer.writePath=${WRITE_PATHS[node]}`, ...settings].flatMap((s) => ['--set', s]),
@@ -78,7 +82,9 @@ export class TestBed {
       this.gateways.push(new Gateway(node, this.process(node).s3Port, cluster.credentials));
     }
     for (const writePath of ['raft', 'stream'] as const) {
-      const transfer = { blockBytes: BLOCK_BYTES, writePath };
+      // One client has blocks that are large enough to be coded as they are written.
+      const isCoding = redundancy !== undefined && writePath === 'stream';
+      const transfer = { blockBytes: isCoding ? 4 * BLOCK_BYTES : BLOCK_BYTES, writePath };
       const options = { transfer, connectTimeoutMs: 60_000 };
       const store = await ObjectStore.connect(cluster.addresses, options);
       this.#stores.push(store);

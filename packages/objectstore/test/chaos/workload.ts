@@ -6,6 +6,8 @@ import { FAILED, type History } from './history.js';
 import { BLOCK_BYTES } from './settings.js';
 
 export interface WorkloadDependencies {
+  /** Some objects are then large enough to be coded as they are written. */
+  readonly isCoded: boolean;
   readonly history: History;
   readonly seed: number;
   endpoints(): readonly Endpoint[];
@@ -69,7 +71,7 @@ export class Workload {
     const isSmall = random.chance(65);
     const sizeBytes = isSmall
       ? random.below(20_000)
-      : BLOCK_BYTES + random.below(1.5 * BLOCK_BYTES);
+      : BLOCK_BYTES + random.below((this.#deps.isCoded ? 4 : 1.5) * BLOCK_BYTES);
     const splitAt = !isSmall && random.chance(40) ? 1 + random.below(sizeBytes - 1) : undefined;
     const value = this.newValue(sizeBytes);
     return this.#deps.history.put(this.#anyEndpoint(random), key, value, splitAt);

@@ -7,6 +7,7 @@ import { AclCard, BlockCard, PolicyCard } from './access.js';
 import { LifecycleCard } from './lifecycle.js';
 import { EncryptionCard, LockCard, VersioningCard } from './protection.js';
 import { QuotaCard } from './quota.js';
+import { RedundancyCard } from './redundancy.js';
 
 export function SettingsPage({ params }: PageProps) {
   const bucket = params.get('bucket') ?? '';
@@ -15,7 +16,17 @@ export function SettingsPage({ params }: PageProps) {
     <>
       <Header title="Settings" above={<Crumbs bucket={bucket} prefix="" />} />
       <Loaded resource={resource}>
-        {({ policy, acl, publicAccessBlock, versioning, lifecycle, lock, encryption, quota }) => (
+        {({
+          policy,
+          acl,
+          publicAccessBlock,
+          versioning,
+          lifecycle,
+          lock,
+          encryption,
+          quota,
+          redundancy,
+        }) => (
           <>
             <PolicyCard bucket={bucket} setting={policy} />
             <div class="columns">
@@ -38,6 +49,7 @@ export function SettingsPage({ params }: PageProps) {
               <EncryptionCard bucket={bucket} setting={encryption} />
               <QuotaCard bucket={bucket} setting={quota} />
             </div>
+            {redundancy !== undefined && <RedundancyCard bucket={bucket} setting={redundancy} />}
             <LifecycleCard bucket={bucket} setting={lifecycle} />
           </>
         )}

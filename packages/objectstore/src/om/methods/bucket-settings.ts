@@ -18,6 +18,7 @@ const SINCE_LEVEL_2 = [
   'objectLock',
   'isEncrypted',
   'notifications',
+  'redundancy',
 ] as const;
 
 export function levelOfSettings(settings: BucketSettings = {}): number {

@@ -4,7 +4,7 @@ import { numberKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { ChecksumAlgorithm, ChecksumType } from '../../model/namespace.js';
-import { count } from '../../rpc/parse.js';
+import { count, redundancy } from '../../rpc/parse.js';
 import { commitData, discardData } from '../state/allocations.js';
 import { addUsage, requireBucket, withinQuota } from '../state/buckets.js';
 import { cannotDecrypt, checkDefaultEncryption, concealCipher, sizeOf } from '../state/ciphers.js';
@@ -37,7 +37,7 @@ export function startUploadCommand(
   keyring: Keyring,
 ): PreparedCommand<'createMultipartUpload', undefined> {
   return {
-    since: levelOfWrite,
+    since: (args) => (args.redundancy ? 2 : levelOfWrite(args)),
     parse: fields({
       ...schema.keyRef,
       ...schema.protection,
@@ -46,6 +46,7 @@ export function startUploadCommand(
       attributes: schema.attributes,
       checksumAlgorithm: v.optional(schema.algorithm),
       checksumType: v.optional(schema.checksumType),
+      redundancy: v.optional(redundancy),
     }),
     conceal: concealCipher(keyring),
     apply(tx, args, { timeMs, level }) {
@@ -59,7 +60,8 @@ export function startUploadCommand(
       const id = nextId(tx);
       // MinIO's SDK for JavaScript reads an id of digits as a number, and drops its leading zeros.
       const uploadId = level >= 2 ? `${numberKey(id)}-u` : numberKey(id);
-      const info = { key, uploadId, owner, createdMs: timeMs, ...checksum };
+      const policy = args.redundancy && { redundancy: args.redundancy };
+      const info = { key, uploadId, owner, createdMs: timeMs, ...checksum, ...policy };
       const attrs = compact(args.attributes);
       const more = level >= 2 && { lock, cipher, values: args.values };
       tx.put(UPLOADS, uploadKey(bucket, info), { id, info, attrs, bytes: 0, ...more });

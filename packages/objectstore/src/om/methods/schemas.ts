@@ -5,7 +5,7 @@ import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
 import { EVENT_NAMES, namesEvent } from '../../model/events.js';
 import { decodeInline, MAX_INLINE_BYTES } from '../../model/inline.js';
 import type { WrittenData } from '../../rpc/om-api.js';
-import { count } from '../../rpc/parse.js';
+import { count, redundancy } from '../../rpc/parse.js';
 import {
   MAX_BLOCKS_PER_KEY,
   MAX_GRANTS,
@@ -250,4 +250,5 @@ export const bucketSettings = v.object({
   objectLock: v.optional(v.object({ defaultRetention: v.optional(defaultRetention) })),
   isEncrypted: flag,
   notifications: v.optional(listOf(notificationRule, 100)),
+  redundancy: v.optional(redundancy),
 });

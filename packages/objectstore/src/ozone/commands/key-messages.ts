@@ -1,10 +1,12 @@
 /** Converts between the store's keys and Ozone's. Ozone keeps the entity tag as metadata. */
+
 import type { BlockRef } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { KeyAttributes, KeyInfo, KeySummary } from '../../model/namespace.js';
 import type { Pipeline } from '../../proto/gen/hdds_pb.js';
 import type { KeyArgs } from '../../proto/gen/om_types_pb.js';
 import type { BucketRef, WrittenData } from '../../rpc/om-api.js';
+import { openIdOf } from '../coding.js';
 import type { Replication } from '../placement.js';
 import { type Call, keyValuesOf, pairsOf } from './command.js';
 
@@ -27,14 +29,14 @@ export function withoutQuotes(etag: string): string {
 }
 
 /** The OM refuses numbers that are no safe integers. */
-export function writtenDataOf({ dataSize, keyLocations }: KeyArgs, openId: bigint): WrittenData {
+export function writtenDataOf({ dataSize, keyLocations }: KeyArgs, clientId: bigint): WrittenData {
   const blocks = keyLocations.map(({ blockID, length }) => ({
     containerId: Number(blockID?.containerBlockID?.containerID ?? 0),
     localId: Number(blockID?.containerBlockID?.localID ?? 0),
     length: Number(length),
     commitSequenceId: Number(blockID?.blockCommitSequenceId ?? 0),
   }));
-  return { size: Number(dataSize), blocks, openId: Number(openId) };
+  return { size: Number(dataSize), blocks, openId: openIdOf(clientId) };
 }
 
 export function locationMessage(block: BlockRef, pipeline: Pipeline | undefined) {

@@ -8,11 +8,12 @@ export const multipartCommands: Commands = {
   InitiateMultiPartUpload: {
     async run({ initiateMultiPartUploadRequest }, { om, placement, user }) {
       const { args, ref } = keyArgsOf(initiateMultiPartUploadRequest);
-      placement.check(args);
+      const redundancy = await placement.check(args);
       const { uploadId } = await om.call('createMultipartUpload', {
         ...ref,
         owner: args.ownerName || user,
         attributes: attributesOf(args).attributes,
+        ...(redundancy && { redundancy }),
       });
       const names = { volumeName: ref.volume, bucketName: ref.bucket, keyName: ref.key };
       return { initiateMultiPartUploadResponse: { ...names, multipartUploadID: uploadId } };

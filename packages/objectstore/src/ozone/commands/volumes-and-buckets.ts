@@ -16,12 +16,13 @@ import {
   type BucketInfo as BucketMessage,
 } from '../../proto/gen/om_types_pb.js';
 import type { CountedVolume } from '../../rpc/om-api.js';
+import { defaultReplicationOf } from '../coding.js';
 import { nameOf, required, unsupported } from '../refusals.js';
 import { type Commands, keyValuesOf, pageLimit, pairsOf } from './command.js';
 
 /**
  * That of Ozone 2.2.0. A version includes all lower ones, so a lower number would take away light
- * listings, tags and conditional writes. Erasure coding (2) and hsync (7) are refused by name.
+ * listings, tags and conditional writes. hsync (7) is refused by name.
  */
 const OM_VERSION = 12;
 const NO_QUOTA = -1n;
@@ -47,6 +48,7 @@ function bucketMessage(bucket: BucketInfo) {
   return {
     volumeName: bucket.volume,
     bucketName: bucket.name,
+    ...defaultReplicationOf(bucket.redundancy),
     owner: bucket.owner,
     objectID: BigInt(bucket.id),
     isVersionEnabled: bucket.versioning === 'enabled',
@@ -157,15 +159,20 @@ export const bucketCommands: Commands = {
     async run({ createBucketRequest }, { om, placement, user }) {
       const info = required(createBucketRequest?.bucketInfo, 'bucketInfo');
       refuseBucketOptions(info);
-      if (info.defaultReplicationConfig) placement.check(info.defaultReplicationConfig);
+      const asked = info.defaultReplicationConfig;
+      const redundancy = asked && (await placement.check(asked));
       const quota = quotaOf(info);
+      const settings = {
+        ...(Object.keys(quota).length > 0 && { quota }),
+        ...(redundancy && { redundancy }),
+      };
       await om.call('createBucket', {
         volume: info.volumeName,
         bucket: info.bucketName,
         owner: info.owner || user,
         layout: layoutOf(info),
         metadata: pairsOf(info.metadata),
-        ...(Object.keys(quota).length > 0 && { settings: { quota } }),
+        ...(Object.keys(settings).length > 0 && { settings }),
       });
       return {};
     },
@@ -178,13 +185,15 @@ export const bucketCommands: Commands = {
     },
   },
   SetBucketProperty: {
-    async run({ setBucketPropertyRequest }, { om }) {
+    async run({ setBucketPropertyRequest }, { om, placement }) {
       const args = required(setBucketPropertyRequest?.bucketArgs, 'bucketArgs');
       const given = BucketArgsSchema.fields.filter((one) => isFieldSet(args, one));
       const names = given.map(({ name }) => name);
-      const other = names.find((name) => !/^(volumeName|bucketName|quotaIn\w+)$/.test(name));
+      const other = names.find(
+        (name) => !/^(volumeName|bucketName|quotaIn\w+|defaultReplicationConfig)$/.test(name),
+      );
       if (other !== undefined) {
-        throw unsupported(`SetBucketProperty with ${other}`, 'only the quota can be changed');
+        throw unsupported(`SetBucketProperty with ${other}`, 'change the quota or the replication');
       }
       if (given.some(({ name }) => args[name as keyof typeof args] === 0n)) {
         throw new StoreError('InvalidArgument', 'a quota cannot be 0: give 1 or more, or clear it');
@@ -197,7 +206,17 @@ export const bucketCommands: Commands = {
         quotaInBytes: chosen('quotaInBytes'),
         quotaInNamespace: chosen('quotaInNamespace'),
       });
-      await om.call('updateBucket', { ...ref, bucketId: bucket.id, set: { quota } });
+      const asked = args.defaultReplicationConfig;
+      const redundancy = asked && (await placement.check(asked));
+      await om.call('updateBucket', {
+        ...ref,
+        bucketId: bucket.id,
+        set: {
+          ...(names.some((name) => name.startsWith('quota')) && { quota }),
+          ...(redundancy && { redundancy }),
+        },
+        ...(asked && !redundancy && { unset: ['redundancy'] }),
+      });
       return {};
     },
   },

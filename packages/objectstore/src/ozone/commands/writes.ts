@@ -1,11 +1,14 @@
 /** The commands that write a key or a file. */
+
 import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
 import { isStoreError } from '../../model/errors.js';
+import type { Redundancy } from '../../model/redundancy.js';
 import type { ExcludeListProto, PipelineID } from '../../proto/gen/hdds_pb.js';
 import { Status } from '../../proto/gen/om_pb.js';
 import type { KeyArgs } from '../../proto/gen/om_types_pb.js';
 import type { Conditions, OmCommands } from '../../rpc/om-api.js';
 import type { ArgsOf } from '../../rpc/service.js';
+import { clientIdOf, openIdOf, policyOfClientId } from '../coding.js';
 import { pipelineMessage, replicationOf } from '../placement.js';
 import { required, unsupported } from '../refusals.js';
 import { type Call, type Commands, keyArgsOf } from './command.js';
@@ -21,12 +24,28 @@ function emptyBlockMessage(block: AllocatedBlock, { settings }: Call) {
   return locationMessage(empty, pipelineMessage(block.pipeline));
 }
 
+/** The request's own policy wins over that of its multipart upload, and that over the bucket's. */
+async function policyFor({ om, placement }: Call, args: KeyArgs, target: Target) {
+  const { volume, bucket, key, uploadId } = target;
+  const upload =
+    uploadId === undefined
+      ? undefined
+      : await om.call('getMultipartUpload', { volume, bucket, key, uploadId });
+  const { redundancy } = upload?.redundancy
+    ? upload
+    : await om.call('getBucket', { volume, bucket });
+  return (await placement.check(args, redundancy)) ?? redundancy;
+}
+
+const wishFor = (redundancy: Redundancy | undefined) => redundancy && { wish: { redundancy } };
+
 /** One block is allocated at a time, so that each is on a pipeline that works when it is needed. */
 async function open(call: Call, args: KeyArgs, target: Target, conditions?: Conditions) {
-  call.placement.check(args);
+  const policy = await policyFor(call, args, target);
   const owner = args.ownerName || call.user;
   const { openId, blocks } = await call.om.call('openKey', {
     blockCount: 1,
+    ...wishFor(policy),
     target,
     isLongLived: true,
     intent: { owner, ...attributesOf(args), ...(conditions && { conditions }) },
@@ -49,7 +68,7 @@ async function open(call: Call, args: KeyArgs, target: Target, conditions?: Cond
     modificationTime: 0n,
     keyLocationList: [{ version: 0n, keyLocations }],
   };
-  return { keyInfo, ID: BigInt(openId), openVersion: 0n };
+  return { keyInfo, ID: clientIdOf(openId, policy), openVersion: 0n };
 }
 
 function uuidOf({ id, uuid128 }: PipelineID): string {
@@ -72,11 +91,16 @@ function exclusionsOf(list: ExcludeListProto): Exclusions {
 }
 
 /** A block on running datanodes, if there is one. The commit frees those that were not used. */
-async function allocate({ om, stoppedNodes }: Call, openId: number, given: Exclusions) {
+async function allocate({ om, stoppedNodes }: Call, clientId: bigint, given: Exclusions) {
+  const args = {
+    openId: openIdOf(clientId),
+    blockCount: 1,
+    ...wishFor(policyOfClientId(clientId)),
+  };
   const hasFailed = Object.values(given).some((ids) => ids.length > 0);
   let exclude = given;
   for (let attempt = 0; attempt < 2; attempt++) {
-    const { blocks } = await om.call('allocateBlocks', { openId, blockCount: 1, exclude });
+    const { blocks } = await om.call('allocateBlocks', { ...args, exclude });
     const block = blocks[0] as AllocatedBlock;
     const nodeIds = await stoppedNodes.among(block.pipeline.members, hasFailed);
     if (nodeIds.length === 0) return block;
@@ -125,7 +149,7 @@ export const writeCommands: Commands = {
     async run({ allocateBlockRequest }, call) {
       const { clientID, excludeList } = required(allocateBlockRequest, 'allocateBlockRequest');
       const exclude = excludeList === undefined ? {} : exclusionsOf(excludeList);
-      const block = await allocate(call, Number(clientID), exclude);
+      const block = await allocate(call, clientID, exclude);
       if (block !== undefined) {
         return { allocateBlockResponse: { keyLocation: emptyBlockMessage(block, call) } };
       }

@@ -7,7 +7,7 @@ import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
 import { storedSizeOf } from '../../model/segments.js';
 import type { WrittenData } from '../../rpc/om-api.js';
-import { type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
+import { type BucketCall, type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
 import { S3Error } from '../errors.js';
 import { countOf } from '../http/request.js';
 import { inlineDataOf } from '../inline-commits.js';
@@ -55,12 +55,13 @@ const BURST_BYTES = 4 * 1024 * 1024;
  * freed.
  */
 export async function store<Result>(
-  call: Call,
+  call: BucketCall,
   payload: Payload,
   { algorithm, encryption, partNumber, isInline }: StoreOptions,
   commit: (stored: Stored) => Promise<Result>,
 ): Promise<Result> {
   const { services } = call;
+  const { redundancy } = call.bucket;
   const names: DigestName[] = ['MD5'];
   for (const name of payload.digestNames) if (!names.includes(name)) names.push(name);
   if (algorithm !== undefined && !names.includes(algorithm)) names.push(algorithm);
@@ -74,7 +75,8 @@ export async function store<Result>(
     const stored = encryption
       ? encrypt(source, { ...encryption, partNumber }, random, services.ciphertexts)
       : source;
-    return isInline ? inlineDataOf(stored) : services.data.write(stored, options);
+    if (isInline) return inlineDataOf(stored);
+    return services.data.write(stored, redundancy ? { ...options, redundancy } : options);
   };
   let data: WrittenData;
   if (payload.length !== undefined && payload.length <= SMALL_BLOCK_BYTES) {

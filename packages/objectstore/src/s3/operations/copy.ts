@@ -173,10 +173,10 @@ async function copyOnce(call: BucketCall): Promise<Reply> {
     dataKey: isCustomers ? object.dataKey : undefined,
   });
   const target = hasMetadata ? described : withMetadataOf(object, described);
-  const written =
-    target.encryption?.cipher.kind === object.encryption
-      ? await shareBlocks(call, source, target)
-      : await copyBytes(call, source, target);
+  const isStoredAlike =
+    target.encryption?.cipher.kind === object.encryption &&
+    call.bucket.redundancy === source.bucket.redundancy;
+  const written = await (isStoredAlike ? shareBlocks : copyBytes)(call, source, target);
   const modified = leaf('LastModified', isoDate(written.modifiedMs));
   return {
     headers: [
@@ -212,7 +212,7 @@ async function shareBlocks(call: BucketCall, source: Source, target: NewObject):
   });
 }
 
-/** For a copy that is encrypted in another way than its source. */
+/** For a copy that is encrypted in another way than its source, or has another redundancy. */
 async function copyBytes(call: BucketCall, named: Source, target: NewObject): Promise<Written> {
   const { headers } = call.request;
   const { object } = await findSource(call, { withBlocks: true });

@@ -58,9 +58,10 @@ export function argumentsOf(
 /** Encryption adds to the bytes. */
 const MAX_INLINE_PAYLOAD_BYTES = MAX_INLINE_BYTES - 4096;
 
-function isTiny({ level, services }: BucketCall, { length = 0 }: Payload): boolean {
+/** The OM moves inline bytes to blocks of the cluster's policy, so not in a bucket with its own. */
+function isTiny({ level, services, bucket }: BucketCall, { length = 0 }: Payload): boolean {
   const most = Math.min(services.settings.inlineBytes ?? 0, MAX_INLINE_PAYLOAD_BYTES);
-  return level >= 2 && length > 0 && length <= most;
+  return level >= 2 && length > 0 && length <= most && bucket.redundancy === undefined;
 }
 
 /** Stores an object, and returns it with the headers of the response. */
