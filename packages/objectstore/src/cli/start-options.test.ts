@@ -41,3 +41,17 @@ test('a setting is read in any letter case, and without the space around it', ()
   assert.equal(optionsWith('datanode.syncWrites', 'FALSE').datanode?.settings?.syncWrites, false);
   assert.equal(optionsWith('scm.deadAfterMs', '\n 60000\n').scm?.settings?.deadAfterMs, 60_000);
 });
+
+test("Ozone's default replication with the type EC is the redundancy policy", () => {
+  const key = 'ozone.server.default.replication';
+  const optionsOf = (type: string, value: string) => {
+    const properties = { [key]: value, [`${key}.type`]: type };
+    const { redundancy, replicas } = applyOzoneProperties({ directory: 'd', properties }, NULL_LOGGER);
+    return [redundancy, replicas];
+  };
+  assert.deepEqual(optionsOf('EC', 'RS-3-2-1024k'), ['rs-3-2', undefined]);
+  assert.deepEqual(optionsOf('RATIS', '3'), [undefined, 3]);
+  assert.throws(() => optionsOf('EC', 'xor-2-1-1024k'), /there is no xor/);
+  assert.throws(() => optionsOf('EC', '3'), /write a Reed-Solomon code/);
+  assert.throws(() => optionsOf('RATIS', 'rs-3-2-1024k'), /with the type EC/);
+});

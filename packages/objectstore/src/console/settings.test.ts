@@ -292,3 +292,18 @@ test('a key with a policy on one prefix browses just that', async () => {
   assert.deepEqual(await statusesIn('other/', 'other/b'), Array(5).fill(403));
   assert.equal(await statusOf('GET store/objects', { bucket }), 403);
 });
+
+test("a bucket's redundancy needs an administrator, and disks that hold it", async () => {
+  const { change, read, stored } = await newBucket();
+  const set = (policy: string | null, user = admin) => change('redundancy', { action: 'setRedundancy', policy }, { user });
+  assert.equal(await set('replicas', owner), 'FORBIDDEN');
+  assert.deepEqual([await set('rs-2-1'), await set('raid-5')], ['INVALID_REQUEST', 'INVALID_REQUEST']);
+  assert.equal(await set('Replicas'), 'done');
+  assert.equal((await read()).redundancy?.value, 'replicas');
+  assert.equal(await set(null), 'done');
+  assert.equal((await stored()).redundancy, undefined);
+  const created = { name: 'own-policy', redundancy: 'replicas' };
+  assert.equal(await owner.statusOf('POST store/buckets', created), 403);
+  await admin.call('POST store/buckets', created);
+  assert.equal((await store.client.getBucket(created.name)).redundancy, 'replicas');
+});
