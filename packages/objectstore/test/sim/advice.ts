@@ -66,12 +66,6 @@ const ADVICE: readonly Advice[] = [
     text: /^The policy .* Add \d+ \w+(?:, or choose ([\w-]+))?\. /,
     follow: (run, _machine, [, policy = 'replicas']) => setRedundancy(run, parseRedundancy(policy)),
   },
-  {
-    text: /could not store the last backup/,
-    async follow(run) {
-      return (await command(run, ({ store }) => store.admin.backUpToDisks())).error === undefined;
-    },
-  },
   { text: /run `kontiki-objectstore unfreeze`/, follow: unfreeze },
   {
     text: /could not store the last backup .* run `kontiki-objectstore backup`/,
