@@ -46,7 +46,10 @@ test("Ozone's default replication with the type EC is the redundancy policy", ()
   const key = 'ozone.server.default.replication';
   const optionsOf = (type: string, value: string) => {
     const properties = { [key]: value, [`${key}.type`]: type };
-    const { redundancy, replicas } = applyOzoneProperties({ directory: 'd', properties }, NULL_LOGGER);
+    const { redundancy, replicas } = applyOzoneProperties(
+      { directory: 'd', properties },
+      NULL_LOGGER,
+    );
     return [redundancy, replicas];
   };
   assert.deepEqual(optionsOf('EC', 'RS-3-2-1024k'), ['rs-3-2', undefined]);

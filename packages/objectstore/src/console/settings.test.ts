@@ -295,9 +295,13 @@ test('a key with a policy on one prefix browses just that', async () => {
 
 test("a bucket's redundancy needs an administrator, and disks that hold it", async () => {
   const { change, read, stored } = await newBucket();
-  const set = (policy: string | null, user = admin) => change('redundancy', { action: 'setRedundancy', policy }, { user });
+  const set = (policy: string | null, user = admin) =>
+    change('redundancy', { action: 'setRedundancy', policy }, { user });
   assert.equal(await set('replicas', owner), 'FORBIDDEN');
-  assert.deepEqual([await set('rs-2-1'), await set('raid-5')], ['INVALID_REQUEST', 'INVALID_REQUEST']);
+  assert.deepEqual(
+    [await set('rs-2-1'), await set('raid-5')],
+    ['INVALID_REQUEST', 'INVALID_REQUEST'],
+  );
   assert.equal(await set('Replicas'), 'done');
   assert.equal((await read()).redundancy?.value, 'replicas');
   assert.equal(await set(null), 'done');

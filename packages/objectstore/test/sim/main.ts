@@ -101,7 +101,8 @@ async function campaign(options: Options): Promise<boolean> {
   const corpus = options.corpus ? readCorpus() : undefined;
   const nameOf = (order: Order): string => {
     if (typeof order === 'number') return `--seed ${order}`;
-    const flags = `${options.coded ? ' --coded' : ''}${options.fault ? ` --fault '${options.fault}'` : ''}`;
+    const fault = options.fault ? ` --fault '${options.fault}'` : '';
+    const flags = `${options.coded ? ' --coded' : ''}${fault}`;
     if (corpus === undefined) return `--seed ${order.seed}${flags}`;
     const [name] = [...corpus].find(([, scenario]) => scenario === order) ?? [];
     return `--scenario packages/objectstore/test/sim/testdata/${name}`;

@@ -72,7 +72,8 @@ export function codingFindings(cluster: Cluster): Finding[] {
   const lacking = [...cluster.lacking].filter(({ row }) => row.layout !== undefined);
   const corrupt = lacking.filter(({ isCorrupt }) => isCorrupt).length;
   if (corrupt > 0) {
-    const what = `Too few shards of ${counted(corrupt, 'container')} are intact, so objects may be lost`;
+    const containers = counted(corrupt, 'container');
+    const what = `Too few shards of ${containers} are intact, so objects may be lost`;
     const next = '`kontiki-objectstore fsck` names the keys: upload them again, or delete them';
     findings.push(error(what, `Start the nodes that are down, with their disks. ${next}`));
   }

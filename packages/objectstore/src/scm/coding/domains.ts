@@ -112,7 +112,8 @@ export function checkShardsFit(
     if (code === undefined || others.length >= domainsFor(code)) continue;
     const k = (others.length - 1) * code.m;
     const what = `without ${node.row.address}, ${counted(others.length, 'datanode')} would remain`;
-    const next = `run \`kontiki-objectstore redundancy ${policyOf(k < 1 ? undefined : { ...code, k })}\``;
+    const narrower = policyOf(k < 1 ? undefined : { ...code, k });
+    const next = `run \`kontiki-objectstore redundancy ${narrower}\``;
     const isClusters = sameCode(code, codeOf(view.policy));
     throw new StoreError(
       'InvalidArgument',
