@@ -4,7 +4,6 @@
  *   npm run bench -- NAME [options]
  */
 
-import { CODING_HELP, runCoding } from './coding.js';
 import { compare } from './compare/compare.js';
 import { COMPARE_HELP } from './compare/options.js';
 import { measureGroups } from './groups/groups.js';
@@ -18,6 +17,7 @@ import { runWorkload, type Workload } from './run.js';
 import { runScale, SCALE_HELP } from './scale.js';
 import { runSettings, SETTINGS_HELP } from './settings/settings.js';
 import { STORE_BENCHMARKS, STORE_HELP } from './store/options.js';
+import { runStoreProgram } from './store-program.js';
 import { runStream, STREAM_HELP } from './stream/stream.js';
 import { FILES_DEFAULTS, filesWorkload } from './workloads/files.js';
 import { HISTORY_DEFAULTS, runHistories } from './workloads/history.js';
@@ -122,7 +122,10 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     run: withDefaults(HISTORY_DEFAULTS, async ({ inFlight }) => runHistories(inFlight)),
   },
   ...Object.fromEntries(STORE_ENTRIES),
-  coding: { help: CODING_HELP, run: runCoding },
+  codec: {
+    help: 'object store: the CPU time of the Reed-Solomon codec',
+    run: () => runStoreProgram('coding/codec.js', []),
+  },
   scale: { help: SCALE_HELP, run: runScale },
 };
 

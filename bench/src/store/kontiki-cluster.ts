@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createCertificateAuthority } from 'kontiki/testing';
@@ -24,6 +24,8 @@ export interface KontikiCluster {
   readonly s3: S3Endpoint;
   /** Of the nodes that are OMs. They are open with `servesOzone`. */
   readonly ozonePorts: readonly number[];
+  /** Kills a node, runs `action`, and starts the node again. `processes` follows. */
+  withoutNode(index: number, action: () => Promise<void>): Promise<void>;
 }
 
 export interface KontikiSetup {
@@ -31,6 +33,9 @@ export interface KontikiSetup {
   readonly settings?: readonly string[];
   readonly servesOzone?: boolean;
   readonly hasMasterKey?: boolean;
+  readonly redundancy?: string;
+  /** The number of `--disk` directories of each node. */
+  readonly disks?: number;
 }
 
 /** The roles of the processes that form the cluster, and of those that join. A `node` has all. */
@@ -58,6 +63,12 @@ function writeCertificates(directory: string): string[] {
   });
 }
 
+function makeDisks(parent: string, count: number): string[] {
+  const paths = Array.from({ length: count }, (_, index) => join(parent, `${index}`));
+  for (const path of paths) mkdirSync(path, { recursive: true });
+  return paths;
+}
+
 export function s3EndpointOf({ nodes, credentials }: StoreCluster): S3Endpoint {
   return { port: nodes[0]?.s3Port ?? 0, ...credentials };
 }
@@ -65,7 +76,7 @@ export function s3EndpointOf({ nodes, credentials }: StoreCluster): S3Endpoint {
 /** Starts processes of `kontiki-objectstore start`, runs `action`, and cleans up. */
 export function withKontiki(
   options: StoreOptions,
-  { settings = [], servesOzone = false, hasMasterKey = false }: KontikiSetup,
+  { settings = [], servesOzone = false, hasMasterKey = false, redundancy, disks = 0 }: KontikiSetup,
   action: (cluster: KontikiCluster) => Promise<void>,
 ): Promise<void> {
   const [founders, joiners] = rolesOf(options);
@@ -78,6 +89,8 @@ export function withKontiki(
     const args = (index: number, port: number): string[] => [
       ...(roles[index] === 'node' ? [] : [`--roles=${roles[index]}`]),
       `--replicas=${options.replicas}`,
+      ...(redundancy === undefined ? [] : [`--redundancy=${redundancy}`]),
+      ...makeDisks(join(directory, `disks${index}`), disks).map((disk) => `--disk=${disk}`),
       ...(hasMasterKey ? [`--master-key-file=${keyFile}`] : []),
       ...tlsFiles.map((file, at) => `--tls-${['ca', 'cert', 'key'][at]}=${file}`),
       ...[...settings, ...options.settings].map((setting) => `--set=${setting}`),
@@ -97,11 +110,21 @@ export function withKontiki(
     while (cluster.nodes.length < roles.length) await cluster.addNode();
     if (joiners.length > 0) await sleep(NEW_PIPELINES_MS);
     const { nodes, addresses } = cluster;
+    const running = (): RoleProcess[] =>
+      nodes.flatMap(({ pid }, at) => (pid === undefined ? [] : { role: roles[at] ?? '', pid }));
+    const processes = running();
     isReady = true;
     await action({
       directory,
       addresses,
-      processes: nodes.map(({ pid = -1 }, index) => ({ role: roles[index] ?? '', pid })),
+      processes,
+      async withoutNode(index, meanwhile) {
+        await nodes[index]?.kill();
+        processes.splice(0, processes.length, ...running());
+        await meanwhile();
+        await nodes[index]?.start();
+        processes.splice(0, processes.length, ...running());
+      },
       tlsFiles,
       s3: s3EndpointOf(cluster),
       ozonePorts: nodes.filter((_, at) => isOm(at)).map(({ port }) => port + OZONE_PORT_OFFSET),

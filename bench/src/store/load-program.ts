@@ -23,11 +23,11 @@ export type Measured = Timing & { readonly usage: Usage };
 
 export class LoadProgram implements AsyncDisposable {
   readonly #program: Program;
-  readonly #processes: readonly RoleProcess[];
+  readonly #servers: readonly RoleProcess[];
 
   private constructor(program: Program, servers: readonly RoleProcess[]) {
     this.#program = program;
-    this.#processes = [...servers, { role: 'client', pid: program.pid }];
+    this.#servers = servers;
   }
 
   static kontiki(cluster: KontikiCluster): Promise<LoadProgram> {
@@ -66,7 +66,7 @@ export class LoadProgram implements AsyncDisposable {
   run(verb: Verb, prefix: string, bytes: number, loop: Loop): Promise<Measured> {
     const { inFlight, count, seconds } = loop;
     const expectedMs = (seconds ?? 0) * 1000 + (bytes * (count ?? 0)) / SLOWEST_BYTES_PER_MS;
-    return metered(this.#processes, async () => {
+    return metered([...this.#servers, { role: 'client', pid: this.#program.pid }], async () => {
       this.#program.send([verb, prefix, bytes, inFlight, count ?? 1e9, seconds ?? 1e9].join(' '));
       const done = await this.#program.event('done', READY_TIMEOUT_MS + expectedMs);
       return { seconds: Number(done['seconds']), taskSeconds: done['taskSeconds'] as number[] };

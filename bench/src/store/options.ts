@@ -6,6 +6,7 @@ export const STORE_BENCHMARKS = {
   dfsio: 'object store: parallel writers, then readers, beside Apache Ozone',
   keys: 'object store: keys of 4 KiB, beside Apache Ozone',
   s3: 'object store: S3 workloads, beside MinIO, SeaweedFS and Garage',
+  coding: 'object store: erasure coding, beside MinIO and beside three replicas',
   node: 'object store: start-up time, and memory when idle and under load',
   million: 'object store: memory, restart and listing with a million keys',
   slow: 'object store: one node with 5,000 slow downloads and uploads',
@@ -13,14 +14,14 @@ export const STORE_BENCHMARKS = {
 export type BenchmarkName = keyof typeof STORE_BENCHMARKS;
 
 export const STORE_HELP = `
-Options of upload, dfsio, keys, s3, node, million and slow (name several to run them together):
+Options of upload, dfsio, keys, s3, coding, node, million and slow (several may be named):
   --only NAMES        of kontiki, ozone, minio, seaweedfs and garage, separated by commas
                       (all but garage, which adds four minutes)
-  --nodes LIST        s3: 1, beside MinIO; 3, beside SeaweedFS and Garage (1,3)
+  --nodes LIST        s3: 1, beside MinIO; 3, beside SeaweedFS and Garage; coding: likewise (1,3)
   --rows NAMES        s3: of put-N and get-N (the SDK, with N KiB), put, get and sse (all sizes),
                       puts, latency, gets, list, ranges and multipart (all)
-  --size SIZE         of the file of upload (1GB), and of the multipart object of s3 (256MiB)
-                      and of node (512MiB)
+  --size SIZE         of the file of upload and coding (1GB), and of the multipart object of s3
+                      and coding (256MiB) and of node (512MiB)
   --files N           dfsio: files, all in parallel (8)
   --file-size SIZE    dfsio: the size of each (64MiB)
   --connections LIST  dfsio: adds a row on the Raft path for each number of connections per peer
@@ -110,6 +111,7 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
   });
   const replicas = whole('replicas', values.replicas, 1, 3);
   const names = Object.keys(STORE_BENCHMARKS) as BenchmarkName[];
+  const isBesideMinio = positionals.includes('s3') || positionals.includes('coding');
   const allRows = values['all-rows'];
   const connections = values.connections ?? (allRows ? '1,2,4' : undefined);
   const compose = values.compose ?? (allRows ? 'off,on' : 'off');
@@ -119,7 +121,7 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
     nodes: among('--nodes', values.nodes.split(','), ['1', '3']).map(Number),
     rows: values.rows?.split(','),
     uploadBytes: size('size', values.size ?? '1GB'),
-    multipartBytes: size('size', values.size ?? (positionals.includes('s3') ? '256MiB' : '512MiB')),
+    multipartBytes: size('size', values.size ?? (isBesideMinio ? '256MiB' : '512MiB')),
     files: whole('files', values.files, 1, 64),
     fileBytes: size('file-size', values['file-size']),
     connections: connections?.split(',').map((one) => whole('connections', one, 1, 16)) ?? [],

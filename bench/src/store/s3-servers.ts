@@ -1,4 +1,4 @@
-/** MinIO with one drive, and three nodes with three copies of SeaweedFS and of Garage. */
+/** MinIO on one node, and three nodes with three copies of SeaweedFS and of Garage. */
 import { execFile, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -48,15 +48,18 @@ export function installS3Servers(options: StoreOptions): void {
   throw new Error('cannot install the other S3 servers: install micromamba, or use --programs');
 }
 
-export function withMinio(options: StoreOptions, action: Action): Promise<void> {
+export function withMinio(options: StoreOptions, action: Action, drives = 1): Promise<void> {
   return Servers.run(options.directory, async (servers) => {
     const { directory, processes } = servers;
     const s3 = { port: 9000, id: hex(10), secret: hex(20) };
     const environment = [
       ...['MINIO_UPDATE=off', 'MINIO_CALLHOME_ENABLE=off', 'MINIO_BROWSER=off'],
       ...[`MINIO_ROOT_USER=${s3.id}`, `MINIO_ROOT_PASSWORD=${s3.secret}`, `HOME=${directory}`],
+      // Otherwise it refuses several drives on the file system of the root directory.
+      ...(drives > 1 ? ['MINIO_CI_CD=1'] : []),
     ];
-    const args = ['server', join(directory, 'drive'), '--address', `${HOST}:${s3.port}`];
+    const paths = join(directory, drives > 1 ? `drive{1...${drives}}` : 'drive');
+    const args = ['server', paths, '--address', `${HOST}:${s3.port}`];
     servers.start('node', 'env', [...environment, programOf(options, 'minio'), ...args]);
     await action({ directory, processes, s3 });
   });

@@ -1,228 +1,41 @@
-/**
- * `s3`: one node beside MinIO, and three beside SeaweedFS and Garage. The systems of a table run at
- * the same time and take each load in turn, so that a change in the machine's speed hits all alike.
- */
+/** `s3`: one node beside MinIO, and three beside SeaweedFS and Garage. */
 import { withKontiki } from './kontiki-cluster.js';
-import { type Failures, figure, printTable, quotient } from './markdown.js';
-import { metered, printUsage, type RoleUsage, type UsageRow } from './meter.js';
-import type { StoreOptions, SystemName } from './options.js';
-import { S3Load } from './s3-load.js';
-import { type Clients, type S3Row, type Sample, s3RowsOf } from './s3-rows.js';
-import { SdkLoad } from './s3-sdk-load.js';
-import {
-  type S3Service,
-  START_TIMEOUT_MS,
-  withGarage,
-  withMinio,
-  withSeaweedFs,
-} from './s3-servers.js';
-import { diskUse, flushPageCache, requireFreeSpace, retry } from './workspace.js';
+import type { Failures } from './markdown.js';
+import type { StoreOptions } from './options.js';
+import { s3RowsOf } from './s3-rows.js';
+import { withGarage, withMinio, withSeaweedFs } from './s3-servers.js';
+import { runS3Table, type S3Table, type System } from './s3-table.js';
 
-interface System {
-  readonly id: SystemName;
-  readonly name: string;
-  readonly nodes: readonly number[];
-  readonly start: typeof withGarage;
-}
-
-const SYSTEMS: readonly System[] = [
-  {
-    id: 'kontiki',
-    name: 'Kontiki',
-    nodes: [1, 3],
-    start: (one, use) => withKontiki(one, { hasMasterKey: true }, use),
-  },
-  { id: 'minio', name: 'MinIO', nodes: [1], start: withMinio },
-  { id: 'seaweedfs', name: 'SeaweedFS', nodes: [3], start: withSeaweedFs },
-  { id: 'garage', name: 'Garage', nodes: [3], start: withGarage },
-];
-
-const HEADINGS: Readonly<Record<number, string>> = {
-  1: 'One node, beside MinIO with one drive. Both fsync.',
-  3: 'Three nodes with three copies. Kontiki fsyncs; the others, at their defaults, do not.',
+const KONTIKI: System = {
+  id: 'kontiki',
+  name: 'Kontiki',
+  start: (one, use) => withKontiki(one, { hasMasterKey: true }, use),
 };
 
-/** The measurements of a row, after one turn of warm-up. */
-const TURNS = 4;
-/** The first row. Up to its end all objects have 4 KiB, and show the use of the disk. */
-const DISK_ROW = 'puts';
-
-/** The turns of one row on one system, added up. */
-class Total {
-  seconds = 0;
-  bytes = 0;
-  taskSeconds: readonly number[] = [];
-  readonly usage = new Map<string, RoleUsage>();
-
-  add(sample: Sample & Pick<UsageRow, 'usage'>): void {
-    this.seconds += sample.seconds;
-    this.bytes += sample.bytes ?? 0;
-    this.taskSeconds = this.taskSeconds.concat(sample.taskSeconds);
-    for (const [role, used] of sample.usage) {
-      const { cpuSeconds = 0, peakBytes = 0 } = this.usage.get(role) ?? {};
-      this.usage.set(role, {
-        cpuSeconds: cpuSeconds + used.cpuSeconds,
-        peakBytes: Math.max(peakBytes, used.peakBytes),
-      });
-    }
-  }
-
-  get serverSecondsPerGigabyte(): number | undefined {
-    const servers = [...this.usage].filter(([role]) => role !== 'client');
-    const seconds = servers.reduce((sum, [, { cpuSeconds }]) => sum + cpuSeconds, 0);
-    return quotient(seconds * 1e9, this.bytes);
-  }
-}
-
-/** A running system, and its figures as far as it got. */
-class Contender {
-  readonly system: System;
-  readonly totals = new Map<string, Total>();
-  kibibytesPerObject: number | undefined;
-  readonly clients: Clients;
-  readonly service: S3Service;
-  #prefixes = 0;
-  #emptyBytes = 0;
-  #requests = 0;
-
-  constructor(system: System, service: S3Service, sdk: SdkLoad) {
-    this.system = system;
-    this.service = service;
-    this.clients = { lean: new S3Load(service.s3), sdk };
-  }
-
-  /** Also lets the compilers of the server and the client do their first work. */
-  async warmUp(seconds: number): Promise<void> {
-    const { lean, sdk } = this.clients;
-    await retry(START_TIMEOUT_MS, () => lean.createBucket());
-    // A cluster can take a bucket before all its nodes take data.
-    await retry(START_TIMEOUT_MS, () => lean.put('first', { inFlight: 16, count: 64 }));
-    this.#emptyBytes = diskUse(this.service.directory);
-    const many = await lean.put('warm', { inFlight: 32, seconds });
-    const few = await sdk.put('warm-sdk', 4096, { inFlight: 8, seconds });
-    this.#requests = many.taskSeconds.length + few.taskSeconds.length;
-  }
-
-  measureDisk(): void {
-    const addedBytes = diskUse(this.service.directory) - this.#emptyBytes;
-    this.kibibytesPerObject = quotient(addedBytes / 1024, this.#requests);
-  }
-
-  async takeTurn(row: S3Row, seconds: number, isWarmUp: boolean): Promise<void> {
-    const { directory, processes } = this.service;
-    const prefix = `${row.name}.${this.#prefixes++}`;
-    const sample = await metered([...processes, { role: 'client', pid: process.pid }], () =>
-      row.run(this.clients, prefix, seconds),
-    );
-    flushPageCache(directory);
-    this.#requests += sample.taskSeconds.length;
-    if (isWarmUp) return;
-    const total = this.totals.get(row.name) ?? new Total();
-    this.totals.set(row.name, total);
-    total.add(sample);
-  }
-}
-
-async function measure(row: S3Row, all: readonly Contender[], seconds: number): Promise<void> {
-  const contenders = all.filter(({ system }) => row.plain === undefined || system.id === 'kontiki');
-  for (const one of contenders) {
-    await row.prepare?.(one.clients);
-    await one.takeTurn(row, seconds / 4, true);
-  }
-  for (let turn = 0; turn < TURNS; turn++) {
-    // The client is still getting faster, which would favor the system that always comes last.
-    const inOrder = turn % 2 === 0 ? contenders.toReversed() : contenders;
-    for (const one of inOrder) await one.takeTurn(row, seconds / 2 / TURNS, false);
-  }
-  if (row.name === DISK_ROW) for (const one of contenders) one.measureDisk();
-}
-
-/** Starts the systems one after the other, and runs `action` while all are up. */
-async function withAll(
-  [system, ...rest]: readonly System[],
-  options: StoreOptions,
-  started: Contender[],
-  action: () => Promise<void>,
-): Promise<void> {
-  if (system === undefined) return await action();
-  await system.start(options, async (service) => {
-    using sdk = new SdkLoad(service.s3);
-    const contender = new Contender(system, service, sdk);
-    started.push(contender);
-    await contender.warmUp(options.seconds / 2);
-    await withAll(rest, options, started, action);
-  });
-}
-
-function printFigures(nodes: number, rows: readonly S3Row[], all: readonly Contender[]): void {
-  const own = all.find(({ system }) => system.id === 'kontiki');
-  const others = all.filter((one) => one !== own);
-  const line = (title: string, of: (one: Contender) => number | undefined): string[] => [
-    title,
-    ...all.map((one) => figure(of(one))),
-    ...others.map((other) => figure(quotient(own && of(own), of(other)))),
-  ];
-  const lines = rows.flatMap((row) => {
-    const figureOf = (one: Contender | undefined, name = row.name) => {
-      const total = one?.totals.get(name);
-      return total && row.figureOf(total);
-    };
-    const found = [line(row.title, figureOf)];
-    if (row.plain !== undefined) {
-      const share = (one: Contender) => quotient(figureOf(one), figureOf(one, row.plain));
-      found.push(line('divided by the same without', share));
-    } else if (row.name === 'multipart') {
-      found.push(
-        line('its CPU, s/GB', (one) => one.totals.get(row.name)?.serverSecondsPerGigabyte),
-      );
-    } else if (row.name === DISK_ROW) {
-      found.push(line('disk per object, all nodes, KiB', (one) => one.kibibytesPerObject));
-    }
-    return found;
-  });
-  const head = [
-    ...all.map(({ system }) => system.name),
-    ...others.map(({ system }) => `Kontiki / ${system.name}`),
-  ];
-  const load = 'The SDK has 8 requests in flight; parts and ranges have 16 MiB, 4 in flight.';
-  printTable(`${HEADINGS[nodes]} ${load}`, ['S3 workload', ...head], lines);
-}
-
-function usageRowsOf(rows: readonly S3Row[], all: readonly Contender[]): UsageRow[] {
-  return rows.flatMap((row) =>
-    all.flatMap(({ system, totals }): UsageRow[] => {
-      const total = totals.get(row.name);
-      if (total === undefined) return [];
-      const { usage, bytes, taskSeconds } = total;
-      const of = bytes > 0 ? 'bytes' : 'requests';
-      return [
-        { name: `${row.name}: ${system.name}`, usage, amount: bytes || taskSeconds.length, of },
-      ];
-    }),
-  );
-}
+const TABLES: readonly Omit<S3Table, 'rows'>[] = [
+  {
+    name: 'S3 on one node',
+    heading: 'One node, beside MinIO with one drive. Both fsync. The SDK has 8 requests in flight.',
+    systems: [KONTIKI, { id: 'minio', name: 'MinIO', start: withMinio }],
+    copies: 1,
+  },
+  {
+    name: 'S3 on three nodes',
+    heading:
+      'Three nodes with three copies. Kontiki fsyncs; the others, at their defaults, do not.',
+    systems: [
+      KONTIKI,
+      { id: 'seaweedfs', name: 'SeaweedFS', start: withSeaweedFs },
+      { id: 'garage', name: 'Garage', start: withGarage },
+    ],
+    copies: 3,
+  },
+];
 
 export async function runS3(given: StoreOptions, failures: Failures): Promise<void> {
-  for (const nodes of given.nodes) {
-    const options = { ...given, replicas: nodes, datanodes: nodes };
-    const rows = s3RowsOf(options).filter((row) => row.nodes.includes(nodes));
-    const systems = SYSTEMS.filter(
-      (one) => one.nodes.includes(nodes) && options.systems.includes(one.id),
-    );
-    if (rows.length === 0 || systems.length === 0) continue;
-    const contenders: Contender[] = [];
-    await failures.attempt(`S3 on ${nodes === 1 ? 'one node' : 'three nodes'}`, () => {
-      requireFreeSpace(
-        options.directory,
-        2 * (TURNS + 1) * systems.length * nodes * options.multipartBytes,
-      );
-      return withAll(systems, options, contenders, async () => {
-        for (const row of rows) {
-          await failures.attempt(row.name, () => measure(row, contenders, options.seconds));
-        }
-      });
-    });
-    printFigures(nodes, rows, contenders);
-    printUsage(usageRowsOf(rows, contenders));
+  for (const table of TABLES.filter(({ copies }) => given.nodes.includes(copies))) {
+    const options = { ...given, replicas: table.copies, datanodes: table.copies };
+    const rows = s3RowsOf(options).filter(({ nodes }) => nodes.includes(table.copies));
+    await runS3Table({ ...table, rows }, options, failures);
   }
 }

@@ -2,6 +2,7 @@
 import { OZONE_VERSION, prepare } from 'kontiki-interop/ozone';
 import { requireDisk } from '../disk.js';
 import { describeMachine } from '../machine.js';
+import { runCoding } from './coding.js';
 import { Failures, step } from './markdown.js';
 import { type BenchmarkName, parseStoreOptions, type SystemName } from './options.js';
 import { OZONE_PROGRAMS } from './ozone-cluster.js';
@@ -19,7 +20,7 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
   const has = (...names: SystemName[]) => names.some((one) => options.systems.includes(one));
   const hasTransfers = runs('upload', 'dfsio', 'keys');
   const needsOzone = hasTransfers && has('ozone');
-  const needsS3Servers = runs('s3') && has('minio', 'seaweedfs', 'garage');
+  const needsS3Servers = (runs('s3') && has('minio', 'seaweedfs', 'garage')) || (runs('coding') && has('minio'));
   requireDisk(options.directory, '--directory');
   if (needsOzone && options.replicas === 2) throw new Error('Ozone has 1 or 3 replicas, not 2');
   if (runs('s3') && (options.replicas !== 3 || options.datanodes !== 3)) {
@@ -36,6 +37,7 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
   const failures = new Failures();
   if (hasTransfers) await runTransfers(options, failures);
   if (runs('s3')) await runS3(options, failures);
+  if (runs('coding')) await runCoding(options, failures);
   if (runs('node')) await failures.attempt('node', () => runNode(options));
   if (runs('million')) await failures.attempt('million', () => runMillion(options));
   if (runs('slow')) await failures.attempt('slow', () => runSlowClients(options));

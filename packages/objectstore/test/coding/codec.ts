@@ -1,4 +1,4 @@
-/** `npm run bench -- coding codec`: the CPU time of the Reed-Solomon codec. */
+/** `npm run bench -- codec`: the CPU time of the Reed-Solomon codec. */
 import { randomBytes } from 'node:crypto';
 import { type Code, computePieces } from '#src/model/codec/reed-solomon.js';
 

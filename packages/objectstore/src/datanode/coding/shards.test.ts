@@ -68,7 +68,7 @@ test('a key that uses the start of a block reads it, and one of another block fa
   await rejects(cluster.read(layout.nodeOf(0), asBlock), { reason: 'NoSuchBlock' });
 });
 
-test('acknowledged pieces survive a power failure, after which their shards are closed', async () => {
+test('acknowledged pieces survive a power failure, which closes their shards', async () => {
   await using cluster = await Datanodes.start(3);
   const layout = new TestLayout(cluster, RS_2_1, 1);
   const pipeline = await layout.open();
@@ -170,7 +170,7 @@ test('two shards with different bad blocks repair each other', async () => {
   await assertReadable(cluster, layout, blocks);
 });
 
-test('nothing is built from too few shards, and an undecodable block leaves a corrupt shard', async () => {
+test('too few shards build nothing, and an undecodable block leaves a corrupt shard', async () => {
   await using cluster = await Datanodes.start(3);
   const { blocks, layout, sources } = await replicated(cluster);
   for (const index of [0, 1]) await layout.build(index, sources);

@@ -149,6 +149,9 @@ export class CodingBed {
     else if (command.kind === 'buildContainer') {
       const blocks = new Set([...(held.get(id)?.blocks ?? []), ...this.#suppliedBy(command)]);
       held.set(id, { ...command, state: 'closed', blocks });
+    } else if (command.kind === 'syncContainer') {
+      const source = this.nodes.find(({ ref }) => ref.id === command.sources[0]?.id)!.held.get(id)!;
+      held.set(id, { ...source, blocks: new Set(source.blocks) });
     }
   }
 
