@@ -25,7 +25,8 @@ const SYSTEMS: readonly System[] = [
 function onDisks(given: StoreOptions, failures: Failures): Promise<void> {
   const rows = given.rows ?? ['puts', 'ranges', 'multipart'];
   const options = { ...given, replicas: 1, datanodes: 1, rows };
-  const heading = 'One node with rs-2-1 on three disks, beside MinIO with three drives. Both fsync.';
+  const heading =
+    'One node with rs-2-1 on three disks, beside MinIO with three drives. Both fsync.';
   const table = { name: 'three disks', heading, systems: SYSTEMS, copies: 2 };
   return runS3Table({ ...table, rows: s3RowsOf(options) }, options, failures);
 }

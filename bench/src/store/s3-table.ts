@@ -168,7 +168,11 @@ function printFigures(heading: string, rows: readonly S3Row[], all: readonly Con
     ...all.map(({ system }) => system.name),
     ...others.map(({ system }) => `Kontiki / ${system.name}`),
   ];
-  printTable(`${heading} Parts and ranges have 16 MiB, with 4 in flight.`, ['S3 workload', ...head], lines);
+  printTable(
+    `${heading} Parts and ranges have 16 MiB, with 4 in flight.`,
+    ['S3 workload', ...head],
+    lines,
+  );
 }
 
 function usageRowsOf(rows: readonly S3Row[], all: readonly Contender[]): UsageRow[] {

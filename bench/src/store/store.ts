@@ -20,7 +20,8 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
   const has = (...names: SystemName[]) => names.some((one) => options.systems.includes(one));
   const hasTransfers = runs('upload', 'dfsio', 'keys');
   const needsOzone = hasTransfers && has('ozone');
-  const needsS3Servers = (runs('s3') && has('minio', 'seaweedfs', 'garage')) || (runs('coding') && has('minio'));
+  const needsS3Servers =
+    (runs('s3') && has('minio', 'seaweedfs', 'garage')) || (runs('coding') && has('minio'));
   requireDisk(options.directory, '--directory');
   if (needsOzone && options.replicas === 2) throw new Error('Ozone has 1 or 3 replicas, not 2');
   if (runs('s3') && (options.replicas !== 3 || options.datanodes !== 3)) {
