@@ -298,10 +298,7 @@ test("a bucket's redundancy needs an administrator, and disks that hold it", asy
   const set = (policy: string | null, user = admin) =>
     change('redundancy', { action: 'setRedundancy', policy }, { user });
   assert.equal(await set('replicas', owner), 'FORBIDDEN');
-  assert.deepEqual(
-    [await set('rs-2-1'), await set('raid-5')],
-    ['INVALID_REQUEST', 'INVALID_REQUEST'],
-  );
+  assert.deepEqual([await set('rs-2-1'), await set('raid-5')], ['BAD_REQUEST', 'BAD_REQUEST']);
   assert.equal(await set('Replicas'), 'done');
   assert.equal((await read()).redundancy?.value, 'replicas');
   assert.equal(await set(null), 'done');
