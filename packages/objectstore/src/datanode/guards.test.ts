@@ -1,7 +1,15 @@
 /** What the simulator does not show; `test/mutants/exceptions.ts` says why. */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { BackupReader, pagesOf } from '../db/backup-file.js';
@@ -65,6 +73,43 @@ test('compaction keeps a pack if the one that took its blocks was removed', asyn
   const isReadable = () => cluster.read(node, blocks[3]!).then(Boolean, () => false);
   await until('the block is found', isReadable);
   deepEqual(node.filesOf(1), ['1.pack']);
+});
+
+test('an open container whose log is gone is not compacted (O-13)', async () => {
+  await using cluster = await Datanodes.start(1, { settings: { compactionDelayMs: 600_000 } });
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  await cluster.write(pipeline, 1, 4 * KIB);
+  await node.deleteBlocks(1, [1]);
+  const block = await cluster.write(pipeline, 1, KIB);
+  await node.cutPower()();
+  rmSync(`${node.directory}/raft`, { recursive: true });
+  node.settings = { ...node.settings, compactionDelayMs: 1 };
+  await node.start();
+  await until('some heartbeats', () => node.heartbeats.length > 10);
+  ok(readFileSync(`${node.containerDirectory(1)}/1.pack`).includes(cluster.bytesOf(block)));
+});
+
+test('a repair takes a block that no replica has from the files that were set aside', async () => {
+  await using cluster = await Datanodes.start(2);
+  const [source, node] = [cluster.node(0), cluster.node(1)];
+  const pipeline = await cluster.pipeline([source]);
+  const blocks = [
+    await cluster.write(pipeline, 1, KIB),
+    await cluster.write(pipeline, 1, KIB * KIB),
+  ];
+  await cluster.closeContainer(pipeline, 1);
+  const folder = `${node.disks[0]}/set-aside/1`;
+  mkdirSync(folder, { recursive: true });
+  deepEqual(source.filesOf(1), ['1.pack', '2.block']);
+  for (const name of source.filesOf(1)) {
+    const path = `${source.containerDirectory(1)}/${name}`;
+    copyFileSync(path, `${folder}/${name}.2`);
+    source.flipBit(1, name, 100);
+    copyFileSync(path, `${folder}/${name}`);
+  }
+  const command = { kind: 'syncContainer', containerId: 1, sources: [source.ref] } as const;
+  await node.command(command, () => node.replicas.get(1)?.state === 'closed');
+  for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
 
 test('a chunk without a checksum is durable when it is acknowledged', async () => {

@@ -57,6 +57,11 @@ const EXCEPTIONS: readonly Exception[] = [
     test: ['datanode/guards.test.ts', 'the one that took its blocks was removed'],
   },
   {
+    mutant: 'rule packs are compacted without',
+    reason: 'Few seeds lose a log while its container has garbage and a block without a row.',
+    test: ['datanode/guards.test.ts', 'whose log is gone is not compacted'],
+  },
+  {
     mutant: 'sync node/node-file.ts open: syncAncestors',
     reason: 'The directory of a simulated node is a mount point.',
     test: ['node/node-file.test.ts', 'a first start fsyncs the folders'],

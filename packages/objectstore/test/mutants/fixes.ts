@@ -236,6 +236,12 @@ const ROWS: readonly Row[] = [
     'packs.checkActive()',
     'undefined',
   ],
+  [
+    'packs are compacted without the log',
+    'datanode/storage/deletion.ts',
+    'container.needsRecovery',
+    'false',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

@@ -18,6 +18,7 @@ import type { Container } from '../storage/container.js';
 import { removeBlockFiles } from '../storage/deletion.js';
 import { type Block, createBlock, type PackPosition } from '../storage/rows.js';
 import type { Store } from '../storage/store.js';
+import { SetAsideBlocks } from './set-aside-blocks.js';
 
 export interface RepairDependencies {
   readonly environment: Environment;
@@ -52,6 +53,7 @@ export class ContainerRepair {
   readonly #sources: NodeRef[];
   /** The blocks of which no source has an intact copy. */
   readonly #lost: number[] = [];
+  readonly #setAside: SetAsideBlocks;
 
   constructor(deps: RepairDependencies, order: RepairOrder, signal: AbortSignal) {
     this.#deps = deps;
@@ -59,6 +61,7 @@ export class ContainerRepair {
     this.#history = order;
     this.#sources = [...order.sources];
     this.#signal = signal;
+    this.#setAside = new SetAsideBlocks(deps.environment, deps.store.disks.working, this.#id);
   }
 
   async run(): Promise<void> {
@@ -339,7 +342,9 @@ export class ContainerRepair {
         failure = new StoreError('Unavailable', messageOf(error), { cause: error });
       }
     }
-    throw failure;
+    const kept = await this.#setAside.read(localId, piece);
+    if (kept === undefined) throw failure;
+    return kept;
   }
 
   #demote(source: NodeRef): void {

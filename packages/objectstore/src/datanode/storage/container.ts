@@ -82,6 +82,8 @@ export class Container {
   readonly #maintenance = new Semaphore(1);
   #row: ContainerRow;
   #disk: Disk | undefined;
+  /** Whether its packs may have records of unapplied log entries that are not staged. */
+  needsRecovery = false;
   #directory = '';
   #packs: Packs | undefined;
 

@@ -101,6 +101,8 @@ export async function compact(environment: Environment, container: Container): P
   const { packs } = container;
   // Its log is lost, so a record without a row may be an acknowledged block.
   if (container.row.state === 'sealed' && container.row.logEnd === undefined) return true;
+  // The same holds until its log is opened, which may never happen.
+  if (container.row.state === 'open' && container.needsRecovery) return false;
   let isComplete = true;
   for (const pack of await packs.list()) {
     const key = keyOf(container.id, pack);

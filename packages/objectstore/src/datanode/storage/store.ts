@@ -61,7 +61,9 @@ export class Store {
     const rows = await index.read((reader) =>
       reader.scan(CONTAINERS).take(Number.MAX_SAFE_INTEGER),
     );
-    for (const [key, row] of rows) this.#add(numberOfKey(key), row);
+    for (const [key, row] of rows) {
+      this.#add(numberOfKey(key), row).needsRecovery = row.shard === undefined;
+    }
     await this.disks.open(paths, new Set(rows.map(([, { diskId }]) => diskId)));
     const others = new Map<Disk, string[]>();
     await this.#withEachDisk(async (disk) => void others.set(disk, await this.#placeOn(disk)));
@@ -159,6 +161,7 @@ export class Store {
     };
     this.unexpected.delete(directory);
     const container = this.containers.get(id) ?? this.#add(id, row);
+    container.needsRecovery = false;
     this.shards.delete(container);
     container.update(row);
     this.shards.add(container);

@@ -38,9 +38,13 @@ export class Applier {
       await container.settled();
       if (container.row.state !== 'open' || container.isAbsent) continue;
       // The blocks that are not found make the container corrupt when their entries are applied.
-      await container.packs
-        .recover(appliedIndex)
-        .catch((error) => store.onWriteError(container, error));
+      try {
+        container.needsRecovery = true;
+        await container.packs.recover(appliedIndex);
+        container.needsRecovery = false;
+      } catch (error) {
+        store.onWriteError(container, error);
+      }
     }
   }
 

@@ -1,0 +1,56 @@
+/** The last source of a repair: the files that this node has set aside for a container. */
+import { type Chunk, matchesChunk } from '../../model/checksums.js';
+import type { Disk } from '../disk/disk.js';
+import { setAsideDirectoryOf } from '../disk/set-aside.js';
+import type { Environment } from '../environment.js';
+import { RECORD_HEADER_BYTES, recordsIn } from '../storage/packs.js';
+
+/** A file gets a further number if its name was taken. */
+const KEPT_FILE = /^(\d+)\.(block|pack)(?:\.\d+)?$/;
+
+type Place = readonly [path: string, offset: number];
+
+export class SetAsideBlocks {
+  readonly #fs: Environment['fs'];
+  readonly #folders: readonly string[];
+  /** Where each block may begin, by its local id. */
+  #places: Promise<Map<number, Place[]>> | undefined;
+
+  constructor({ fs }: Environment, disks: readonly Disk[], containerId: number) {
+    this.#fs = fs;
+    this.#folders = disks.map((disk) => `${setAsideDirectoryOf(disk)}/${containerId}`);
+  }
+
+  /** The bytes of a piece of a block, if a file has them with the right checksums. */
+  async read(localId: number, piece: Chunk): Promise<Uint8Array | undefined> {
+    // The files may be of another history, and only a checksum tells.
+    if (piece.checksums.length === 0) return undefined;
+    this.#places ??= this.#findPlaces();
+    for (const [path, offset] of (await this.#places).get(localId) ?? []) {
+      const data = Buffer.alloc(piece.length);
+      const file = await this.#fs.open(path, 'r');
+      const count = await file.read(data, offset + piece.offset).finally(() => file.close());
+      if (count === piece.length && matchesChunk(piece, data)) return data;
+    }
+    return undefined;
+  }
+
+  async #findPlaces(): Promise<Map<number, Place[]>> {
+    const places = new Map<number, Place[]>();
+    const add = (id: number, place: Place) => places.set(id, [...(places.get(id) ?? []), place]);
+    for (const folder of this.#folders) {
+      for (const { name } of (await this.#fs.exists(folder)) ? await this.#fs.list(folder) : []) {
+        const [, number, kind] = KEPT_FILE.exec(name) ?? [];
+        const path = `${folder}/${name}`;
+        if (kind === 'block') add(Number(number), [path, 0]);
+        if (kind !== 'pack') continue;
+        const content = await this.#fs.readFile(path);
+        const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+        for (const { localId, position } of recordsIn(bytes, [0, 0])) {
+          add(localId, [path, position[1] + RECORD_HEADER_BYTES]);
+        }
+      }
+    }
+    return places;
+  }
+}
