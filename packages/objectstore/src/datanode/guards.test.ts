@@ -99,7 +99,8 @@ test('a repair takes a block that no replica has from the files that were set as
   ];
   await cluster.closeContainer(pipeline, 1);
   const folder = `${node.disks[0]}/set-aside/1`;
-  mkdirSync(folder, { recursive: true });
+  // Two of the files cannot be read.
+  for (const name of ['0.pack', '2.block.1']) mkdirSync(`${folder}/${name}`, { recursive: true });
   deepEqual(source.filesOf(1), ['1.pack', '2.block']);
   for (const name of source.filesOf(1)) {
     const path = `${source.containerDirectory(1)}/${name}`;

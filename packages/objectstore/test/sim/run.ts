@@ -45,7 +45,7 @@ export class Run {
   /** During a restore: the clusters of which one will succeed the present one. */
   readonly successorIds = new Set<string>();
   /** The former clusters that a careless operator has run beside their successor. */
-  readonly rivalIds = new Set<string>();
+  readonly runningFormerIds = new Set<string>();
   /** Since when the store is certain to be frozen, and the values that keys had then. */
   frozen: { readonly sinceMs: number; readonly values: ReadonlySet<string> } | undefined;
   violation: Violation | undefined;
@@ -108,7 +108,7 @@ export class Run {
     const { clusterId = '' } = request;
     const isOwn = clusterId === this.clusterId || this.successorIds.has(clusterId);
     // A former cluster commits deletions too, and its datanodes have the same blocks.
-    const isDeletion = this.rivalIds.has(clusterId) && request.method === 'deleteBlocks';
+    const isDeletion = this.runningFormerIds.has(clusterId) && request.method === 'deleteBlocks';
     if (this.clusterId !== undefined && !isOwn && !isDeletion) return;
     this.emit((observer) => observer.onCall?.(from, request, reply));
   }

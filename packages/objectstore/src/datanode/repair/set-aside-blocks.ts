@@ -1,5 +1,6 @@
 /** The last source of a repair: the files that this node has set aside for a container. */
 import { type Chunk, matchesChunk } from '../../model/checksums.js';
+import { messageOf } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import { setAsideDirectoryOf } from '../disk/set-aside.js';
 import type { Environment } from '../environment.js';
@@ -12,12 +13,14 @@ type Place = readonly [path: string, offset: number];
 
 export class SetAsideBlocks {
   readonly #fs: Environment['fs'];
+  readonly #logger: Environment['logger'];
   readonly #folders: readonly string[];
   /** Where each block may begin, by its local id. */
   #places: Promise<Map<number, Place[]>> | undefined;
 
-  constructor({ fs }: Environment, disks: readonly Disk[], containerId: number) {
+  constructor({ fs, logger }: Environment, disks: readonly Disk[], containerId: number) {
     this.#fs = fs;
+    this.#logger = logger;
     this.#folders = disks.map((disk) => `${setAsideDirectoryOf(disk)}/${containerId}`);
   }
 
@@ -28,11 +31,18 @@ export class SetAsideBlocks {
     this.#places ??= this.#findPlaces();
     for (const [path, offset] of (await this.#places).get(localId) ?? []) {
       const data = Buffer.alloc(piece.length);
-      const file = await this.#fs.open(path, 'r');
-      const count = await file.read(data, offset + piece.offset).finally(() => file.close());
+      const count = await this.#fs
+        .open(path, 'r')
+        .then((file) => file.read(data, offset + piece.offset).finally(() => file.close()))
+        .catch((error) => this.#skip(path, error));
       if (count === piece.length && matchesChunk(piece, data)) return data;
     }
     return undefined;
+  }
+
+  /** A file that cannot be read must not stop the repair of other blocks. */
+  #skip(path: string, error: unknown): undefined {
+    this.#logger.log('warn', `a repair cannot read ${path}: ${messageOf(error)}`);
   }
 
   async #findPlaces(): Promise<Map<number, Place[]>> {
@@ -44,7 +54,8 @@ export class SetAsideBlocks {
         const path = `${folder}/${name}`;
         if (kind === 'block') add(Number(number), [path, 0]);
         if (kind !== 'pack') continue;
-        const content = await this.#fs.readFile(path);
+        const content = await this.#fs.readFile(path).catch((error) => this.#skip(path, error));
+        if (content === undefined) continue;
         const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
         for (const { localId, position } of recordsIn(bytes, [0, 0])) {
           add(localId, [path, position[1] + RECORD_HEADER_BYTES]);

@@ -135,7 +135,7 @@ export function watchSuccession(
 export async function checkNotSucceeded(context: SuccessionContext): Promise<void> {
   const others = await askOthers(context);
   const successor = successorOf(context.record(), others);
-  reportRival(context, others);
+  reportSecondCluster(context, others);
   if (successor === undefined) return;
   const next = 'Start this node again, and it joins that cluster with its blocks';
   throw new MustRejoin(`the store was restored or recovered on ${successor.address}. ${next}`);
@@ -145,17 +145,20 @@ export async function checkNotSucceeded(context: SuccessionContext): Promise<voi
  * Two nodes that were restored and started out of each other's reach have begun two clusters. Both
  * may have taken writes, so only an operator can choose between them.
  */
-function reportRival({ record, logger }: SuccessionContext, others: readonly Other[]): void {
+function reportSecondCluster(
+  { record, logger }: SuccessionContext,
+  others: readonly Other[],
+): void {
   const { cluster } = record();
   if (cluster === undefined) return;
-  const rival = others.find(
+  const founder = others.find(
     (other) =>
       other.succession === undefined &&
       !lineageOf(other.cluster).includes(cluster.id) &&
       !lineageOf(cluster).includes(other.cluster.id),
   );
-  if (rival === undefined) return;
-  const what = `the store was also restored on ${rival.address}, which runs as a second cluster`;
+  if (founder === undefined) return;
+  const what = `the store was also restored on ${founder.address}, which runs as a second cluster`;
   const next =
     'Stop the nodes of one of the two, restore them again, and start them beside the other';
   logger.log('error', `${what}. ${next}`);

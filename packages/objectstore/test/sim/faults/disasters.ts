@@ -190,7 +190,7 @@ async function recoverFromMember(context: FaultContext): Promise<void> {
       others = others.filter((machine) => machine !== lost);
     }
     const isApart = others.length >= 2 && run.scenario.isCareless;
-    if (isApart && formerId !== undefined) run.rivalIds.add(formerId);
+    if (isApart && formerId !== undefined) run.runningFormerIds.add(formerId);
     await (isApart ? returnApart(context, survivor, others) : startEach(context, others));
     await untilUnited(run, others, formerId);
     run.reach('store recovered');
