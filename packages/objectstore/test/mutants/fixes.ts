@@ -221,7 +221,12 @@ const ROWS: readonly Row[] = [
     'await provenLost(cluster, lost, options)',
     'lost',
   ],
-  ['a pending deletion hides all leaks', 'client/fsck.ts', 'localIds.has(localId)', 'count > 0'],
+  [
+    'a pending deletion hides all leaks',
+    'client/fsck-container.ts',
+    'localIds.has(localId)',
+    'localIds.size > 0',
+  ],
   ['a start asks only the listed members', 'node/node-core.ts', 'seeds.length === 0', 'true'],
   [
     'a log goes for a seal that is not durable',
