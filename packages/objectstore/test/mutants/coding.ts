@@ -124,7 +124,7 @@ export const CODING_EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'rule coding: a shard is built from too few',
     reason: 'Few seeds lose a source between the command and the build.',
-    test: [SHARDS, 'from too few shards'],
+    test: [SHARDS, 'too few shards build nothing'],
   },
   {
     mutant: 'rule coding: a shard has no manifest',
