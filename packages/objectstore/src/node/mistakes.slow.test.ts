@@ -46,10 +46,13 @@ test('an old copy of the directory destroys nothing that the current one knows',
   await using cluster = await inProcessCluster(1);
   const directory = cluster.directoryOf(0);
   const disks = [`${directory}-disk`];
-  const checks = [await fill((await cluster.start(0, { disks })).client, 'early')];
+  // The late objects must share a container with the early ones.
+  const settings = { heartbeatMs: 100, pipelinesPerNode: 1, containersPerPipeline: 1 };
+  const options = { disks, scm: { settings } };
+  const checks = [await fill((await cluster.start(0, options)).client, 'early')];
   await cluster.stop(0);
   await cp(directory, `${directory}-old`, { recursive: true });
-  checks.push(await fill((await cluster.start(0, { disks })).client, 'late', 8));
+  checks.push(await fill((await cluster.start(0, options)).client, 'late', 8));
   await cluster.stop(0);
   await rename(directory, `${directory}-current`);
   await assert.rejects(cluster.start(0, { disks }), /holds no node, but the disk .* belongs to/);

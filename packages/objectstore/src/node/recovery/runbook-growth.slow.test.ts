@@ -60,7 +60,14 @@ test('a full cluster gets a node and zones, and a node is paused for maintenance
       book.objects.set(key, body);
     });
   await assert.rejects(async () => {
-    for (let n = 0; n < 100; n++) await put(`large${n}`);
+    for (let n = 0; n < 100; n++) {
+      await put(`large${n}`);
+      // Uploads that outrun the heartbeats overfill the nodes by more than one node can relieve.
+      const bytes = [...book.objects.values()].reduce((sum, { length }) => sum + length, 0);
+      await untilStatus(book, 'the report of the upload', ({ storage }) =>
+        storage?.nodes.some(({ disks }) => disks[0]!.usedBytes >= bytes),
+      );
+    }
   }, /too few datanodes have free space/);
 
   await (await book.place(3)).start(['--join', book.nodes[0]!.address]);
