@@ -14,6 +14,10 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.TreeMap;
+import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.LeaseRecoverable;
+import org.apache.hadoop.fs.SafeMode;
+import org.apache.hadoop.fs.SafeModeAction;
 import org.apache.hadoop.fs.ozone.OzoneFsShell;
 import org.apache.hadoop.hdds.conf.OzoneConfiguration;
 import org.apache.hadoop.ozone.client.OzoneBucket;
@@ -86,8 +90,21 @@ public final class Driver {
       case "tag" -> bucket.putObjectTagging(args[0], pairs(args, 1));
       case "tags" -> System.out.print(new TreeMap<>(bucket.getObjectTagging(args[0])));
       case "delete-keys" -> bucket.deleteKeys(Arrays.asList(args));
+      case "open-files" -> listOpenFiles(args[0]);
       case "multipart" -> multipart(args[0], Arrays.copyOfRange(args, 1, args.length));
+      case "recover-lease", "safe-mode" -> callFileSystem(command, args);
       default -> throw new IllegalArgumentException("no command " + command);
+    }
+  }
+
+  /** The first argument is a whole ofs:// address. */
+  private static void callFileSystem(String command, String[] args) throws IOException {
+    var path = new org.apache.hadoop.fs.Path(args[0]);
+    try (FileSystem system = FileSystem.newInstance(path.toUri(), new OzoneConfiguration())) {
+      System.out.print(
+          command.equals("safe-mode")
+              ? ((SafeMode) system).setSafeMode(SafeModeAction.valueOf(args[1]))
+              : ((LeaseRecoverable) system).recoverLease(path));
     }
   }
 
@@ -132,6 +149,16 @@ public final class Driver {
     }
     System.out.println("etag " + bucket.completeMultipartUpload(key, id, tags).getHash());
     System.out.println("uploads " + countUploads(key));
+  }
+
+  /** Asks for one file at a time, as `ozone admin om list-open-files` does for a page. */
+  private void listOpenFiles(String path) throws IOException {
+    var om = client.getObjectStore().getClientProxy().getOzoneManagerClient();
+    for (String token = ""; token != null; ) {
+      var page = om.listOpenFiles(path, 1, token);
+      page.getOpenKeys().forEach(open -> System.out.println(open.getKeyInfo().getKeyName()));
+      token = page.hasMore() ? page.getContinuationToken() : null;
+    }
   }
 
   private int countUploads(String prefix) throws IOException {

@@ -131,11 +131,10 @@ describe("Ozone's shell and library", () => {
     const lab = shared();
     const coded = ['--type', 'EC', '--replication', 'xor-3-2-1024k'];
     for (const [name, ...args] of [
-      ['GetAcl', 'bucket', 'getacl', '/vol/flat'],
+      ['ListSnapshot', 'snapshot', 'list', '/vol/flat'],
       ['codec xor', 'key', 'put', ...coded, '/vol/flat/coded', lab.file(1).path],
       ['codec xor', 'bucket', 'create', ...coded, '/vol/coded'],
       ['LEGACY', 'bucket', 'create', '--layout', 'LEGACY', '/vol/old'],
-      ['bucket links', 'bucket', 'link', '/vol/flat', '/vol/link'],
       ['encryption', 'bucket', 'create', '--bucketkey', 'key', '/vol/secret'],
     ]) {
       assert.match(

@@ -40,8 +40,11 @@ export { type ErrorDetails, isStoreError, type Reason, StoreError } from './mode
 export type { BucketEvent, EventName } from './model/events.js';
 export type {
   AccessKey,
+  AclEntry,
   BucketInfo,
   BucketLayout,
+  BucketLink,
+  BucketName,
   BucketSettings,
   ChecksumAlgorithm,
   ChecksumType,

@@ -228,7 +228,8 @@ async function applyBucket(
       });
       return true;
     } catch (error) {
-      if (!isStoreError(error, 'BucketExists')) throw error;
+      // A link that leads nowhere is not found, and keeps its name.
+      if (!isStoreError(error, 'BucketExists') || error.details['isLink'] === true) throw error;
       return await applyBucket(om, { name, owner }, wanted);
     }
   }

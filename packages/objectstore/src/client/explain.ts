@@ -5,6 +5,7 @@ import {
   type AccessRequest,
   decideAccess,
   type Principal,
+  realNameOf,
   whyNot,
 } from '../model/access/decide.js';
 import { parsePolicy } from '../model/access/policy.js';
@@ -89,7 +90,7 @@ export async function explainAccess(
 function statementsOf(request: AccessRequest): string[] {
   const { principal, bucket } = request;
   const policies = [
-    ["The bucket's", bucket?.policy && parsePolicy(bucket.policy, bucket.name)],
+    ["The bucket's", bucket?.policy && parsePolicy(bucket.policy, realNameOf(bucket))],
     ["The access key's", principal?.policy && parsePolicy(principal.policy)],
   ] as const;
   return policies.flatMap(([whose, policy]) =>

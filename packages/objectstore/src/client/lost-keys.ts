@@ -62,6 +62,6 @@ async function* allBuckets(
     const buckets = itemsOf<BucketInfo>((last) =>
       om.call('listBuckets', { volume, ...pageAfter(last) }, { signal }),
     );
-    for await (const { name } of buckets) yield { volume, bucket: name };
+    for await (const { name, link } of buckets) if (!link) yield { volume, bucket: name };
   }
 }

@@ -162,6 +162,7 @@ export class ObjectStore implements AsyncDisposable {
     } catch (error) {
       if (!ifMissing || !isStoreError(error, 'BucketExists')) throw error;
       const existing = await this.#om.call('getBucket', name, { signal });
+      if (existing.link && !existing.link.real) throw error;
       if (redundancy !== undefined && redundancy !== existing.redundancy) {
         const what = `the bucket ${bucket} exists, and its own policy is not ${redundancy}`;
         throw new StoreError('BucketExists', `${what}: change that, or choose another name`);

@@ -3,10 +3,12 @@ import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { after, before, test } from 'node:test';
+import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { eventually } from 'kontiki/testing';
 import type { ObjectListing } from 'kontiki-console';
 import type { AccessKeyOptions } from '../client/admin.js';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
+import { Connections } from '../rpc/connections.js';
 import { HttpClient } from '../s3/test/http-client.test-support.js';
 import { type ConsoleUser, logIn, send } from './session.test-support.js';
 
@@ -225,4 +227,32 @@ test('without a trusted proxy, a Deny by address ignores what the request claims
   const headers = { authorization: `Bearer ${admin.session}`, 'x-forwarded-for': '192.0.2.7' };
   const url = `${store.node.consoleUrl}/api/store/objects?bucket=denied`;
   assert.equal((await fetch(url, { headers })).status, 403);
+});
+
+test('a bucket link opens only for those who may use the real bucket', async () => {
+  const [owner, linker] = [
+    await logIn(store, { user: 'olga' }),
+    await logIn(store, { user: 'lee' }),
+  ];
+  const common = { tls: undefined, runtime: nodeRuntime(), logger: NULL_LOGGER };
+  const connections = new Connections(common);
+  const send = (method: string, args: object) =>
+    connections.send(
+      store.node.address,
+      { clusterId: store.node.clusterId, service: 'om', method, requestId: method, args },
+      10_000,
+    );
+  const source = { volume: 's3v', bucket: 'real' };
+  await send('createBucket', { ...source, owner: 'olga', layout: 'flat' });
+  await send('createLink', { volume: 's3v', bucket: 'link', source, owner: 'lee' });
+  await connections.close();
+  const name = { bucket: 'link', key: 'k' };
+  assert.equal(await owner.statusOf('PUT store/object', name, Buffer.from('text')), 200);
+  assert.equal(`${await store.client.getBytes('real', 'k')}`, 'text');
+  assert.equal(`${await store.client.getBytes('link', 'k')}`, 'text');
+  const limited = await logIn(store, { user: 'olga', buckets: ['link'] });
+  for (const user of [linker, limited]) {
+    assert.equal(await user.statusOf('GET store/object', name), 403);
+    assert.deepEqual((await user.call('GET store/buckets')).json.items, []);
+  }
 });

@@ -2,6 +2,7 @@
 
 import type { DefaultRetention, PublicAccessBlock, SettingChange } from 'kontiki-console';
 import { aclOf, isPlainAcl, isPublicGrant } from '../model/access/acl.js';
+import { realNameOf } from '../model/access/decide.js';
 import { bucketPolicyText } from '../model/access/named-policies.js';
 import { isPublicPolicy, parsePolicy } from '../model/access/policy.js';
 import { StoreError } from '../model/errors.js';
@@ -20,8 +21,9 @@ interface Plan {
   readonly warning?: string | undefined;
 }
 
-export function hasPublicPolicy({ name, policy }: BucketInfo): boolean {
-  return policy !== undefined && isPublicPolicy(parsePolicy(policy, name));
+export function hasPublicPolicy(bucket: BucketInfo): boolean {
+  const { policy } = bucket;
+  return policy !== undefined && isPublicPolicy(parsePolicy(policy, realNameOf(bucket)));
 }
 
 function hasPublicAcl(bucket: BucketInfo): boolean {

@@ -15,6 +15,7 @@ export type Reason =
   | 'NoSuchBucket'
   | 'BucketExists'
   | 'BucketNotEmpty'
+  | 'LinkLoop'
   | 'NoSuchKey'
   | 'NoSuchVersion'
   | 'KeyExists'

@@ -22,6 +22,26 @@ export interface Quota {
   readonly keys?: number;
 }
 
+/** An entry of one of Ozone's ACLs. They are stored, and not enforced. */
+export interface AclEntry {
+  readonly type: 'user' | 'group' | 'world' | 'anonymous' | 'ip';
+  readonly name: string;
+  /** From bit 0: read, write, create, list, delete, read the ACL, write the ACL, all, none. */
+  readonly rights: number;
+  /** It is passed on to what is created inside. */
+  readonly isDefault?: true;
+}
+
+const ALL_RIGHTS = 1 << 7;
+
+/** Without a stored ACL, the owner has all rights. */
+export function aclEntriesOf({
+  owner,
+  acl,
+}: Pick<VolumeInfo, 'owner' | 'acl'>): readonly AclEntry[] {
+  return acl ?? [{ type: 'user', name: owner, rights: ALL_RIGHTS }];
+}
+
 export interface VolumeInfo {
   readonly name: string;
   readonly id: number;
@@ -30,6 +50,29 @@ export interface VolumeInfo {
   readonly metadata: Pairs;
   /** Here `keys` limits the number of buckets, as in Ozone. */
   readonly quota: Quota;
+  /** The first owner. Present, with `modifiedMs`, once the owner or the quota was changed. */
+  readonly creator?: string;
+  readonly modifiedMs?: number;
+  /** Absent while it only gives the owner all rights. */
+  readonly acl?: readonly AclEntry[];
+}
+
+export interface BucketName {
+  readonly volume: string;
+  readonly bucket: string;
+}
+
+/** Where a bucket link leads. */
+export interface BucketLink {
+  /** What the link names, which may be another link. */
+  readonly source: BucketName;
+  /** The bucket at the end. Absent if there is none. */
+  readonly real?: BucketName;
+  /**
+   * The name by which the limits and policies of access keys know the real bucket: its own if it
+   * is in the S3 volume, and otherwise that of the last link in that volume.
+   */
+  readonly s3Name?: string;
 }
 
 /** Ozone's OBJECT_STORE and FILE_SYSTEM_OPTIMIZED. */
@@ -151,6 +194,11 @@ export interface BucketInfo extends BucketSettings {
   readonly metadata: Pairs;
   readonly usedBytes: number;
   readonly keyCount: number;
+  /**
+   * Present for a link. If it leads to a bucket, then only `volume`, `name` and `createdMs` are
+   * its own, and the rest is that bucket's.
+   */
+  readonly link?: BucketLink;
 }
 
 export type ChecksumAlgorithm = 'CRC32' | 'CRC32C' | 'CRC64NVME' | 'SHA1' | 'SHA256';

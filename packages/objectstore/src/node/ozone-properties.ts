@@ -32,6 +32,7 @@ const split = (text: string): string[] =>
 const withPort = (text: string) => (/:\d+$/.test(text) ? parseAddress(text) : undefined);
 
 const TIME: Reader = ['a time such as 30s', scaled(TIME_MS)];
+const MINUTES: Reader = ['a number of minutes', scaled({ '': 60_000 })];
 const SIZE: Reader = ['a size such as 5GB', scaled(BYTES)];
 const COUNT: Reader = ['a whole number', (text) => (/^\d+$/.test(text) ? Number(text) : undefined)];
 const BOOLEAN: Reader = [
@@ -89,13 +90,17 @@ export const OZONE_KEYS: Readonly<Record<string, readonly [option: string, reade
   'ozone.scm.datanode.pipeline.limit': ['scm.settings.pipelinesPerNode', COUNT],
   'ozone.scm.pipeline.owner.container.count': ['scm.settings.containersPerPipeline', COUNT],
   'ozone.om.open.key.expire.threshold': ['om.settings.longLivedOpenKeyMs', TIME],
+  'ozone.fs.trash.interval': ['om.settings.trashIntervalMs', MINUTES],
+  'fs.trash.interval': ['om.settings.trashIntervalMs', MINUTES],
+  'ozone.fs.trash.checkpoint.interval': ['om.settings.trashCheckpointMs', MINUTES],
+  'fs.trash.checkpoint.interval': ['om.settings.trashCheckpointMs', MINUTES],
   'hdds.container.chunk.write.sync': ['datanode.settings.syncWrites', BOOLEAN],
 };
 
 /** Protection that an operator counts on, and that must not be dropped in silence. */
 const PROTECTIONS: Readonly<Record<string, string>> = {
   'ozone.security.enabled': 'there is no Kerberos',
-  'ozone.acl.enabled': "there are no ACLs on Ozone's protocols",
+  'ozone.acl.enabled': "Ozone's ACLs are stored and not enforced",
   'hdds.block.token.enabled': 'there are no block tokens',
   'hdds.container.token.enabled': 'there are no container tokens',
   'hdds.grpc.tls.enabled': 'TLS is turned on by --tls-ca, --tls-cert and --tls-key',
@@ -133,6 +138,8 @@ export function applyOzoneProperties(given: NodeOptions, logger: Logger): NodeOp
     }
     if (type === 'EC' || (isType && type === 'RATIS')) continue;
     const known = Object.hasOwn(OZONE_KEYS, key) ? OZONE_KEYS[key] : undefined;
+    // Ozone's own key for the trash wins over Hadoop's.
+    if (known !== undefined && given.properties?.[`ozone.${key}`] !== undefined) continue;
     if (known?.[0].startsWith('ozone.') && given.ozone === undefined) {
       // A key never opens ports that have no authentication.
       ignored.push(`${key} (without --ozone)`);

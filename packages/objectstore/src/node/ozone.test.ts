@@ -26,3 +26,14 @@ describe('the option ozone', () => {
     assert.deepEqual(apply({ rpcPort: 1 }), { rpcPort: 1, grpcPort: 1235 });
   });
 });
+
+describe("Ozone's keys for the trash", () => {
+  it("are read as minutes, and win over Hadoop's", () => {
+    const apply = (properties: Record<string, string>) =>
+      applyOzoneProperties({ directory, properties }, NULL_LOGGER).om?.settings;
+    const hadoop = { 'fs.trash.interval': '60', 'fs.trash.checkpoint.interval': '0.5' };
+    assert.deepEqual(apply(hadoop), { trashIntervalMs: 3_600_000, trashCheckpointMs: 30_000 });
+    assert.equal(apply({ ...hadoop, 'ozone.fs.trash.interval': '0' })?.trashIntervalMs, 0);
+    assert.throws(() => apply({ 'fs.trash.interval': '1d' }), /fs\.trash\.interval .* minutes/);
+  });
+});

@@ -9,6 +9,7 @@ import {
   createAccessKeyCommand,
 } from './methods/access-keys.js';
 import { accountingQueries } from './methods/accounting.js';
+import { aclCommands, aclQueries } from './methods/acls.js';
 import { allocationCommands } from './methods/allocation.js';
 import { bucketCommands, bucketQueries } from './methods/buckets.js';
 import { deletionCommand } from './methods/deletion.js';
@@ -17,11 +18,14 @@ import { eventCommands, eventQueries } from './methods/events.js';
 import { inlineCommands } from './methods/inline.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
 import { keyCommands } from './methods/keys.js';
+import { linkCommands } from './methods/links.js';
 import { listingQueries } from './methods/listing.js';
 import { lockCommand } from './methods/locks.js';
 import { lookupQueries } from './methods/lookup.js';
 import { multipartCommands, multipartQueries, startUploadCommand } from './methods/multipart.js';
 import { completionCommand } from './methods/multipart-completion.js';
+import { openFileQueries } from './methods/open-files.js';
+import { propertyCommands } from './methods/properties.js';
 import { recoveryCommands } from './methods/recovery.js';
 import { volumeCommands, volumeQueries } from './methods/volumes.js';
 import { type OmSettings, omSettings } from './settings.js';
@@ -68,7 +72,11 @@ export function omDefinition(
       completeMultipartUpload: completionCommand(settings),
       ...accessKeyCommands,
       ...recoveryCommands,
+      ...propertyCommands,
+      ...linkCommands,
+      ...aclCommands,
       ...internalCommands,
+      emptyTrash: { ...internalCommands.emptyTrash, prepare: noteClock },
     },
     queries: {
       ...volumeQueries,
@@ -80,6 +88,8 @@ export function omDefinition(
       ...multipartQueries,
       ...accessKeyQueries,
       ...accountingQueries,
+      ...openFileQueries,
+      ...aclQueries,
     },
   };
 }

@@ -12,6 +12,7 @@ import {
   type Maintenance,
   purgeBlocks,
 } from './leader/maintenance.js';
+import { sweepTrash } from './leader/trash-sweep.js';
 import { OM_METRICS, observeOm } from './metrics.js';
 import { type OmSettings, omSettings } from './settings.js';
 
@@ -65,13 +66,20 @@ export async function localOm(
     readonly settings?: Partial<OmSettings>;
     readonly now?: () => number;
     readonly level?: () => number;
+    /** Only the commands see this doubt, and the sweeps do not. */
+    readonly isTimeInDoubt?: () => boolean;
   } = {},
 ) {
   const scm = new FakeScm();
   const settings = omSettings(options.settings);
   let offsetMs = 0;
   const now = (): number => (options.now ?? Date.now)() + offsetMs;
-  const service = await localService(omDefinition({ scm, settings }), now, options.level);
+  const { isTimeInDoubt = () => false } = options;
+  const service = await localService(
+    omDefinition({ scm, settings, isTimeInDoubt }),
+    now,
+    options.level,
+  );
   const work: Maintenance = {
     read: (body) => service.database.read(body),
     om: service,
@@ -94,6 +102,7 @@ export async function localOm(
     /** Does all the background work that is due. */
     async maintain(): Promise<void> {
       await sweepLifecycle(work);
+      await sweepTrash(work);
       await expireAllocations(work);
       await collectGarbage(work);
       await purgeBlocks(work);

@@ -19,6 +19,7 @@ export const OM_METRICS = defineMetrics({
     deletedBlocks: { kind: 'counter', help: 'Blocks handed to the SCM for deletion' },
     lifecycleVersions: { kind: 'counter', help: 'Keys and versions expired by lifecycle rules' },
     lifecycleUploads: { kind: 'counter', help: 'Multipart uploads aborted by lifecycle rules' },
+    trashCheckpoints: { kind: 'counter', help: 'Checkpoints deleted from the trash' },
     maintenanceFailures: { kind: 'counter', help: 'Rounds of background work that failed' },
   },
 });

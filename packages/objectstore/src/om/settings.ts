@@ -38,6 +38,10 @@ export interface OmSettings {
   readonly inlineDelayMs?: number;
   /** While the OM holds this many such bytes, tiny objects are written to blocks at once. */
   readonly maxInlineBytes?: number;
+  /** How long a checkpoint stays in the trash of Ozone's clients; with 0 it stays for ever. */
+  readonly trashIntervalMs?: number;
+  /** How long deleted files gather before they become a checkpoint; 0 means the trash interval. */
+  readonly trashCheckpointMs?: number;
 }
 
 export const DEFAULT_OM_SETTINGS: Required<OmSettings> = {
@@ -59,6 +63,8 @@ export const DEFAULT_OM_SETTINGS: Required<OmSettings> = {
   backupIntervalMs: 15 * 60_000,
   inlineDelayMs: 200,
   maxInlineBytes: 16 * 1024 * 1024,
+  trashIntervalMs: 0,
+  trashCheckpointMs: 0,
 };
 
 const MAY_BE_ZERO = new Set([
@@ -67,6 +73,8 @@ const MAY_BE_ZERO = new Set([
   'containerCacheMs',
   'backupIntervalMs',
   'maxInlineBytes',
+  'trashIntervalMs',
+  'trashCheckpointMs',
 ]);
 
 /** Fills in the defaults. Fails with `InvalidConfiguration`. */

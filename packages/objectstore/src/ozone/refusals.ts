@@ -17,6 +17,7 @@ const STATUSES: Statuses = {
   NoSuchBucket: Status.BUCKET_NOT_FOUND,
   BucketExists: Status.BUCKET_ALREADY_EXISTS,
   BucketNotEmpty: Status.BUCKET_NOT_EMPTY,
+  LinkLoop: Status.DETECTED_LOOP_IN_BUCKET_LINKS,
   NoSuchKey: Status.KEY_NOT_FOUND,
   KeyExists: Status.KEY_ALREADY_EXISTS,
   NoSuchDirectory: Status.DIRECTORY_NOT_FOUND,

@@ -20,6 +20,8 @@ import {
 import type { OmClient } from '../rpc/om-api.js';
 import type { ScmClient } from '../rpc/scm-api.js';
 import type { ServiceClient } from '../rpc/service.js';
+import { aclCommands } from './commands/acls.js';
+import { administrationCommands } from './commands/administration.js';
 import type { Commands, Reply } from './commands/command.js';
 import { conditionsOf } from './commands/conditions.js';
 import { fileCommands } from './commands/files.js';
@@ -52,6 +54,8 @@ const COMMANDS: Commands = {
   ...keyCommands,
   ...fileCommands,
   ...multipartCommands,
+  ...administrationCommands,
+  ...aclCommands,
 };
 
 /** The client tries the next node. */

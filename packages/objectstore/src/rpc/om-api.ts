@@ -29,6 +29,7 @@ import type {
 } from '../model/namespace.js';
 import type { Redundancy } from '../model/redundancy.js';
 import type { WriteWish } from './coding-api.js';
+import type { OzoneCommands, OzoneQueries } from './ozone-api.js';
 import type { Cipher, ProtectionCommands, ProtectionQueries } from './protection-api.js';
 import type { OmRecovery } from './recovery-api.js';
 import type { Empty, ServiceClient } from './service.js';
@@ -207,10 +208,10 @@ export interface Listing<Item> extends Page<Item> {
   readonly prefixes: readonly string[];
 }
 
-export interface OmCommands extends OmRecovery, ProtectionCommands {
+export interface OmCommands extends OmRecovery, ProtectionCommands, OzoneCommands {
   createVolume(args: { volume: string; owner: string; metadata?: Pairs; quota?: Quota }): Empty;
   deleteVolume(args: { volume: string }): Empty;
-  /** `BucketExists` has the `owner` in its details. */
+  /** `BucketExists` has the `owner` in its details, and for a link `isLink`. */
   createBucket(
     args: Caller & {
       volume: string;
@@ -222,7 +223,7 @@ export interface OmCommands extends OmRecovery, ProtectionCommands {
       settings?: BucketSettings;
     },
   ): BucketInfo;
-  /** Open multipart uploads go with the bucket. */
+  /** Open multipart uploads go with the bucket. Of a link, only the link is removed. */
   deleteBucket(args: BucketRef): Empty;
   updateBucket(
     args: BucketRef & { set?: BucketSettings; unset?: readonly (keyof BucketSettings)[] },
@@ -388,7 +389,7 @@ export interface OmCommands extends OmRecovery, ProtectionCommands {
 /** `bucketCount` is present if the query asked for it. */
 export type CountedVolume = VolumeInfo & { readonly bucketCount?: number };
 
-export interface OmQueries extends ProtectionQueries {
+export interface OmQueries extends ProtectionQueries, OzoneQueries {
   getVolume(args: { volume: string; countBuckets?: boolean }): CountedVolume;
   listVolumes(args: {
     owner?: string;

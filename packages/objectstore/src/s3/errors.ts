@@ -123,6 +123,7 @@ const CODES: Partial<Record<Reason, S3Code>> = {
   NoSuchBucket: 'NoSuchBucket',
   BucketExists: 'BucketAlreadyExists',
   BucketNotEmpty: 'BucketNotEmpty',
+  LinkLoop: 'NoSuchBucket',
   NoSuchKey: 'NoSuchKey',
   NoSuchVersion: 'NoSuchVersion',
   KeyExists: 'PathConflict',

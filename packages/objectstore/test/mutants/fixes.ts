@@ -247,6 +247,15 @@ const ROWS: readonly Row[] = [
     'container.needsRecovery',
     'false',
   ],
+  [
+    'the trash is emptied at once',
+    'om/methods/trash.ts',
+    'nowMs - row.stampedMs >= intervalMs',
+    'true',
+  ],
+  ['the trash loses any directory', 'om/methods/trash.ts', '!CHECKPOINT.test(name)', 'false'],
+  ['the trash ignores a freeze', 'om/methods/trash.ts', "reader.get(FROZEN, '') === true", 'false'],
+  ['the trash ignores a clock that jumps', 'om/methods/trash.ts', 'time.isInDoubt', 'false'],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

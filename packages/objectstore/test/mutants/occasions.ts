@@ -3,6 +3,7 @@
  * list of faults changes. The search gives each seed the faults that such a mutant needs instead.
  */
 import { drawReplicated, drawScenario, type Scenario } from '../sim/scenario.js';
+import { TRASH_OPERATION } from '../sim/settings.js';
 import type { Mutant } from './mutant.js';
 
 export interface Occasion {
@@ -16,6 +17,7 @@ export interface Occasion {
 
 const ONE = { founders: 1, joiners: 0, disks: 1 };
 const THREE = { founders: 3, joiners: 0, disks: 1 };
+const TRASH = { ...ONE, clients: 4, operations: [TRASH_OPERATION] };
 const thrice = (fault: string): string[] => [fault, fault, fault];
 
 const CODED = { ...THREE, redundancy: 'rs-2-1', largePercent: 30, containerBlocks: 4 } as const;
@@ -119,6 +121,8 @@ const OCCASIONS: readonly Occasion[] = [
     faults: ['crash'],
     shape: { ...ONE, clients: 4, operations: ['put a locked version', 'delete a locked version'] },
   },
+  { title: /^rule the trash ignores a clock/, faults: ['clock step'], shape: TRASH },
+  { title: /^rule the trash/, faults: ['freeze'], shape: TRASH },
   { title: /^rule a start lowers/, faults: ['lower count at a start'], shape: THREE },
 ];
 

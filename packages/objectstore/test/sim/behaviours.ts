@@ -81,6 +81,7 @@ const OTHERS = [
   'move of inline bytes: used',
   'move of inline bytes: spare',
   'write refused after the loss of its right',
+  'trash emptied',
 ];
 
 export const REACHABLE: readonly string[] = [

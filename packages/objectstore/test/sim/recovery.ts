@@ -21,6 +21,7 @@ import { split, storeEndpoint } from './workload/endpoints.js';
 import { FAILED } from './workload/history.js';
 import { isFullyCoded, survivesOne } from './workload/pieces.js';
 import { undeliveredEvent } from './workload/protection.js';
+import { leftInTrash } from './workload/trash.js';
 
 const STEP_MS = 1000;
 /** Above the longest pause of the store, which is that before it tidies a container again. */
@@ -158,7 +159,9 @@ export class Recovery {
 
   async #leak(): Promise<string | undefined> {
     const run = this.#run;
-    const problem = await this.#ask((client) => emptyBuckets(client).then(() => undefined));
+    const problem = await this.#ask((client) =>
+      emptyBuckets(client).then(() => leftInTrash(run, client)),
+    );
     if (problem !== undefined) return problem;
     const [block] = run.ledger.needed;
     if (block !== undefined) return `the OM has not freed ${describeBlock(block)}`;

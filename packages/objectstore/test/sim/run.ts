@@ -36,6 +36,8 @@ export class Run {
   readonly ledger = new Ledger(this);
   readonly history = new History(this);
   readonly protections = new Protections();
+  /** By ETag: when a file's move to the trash began. Infinite for one that must stay. */
+  readonly trashedAtMs = new Map<string, number>();
   readonly tolerance = new Tolerance(this);
   /** How often each fault and behaviour occurred. */
   readonly reached = new Map<string, number>();

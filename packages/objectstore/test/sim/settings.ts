@@ -5,6 +5,9 @@ import type { Scenario } from './scenario.js';
 export const ACCESS_KEY = { id: 'SIMULATED', secret: 'simulated-secret' };
 /** The length of a day in lifecycle rules. */
 export const DAY_MS = 3000;
+export const TRASH_INTERVAL_MS = 1500;
+/** The trash is emptied only in the runs that have this operation. */
+export const TRASH_OPERATION = 'move to the trash';
 export const TRIM_DELAY_MS = 800;
 export const CALL_TIMEOUT_MS = 4000;
 
@@ -42,6 +45,8 @@ const PIPELINE_RAFT = {
   'kontiki.datastream.server.link.timeout': '4s',
 };
 
+const TRASH = { trashIntervalMs: TRASH_INTERVAL_MS, trashCheckpointMs: 300 };
+
 export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
   const { syncWrites, containerBlocks, pipelinesPerNode, scrubIntervalMs, digestIntervalMs } =
     scenario;
@@ -60,6 +65,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     scmTimeoutMs: 2000,
     inlineDelayMs: 300,
     maxInlineBytes: 1500,
+    ...(scenario.operations.includes(TRASH_OPERATION) && TRASH),
     backupIntervalMs: scenario.backupIntervalMs ?? 0,
     digestIntervalMs,
   };

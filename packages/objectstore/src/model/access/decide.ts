@@ -1,5 +1,5 @@
 /** Who may do what. S3, the console and `explain` all ask this one pure function. */
-import type { AccessKey, BucketSettings, Pairs } from '../namespace.js';
+import type { AccessKey, BucketInfo, Pairs } from '../namespace.js';
 import { aclOf, findGrant, isPublicGrant, type WithAcl } from './acl.js';
 import { ACTIONS, type Action, type ActionKind } from './actions.js';
 import { type RequestValues, TAG_KEY } from './condition-keys.js';
@@ -12,11 +12,21 @@ export interface Principal
   readonly sessionPolicy?: string | undefined;
 }
 
-/** The `owner` of a bucket that is to be created is the user who would own it. */
-export type AccessTarget = WithAcl & { readonly name: string } & Pick<
-    BucketSettings,
-    'policy' | 'publicAccessBlock' | 'objectOwnership'
-  >;
+/**
+ * The `owner` of a bucket that is to be created is the user who would own it. A link has the owner,
+ * the ACL and the policy of the real bucket.
+ */
+export type AccessTarget = WithAcl &
+  Pick<BucketInfo, 'name' | 'policy' | 'publicAccessBlock' | 'objectOwnership' | 'link'>;
+
+/** The name that a bucket's own policy uses for it, whichever link leads there. */
+export const realNameOf = ({ name, link }: AccessTarget): string => link?.real?.bucket ?? name;
+
+/**
+ * The name that access keys use for it. A bucket of another volume goes by its link, because its
+ * own name may be that of an unrelated bucket of S3.
+ */
+export const s3NameOf = ({ name, link }: AccessTarget): string => link?.s3Name ?? name;
 
 export interface AccessRequest {
   /** Undefined for a request without credentials. */
@@ -71,7 +81,7 @@ function findDenial(request: AccessRequest): Decision | undefined {
     /^(Get|Put|Delete)BucketPolicy$/.test(action) &&
     (principal?.isAdmin || (principal !== undefined && principal.user === bucket?.owner));
   const sources = [
-    ["the bucket's policy", mayRepair ? undefined : bucket?.policy, bucket?.name],
+    ["the bucket's policy", mayRepair ? undefined : bucket?.policy, bucket && realNameOf(bucket)],
     ["the access key's policy", principal?.policy],
     ["the session's policy", principal?.sessionPolicy],
   ] as const;
@@ -86,7 +96,7 @@ function findDenial(request: AccessRequest): Decision | undefined {
 function findLimit(request: AccessRequest, principal: Principal): Decision | undefined {
   const { action, bucket } = request;
   const { buckets, isReadOnly, sessionPolicy } = principal;
-  if (bucket !== undefined && buckets?.includes(bucket.name) === false) {
+  if (bucket !== undefined && buckets?.includes(s3NameOf(bucket)) === false) {
     return denied('This access key is limited to other buckets. Use another access key.');
   }
   if (isReadOnly && ACTIONS[action].isWrite) {
@@ -118,7 +128,7 @@ function findGrantOfBucket(request: AccessRequest): Decision | undefined {
   if (bucket === undefined) return undefined;
   const block = bucket.publicAccessBlock;
   if (bucket.policy !== undefined) {
-    const policy = parsePolicy(bucket.policy, bucket.name);
+    const policy = parsePolicy(bucket.policy, realNameOf(bucket));
     const isRestricted = block?.restrictPublicBuckets && isPublicPolicy(policy);
     const found = !isRestricted && findStatement(policy, false, request);
     if (found) return allowed(`The statement ${found.name} of the bucket's policy allows it.`);
@@ -157,14 +167,29 @@ export function whyNot(statement: Statement, request: AccessRequest): string | u
   }
   const values = valuesOf(request);
   const { of } = ACTIONS[action];
-  const resource = of === 'object' ? `${bucket?.name}/${key ?? ''}` : (bucket?.name ?? '');
+  const resources = namesFor(statement, bucket).map((name) =>
+    of === 'object' ? `${name}/${key ?? ''}` : name,
+  );
+  const isNamed = (resource: string): boolean =>
+    statement.resources.some((pattern) => matches(pattern, resource, values));
   // As at MinIO, a policy that names `s3:*` and one bucket lets its key list the buckets.
   const isListed =
     (action === 'ListAllMyBuckets' && !statement.isDeny && !statement.isNotResource) ||
-    statement.resources.some((pattern) => matches(pattern, resource, values));
+    resources.some(isNamed);
   if (isListed === statement.isNotResource) return 'it is about other resources';
   const failed = statement.conditions.find((condition) => !condition.holds(values));
   return failed && `its condition ${failed.text} does not hold`;
+}
+
+/**
+ * Only the statements of a bucket's policy have a principal. A denial in an access key's policy
+ * also holds if it names the link that the request uses.
+ */
+function namesFor(statement: Statement, bucket: AccessTarget | undefined): string[] {
+  if (bucket?.link === undefined) return [bucket?.name ?? ''];
+  if (statement.principal !== undefined) return [realNameOf(bucket)];
+  const isDenial = statement.isDeny && !statement.isNotResource;
+  return isDenial ? [s3NameOf(bucket), bucket.name] : [s3NameOf(bucket)];
 }
 
 function valuesOf({ principal, bucket, object, values }: AccessRequest): RequestValues {

@@ -6,6 +6,7 @@ import {
   type Decision,
   decideAccess,
   type Principal,
+  s3NameOf,
 } from './decide.js';
 import { matches, type Pattern } from './patterns.js';
 import { parsePolicy } from './policy.js';
@@ -34,7 +35,8 @@ export function isUnlimited(principal: Principal): boolean {
 /**
  * Whether a listing of buckets shows this one: the user's own, or one that the key's policy names.
  */
-export function isBucketShown(principal: Principal, { name, owner }: AccessTarget): boolean {
+export function isBucketShown(principal: Principal, bucket: AccessTarget): boolean {
+  const [name, { owner }] = [s3NameOf(bucket), bucket];
   const { buckets, policy, isAdmin, user } = principal;
   if (buckets?.includes(name) === false) return false;
   if (policy === undefined) return isAdmin === true || user === owner;

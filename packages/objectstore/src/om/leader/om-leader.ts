@@ -25,6 +25,7 @@ import {
   purgeBlocks,
   repeat,
 } from './maintenance.js';
+import { sweepTrash, trashPauseMs, trashTimesOf } from './trash-sweep.js';
 
 export interface OmLeaderDependencies {
   readonly context: ServiceContext & {
@@ -99,6 +100,10 @@ export class OmLeader {
     };
     const watchPipelines = async () => await this.inline?.watchPipelines();
     const moveInlineBytes = async () => await this.inline?.moveLeftovers();
+    const trash = trashTimesOf(work.settings);
+    const emptyTrash = async (): Promise<void> => {
+      if (leadership.level >= 2) await sweepTrash(work);
+    };
     await Promise.all([
       repeat(work, context, intervalMs, watchPipelines),
       repeat(work, context, intervalMs, moveInlineBytes),
@@ -108,6 +113,7 @@ export class OmLeader {
       repeat(work, context, intervalMs, purgeBlocks),
       repeat(work, context, intervalMs, keepKeysAndWebhooks),
       repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
+      trash && repeat(work, context, trashPauseMs(work.settings, trash), emptyTrash),
     ]);
     await events?.ended();
   }

@@ -113,9 +113,11 @@ type Target = NonNullable<ArgsOf<OmCommands, 'openKey'>['target']>;
  */
 function makeParent(tx: Transaction, target: Target, owner: string | undefined, timeMs: number) {
   const bucket = requireBucket(tx, target);
-  if (target.uploadId !== undefined || namesDirectory(bucket, target.key)) return {};
+  const { volume, name, id: bucketId } = bucket;
+  const file = { volume, bucket: name, bucketId, key: target.key, openedMs: timeMs };
+  if (target.uploadId !== undefined || namesDirectory(bucket, target.key)) return { file };
   const slot = makeSlot(tx, bucket, target.key, { owner: owner ?? bucket.owner, timeMs });
-  return { parentId: parentIdOf(slot) };
+  return { file, parentId: parentIdOf(slot) };
 }
 
 function checkTarget(reader: Reader, target: Target, conditions: Conditions | undefined): void {

@@ -1,14 +1,18 @@
 import * as v from 'valibot';
 import { numberKey } from '../../db/keys.js';
-import type { Reader } from '../../db/types.js';
+import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
-import type { VolumeInfo } from '../../model/namespace.js';
+import type { BucketName, VolumeInfo } from '../../model/namespace.js';
+import { inherit } from '../state/acls.js';
 import {
   addUsage,
   bucketInfo,
   changeBucket,
   countBuckets,
+  endOfLinks,
+  noteRevision,
   requireBucket,
+  requireBucketOrLink,
   requireCaller,
   requireVolume,
   usageOf,
@@ -16,8 +20,9 @@ import {
 import { addGarbage } from '../state/content.js';
 import { addCount, admit, nextId } from '../state/counters.js';
 import { hasChildren } from '../state/entries.js';
-import { checkName } from '../state/limits.js';
-import { BUCKETS, childKey, HISTORY, UPLOADS } from '../state/tables.js';
+import { checkName, MAX_PREFIX_ACLS } from '../state/limits.js';
+import { brokenLink } from '../state/links.js';
+import { BUCKETS, childKey, HISTORY, PREFIX_ACLS, UPLOADS } from '../state/tables.js';
 import { checkSettings, levelOfSettings, prepareSettings } from './bucket-settings.js';
 import { fields, pageOf, type SomeCommands, type SomeQueries } from './method-types.js';
 import {
@@ -52,19 +57,22 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       // The older release does not know the caller, and stores it with the other arguments.
       const chosen = level >= 2 ? named : rest;
       if (level >= 2) requireCaller(tx, rest);
-      checkName('bucket', name);
-      const volume = requireVolume(tx, chosen.volume);
-      const volumeId = volume.id;
-      const existing = tx.get(BUCKETS, childKey(volumeId, name));
-      if (existing !== undefined) {
-        throw new StoreError('BucketExists', `the bucket ${name} exists: choose another name`, {
-          details: { owner: existing.owner },
-        });
-      }
-      if (level >= 2) await checkBucketQuota(tx, volume);
-      admit(tx, 'buckets');
-      const id = nextId(tx);
-      const bucket = { ...chosen, name, id, volumeId, createdMs: timeMs, metadata, ...settings };
+      const { id, volumeId } = await admitBucket(
+        tx,
+        { volume: chosen.volume, bucket: name },
+        level,
+      );
+      const acl = inherit(chosen.owner, requireVolume(tx, chosen.volume).acl);
+      const bucket = {
+        ...chosen,
+        name,
+        id,
+        volumeId,
+        createdMs: timeMs,
+        metadata,
+        ...settings,
+        ...acl,
+      };
       checkSettings(tx, bucket, settings ?? {}, prepared);
       tx.put(BUCKETS, childKey(volumeId, name), bucket);
       return bucketInfo(tx, bucket);
@@ -73,7 +81,8 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
   deleteBucket: {
     parse: fields(bucketRef),
     async apply(tx, ref) {
-      const bucket = requireBucket(tx, ref);
+      const bucket = requireBucketOrLink(tx, ref);
+      if (bucket.source !== undefined) noteRevision(tx);
       const range = { prefix: numberKey(bucket.id) };
       if ((await hasChildren(tx, bucket.id)) || (await tx.scan(HISTORY, range).next())) {
         const contents = bucket.layout === 'flat' ? 'keys and versions' : 'files and directories';
@@ -82,6 +91,10 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
         throw new StoreError('BucketNotEmpty', bucket.objectLock ? message + lock : message);
       }
       if (await tx.scan(UPLOADS, range).next()) addGarbage(tx, bucket.id, 'uploads');
+      const prefixAcls = bucket.prefixAcls
+        ? await tx.scan(PREFIX_ACLS, range).take(MAX_PREFIX_ACLS)
+        : [];
+      for (const [rowKey] of prefixAcls) tx.delete(PREFIX_ACLS, rowKey);
       addUsage(tx, bucket, { bytes: -usageOf(tx, bucket.id).bytes, keys: 0 });
       tx.delete(BUCKETS, childKey(bucket.volumeId, bucket.name));
       addCount(tx, 'buckets', -1);
@@ -98,6 +111,12 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
     prepare: ({ bucket, set }) => prepareSettings(bucket, set),
     apply(tx, { set, unset = [], ...ref }, { prepared, level }) {
       const before = requireBucket(tx, ref);
+      // The leader has read the policy with the name in the request.
+      if (set?.policy !== undefined && before.name !== ref.bucket) {
+        const what = `${ref.bucket} is a link, and a policy names the real bucket`;
+        const message = `${what}: set it on /${before.volume}/${before.name}`;
+        throw new StoreError('NotSupported', message);
+      }
       const kept = { ...before };
       for (const setting of unset) delete kept[setting];
       if (set?.isPublic !== undefined) delete kept.grants;
@@ -121,19 +140,45 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
 export const bucketQueries: SomeQueries<'getBucket' | 'listBuckets'> = {
   getBucket: {
     parse: fields(bucketRef),
-    run: (reader, ref) => bucketInfo(reader, requireBucket(reader, ref)),
+    run(reader, ref) {
+      const row = requireBucketOrLink(reader, ref);
+      const end = endOfLinks(reader, row);
+      if (end.kind === 'loop' || end.kind === 'too-long') throw brokenLink(row, end);
+      return bucketInfo(reader, row);
+    },
   },
   listBuckets: {
     parse: fields({ volume: name, owner: v.optional(owner), ...pageArgs }),
     run(reader, { volume, owner, prefix = '', after = '', limit }) {
       const { id } = requireVolume(reader, volume);
       const range = { prefix: childKey(id, prefix), from: `${childKey(id, after)}\0` };
-      return pageOf(reader.scan(BUCKETS, range), limit, (bucket) =>
-        (owner ?? bucket.owner) === bucket.owner ? bucketInfo(reader, bucket) : undefined,
-      );
+      return pageOf(reader.scan(BUCKETS, range), limit, (row) => {
+        const bucket = bucketInfo(reader, row);
+        return (owner ?? bucket.owner) === bucket.owner ? bucket : undefined;
+      });
     },
   },
 };
+
+/** Checks that a bucket or a link may get this name, counts it, and gives it an id. */
+export async function admitBucket(
+  tx: Transaction,
+  { volume, bucket: name }: BucketName,
+  level: number,
+) {
+  checkName('bucket', name);
+  const parent = requireVolume(tx, volume);
+  const existing = tx.get(BUCKETS, childKey(parent.id, name));
+  if (existing !== undefined) {
+    const what = existing.source ? 'link' : 'bucket';
+    throw new StoreError('BucketExists', `the ${what} ${name} exists: choose another name`, {
+      details: { owner: existing.owner, ...(existing.source && { isLink: true }) },
+    });
+  }
+  if (level >= 2) await checkBucketQuota(tx, parent);
+  admit(tx, 'buckets');
+  return { id: nextId(tx), volumeId: parent.id };
+}
 
 async function checkBucketQuota(reader: Reader, { id, name, quota }: VolumeInfo): Promise<void> {
   const most = quota.keys;

@@ -4,6 +4,7 @@ import { numberKey, textKey, textOfKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import type { KeyInfo } from '../../model/namespace.js';
+import type { Caller } from '../../rpc/om-api.js';
 import { requireBucket } from '../state/buckets.js';
 import {
   attach,
@@ -16,6 +17,7 @@ import {
   makeSlot,
   noParent,
   notAFile,
+  parentOf,
   putDirectory,
   type Slot,
   touchParent,
@@ -67,12 +69,9 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
         await checkReplaceable(tx, to.key, to.row, from.row);
         destroy(tx, to, to.row, timeMs);
       }
-      detach(tx, from, from.row);
-      attach(tx, to, from.row);
-      const change = { row: from.row, by: args, timeMs };
-      noteChange(tx, bucket, { ...change, name: 'ObjectCreated:Copy', key: to.key });
-      noteChange(tx, bucket, { ...change, name: 'ObjectRemoved:Delete', key: from.key });
-      if (level >= 2) for (const slot of [from, to]) touchParent(tx, slot, timeMs);
+      // A checkpoint that is taken out of the trash and put back must age anew.
+      const { stampedMs: _, ...row } = from.row;
+      moveEntry(tx, { from, to, row, by: args, timeMs, level });
       return {};
     },
   },
@@ -115,6 +114,24 @@ export const directoryQueries: SomeQueries<'listDirectory'> = {
   },
 };
 
+interface Move {
+  readonly from: Slot;
+  /** It must be empty. */
+  readonly to: Slot;
+  readonly row: KeyRow;
+  readonly by: Caller;
+  readonly timeMs: number;
+  readonly level: number;
+}
+
+export function moveEntry(tx: Transaction, { from, to, level, ...change }: Move): void {
+  detach(tx, from, change.row);
+  attach(tx, to, change.row);
+  noteChange(tx, to.bucket, { ...change, name: 'ObjectCreated:Copy', key: to.key });
+  noteChange(tx, from.bucket, { ...change, name: 'ObjectRemoved:Delete', key: from.key });
+  if (level >= 2) for (const slot of [from, to]) touchParent(tx, slot, change.timeMs);
+}
+
 /** Creates a directory with its parents, unless it exists. */
 export function makeDirectory(
   tx: Transaction,
@@ -124,7 +141,7 @@ export function makeDirectory(
 ): { slot: Slot; row: KeyRow } {
   const slot = makeSlot(tx, bucket, key, creator);
   if (slot.row !== undefined && slot.row.kind !== 'directory') throw keyExists(key);
-  return { slot, row: slot.row ?? putDirectory(tx, slot.rowKey, creator) };
+  return { slot, row: slot.row ?? putDirectory(tx, slot.rowKey, parentOf(tx, slot), creator) };
 }
 
 /** The path of `from` inside `to` if that is another directory; otherwise `to`. */

@@ -42,6 +42,7 @@ import { type UploadName, uploadKey } from '../state/uploads.js';
 import { historyOf, removeVersion, versionById } from '../state/versions.js';
 import { deleteKey } from './deletion.js';
 import { abortUpload } from './multipart.js';
+import { type TrashArgs, trashCommand } from './trash.js';
 
 /** A version that the lifecycle sweep found due. */
 export interface DueVersion {
@@ -73,11 +74,14 @@ export interface InternalCommands {
       uploads: readonly UploadName[];
     },
   ): { versions: number; uploads: number };
+  /** Does what is due for these entries of a user's trash. `deleted` counts checkpoints. */
+  emptyTrash(args: TrashArgs): { deleted: number };
 }
 
 const trusted = <Args>(args: unknown): Args => args as Args;
 
 export const internalCommands: Commands<InternalCommands> = {
+  emptyTrash: trashCommand,
   expireAllocations: {
     parse: trusted,
     apply: async (tx, { budget, beyondMs }, { timeMs, level }) => ({

@@ -7,7 +7,7 @@ import { StoreError } from '../../model/errors.js';
 import type { AccessKey } from '../../model/namespace.js';
 import type { FoundKey, ReadOptions, Selection } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
-import { bucketInfo, findBucket, requireBucket, revisionOf } from '../state/buckets.js';
+import { bucketInfo, endOfLinks, findBucket, requireBucket, revisionOf } from '../state/buckets.js';
 import { cannotDecrypt, revealCipher } from '../state/ciphers.js';
 import { findSlot } from '../state/entries.js';
 import { extentOf } from '../state/extents.js';
@@ -15,7 +15,7 @@ import { describeKey, etagOf, keyInfoOf } from '../state/key-rows.js';
 import { withVersion } from '../state/key-writes.js';
 import type { Keyring } from '../state/keyring.js';
 import { quoted } from '../state/limits.js';
-import { ACCESS_KEYS, type KeyRow, UPLOADS } from '../state/tables.js';
+import { ACCESS_KEYS, type Bucket, type KeyRow, UPLOADS } from '../state/tables.js';
 import { uploadKey } from '../state/uploads.js';
 import { findVersion } from '../state/versions.js';
 import { restrictsAccess } from './bucket-settings.js';
@@ -56,18 +56,17 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
       run(reader, args) {
         const { key, uploadId } = args;
         const accessKey = findAccessKey(reader, keyring, args.accessKeyId);
-        const bucket =
+        const named =
           args.bucket === undefined ? undefined : findBucket(reader, args.volume, args.bucket);
-        if (!args.knownLevel && (accessKey?.policy || (bucket && restrictsAccess(bucket)))) {
-          const what = 'the bucket or the access key has a policy that this gateway cannot enforce';
-          throw new StoreError('NotSupported', `${what}: upgrade it`);
-        }
+        if (!args.knownLevel) checkFirstRelease(accessKey, named);
+        const end = named?.source && endOfLinks(reader, named);
+        const bucket = end === undefined ? named : end.kind === 'bucket' ? end.real : undefined;
         const level = levelOf(reader);
         const result = {
           level,
           ...(level >= 2 && args.knownLevel && { revision: revisionOf(reader) }),
           ...(accessKey && { accessKey }),
-          ...(bucket && { bucket: bucketInfo(reader, bucket) }),
+          ...(named && bucket && { bucket: bucketInfo(reader, named) }),
         };
         if (bucket === undefined || key === undefined) return result;
         if (uploadId !== undefined) {
@@ -88,6 +87,17 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
       },
     },
   };
+}
+
+/** A gateway of the first release would ignore a policy, and judge a link by its own name. */
+function checkFirstRelease(accessKey: AccessKey | undefined, bucket: Bucket | undefined): void {
+  if (bucket?.source !== undefined) {
+    throw new StoreError('NotSupported', 'this gateway does not know bucket links: upgrade it');
+  }
+  if (accessKey?.policy || (bucket && restrictsAccess(bucket))) {
+    const what = 'the bucket or the access key has a policy that this gateway cannot enforce';
+    throw new StoreError('NotSupported', `${what}: upgrade it`);
+  }
 }
 
 function findAccessKey(reader: Reader, keyring: Keyring, id?: string): AccessKey | undefined {

@@ -56,11 +56,13 @@ export const volumeQueries: SomeQueries<'getVolume' | 'listVolumes'> = {
     async run(reader, { owner, prefix = '', after = '', limit, countBuckets: isCounted }) {
       const range = { prefix: textKey(prefix), from: `${textKey(after)}\0` };
       const isOwned = (volume: VolumeInfo): boolean => (owner ?? volume.owner) === volume.owner;
+      const hasS3Row = reader.get(VOLUMES, S3_VOLUME) !== undefined;
       const stored = await pageOf(reader.scan(VOLUMES, range), limit + 1, (volume) =>
         isOwned(volume) ? volume : undefined,
       );
       const volumes = [...stored.items];
-      if (S3_VOLUME.startsWith(prefix) && S3_VOLUME >= range.from && isOwned(S3_VOLUME_INFO)) {
+      const isInRange = S3_VOLUME.startsWith(prefix) && S3_VOLUME >= range.from;
+      if (isInRange && !hasS3Row && isOwned(S3_VOLUME_INFO)) {
         volumes.push(S3_VOLUME_INFO);
         volumes.sort((a, b) => (a.name < b.name ? -1 : 1));
       }

@@ -32,7 +32,7 @@ export function createOpenKey(
   tx: Transaction,
   validMs: number,
   timeMs: number,
-  purpose: Pick<OpenKeyRow, 'intent' | 'parentId'>,
+  purpose: Pick<OpenKeyRow, 'intent' | 'parentId' | 'file'>,
 ): number {
   admit(tx, 'openKeys');
   const openId = nextId(tx);

@@ -6,6 +6,7 @@ import { StoreError } from '../../model/errors.js';
 import { type BucketInfo, type Quota, S3_VOLUME, type VolumeInfo } from '../../model/namespace.js';
 import type { BucketRef, Caller } from '../../rpc/om-api.js';
 import { MAX_COUNTS, quoted } from './limits.js';
+import { brokenLink, followLinks, type LinkEnd } from './links.js';
 import {
   ACCESS_KEYS,
   BUCKETS,
@@ -30,7 +31,7 @@ export const STORE_ID = 0;
 const UNUSED: Usage = { bytes: 0, keys: 0 };
 
 export function findVolume(reader: Reader, name: string): VolumeInfo | undefined {
-  return name === S3_VOLUME ? S3_VOLUME_INFO : reader.get(VOLUMES, textKey(name));
+  return reader.get(VOLUMES, textKey(name)) ?? (name === S3_VOLUME ? S3_VOLUME_INFO : undefined);
 }
 
 export function requireVolume(reader: Reader, name: string): VolumeInfo {
@@ -39,6 +40,7 @@ export function requireVolume(reader: Reader, name: string): VolumeInfo {
   throw new StoreError('NoSuchVolume', `there is no volume ${quoted(name)}: create it first`);
 }
 
+/** A bucket or a link. */
 export function findBucket(reader: Reader, volume: string, name: string): Bucket | undefined {
   const volumeId = findVolume(reader, volume)?.id;
   return volumeId === undefined ? undefined : reader.get(BUCKETS, childKey(volumeId, name));
@@ -49,7 +51,11 @@ export const revisionOf = (reader: Reader): number => reader.get(REVISION, '') ?
 /** Stores the changed settings of a bucket. */
 export function changeBucket(tx: Transaction, bucket: Bucket, level: number): void {
   tx.put(BUCKETS, childKey(bucket.volumeId, bucket.name), bucket);
-  if (level >= 2) tx.put(REVISION, '', revisionOf(tx) + 1);
+  if (level >= 2) noteRevision(tx);
+}
+
+export function noteRevision(tx: Transaction): void {
+  tx.put(REVISION, '', revisionOf(tx) + 1);
 }
 
 /** Refuses a call that was authorized by settings that may have changed since (spec: O-36). */
@@ -58,10 +64,26 @@ export function requireRevision(reader: Reader, revision: number | undefined): v
   throw new StoreError('PreconditionFailed', 'a bucket has changed meanwhile: try again');
 }
 
+export function endOfLinks(reader: Reader, row: Bucket): LinkEnd {
+  return followLinks(row, ({ volume, bucket }) => findBucket(reader, volume, bucket));
+}
+
+/** The real bucket, if the name is a link. */
 export function requireBucket(reader: Reader, ref: BucketRef): Bucket {
+  const row = requireBucketOrLink(reader, ref);
+  if (row.source === undefined) return row;
+  const end = endOfLinks(reader, row);
+  if (end.kind === 'bucket') return end.real;
+  throw brokenLink(row, end);
+}
+
+/** The row with that name. A `bucketId` must be that of the bucket to which it leads. */
+export function requireBucketOrLink(reader: Reader, ref: BucketRef): Bucket {
   requireCaller(reader, ref);
-  const bucket = reader.get(BUCKETS, childKey(requireVolume(reader, ref.volume).id, ref.bucket));
-  if (bucket !== undefined && (ref.bucketId ?? bucket.id) === bucket.id) return bucket;
+  const row = reader.get(BUCKETS, childKey(requireVolume(reader, ref.volume).id, ref.bucket));
+  const end = row?.source && endOfLinks(reader, row);
+  const id = end?.kind === 'bucket' ? end.real.id : row?.id;
+  if (row !== undefined && (ref.bucketId ?? id) === id) return row;
   const message = `the volume ${ref.volume} has no bucket ${quoted(ref.bucket)}: create it first`;
   throw new StoreError('NoSuchBucket', message);
 }
@@ -93,9 +115,33 @@ export async function countBuckets(
   return count;
 }
 
+/** A link shows the real bucket under its own name. */
+export function bucketInfo(reader: Reader, row: Bucket): BucketInfo {
+  const { source, volume, name, createdMs } = row;
+  if (source === undefined) return ownInfo(reader, row);
+  const end = endOfLinks(reader, row);
+  if (end.kind !== 'bucket') return { ...ownInfo(reader, row), link: { source } };
+  const { real, s3Name } = end;
+  const link = {
+    source,
+    real: { volume: real.volume, bucket: real.name },
+    ...(s3Name && { s3Name }),
+  };
+  return { ...ownInfo(reader, real), volume, name, createdMs, link };
+}
+
 /** A bucket that was created at level 1 has the `Caller` in its row. */
-export function bucketInfo(reader: Reader, row: Bucket & Caller): BucketInfo {
-  const { volumeId: _, accessKeyId: _id, accessKeySerial: _serial, ...bucket } = row;
+function ownInfo(reader: Reader, row: Bucket & Caller): BucketInfo {
+  const {
+    volumeId,
+    accessKeyId,
+    accessKeySerial,
+    source,
+    acl,
+    prefixAcls,
+    hasDirectoryDefaults,
+    ...bucket
+  } = row;
   const { bytes, keys } = usageOf(reader, bucket.id);
   return { ...bucket, usedBytes: bytes, keyCount: keys };
 }

@@ -3,6 +3,7 @@ import { numberKey } from '../../db/keys.js';
 import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
+import { hasDefaults, inherit, prefixAclOf } from './acls.js';
 import { addUsage, usageOf } from './buckets.js';
 import { addGarbage, releaseContent } from './content.js';
 import { nextId } from './counters.js';
@@ -44,9 +45,9 @@ export function makeSlot(
   creator: { readonly owner: string; readonly timeMs: number },
 ): Slot {
   checkKeyName(key, bucket.layout === 'directories', levelOf(tx));
-  const slot = walk(tx, bucket, key, (rowKey) => {
+  const slot = walk(tx, bucket, key, (rowKey, parent) => {
     refuseFile(tx, rowKey, key);
-    return putDirectory(tx, rowKey, creator);
+    return putDirectory(tx, rowKey, parent ?? bucket, creator);
   });
   return slot as Slot;
 }
@@ -54,9 +55,11 @@ export function makeSlot(
 export function putDirectory(
   tx: Transaction,
   rowKey: string,
+  parent: Bucket | KeyRow,
   { owner, timeMs }: { readonly owner: string; readonly timeMs: number },
 ): KeyRow {
-  const row: KeyRow = { id: nextId(tx), ms: timeMs, owner, size: 0, kind: 'directory' };
+  const acl = inherit(owner, parent.acl, true);
+  const row: KeyRow = { id: nextId(tx), ms: timeMs, owner, size: 0, kind: 'directory', ...acl };
   tx.put(KEYS, rowKey, row);
   tx.put(KEYS, `${rowKey}/`, row);
   return row;
@@ -65,6 +68,21 @@ export function putDirectory(
 /** The id of the directory or the bucket that holds a slot. */
 export function parentIdOf({ parents, bucket }: Slot): number {
   return parents.at(-1) ?? bucket.id;
+}
+
+/** The directory or the bucket that holds a slot. */
+export function parentOf(reader: Reader, { bucket, key, parents }: Slot): Bucket | KeyRow {
+  if (parents.length === 0) return bucket;
+  return findSlot(reader, bucket, key.slice(0, key.lastIndexOf('/')))?.row ?? bucket;
+}
+
+/** A new key gets the default entries of its prefix, or else of its directory or its bucket. */
+export function aclOfNewKey(reader: Reader, slot: Slot, owner: string) {
+  const { bucket, key } = slot;
+  if (!bucket.prefixAcls && !bucket.hasDirectoryDefaults && !hasDefaults(bucket.acl))
+    return undefined;
+  const sources = [prefixAclOf(reader, bucket, key), parentOf(reader, slot).acl, bucket.acl];
+  return inherit(owner, sources.find(hasDefaults));
 }
 
 /** Sets the modification time of the directory that holds a slot. A bucket has none. */
@@ -139,15 +157,16 @@ function walk(
   reader: Reader,
   bucket: Bucket,
   key: string,
-  onMissingParent: (rowKey: string) => KeyRow | undefined,
+  onMissingParent: (rowKey: string, above: KeyRow | undefined) => KeyRow | undefined,
 ): Slot | undefined {
   const names = bucket.layout === 'flat' ? [key] : key.split('/');
   const last = names.pop() ?? '';
   const parents: number[] = [];
+  let parent: KeyRow | undefined;
   for (const name of names) {
     const parentKey = childKey(parents.at(-1) ?? bucket.id, name);
     const found = reader.get(KEYS, parentKey);
-    const parent = found?.kind === 'directory' ? found : onMissingParent(parentKey);
+    parent = found?.kind === 'directory' ? found : onMissingParent(parentKey, parent);
     if (parent === undefined) return undefined;
     parents.push(parent.id);
   }

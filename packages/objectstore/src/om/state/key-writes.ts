@@ -3,7 +3,7 @@ import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { EventName } from '../../model/events.js';
 import type { Caller, Conditions, Written } from '../../rpc/om-api.js';
-import { findSlot, makeSlot, notAFile, type Slot } from './entries.js';
+import { aclOfNewKey, findSlot, makeSlot, notAFile, type Slot } from './entries.js';
 import { noteChange } from './events.js';
 import { etagOf, writtenOf } from './key-rows.js';
 import { quoted } from './limits.js';
@@ -31,7 +31,9 @@ export function writeKey(
   if (slot.row?.kind === 'directory') throw notAFile(key);
   checkConditions(slot, conditions);
   const lock = lockOfNewVersion(bucket, version.lock, timeMs);
-  const row = addVersion(tx, slot, lock ? { ...version, lock } : version, timeMs);
+  const acl = aclOfNewKey(tx, slot, owner);
+  const whole = lock || acl ? { ...version, ...(lock && { lock }), ...acl } : version;
+  const row = addVersion(tx, slot, whole, timeMs);
   noteChange(tx, bucket, { name: event, key, row, by: { ...by, owner }, timeMs });
   return writtenOf(row);
 }

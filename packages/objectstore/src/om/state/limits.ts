@@ -20,6 +20,10 @@ export const MAX_PAIRS_CHARACTERS = 32 * 1024;
 export const MAX_RULES_CHARACTERS = 512 * 1024;
 
 export const MAX_GRANTS = 100;
+export const MAX_ACL_ENTRIES = 100;
+/** In one bucket. */
+export const MAX_PREFIX_ACLS = 1000;
+export const MAX_LINKS_IN_CHAIN = 16;
 export const MAX_WEBHOOKS = 100;
 export const MAX_WATCHED_BUCKETS = 100;
 

@@ -9,7 +9,9 @@ import type { BucketEvent } from '../../model/events.js';
 import type { InlineBytes } from '../../model/inline.js';
 import type {
   AccessKey,
+  AclEntry,
   BucketInfo,
+  BucketName,
   ChecksumAlgorithm,
   KeyAttributes,
   MultipartUploadInfo,
@@ -45,7 +47,16 @@ export interface Usage {
   readonly keys: number;
 }
 
-export type Bucket = Omit<BucketInfo, 'usedBytes' | 'keyCount'> & { readonly volumeId: number };
+export interface Bucket extends Omit<BucketInfo, 'usedBytes' | 'keyCount' | 'link'> {
+  readonly volumeId: number;
+  /** Present in a link. */
+  readonly source?: BucketName;
+  readonly acl?: readonly AclEntry[];
+  /** Its rows in `PREFIX_ACLS`. */
+  readonly prefixAcls?: number;
+  /** A directory may have default entries that the bucket lacks. */
+  readonly hasDirectoryDefaults?: true;
+}
 
 export type StoredBlockId = readonly [containerId: number, localId: number];
 export type StoredBlock = readonly [
@@ -80,6 +91,10 @@ export interface KeyRow {
   readonly lock?: ObjectLock | undefined;
   /** With it, `size` is that of the plaintext, and the blocks are longer. */
   readonly cipher?: Cipher | undefined;
+  /** Ozone's. */
+  readonly acl?: readonly AclEntry[];
+  /** Of a checkpoint in the trash: when the OM made it, or first saw it. */
+  readonly stampedMs?: number;
 }
 
 export interface UploadRow {
@@ -144,6 +159,12 @@ export interface OpenKeyRow {
   readonly intent?: WriteIntent | undefined;
   /** The directory or bucket that the key was opened in, if it may be committed only there. */
   readonly parentId?: number;
+  /** What one of Ozone's clients has opened, from level 2 on. */
+  readonly file?: BucketName & {
+    readonly bucketId: number;
+    readonly key: string;
+    readonly openedMs: number;
+  };
 }
 
 export interface LeaseRow {
@@ -173,12 +194,14 @@ export interface GarbageRow {
 export const COUNTERS = table<Counters>('count', { isCached: true });
 /** By the id of a volume, a bucket or a directory; 0 is the store. Absent if nothing is used. */
 export const USAGE = table<Usage>('use', { isCached: true });
-/** By name. The S3 volume has no row. */
+/** By name. The S3 volume has no row until it is changed. */
 export const VOLUMES = table<VolumeInfo>('vol', { isCached: true });
 /** By volume id and name. */
 export const BUCKETS = table<Bucket>('bucket', { isCached: true });
 /** Under the empty key: how many changes of buckets' settings there were, from level 2 on. */
 export const REVISION = table<number>('revision', { isCached: true });
+/** By bucket id and prefix. */
+export const PREFIX_ACLS = table<readonly AclEntry[]>('acl');
 export const ACCESS_KEYS = table<AccessKeyRow>('access', { isCached: true });
 /** The store keys, oldest first, under the empty key. */
 export const KEYRING = table<readonly StoreKeyRow[]>('ring', { isCached: true });

@@ -1,6 +1,7 @@
 import { isFieldSet } from '@bufbuild/protobuf';
 import { StoreError } from '../../model/errors.js';
 import {
+  aclEntriesOf,
   type BucketInfo,
   type BucketLayout,
   type Quota,
@@ -18,7 +19,9 @@ import {
 import type { CountedVolume } from '../../rpc/om-api.js';
 import { defaultReplicationOf } from '../coding.js';
 import { nameOf, required, unsupported } from '../refusals.js';
-import { type Commands, keyValuesOf, pageLimit, pairsOf } from './command.js';
+import { aclMessage } from './acl-messages.js';
+import { addFirstAcl } from './acls.js';
+import { type Call, type Commands, keyValuesOf, pageLimit, pairsOf } from './command.js';
 
 /**
  * That of Ozone 2.2.0. A version includes all lower ones, so a lower number would take away light
@@ -31,11 +34,12 @@ export function volumeMessage(volume: CountedVolume) {
   const { name, id, owner, createdMs, metadata, quota, bucketCount = 0 } = volume;
   return {
     volume: name,
-    adminName: owner,
+    adminName: volume.creator ?? owner,
     ownerName: owner,
     objectID: BigInt(id),
     creationTime: BigInt(createdMs),
-    modificationTime: BigInt(createdMs),
+    modificationTime: BigInt(volume.modifiedMs ?? createdMs),
+    volumeAcls: aclEntriesOf(volume).map(aclMessage),
     quotaInBytes: BigInt.asUintN(64, BigInt(quota.bytes ?? NO_QUOTA)),
     quotaInNamespace: BigInt(quota.keys ?? NO_QUOTA),
     usedNamespace: BigInt(bucketCount),
@@ -45,6 +49,7 @@ export function volumeMessage(volume: CountedVolume) {
 
 function bucketMessage(bucket: BucketInfo) {
   const { OBJECT_STORE, FILE_SYSTEM_OPTIMIZED } = BucketLayoutProto;
+  const source = bucket.link?.source;
   return {
     volumeName: bucket.volume,
     bucketName: bucket.name,
@@ -61,6 +66,7 @@ function bucketMessage(bucket: BucketInfo) {
     quotaInBytes: BigInt(bucket.quota?.bytes ?? NO_QUOTA),
     quotaInNamespace: BigInt(bucket.quota?.keys ?? NO_QUOTA),
     metadata: keyValuesOf(bucket.metadata),
+    ...(source && { sourceVolume: source.volume, sourceBucket: source.bucket }),
   };
 }
 
@@ -82,9 +88,6 @@ function layoutOf(info: BucketMessage): BucketLayout {
 
 function refuseBucketOptions(info: BucketMessage): void {
   const refuse = (what: string) => unsupported(what, 'create the bucket without');
-  if (info.sourceVolume || info.sourceBucket) {
-    throw unsupported('bucket links', 'use the source bucket');
-  }
   if (info.beinfo !== undefined) throw refuse('bucket encryption');
   if (info.metadata.some(({ key, value }) => key === 'gdprEnabled' && /^true$/i.test(value))) {
     throw refuse('GDPR encryption');
@@ -93,6 +96,16 @@ function refuseBucketOptions(info: BucketMessage): void {
   if (info.storageType !== StorageTypeProto.DISK) {
     throw refuse(`the storage type ${nameOf(StorageTypeProto, info.storageType)}`);
   }
+}
+
+/** Everything that a link shows is its source's, so other options have no effect, as in Ozone. */
+async function createLink({ om, user }: Call, info: BucketMessage) {
+  await om.call('createLink', {
+    ...{ volume: info.volumeName, bucket: info.bucketName, owner: info.owner || user },
+    source: { volume: info.sourceVolume, bucket: info.sourceBucket },
+    metadata: pairsOf(info.metadata),
+  });
+  return {};
 }
 
 export const volumeCommands: Commands = {
@@ -113,7 +126,8 @@ export const volumeCommands: Commands = {
   },
   CreateVolume: {
     statuses: { InvalidName: Status.INVALID_VOLUME_NAME },
-    async run({ createVolumeRequest }, { om, user }) {
+    async run({ createVolumeRequest }, call) {
+      const { om, user } = call;
       const info = required(createVolumeRequest?.volumeInfo, 'volumeInfo');
       await om.call('createVolume', {
         volume: info.volume,
@@ -121,6 +135,7 @@ export const volumeCommands: Commands = {
         metadata: pairsOf(info.metadata),
         quota: quotaOf(info),
       });
+      await addFirstAcl(call, { volume: info.volume }, info.volumeAcls);
       return {};
     },
   },
@@ -156,9 +171,11 @@ export const volumeCommands: Commands = {
 export const bucketCommands: Commands = {
   CreateBucket: {
     statuses: { InvalidName: Status.INVALID_BUCKET_NAME },
-    async run({ createBucketRequest }, { om, placement, user }) {
+    async run({ createBucketRequest }, call) {
+      const { om, placement, user } = call;
       const info = required(createBucketRequest?.bucketInfo, 'bucketInfo');
       refuseBucketOptions(info);
+      if (info.sourceVolume || info.sourceBucket) return await createLink(call, info);
       const asked = info.defaultReplicationConfig;
       const redundancy = asked && (await placement.check(asked));
       const quota = quotaOf(info);
@@ -174,6 +191,7 @@ export const bucketCommands: Commands = {
         metadata: pairsOf(info.metadata),
         ...(Object.keys(settings).length > 0 && { settings }),
       });
+      await addFirstAcl(call, { volume: info.volumeName, bucket: info.bucketName }, info.acls);
       return {};
     },
   },
@@ -187,19 +205,29 @@ export const bucketCommands: Commands = {
   SetBucketProperty: {
     async run({ setBucketPropertyRequest }, { om, placement }) {
       const args = required(setBucketPropertyRequest?.bucketArgs, 'bucketArgs');
+      if (isFieldSet(args, BucketArgsSchema.field.ownerName)) {
+        // As in Ozone, such a request changes nothing else.
+        const change = { volume: args.volumeName, bucket: args.bucketName, owner: args.ownerName };
+        const { isChanged } = await om.call('setBucketOwner', change);
+        return { setBucketPropertyResponse: { response: isChanged } };
+      }
       const given = BucketArgsSchema.fields.filter((one) => isFieldSet(args, one));
       const names = given.map(({ name }) => name);
       const other = names.find(
         (name) => !/^(volumeName|bucketName|quotaIn\w+|defaultReplicationConfig)$/.test(name),
       );
       if (other !== undefined) {
-        throw unsupported(`SetBucketProperty with ${other}`, 'change the quota or the replication');
+        const next = 'change the owner, the quota or the replication';
+        throw unsupported(`SetBucketProperty with ${other}`, next);
       }
       if (given.some(({ name }) => args[name as keyof typeof args] === 0n)) {
         throw new StoreError('InvalidArgument', 'a quota cannot be 0: give 1 or more, or clear it');
       }
       const ref = { volume: args.volumeName, bucket: args.bucketName };
       const bucket = await om.call('getBucket', ref);
+      if (bucket.link !== undefined) {
+        throw unsupported('SetBucketProperty on a link', 'change the bucket that it names');
+      }
       const chosen = (name: 'quotaInBytes' | 'quotaInNamespace'): bigint =>
         (names.includes(name) ? args : bucketMessage(bucket))[name];
       const quota = quotaOf({

@@ -9,7 +9,7 @@ import type { GenEnum, GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2"
 import { enumDesc, fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
 import type { ExcludeListProto, KeyValue, ReplicationFactor, ReplicationType } from "./hdds_pb.js";
 import { file_hdds } from "./hdds_pb.js";
-import type { BasicKeyInfo, BucketArgs, BucketInfo, KeyArgs, KeyInfo, KeyLocation, MultipartUploadInfo, OzoneFileStatusProto, OzoneFileStatusProtoLight, Part, PartInfo, ServiceInfo, VolumeInfo } from "./om_types_pb.js";
+import type { BasicKeyInfo, BucketArgs, BucketInfo, KeyArgs, KeyInfo, KeyLocation, MultipartUploadInfo, OzoneAclInfo, OzoneFileStatusProto, OzoneFileStatusProtoLight, OzoneObj, Part, PartInfo, ServiceInfo, VolumeInfo } from "./om_types_pb.js";
 import { file_om_types } from "./om_types_pb.js";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -17,7 +17,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file om_commands.proto.
  */
 export const file_om_commands: GenFile = /*@__PURE__*/
-  fileDesc("ChFvbV9jb21tYW5kcy5wcm90bxIMaGFkb29wLm96b25lIkUKE1NlcnZpY2VMaXN0UmVzcG9uc2USLgoLc2VydmljZUluZm8YAiADKAsyGS5oYWRvb3Aub3pvbmUuU2VydmljZUluZm8iQwoTQ3JlYXRlVm9sdW1lUmVxdWVzdBIsCgp2b2x1bWVJbmZvGAEgAigLMhguaGFkb29wLm96b25lLlZvbHVtZUluZm8iJwoRSW5mb1ZvbHVtZVJlcXVlc3QSEgoKdm9sdW1lTmFtZRgBIAIoCSJCChJJbmZvVm9sdW1lUmVzcG9uc2USLAoKdm9sdW1lSW5mbxgCIAEoCzIYLmhhZG9vcC5vem9uZS5Wb2x1bWVJbmZvIikKE0RlbGV0ZVZvbHVtZVJlcXVlc3QSEgoKdm9sdW1lTmFtZRgBIAIoCSLVAQoRTGlzdFZvbHVtZVJlcXVlc3QSNAoFc2NvcGUYASACKA4yJS5oYWRvb3Aub3pvbmUuTGlzdFZvbHVtZVJlcXVlc3QuU2NvcGUSEAoIdXNlck5hbWUYAiABKAkSDgoGcHJlZml4GAMgASgJEg8KB3ByZXZLZXkYBCABKAkSDwoHbWF4S2V5cxgFIAEoDSJGCgVTY29wZRIQCgxVU0VSX1ZPTFVNRVMQARITCg9WT0xVTUVTX0JZX1VTRVIQAhIWChJWT0xVTUVTX0JZX0NMVVNURVIQAyJCChJMaXN0Vm9sdW1lUmVzcG9uc2USLAoKdm9sdW1lSW5mbxgCIAMoCzIYLmhhZG9vcC5vem9uZS5Wb2x1bWVJbmZvIkMKE0NyZWF0ZUJ1Y2tldFJlcXVlc3QSLAoKYnVja2V0SW5mbxgBIAIoCzIYLmhhZG9vcC5vem9uZS5CdWNrZXRJbmZvIjsKEUluZm9CdWNrZXRSZXF1ZXN0EhIKCnZvbHVtZU5hbWUYASACKAkSEgoKYnVja2V0TmFtZRgCIAIoCSJCChJJbmZvQnVja2V0UmVzcG9uc2USLAoKYnVja2V0SW5mbxgCIAEoCzIYLmhhZG9vcC5vem9uZS5CdWNrZXRJbmZvIj0KE0RlbGV0ZUJ1Y2tldFJlcXVlc3QSEgoKdm9sdW1lTmFtZRgBIAIoCRISCgpidWNrZXROYW1lGAIgAigJIm4KEkxpc3RCdWNrZXRzUmVxdWVzdBISCgp2b2x1bWVOYW1lGAEgAigJEhAKCHN0YXJ0S2V5GAIgASgJEg4KBnByZWZpeBgDIAEoCRINCgVjb3VudBgEIAEoBRITCgtoYXNTbmFwc2hvdBgFIAEoCCJDChNMaXN0QnVja2V0c1Jlc3BvbnNlEiwKCmJ1Y2tldEluZm8YAiADKAsyGC5oYWRvb3Aub3pvbmUuQnVja2V0SW5mbyI6ChBDcmVhdGVLZXlSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncyJcChFDcmVhdGVLZXlSZXNwb25zZRImCgdrZXlJbmZvGAIgASgLMhUuaGFkb29wLm96b25lLktleUluZm8SCgoCSUQYAyABKAQSEwoLb3BlblZlcnNpb24YBCABKAQihAEKFEFsbG9jYXRlQmxvY2tSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncxIQCghjbGllbnRJRBgCIAIoBBIyCgtleGNsdWRlTGlzdBgDIAEoCzIdLmhhZG9vcC5oZGRzLkV4Y2x1ZGVMaXN0UHJvdG8iRwoVQWxsb2NhdGVCbG9ja1Jlc3BvbnNlEi4KC2tleUxvY2F0aW9uGAIgASgLMhkuaGFkb29wLm96b25lLktleUxvY2F0aW9uIm0KEENvbW1pdEtleVJlcXVlc3QSJgoHa2V5QXJncxgBIAIoCzIVLmhhZG9vcC5vem9uZS5LZXlBcmdzEhAKCGNsaWVudElEGAIgAigEEg0KBWhzeW5jGAMgASgIEhAKCHJlY292ZXJ5GAQgASgIIlQKEUdldEtleUluZm9SZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncxIXCg9hc3N1bWVTM0NvbnRleHQYAiABKAgigQEKEkdldEtleUluZm9SZXNwb25zZRImCgdrZXlJbmZvGAEgASgLMhUuaGFkb29wLm96b25lLktleUluZm8SLAoKdm9sdW1lSW5mbxgCIAEoCzIYLmhhZG9vcC5vem9uZS5Wb2x1bWVJbmZvEhUKDVVzZXJQcmluY2lwYWwYAyABKAkiOgoQTG9va3VwS2V5UmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MiOwoRTG9va3VwS2V5UmVzcG9uc2USJgoHa2V5SW5mbxgCIAEoCzIVLmhhZG9vcC5vem9uZS5LZXlJbmZvIk0KEFJlbmFtZUtleVJlcXVlc3QSJgoHa2V5QXJncxgBIAIoCzIVLmhhZG9vcC5vem9uZS5LZXlBcmdzEhEKCXRvS2V5TmFtZRgCIAIoCSI6ChBEZWxldGVLZXlSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncyJEChFEZWxldGVLZXlzUmVxdWVzdBIvCgpkZWxldGVLZXlzGAEgASgLMhsuaGFkb29wLm96b25lLkRlbGV0ZUtleUFyZ3MiRQoNRGVsZXRlS2V5QXJncxISCgp2b2x1bWVOYW1lGAEgAigJEhIKCmJ1Y2tldE5hbWUYAiACKAkSDAoEa2V5cxgDIAMoCSKGAQoSRGVsZXRlS2V5c1Jlc3BvbnNlEjIKDXVuRGVsZXRlZEtleXMYASABKAsyGy5oYWRvb3Aub3pvbmUuRGVsZXRlS2V5QXJncxIOCgZzdGF0dXMYAiABKAgSLAoGZXJyb3JzGAMgAygLMhwuaGFkb29wLm96b25lLkRlbGV0ZUtleUVycm9yIkIKDkRlbGV0ZUtleUVycm9yEgsKA2tleRgBIAEoCRIRCgllcnJvckNvZGUYAiABKAkSEAoIZXJyb3JNc2cYAyABKAkiagoPTGlzdEtleXNSZXF1ZXN0EhIKCnZvbHVtZU5hbWUYASACKAkSEgoKYnVja2V0TmFtZRgCIAIoCRIQCghzdGFydEtleRgDIAEoCRIOCgZwcmVmaXgYBCABKAkSDQoFY291bnQYBSABKAUiTwoQTGlzdEtleXNSZXNwb25zZRImCgdrZXlJbmZvGAIgAygLMhUuaGFkb29wLm96b25lLktleUluZm8SEwoLaXNUcnVuY2F0ZWQYAyABKAgiXgoVTGlzdEtleXNMaWdodFJlc3BvbnNlEjAKDGJhc2ljS2V5SW5mbxgBIAMoCzIaLmhhZG9vcC5vem9uZS5CYXNpY0tleUluZm8SEwoLaXNUcnVuY2F0ZWQYAiABKAgiRgocTXVsdGlwYXJ0SW5mb0luaXRpYXRlUmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MicwodTXVsdGlwYXJ0SW5mb0luaXRpYXRlUmVzcG9uc2USEgoKdm9sdW1lTmFtZRgBIAIoCRISCgpidWNrZXROYW1lGAIgAigJEg8KB2tleU5hbWUYAyACKAkSGQoRbXVsdGlwYXJ0VXBsb2FkSUQYBCACKAkiXAogTXVsdGlwYXJ0Q29tbWl0VXBsb2FkUGFydFJlcXVlc3QSJgoHa2V5QXJncxgBIAIoCzIVLmhhZG9vcC5vem9uZS5LZXlBcmdzEhAKCGNsaWVudElEGAIgAigEIkMKIU11bHRpcGFydENvbW1pdFVwbG9hZFBhcnRSZXNwb25zZRIQCghwYXJ0TmFtZRgBIAEoCRIMCgRlVGFnGAIgASgJIm8KHk11bHRpcGFydFVwbG9hZENvbXBsZXRlUmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MSJQoJcGFydHNMaXN0GAIgAygLMhIuaGFkb29wLm96b25lLlBhcnQiXAofTXVsdGlwYXJ0VXBsb2FkQ29tcGxldGVSZXNwb25zZRIOCgZ2b2x1bWUYASABKAkSDgoGYnVja2V0GAIgASgJEgsKA2tleRgDIAEoCRIMCgRoYXNoGAQgASgJIkUKG011bHRpcGFydFVwbG9hZEFib3J0UmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MijAEKH011bHRpcGFydFVwbG9hZExpc3RQYXJ0c1JlcXVlc3QSDgoGdm9sdW1lGAEgAigJEg4KBmJ1Y2tldBgCIAIoCRILCgNrZXkYAyACKAkSEAoIdXBsb2FkSUQYBCACKAkSGAoQcGFydE51bWJlcm1hcmtlchgFIAEoDRIQCghtYXhQYXJ0cxgGIAEoDSLcAQogTXVsdGlwYXJ0VXBsb2FkTGlzdFBhcnRzUmVzcG9uc2USKgoEdHlwZRgCIAEoDjIcLmhhZG9vcC5oZGRzLlJlcGxpY2F0aW9uVHlwZRIuCgZmYWN0b3IYAyABKA4yHi5oYWRvb3AuaGRkcy5SZXBsaWNhdGlvbkZhY3RvchIcChRuZXh0UGFydE51bWJlck1hcmtlchgEIAEoDRITCgtpc1RydW5jYXRlZBgFIAEoCBIpCglwYXJ0c0xpc3QYBiADKAsyFi5oYWRvb3Aub3pvbmUuUGFydEluZm8ipAEKG0xpc3RNdWx0aXBhcnRVcGxvYWRzUmVxdWVzdBIOCgZ2b2x1bWUYASACKAkSDgoGYnVja2V0GAIgAigJEg4KBnByZWZpeBgDIAIoCRIRCglrZXlNYXJrZXIYBCABKAkSFgoOdXBsb2FkSWRNYXJrZXIYBSABKAkSEgoKbWF4VXBsb2FkcxgGIAEoBRIWCg53aXRoUGFnaW5hdGlvbhgHIAEoCCKeAQocTGlzdE11bHRpcGFydFVwbG9hZHNSZXNwb25zZRITCgtpc1RydW5jYXRlZBgBIAEoCBI2Cgt1cGxvYWRzTGlzdBgCIAMoCzIhLmhhZG9vcC5vem9uZS5NdWx0aXBhcnRVcGxvYWRJbmZvEhUKDW5leHRLZXlNYXJrZXIYAyABKAkSGgoSbmV4dFVwbG9hZElkTWFya2VyGAQgASgJIkAKFkNyZWF0ZURpcmVjdG9yeVJlcXVlc3QSJgoHa2V5QXJncxgBIAIoCzIVLmhhZG9vcC5vem9uZS5LZXlBcmdzImUKEUNyZWF0ZUZpbGVSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncxITCgtpc1JlY3Vyc2l2ZRgCIAIoCBITCgtpc092ZXJ3cml0ZRgDIAIoCCJdChJDcmVhdGVGaWxlUmVzcG9uc2USJgoHa2V5SW5mbxgBIAEoCzIVLmhhZG9vcC5vem9uZS5LZXlJbmZvEgoKAklEGAIgASgEEhMKC29wZW5WZXJzaW9uGAMgASgEIj4KFEdldEZpbGVTdGF0dXNSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncyJLChVHZXRGaWxlU3RhdHVzUmVzcG9uc2USMgoGc3RhdHVzGAEgAigLMiIuaGFkb29wLm96b25lLk96b25lRmlsZVN0YXR1c1Byb3RvIjsKEUxvb2t1cEZpbGVSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncyI8ChJMb29rdXBGaWxlUmVzcG9uc2USJgoHa2V5SW5mbxgBIAEoCzIVLmhhZG9vcC5vem9uZS5LZXlJbmZvIpABChFMaXN0U3RhdHVzUmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MSEQoJcmVjdXJzaXZlGAIgAigIEhAKCHN0YXJ0S2V5GAMgAigJEhIKCm51bUVudHJpZXMYBCACKAQSGgoSYWxsb3dQYXJ0aWFsUHJlZml4GAUgASgIIkoKEkxpc3RTdGF0dXNSZXNwb25zZRI0CghzdGF0dXNlcxgBIAMoCzIiLmhhZG9vcC5vem9uZS5Pem9uZUZpbGVTdGF0dXNQcm90byJUChdMaXN0U3RhdHVzTGlnaHRSZXNwb25zZRI5CghzdGF0dXNlcxgBIAMoCzInLmhhZG9vcC5vem9uZS5Pem9uZUZpbGVTdGF0dXNQcm90b0xpZ2h0IlcKD1NldFRpbWVzUmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MSDQoFbXRpbWUYAiACKAQSDQoFYXRpbWUYAyACKAQiYQoaR2V0UzNWb2x1bWVDb250ZXh0UmVzcG9uc2USLAoKdm9sdW1lSW5mbxgBIAEoCzIYLmhhZG9vcC5vem9uZS5Wb2x1bWVJbmZvEhUKDXVzZXJQcmluY2lwYWwYAiABKAkiQQoXUHV0T2JqZWN0VGFnZ2luZ1JlcXVlc3QSJgoHa2V5QXJncxgBIAIoCzIVLmhhZG9vcC5vem9uZS5LZXlBcmdzIkEKF0dldE9iamVjdFRhZ2dpbmdSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncyJEChpEZWxldGVPYmplY3RUYWdnaW5nUmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MiPwoYR2V0T2JqZWN0VGFnZ2luZ1Jlc3BvbnNlEiMKBHRhZ3MYASADKAsyFS5oYWRvb3AuaGRkcy5LZXlWYWx1ZSJIChhTZXRCdWNrZXRQcm9wZXJ0eVJlcXVlc3QSLAoKYnVja2V0QXJncxgBIAEoCzIYLmhhZG9vcC5vem9uZS5CdWNrZXRBcmdz", [file_hdds, file_om_types]);
+  fileDesc("ChFvbV9jb21tYW5kcy5wcm90bxIMaGFkb29wLm96b25lIkUKE1NlcnZpY2VMaXN0UmVzcG9uc2USLgoLc2VydmljZUluZm8YAiADKAsyGS5oYWRvb3Aub3pvbmUuU2VydmljZUluZm8iQwoTQ3JlYXRlVm9sdW1lUmVxdWVzdBIsCgp2b2x1bWVJbmZvGAEgAigLMhguaGFkb29wLm96b25lLlZvbHVtZUluZm8iJwoRSW5mb1ZvbHVtZVJlcXVlc3QSEgoKdm9sdW1lTmFtZRgBIAIoCSJCChJJbmZvVm9sdW1lUmVzcG9uc2USLAoKdm9sdW1lSW5mbxgCIAEoCzIYLmhhZG9vcC5vem9uZS5Wb2x1bWVJbmZvIikKE0RlbGV0ZVZvbHVtZVJlcXVlc3QSEgoKdm9sdW1lTmFtZRgBIAIoCSLVAQoRTGlzdFZvbHVtZVJlcXVlc3QSNAoFc2NvcGUYASACKA4yJS5oYWRvb3Aub3pvbmUuTGlzdFZvbHVtZVJlcXVlc3QuU2NvcGUSEAoIdXNlck5hbWUYAiABKAkSDgoGcHJlZml4GAMgASgJEg8KB3ByZXZLZXkYBCABKAkSDwoHbWF4S2V5cxgFIAEoDSJGCgVTY29wZRIQCgxVU0VSX1ZPTFVNRVMQARITCg9WT0xVTUVTX0JZX1VTRVIQAhIWChJWT0xVTUVTX0JZX0NMVVNURVIQAyJCChJMaXN0Vm9sdW1lUmVzcG9uc2USLAoKdm9sdW1lSW5mbxgCIAMoCzIYLmhhZG9vcC5vem9uZS5Wb2x1bWVJbmZvIkMKE0NyZWF0ZUJ1Y2tldFJlcXVlc3QSLAoKYnVja2V0SW5mbxgBIAIoCzIYLmhhZG9vcC5vem9uZS5CdWNrZXRJbmZvIjsKEUluZm9CdWNrZXRSZXF1ZXN0EhIKCnZvbHVtZU5hbWUYASACKAkSEgoKYnVja2V0TmFtZRgCIAIoCSJCChJJbmZvQnVja2V0UmVzcG9uc2USLAoKYnVja2V0SW5mbxgCIAEoCzIYLmhhZG9vcC5vem9uZS5CdWNrZXRJbmZvIj0KE0RlbGV0ZUJ1Y2tldFJlcXVlc3QSEgoKdm9sdW1lTmFtZRgBIAIoCRISCgpidWNrZXROYW1lGAIgAigJIm4KEkxpc3RCdWNrZXRzUmVxdWVzdBISCgp2b2x1bWVOYW1lGAEgAigJEhAKCHN0YXJ0S2V5GAIgASgJEg4KBnByZWZpeBgDIAEoCRINCgVjb3VudBgEIAEoBRITCgtoYXNTbmFwc2hvdBgFIAEoCCJDChNMaXN0QnVja2V0c1Jlc3BvbnNlEiwKCmJ1Y2tldEluZm8YAiADKAsyGC5oYWRvb3Aub3pvbmUuQnVja2V0SW5mbyI6ChBDcmVhdGVLZXlSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncyJcChFDcmVhdGVLZXlSZXNwb25zZRImCgdrZXlJbmZvGAIgASgLMhUuaGFkb29wLm96b25lLktleUluZm8SCgoCSUQYAyABKAQSEwoLb3BlblZlcnNpb24YBCABKAQihAEKFEFsbG9jYXRlQmxvY2tSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncxIQCghjbGllbnRJRBgCIAIoBBIyCgtleGNsdWRlTGlzdBgDIAEoCzIdLmhhZG9vcC5oZGRzLkV4Y2x1ZGVMaXN0UHJvdG8iRwoVQWxsb2NhdGVCbG9ja1Jlc3BvbnNlEi4KC2tleUxvY2F0aW9uGAIgASgLMhkuaGFkb29wLm96b25lLktleUxvY2F0aW9uIm0KEENvbW1pdEtleVJlcXVlc3QSJgoHa2V5QXJncxgBIAIoCzIVLmhhZG9vcC5vem9uZS5LZXlBcmdzEhAKCGNsaWVudElEGAIgAigEEg0KBWhzeW5jGAMgASgIEhAKCHJlY292ZXJ5GAQgASgIIlQKEUdldEtleUluZm9SZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncxIXCg9hc3N1bWVTM0NvbnRleHQYAiABKAgigQEKEkdldEtleUluZm9SZXNwb25zZRImCgdrZXlJbmZvGAEgASgLMhUuaGFkb29wLm96b25lLktleUluZm8SLAoKdm9sdW1lSW5mbxgCIAEoCzIYLmhhZG9vcC5vem9uZS5Wb2x1bWVJbmZvEhUKDVVzZXJQcmluY2lwYWwYAyABKAkiOgoQTG9va3VwS2V5UmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MiOwoRTG9va3VwS2V5UmVzcG9uc2USJgoHa2V5SW5mbxgCIAEoCzIVLmhhZG9vcC5vem9uZS5LZXlJbmZvIk0KEFJlbmFtZUtleVJlcXVlc3QSJgoHa2V5QXJncxgBIAIoCzIVLmhhZG9vcC5vem9uZS5LZXlBcmdzEhEKCXRvS2V5TmFtZRgCIAIoCSI6ChBEZWxldGVLZXlSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncyJEChFEZWxldGVLZXlzUmVxdWVzdBIvCgpkZWxldGVLZXlzGAEgASgLMhsuaGFkb29wLm96b25lLkRlbGV0ZUtleUFyZ3MiRQoNRGVsZXRlS2V5QXJncxISCgp2b2x1bWVOYW1lGAEgAigJEhIKCmJ1Y2tldE5hbWUYAiACKAkSDAoEa2V5cxgDIAMoCSKGAQoSRGVsZXRlS2V5c1Jlc3BvbnNlEjIKDXVuRGVsZXRlZEtleXMYASABKAsyGy5oYWRvb3Aub3pvbmUuRGVsZXRlS2V5QXJncxIOCgZzdGF0dXMYAiABKAgSLAoGZXJyb3JzGAMgAygLMhwuaGFkb29wLm96b25lLkRlbGV0ZUtleUVycm9yIkIKDkRlbGV0ZUtleUVycm9yEgsKA2tleRgBIAEoCRIRCgllcnJvckNvZGUYAiABKAkSEAoIZXJyb3JNc2cYAyABKAkiagoPTGlzdEtleXNSZXF1ZXN0EhIKCnZvbHVtZU5hbWUYASACKAkSEgoKYnVja2V0TmFtZRgCIAIoCRIQCghzdGFydEtleRgDIAEoCRIOCgZwcmVmaXgYBCABKAkSDQoFY291bnQYBSABKAUiTwoQTGlzdEtleXNSZXNwb25zZRImCgdrZXlJbmZvGAIgAygLMhUuaGFkb29wLm96b25lLktleUluZm8SEwoLaXNUcnVuY2F0ZWQYAyABKAgiXgoVTGlzdEtleXNMaWdodFJlc3BvbnNlEjAKDGJhc2ljS2V5SW5mbxgBIAMoCzIaLmhhZG9vcC5vem9uZS5CYXNpY0tleUluZm8SEwoLaXNUcnVuY2F0ZWQYAiABKAgiRgocTXVsdGlwYXJ0SW5mb0luaXRpYXRlUmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MicwodTXVsdGlwYXJ0SW5mb0luaXRpYXRlUmVzcG9uc2USEgoKdm9sdW1lTmFtZRgBIAIoCRISCgpidWNrZXROYW1lGAIgAigJEg8KB2tleU5hbWUYAyACKAkSGQoRbXVsdGlwYXJ0VXBsb2FkSUQYBCACKAkiXAogTXVsdGlwYXJ0Q29tbWl0VXBsb2FkUGFydFJlcXVlc3QSJgoHa2V5QXJncxgBIAIoCzIVLmhhZG9vcC5vem9uZS5LZXlBcmdzEhAKCGNsaWVudElEGAIgAigEIkMKIU11bHRpcGFydENvbW1pdFVwbG9hZFBhcnRSZXNwb25zZRIQCghwYXJ0TmFtZRgBIAEoCRIMCgRlVGFnGAIgASgJIm8KHk11bHRpcGFydFVwbG9hZENvbXBsZXRlUmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MSJQoJcGFydHNMaXN0GAIgAygLMhIuaGFkb29wLm96b25lLlBhcnQiXAofTXVsdGlwYXJ0VXBsb2FkQ29tcGxldGVSZXNwb25zZRIOCgZ2b2x1bWUYASABKAkSDgoGYnVja2V0GAIgASgJEgsKA2tleRgDIAEoCRIMCgRoYXNoGAQgASgJIkUKG011bHRpcGFydFVwbG9hZEFib3J0UmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MijAEKH011bHRpcGFydFVwbG9hZExpc3RQYXJ0c1JlcXVlc3QSDgoGdm9sdW1lGAEgAigJEg4KBmJ1Y2tldBgCIAIoCRILCgNrZXkYAyACKAkSEAoIdXBsb2FkSUQYBCACKAkSGAoQcGFydE51bWJlcm1hcmtlchgFIAEoDRIQCghtYXhQYXJ0cxgGIAEoDSLcAQogTXVsdGlwYXJ0VXBsb2FkTGlzdFBhcnRzUmVzcG9uc2USKgoEdHlwZRgCIAEoDjIcLmhhZG9vcC5oZGRzLlJlcGxpY2F0aW9uVHlwZRIuCgZmYWN0b3IYAyABKA4yHi5oYWRvb3AuaGRkcy5SZXBsaWNhdGlvbkZhY3RvchIcChRuZXh0UGFydE51bWJlck1hcmtlchgEIAEoDRITCgtpc1RydW5jYXRlZBgFIAEoCBIpCglwYXJ0c0xpc3QYBiADKAsyFi5oYWRvb3Aub3pvbmUuUGFydEluZm8ipAEKG0xpc3RNdWx0aXBhcnRVcGxvYWRzUmVxdWVzdBIOCgZ2b2x1bWUYASACKAkSDgoGYnVja2V0GAIgAigJEg4KBnByZWZpeBgDIAIoCRIRCglrZXlNYXJrZXIYBCABKAkSFgoOdXBsb2FkSWRNYXJrZXIYBSABKAkSEgoKbWF4VXBsb2FkcxgGIAEoBRIWCg53aXRoUGFnaW5hdGlvbhgHIAEoCCKeAQocTGlzdE11bHRpcGFydFVwbG9hZHNSZXNwb25zZRITCgtpc1RydW5jYXRlZBgBIAEoCBI2Cgt1cGxvYWRzTGlzdBgCIAMoCzIhLmhhZG9vcC5vem9uZS5NdWx0aXBhcnRVcGxvYWRJbmZvEhUKDW5leHRLZXlNYXJrZXIYAyABKAkSGgoSbmV4dFVwbG9hZElkTWFya2VyGAQgASgJIkAKFkNyZWF0ZURpcmVjdG9yeVJlcXVlc3QSJgoHa2V5QXJncxgBIAIoCzIVLmhhZG9vcC5vem9uZS5LZXlBcmdzImUKEUNyZWF0ZUZpbGVSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncxITCgtpc1JlY3Vyc2l2ZRgCIAIoCBITCgtpc092ZXJ3cml0ZRgDIAIoCCJdChJDcmVhdGVGaWxlUmVzcG9uc2USJgoHa2V5SW5mbxgBIAEoCzIVLmhhZG9vcC5vem9uZS5LZXlJbmZvEgoKAklEGAIgASgEEhMKC29wZW5WZXJzaW9uGAMgASgEIj4KFEdldEZpbGVTdGF0dXNSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncyJLChVHZXRGaWxlU3RhdHVzUmVzcG9uc2USMgoGc3RhdHVzGAEgAigLMiIuaGFkb29wLm96b25lLk96b25lRmlsZVN0YXR1c1Byb3RvIjsKEUxvb2t1cEZpbGVSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncyI8ChJMb29rdXBGaWxlUmVzcG9uc2USJgoHa2V5SW5mbxgBIAEoCzIVLmhhZG9vcC5vem9uZS5LZXlJbmZvIpABChFMaXN0U3RhdHVzUmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MSEQoJcmVjdXJzaXZlGAIgAigIEhAKCHN0YXJ0S2V5GAMgAigJEhIKCm51bUVudHJpZXMYBCACKAQSGgoSYWxsb3dQYXJ0aWFsUHJlZml4GAUgASgIIkoKEkxpc3RTdGF0dXNSZXNwb25zZRI0CghzdGF0dXNlcxgBIAMoCzIiLmhhZG9vcC5vem9uZS5Pem9uZUZpbGVTdGF0dXNQcm90byJUChdMaXN0U3RhdHVzTGlnaHRSZXNwb25zZRI5CghzdGF0dXNlcxgBIAMoCzInLmhhZG9vcC5vem9uZS5Pem9uZUZpbGVTdGF0dXNQcm90b0xpZ2h0IlcKD1NldFRpbWVzUmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MSDQoFbXRpbWUYAiACKAQSDQoFYXRpbWUYAyACKAQiYQoaR2V0UzNWb2x1bWVDb250ZXh0UmVzcG9uc2USLAoKdm9sdW1lSW5mbxgBIAEoCzIYLmhhZG9vcC5vem9uZS5Wb2x1bWVJbmZvEhUKDXVzZXJQcmluY2lwYWwYAiABKAkiQQoXUHV0T2JqZWN0VGFnZ2luZ1JlcXVlc3QSJgoHa2V5QXJncxgBIAIoCzIVLmhhZG9vcC5vem9uZS5LZXlBcmdzIkEKF0dldE9iamVjdFRhZ2dpbmdSZXF1ZXN0EiYKB2tleUFyZ3MYASACKAsyFS5oYWRvb3Aub3pvbmUuS2V5QXJncyJEChpEZWxldGVPYmplY3RUYWdnaW5nUmVxdWVzdBImCgdrZXlBcmdzGAEgAigLMhUuaGFkb29wLm96b25lLktleUFyZ3MiPwoYR2V0T2JqZWN0VGFnZ2luZ1Jlc3BvbnNlEiMKBHRhZ3MYASADKAsyFS5oYWRvb3AuaGRkcy5LZXlWYWx1ZSJIChhTZXRCdWNrZXRQcm9wZXJ0eVJlcXVlc3QSLAoKYnVja2V0QXJncxgBIAEoCzIYLmhhZG9vcC5vem9uZS5CdWNrZXRBcmdzIi0KGVNldEJ1Y2tldFByb3BlcnR5UmVzcG9uc2USEAoIcmVzcG9uc2UYASABKAgicQoYU2V0Vm9sdW1lUHJvcGVydHlSZXF1ZXN0EhIKCnZvbHVtZU5hbWUYASACKAkSEQoJb3duZXJOYW1lGAIgASgJEhQKDHF1b3RhSW5CeXRlcxgDIAEoBBIYChBxdW90YUluTmFtZXNwYWNlGAUgASgEIi0KGVNldFZvbHVtZVByb3BlcnR5UmVzcG9uc2USEAoIcmVzcG9uc2UYASABKAgiTgoTUmVjb3ZlckxlYXNlUmVxdWVzdBISCgp2b2x1bWVOYW1lGAEgASgJEhIKCmJ1Y2tldE5hbWUYAiABKAkSDwoHa2V5TmFtZRgDIAEoCSI+ChJTZXRTYWZlTW9kZVJlcXVlc3QSKAoIc2FmZU1vZGUYASACKA4yFi5oYWRvb3Aub3pvbmUuU2FmZU1vZGUiJwoTU2V0U2FmZU1vZGVSZXNwb25zZRIQCghyZXNwb25zZRgBIAEoCCJCChRMaXN0T3BlbkZpbGVzUmVxdWVzdBIMCgRwYXRoGAEgASgJEg0KBWNvdW50GAIgASgNEg0KBXRva2VuGAMgASgJIpgBChVMaXN0T3BlbkZpbGVzUmVzcG9uc2USGQoRdG90YWxPcGVuS2V5Q291bnQYASABKAQSDwoHaGFzTW9yZRgCIAEoCBIZChFjb250aW51YXRpb25Ub2tlbhgDIAEoCRIQCghjbGllbnRJRBgEIAMoBBImCgdrZXlJbmZvGAUgAygLMhUuaGFkb29wLm96b25lLktleUluZm8iNAoNR2V0QWNsUmVxdWVzdBIjCgNvYmoYASACKAsyFi5oYWRvb3Aub3pvbmUuT3pvbmVPYmoiOgoOR2V0QWNsUmVzcG9uc2USKAoEYWNscxgBIAMoCzIaLmhhZG9vcC5vem9uZS5Pem9uZUFjbEluZm8iXQoNQWRkQWNsUmVxdWVzdBIjCgNvYmoYASACKAsyFi5oYWRvb3Aub3pvbmUuT3pvbmVPYmoSJwoDYWNsGAIgAigLMhouaGFkb29wLm96b25lLk96b25lQWNsSW5mbyIiCg5BZGRBY2xSZXNwb25zZRIQCghyZXNwb25zZRgBIAIoCCJgChBSZW1vdmVBY2xSZXF1ZXN0EiMKA29iahgBIAIoCzIWLmhhZG9vcC5vem9uZS5Pem9uZU9iahInCgNhY2wYAiACKAsyGi5oYWRvb3Aub3pvbmUuT3pvbmVBY2xJbmZvIiUKEVJlbW92ZUFjbFJlc3BvbnNlEhAKCHJlc3BvbnNlGAEgAigIIl0KDVNldEFjbFJlcXVlc3QSIwoDb2JqGAEgAigLMhYuaGFkb29wLm96b25lLk96b25lT2JqEicKA2FjbBgCIAMoCzIaLmhhZG9vcC5vem9uZS5Pem9uZUFjbEluZm8iIgoOU2V0QWNsUmVzcG9uc2USEAoIcmVzcG9uc2UYASACKAgqOQoIU2FmZU1vZGUSCQoFRU5URVIQARIJCgVMRUFWRRACEg4KCkZPUkNFX0VYSVQQAxIHCgNHRVQQBA", [file_hdds, file_om_types]);
 
 /**
  * @generated from message hadoop.ozone.ServiceListResponse
@@ -1407,4 +1407,382 @@ export type SetBucketPropertyRequest = Message<"hadoop.ozone.SetBucketPropertyRe
  */
 export const SetBucketPropertyRequestSchema: GenMessage<SetBucketPropertyRequest> = /*@__PURE__*/
   messageDesc(file_om_commands, 58);
+
+/**
+ * @generated from message hadoop.ozone.SetBucketPropertyResponse
+ */
+export type SetBucketPropertyResponse = Message<"hadoop.ozone.SetBucketPropertyResponse"> & {
+  /**
+   * @generated from field: optional bool response = 1;
+   */
+  response: boolean;
+};
+
+/**
+ * Describes the message hadoop.ozone.SetBucketPropertyResponse.
+ * Use `create(SetBucketPropertyResponseSchema)` to create a new message.
+ */
+export const SetBucketPropertyResponseSchema: GenMessage<SetBucketPropertyResponse> = /*@__PURE__*/
+  messageDesc(file_om_commands, 59);
+
+/**
+ * @generated from message hadoop.ozone.SetVolumePropertyRequest
+ */
+export type SetVolumePropertyRequest = Message<"hadoop.ozone.SetVolumePropertyRequest"> & {
+  /**
+   * @generated from field: required string volumeName = 1;
+   */
+  volumeName: string;
+
+  /**
+   * @generated from field: optional string ownerName = 2;
+   */
+  ownerName: string;
+
+  /**
+   * @generated from field: optional uint64 quotaInBytes = 3;
+   */
+  quotaInBytes: bigint;
+
+  /**
+   * @generated from field: optional uint64 quotaInNamespace = 5;
+   */
+  quotaInNamespace: bigint;
+};
+
+/**
+ * Describes the message hadoop.ozone.SetVolumePropertyRequest.
+ * Use `create(SetVolumePropertyRequestSchema)` to create a new message.
+ */
+export const SetVolumePropertyRequestSchema: GenMessage<SetVolumePropertyRequest> = /*@__PURE__*/
+  messageDesc(file_om_commands, 60);
+
+/**
+ * @generated from message hadoop.ozone.SetVolumePropertyResponse
+ */
+export type SetVolumePropertyResponse = Message<"hadoop.ozone.SetVolumePropertyResponse"> & {
+  /**
+   * @generated from field: optional bool response = 1;
+   */
+  response: boolean;
+};
+
+/**
+ * Describes the message hadoop.ozone.SetVolumePropertyResponse.
+ * Use `create(SetVolumePropertyResponseSchema)` to create a new message.
+ */
+export const SetVolumePropertyResponseSchema: GenMessage<SetVolumePropertyResponse> = /*@__PURE__*/
+  messageDesc(file_om_commands, 61);
+
+/**
+ * @generated from message hadoop.ozone.RecoverLeaseRequest
+ */
+export type RecoverLeaseRequest = Message<"hadoop.ozone.RecoverLeaseRequest"> & {
+  /**
+   * @generated from field: optional string volumeName = 1;
+   */
+  volumeName: string;
+
+  /**
+   * @generated from field: optional string bucketName = 2;
+   */
+  bucketName: string;
+
+  /**
+   * @generated from field: optional string keyName = 3;
+   */
+  keyName: string;
+};
+
+/**
+ * Describes the message hadoop.ozone.RecoverLeaseRequest.
+ * Use `create(RecoverLeaseRequestSchema)` to create a new message.
+ */
+export const RecoverLeaseRequestSchema: GenMessage<RecoverLeaseRequest> = /*@__PURE__*/
+  messageDesc(file_om_commands, 62);
+
+/**
+ * @generated from message hadoop.ozone.SetSafeModeRequest
+ */
+export type SetSafeModeRequest = Message<"hadoop.ozone.SetSafeModeRequest"> & {
+  /**
+   * @generated from field: required hadoop.ozone.SafeMode safeMode = 1;
+   */
+  safeMode: SafeMode;
+};
+
+/**
+ * Describes the message hadoop.ozone.SetSafeModeRequest.
+ * Use `create(SetSafeModeRequestSchema)` to create a new message.
+ */
+export const SetSafeModeRequestSchema: GenMessage<SetSafeModeRequest> = /*@__PURE__*/
+  messageDesc(file_om_commands, 63);
+
+/**
+ * @generated from message hadoop.ozone.SetSafeModeResponse
+ */
+export type SetSafeModeResponse = Message<"hadoop.ozone.SetSafeModeResponse"> & {
+  /**
+   * @generated from field: optional bool response = 1;
+   */
+  response: boolean;
+};
+
+/**
+ * Describes the message hadoop.ozone.SetSafeModeResponse.
+ * Use `create(SetSafeModeResponseSchema)` to create a new message.
+ */
+export const SetSafeModeResponseSchema: GenMessage<SetSafeModeResponse> = /*@__PURE__*/
+  messageDesc(file_om_commands, 64);
+
+/**
+ * @generated from message hadoop.ozone.ListOpenFilesRequest
+ */
+export type ListOpenFilesRequest = Message<"hadoop.ozone.ListOpenFilesRequest"> & {
+  /**
+   * @generated from field: optional string path = 1;
+   */
+  path: string;
+
+  /**
+   * @generated from field: optional uint32 count = 2;
+   */
+  count: number;
+
+  /**
+   * @generated from field: optional string token = 3;
+   */
+  token: string;
+};
+
+/**
+ * Describes the message hadoop.ozone.ListOpenFilesRequest.
+ * Use `create(ListOpenFilesRequestSchema)` to create a new message.
+ */
+export const ListOpenFilesRequestSchema: GenMessage<ListOpenFilesRequest> = /*@__PURE__*/
+  messageDesc(file_om_commands, 65);
+
+/**
+ * @generated from message hadoop.ozone.ListOpenFilesResponse
+ */
+export type ListOpenFilesResponse = Message<"hadoop.ozone.ListOpenFilesResponse"> & {
+  /**
+   * @generated from field: optional uint64 totalOpenKeyCount = 1;
+   */
+  totalOpenKeyCount: bigint;
+
+  /**
+   * @generated from field: optional bool hasMore = 2;
+   */
+  hasMore: boolean;
+
+  /**
+   * @generated from field: optional string continuationToken = 3;
+   */
+  continuationToken: string;
+
+  /**
+   * @generated from field: repeated uint64 clientID = 4;
+   */
+  clientID: bigint[];
+
+  /**
+   * @generated from field: repeated hadoop.ozone.KeyInfo keyInfo = 5;
+   */
+  keyInfo: KeyInfo[];
+};
+
+/**
+ * Describes the message hadoop.ozone.ListOpenFilesResponse.
+ * Use `create(ListOpenFilesResponseSchema)` to create a new message.
+ */
+export const ListOpenFilesResponseSchema: GenMessage<ListOpenFilesResponse> = /*@__PURE__*/
+  messageDesc(file_om_commands, 66);
+
+/**
+ * @generated from message hadoop.ozone.GetAclRequest
+ */
+export type GetAclRequest = Message<"hadoop.ozone.GetAclRequest"> & {
+  /**
+   * @generated from field: required hadoop.ozone.OzoneObj obj = 1;
+   */
+  obj?: OzoneObj | undefined;
+};
+
+/**
+ * Describes the message hadoop.ozone.GetAclRequest.
+ * Use `create(GetAclRequestSchema)` to create a new message.
+ */
+export const GetAclRequestSchema: GenMessage<GetAclRequest> = /*@__PURE__*/
+  messageDesc(file_om_commands, 67);
+
+/**
+ * @generated from message hadoop.ozone.GetAclResponse
+ */
+export type GetAclResponse = Message<"hadoop.ozone.GetAclResponse"> & {
+  /**
+   * @generated from field: repeated hadoop.ozone.OzoneAclInfo acls = 1;
+   */
+  acls: OzoneAclInfo[];
+};
+
+/**
+ * Describes the message hadoop.ozone.GetAclResponse.
+ * Use `create(GetAclResponseSchema)` to create a new message.
+ */
+export const GetAclResponseSchema: GenMessage<GetAclResponse> = /*@__PURE__*/
+  messageDesc(file_om_commands, 68);
+
+/**
+ * @generated from message hadoop.ozone.AddAclRequest
+ */
+export type AddAclRequest = Message<"hadoop.ozone.AddAclRequest"> & {
+  /**
+   * @generated from field: required hadoop.ozone.OzoneObj obj = 1;
+   */
+  obj?: OzoneObj | undefined;
+
+  /**
+   * @generated from field: required hadoop.ozone.OzoneAclInfo acl = 2;
+   */
+  acl?: OzoneAclInfo | undefined;
+};
+
+/**
+ * Describes the message hadoop.ozone.AddAclRequest.
+ * Use `create(AddAclRequestSchema)` to create a new message.
+ */
+export const AddAclRequestSchema: GenMessage<AddAclRequest> = /*@__PURE__*/
+  messageDesc(file_om_commands, 69);
+
+/**
+ * @generated from message hadoop.ozone.AddAclResponse
+ */
+export type AddAclResponse = Message<"hadoop.ozone.AddAclResponse"> & {
+  /**
+   * @generated from field: required bool response = 1;
+   */
+  response: boolean;
+};
+
+/**
+ * Describes the message hadoop.ozone.AddAclResponse.
+ * Use `create(AddAclResponseSchema)` to create a new message.
+ */
+export const AddAclResponseSchema: GenMessage<AddAclResponse> = /*@__PURE__*/
+  messageDesc(file_om_commands, 70);
+
+/**
+ * @generated from message hadoop.ozone.RemoveAclRequest
+ */
+export type RemoveAclRequest = Message<"hadoop.ozone.RemoveAclRequest"> & {
+  /**
+   * @generated from field: required hadoop.ozone.OzoneObj obj = 1;
+   */
+  obj?: OzoneObj | undefined;
+
+  /**
+   * @generated from field: required hadoop.ozone.OzoneAclInfo acl = 2;
+   */
+  acl?: OzoneAclInfo | undefined;
+};
+
+/**
+ * Describes the message hadoop.ozone.RemoveAclRequest.
+ * Use `create(RemoveAclRequestSchema)` to create a new message.
+ */
+export const RemoveAclRequestSchema: GenMessage<RemoveAclRequest> = /*@__PURE__*/
+  messageDesc(file_om_commands, 71);
+
+/**
+ * @generated from message hadoop.ozone.RemoveAclResponse
+ */
+export type RemoveAclResponse = Message<"hadoop.ozone.RemoveAclResponse"> & {
+  /**
+   * @generated from field: required bool response = 1;
+   */
+  response: boolean;
+};
+
+/**
+ * Describes the message hadoop.ozone.RemoveAclResponse.
+ * Use `create(RemoveAclResponseSchema)` to create a new message.
+ */
+export const RemoveAclResponseSchema: GenMessage<RemoveAclResponse> = /*@__PURE__*/
+  messageDesc(file_om_commands, 72);
+
+/**
+ * @generated from message hadoop.ozone.SetAclRequest
+ */
+export type SetAclRequest = Message<"hadoop.ozone.SetAclRequest"> & {
+  /**
+   * @generated from field: required hadoop.ozone.OzoneObj obj = 1;
+   */
+  obj?: OzoneObj | undefined;
+
+  /**
+   * @generated from field: repeated hadoop.ozone.OzoneAclInfo acl = 2;
+   */
+  acl: OzoneAclInfo[];
+};
+
+/**
+ * Describes the message hadoop.ozone.SetAclRequest.
+ * Use `create(SetAclRequestSchema)` to create a new message.
+ */
+export const SetAclRequestSchema: GenMessage<SetAclRequest> = /*@__PURE__*/
+  messageDesc(file_om_commands, 73);
+
+/**
+ * @generated from message hadoop.ozone.SetAclResponse
+ */
+export type SetAclResponse = Message<"hadoop.ozone.SetAclResponse"> & {
+  /**
+   * @generated from field: required bool response = 1;
+   */
+  response: boolean;
+};
+
+/**
+ * Describes the message hadoop.ozone.SetAclResponse.
+ * Use `create(SetAclResponseSchema)` to create a new message.
+ */
+export const SetAclResponseSchema: GenMessage<SetAclResponse> = /*@__PURE__*/
+  messageDesc(file_om_commands, 74);
+
+/**
+ * @generated from enum hadoop.ozone.SafeMode
+ */
+export const SafeMode = {
+  /**
+   * @generated from enum value: ENTER = 1;
+   */
+  ENTER: 1,
+
+  /**
+   * @generated from enum value: LEAVE = 2;
+   */
+  LEAVE: 2,
+
+  /**
+   * @generated from enum value: FORCE_EXIT = 3;
+   */
+  FORCE_EXIT: 3,
+
+  /**
+   * @generated from enum value: GET = 4;
+   */
+  GET: 4,
+} as const;
+
+/**
+ * @generated from enum hadoop.ozone.SafeMode
+ */
+export type SafeMode = (typeof SafeMode)[keyof typeof SafeMode];
+
+/**
+ * Describes the enum hadoop.ozone.SafeMode.
+ */
+export const SafeModeSchema: GenEnum<SafeMode> = /*@__PURE__*/
+  enumDesc(file_om_commands, 0);
 

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file om_types.proto.
  */
 export const file_om_types: GenFile = /*@__PURE__*/
-  fileDesc("Cg5vbV90eXBlcy5wcm90bxIMaGFkb29wLm96b25lIooCCgpWb2x1bWVJbmZvEhEKCWFkbWluTmFtZRgBIAIoCRIRCglvd25lck5hbWUYAiACKAkSDgoGdm9sdW1lGAMgAigJEhQKDHF1b3RhSW5CeXRlcxgEIAEoBBInCghtZXRhZGF0YRgFIAMoCzIVLmhhZG9vcC5oZGRzLktleVZhbHVlEhQKDGNyZWF0aW9uVGltZRgHIAEoBBIQCghvYmplY3RJRBgIIAEoBBIQCgh1cGRhdGVJRBgJIAEoBBIYChBtb2RpZmljYXRpb25UaW1lGAogASgEEhwKEHF1b3RhSW5OYW1lc3BhY2UYCyABKAM6Ai0yEhUKDXVzZWROYW1lc3BhY2UYDCABKAQi2wQKCkJ1Y2tldEluZm8SEgoKdm9sdW1lTmFtZRgBIAIoCRISCgpidWNrZXROYW1lGAIgAigJEhgKEGlzVmVyc2lvbkVuYWJsZWQYBCACKAgSOAoLc3RvcmFnZVR5cGUYBSACKA4yHS5oYWRvb3AuaGRkcy5TdG9yYWdlVHlwZVByb3RvOgRESVNLEhQKDGNyZWF0aW9uVGltZRgGIAEoBBInCghtZXRhZGF0YRgHIAMoCzIVLmhhZG9vcC5oZGRzLktleVZhbHVlEjcKBmJlaW5mbxgIIAEoCzInLmhhZG9vcC5vem9uZS5CdWNrZXRFbmNyeXB0aW9uSW5mb1Byb3RvEhAKCG9iamVjdElEGAkgASgEEhAKCHVwZGF0ZUlEGAogASgEEhgKEG1vZGlmaWNhdGlvblRpbWUYCyABKAQSFAoMc291cmNlVm9sdW1lGAwgASgJEhQKDHNvdXJjZUJ1Y2tldBgNIAEoCRIRCgl1c2VkQnl0ZXMYDiABKAQSGAoMcXVvdGFJbkJ5dGVzGA8gASgDOgItMhIcChBxdW90YUluTmFtZXNwYWNlGBAgASgDOgItMhIVCg11c2VkTmFtZXNwYWNlGBEgASgEEjUKDGJ1Y2tldExheW91dBgSIAEoDjIfLmhhZG9vcC5vem9uZS5CdWNrZXRMYXlvdXRQcm90bxINCgVvd25lchgTIAEoCRJHChhkZWZhdWx0UmVwbGljYXRpb25Db25maWcYFCABKAsyJS5oYWRvb3AuaGRkcy5EZWZhdWx0UmVwbGljYXRpb25Db25maWci8QIKCkJ1Y2tldEFyZ3MSEgoKdm9sdW1lTmFtZRgBIAIoCRISCgpidWNrZXROYW1lGAIgAigJEhgKEGlzVmVyc2lvbkVuYWJsZWQYBSABKAgSMgoLc3RvcmFnZVR5cGUYBiABKA4yHS5oYWRvb3AuaGRkcy5TdG9yYWdlVHlwZVByb3RvEicKCG1ldGFkYXRhGAcgAygLMhUuaGFkb29wLmhkZHMuS2V5VmFsdWUSFAoMcXVvdGFJbkJ5dGVzGAggASgEEhgKEHF1b3RhSW5OYW1lc3BhY2UYCSABKAQSEQoJb3duZXJOYW1lGAogASgJEkcKGGRlZmF1bHRSZXBsaWNhdGlvbkNvbmZpZxgLIAEoCzIlLmhhZG9vcC5oZGRzLkRlZmF1bHRSZXBsaWNhdGlvbkNvbmZpZxI4CgdiZWtJbmZvGAwgASgLMicuaGFkb29wLm96b25lLkJ1Y2tldEVuY3J5cHRpb25JbmZvUHJvdG8iGwoZQnVja2V0RW5jcnlwdGlvbkluZm9Qcm90byL2BAoHS2V5QXJncxISCgp2b2x1bWVOYW1lGAEgAigJEhIKCmJ1Y2tldE5hbWUYAiACKAkSDwoHa2V5TmFtZRgDIAIoCRIQCghkYXRhU2l6ZRgEIAEoBBIwCgR0eXBlGAUgASgOMhwuaGFkb29wLmhkZHMuUmVwbGljYXRpb25UeXBlOgROT05FEjQKBmZhY3RvchgGIAEoDjIeLmhhZG9vcC5oZGRzLlJlcGxpY2F0aW9uRmFjdG9yOgRaRVJPEi8KDGtleUxvY2F0aW9ucxgHIAMoCzIZLmhhZG9vcC5vem9uZS5LZXlMb2NhdGlvbhIWCg5pc011bHRpcGFydEtleRgIIAEoCBIZChFtdWx0aXBhcnRVcGxvYWRJRBgJIAEoCRIXCg9tdWx0aXBhcnROdW1iZXIYCiABKA0SJwoIbWV0YWRhdGEYCyADKAsyFS5oYWRvb3AuaGRkcy5LZXlWYWx1ZRIYChBtb2RpZmljYXRpb25UaW1lGA0gASgEEhEKCXJlY3Vyc2l2ZRgRIAEoCBIOCgZoZWFkT3AYEiABKAgSPQoTZWNSZXBsaWNhdGlvbkNvbmZpZxgTIAEoCzIgLmhhZG9vcC5oZGRzLkVDUmVwbGljYXRpb25Db25maWcSKAogZm9yY2VVcGRhdGVDb250YWluZXJDYWNoZUZyb21TQ00YFCABKAgSEQoJb3duZXJOYW1lGBUgASgJEiMKBHRhZ3MYFiADKAsyFS5oYWRvb3AuaGRkcy5LZXlWYWx1ZRIeChZleHBlY3RlZERhdGFHZW5lcmF0aW9uGBcgASgEEhQKDGV4cGVjdGVkRVRhZxgYIAEoCSKsAQoLS2V5TG9jYXRpb24SJQoHYmxvY2tJRBgBIAIoCzIULmhhZG9vcC5oZGRzLkJsb2NrSUQSDgoGb2Zmc2V0GAMgAigEEg4KBmxlbmd0aBgEIAIoBBIVCg1jcmVhdGVWZXJzaW9uGAUgASgEEicKCHBpcGVsaW5lGAcgASgLMhUuaGFkb29wLmhkZHMuUGlwZWxpbmUSFgoKcGFydE51bWJlchgJIAEoBToCLTEiawoPS2V5TG9jYXRpb25MaXN0Eg8KB3ZlcnNpb24YASABKAQSLwoMa2V5TG9jYXRpb25zGAIgAygLMhkuaGFkb29wLm96b25lLktleUxvY2F0aW9uEhYKDmlzTXVsdGlwYXJ0S2V5GAQgASgIIsQDCgdLZXlJbmZvEhIKCnZvbHVtZU5hbWUYASACKAkSEgoKYnVja2V0TmFtZRgCIAIoCRIPCgdrZXlOYW1lGAMgAigJEhAKCGRhdGFTaXplGAQgAigEEioKBHR5cGUYBSACKA4yHC5oYWRvb3AuaGRkcy5SZXBsaWNhdGlvblR5cGUSLgoGZmFjdG9yGAYgASgOMh4uaGFkb29wLmhkZHMuUmVwbGljYXRpb25GYWN0b3ISNgoPa2V5TG9jYXRpb25MaXN0GAcgAygLMh0uaGFkb29wLm96b25lLktleUxvY2F0aW9uTGlzdBIUCgxjcmVhdGlvblRpbWUYCCACKAQSGAoQbW9kaWZpY2F0aW9uVGltZRgJIAIoBBIVCg1sYXRlc3RWZXJzaW9uGAogASgEEicKCG1ldGFkYXRhGAsgAygLMhUuaGFkb29wLmhkZHMuS2V5VmFsdWUSEAoIb2JqZWN0SUQYDiABKAQSEAoIdXBkYXRlSUQYDyABKAQSDgoGaXNGaWxlGBMgASgIEhEKCW93bmVyTmFtZRgUIAEoCRIjCgR0YWdzGBUgAygLMhUuaGFkb29wLmhkZHMuS2V5VmFsdWUi7gEKDEJhc2ljS2V5SW5mbxIPCgdrZXlOYW1lGAEgASgJEhAKCGRhdGFTaXplGAIgASgEEhQKDGNyZWF0aW9uVGltZRgDIAEoBBIYChBtb2RpZmljYXRpb25UaW1lGAQgASgEEioKBHR5cGUYBSABKA4yHC5oYWRvb3AuaGRkcy5SZXBsaWNhdGlvblR5cGUSLgoGZmFjdG9yGAYgASgOMh4uaGFkb29wLmhkZHMuUmVwbGljYXRpb25GYWN0b3ISDAoEZVRhZxgIIAEoCRIRCglvd25lck5hbWUYCSABKAkSDgoGaXNGaWxlGAsgASgIImYKFE96b25lRmlsZVN0YXR1c1Byb3RvEiYKB2tleUluZm8YAiABKAsyFS5oYWRvb3Aub3pvbmUuS2V5SW5mbxIRCglibG9ja1NpemUYAyABKAQSEwoLaXNEaXJlY3RvcnkYBCABKAginQEKGU96b25lRmlsZVN0YXR1c1Byb3RvTGlnaHQSEgoKdm9sdW1lTmFtZRgBIAEoCRISCgpidWNrZXROYW1lGAIgASgJEjAKDGJhc2ljS2V5SW5mbxgDIAEoCzIaLmhhZG9vcC5vem9uZS5CYXNpY0tleUluZm8SEQoJYmxvY2tTaXplGAQgASgEEhMKC2lzRGlyZWN0b3J5GAUgASgIIjoKBFBhcnQSEgoKcGFydE51bWJlchgBIAIoDRIQCghwYXJ0TmFtZRgCIAIoCRIMCgRlVGFnGAMgASgJImYKCFBhcnRJbmZvEhIKCnBhcnROdW1iZXIYASACKA0SEAoIcGFydE5hbWUYAiACKAkSGAoQbW9kaWZpY2F0aW9uVGltZRgDIAIoBBIMCgRzaXplGAQgAigEEgwKBGVUYWcYBSABKAki0gEKE011bHRpcGFydFVwbG9hZEluZm8SEgoKdm9sdW1lTmFtZRgBIAIoCRISCgpidWNrZXROYW1lGAIgAigJEg8KB2tleU5hbWUYAyACKAkSEAoIdXBsb2FkSWQYBCACKAkSFAoMY3JlYXRpb25UaW1lGAUgAigEEioKBHR5cGUYBiACKA4yHC5oYWRvb3AuaGRkcy5SZXBsaWNhdGlvblR5cGUSLgoGZmFjdG9yGAcgASgOMh4uaGFkb29wLmhkZHMuUmVwbGljYXRpb25GYWN0b3Ii8wEKC1NlcnZpY2VJbmZvEicKCG5vZGVUeXBlGAEgAigOMhUuaGFkb29wLmhkZHMuTm9kZVR5cGUSEAoIaG9zdG5hbWUYAiACKAkSLwoMc2VydmljZVBvcnRzGAMgAygLMhkuaGFkb29wLm96b25lLlNlcnZpY2VQb3J0EigKBm9tUm9sZRgEIAEoCzIYLmhhZG9vcC5vem9uZS5PTVJvbGVJbmZvEhEKCU9NVmVyc2lvbhgFIAEoBRI7Cg5zZXJ2ZXJEZWZhdWx0cxgGIAEoCzIjLmhhZG9vcC5vem9uZS5Gc1NlcnZlckRlZmF1bHRzUHJvdG8iewoLU2VydmljZVBvcnQSLAoEdHlwZRgBIAIoDjIeLmhhZG9vcC5vem9uZS5TZXJ2aWNlUG9ydC5UeXBlEg0KBXZhbHVlGAIgAigNIi8KBFR5cGUSBwoDUlBDEAESCAoESFRUUBACEgkKBUhUVFBTEAMSCQoFUkFUSVMQBCIwCgpPTVJvbGVJbmZvEg4KBm5vZGVJZBgBIAIoCRISCgpzZXJ2ZXJSb2xlGAIgAigJIi8KFUZzU2VydmVyRGVmYXVsdHNQcm90bxIWCg5rZXlQcm92aWRlclVyaRgBIAEoCSpMChFCdWNrZXRMYXlvdXRQcm90bxIKCgZMRUdBQ1kQARIZChVGSUxFX1NZU1RFTV9PUFRJTUlaRUQQAhIQCgxPQkpFQ1RfU1RPUkUQAw", [file_hdds]);
+  fileDesc("Cg5vbV90eXBlcy5wcm90bxIMaGFkb29wLm96b25lIroCCgpWb2x1bWVJbmZvEhEKCWFkbWluTmFtZRgBIAIoCRIRCglvd25lck5hbWUYAiACKAkSDgoGdm9sdW1lGAMgAigJEhQKDHF1b3RhSW5CeXRlcxgEIAEoBBInCghtZXRhZGF0YRgFIAMoCzIVLmhhZG9vcC5oZGRzLktleVZhbHVlEi4KCnZvbHVtZUFjbHMYBiADKAsyGi5oYWRvb3Aub3pvbmUuT3pvbmVBY2xJbmZvEhQKDGNyZWF0aW9uVGltZRgHIAEoBBIQCghvYmplY3RJRBgIIAEoBBIQCgh1cGRhdGVJRBgJIAEoBBIYChBtb2RpZmljYXRpb25UaW1lGAogASgEEhwKEHF1b3RhSW5OYW1lc3BhY2UYCyABKAM6Ai0yEhUKDXVzZWROYW1lc3BhY2UYDCABKAQihQUKCkJ1Y2tldEluZm8SEgoKdm9sdW1lTmFtZRgBIAIoCRISCgpidWNrZXROYW1lGAIgAigJEigKBGFjbHMYAyADKAsyGi5oYWRvb3Aub3pvbmUuT3pvbmVBY2xJbmZvEhgKEGlzVmVyc2lvbkVuYWJsZWQYBCACKAgSOAoLc3RvcmFnZVR5cGUYBSACKA4yHS5oYWRvb3AuaGRkcy5TdG9yYWdlVHlwZVByb3RvOgRESVNLEhQKDGNyZWF0aW9uVGltZRgGIAEoBBInCghtZXRhZGF0YRgHIAMoCzIVLmhhZG9vcC5oZGRzLktleVZhbHVlEjcKBmJlaW5mbxgIIAEoCzInLmhhZG9vcC5vem9uZS5CdWNrZXRFbmNyeXB0aW9uSW5mb1Byb3RvEhAKCG9iamVjdElEGAkgASgEEhAKCHVwZGF0ZUlEGAogASgEEhgKEG1vZGlmaWNhdGlvblRpbWUYCyABKAQSFAoMc291cmNlVm9sdW1lGAwgASgJEhQKDHNvdXJjZUJ1Y2tldBgNIAEoCRIRCgl1c2VkQnl0ZXMYDiABKAQSGAoMcXVvdGFJbkJ5dGVzGA8gASgDOgItMhIcChBxdW90YUluTmFtZXNwYWNlGBAgASgDOgItMhIVCg11c2VkTmFtZXNwYWNlGBEgASgEEjUKDGJ1Y2tldExheW91dBgSIAEoDjIfLmhhZG9vcC5vem9uZS5CdWNrZXRMYXlvdXRQcm90bxINCgVvd25lchgTIAEoCRJHChhkZWZhdWx0UmVwbGljYXRpb25Db25maWcYFCABKAsyJS5oYWRvb3AuaGRkcy5EZWZhdWx0UmVwbGljYXRpb25Db25maWci8QIKCkJ1Y2tldEFyZ3MSEgoKdm9sdW1lTmFtZRgBIAIoCRISCgpidWNrZXROYW1lGAIgAigJEhgKEGlzVmVyc2lvbkVuYWJsZWQYBSABKAgSMgoLc3RvcmFnZVR5cGUYBiABKA4yHS5oYWRvb3AuaGRkcy5TdG9yYWdlVHlwZVByb3RvEicKCG1ldGFkYXRhGAcgAygLMhUuaGFkb29wLmhkZHMuS2V5VmFsdWUSFAoMcXVvdGFJbkJ5dGVzGAggASgEEhgKEHF1b3RhSW5OYW1lc3BhY2UYCSABKAQSEQoJb3duZXJOYW1lGAogASgJEkcKGGRlZmF1bHRSZXBsaWNhdGlvbkNvbmZpZxgLIAEoCzIlLmhhZG9vcC5oZGRzLkRlZmF1bHRSZXBsaWNhdGlvbkNvbmZpZxI4CgdiZWtJbmZvGAwgASgLMicuaGFkb29wLm96b25lLkJ1Y2tldEVuY3J5cHRpb25JbmZvUHJvdG8iGwoZQnVja2V0RW5jcnlwdGlvbkluZm9Qcm90byL2BAoHS2V5QXJncxISCgp2b2x1bWVOYW1lGAEgAigJEhIKCmJ1Y2tldE5hbWUYAiACKAkSDwoHa2V5TmFtZRgDIAIoCRIQCghkYXRhU2l6ZRgEIAEoBBIwCgR0eXBlGAUgASgOMhwuaGFkb29wLmhkZHMuUmVwbGljYXRpb25UeXBlOgROT05FEjQKBmZhY3RvchgGIAEoDjIeLmhhZG9vcC5oZGRzLlJlcGxpY2F0aW9uRmFjdG9yOgRaRVJPEi8KDGtleUxvY2F0aW9ucxgHIAMoCzIZLmhhZG9vcC5vem9uZS5LZXlMb2NhdGlvbhIWCg5pc011bHRpcGFydEtleRgIIAEoCBIZChFtdWx0aXBhcnRVcGxvYWRJRBgJIAEoCRIXCg9tdWx0aXBhcnROdW1iZXIYCiABKA0SJwoIbWV0YWRhdGEYCyADKAsyFS5oYWRvb3AuaGRkcy5LZXlWYWx1ZRIYChBtb2RpZmljYXRpb25UaW1lGA0gASgEEhEKCXJlY3Vyc2l2ZRgRIAEoCBIOCgZoZWFkT3AYEiABKAgSPQoTZWNSZXBsaWNhdGlvbkNvbmZpZxgTIAEoCzIgLmhhZG9vcC5oZGRzLkVDUmVwbGljYXRpb25Db25maWcSKAogZm9yY2VVcGRhdGVDb250YWluZXJDYWNoZUZyb21TQ00YFCABKAgSEQoJb3duZXJOYW1lGBUgASgJEiMKBHRhZ3MYFiADKAsyFS5oYWRvb3AuaGRkcy5LZXlWYWx1ZRIeChZleHBlY3RlZERhdGFHZW5lcmF0aW9uGBcgASgEEhQKDGV4cGVjdGVkRVRhZxgYIAEoCSKsAQoLS2V5TG9jYXRpb24SJQoHYmxvY2tJRBgBIAIoCzIULmhhZG9vcC5oZGRzLkJsb2NrSUQSDgoGb2Zmc2V0GAMgAigEEg4KBmxlbmd0aBgEIAIoBBIVCg1jcmVhdGVWZXJzaW9uGAUgASgEEicKCHBpcGVsaW5lGAcgASgLMhUuaGFkb29wLmhkZHMuUGlwZWxpbmUSFgoKcGFydE51bWJlchgJIAEoBToCLTEiawoPS2V5TG9jYXRpb25MaXN0Eg8KB3ZlcnNpb24YASABKAQSLwoMa2V5TG9jYXRpb25zGAIgAygLMhkuaGFkb29wLm96b25lLktleUxvY2F0aW9uEhYKDmlzTXVsdGlwYXJ0S2V5GAQgASgIItYDCgdLZXlJbmZvEhIKCnZvbHVtZU5hbWUYASACKAkSEgoKYnVja2V0TmFtZRgCIAIoCRIPCgdrZXlOYW1lGAMgAigJEhAKCGRhdGFTaXplGAQgAigEEioKBHR5cGUYBSACKA4yHC5oYWRvb3AuaGRkcy5SZXBsaWNhdGlvblR5cGUSLgoGZmFjdG9yGAYgASgOMh4uaGFkb29wLmhkZHMuUmVwbGljYXRpb25GYWN0b3ISNgoPa2V5TG9jYXRpb25MaXN0GAcgAygLMh0uaGFkb29wLm96b25lLktleUxvY2F0aW9uTGlzdBIUCgxjcmVhdGlvblRpbWUYCCACKAQSGAoQbW9kaWZpY2F0aW9uVGltZRgJIAIoBBIVCg1sYXRlc3RWZXJzaW9uGAogASgEEicKCG1ldGFkYXRhGAsgAygLMhUuaGFkb29wLmhkZHMuS2V5VmFsdWUSEAoIb2JqZWN0SUQYDiABKAQSEAoIdXBkYXRlSUQYDyABKAQSEAoIcGFyZW50SUQYECABKAQSDgoGaXNGaWxlGBMgASgIEhEKCW93bmVyTmFtZRgUIAEoCRIjCgR0YWdzGBUgAygLMhUuaGFkb29wLmhkZHMuS2V5VmFsdWUi7gEKDEJhc2ljS2V5SW5mbxIPCgdrZXlOYW1lGAEgASgJEhAKCGRhdGFTaXplGAIgASgEEhQKDGNyZWF0aW9uVGltZRgDIAEoBBIYChBtb2RpZmljYXRpb25UaW1lGAQgASgEEioKBHR5cGUYBSABKA4yHC5oYWRvb3AuaGRkcy5SZXBsaWNhdGlvblR5cGUSLgoGZmFjdG9yGAYgASgOMh4uaGFkb29wLmhkZHMuUmVwbGljYXRpb25GYWN0b3ISDAoEZVRhZxgIIAEoCRIRCglvd25lck5hbWUYCSABKAkSDgoGaXNGaWxlGAsgASgIImYKFE96b25lRmlsZVN0YXR1c1Byb3RvEiYKB2tleUluZm8YAiABKAsyFS5oYWRvb3Aub3pvbmUuS2V5SW5mbxIRCglibG9ja1NpemUYAyABKAQSEwoLaXNEaXJlY3RvcnkYBCABKAginQEKGU96b25lRmlsZVN0YXR1c1Byb3RvTGlnaHQSEgoKdm9sdW1lTmFtZRgBIAEoCRISCgpidWNrZXROYW1lGAIgASgJEjAKDGJhc2ljS2V5SW5mbxgDIAEoCzIaLmhhZG9vcC5vem9uZS5CYXNpY0tleUluZm8SEQoJYmxvY2tTaXplGAQgASgEEhMKC2lzRGlyZWN0b3J5GAUgASgIIjoKBFBhcnQSEgoKcGFydE51bWJlchgBIAIoDRIQCghwYXJ0TmFtZRgCIAIoCRIMCgRlVGFnGAMgASgJImYKCFBhcnRJbmZvEhIKCnBhcnROdW1iZXIYASACKA0SEAoIcGFydE5hbWUYAiACKAkSGAoQbW9kaWZpY2F0aW9uVGltZRgDIAIoBBIMCgRzaXplGAQgAigEEgwKBGVUYWcYBSABKAki0gEKE011bHRpcGFydFVwbG9hZEluZm8SEgoKdm9sdW1lTmFtZRgBIAIoCRISCgpidWNrZXROYW1lGAIgAigJEg8KB2tleU5hbWUYAyACKAkSEAoIdXBsb2FkSWQYBCACKAkSFAoMY3JlYXRpb25UaW1lGAUgAigEEioKBHR5cGUYBiACKA4yHC5oYWRvb3AuaGRkcy5SZXBsaWNhdGlvblR5cGUSLgoGZmFjdG9yGAcgASgOMh4uaGFkb29wLmhkZHMuUmVwbGljYXRpb25GYWN0b3Ii8wEKC1NlcnZpY2VJbmZvEicKCG5vZGVUeXBlGAEgAigOMhUuaGFkb29wLmhkZHMuTm9kZVR5cGUSEAoIaG9zdG5hbWUYAiACKAkSLwoMc2VydmljZVBvcnRzGAMgAygLMhkuaGFkb29wLm96b25lLlNlcnZpY2VQb3J0EigKBm9tUm9sZRgEIAEoCzIYLmhhZG9vcC5vem9uZS5PTVJvbGVJbmZvEhEKCU9NVmVyc2lvbhgFIAEoBRI7Cg5zZXJ2ZXJEZWZhdWx0cxgGIAEoCzIjLmhhZG9vcC5vem9uZS5Gc1NlcnZlckRlZmF1bHRzUHJvdG8iewoLU2VydmljZVBvcnQSLAoEdHlwZRgBIAIoDjIeLmhhZG9vcC5vem9uZS5TZXJ2aWNlUG9ydC5UeXBlEg0KBXZhbHVlGAIgAigNIi8KBFR5cGUSBwoDUlBDEAESCAoESFRUUBACEgkKBUhUVFBTEAMSCQoFUkFUSVMQBCIwCgpPTVJvbGVJbmZvEg4KBm5vZGVJZBgBIAIoCRISCgpzZXJ2ZXJSb2xlGAIgAigJIi8KFUZzU2VydmVyRGVmYXVsdHNQcm90bxIWCg5rZXlQcm92aWRlclVyaRgBIAEoCSLgAQoIT3pvbmVPYmoSMgoHcmVzVHlwZRgBIAIoDjIhLmhhZG9vcC5vem9uZS5Pem9uZU9iai5PYmplY3RUeXBlEjcKCXN0b3JlVHlwZRgCIAIoDjIgLmhhZG9vcC5vem9uZS5Pem9uZU9iai5TdG9yZVR5cGU6AlMzEgwKBHBhdGgYAyACKAkiOQoKT2JqZWN0VHlwZRIKCgZWT0xVTUUQARIKCgZCVUNLRVQQAhIHCgNLRVkQAxIKCgZQUkVGSVgQBCIeCglTdG9yZVR5cGUSCQoFT1pPTkUQARIGCgJTMxACIp8CCgxPem9uZUFjbEluZm8SNQoEdHlwZRgBIAIoDjInLmhhZG9vcC5vem9uZS5Pem9uZUFjbEluZm8uT3pvbmVBY2xUeXBlEgwKBG5hbWUYAiACKAkSDgoGcmlnaHRzGAMgAigMEkIKCGFjbFNjb3BlGAQgAigOMiguaGFkb29wLm96b25lLk96b25lQWNsSW5mby5Pem9uZUFjbFNjb3BlOgZBQ0NFU1MiTAoMT3pvbmVBY2xUeXBlEggKBFVTRVIQARIJCgVHUk9VUBACEgkKBVdPUkxEEAMSDQoJQU5PTllNT1VTEAQSDQoJQ0xJRU5UX0lQEAUiKAoNT3pvbmVBY2xTY29wZRIKCgZBQ0NFU1MQABILCgdERUZBVUxUEAEqTAoRQnVja2V0TGF5b3V0UHJvdG8SCgoGTEVHQUNZEAESGQoVRklMRV9TWVNURU1fT1BUSU1JWkVEEAISEAoMT0JKRUNUX1NUT1JFEAM", [file_hdds]);
 
 /**
  * @generated from message hadoop.ozone.VolumeInfo
@@ -44,6 +44,11 @@ export type VolumeInfo = Message<"hadoop.ozone.VolumeInfo"> & {
    * @generated from field: repeated hadoop.hdds.KeyValue metadata = 5;
    */
   metadata: KeyValue[];
+
+  /**
+   * @generated from field: repeated hadoop.ozone.OzoneAclInfo volumeAcls = 6;
+   */
+  volumeAcls: OzoneAclInfo[];
 
   /**
    * @generated from field: optional uint64 creationTime = 7;
@@ -96,6 +101,11 @@ export type BucketInfo = Message<"hadoop.ozone.BucketInfo"> & {
    * @generated from field: required string bucketName = 2;
    */
   bucketName: string;
+
+  /**
+   * @generated from field: repeated hadoop.ozone.OzoneAclInfo acls = 3;
+   */
+  acls: OzoneAclInfo[];
 
   /**
    * @generated from field: required bool isVersionEnabled = 4;
@@ -516,6 +526,11 @@ export type KeyInfo = Message<"hadoop.ozone.KeyInfo"> & {
   updateID: bigint;
 
   /**
+   * @generated from field: optional uint64 parentID = 16;
+   */
+  parentID: bigint;
+
+  /**
    * @generated from field: optional bool isFile = 19;
    */
   isFile: boolean;
@@ -908,6 +923,194 @@ export type FsServerDefaultsProto = Message<"hadoop.ozone.FsServerDefaultsProto"
  */
 export const FsServerDefaultsProtoSchema: GenMessage<FsServerDefaultsProto> = /*@__PURE__*/
   messageDesc(file_om_types, 17);
+
+/**
+ * @generated from message hadoop.ozone.OzoneObj
+ */
+export type OzoneObj = Message<"hadoop.ozone.OzoneObj"> & {
+  /**
+   * @generated from field: required hadoop.ozone.OzoneObj.ObjectType resType = 1;
+   */
+  resType: OzoneObj_ObjectType;
+
+  /**
+   * @generated from field: required hadoop.ozone.OzoneObj.StoreType storeType = 2 [default = S3];
+   */
+  storeType: OzoneObj_StoreType;
+
+  /**
+   * @generated from field: required string path = 3;
+   */
+  path: string;
+};
+
+/**
+ * Describes the message hadoop.ozone.OzoneObj.
+ * Use `create(OzoneObjSchema)` to create a new message.
+ */
+export const OzoneObjSchema: GenMessage<OzoneObj> = /*@__PURE__*/
+  messageDesc(file_om_types, 18);
+
+/**
+ * @generated from enum hadoop.ozone.OzoneObj.ObjectType
+ */
+export const OzoneObj_ObjectType = {
+  /**
+   * @generated from enum value: VOLUME = 1;
+   */
+  VOLUME: 1,
+
+  /**
+   * @generated from enum value: BUCKET = 2;
+   */
+  BUCKET: 2,
+
+  /**
+   * @generated from enum value: KEY = 3;
+   */
+  KEY: 3,
+
+  /**
+   * @generated from enum value: PREFIX = 4;
+   */
+  PREFIX: 4,
+} as const;
+
+/**
+ * @generated from enum hadoop.ozone.OzoneObj.ObjectType
+ */
+export type OzoneObj_ObjectType = (typeof OzoneObj_ObjectType)[keyof typeof OzoneObj_ObjectType];
+
+/**
+ * Describes the enum hadoop.ozone.OzoneObj.ObjectType.
+ */
+export const OzoneObj_ObjectTypeSchema: GenEnum<OzoneObj_ObjectType> = /*@__PURE__*/
+  enumDesc(file_om_types, 18, 0);
+
+/**
+ * @generated from enum hadoop.ozone.OzoneObj.StoreType
+ */
+export const OzoneObj_StoreType = {
+  /**
+   * @generated from enum value: OZONE = 1;
+   */
+  OZONE: 1,
+
+  /**
+   * @generated from enum value: S3 = 2;
+   */
+  S3: 2,
+} as const;
+
+/**
+ * @generated from enum hadoop.ozone.OzoneObj.StoreType
+ */
+export type OzoneObj_StoreType = (typeof OzoneObj_StoreType)[keyof typeof OzoneObj_StoreType];
+
+/**
+ * Describes the enum hadoop.ozone.OzoneObj.StoreType.
+ */
+export const OzoneObj_StoreTypeSchema: GenEnum<OzoneObj_StoreType> = /*@__PURE__*/
+  enumDesc(file_om_types, 18, 1);
+
+/**
+ * @generated from message hadoop.ozone.OzoneAclInfo
+ */
+export type OzoneAclInfo = Message<"hadoop.ozone.OzoneAclInfo"> & {
+  /**
+   * @generated from field: required hadoop.ozone.OzoneAclInfo.OzoneAclType type = 1;
+   */
+  type: OzoneAclInfo_OzoneAclType;
+
+  /**
+   * @generated from field: required string name = 2;
+   */
+  name: string;
+
+  /**
+   * @generated from field: required bytes rights = 3;
+   */
+  rights: Uint8Array;
+
+  /**
+   * @generated from field: required hadoop.ozone.OzoneAclInfo.OzoneAclScope aclScope = 4 [default = ACCESS];
+   */
+  aclScope: OzoneAclInfo_OzoneAclScope;
+};
+
+/**
+ * Describes the message hadoop.ozone.OzoneAclInfo.
+ * Use `create(OzoneAclInfoSchema)` to create a new message.
+ */
+export const OzoneAclInfoSchema: GenMessage<OzoneAclInfo> = /*@__PURE__*/
+  messageDesc(file_om_types, 19);
+
+/**
+ * @generated from enum hadoop.ozone.OzoneAclInfo.OzoneAclType
+ */
+export const OzoneAclInfo_OzoneAclType = {
+  /**
+   * @generated from enum value: USER = 1;
+   */
+  USER: 1,
+
+  /**
+   * @generated from enum value: GROUP = 2;
+   */
+  GROUP: 2,
+
+  /**
+   * @generated from enum value: WORLD = 3;
+   */
+  WORLD: 3,
+
+  /**
+   * @generated from enum value: ANONYMOUS = 4;
+   */
+  ANONYMOUS: 4,
+
+  /**
+   * @generated from enum value: CLIENT_IP = 5;
+   */
+  CLIENT_IP: 5,
+} as const;
+
+/**
+ * @generated from enum hadoop.ozone.OzoneAclInfo.OzoneAclType
+ */
+export type OzoneAclInfo_OzoneAclType = (typeof OzoneAclInfo_OzoneAclType)[keyof typeof OzoneAclInfo_OzoneAclType];
+
+/**
+ * Describes the enum hadoop.ozone.OzoneAclInfo.OzoneAclType.
+ */
+export const OzoneAclInfo_OzoneAclTypeSchema: GenEnum<OzoneAclInfo_OzoneAclType> = /*@__PURE__*/
+  enumDesc(file_om_types, 19, 0);
+
+/**
+ * @generated from enum hadoop.ozone.OzoneAclInfo.OzoneAclScope
+ */
+export const OzoneAclInfo_OzoneAclScope = {
+  /**
+   * @generated from enum value: ACCESS = 0;
+   */
+  ACCESS: 0,
+
+  /**
+   * @generated from enum value: DEFAULT = 1;
+   */
+  DEFAULT: 1,
+} as const;
+
+/**
+ * @generated from enum hadoop.ozone.OzoneAclInfo.OzoneAclScope
+ */
+export type OzoneAclInfo_OzoneAclScope = (typeof OzoneAclInfo_OzoneAclScope)[keyof typeof OzoneAclInfo_OzoneAclScope];
+
+/**
+ * Describes the enum hadoop.ozone.OzoneAclInfo.OzoneAclScope.
+ */
+export const OzoneAclInfo_OzoneAclScopeSchema: GenEnum<OzoneAclInfo_OzoneAclScope> = /*@__PURE__*/
+  enumDesc(file_om_types, 19, 1);
 
 /**
  * @generated from enum hadoop.ozone.BucketLayoutProto

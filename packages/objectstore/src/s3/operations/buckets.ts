@@ -156,6 +156,10 @@ async function createUnlessExists(
     if (!isStoreError(error, 'BucketExists')) throw error;
     const found = await om.call('lookup', { ...where, ...CURRENT });
     if (found.bucket !== undefined) return found.bucket;
+    if (error.details['isLink'] === true) {
+      const message = 'A bucket link that leads nowhere has this name. Choose another name.';
+      throw new S3Error('BucketAlreadyExists', message, { fields: { BucketName: bucket } });
+    }
     throw new S3Error('SlowDown', 'The bucket was created and deleted meanwhile. Try again.');
   }
 }

@@ -1,6 +1,7 @@
 /** The policy of a bucket, and its public access block. */
 import { isUtf8 } from 'node:buffer';
 import { aclOf, isPublicGrant } from '../../model/access/acl.js';
+import { realNameOf } from '../../model/access/decide.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { isPublicPolicy, MAX_POLICY_BYTES, parsePolicy } from '../../model/access/policy.js';
 import { readBody, readXml } from '../body/transfer.js';
@@ -27,10 +28,10 @@ export async function putBucketPolicy(call: BucketCall): Promise<Reply> {
 }
 
 export function getBucketPolicyStatus({ bucket }: BucketCall): Reply {
-  const { policy, name } = bucket;
+  const { policy } = bucket;
   const isPublic =
     aclOf(bucket).some(isPublicGrant) ||
-    (policy !== undefined && isPublicPolicy(parsePolicy(policy, name)));
+    (policy !== undefined && isPublicPolicy(parsePolicy(policy, realNameOf(bucket))));
   return { xml: root('PolicyStatus', leaf('IsPublic', isPublic)) };
 }
 

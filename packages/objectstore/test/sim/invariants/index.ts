@@ -11,6 +11,7 @@ import { linearizability } from './linearizability.js';
 import { listeners, nodes } from './nodes.js';
 import { bookkeeping, deletions, removals } from './removals.js';
 import { stopGate } from './stop-gate.js';
+import { trash } from './trash.js';
 import { trueStatus } from './true-status.js';
 
 /** Those that watch a run. What must hold once the faults have ended is in `recovery.ts`. */
@@ -33,6 +34,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   deletions,
   removals,
   freezes,
+  trash,
   repairs,
   backups,
   trueStatus,

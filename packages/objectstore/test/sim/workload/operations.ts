@@ -10,6 +10,7 @@ import type { Client } from './client.js';
 import { type Endpoint, type S3Endpoint, split } from './endpoints.js';
 import { PROTECTION_OPERATIONS } from './protection.js';
 import { RIGHTS_OPERATIONS } from './rights.js';
+import { TRASH_OPERATIONS } from './trash.js';
 import { VERSION_OPERATIONS } from './versions.js';
 
 export interface OperationContext {
@@ -215,4 +216,5 @@ export const OPERATIONS: readonly Operation[] = [
   { name: 'put and use at once', weight: 20, run: putAndUse },
   { name: 'get blocks', weight: 3, run: (one) => getBlocks(one, contendedKey(one.random)) },
   ...RIGHTS_OPERATIONS,
+  ...TRASH_OPERATIONS,
 ];
