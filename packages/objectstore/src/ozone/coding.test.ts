@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ReplicationFactor, ReplicationType } from '../proto/gen/hdds_pb.js';
 import { Status } from '../proto/gen/om_pb.js';
+import { CURRENT } from '../rpc/om-api.js';
 import { clientIdOf, openIdOf, policyOfClientId } from './coding.js';
 import { type FrontEnd, frontEnd } from './fixture.test-support.js';
 
@@ -66,6 +67,19 @@ describe("Ozone's EC replication", () => {
     assert.deepEqual(await state(), ['rs-2-1', undefined]);
     await change({ defaultReplicationConfig: RATIS });
     assert.deepEqual(await state(), [undefined, undefined]);
+  });
+
+  it("is the real bucket's for a write through a link (O-58)", async () => {
+    await using front = await frontEnd();
+    const source = { volume: 's3v', bucket: 'real' };
+    const settings = { redundancy: 'rs-2-1' } as const;
+    await front.om.call('createBucket', { ...source, owner: 'ann', layout: 'flat', settings });
+    const link = { volume: 's3v', bucket: 'data' };
+    await front.om.call('createLink', { ...link, source, owner: 'bob' });
+    assert.deepEqual(await wishesOf(front, RATIS), twice('rs-2-1'));
+    // The S3 gateway and the console take the policy from this reply.
+    const { bucket } = await front.om.call('lookup', { ...link, ...CURRENT });
+    assert.equal(bucket?.redundancy, 'rs-2-1');
   });
 
   it("is wished for every block: the key's, else the upload's, else the bucket's", async () => {

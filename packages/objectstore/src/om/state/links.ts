@@ -1,4 +1,4 @@
-/** A link is a row of `BUCKETS` that names another bucket, and holds nothing (spec: O-50). */
+/** A link is a row of `BUCKETS` that names another bucket, and holds nothing (spec: O-58). */
 import { StoreError } from '../../model/errors.js';
 import { type BucketName, S3_VOLUME } from '../../model/namespace.js';
 import { MAX_LINKS_IN_CHAIN } from './limits.js';

@@ -1,4 +1,4 @@
-/** Only what was in the trash for the whole interval is deleted, and not in a freeze (O-51). */
+/** Only what was in the trash for the whole interval is deleted, and not in a freeze (O-59). */
 import { KEYS } from '#src/om/state/tables.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';

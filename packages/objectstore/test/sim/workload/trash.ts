@@ -1,4 +1,4 @@
-/** The trash of Ozone's clients (O-51). Its files are empty, and are told apart by their ETags. */
+/** The trash of Ozone's clients (O-59). Its files are empty, and are told apart by their ETags. */
 import { S3_VOLUME } from '#src/model/namespace.js';
 import type { Run } from '../run.js';
 import { TRASH_OPERATION } from '../settings.js';
