@@ -66,7 +66,8 @@ describe("Ozone's commands for properties, links, ACLs and the trash", () => {
     const lab = shared();
     const trashed = async () => {
       const keys = [];
-      for await (const { key } of lab.store.list('/vol/tree', { prefix: '.Trash/' })) keys.push(key);
+      for await (const { key } of lab.store.list('/vol/tree', { prefix: '.Trash/' }))
+        keys.push(key);
       return keys.filter((key) => key.endsWith('/via'));
     };
     await lab.ok('fs', '-D', 'fs.trash.interval=1', '-rm', `${OFS}/vol/tree/via`);
