@@ -18,6 +18,7 @@ import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.LeaseRecoverable;
 import org.apache.hadoop.fs.SafeMode;
 import org.apache.hadoop.fs.SafeModeAction;
+import org.apache.hadoop.fs.Syncable;
 import org.apache.hadoop.fs.ozone.OzoneFsShell;
 import org.apache.hadoop.hdds.conf.OzoneConfiguration;
 import org.apache.hadoop.ozone.client.OzoneBucket;
@@ -86,6 +87,13 @@ public final class Driver {
           upload = bucket.createKeyIfNotExists(args[0], 0, null, Map.of(), pairs(args, 1));
       case "write" -> upload.write(Files.readAllBytes(Path.of(args[0])));
       case "flush" -> upload.flush();
+      case "open" -> upload = fileSystemOf(args[0]).create(new org.apache.hadoop.fs.Path(args[0]));
+      case "hsync" -> ((Syncable) upload).hsync();
+      case "sync-each" -> syncEach(Files.readAllBytes(Path.of(args[0])), Integer.parseInt(args[1]));
+      case "is-closed" ->
+          System.out.print(
+              ((LeaseRecoverable) fileSystemOf(args[0]))
+                  .isFileClosed(new org.apache.hadoop.fs.Path(args[0])));
       case "close" -> upload.close();
       case "tag" -> bucket.putObjectTagging(args[0], pairs(args, 1));
       case "tags" -> System.out.print(new TreeMap<>(bucket.getObjectTagging(args[0])));
@@ -94,6 +102,18 @@ public final class Driver {
       case "multipart" -> multipart(args[0], Arrays.copyOfRange(args, 1, args.length));
       case "recover-lease", "safe-mode" -> callFileSystem(command, args);
       default -> throw new IllegalArgumentException("no command " + command);
+    }
+  }
+
+  private static FileSystem fileSystemOf(String address) throws IOException {
+    return new org.apache.hadoop.fs.Path(address).getFileSystem(new OzoneConfiguration());
+  }
+
+  /** Writes the bytes as records of this size, with an hsync after each. */
+  private void syncEach(byte[] bytes, int size) throws IOException {
+    for (int at = 0; at < bytes.length; at += size) {
+      upload.write(bytes, at, Math.min(size, bytes.length - at));
+      ((Syncable) upload).hsync();
     }
   }
 

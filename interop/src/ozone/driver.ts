@@ -66,6 +66,11 @@ export class Driver {
     return this.#run(words, false);
   }
 
+  async kill(): Promise<void> {
+    this.#child.kill('SIGKILL');
+    await this.#closed;
+  }
+
   async close(): Promise<void> {
     const timer = setTimeout(() => this.#child.kill('SIGKILL'), COMMAND_TIMEOUT_MS);
     this.#child.stdin.end();

@@ -69,6 +69,11 @@ export class Lab {
     return await (await this.#started()).fails(...words);
   }
 
+  /** A further `Driver.java`, which the caller ends. */
+  startDriver(properties: Properties): Promise<Driver> {
+    return Driver.start(this.#configure(properties));
+  }
+
   /** Runs a program in a JVM of its own. It must succeed. */
   async run(
     program: Program,

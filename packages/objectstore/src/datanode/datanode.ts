@@ -156,7 +156,8 @@ export class Datanode implements DatanodeRole {
       signal,
     };
     const decoded = new DecodedReads(new Locations(context), access);
-    const requests = new ReadRequests(environment, store, { decoded, writes: shardWrites });
+    const coding = { decoded, writes: shardWrites };
+    const requests = new ReadRequests(environment, store, coding, pipelines);
     const service = { requests, metrics, largeReads: new LargeReads(store, MAX_LARGE_READS) };
     this.#readServer = this.#createReadServer(service);
     this.reads = new LocalReads(service, environment, { ...node, timeoutMs: PEER_TIMEOUT_MS });

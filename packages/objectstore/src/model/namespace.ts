@@ -263,6 +263,8 @@ export interface KeyInfo extends KeySummary, KeyAttributes {
   readonly lock?: ObjectLock;
   /** Whose key its bytes are encrypted with: the store's (SSE-S3) or the client's (SSE-C). */
   readonly encryption?: 'store' | 'customer';
+  /** Present while one of Ozone's clients has synced it and not closed it. @internal */
+  readonly openId?: number;
 }
 
 export interface MultipartUploadInfo {

@@ -90,6 +90,7 @@ export const OZONE_KEYS: Readonly<Record<string, readonly [option: string, reade
   'ozone.scm.datanode.pipeline.limit': ['scm.settings.pipelinesPerNode', COUNT],
   'ozone.scm.pipeline.owner.container.count': ['scm.settings.containersPerPipeline', COUNT],
   'ozone.om.open.key.expire.threshold': ['om.settings.longLivedOpenKeyMs', TIME],
+  'ozone.om.lease.soft.limit': ['om.settings.leaseSoftLimitMs', TIME],
   'ozone.fs.trash.interval': ['om.settings.trashIntervalMs', MINUTES],
   'fs.trash.interval': ['om.settings.trashIntervalMs', MINUTES],
   'ozone.fs.trash.checkpoint.interval': ['om.settings.trashCheckpointMs', MINUTES],

@@ -27,6 +27,7 @@ import { completionCommand } from './methods/multipart-completion.js';
 import { openFileQueries } from './methods/open-files.js';
 import { propertyCommands } from './methods/properties.js';
 import { recoveryCommands } from './methods/recovery.js';
+import { syncCommands } from './methods/synced-files.js';
 import { volumeCommands, volumeQueries } from './methods/volumes.js';
 import { type OmSettings, omSettings } from './settings.js';
 import { Keyring } from './state/keyring.js';
@@ -75,6 +76,7 @@ export function omDefinition(
       ...propertyCommands,
       ...linkCommands,
       ...aclCommands,
+      ...syncCommands(settings),
       ...internalCommands,
       emptyTrash: { ...internalCommands.emptyTrash, prepare: noteClock },
     },

@@ -4,11 +4,14 @@ import { ReplicatedService, type ServiceContext } from '../db/replicated-service
 import { isStoreError } from '../model/errors.js';
 import type { MasterKey } from '../model/master-keys.js';
 import type { ControlRequest } from '../rpc/control-protocol.js';
-import type { OmClock, OmCommands, OmQueries, ReadOptions } from '../rpc/om-api.js';
+import { measureBlock } from '../rpc/datanode/block-lengths.js';
+import { Locations } from '../rpc/locations.js';
+import type { KeyRef, OmClock, OmCommands, OmQueries, ReadOptions } from '../rpc/om-api.js';
 import type { ServiceRole } from '../rpc/role.js';
 import type { ScmClient } from '../rpc/scm-api.js';
 import type { ResultOf } from '../rpc/service.js';
 import { omDefinition } from './definition.js';
+import { FileSettler } from './file-settler.js';
 import { type BlockAccess, readWithBlocks } from './inline-moves.js';
 import type { ClusterTime } from './leader/cluster-time.js';
 import type { PostJson } from './leader/event-delivery.js';
@@ -36,7 +39,7 @@ export interface OmContext extends ServiceContext {
   readonly isMasterKeyLost?: boolean | undefined;
   /** Without it, the events of webhooks wait. */
   readonly postJson?: PostJson | undefined;
-  /** Moves inline bytes to blocks. Without it, this member takes none. */
+  /** Reaches the datanodes. Without it, this member takes no inline bytes and recovers no lease. */
   readonly access?: BlockAccess | undefined;
 }
 
@@ -54,18 +57,14 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     omDefinition({ scm, runtime, settings, keyring, isTimeInDoubt, admitInline }),
     context,
     (leadership) => {
-      leader = new OmLeader({ context, service, leadership, settings, keyring, counters });
+      leader = new OmLeader({ context, service, leadership, settings, keyring, counters, files });
       return leader.run();
     },
   );
-  const counters = observeOm(service.raft.metrics.acquireSet(OM_METRICS, node.id), () => {
-    try {
-      return statisticsOf(service.database);
-    } catch (error) {
-      if (isStoreError(error)) return undefined;
-      throw error;
-    }
-  });
+  const files = fileSettlerOf(context, service);
+  const counters = observeOm(service.raft.metrics.acquireSet(OM_METRICS, node.id), () =>
+    statisticsIfOpen(service),
+  );
 
   const lockedOut = new LockedOutSearch({
     ...{ database: () => service.database, keyring },
@@ -99,9 +98,8 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     handle(request) {
       if (WITHOUT_LOG.has(request.method)) return handleWithoutLog(request.method);
       if (request.method !== 'probeMember') counters.requests.increment();
-      if (context.access !== undefined && needsBlocks(request)) {
-        return readWithBlocks(context.access, () => service.handle(request));
-      }
+      if (KEY_READS.has(request.method)) return readKeys(request, service, context.access, files);
+      if (request.method === 'recoverLease') return recoverLease(request, service, files);
       return Object.hasOwn(internalCommands, request.method)
         ? Promise.reject(unknownMethod('om', request.method))
         : service.handle(request);
@@ -111,14 +109,55 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   };
 }
 
+function statisticsIfOpen(service: OmService) {
+  try {
+    return statisticsOf(service.database);
+  } catch (error) {
+    if (isStoreError(error)) return undefined;
+    throw error;
+  }
+}
+
+function fileSettlerOf(context: OmContext, service: OmService): FileSettler | undefined {
+  const { access, runtime } = context;
+  if (access === undefined) return undefined;
+  const lengths = { locations: new Locations(context), blocks: access.blocks, runtime };
+  return new FileSettler({
+    om: service,
+    read: (body) => service.database.read(body),
+    measure: (block, isFinal) => measureBlock(lengths, block, isFinal),
+  });
+}
+
+async function recoverLease(request: ControlRequest, service: OmService, files?: FileSettler) {
+  const result = (await service.handle(request)) as ResultOf<OmCommands, 'recoverLease'>;
+  const { key } = request.args as KeyRef;
+  if (result.openId !== undefined) await files?.recover(result.openId, key);
+  return result;
+}
+
+function readKeys(
+  request: ControlRequest,
+  service: OmService,
+  access?: BlockAccess,
+  files?: FileSettler,
+): Promise<unknown> {
+  const read = () =>
+    access !== undefined && needsBlocks(request)
+      ? readWithBlocks(access, () => service.handle(request))
+      : service.handle(request);
+  if (files === undefined || request.method === 'listDirectory') return read();
+  return files.read(read, (request.args ?? {}) as ReadOptions);
+}
+
 const WITHOUT_LOG = new Set(['getTime', 'acceptClock', 'describeMasterKeys', 'prepareEncryption']);
 
 const KEY_READS = new Set(['getKey', 'lookup', 'listDirectory']);
 
 /** Whether the caller reads keys, and does not know of inline bytes. */
-function needsBlocks({ method, args }: ControlRequest): boolean {
+function needsBlocks({ args }: ControlRequest): boolean {
   const { withBlocks, knownLevel } = (args ?? {}) as ReadOptions;
-  return withBlocks === true && !knownLevel && KEY_READS.has(method);
+  return withBlocks === true && !knownLevel;
 }
 
 function describeTime(time: ClusterTime, settings: OmSettings): ResultOf<OmClock, 'getTime'> {

@@ -3,11 +3,13 @@ import type { BlockRef } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
 import { bytesOfInline, type InlineBytes } from '../model/inline.js';
 import type { KeyInfo } from '../model/namespace.js';
+import type { BlockClient } from '../rpc/block-client.js';
 import type { OmClient, WrittenData } from '../rpc/om-api.js';
 
 /** The node's client of the cluster. */
 export interface BlockAccess {
   readonly om: OmClient;
+  readonly blocks: Pick<BlockClient, 'connect'>;
   readonly data: {
     write(
       bytes: Uint8Array,
@@ -21,7 +23,7 @@ export interface BlockAccess {
  * blocks by the ids of the items, or rejects with the first failure.
  */
 export async function moveInline(
-  { om, data }: BlockAccess,
+  { om, data }: Omit<BlockAccess, 'blocks'>,
   items: ReadonlyMap<number, InlineBytes>,
   signal?: AbortSignal,
 ): Promise<Map<number, BlockRef>> {
@@ -66,7 +68,7 @@ function inlineIn(reply: KeyReply): Map<number, InlineBytes> {
  * meanwhile, so that a busy key cannot keep its reader waiting.
  */
 export async function readWithBlocks(
-  access: BlockAccess,
+  access: Omit<BlockAccess, 'blocks'>,
   read: () => Promise<unknown>,
 ): Promise<unknown> {
   const first = (await read()) as KeyReply;

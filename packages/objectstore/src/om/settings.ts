@@ -38,6 +38,8 @@ export interface OmSettings {
   readonly inlineDelayMs?: number;
   /** While the OM holds this many such bytes, tiny objects are written to blocks at once. */
   readonly maxInlineBytes?: number;
+  /** How long after its writer's last call the lease of a synced file cannot be recovered. */
+  readonly leaseSoftLimitMs?: number;
   /** How long a checkpoint stays in the trash of Ozone's clients; with 0 it stays for ever. */
   readonly trashIntervalMs?: number;
   /** How long deleted files gather before they become a checkpoint; 0 means the trash interval. */
@@ -63,6 +65,7 @@ export const DEFAULT_OM_SETTINGS: Required<OmSettings> = {
   backupIntervalMs: 15 * 60_000,
   inlineDelayMs: 200,
   maxInlineBytes: 16 * 1024 * 1024,
+  leaseSoftLimitMs: 60_000,
   trashIntervalMs: 0,
   trashCheckpointMs: 0,
 };
@@ -73,6 +76,7 @@ const MAY_BE_ZERO = new Set([
   'containerCacheMs',
   'backupIntervalMs',
   'maxInlineBytes',
+  'leaseSoftLimitMs',
   'trashIntervalMs',
   'trashCheckpointMs',
 ]);

@@ -189,11 +189,11 @@ describe("Ozone's commands", () => {
     await using front = await withBucket();
     const create = (args: Args) =>
       front.submit('CreateKey', { createKeyRequest: keyArgs('k', args) });
-    const hsync = { ...(await open(front, 'k'))(), hsync: true };
+    const recovery = { ...(await open(front, 'k'))(), recovery: true };
     for (const [response, name] of [
       [await front.submit('CreateTenant'), /the command CreateTenant/],
       [await create({ type: ReplicationType.STAND_ALONE }), /STAND_ALONE/],
-      [await front.submit('CommitKey', { commitKeyRequest: hsync }), /hsync/],
+      [await front.submit('CommitKey', { commitKeyRequest: recovery }), /recovery/],
     ] as const) {
       assert.equal(response.status, Status.NOT_SUPPORTED_OPERATION);
       assert.match(response.message, name);

@@ -1,6 +1,8 @@
 /** How the store's errors reach Ozone's clients. */
-import { type Reason, StoreError } from '../model/errors.js';
+
+import { isStoreError, type Reason, StoreError } from '../model/errors.js';
 import { Status } from '../proto/gen/om_pb.js';
+import type { LeaseRefusal } from '../rpc/ozone-api.js';
 
 /** Some commands have their own status for a reason, and their clients depend on it. */
 export type Statuses = Readonly<Partial<Record<Reason, Status>>>;
@@ -36,6 +38,16 @@ const STATUSES: Statuses = {
 
 export function statusOf(reason: Reason, own: Statuses = {}): Status {
   return own[reason] ?? STATUSES[reason] ?? Status.INTERNAL_ERROR;
+}
+
+const LEASE_STATUSES: Readonly<Record<LeaseRefusal, Status>> = {
+  open: Status.RENAME_OPEN_FILE,
+  fresh: Status.KEY_UNDER_LEASE_SOFT_LIMIT_PERIOD,
+  recovering: Status.KEY_UNDER_LEASE_RECOVERY,
+};
+
+export function leaseStatusOf(error: unknown): Status | undefined {
+  return isStoreError(error) ? LEASE_STATUSES[error.details['lease'] as LeaseRefusal] : undefined;
 }
 
 export function unsupported(what: string, next: string): StoreError {

@@ -31,7 +31,7 @@ import { keyArgsIn, normalizePaths } from './commands/paths.js';
 import { bucketCommands, volumeCommands } from './commands/volumes-and-buckets.js';
 import { writeCommands } from './commands/writes.js';
 import { Placement } from './placement.js';
-import { nameOf, statusOf, unsupported } from './refusals.js';
+import { leaseStatusOf, nameOf, statusOf, unsupported } from './refusals.js';
 import type { OzoneSettings } from './settings.js';
 import type { StoppedNodes } from './stopped-nodes.js';
 
@@ -174,7 +174,8 @@ export class OzoneService {
       if (!isStoreError(error))
         logger.log('error', `${name} failed: ${messageOf(error)}`, { error });
       const { reason, message } = toErrorRecord(error);
-      return this.#encode(cmdType, { status: statusOf(reason, command?.statuses), message });
+      const status = leaseStatusOf(error) ?? statusOf(reason, command?.statuses);
+      return this.#encode(cmdType, { status, message });
     }
   }
 

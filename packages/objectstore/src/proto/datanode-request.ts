@@ -158,6 +158,8 @@ const READ_BLOCK: Body = {
 const BODIES = new Map<number, Body>([
   [Command.PutBlock, PUT_BLOCK],
   [Command.GetBlock, GET_BLOCK],
+  [Command.GetCommittedBlockLength, { ...GET_BLOCK, field: 22 }],
+  [Command.FinalizeBlock, { ...GET_BLOCK, field: 25 }],
   [Command.ListBlock, LIST_BLOCK],
   [Command.ReadChunk, READ_CHUNK],
   [Command.WriteChunk, WRITE_CHUNK],
@@ -180,6 +182,7 @@ export function encodeRequest(request: DatanodeRequest): Buffer {
     body.write(writer, request);
     writer.end(start);
   }
+  if (request.command === Command.StreamInit && request.isLast) writer.number(1004, 1);
   if (request.digest !== 0) writer.number(1000, request.digest);
   if (request.whole !== undefined) {
     writeWhole(writer, 1001, request.whole);
@@ -202,6 +205,7 @@ export function decodeRequest(bytes: Uint8Array): DatanodeRequest {
     else if (field === 1001) request.whole = readWhole(reader.message());
     else if (field === 1002) request.chunks.push(readChunk(reader.message()));
     else if (field === 1003) request.data = reader.bytes();
+    else if (field === 1004) request.isLast = reader.number() !== 0;
   }
   if (request.command === 0) throw malformed('it has no command');
   if (request.traceId.length > MAX_TRACE_ID_LENGTH) throw malformed('its traceID is too long');

@@ -27,6 +27,8 @@ const FIELDS = new Map<number, number>([
   [Command.ReadChunk, 16],
   [Command.PutSmallFile, 19],
   [Command.GetSmallFile, 20],
+  [Command.GetCommittedBlockLength, 21],
+  [Command.FinalizeBlock, 22],
   [Command.ReadBlock, 25],
 ]);
 
@@ -56,10 +58,10 @@ function writeBody(writer: WireWriter, request: DatanodeRequest, response: Datan
   const { command, containerId, localId } = request;
   const { committed, block, page, chunk, data } = response;
   if (committed !== undefined) {
-    const start = writer.begin(1);
+    const start = command === Command.GetCommittedBlockLength ? undefined : writer.begin(1);
     writeBlockId(writer, 1, { containerId, localId, commitSequenceId: committed.commitSequenceId });
     writer.number(2, committed.length);
-    writer.end(start);
+    if (start !== undefined) writer.end(start);
   } else if (block !== undefined) {
     writeBlock(writer, containerId, block);
   } else if (page !== undefined) {
@@ -103,7 +105,9 @@ export function decodeResponse(bytes: Uint8Array): DatanodeResponse {
     else if (field === 3) response.result = reader.number();
     else if (field === 4) response.message = reader.text();
     else if (field === 11 || field === 19) readCommitted(required(reader.message(), 1), response);
-    else if (field === 12) response.block = readBlock(required(reader.message(), 1));
+    else if (field === 21) readCommitted(reader.message(), response);
+    else if (field === 12 || field === 22)
+      response.block = readBlock(required(reader.message(), 1));
     else if (field === 14) readPage(reader.message(), response);
     else if (field === 16) readChunkData(reader.message(), response);
     else if (field === 20) readChunkData(required(reader.message(), 1), response);

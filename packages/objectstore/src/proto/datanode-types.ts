@@ -134,9 +134,9 @@ export interface DatanodeResponse {
   result: number;
   traceId?: string;
   message?: string;
-  /** PutBlock and PutSmallFile. */
+  /** PutBlock, PutSmallFile and GetCommittedBlockLength. */
   committed?: { readonly commitSequenceId: number; readonly length: number };
-  /** GetBlock. */
+  /** GetBlock and FinalizeBlock. */
   block?: BlockData;
   /** ListBlock. */
   page?: BlockPage;

@@ -1,5 +1,6 @@
 /** The methods of the OM that only Ozone's clients need. The commands need level 2. */
 import type { AclEntry, BucketName, Pairs } from '../model/namespace.js';
+import type { Conditions, WrittenData } from './om-api.js';
 import type { Empty } from './service.js';
 
 /** A volume, a bucket of it, or a key or a prefix in that. Links are followed. */
@@ -11,7 +12,23 @@ export interface AclHolder {
   readonly isPrefix?: boolean;
 }
 
+/**
+ * The detail `lease` of a `PreconditionFailed`: the file is open, its writer was active a moment
+ * ago, or its lease is being recovered.
+ */
+export type LeaseRefusal = 'open' | 'fresh' | 'recovering';
+
 export interface OzoneCommands {
+  /**
+   * Makes a file visible while it stays open. Its last block may grow afterwards. `commitKey`
+   * closes it.
+   */
+  syncFile(args: BucketName & { key: string; data: WrittenData; conditions?: Conditions }): Empty;
+  /**
+   * Takes a synced file from its writer, and closes it with all that was synced. `openId` is absent
+   * if it was closed already.
+   */
+  recoverLease(args: BucketName & { key: string; force?: boolean }): { openId?: number };
   /** What is absent stays as it is. `null` clears a quota. */
   updateVolume(args: {
     volume: string;
@@ -35,9 +52,13 @@ export interface OpenFile extends BucketName {
   readonly openedMs: number;
   /** The id of its directory, or of the bucket. */
   readonly parentId: number;
+  /** Present once it is synced. */
+  readonly syncedBytes?: number;
 }
 
 export interface OzoneQueries {
+  /** Of a synced file: the containers of the blocks that it was given last. */
+  getRecentContainers(args: { openId: number }): { containerIds?: readonly number[] };
   getAcl(args: AclHolder): { entries: readonly AclEntry[] };
   /** The files that Ozone's clients are writing, oldest first. `total` counts all open keys. */
   listOpenFiles(args: {

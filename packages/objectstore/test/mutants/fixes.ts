@@ -256,6 +256,31 @@ const ROWS: readonly Row[] = [
   ['the trash loses any directory', 'om/methods/trash.ts', '!CHECKPOINT.test(name)', 'false'],
   ['the trash ignores a freeze', 'om/methods/trash.ts', "reader.get(FROZEN, '') === true", 'false'],
   ['the trash ignores a clock that jumps', 'om/methods/trash.ts', 'time.isInDoubt', 'false'],
+  [
+    'hsync: a finalized block takes writes',
+    'datanode/write/admission.ts',
+    'container.finalizing.has(localId) || container.row.finalizedIds?.includes(localId)',
+    'false',
+  ],
+  [
+    'hsync: a reader gets the length of the OM',
+    'om/file-settler.ts',
+    'found?.openId === undefined',
+    'true',
+  ],
+  ['hsync: a list frees the blocks that it shares', 'om/state/content.ts', 'row[1] > 1', 'false'],
+  [
+    'hsync: an abandoned file stays open',
+    'om/state/allocations.ts',
+    'syncedRowOf(tx, id) === undefined',
+    'true',
+  ],
+  [
+    'hsync: a recovery ignores the datanodes',
+    'om/methods/synced-files.ts',
+    'growFile(tx, file, block, timeMs)',
+    '(isFinal ? row : growFile(tx, file, block, timeMs))',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

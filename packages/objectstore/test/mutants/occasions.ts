@@ -3,7 +3,7 @@
  * list of faults changes. The search gives each seed the faults that such a mutant needs instead.
  */
 import { drawReplicated, drawScenario, type Scenario } from '../sim/scenario.js';
-import { TRASH_OPERATION } from '../sim/settings.js';
+import { SYNC_OPERATION, TRASH_OPERATION } from '../sim/settings.js';
 import type { Mutant } from './mutant.js';
 
 export interface Occasion {
@@ -123,6 +123,11 @@ const OCCASIONS: readonly Occasion[] = [
   },
   { title: /^rule the trash ignores a clock/, faults: ['clock step'], shape: TRASH },
   { title: /^rule the trash/, faults: ['freeze'], shape: TRASH },
+  {
+    title: /^rule hsync/,
+    faults: [],
+    shape: { ...ONE, syncWrites: true, operations: [SYNC_OPERATION] },
+  },
   { title: /^rule a start lowers/, faults: ['lower count at a start'], shape: THREE },
 ];
 

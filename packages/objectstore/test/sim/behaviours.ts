@@ -82,6 +82,8 @@ const OTHERS = [
   'move of inline bytes: spare',
   'write refused after the loss of its right',
   'trash emptied',
+  'synced file read',
+  'lease recovered',
 ];
 
 export const REACHABLE: readonly string[] = [

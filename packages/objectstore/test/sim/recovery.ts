@@ -4,6 +4,7 @@
  */
 import type { ClusterStatus } from '#src/index.js';
 import { leftInlineBytes } from './invariants/inline-bytes.js';
+import { unsettledFile } from './invariants/synced-files.js';
 import { askGate, readStatus, repair } from './operator.js';
 import { Repairs } from './repairs.js';
 import type { Run } from './run.js';
@@ -48,6 +49,8 @@ export class Recovery {
     if (!(await this.#until('recovery', () => this.#unreadKey()))) return;
     if (run.tolerance.isExceeded) return;
     if (!(await this.#until('events', async () => undeliveredEvent(run)))) return;
+    const settled = () => this.#ask((client) => unsettledFile(run, client));
+    if (run.syncedFiles.length > 0 && !(await this.#until('synced files', settled))) return;
     await askGate(run, pick(run.random, run.nodes));
     if (!(await this.#until('redundancy', (status) => this.#lackOfRedundancy(status)))) return;
     run.note('fault', 'the operator deletes everything');

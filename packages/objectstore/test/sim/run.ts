@@ -1,5 +1,6 @@
 import { type SeededRandom, SimWorld } from 'kontiki/internal/simulator';
 import type { ControlRequest } from '#src/rpc/control-protocol.js';
+import type { SyncedFile } from './invariants/synced-files.js';
 import type { Observer } from './observer.js';
 import type { Scenario } from './scenario.js';
 import { Tolerance } from './tolerance.js';
@@ -38,6 +39,7 @@ export class Run {
   readonly protections = new Protections();
   /** By ETag: when a file's move to the trash began. Infinite for one that must stay. */
   readonly trashedAtMs = new Map<string, number>();
+  readonly syncedFiles: SyncedFile[] = [];
   readonly tolerance = new Tolerance(this);
   /** How often each fault and behaviour occurred. */
   readonly reached = new Map<string, number>();

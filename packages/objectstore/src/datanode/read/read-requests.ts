@@ -25,6 +25,7 @@ import {
 import type { Container } from '../storage/container.js';
 import type { Block } from '../storage/rows.js';
 import type { Store } from '../storage/store.js';
+import type { Pipelines } from '../write/pipelines.js';
 
 /** The limits of a page of ListBlock: its blocks, their checksums, and what it verifies. */
 const MAX_PAGE_BLOCKS = 1000;
@@ -70,8 +71,15 @@ export class ReadRequests {
   readonly #environment: Environment;
   readonly #store: Store;
   readonly #coding: CodingRequests;
+  readonly #pipelines: Pick<Pipelines, 'settle'>;
 
-  constructor(environment: Environment, store: Store, coding: CodingRequests) {
+  constructor(
+    environment: Environment,
+    store: Store,
+    coding: CodingRequests,
+    pipelines: Pick<Pipelines, 'settle'>,
+  ) {
+    this.#pipelines = pipelines;
     this.#coding = coding;
     this.#environment = environment;
     this.#store = store;
@@ -82,6 +90,10 @@ export class ReadRequests {
     switch (request.command) {
       case Command.GetBlock:
         return { result: Result.SUCCESS, block: (await this.#find(request)).block };
+      case Command.GetCommittedBlockLength:
+        return { result: Result.SUCCESS, committed: await this.#settled(request, false) };
+      case Command.FinalizeBlock:
+        return { result: Result.SUCCESS, block: await this.#settled(request, true) };
       case Command.GetSmallFile:
         return this.#smallFile(request);
       case Command.ReadChunk:
@@ -115,6 +127,21 @@ export class ReadRequests {
     for (const chunk of piecesOf(block, offset, end, size)) {
       yield { result: Result.SUCCESS, chunk, data: await read(chunk) };
     }
+  }
+
+  /** A block with every write that was acknowledged (spec: O-61). */
+  async #settled(request: DatanodeRequest, isFinal: boolean): Promise<Block> {
+    if (!this.#store.decodes(request.containerId)) {
+      const { state, pipelineId = '' } = this.#container(request).row;
+      const isCurrent =
+        state === 'closed' ||
+        (state === 'open' && (await this.#pipelines.settle(pipelineId, request, isFinal)));
+      if (!isCurrent) {
+        const why = `this ${state} replica may lack the last writes of ${nameOf(request)}`;
+        throw new StoreError('Unavailable', why);
+      }
+    }
+    return (await this.#find(request)).block;
   }
 
   #find(request: DatanodeRequest): ReadableBlock | Promise<ReadableBlock> {

@@ -71,6 +71,8 @@ export class Container {
   readonly openBlocks = new Map<number, OpenBlock>();
   /** Leader: the small blocks that are logged and not applied, by local id. */
   readonly proposed = new Map<number, Chunk>();
+  /** Leader: the blocks whose finalization is logged and not applied. */
+  readonly finalizing = new Set<number>();
   /** Of a shard: the segments of pieces that are being written. */
   readonly pieceWrites = new Set<Promise<unknown>>();
   /** Its close is logged and not applied, or waits for `pieceWrites`. */

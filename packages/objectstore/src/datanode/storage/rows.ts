@@ -86,6 +86,8 @@ export interface ContainerRow {
   readonly replacedDiskId?: string | undefined;
   /** Its disk or directory is missing, and nothing waits for its return. */
   readonly isWrittenOff?: boolean | undefined;
+  /** While it is open: the blocks that take no more writes (spec: O-63). */
+  readonly finalizedIds?: readonly number[] | undefined;
   /** Present if its blocks are pieces. */
   readonly shard?: ShardOf | undefined;
   /** See `ReplicaReport`. */

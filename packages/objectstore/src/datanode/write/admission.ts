@@ -24,6 +24,13 @@ import type { Store } from '../storage/store.js';
 /** Smaller ranges would let the checksums of a block outgrow a message. */
 const MIN_BYTES_PER_CHECKSUM = 1024;
 
+/**
+ * Each PutBlock lists all chunks of its block, so the work for a block grows with the square of its
+ * syncs. A writer of this many small chunks is sent to another block (spec: O-67).
+ */
+export const MAX_SMALL_CHUNKS = 512;
+const SMALL_CHUNK_BYTES = 64 * 1024;
+
 /** Refuses a request that is wrong. */
 export function refusal(why: string, javaClass = 'java.io.IOException'): StateMachineException {
   return new StateMachineException(undefined, javaClass, why, { leaderShouldStepDown: false });
@@ -131,6 +138,9 @@ export function unknownChunks(container: Container, request: DatanodeRequest): C
 /** The last check, in log order. It notes the write, for the checks of those after it. */
 export function admit(container: Container, request: DatanodeRequest): void {
   const { command, localId, chunks } = request;
+  if (container.finalizing.has(localId) || container.row.finalizedIds?.includes(localId)) {
+    throw notOpen(`${nameOf(request)} is finalized, because the lease of its file was recovered`);
+  }
   if (command === Command.PutBlock) {
     if (unknownChunks(container, request).length > 0) {
       throw notOpen(`the leader lacks bytes of ${nameOf(request)}, or they fail their checksums`);
@@ -148,6 +158,9 @@ export function admit(container: Container, request: DatanodeRequest): void {
     return;
   }
   if (promised.some((own) => sameChunk(own, chunk))) return;
+  if (promised.length >= MAX_SMALL_CHUNKS && chunk.offset < promised.length * SMALL_CHUNK_BYTES) {
+    throw notOpen(`${nameOf(request)} has ${promised.length} small chunks: take another block`);
+  }
   const open = container.openBlock(localId);
   const isNew = chunk.offset >= Math.max(lengthOf(promised), open.heldEnd);
   if (!isNew && (chunk.offset < lengthOf(promised) || !open.holds(chunk))) throw conflict(request);

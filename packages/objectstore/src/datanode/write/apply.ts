@@ -94,9 +94,21 @@ export class Applier {
     });
   }
 
+  /** Applies the finalization of a block. Applying it twice changes nothing. */
+  finalize({ containerId, localId }: DatanodeRequest): void {
+    const container = this.#deps.store.containers.get(containerId);
+    if (container?.row.state !== 'open') return;
+    const { finalizedIds = [] } = container.row;
+    container.finalizing.delete(localId);
+    if (!finalizedIds.includes(localId))
+      container.update({ finalizedIds: [...finalizedIds, localId] });
+  }
+
   #close(tx: Transaction, container: Container): DatanodeResponse {
     container.isClosing = false;
-    if (container.row.state === 'open') container.update({ state: 'closed', isUntidy: true }, tx);
+    if (container.row.state === 'open') {
+      container.update({ state: 'closed', isUntidy: true, finalizedIds: undefined }, tx);
+    }
     return { result: Result.SUCCESS };
   }
 

@@ -7,7 +7,7 @@ import {
   type StoredEntry,
   type TermIndex,
 } from 'kontiki';
-import type { NodeRef, Pipeline } from '../../model/blocks.js';
+import type { BlockId, NodeRef, Pipeline } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
 import { decodeRequest } from '../../proto/datanode-request.js';
@@ -147,6 +147,14 @@ export class Pipelines {
   async closeContainer(pipelineId: string, containerId: number): Promise<void> {
     if (this.#divisionOf(pipelineId)?.isLeaderReady !== true) return;
     await this.#members.get(pipelineId)?.machine?.closeContainer(containerId);
+  }
+
+  /** See `PipelineMachine.settle`. False if this node does not lead the pipeline. */
+  async settle(pipelineId: string, block: BlockId, isFinal: boolean): Promise<boolean> {
+    const machine = this.#members.get(pipelineId)?.machine;
+    if (machine === undefined || this.#divisionOf(pipelineId)?.isLeaderReady !== true) return false;
+    await machine.settle(block, isFinal);
+    return true;
   }
 
   /** See the command `closePipeline`. */

@@ -13,7 +13,7 @@ import {
   type TermIndex,
   type TransactionContext,
 } from 'kontiki';
-import type { NodeRef, Pipeline } from '../../model/blocks.js';
+import type { BlockId, NodeRef, Pipeline } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import { decodeRequest, encodeRequest, splitFrame } from '../../proto/datanode-request.js';
 import { encodeResponse } from '../../proto/datanode-response.js';
@@ -130,6 +130,19 @@ export class PipelineMachine extends BaseStateMachine {
     await this.#server?.write(message);
   }
 
+  /**
+   * On the leader: resolves when every acknowledged write is applied here. With `isFinal`, the
+   * block takes no write after that. The entry is a StreamInit, which the first release ignores.
+   */
+  async settle({ containerId, localId }: BlockId, isFinal: boolean): Promise<void> {
+    const request = createRequest(Command.StreamInit, containerId, localId);
+    request.isLast = isFinal;
+    const message = encodeRequest(request);
+    this.#ownMessages.add(message);
+    if (this.#server === undefined) throw refusal('the pipeline has not started');
+    await this.#server.write(message);
+  }
+
   override startTransaction(context: TransactionContext): Promise<void> | undefined {
     const { environment, store, memory } = this.#deps;
     const message = context.logData;
@@ -162,7 +175,11 @@ export class PipelineMachine extends BaseStateMachine {
     const { store, memory } = this.#deps;
     const write = this.#writeOf(context);
     const { request } = write;
-    if (request.command === Command.StreamInit) return;
+    if (request.command === Command.StreamInit) {
+      if (request.isLast)
+        store.containers.get(request.containerId)?.finalizing.add(request.localId);
+      return;
+    }
     try {
       if (request.command === Command.CloseContainer) {
         store.ofPipeline(request.containerId, this.#id).isClosing = true;
@@ -294,8 +311,10 @@ export class PipelineMachine extends BaseStateMachine {
     const { request } = write;
     const { term, index } = context.logEntry as LogEntry;
     const position = { term, index };
-    if (request.command === Command.StreamInit)
+    if (request.command === Command.StreamInit) {
+      if (request.isLast) this.#applier.finalize(request);
       return encodeResponse(request, { result: Result.SUCCESS });
+    }
     const response = this.#applier.apply(request, position);
     this.#release(write, context);
     return encodeResponse(request, response);
@@ -314,6 +333,7 @@ export class PipelineMachine extends BaseStateMachine {
   #forgetProposals(): void {
     for (const container of this.#deps.store.unclosed(this.#id)) {
       container.proposed.clear();
+      container.finalizing.clear();
       container.isClosing = false;
     }
   }

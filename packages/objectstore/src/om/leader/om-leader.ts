@@ -6,10 +6,12 @@ import type { ClockDoubt, OmCommands, OmQueries } from '../../rpc/om-api.js';
 import type { OmKeys } from '../../rpc/protection-api.js';
 import type { ScmClient } from '../../rpc/scm-api.js';
 import type { ResultOf } from '../../rpc/service.js';
+import type { FileSettler } from '../file-settler.js';
 import type { BlockAccess } from '../inline-moves.js';
 import type { InternalCommands } from '../methods/internal.js';
 import type { OmCounters } from '../metrics.js';
 import type { OmSettings } from '../settings.js';
+import { countersOf } from '../state/counters.js';
 import type { Keyring } from '../state/keyring.js';
 import { TRUSTED_TIME } from '../state/tables.js';
 import { ClusterTime } from './cluster-time.js';
@@ -40,6 +42,7 @@ export interface OmLeaderDependencies {
   readonly settings: OmSettings;
   readonly keyring: Keyring;
   readonly counters: OmCounters;
+  readonly files: Pick<FileSettler, 'recoverAll'> | undefined;
 }
 
 const CALL_TIMEOUT_MS = 1500;
@@ -104,7 +107,11 @@ export class OmLeader {
     const emptyTrash = async (): Promise<void> => {
       if (leadership.level >= 2) await sweepTrash(work);
     };
+    const recoverFiles = async (): Promise<void> => {
+      if (work.read(countersOf).openKeys > 0) await this.#deps.files?.recoverAll(work.signal);
+    };
     await Promise.all([
+      repeat(work, context, intervalMs, recoverFiles),
       repeat(work, context, intervalMs, watchPipelines),
       repeat(work, context, intervalMs, moveInlineBytes),
       repeat(work, context, intervalMs, watchClock),

@@ -26,6 +26,7 @@ import { noteChange } from '../state/events.js';
 import { keyInfoOf } from '../state/key-rows.js';
 import { noSuchKey } from '../state/key-writes.js';
 import { MAX_BLOCKS_PER_KEY, quoted } from '../state/limits.js';
+import { leaseError, openIdOf } from '../state/synced-rows.js';
 import { type Bucket, ID_LENGTH, KEYS, type KeyRow } from '../state/tables.js';
 import { directoryNotEmpty } from './deletion.js';
 import { fields, type SomeCommands, type SomeQueries } from './method-types.js';
@@ -56,6 +57,9 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
       }
       const from = findSlot(tx, bucket, args.key);
       if (from?.row === undefined) throw noSuchKey(args.key);
+      if (openIdOf(tx, from.row) !== undefined) {
+        throw leaseError('open', `${quoted(args.key)} is open: close it, or recover its lease`);
+      }
       const target = args.intoDirectory ? placeIn(tx, from, args.to) : args.to;
       const to = checkedSlot(tx, bucket, target);
       if (to === undefined) throw noParent(target);

@@ -42,6 +42,7 @@ import { type UploadName, uploadKey } from '../state/uploads.js';
 import { historyOf, removeVersion, versionById } from '../state/versions.js';
 import { deleteKey } from './deletion.js';
 import { abortUpload } from './multipart.js';
+import { type SyncedFileCommands, settleFile } from './synced-files.js';
 import { type TrashArgs, trashCommand } from './trash.js';
 
 /** A version that the lifecycle sweep found due. */
@@ -52,7 +53,7 @@ export interface DueVersion {
   readonly noncurrency?: Noncurrency | undefined;
 }
 
-export interface InternalCommands {
+export interface InternalCommands extends SyncedFileCommands {
   /** Ends overdue open keys and leases. */
   expireAllocations(args: { budget: number; beyondMs?: number }): { openKeys: number };
   collectGarbage(args: { budget: number }): Empty;
@@ -82,6 +83,7 @@ const trusted = <Args>(args: unknown): Args => args as Args;
 
 export const internalCommands: Commands<InternalCommands> = {
   emptyTrash: trashCommand,
+  settleFile,
   expireAllocations: {
     parse: trusted,
     apply: async (tx, { budget, beyondMs }, { timeMs, level }) => ({

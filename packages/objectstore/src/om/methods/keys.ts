@@ -17,9 +17,11 @@ import type { Keyring } from '../state/keyring.js';
 import { quoted } from '../state/limits.js';
 import { lockedError, protectionOf } from '../state/locks.js';
 import { updateVersion, versionIdOf } from '../state/versions.js';
+import { compact } from './attributes.js';
 import { makeDirectory } from './directories.js';
 import { fields, type PreparedCommand, type SomeCommands } from './method-types.js';
 import * as schema from './schemas.js';
+import { closeByWriter } from './synced-files.js';
 
 const { attributes, checksum, conditions, flag, keyRef, owner, protection, versionRef } = schema;
 
@@ -53,7 +55,7 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
     ifRevision: v.optional(count),
   }),
   apply(tx, given, { timeMs, level }) {
-    const { intent, parentId } = openKeyOf(tx, given.data) ?? {};
+    const { intent, parentId, synced } = openKeyOf(tx, given.data) ?? {};
     const args = withIntent(given, intent);
     const { key, data, owner, etag, lock, cipher, conditions } = args;
     const target = [args.volume, args.bucket, key];
@@ -61,6 +63,10 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
       const bucket = requireBucket(tx, args);
       if (parentId !== undefined) checkParent(tx, bucket, key, parentId);
       requireRevision(tx, args.ifRevision);
+      if (synced !== undefined) {
+        const attrs = compact(args.attributes);
+        return writtenOf(closeByWriter(tx, bucket, args, { etag, attrs, timeMs }));
+      }
       const place = () => findSlot(tx, bucket, key)?.rowKey ?? '';
       const content = data.inline ? storeInline(tx, data.inline, data.size, place()) : claim();
       if (data.size === 0 && namesDirectory(bucket, key)) {
@@ -151,16 +157,4 @@ function withIntent<Args extends WriteIntent>(args: Args, intent: WriteIntent | 
   const [early, late] = [compact(intent.attributes), compact(args.attributes)];
   const metadata = [...new Map([...(early?.metadata ?? []), ...(late?.metadata ?? [])])];
   return { ...intent, ...args, owner: intent.owner, attributes: { ...early, ...late, metadata } };
-}
-
-/**
- * Leaves out what is empty, to keep the row small. An ACL without grants is not the default one.
- */
-export function compact(
-  attributes: { readonly [Name in keyof KeyAttributes]?: KeyAttributes[Name] | undefined } = {},
-): KeyAttributes | undefined {
-  const kept = Object.entries(attributes).filter(([name, value]) =>
-    Array.isArray(value) ? value.length > 0 || name === 'grants' : value === true,
-  );
-  return kept.length === 0 ? undefined : Object.fromEntries(kept);
 }

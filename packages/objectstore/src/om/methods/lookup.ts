@@ -11,7 +11,7 @@ import { bucketInfo, endOfLinks, findBucket, requireBucket, revisionOf } from '.
 import { cannotDecrypt, revealCipher } from '../state/ciphers.js';
 import { findSlot } from '../state/entries.js';
 import { extentOf } from '../state/extents.js';
-import { describeKey, etagOf, keyInfoOf } from '../state/key-rows.js';
+import { describeKey, etagOf, keyInfoOf, openingOf } from '../state/key-rows.js';
 import { withVersion } from '../state/key-writes.js';
 import type { Keyring } from '../state/keyring.js';
 import { quoted } from '../state/limits.js';
@@ -121,6 +121,7 @@ function foundKey(
       ? keyInfoOf(reader, key, row, withBlocks)
       : Object.assign(
           describeKey(key, row),
+          openingOf(reader, row),
           extentOf(reader, row, holds(select, row) ? select : {}, withBlocks),
         );
   if (cipher === undefined || (cipher.kind === 'store' && !withBlocks)) return info;

@@ -19,7 +19,8 @@ import { requireObjectLock } from '../state/locks.js';
 import { defaultType, supportsType } from '../state/multipart-checksums.js';
 import { type Bucket, PARTS, pairKey, UPLOADS, type UploadRow } from '../state/tables.js';
 import { removeUpload, requireUpload, uploadKey } from '../state/uploads.js';
-import { compact, levelOfWrite } from './keys.js';
+import { compact } from './attributes.js';
+import { levelOfWrite } from './keys.js';
 import {
   fields,
   type PreparedCommand,

@@ -4,11 +4,22 @@ import type { OpenFile } from '../../rpc/ozone-api.js';
 import { count } from '../../rpc/parse.js';
 import { requireBucket } from '../state/buckets.js';
 import { countersOf } from '../state/counters.js';
-import { OPEN_KEYS } from '../state/tables.js';
+import { syncedRowOf } from '../state/synced-rows.js';
+import { ALLOCATIONS, OPEN_KEYS, pairKey } from '../state/tables.js';
 import { fields, type SomeQueries } from './method-types.js';
 import { name, pageLimit } from './schemas.js';
 
-export const openFileQueries: SomeQueries<'listOpenFiles'> = {
+export const openFileQueries: SomeQueries<'listOpenFiles' | 'getRecentContainers'> = {
+  getRecentContainers: {
+    parse: fields({ openId: count }),
+    run(reader, { openId }) {
+      const open = reader.get(OPEN_KEYS, numberKey(openId));
+      if (open?.synced === undefined) return {};
+      const numbers = [open.allocations - 2, open.allocations - 1].filter((one) => one >= 0);
+      const blocks = numbers.flatMap((one) => reader.get(ALLOCATIONS, pairKey(openId, one)) ?? []);
+      return { containerIds: blocks.map(([containerId]) => containerId) };
+    },
+  },
   listOpenFiles: {
     parse: fields({
       within: v.optional(v.object({ volume: name, bucket: name, prefix: name })),
@@ -27,7 +38,10 @@ export const openFileQueries: SomeQueries<'listOpenFiles'> = {
         if (within && (id !== bucketId || !file.key.startsWith(within.prefix))) continue;
         if (items.length === limit) return { items, isTruncated: true, total };
         const owner = intent?.owner ?? '';
-        items.push({ ...named, openId: numberOfKey(rowKey), owner, parentId: parentId ?? id });
+        const openId = numberOfKey(rowKey);
+        const row = syncedRowOf(reader, openId);
+        const synced = row && { syncedBytes: row.size };
+        items.push({ ...named, openId, owner, parentId: parentId ?? id, ...synced });
       }
       return { items, isTruncated: false, total };
     },

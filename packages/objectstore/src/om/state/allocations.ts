@@ -9,6 +9,7 @@ import type { WrittenData } from '../../rpc/om-api.js';
 import { freeBlocks, NEVER_COMMITTED, storeContent } from './content.js';
 import { addCount, admit, nextId } from './counters.js';
 import { MAX_BLOCKS_PER_OPEN_KEY } from './limits.js';
+import { isRecovering, refuseIfRecovering, syncedRowOf } from './synced-rows.js';
 import {
   ALLOCATIONS,
   BLOCKS,
@@ -21,6 +22,7 @@ import {
   type OpenKeyRow,
   pairKey,
   RECEIPTS,
+  RECOVERING,
   type StoredBlock,
   type StoredBlockId,
 } from './tables.js';
@@ -60,6 +62,7 @@ export function extendOpenKey(
   timeMs: number,
 ): void {
   const open = requireOpenKey(tx, openId);
+  if (open.synced !== undefined) refuseIfRecovering(tx, openId);
   const blocks = open.blocks + added.length;
   if (blocks > MAX_BLOCKS_PER_OPEN_KEY) {
     const what = `an upload can allocate ${MAX_BLOCKS_PER_OPEN_KEY} blocks`;
@@ -79,10 +82,20 @@ export function extendOpenKey(
   tx.put(OPEN_KEYS, numberKey(openId), { ...open, expiresMs, allocations, blocks });
 }
 
-/** Frees the blocks that an open key still holds, and returns their number. */
+/** Takes a synced file from its writer. The leader closes it once it knows its length (O-64). */
+export function beginRecovery(tx: Transaction, openId: number): void {
+  if (isRecovering(tx, openId)) return;
+  clearDeadline(tx, requireOpenKey(tx, openId).expiresMs, openId);
+  tx.put(RECOVERING, numberKey(openId), true);
+}
+
+/**
+ * Frees the blocks that an open key still holds, and returns their number. That of a synced file
+ * stays for as long as the file is open.
+ */
 export function closeOpenKey(tx: Transaction, openId: number): number {
   const open = tx.get(OPEN_KEYS, numberKey(openId));
-  if (open === undefined) return 0;
+  if (open === undefined || syncedRowOf(tx, openId) !== undefined) return 0;
   const unused: StoredBlockId[] = [];
   for (let number = 0; number < open.allocations; number++) {
     for (const id of tx.get(ALLOCATIONS, pairKey(openId, number)) ?? []) {
@@ -92,7 +105,9 @@ export function closeOpenKey(tx: Transaction, openId: number): number {
   }
   freeBlocks(tx, unused, NEVER_COMMITTED);
   tx.delete(OPEN_KEYS, numberKey(openId));
-  clearDeadline(tx, open.expiresMs, openId);
+  if (open.synced !== undefined && isRecovering(tx, openId))
+    tx.delete(RECOVERING, numberKey(openId));
+  else clearDeadline(tx, open.expiresMs, openId);
   addCount(tx, 'openKeys', -1);
   return unused.length;
 }
@@ -178,7 +193,8 @@ export async function expireOverdue(
       // It may be from before the settings were lowered.
       const validMs = tx.get(OPEN_KEYS, numberKey(id))?.validMs ?? 0;
       if (beyondMs !== undefined && numberOfKey(key) - validMs <= timeMs) continue;
-      rows += closeOpenKey(tx, id);
+      if (syncedRowOf(tx, id) === undefined) rows += closeOpenKey(tx, id);
+      else beginRecovery(tx, id);
       openKeys++;
       continue;
     }
@@ -200,7 +216,7 @@ function closeLease(tx: Transaction, leaseId: number): number {
 }
 
 /** Gives each block one reference. An empty block stays with its holder, which frees it. */
-function claimBlocks(tx: Transaction, data: WrittenData, level: number): StoredBlock[] {
+export function claimBlocks(tx: Transaction, data: WrittenData, level: number): StoredBlock[] {
   const { openId, leaseId, blocks } = data;
   if (openId !== undefined) requireOpenKey(tx, openId);
   const claimed: StoredBlock[] = [];
@@ -251,7 +267,7 @@ function isHeldBy(tx: Transaction, openId: number | undefined, blockKey: string)
   return typeof row === 'object' && 'openId' in row && row.openId === openId;
 }
 
-function requireOpenKey(tx: Transaction, openId: number): OpenKeyRow {
+export function requireOpenKey(tx: Transaction, openId: number): OpenKeyRow {
   const open = tx.get(OPEN_KEYS, numberKey(openId));
   if (open === undefined) throw expired();
   return open;

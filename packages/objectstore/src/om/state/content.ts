@@ -140,12 +140,30 @@ export function releaseContent(tx: Transaction, content: Content | undefined, ti
   }
   tx.delete(LIST_PARTS, numberKey(content));
   if (listOf(tx, content).blocks <= MAX_BLOCKS_FREED_AT_ONCE) {
-    freeBlocks(tx, dissolveContent(tx, content), timeMs);
+    releaseBlocks(tx, dissolveContent(tx, content), timeMs);
   } else {
     tx.delete(LISTS, numberKey(content));
     dropIndex(tx, content);
     addGarbage(tx, content, 'list');
   }
+}
+
+/** Drops the references of a list. The lists that a synced file has had share blocks (O-62). */
+export function releaseBlocks(tx: Transaction, blocks: readonly StoredBlock[], timeMs: number) {
+  const unused: StoredBlock[] = [];
+  for (const block of blocks) {
+    const row = tx.get(BLOCKS, pairKey(block[0], block[1]));
+    const isShared = typeof row === 'object' && !('openId' in row) && row[1] > 1;
+    if (isShared) addReferences(tx, block, -1);
+    else unused.push(block);
+  }
+  freeBlocks(tx, unused, timeMs);
+}
+
+/** One more reference to a committed block, which may have grown. */
+export function retainGrown(tx: Transaction, block: StoredBlock): void {
+  const references = addReferences(tx, block, 1);
+  tx.put(BLOCKS, pairKey(block[0], block[1]), [block[2], references]);
 }
 
 /** Queues blocks for the SCM. The grace period counts from `timeMs`. */

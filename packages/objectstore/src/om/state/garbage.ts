@@ -1,7 +1,7 @@
 /** Takes apart, in bounded steps, what was too large to free in the entry that deleted it. */
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
-import { addGarbage, BLOCKS_PER_ROW, freeBlocks, releaseContent } from './content.js';
+import { addGarbage, BLOCKS_PER_ROW, releaseBlocks, releaseContent } from './content.js';
 import { addCount } from './counters.js';
 import {
   EVENTS,
@@ -64,7 +64,7 @@ export function collect(
         else if (!key.endsWith('/')) addGarbage(tx, row.id, 'directory');
       });
     case 'list':
-      return drain(LIST_PAGES, BLOCKS_PER_ROW, (blocks) => freeBlocks(tx, blocks, timeMs));
+      return drain(LIST_PAGES, BLOCKS_PER_ROW, (blocks) => releaseBlocks(tx, blocks, timeMs));
     case 'parts':
       return drain(PARTS, 1, (part) => releaseContent(tx, part.data, timeMs));
     case 'events':

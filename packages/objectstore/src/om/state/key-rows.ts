@@ -10,6 +10,7 @@ import {
 import type { Written } from '../../rpc/om-api.js';
 import { blocksOf, partsOf } from './content.js';
 import { inlineRefOf } from './inline.js';
+import { openIdOf } from './synced-rows.js';
 import type { Content, KeyRow, StoredBlock } from './tables.js';
 import { versionIdOf } from './versions.js';
 
@@ -85,5 +86,15 @@ export function describeKey(key: string, row: KeyRow): Omit<KeyInfo, 'blocks'> {
 export function keyInfoOf(reader: Reader, key: string, row: KeyRow, withBlocks: boolean): KeyInfo {
   const blocks = withBlocks ? blockRefsOf(reader, row.data) : [];
   const parts = partsOf(reader, row.data);
-  return Object.assign(describeKey(key, row), { blocks }, parts && { parts });
+  return Object.assign(
+    describeKey(key, row),
+    { blocks },
+    parts && { parts },
+    openingOf(reader, row),
+  );
+}
+
+export function openingOf(reader: Reader, row: KeyRow): Pick<KeyInfo, 'openId'> | undefined {
+  const openId = openIdOf(reader, row);
+  return openId === undefined ? undefined : { openId };
 }

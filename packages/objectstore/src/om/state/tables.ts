@@ -95,6 +95,8 @@ export interface KeyRow {
   readonly acl?: readonly AclEntry[];
   /** Of a checkpoint in the trash: when the OM made it, or first saw it. */
   readonly stampedMs?: number;
+  /** The open key of a synced file. It counts only while that names this version. */
+  readonly openId?: number | undefined;
 }
 
 export interface UploadRow {
@@ -165,6 +167,8 @@ export interface OpenKeyRow {
     readonly key: string;
     readonly openedMs: number;
   };
+  /** The version that its first sync has made, and its place in `KEYS`. */
+  readonly synced?: { readonly id: number; readonly rowKey: string };
 }
 
 export interface LeaseRow {
@@ -246,6 +250,8 @@ export const FREED = table<readonly StoredBlockId[]>('freed');
 export const GARBAGE = table<GarbageRow>('garbage');
 
 export const OPEN_KEYS = table<OpenKeyRow>('open');
+/** By open id: synced files that are being closed without their writer. They have no deadline. */
+export const RECOVERING = table<true>('recover');
 /** By open id and a running number. */
 export const ALLOCATIONS = table<readonly StoredBlockId[]>('alloc');
 /** By open id: the result of a recent commit, for a client that repeats it. */

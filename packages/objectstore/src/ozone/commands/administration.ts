@@ -5,6 +5,7 @@ import { SafeMode, SetVolumePropertyRequestSchema } from '../../proto/gen/om_com
 import { Status } from '../../proto/gen/om_pb.js';
 import { nameOf, required, unsupported } from '../refusals.js';
 import { type Commands, pageLimit } from './command.js';
+import { syncMarkOf } from './key-messages.js';
 
 /** -1 clears a quota. As in Ozone, 0 and other negative numbers leave it as it is. */
 function changeOf(name: 'bytes' | 'keys', given: bigint) {
@@ -52,12 +53,19 @@ export const administrationCommands: Commands = {
       const page = { ...scopeOf(path), after: Number(token), limit: pageLimit(count) };
       const { items, isTruncated, total } = await om.call('listOpenFiles', page);
       const replication = await placement.replication();
-      const keyInfo = items.map(({ volume, bucket, key, owner, openedMs, openId, parentId }) => ({
-        ...{ volumeName: volume, bucketName: bucket, keyName: key, ownerName: owner },
-        ...{ creationTime: BigInt(openedMs), modificationTime: BigInt(openedMs), dataSize: 0n },
-        ...{ objectID: BigInt(openId), parentID: BigInt(parentId), isFile: true, ...replication },
-        keyLocationList: [{ version: 0n }],
-      }));
+      const keyInfo = items.map(
+        ({ volume, bucket, key, owner, openedMs, openId, parentId, syncedBytes }) => ({
+          ...(syncedBytes !== undefined && { metadata: [syncMarkOf(openId)] }),
+          ...{ volumeName: volume, bucketName: bucket, keyName: key, ownerName: owner },
+          ...{
+            creationTime: BigInt(openedMs),
+            modificationTime: BigInt(openedMs),
+            dataSize: BigInt(syncedBytes ?? 0),
+          },
+          ...{ objectID: BigInt(openId), parentID: BigInt(parentId), isFile: true, ...replication },
+          keyLocationList: [{ version: 0n }],
+        }),
+      );
       return {
         ListOpenFilesResponse: {
           ...{ totalOpenKeyCount: BigInt(total), hasMore: isTruncated, keyInfo },
@@ -68,13 +76,12 @@ export const administrationCommands: Commands = {
     },
   },
   RecoverLease: {
-    // Without hsync, a file exists only once it is closed. The client takes this status as success.
+    // The OM does all of the recovery, and the client takes this status as success.
     async run({ RecoverLeaseRequest }, { om }) {
       const request = required(RecoverLeaseRequest, 'RecoverLeaseRequest');
-      const { volumeName: volume, bucketName: bucket, keyName: key } = request;
-      const { isDirectory } = await om.call('getKey', { volume, bucket, key, withBlocks: false });
+      const { volumeName: volume, bucketName: bucket, keyName: key, force } = request;
       const name = JSON.stringify(key);
-      if (isDirectory) throw new StoreError('NoSuchKey', `${name} is a directory: name a file`);
+      await om.call('recoverLease', { volume, bucket, key, force });
       return { status: Status.KEY_ALREADY_CLOSED, message: `${name} is closed, and has no lease` };
     },
   },

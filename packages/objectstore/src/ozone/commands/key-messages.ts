@@ -11,10 +11,15 @@ import type { Replication } from '../placement.js';
 import { type Call, keyValuesOf, pairsOf } from './command.js';
 
 const ETAG = 'ETag';
+/** The metadata by which clients tell that a file is synced and still open. */
+const SYNC_MARK = 'hsyncClientId';
+const isOwn = (name: string): boolean => name === ETAG || name === SYNC_MARK;
+
+export const syncMarkOf = (openId: number) => ({ key: SYNC_MARK, value: String(openId) });
 
 /** The entity tag must fit between the quotes of S3's header. */
 export function attributesOf(args: KeyArgs): { etag?: string; attributes: KeyAttributes } {
-  const metadata = pairsOf(args.metadata.filter(({ key }) => key !== ETAG));
+  const metadata = pairsOf(args.metadata.filter(({ key }) => !isOwn(key)));
   const attributes = { metadata, tags: pairsOf(args.tags) };
   const given = args.metadata.find(({ key }) => key === ETAG);
   if (given === undefined) return { attributes };
@@ -37,6 +42,18 @@ export function writtenDataOf({ dataSize, keyLocations }: KeyArgs, clientId: big
     commitSequenceId: Number(blockID?.blockCommitSequenceId ?? 0),
   }));
   return { size: Number(dataSize), blocks, openId: openIdOf(clientId) };
+}
+
+/** Another thread may have written on, so a sync's blocks can be longer than what is durable. */
+export function syncedDataOf(args: KeyArgs, clientId: bigint): WrittenData {
+  const data = writtenDataOf(args, clientId);
+  let left = data.size;
+  const blocks = data.blocks.map((block) => {
+    const length = Math.min(block.length, left);
+    left -= length;
+    return { ...block, length };
+  });
+  return { ...data, blocks };
 }
 
 export function locationMessage(block: BlockRef, pipeline: Pipeline | undefined) {
@@ -103,7 +120,8 @@ export async function describerOf(
       ...locationMessage(block, pipelines.get(block.containerId)),
       partNumber: partNumbers[index] ?? 0,
     }));
-    const metadata = keyValuesOf(key.metadata?.filter(([name]) => name !== ETAG));
+    const metadata = keyValuesOf(key.metadata?.filter(([name]) => !isOwn(name)));
+    if (key.openId !== undefined) metadata.push(syncMarkOf(key.openId));
     return {
       ...basic,
       volumeName: volume,

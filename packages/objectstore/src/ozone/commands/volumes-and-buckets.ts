@@ -25,7 +25,7 @@ import { type Call, type Commands, keyValuesOf, pageLimit, pairsOf } from './com
 
 /**
  * That of Ozone 2.2.0. A version includes all lower ones, so a lower number would take away light
- * listings, tags and conditional writes. hsync (7) is refused by name.
+ * listings, tags and conditional writes.
  */
 const OM_VERSION = 12;
 const NO_QUOTA = -1n;

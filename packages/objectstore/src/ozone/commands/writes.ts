@@ -13,7 +13,7 @@ import { pipelineMessage, replicationOf } from '../placement.js';
 import { required, unsupported } from '../refusals.js';
 import { type Call, type Commands, keyArgsOf } from './command.js';
 import { conditionsOf, IF_ABSENT } from './conditions.js';
-import { attributesOf, locationMessage, writtenDataOf } from './key-messages.js';
+import { attributesOf, locationMessage, syncedDataOf, writtenDataOf } from './key-messages.js';
 
 type Target = NonNullable<ArgsOf<OmCommands, 'openKey'>['target']>;
 
@@ -90,6 +90,16 @@ function exclusionsOf(list: ExcludeListProto): Exclusions {
   };
 }
 
+/**
+ * A client never takes a container again that has refused it, and each block of many small syncs
+ * ends with a refusal. So that a log needs no new container each time, only the last ones count.
+ */
+async function withoutOldContainers({ om }: Call, clientId: bigint, given: Exclusions) {
+  if ((given.containerIds?.length ?? 0) < 2) return given;
+  const { containerIds } = await om.call('getRecentContainers', { openId: openIdOf(clientId) });
+  return containerIds === undefined ? given : { ...given, containerIds };
+}
+
 /** A block on running datanodes, if there is one. The commit frees those that were not used. */
 async function allocate({ om, stoppedNodes }: Call, clientId: bigint, given: Exclusions) {
   const args = {
@@ -149,7 +159,11 @@ export const writeCommands: Commands = {
     async run({ allocateBlockRequest }, call) {
       const { clientID, excludeList } = required(allocateBlockRequest, 'allocateBlockRequest');
       const exclude = excludeList === undefined ? {} : exclusionsOf(excludeList);
-      const block = await allocate(call, clientID, exclude);
+      const block = await allocate(
+        call,
+        clientID,
+        await withoutOldContainers(call, clientID, exclude),
+      );
       if (block !== undefined) {
         return { allocateBlockResponse: { keyLocation: emptyBlockMessage(block, call) } };
       }
@@ -163,12 +177,14 @@ export const writeCommands: Commands = {
     async run({ commitKeyRequest }, { om, user }) {
       const { args, ref } = keyArgsOf(commitKeyRequest);
       const { clientID, hsync, recovery } = required(commitKeyRequest, 'commitKeyRequest');
-      if (hsync || recovery) {
-        const what = hsync ? 'hsync' : 'lease recovery';
-        throw unsupported(what, 'a file appears when it is closed; unset ozone.fs.hsync.enabled');
+      if (recovery) throw unsupported('a commit for a recovery', 'RecoverLease closes the file');
+      const conditions = conditionsOf(args);
+      if (hsync) {
+        const synced = syncedDataOf(args, clientID);
+        await om.call('syncFile', { ...ref, data: synced, ...(conditions && { conditions }) });
+        return {};
       }
       const data = writtenDataOf(args, clientID);
-      const conditions = conditionsOf(args);
       const rest = { ...attributesOf(args), ...(conditions && { conditions }) };
       await om.call('commitKey', { ...ref, data, owner: user, ...rest });
       return {};

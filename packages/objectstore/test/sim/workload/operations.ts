@@ -10,6 +10,7 @@ import type { Client } from './client.js';
 import { type Endpoint, type S3Endpoint, split } from './endpoints.js';
 import { PROTECTION_OPERATIONS } from './protection.js';
 import { RIGHTS_OPERATIONS } from './rights.js';
+import { SYNC_OPERATIONS } from './synced-files.js';
 import { TRASH_OPERATIONS } from './trash.js';
 import { VERSION_OPERATIONS } from './versions.js';
 
@@ -217,4 +218,5 @@ export const OPERATIONS: readonly Operation[] = [
   { name: 'get blocks', weight: 3, run: (one) => getBlocks(one, contendedKey(one.random)) },
   ...RIGHTS_OPERATIONS,
   ...TRASH_OPERATIONS,
+  ...SYNC_OPERATIONS,
 ];

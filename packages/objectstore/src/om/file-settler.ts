@@ -1,0 +1,96 @@
+/** Brings the OM's length of a synced file up to that on the datanodes (spec: O-61, O-64). */
+import { numberKey, numberOfKey, textOfKey } from '../db/keys.js';
+import type { Reader } from '../db/types.js';
+import type { BlockRef } from '../model/blocks.js';
+import { isStoreError, StoreError } from '../model/errors.js';
+import type { FoundKey, ReadOptions } from '../rpc/om-api.js';
+import type { ServiceClient } from '../rpc/service.js';
+import type { SyncedFileCommands } from './methods/synced-files.js';
+import { findBucket } from './state/buckets.js';
+import { blocksOf } from './state/content.js';
+import { findSlot } from './state/entries.js';
+import { blockRefOf } from './state/key-rows.js';
+import { MAX_COUNTS } from './state/limits.js';
+import { keySource } from './state/sources.js';
+import { syncedRowOf } from './state/synced-rows.js';
+import { OPEN_KEYS, RECOVERING } from './state/tables.js';
+
+export interface FileSettlerDependencies {
+  /** Reads this member's database. */
+  read<Result>(body: (reader: Reader) => Result): Result;
+  readonly om: ServiceClient<SyncedFileCommands>;
+  /** See `measureBlock`. */
+  measure(block: BlockRef, isFinal: boolean): Promise<BlockRef>;
+}
+
+/** The replies of `getKey` and `lookup`. */
+type KeyReply = FoundKey | { readonly key?: FoundKey };
+
+const RECOVERIES_AT_ONCE = 32;
+
+export class FileSettler {
+  readonly #deps: FileSettlerDependencies;
+
+  constructor(deps: FileSettlerDependencies) {
+    this.#deps = deps;
+  }
+
+  /** Answers a read of one key, with all that was synced if it is open. */
+  async read(read: () => Promise<unknown>, { withBlocks, select }: ReadOptions): Promise<unknown> {
+    const reply = (await read()) as KeyReply;
+    const found = typeof reply.key === 'string' ? (reply as FoundKey) : reply.key;
+    if (found?.openId === undefined) return reply;
+    try {
+      await this.#settle(found.openId, found.key, false);
+    } catch (error) {
+      // A caller that wants no bytes, such as one that is about to delete it, gets the OM's length.
+      if (withBlocks || select || !isStoreError(error, 'Unavailable')) throw error;
+    }
+    return await read();
+  }
+
+  /** Closes a file whose recovery has begun. `key` is its path, if that is known. */
+  async recover(openId: number, key?: string): Promise<void> {
+    const path = key ?? (await this.#deps.read((reader) => pathOf(reader, openId)));
+    await this.#settle(openId, path, true);
+    if (key === undefined || !this.#deps.read((reader) => syncedRowOf(reader, openId))) return;
+    // The caller's next attempt finds it closed by `recoverAll`.
+    throw new StoreError('Unavailable', 'the file was moved during its recovery: try again');
+  }
+
+  /** Closes the abandoned files, and those whose recovery was interrupted. */
+  async recoverAll(signal: AbortSignal): Promise<void> {
+    const rows = await this.#deps.read((reader) =>
+      reader.scan(RECOVERING).take(MAX_COUNTS.openKeys),
+    );
+    let failure: PromiseRejectedResult | undefined;
+    while (rows.length > 0 && !signal.aborted) {
+      const some = rows.splice(0, RECOVERIES_AT_ONCE).map(([id]) => this.recover(numberOfKey(id)));
+      const results = await Promise.allSettled(some);
+      failure ??= results.find((result) => result.status === 'rejected');
+    }
+    if (failure !== undefined) throw failure.reason;
+  }
+
+  async #settle(openId: number, key: string, isFinal: boolean): Promise<void> {
+    const { read, om, measure } = this.#deps;
+    const last = read((reader) => blocksOf(reader, syncedRowOf(reader, openId)?.data).at(-1));
+    const known = last && blockRefOf(last);
+    const block = known && (await measure(known, isFinal));
+    if (!isFinal && block?.length === known?.length) return;
+    await om.call('settleFile', { openId, key, isFinal, ...(block && { block }) });
+  }
+}
+
+/** A directory does not know its parent, so a file below a renamed one has to be searched for. */
+async function pathOf(reader: Reader, openId: number): Promise<string> {
+  const { file, synced } = reader.get(OPEN_KEYS, numberKey(openId)) ?? {};
+  const bucket = file && findBucket(reader, file.volume, file.bucket);
+  if (file === undefined || bucket === undefined || !syncedRowOf(reader, openId)) return '';
+  if (findSlot(reader, bucket, file.key)?.rowKey === synced?.rowKey) return file.key;
+  const source = keySource(reader, bucket, '', '');
+  for (let entry = await source.next(); entry !== undefined; entry = await source.next()) {
+    if (entry.row.id === synced?.id) return textOfKey(entry.name);
+  }
+  return '';
+}

@@ -1,0 +1,36 @@
+/** The tie between the open key of a synced file and its version (spec: O-60). */
+import { numberKey } from '../../db/keys.js';
+import type { Reader } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import type { LeaseRefusal } from '../../rpc/ozone-api.js';
+import { HISTORY, historyKey, KEYS, type KeyRow, OPEN_KEYS, RECOVERING } from './tables.js';
+
+/** Undefined unless the open key is synced, and its version exists and is still open. */
+export function syncedRowOf(reader: Reader, openId: number): KeyRow | undefined {
+  const { synced, file } = reader.get(OPEN_KEYS, numberKey(openId)) ?? {};
+  if (synced === undefined || file === undefined) return undefined;
+  const current = reader.get(KEYS, synced.rowKey);
+  const row =
+    current?.id === synced.id
+      ? current
+      : reader.get(HISTORY, historyKey(file.bucketId, file.key, synced.id));
+  return row?.openId === openId ? row : undefined;
+}
+
+/** The open key of a version, if it is open. */
+export function openIdOf(reader: Reader, { id, openId }: KeyRow): number | undefined {
+  return openId !== undefined && syncedRowOf(reader, openId)?.id === id ? openId : undefined;
+}
+
+export function isRecovering(reader: Reader, openId: number): boolean {
+  return reader.get(RECOVERING, numberKey(openId)) !== undefined;
+}
+
+export function refuseIfRecovering(reader: Reader, openId: number): void {
+  if (!isRecovering(reader, openId)) return;
+  throw leaseError('recovering', 'the lease of this file is being recovered: write another file');
+}
+
+export function leaseError(lease: LeaseRefusal, message: string): StoreError {
+  return new StoreError('PreconditionFailed', message, { details: { lease } });
+}
