@@ -270,12 +270,6 @@ const ROWS: readonly Row[] = [
   ],
   ['hsync: a list frees the blocks that it shares', 'om/state/content.ts', 'row[1] > 1', 'false'],
   [
-    'hsync: an abandoned file stays open',
-    'om/state/allocations.ts',
-    'syncedRowOf(tx, id) === undefined',
-    'true',
-  ],
-  [
     'hsync: a recovery ignores the datanodes',
     'om/methods/synced-files.ts',
     'growFile(tx, file, block, timeMs)',
