@@ -237,3 +237,13 @@ test('data that one start could not fsync is rewritten by the next', async () =>
   const last = await open(world.startProcess('machine'));
   assert.equal(last.log.lastIndex, 1);
 });
+
+test('a bit that flips before the fsync is flipped after it too', () => {
+  const [inode, written] = [new SimInode(), Uint8Array.of(0, 0)];
+  inode.change(written, 1);
+  inode.rot(2, 3);
+  inode.sync(inode.changeCount);
+  assert.deepEqual([...inode.durable], [0, 0, 8]);
+  assert.deepEqual([...inode.content], [0, 0, 8]);
+  assert.deepEqual([...written], [0, 0]);
+});

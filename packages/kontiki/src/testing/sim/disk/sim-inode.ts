@@ -138,11 +138,18 @@ export class SimInode {
     }
   }
 
-  /** Simulates bit rot by flipping a bit in both the durable and the visible content. */
+  /** Simulates bit rot by flipping a bit in the visible content, and in all that may be durable. */
   rot(position: number, bit: number): void {
     for (const content of [this.#now.view, this.#durable.view]) {
-      if (position < content.length) content[position] = (content[position] ?? 0) ^ (1 << bit);
+      if (position < content.length) flip(content, position, bit);
     }
+    this.#changes = this.#changes.map((change) => {
+      const offset = position - change.position;
+      if (change.bytes === undefined || offset < 0 || offset >= change.bytes.length) return change;
+      const bytes = Uint8Array.from(change.bytes);
+      flip(bytes, offset, bit);
+      return { bytes, position: change.position };
+    });
   }
 
   /**
@@ -167,6 +174,10 @@ export class SimInode {
     this.#settled += taken.length;
     return taken;
   }
+}
+
+function flip(bytes: Uint8Array, position: number, bit: number): void {
+  bytes[position] = (bytes[position] ?? 0) ^ (1 << bit);
 }
 
 /**
