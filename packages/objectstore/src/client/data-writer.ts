@@ -1,5 +1,6 @@
-import { type BlockRef, SMALL_BLOCK_BYTES } from '../model/blocks.js';
+import { type BlockRef, MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../model/blocks.js';
 import { isStoreError, messageOf, StoreError } from '../model/errors.js';
+import { storedSizeOf } from '../model/segments.js';
 import type { OmClient, WrittenData } from '../rpc/om-api.js';
 import { BlockBuffer } from './block-buffer.js';
 import { BlockWriter, type BlockWriterDependencies } from './block-writer.js';
@@ -58,8 +59,10 @@ export class DataWriter {
       writePath,
     } = this.#deps.settings;
     const { expectedBytes = 0 } = options;
+    // A part of one block stays one block when it is encrypted.
+    const mostBytes = Math.min(storedSizeOf(blockBytes), MAX_BLOCK_BYTES);
     const isOneStream =
-      expectedBytes > packedBytes && expectedBytes <= blockBytes && writePath !== 'raft';
+      expectedBytes > packedBytes && expectedBytes <= mostBytes && writePath !== 'raft';
     return await (isOneStream && this.#heldBytes + expectedBytes <= uploadMemoryBytes
       ? this.#writeGrowing(source, expectedBytes, options)
       : this.#writeBlocks(source, options));

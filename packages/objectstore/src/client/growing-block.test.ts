@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { Datanodes, MIB, until } from '../datanode/datanodes.test-support.js';
+import { storedSizeOf } from '../model/segments.js';
 import { createBlockClient } from '../rpc/datanode/index.js';
 import type { OmClient } from '../rpc/om-api.js';
 import { DataWriter } from './data-writer.js';
@@ -13,7 +14,7 @@ const CONTAINER = 1;
 const BYTES = randomBytes(5 * MIB + 3);
 
 /** A writer in the process of the first node. Its clock stands still, so every source is fast. */
-async function setUp(size: number) {
+async function setUp(size: number, bytes = BYTES) {
   const cluster = await Datanodes.start(size);
   const pipeline = { ...(await cluster.pipeline()), level: 2 };
   const basics = { tls: undefined, runtime: nodeRuntime(), logger: NULL_LOGGER };
@@ -44,12 +45,12 @@ async function setUp(size: number) {
     /** `midway` runs when every node has begun to store the first half. */
     write(midway: () => unknown) {
       async function* source() {
-        yield BYTES.subarray(0, 3 * MIB);
+        yield bytes.subarray(0, 3 * MIB);
         await until('all nodes have bytes', () => !hasFile(1).includes(false));
         await midway();
-        yield BYTES.subarray(3 * MIB);
+        yield bytes.subarray(3 * MIB);
       }
-      return writer.write(source(), { expectedBytes: BYTES.length });
+      return writer.write(source(), { expectedBytes: bytes.length });
     },
     untilRemoved: () => until('the first block is gone', () => !hasFile(1).includes(true)),
     timeOut: () => pauses.shift()!(),
@@ -60,6 +61,14 @@ async function setUp(size: number) {
     },
   };
 }
+
+test('an encrypted part of the size of a block is one block, stored while it arrives', async () => {
+  const bytes = randomBytes(storedSizeOf(transferSettingsOf().blockBytes));
+  await using bed = await setUp(1, bytes);
+  const { blocks } = await bed.write(() => undefined);
+  assert.equal(blocks.length, 1);
+  assert.ok(bytes.equals(await bed.cluster.read(bed.cluster.node(0), blocks[0]!)));
+});
 
 for (const size of [1, 3]) {
   test(`${size} datanodes get a block while it still arrives`, async () => {
