@@ -54,6 +54,15 @@ test('blocks around each boundary read back after any losses that the code allow
   }
 });
 
+test('pieces that arrive side by side in reused buffers are stored as they were sent', async () => {
+  await using cluster = await Datanodes.start(3);
+  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const pipeline = await layout.open();
+  const lengths = [9 * MIB, 9 * MIB, 8 * MIB, 8 * MIB, 200 * KIB, 200 * KIB];
+  const blocks = await Promise.all(lengths.map((length) => cluster.write(pipeline, 1, length)));
+  await assertReadable(cluster, layout, blocks);
+});
+
 test('a key that uses the start of a block reads it, and one of another block fails', async () => {
   await using cluster = await Datanodes.start(3);
   const layout = new TestLayout(cluster, RS_2_1, 1);

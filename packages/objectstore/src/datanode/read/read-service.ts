@@ -45,6 +45,8 @@ export class ReadStream implements StreamListener {
   readonly #loans: { readonly loan: Loan; readonly end: number }[] = [];
   #sentBytes = 0;
   #inFlight = 0;
+  /** Only a writer's stream takes lent messages. */
+  #hasPieces = false;
   #isPaused = false;
   #isFull = false;
   #isHalfClosed = false;
@@ -58,7 +60,10 @@ export class ReadStream implements StreamListener {
 
   onMessage(message: Uint8Array): void {
     try {
-      this.#queue.push(decodeRequest(message));
+      const request = decodeRequest(message);
+      if (request.data !== undefined && !this.#hasPieces) this.#stream.lendMessages?.();
+      this.#hasPieces ||= request.data !== undefined;
+      this.#queue.push(request);
     } catch (error) {
       this.#deps.metrics.failedReads.increment();
       this.#end(StatusCode.INVALID_ARGUMENT, messageOf(error));
@@ -109,6 +114,8 @@ export class ReadStream implements StreamListener {
       if (request.command === Command.ReadBlock) await this.#sendPieces(request);
       else if (weight < LARGE_READ_WEIGHT) this.#send(request, await requests.answer(request));
       else this.#send(request, await largeReads.run(request, () => requests.answer(request)));
+      // After a failure a write may still refer to the piece, so it is left to the collector.
+      loanOf(request.data)?.release();
     } catch (error) {
       metrics.failedReads.increment();
       this.#send(request, failureOf(error));
