@@ -27,6 +27,12 @@ export type Reason =
   | 'QuotaExceeded'
   | 'NoSuchAccessKey'
   | 'AccessKeyExists'
+  // Snapshots of buckets.
+  | 'NoSuchSnapshot'
+  | 'SnapshotExists'
+  | 'BucketHasSnapshots'
+  | 'ReadOnlySnapshot'
+  | 'RestoreInProgress'
   // Uploads.
   | 'UploadExpired'
   | 'NoSuchUpload'

@@ -1,6 +1,7 @@
 /** Volumes, buckets, keys and access keys. Times are milliseconds since the epoch. */
 import type { BlockRef } from './blocks.js';
 import type { Redundancy } from './redundancy.js';
+import type { SnapshotSchedule } from './snapshots.js';
 
 /** The volume whose buckets S3 serves. It always exists. */
 export const S3_VOLUME = 's3v';
@@ -179,6 +180,8 @@ export interface BucketSettings {
   readonly notifications?: readonly NotificationRule[];
   /** How new objects are stored, in place of the cluster's policy. A change moves no data. */
   readonly redundancy?: Redundancy;
+  /** Only administrators may change it. Unsetting it deletes no snapshot. */
+  readonly snapshotSchedule?: SnapshotSchedule;
 }
 
 export interface BucketInfo extends BucketSettings {
@@ -194,6 +197,8 @@ export interface BucketInfo extends BucketSettings {
   readonly metadata: Pairs;
   readonly usedBytes: number;
   readonly keyCount: number;
+  /** Absent if it has no snapshots. */
+  readonly snapshotCount?: number;
   /**
    * Present for a link. If it leads to a bucket, then only `volume`, `name` and `createdMs` are
    * its own, and the rest is that bucket's.
