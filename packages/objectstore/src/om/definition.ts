@@ -28,6 +28,7 @@ import { openFileQueries } from './methods/open-files.js';
 import { propertyCommands } from './methods/properties.js';
 import { recoveryCommands } from './methods/recovery.js';
 import { syncCommands } from './methods/synced-files.js';
+import { snapshotCommands, snapshotQueries } from './methods/snapshots.js';
 import { volumeCommands, volumeQueries } from './methods/volumes.js';
 import { type OmSettings, omSettings } from './settings.js';
 import { Keyring } from './state/keyring.js';
@@ -77,6 +78,7 @@ export function omDefinition(
       ...linkCommands,
       ...aclCommands,
       ...syncCommands(settings),
+      ...snapshotCommands,
       ...internalCommands,
       emptyTrash: { ...internalCommands.emptyTrash, prepare: noteClock },
     },
@@ -92,6 +94,7 @@ export function omDefinition(
       ...accountingQueries,
       ...openFileQueries,
       ...aclQueries,
+      ...snapshotQueries,
     },
   };
 }

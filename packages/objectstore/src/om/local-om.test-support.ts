@@ -1,4 +1,5 @@
 /** An OM without Raft or a network, on a fake SCM. */
+
 import { MetricRegistries } from 'kontiki';
 import { localService } from '../db/local-service.test-support.js';
 import type { BlockId, Exclusions, Pipeline } from '../model/blocks.js';
@@ -12,6 +13,7 @@ import {
   type Maintenance,
   purgeBlocks,
 } from './leader/maintenance.js';
+import { continueRestores, runSnapshotSchedules } from './leader/snapshot-work.js';
 import { sweepTrash } from './leader/trash-sweep.js';
 import { OM_METRICS, observeOm } from './metrics.js';
 import { type OmSettings, omSettings } from './settings.js';
@@ -103,6 +105,8 @@ export async function localOm(
     async maintain(): Promise<void> {
       await sweepLifecycle(work);
       await sweepTrash(work);
+      await runSnapshotSchedules(work);
+      await continueRestores(work);
       await expireAllocations(work);
       await collectGarbage(work);
       await purgeBlocks(work);

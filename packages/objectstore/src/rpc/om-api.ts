@@ -33,6 +33,7 @@ import type { OzoneCommands, OzoneQueries } from './ozone-api.js';
 import type { Cipher, ProtectionCommands, ProtectionQueries } from './protection-api.js';
 import type { OmRecovery } from './recovery-api.js';
 import type { Empty, ServiceClient } from './service.js';
+import type { SnapshotCommands, SnapshotQueries } from './snapshot-api.js';
 
 /** The access key that a call was authorized with. Once it is revoked: `NoSuchAccessKey`. */
 export interface Caller {
@@ -208,7 +209,11 @@ export interface Listing<Item> extends Page<Item> {
   readonly prefixes: readonly string[];
 }
 
-export interface OmCommands extends OmRecovery, ProtectionCommands, OzoneCommands {
+export interface OmCommands
+  extends SnapshotCommands,
+    OmRecovery,
+    ProtectionCommands,
+    OzoneCommands {
   createVolume(args: { volume: string; owner: string; metadata?: Pairs; quota?: Quota }): Empty;
   deleteVolume(args: { volume: string }): Empty;
   /** `BucketExists` has the `owner` in its details, and for a link `isLink`. */
@@ -389,7 +394,7 @@ export interface OmCommands extends OmRecovery, ProtectionCommands, OzoneCommand
 /** `bucketCount` is present if the query asked for it. */
 export type CountedVolume = VolumeInfo & { readonly bucketCount?: number };
 
-export interface OmQueries extends ProtectionQueries, OzoneQueries {
+export interface OmQueries extends SnapshotQueries, ProtectionQueries, OzoneQueries {
   getVolume(args: { volume: string; countBuckets?: boolean }): CountedVolume;
   listVolumes(args: {
     owner?: string;
@@ -474,17 +479,18 @@ export interface OmQueries extends ProtectionQueries, OzoneQueries {
   listUsedContainers(args: { after: number; limit: number }): Page<number>;
   /**
    * Examines up to `limit` versions of a bucket's keys, and returns those with blocks in the given
-   * containers, or in any, with these blocks. `next` is absent at the end.
+   * containers, or in any, with these blocks. `next` is absent at the end. The keys that only
+   * snapshots have come last, each under the prefix of the newest snapshot that has it.
    */
   listKeyBlocks(
     args: BucketRef & {
       containerIds?: readonly number[];
-      after?: { key: string; id: number };
+      after?: { key: string; id: number; saved?: string };
       limit: number;
     },
   ): {
     items: readonly { key: string; versionId: string; blocks: readonly BlockId[] }[];
-    next?: { key: string; id: number };
+    next?: { key: string; id: number; saved?: string };
   };
   getStatistics(args: Empty): OmStatistics;
 }

@@ -1,5 +1,7 @@
 /** Who may do what. S3, the console and `explain` all ask this one pure function. */
+
 import type { AccessKey, BucketInfo, Pairs } from '../namespace.js';
+import { isSnapshotPath, parseSnapshotPath } from '../snapshots.js';
 import { aclOf, findGrant, isPublicGrant, type WithAcl } from './acl.js';
 import { ACTIONS, type Action, type ActionKind } from './actions.js';
 import { type RequestValues, TAG_KEY } from './condition-keys.js';
@@ -17,7 +19,10 @@ export interface Principal
  * the ACL and the policy of the real bucket.
  */
 export type AccessTarget = WithAcl &
-  Pick<BucketInfo, 'name' | 'policy' | 'publicAccessBlock' | 'objectOwnership' | 'link'>;
+  Pick<
+    BucketInfo,
+    'name' | 'policy' | 'publicAccessBlock' | 'objectOwnership' | 'link' | 'snapshotCount'
+  >;
 
 /** The name that a bucket's own policy uses for it, whichever link leads there. */
 export const realNameOf = ({ name, link }: AccessTarget): string => link?.real?.bucket ?? name;
@@ -55,8 +60,25 @@ const OWNER = allowed("The bucket belongs to this access key's user.");
 const ADMINISTRATOR = allowed("The access key is an administrator's.");
 export const NEEDS_CREDENTIALS = 'This request needs credentials. Sign it with an access key.';
 
-/** The steps are those of rule S3-70. */
+/**
+ * A read in a snapshot needs the right to the original key or prefix, and no denial may name its
+ * path in the snapshot. The ACL that the key had then grants nothing, since it cannot be revoked.
+ */
 export function decideAccess(request: AccessRequest): Decision {
+  const { action, bucket, key, object, values } = request;
+  if (!bucket?.snapshotCount || ACTIONS[action].isWrite) return decideByName(request);
+  const isListing = ACTIONS[action].of !== 'object';
+  const path = (isListing ? values?.('s3:prefix')?.[0] : key) ?? '';
+  if (!isSnapshotPath(bucket, path)) return decideByName(request);
+  const original = parseSnapshotPath(path)?.key ?? '';
+  const inPresent: Partial<AccessRequest> = isListing
+    ? { values: (name) => (name.toLowerCase() === 's3:prefix' ? [original] : values?.(name)) }
+    : { key: original, object: object && { owner: object.owner, tags: object.tags } };
+  return findDenial(request) ?? decideByName({ ...request, ...inPresent });
+}
+
+/** The steps are those of rule S3-70. */
+function decideByName(request: AccessRequest): Decision {
   const { principal, action, bucket } = request;
   const { isWrite } = ACTIONS[action];
   const denial = findDenial(request);
@@ -70,7 +92,7 @@ export function decideAccess(request: AccessRequest): Decision {
   const own = findLimit(request, principal) ?? decideForUser(request, principal);
   if (own.isAllowed || isWrite || bucket === undefined) return own;
   // To sign a read never makes it worse.
-  const anyone = decideAccess({ ...request, principal: undefined });
+  const anyone = decideByName({ ...request, principal: undefined });
   return anyone.isAllowed ? anyone : own;
 }
 

@@ -27,6 +27,7 @@ import {
   purgeBlocks,
   repeat,
 } from './maintenance.js';
+import { continueRestores, runSnapshotSchedules } from './snapshot-work.js';
 import { sweepTrash, trashPauseMs, trashTimesOf } from './trash-sweep.js';
 
 export interface OmLeaderDependencies {
@@ -118,6 +119,8 @@ export class OmLeader {
       repeat(work, context, intervalMs, expireAllocations),
       repeat(work, context, intervalMs, collectGarbage),
       repeat(work, context, intervalMs, purgeBlocks),
+      repeat(work, context, intervalMs, continueRestores),
+      repeat(work, context, intervalMs, runSnapshotSchedules),
       repeat(work, context, intervalMs, keepKeysAndWebhooks),
       repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
       trash && repeat(work, context, trashPauseMs(work.settings, trash), emptyTrash),

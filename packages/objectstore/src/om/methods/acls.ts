@@ -1,15 +1,18 @@
 /** Reads and changes Ozone's ACLs of volumes, buckets, keys and prefixes. */
+
 import * as v from 'valibot';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { type AclEntry, aclEntriesOf } from '../../model/namespace.js';
 import type { AclHolder } from '../../rpc/ozone-api.js';
+import { targetOf } from '../snapshots/paths.js';
 import { checkAclLength, hasDefaults, withoutRights, withRights } from '../state/acls.js';
 import { requireBucket, requireVolume } from '../state/buckets.js';
-import { findSlot } from '../state/entries.js';
+import { checkWritable, findSlot } from '../state/entries.js';
 import { noSuchKey } from '../state/key-writes.js';
 import { MAX_ACL_ENTRIES, MAX_PREFIX_ACLS, quoted } from '../state/limits.js';
-import { BUCKETS, type Bucket, childKey, KEYS, PREFIX_ACLS, VOLUMES } from '../state/tables.js';
+import { setKeyRow } from '../state/saved-rows.js';
+import { BUCKETS, type Bucket, childKey, PREFIX_ACLS, VOLUMES } from '../state/tables.js';
 import { fields, type SomeCommands, type SomeQueries } from './method-types.js';
 import { between, flag, listOf, name, optionalName, owner } from './schemas.js';
 
@@ -77,12 +80,15 @@ function placeOf(reader: Reader, { volume, bucket: name, key, isPrefix }: AclHol
 }
 
 function keyPlace(reader: Reader, bucket: Bucket, key: string): Place {
-  const { rowKey, row } = findSlot(reader, bucket, key) ?? {};
-  if (rowKey === undefined || row === undefined) throw noSuchKey(key);
+  const target = targetOf(reader, bucket, key);
+  const slot = findSlot(target.reader, target.bucket, target.key);
+  const row = slot?.row;
+  if (slot === undefined || row === undefined) throw noSuchKey(key);
   return {
     acl: aclEntriesOf(row),
     store(tx, acl) {
-      tx.put(KEYS, rowKey, { ...row, acl });
+      checkWritable(bucket, key);
+      setKeyRow(tx, slot, { ...row, acl });
       if (row.kind === 'directory' && hasDefaults(acl)) {
         putBucket(tx, { ...bucket, hasDirectoryDefaults: true });
       }

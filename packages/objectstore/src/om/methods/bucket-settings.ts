@@ -19,6 +19,7 @@ const SINCE_LEVEL_2 = [
   'isEncrypted',
   'notifications',
   'redundancy',
+  'snapshotSchedule',
 ] as const;
 
 export function levelOfSettings(settings: BucketSettings = {}): number {

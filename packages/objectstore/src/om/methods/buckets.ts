@@ -3,6 +3,7 @@ import { numberKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { BucketName, VolumeInfo } from '../../model/namespace.js';
+import { dropSchedule, noteSchedule } from '../snapshots/schedule.js';
 import { inherit } from '../state/acls.js';
 import {
   addUsage,
@@ -22,6 +23,7 @@ import { addCount, admit, nextId } from '../state/counters.js';
 import { hasChildren } from '../state/entries.js';
 import { checkName, MAX_PREFIX_ACLS } from '../state/limits.js';
 import { brokenLink } from '../state/links.js';
+import { RESTORED } from '../state/snapshot-tables.js';
 import { BUCKETS, childKey, HISTORY, PREFIX_ACLS, UPLOADS } from '../state/tables.js';
 import { checkSettings, levelOfSettings, prepareSettings } from './bucket-settings.js';
 import { fields, pageOf, type SomeCommands, type SomeQueries } from './method-types.js';
@@ -74,6 +76,7 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
         ...acl,
       };
       checkSettings(tx, bucket, settings ?? {}, prepared);
+      noteSchedule(tx, rest, undefined, bucket);
       tx.put(BUCKETS, childKey(volumeId, name), bucket);
       return bucketInfo(tx, bucket);
     },
@@ -83,6 +86,10 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
     async apply(tx, ref) {
       const bucket = requireBucketOrLink(tx, ref);
       if (bucket.source !== undefined) noteRevision(tx);
+      if (bucket.snapshotCount) {
+        const message = `the bucket ${bucket.name} has snapshots: delete them first`;
+        throw new StoreError('BucketHasSnapshots', message);
+      }
       const range = { prefix: numberKey(bucket.id) };
       if ((await hasChildren(tx, bucket.id)) || (await tx.scan(HISTORY, range).next())) {
         const contents = bucket.layout === 'flat' ? 'keys and versions' : 'files and directories';
@@ -97,6 +104,8 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       for (const [rowKey] of prefixAcls) tx.delete(PREFIX_ACLS, rowKey);
       addUsage(tx, bucket, { bytes: -usageOf(tx, bucket.id).bytes, keys: 0 });
       tx.delete(BUCKETS, childKey(bucket.volumeId, bucket.name));
+      dropSchedule(tx, bucket);
+      if (bucket.lastSnapshotId !== undefined) tx.delete(RESTORED, numberKey(bucket.id));
       addCount(tx, 'buckets', -1);
       return {};
     },
@@ -107,7 +116,7 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       set: v.optional(bucketSettings),
       unset: v.optional(listOf(v.keyof(bucketSettings), 16)),
     }),
-    since: ({ set }) => levelOfSettings(set),
+    since: ({ set, unset }) => (unset?.includes('snapshotSchedule') ? 2 : levelOfSettings(set)),
     prepare: ({ bucket, set }) => prepareSettings(bucket, set),
     apply(tx, { set, unset = [], ...ref }, { prepared, level }) {
       const before = requireBucket(tx, ref);
@@ -131,6 +140,7 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
         throw new StoreError('InvalidArgument', 'versioning cannot be unset: suspend it instead');
       }
       checkSettings(tx, bucket, set ?? {}, prepared);
+      noteSchedule(tx, ref, before, bucket);
       changeBucket(tx, bucket, level);
       return {};
     },

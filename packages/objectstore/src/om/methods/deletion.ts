@@ -3,7 +3,7 @@ import type { Transaction } from '../../db/types.js';
 import { StoreError, toErrorRecord } from '../../model/errors.js';
 import type { Caller, Deleted, KeyToDelete } from '../../rpc/om-api.js';
 import { requireBucket } from '../state/buckets.js';
-import { findSlot, hasChildren } from '../state/entries.js';
+import { findSlot, hasChildren, isReadOnly, readOnlySnapshot } from '../state/entries.js';
 import { noteChange } from '../state/events.js';
 import { matchesEtag, otherEtag } from '../state/key-writes.js';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, quoted } from '../state/limits.js';
@@ -61,6 +61,7 @@ export async function deleteKey(
   { key, versionId, ifMatch, recursive, bypassesGovernance }: KeyToDelete,
   { by, owner, family, timeMs, safeTimeMs }: Deleter,
 ): Promise<Deleted> {
+  if (isReadOnly(bucket, key)) return refused(readOnlySnapshot(key));
   const slot = findSlot(tx, bucket, key);
   if (slot === undefined) return { existed: false };
   const change = { key: slot.key, by: { ...by, owner }, timeMs };

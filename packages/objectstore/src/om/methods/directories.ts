@@ -1,14 +1,17 @@
 /** Directories, and renaming in either layout. */
+
 import * as v from 'valibot';
 import { numberKey, textKey, textOfKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import type { KeyInfo } from '../../model/namespace.js';
 import type { Caller } from '../../rpc/om-api.js';
+import { listDirectoryThrough } from '../snapshots/paths.js';
 import { requireBucket } from '../state/buckets.js';
 import {
   attach,
   checkedSlot,
+  checkWritable,
   destroy,
   detach,
   findSlot,
@@ -27,6 +30,7 @@ import { keyInfoOf } from '../state/key-rows.js';
 import { noSuchKey } from '../state/key-writes.js';
 import { MAX_BLOCKS_PER_KEY, quoted } from '../state/limits.js';
 import { leaseError, openIdOf } from '../state/synced-rows.js';
+import { noteMove } from '../state/saved-rows.js';
 import { type Bucket, ID_LENGTH, KEYS, type KeyRow } from '../state/tables.js';
 import { directoryNotEmpty } from './deletion.js';
 import { fields, type SomeCommands, type SomeQueries } from './method-types.js';
@@ -55,6 +59,7 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
         const message = 'a key with versions cannot be renamed: copy it, and delete the original';
         throw new StoreError('NotSupported', message);
       }
+      checkWritable(bucket, args.key);
       const from = findSlot(tx, bucket, args.key);
       if (from?.row === undefined) throw noSuchKey(args.key);
       if (openIdOf(tx, from.row) !== undefined) {
@@ -84,39 +89,52 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
 export const directoryQueries: SomeQueries<'listDirectory'> = {
   listDirectory: {
     parse: fields({ ...keyRef, from: optionalName, limit: pageLimit, withBlocks: v.boolean() }),
-    async run(reader, { key, from = '', limit, withBlocks, ...ref }) {
+    run(reader, { key, from = '', limit, withBlocks, ...ref }) {
       const bucket = requireDirectories(requireBucket(reader, ref));
-      const slot = key === '' ? undefined : findSlot(reader, bucket, key);
-      if (key !== '' && slot?.row === undefined) throw noSuchKey(key);
-      const start = textKey(from);
-      // A reader that got the blocks of an encrypted key would take them for its bytes.
-      const describe = (name: string, row: KeyRow): KeyInfo =>
-        keyInfoOf(reader, name, row, withBlocks && row.cipher === undefined);
-      if (slot?.row !== undefined && slot.row.kind !== 'directory') {
-        const all = textKey(key) >= start ? [describe(key, slot.row)] : [];
-        return { items: all.slice(0, limit), isTruncated: all.length > limit };
-      }
-      const path = slot === undefined ? '' : textKey(`${slot.key}/`);
-      if (start > path && !start.startsWith(path)) return { items: [], isTruncated: false };
-      const prefix = numberKey(slot?.row?.id ?? bucket.id);
-      const first = start > path ? start.slice(path.length) : '';
-      const cursor = reader.scan(KEYS, { prefix, from: prefix + first });
-      const items: KeyInfo[] = [];
-      let weight = 0;
-      for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
-        const [rowKey, row] = entry;
-        if (rowKey.endsWith('/')) continue;
-        if (items.length === limit) return { items, isTruncated: true };
-        const item = describe(textOfKey(path + rowKey.slice(ID_LENGTH)), row);
-        // The page ends early rather than outgrow a reply.
-        weight += item.blocks.length + 2 * (item.parts?.length ?? 0);
-        if (weight > MAX_BLOCKS_PER_KEY && items.length > 0) return { items, isTruncated: true };
-        items.push(item);
-      }
-      return { items, isTruncated: false };
+      return listDirectoryThrough(reader, bucket, { key, from, limit, withBlocks }, listDirectory);
     },
   },
 };
+
+async function listDirectory(
+  reader: Reader,
+  bucket: Bucket,
+  {
+    key,
+    from,
+    limit,
+    withBlocks,
+  }: { key: string; from: string; limit: number; withBlocks: boolean },
+) {
+  const slot = key === '' ? undefined : findSlot(reader, bucket, key);
+  if (key !== '' && slot?.row === undefined) throw noSuchKey(key);
+  const start = textKey(from);
+  // A reader that got the blocks of an encrypted key would take them for its bytes.
+  const describe = (name: string, row: KeyRow): KeyInfo =>
+    keyInfoOf(reader, name, row, withBlocks && row.cipher === undefined);
+  if (slot?.row !== undefined && slot.row.kind !== 'directory') {
+    const all = textKey(key) >= start ? [describe(key, slot.row)] : [];
+    return { items: all.slice(0, limit), isTruncated: all.length > limit };
+  }
+  const path = slot === undefined ? '' : textKey(`${slot.key}/`);
+  if (start > path && !start.startsWith(path)) return { items: [], isTruncated: false };
+  const prefix = numberKey(slot?.row?.id ?? bucket.id);
+  const first = start > path ? start.slice(path.length) : '';
+  const cursor = reader.scan(KEYS, { prefix, from: prefix + first });
+  const items: KeyInfo[] = [];
+  let weight = 0;
+  for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
+    const [rowKey, row] = entry;
+    if (rowKey.endsWith('/')) continue;
+    if (items.length === limit) return { items, isTruncated: true };
+    const item = describe(textOfKey(path + rowKey.slice(ID_LENGTH)), row);
+    // The page ends early rather than outgrow a reply.
+    weight += item.blocks.length + 2 * (item.parts?.length ?? 0);
+    if (weight > MAX_BLOCKS_PER_KEY && items.length > 0) return { items, isTruncated: true };
+    items.push(item);
+  }
+  return { items, isTruncated: false };
+}
 
 interface Move {
   readonly from: Slot;
@@ -131,6 +149,7 @@ interface Move {
 export function moveEntry(tx: Transaction, { from, to, level, ...change }: Move): void {
   detach(tx, from, change.row);
   attach(tx, to, change.row);
+  noteMove(tx, change.row.id, from, to);
   noteChange(tx, to.bucket, { ...change, name: 'ObjectCreated:Copy', key: to.key });
   noteChange(tx, from.bucket, { ...change, name: 'ObjectRemoved:Delete', key: from.key });
   if (level >= 2) for (const slot of [from, to]) touchParent(tx, slot, change.timeMs);
@@ -145,7 +164,7 @@ export function makeDirectory(
 ): { slot: Slot; row: KeyRow } {
   const slot = makeSlot(tx, bucket, key, creator);
   if (slot.row !== undefined && slot.row.kind !== 'directory') throw keyExists(key);
-  return { slot, row: slot.row ?? putDirectory(tx, slot.rowKey, parentOf(tx, slot), creator) };
+  return { slot, row: slot.row ?? putDirectory(tx, slot, parentOf(tx, slot), creator) };
 }
 
 /** The path of `from` inside `to` if that is another directory; otherwise `to`. */

@@ -1,4 +1,5 @@
 /** The commands of the leader's background work. The network cannot call them. */
+
 import type { Commands } from '../../db/definition.js';
 import { numberKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
@@ -43,6 +44,7 @@ import { historyOf, removeVersion, versionById } from '../state/versions.js';
 import { deleteKey } from './deletion.js';
 import { abortUpload } from './multipart.js';
 import { type SyncedFileCommands, settleFile } from './synced-files.js';
+import { type InternalSnapshotCommands, internalSnapshotCommands } from './snapshots.js';
 import { type TrashArgs, trashCommand } from './trash.js';
 
 /** A version that the lifecycle sweep found due. */
@@ -53,7 +55,7 @@ export interface DueVersion {
   readonly noncurrency?: Noncurrency | undefined;
 }
 
-export interface InternalCommands extends SyncedFileCommands {
+export interface InternalCommands extends SyncedFileCommands, InternalSnapshotCommands {
   /** Ends overdue open keys and leases. */
   expireAllocations(args: { budget: number; beyondMs?: number }): { openKeys: number };
   collectGarbage(args: { budget: number }): Empty;
@@ -82,6 +84,7 @@ export interface InternalCommands extends SyncedFileCommands {
 const trusted = <Args>(args: unknown): Args => args as Args;
 
 export const internalCommands: Commands<InternalCommands> = {
+  ...internalSnapshotCommands,
   emptyTrash: trashCommand,
   settleFile,
   expireAllocations: {

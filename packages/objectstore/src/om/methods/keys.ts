@@ -1,9 +1,11 @@
 /** Writes single keys. */
+
 import * as v from 'valibot';
 import { StoreError } from '../../model/errors.js';
 import type { KeyAttributes } from '../../model/namespace.js';
 import type { Protection, WriteIntent, WrittenData } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
+import { targetOf } from '../snapshots/paths.js';
 import { commitData, discardData, openKeyOf } from '../state/allocations.js';
 import { requireBucket, requireRevision, withinQuota } from '../state/buckets.js';
 import { checkDefaultEncryption, concealCipher, sizeOf } from '../state/ciphers.js';
@@ -95,7 +97,9 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
   }),
   apply(tx, args, { timeMs }) {
     const bucket = requireBucket(tx, args);
-    return withVersion(tx, requireBucket(tx, args.source), args.source, ({ key }, source) => {
+    const from = targetOf(tx, requireBucket(tx, args.source), args.source.key);
+    const sourceRef = { ...args.source, key: from.key };
+    return withVersion(from.reader, from.bucket, sourceRef, ({ key }, source) => {
       if (source.kind === 'directory') throw notAFile(key);
       if ((args.sourceObjectId ?? source.id) !== source.id) {
         const message = `the source ${quoted(key)} was overwritten meanwhile: copy it again`;

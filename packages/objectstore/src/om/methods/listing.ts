@@ -1,9 +1,11 @@
 /** Lists keys, versions and multipart uploads, with prefixes and delimiters as in S3. */
+
 import { endOfPrefix, numberKey, textKey, textOfKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { NULL_VERSION } from '../../model/namespace.js';
 import type { ListArgs, Listing } from '../../rpc/om-api.js';
+import { listThrough } from '../snapshots/paths.js';
 import { requireBucket } from '../state/buckets.js';
 import { findSlot } from '../state/entries.js';
 import { summaryOf } from '../state/key-rows.js';
@@ -17,40 +19,11 @@ import { listArgs, optionalName } from './schemas.js';
 export const listingQueries: SomeQueries<'listKeys' | 'listVersions' | 'listMultipartUploads'> = {
   listKeys: {
     parse: fields(listArgs),
-    async run(reader, args) {
-      const bucket = requireBucket(reader, args);
-      const prefix = textKey(args.prefix ?? '');
-      const from = args.after ? `${textKey(args.after)}\0` : '';
-      if (bucket.layout !== 'flat' || args.delimiter) {
-        return await list(keySource(reader, bucket, prefix, from), args, summaryOf);
-      }
-      // Nothing is skipped, so one read of the database fetches the page.
-      const id = numberKey(bucket.id);
-      const rows = await reader
-        .scan(KEYS, { prefix: id + prefix, from: id + from })
-        .take(args.limit + 1);
-      const items = rows
-        .slice(0, args.limit)
-        .map(([rowKey, row]) => summaryOf(textOfKey(rowKey.slice(ID_LENGTH)), row));
-      return { items, prefixes: [], isTruncated: rows.length > args.limit };
-    },
+    run: (reader, args) => listThrough(reader, requireBucket(reader, args), args, listKeys),
   },
   listVersions: {
     parse: fields({ ...listArgs, afterVersionId: optionalName }),
-    async run(reader, args) {
-      const bucket = requireBucket(reader, args);
-      const { after: key, afterVersionId } = args;
-      const after = key ? { key, id: positionOf(reader, bucket, key, afterVersionId) } : undefined;
-      const slot = after?.id ? findSlot(reader, bucket, after.key) : undefined;
-      const source = versionSource(reader, bucket, textKey(args.prefix ?? ''), after);
-      const latestId = slot && (await findVersion(reader, slot))?.id;
-      let previous = key;
-      return await list(source, args, (name, row) => {
-        const isLatest = name !== previous || row.id === latestId;
-        previous = name;
-        return Object.assign(summaryOf(name, row), { isLatest });
-      });
-    },
+    run: (reader, args) => listThrough(reader, requireBucket(reader, args), args, listVersions),
   },
   listMultipartUploads: {
     parse: fields({ ...listArgs, afterUploadId: optionalName }),
@@ -65,6 +38,41 @@ export const listingQueries: SomeQueries<'listKeys' | 'listVersions' | 'listMult
     },
   },
 };
+
+async function listKeys(reader: Reader, bucket: Bucket, args: ListArgs) {
+  const prefix = textKey(args.prefix ?? '');
+  const from = args.after ? `${textKey(args.after)}\0` : '';
+  if (bucket.layout !== 'flat' || args.delimiter) {
+    return await list(keySource(reader, bucket, prefix, from), args, summaryOf);
+  }
+  // Nothing is skipped, so one read of the database fetches the page.
+  const id = numberKey(bucket.id);
+  const rows = await reader
+    .scan(KEYS, { prefix: id + prefix, from: id + from })
+    .take(args.limit + 1);
+  const items = rows
+    .slice(0, args.limit)
+    .map(([rowKey, row]) => summaryOf(textOfKey(rowKey.slice(ID_LENGTH)), row));
+  return { items, prefixes: [], isTruncated: rows.length > args.limit };
+}
+
+async function listVersions(
+  reader: Reader,
+  bucket: Bucket,
+  args: ListArgs & { afterVersionId?: string },
+) {
+  const { after: key, afterVersionId } = args;
+  const after = key ? { key, id: positionOf(reader, bucket, key, afterVersionId) } : undefined;
+  const slot = after?.id ? findSlot(reader, bucket, after.key) : undefined;
+  const source = versionSource(reader, bucket, textKey(args.prefix ?? ''), after);
+  const latestId = slot && (await findVersion(reader, slot))?.id;
+  let previous = key;
+  return await list(source, args, (name, row) => {
+    const isLatest = name !== previous || row.id === latestId;
+    previous = name;
+    return Object.assign(summaryOf(name, row), { isLatest });
+  });
+}
 
 /** The id below which a listing continues in `key`; 0 if it continues with the next key. */
 function positionOf(reader: Reader, bucket: Bucket, key: string, versionId?: string): number {

@@ -1,4 +1,5 @@
 /** Reads single keys, and what a request needs besides. */
+
 import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
 import { levelOf } from '../../db/levels.js';
@@ -7,6 +8,7 @@ import { StoreError } from '../../model/errors.js';
 import type { AccessKey } from '../../model/namespace.js';
 import type { FoundKey, ReadOptions, Selection } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
+import { namesMissingSnapshot, targetOf, virtualDirectory } from '../snapshots/paths.js';
 import { bucketInfo, endOfLinks, findBucket, requireBucket, revisionOf } from '../state/buckets.js';
 import { cannotDecrypt, revealCipher } from '../state/ciphers.js';
 import { findSlot } from '../state/entries.js';
@@ -43,8 +45,12 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
           const { id, createdMs: ms, owner } = bucket;
           return keyInfoOf(reader, '', { id, ms, owner, size: 0, kind: 'directory' }, false);
         }
-        return withVersion(reader, bucket, args, ({ key }, row) =>
-          foundKey(reader, keyring, key, row, args),
+        const directory = virtualDirectory(reader, bucket, args.key);
+        if (directory !== undefined) return directory;
+        const target = targetOf(reader, bucket, args.key);
+        const version = target.prefix === '' ? args : { ...args, key: target.key };
+        return withVersion(target.reader, target.bucket, version, ({ key }, row) =>
+          foundKey(reader, keyring, target.prefix + key, row, args),
         );
       },
     },
@@ -76,17 +82,34 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
           const values = row.values && { values: row.values };
           return { ...result, upload: { ...row.info, ...cipher, ...values } };
         }
-        const slot = findSlot(reader, bucket, key);
-        // For S3 a directory exists only under its name with a slash.
-        if (slot === undefined || (slot.row?.kind === 'directory' && slot.key === key))
-          return result;
-        const withKey = (row: KeyRow | undefined) =>
-          row ? { ...result, key: foundKey(reader, keyring, slot.key, row, args) } : result;
-        const found = findVersion(reader, slot, args.versionId);
+        const withKey = (found: FoundKey | undefined) =>
+          found ? { ...result, key: found } : result;
+        const found = findObject(reader, keyring, bucket, { key, args });
         return found instanceof Promise ? found.then(withKey) : withKey(found);
       },
     },
   };
+}
+
+/** A key as S3 sees it. There a directory exists only under its name with a slash. */
+function findObject(
+  reader: Reader,
+  keyring: Keyring,
+  bucket: Bucket,
+  { key, args }: { key: string; args: ReadOptions & { versionId?: string } },
+): FoundKey | undefined | Promise<FoundKey | undefined> {
+  const directory = virtualDirectory(reader, bucket, key);
+  if (directory !== undefined) return key.endsWith('/') ? directory : undefined;
+  if (namesMissingSnapshot(reader, bucket, key)) return undefined;
+  const target = targetOf(reader, bucket, key);
+  const slot = findSlot(target.reader, target.bucket, target.key);
+  if (slot === undefined || (slot.row?.kind === 'directory' && slot.key === target.key)) {
+    return undefined;
+  }
+  const describe = (row: KeyRow | undefined) =>
+    row && foundKey(reader, keyring, target.prefix + slot.key, row, args);
+  const found = findVersion(target.reader, slot, args.versionId);
+  return found instanceof Promise ? found.then(describe) : describe(found);
 }
 
 /** A gateway of the first release would ignore a policy, and judge a link by its own name. */

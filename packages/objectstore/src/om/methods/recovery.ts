@@ -3,7 +3,7 @@ import { StoreError } from '../../model/errors.js';
 import { count } from '../../rpc/parse.js';
 import { requireBucket } from '../state/buckets.js';
 import { blocksOf } from '../state/content.js';
-import { findSlot } from '../state/entries.js';
+import { findSlot, isReadOnly } from '../state/entries.js';
 import { noteChange } from '../state/events.js';
 import { protectionOf, safeTimeOf } from '../state/locks.js';
 import { FROZEN } from '../state/tables.js';
@@ -34,7 +34,10 @@ export const recoveryCommands: SomeCommands<'setFrozen' | 'dismissKey'> = {
         const next = 'Run `kontiki-objectstore unfreeze` first';
         throw new StoreError('PreconditionFailed', `deletion is frozen. ${next}`);
       }
-      const slot = findSlot(tx, requireBucket(tx, args), args.key);
+      const bucket = requireBucket(tx, args);
+      // A snapshot never changes. It keeps its lost keys until it is deleted.
+      if (isReadOnly(bucket, args.key)) return { isDeleted: false, isLocked: true };
+      const slot = findSlot(tx, bucket, args.key);
       const row = slot && (await findVersion(tx, slot, args.versionId));
       const { containerId, localId } = args.block;
       const hasBlock = blocksOf(tx, row?.data).some(

@@ -1,9 +1,11 @@
 /** The parts from which the arguments of the OM's methods are checked. */
+
 import * as v from 'valibot';
 import { MAX_POLICY_BYTES } from '../../model/access/policy.js';
 import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
 import { EVENT_NAMES, namesEvent } from '../../model/events.js';
 import { decodeInline, MAX_INLINE_BYTES } from '../../model/inline.js';
+import { MAX_SCHEDULED_SNAPSHOTS, MIN_SNAPSHOT_INTERVAL_MS } from '../../model/snapshots.js';
 import type { WrittenData } from '../../rpc/om-api.js';
 import { count, redundancy } from '../../rpc/parse.js';
 import {
@@ -251,4 +253,10 @@ export const bucketSettings = v.object({
   isEncrypted: flag,
   notifications: v.optional(listOf(notificationRule, 100)),
   redundancy: v.optional(redundancy),
+  snapshotSchedule: v.optional(
+    v.object({
+      intervalMs: between(MIN_SNAPSHOT_INTERVAL_MS, Number.MAX_SAFE_INTEGER),
+      keep: between(1, MAX_SCHEDULED_SNAPSHOTS),
+    }),
+  ),
 });

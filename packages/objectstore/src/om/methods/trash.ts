@@ -7,13 +7,15 @@
  *
  * Only buckets of directories have a trash. They have no versions, and so no object lock.
  */
+
 import type { Command } from '../../db/definition.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import type { BucketRef } from '../../rpc/om-api.js';
 import { requireBucket } from '../state/buckets.js';
 import { findSlot, type Slot } from '../state/entries.js';
 import type { ClockNote } from '../state/locks.js';
-import { type Bucket, FROZEN, KEYS, type KeyRow } from '../state/tables.js';
+import { setKeyRow } from '../state/saved-rows.js';
+import { type Bucket, FROZEN, type KeyRow } from '../state/tables.js';
 import { deleteKey } from './deletion.js';
 import { moveEntry } from './directories.js';
 
@@ -65,7 +67,7 @@ export const trashCommand: Command<TrashArgs, { deleted: number }, ClockNote> = 
       if (slot?.row === undefined) continue;
       const stamped = { ...slot.row, stampedMs: timeMs };
       const step = trashStepOf(name, slot.row, args, timeMs);
-      if (step === 'stamp') tx.put(KEYS, slot.rowKey, stamped);
+      if (step === 'stamp') setKeyRow(tx, slot, stamped);
       const free = step === 'checkpoint' && freeCheckpoint(tx, bucket, home, timeMs);
       if (free) moveEntry(tx, { from: slot, to: free, row: stamped, by: {}, timeMs, level });
       if (step === 'delete' && (await remove(tx, slot, timeMs))) deleted++;

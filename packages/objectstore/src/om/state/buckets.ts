@@ -140,6 +140,7 @@ function ownInfo(reader: Reader, row: Bucket & Caller): BucketInfo {
     acl,
     prefixAcls,
     hasDirectoryDefaults,
+    lastSnapshotId,
     ...bucket
   } = row;
   const { bytes, keys } = usageOf(reader, bucket.id);

@@ -16,6 +16,7 @@ import { dropInline } from './inline.js';
 import {
   BLOCKS,
   type Content,
+  type Epoch,
   FREED,
   GARBAGE,
   type GarbageRow,
@@ -183,8 +184,13 @@ export function freeBlocks(
   }
 }
 
-export function addGarbage(tx: Transaction, id: number, kind: GarbageRow['kind']): void {
-  tx.put(GARBAGE, numberKey(id), { kind });
+export function addGarbage(
+  tx: Transaction,
+  id: number,
+  kind: GarbageRow['kind'],
+  at?: Epoch,
+): void {
+  tx.put(GARBAGE, numberKey(id), { kind, ...(at && { at }) });
   addCount(tx, 'garbage', 1);
 }
 

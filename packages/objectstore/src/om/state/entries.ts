@@ -1,13 +1,17 @@
 /** The current keys and the directories of a bucket, in either layout. */
+
 import { numberKey } from '../../db/keys.js';
 import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
+import { isSnapshotPath, SNAPSHOT_ROOT } from '../../model/snapshots.js';
 import { hasDefaults, inherit, prefixAclOf } from './acls.js';
 import { addUsage, usageOf } from './buckets.js';
 import { addGarbage, releaseContent } from './content.js';
 import { nextId } from './counters.js';
 import { checkKeyName, quoted } from './limits.js';
+import { dropPlace, epochOf, setKeyRow } from './saved-rows.js';
+import { PLACES, placeKey } from './snapshot-tables.js';
 import { type Bucket, childKey, KEYS, type KeyRow, type Usage } from './tables.js';
 
 /** The place of a key in `KEYS`, and what was there when it was located. */
@@ -33,6 +37,7 @@ export function namesDirectory(bucket: Bucket, key: string): boolean {
 
 /** Like `findSlot` for a name that is to be written: it must be valid, and not below a file. */
 export function checkedSlot(reader: Reader, bucket: Bucket, key: string): Slot | undefined {
+  checkWritable(bucket, key);
   checkKeyName(key, bucket.layout === 'directories', levelOf(reader));
   return walk(reader, bucket, key, (rowKey) => refuseFile(reader, rowKey, key));
 }
@@ -44,24 +49,27 @@ export function makeSlot(
   key: string,
   creator: { readonly owner: string; readonly timeMs: number },
 ): Slot {
+  checkWritable(bucket, key);
   checkKeyName(key, bucket.layout === 'directories', levelOf(tx));
-  const slot = walk(tx, bucket, key, (rowKey, parent) => {
+  const slot = walk(tx, bucket, key, (rowKey, parent, parents) => {
     refuseFile(tx, rowKey, key);
-    return putDirectory(tx, rowKey, parent ?? bucket, creator);
+    const path = key.split('/', parents.length + 1).join('/');
+    const missing = { bucket, key: path, rowKey, parents, row: undefined };
+    return putDirectory(tx, missing, parent ?? bucket, creator);
   });
   return slot as Slot;
 }
 
 export function putDirectory(
   tx: Transaction,
-  rowKey: string,
+  slot: Slot,
   parent: Bucket | KeyRow,
   { owner, timeMs }: { readonly owner: string; readonly timeMs: number },
 ): KeyRow {
   const acl = inherit(owner, parent.acl, true);
   const row: KeyRow = { id: nextId(tx), ms: timeMs, owner, size: 0, kind: 'directory', ...acl };
-  tx.put(KEYS, rowKey, row);
-  tx.put(KEYS, `${rowKey}/`, row);
+  setKeyRow(tx, slot, row);
+  setKeyRow(tx, slot, row, `${slot.rowKey}/`);
   return row;
 }
 
@@ -89,7 +97,7 @@ export function aclOfNewKey(reader: Reader, slot: Slot, owner: string) {
 export function touchParent(tx: Transaction, { bucket, key, parents }: Slot, timeMs: number): void {
   if (parents.length === 0) return;
   const parent = findSlot(tx, bucket, key.slice(0, key.lastIndexOf('/')));
-  if (parent?.row !== undefined) tx.put(KEYS, parent.rowKey, { ...parent.row, modifiedMs: timeMs });
+  if (parent?.row !== undefined) setKeyRow(tx, parent, { ...parent.row, modifiedMs: timeMs });
 }
 
 /** Refuses a file whose directory was deleted, renamed or replaced since the file was opened. */
@@ -105,15 +113,15 @@ export function checkParent(reader: Reader, bucket: Bucket, key: string, parentI
 
 /** Puts a key, or a directory with its contents, into an empty slot. */
 export function attach(tx: Transaction, slot: Slot, row: KeyRow): void {
-  tx.put(KEYS, slot.rowKey, row);
-  if (row.kind === 'directory') tx.put(KEYS, `${slot.rowKey}/`, row);
+  setKeyRow(tx, slot, row);
+  if (row.kind === 'directory') setKeyRow(tx, slot, row, `${slot.rowKey}/`);
   addUsage(tx, slot.bucket, weightOf(tx, row), slot.parents);
 }
 
 /** The inverse of `attach`. */
 export function detach(tx: Transaction, slot: Slot, row: KeyRow): void {
-  tx.delete(KEYS, slot.rowKey);
-  if (row.kind === 'directory') tx.delete(KEYS, `${slot.rowKey}/`);
+  setKeyRow(tx, slot, undefined);
+  if (row.kind === 'directory') setKeyRow(tx, slot, undefined, `${slot.rowKey}/`);
   const { bytes, keys } = weightOf(tx, row);
   addUsage(tx, slot.bucket, { bytes: -bytes, keys: -keys }, slot.parents);
 }
@@ -121,8 +129,28 @@ export function detach(tx: Transaction, slot: Slot, row: KeyRow): void {
 /** Removes what is in a slot permanently. */
 export function destroy(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number): void {
   detach(tx, slot, row);
-  if (row.kind === 'directory') addGarbage(tx, row.id, 'directory');
-  else releaseContent(tx, row.data, timeMs);
+  const epoch = epochOf(slot.bucket);
+  if (row.kind === 'directory') {
+    if (epoch !== undefined) tx.put(PLACES, placeKey(row.id), slot.rowKey);
+    addGarbage(tx, row.id, 'directory', epoch);
+  } else {
+    dropPlace(tx, epoch, row.id);
+    releaseContent(tx, row.data, timeMs);
+  }
+}
+
+export function readOnlySnapshot(key: string): StoreError {
+  const what = `${quoted(key)} is under ${SNAPSHOT_ROOT}, where the bucket's snapshots are`;
+  return new StoreError('ReadOnlySnapshot', `${what}, and those are read-only: use another name`);
+}
+
+/** Refuses to change what is in a snapshot. */
+export function checkWritable(bucket: Bucket, key: string): void {
+  if (isReadOnly(bucket, key)) throw readOnlySnapshot(key);
+}
+
+export function isReadOnly(bucket: Bucket, key: string): boolean {
+  return isSnapshotPath(bucket, bucket.layout === 'flat' ? key : `${key}/`);
 }
 
 export async function hasChildren(reader: Reader, parentId: number): Promise<boolean> {
@@ -157,7 +185,11 @@ function walk(
   reader: Reader,
   bucket: Bucket,
   key: string,
-  onMissingParent: (rowKey: string, above: KeyRow | undefined) => KeyRow | undefined,
+  onMissingParent: (
+    rowKey: string,
+    above: KeyRow | undefined,
+    parents: readonly number[],
+  ) => KeyRow | undefined,
 ): Slot | undefined {
   const names = bucket.layout === 'flat' ? [key] : key.split('/');
   const last = names.pop() ?? '';
@@ -166,7 +198,7 @@ function walk(
   for (const name of names) {
     const parentKey = childKey(parents.at(-1) ?? bucket.id, name);
     const found = reader.get(KEYS, parentKey);
-    parent = found?.kind === 'directory' ? found : onMissingParent(parentKey, parent);
+    parent = found?.kind === 'directory' ? found : onMissingParent(parentKey, parent, parents);
     if (parent === undefined) return undefined;
     parents.push(parent.id);
   }

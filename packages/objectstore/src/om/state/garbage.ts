@@ -1,13 +1,18 @@
 /** Takes apart, in bounded steps, what was too large to free in the entry that deleted it. */
+
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
 import { addGarbage, BLOCKS_PER_ROW, releaseBlocks, releaseContent } from './content.js';
 import { addCount } from './counters.js';
+import { dropPlace, dropSavedRows, epochOfGarbage, saveKeyRow } from './saved-rows.js';
+import { PLACES, placeKey } from './snapshot-tables.js';
 import {
+  type Epoch,
   EVENTS,
   GARBAGE,
   type GarbageRow,
   KEYS,
+  type KeyRow,
   LIST_PAGES,
   PARTS,
   UPLOADS,
@@ -30,10 +35,18 @@ export async function collectGarbage(tx: Transaction, timeMs: number, budget: nu
 export function collect(
   tx: Transaction,
   id: number,
-  { kind, from = '' }: GarbageRow,
+  { kind, from = '', at }: GarbageRow,
   { timeMs, budget }: { readonly timeMs: number; readonly budget: number },
 ): Promise<number> {
   const prefix = numberKey(id);
+
+  function continueAt(next: string | undefined): void {
+    if (next !== undefined) tx.put(GARBAGE, prefix, { kind, from: next, ...(at && { at }) });
+    else {
+      tx.delete(GARBAGE, prefix);
+      addCount(tx, 'garbage', -1);
+    }
+  }
 
   async function drain<Row>(
     rows: Table<Row>,
@@ -47,22 +60,24 @@ export function collect(
       tx.delete(rows, key);
       free(row, key);
     }
-    if (next === undefined) {
-      tx.delete(GARBAGE, prefix);
-      addCount(tx, 'garbage', -1);
-    } else {
-      tx.put(GARBAGE, prefix, { kind, from: next[0] });
-    }
+    continueAt(next?.[0]);
     return entries.length * weight;
   }
 
   switch (kind) {
-    case 'directory':
+    case 'directory': {
       tx.delete(USAGE, prefix);
-      return drain(KEYS, 1, (row, key) => {
-        if (row.kind !== 'directory') releaseContent(tx, row.data, timeMs);
-        else if (!key.endsWith('/')) addGarbage(tx, row.id, 'directory');
+      const epoch = at && epochOfGarbage(tx, at);
+      dropPlace(tx, epoch, id);
+      return drain(KEYS, 1, (row, key) => removeChild(tx, { row, key, epoch, timeMs }));
+    }
+    case 'snapshot': {
+      const range = { id, bucketId: at?.bucketId ?? 0, end: at?.epoch ?? 0, from };
+      return dropSavedRows(tx, range, { limit: budget, timeMs }).then(({ rows, next }) => {
+        continueAt(next);
+        return rows;
       });
+    }
     case 'list':
       return drain(LIST_PAGES, BLOCKS_PER_ROW, (blocks) => releaseBlocks(tx, blocks, timeMs));
     case 'parts':
@@ -74,5 +89,26 @@ export function collect(
         addGarbage(tx, upload.id, 'parts');
         addCount(tx, 'multipartUploads', -1);
       });
+  }
+}
+
+/** For a row of a deleted directory, which the snapshots up to `epoch` still see. */
+function removeChild(
+  tx: Transaction,
+  {
+    row,
+    key,
+    epoch,
+    timeMs,
+  }: { row: KeyRow; key: string; epoch: Epoch | undefined; timeMs: number },
+): void {
+  if (epoch !== undefined) saveKeyRow(tx, epoch, key, () => row, true);
+  if (row.kind !== 'directory') {
+    dropPlace(tx, epoch, row.id);
+    releaseContent(tx, row.data, timeMs);
+  } else if (!key.endsWith('/')) {
+    // The place lets `fsck` name the keys that snapshots hold in this directory.
+    if (epoch !== undefined) tx.put(PLACES, placeKey(row.id), key);
+    addGarbage(tx, row.id, 'directory', epoch);
   }
 }

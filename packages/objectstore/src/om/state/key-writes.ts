@@ -3,7 +3,7 @@ import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { EventName } from '../../model/events.js';
 import type { Caller, Conditions, Written } from '../../rpc/om-api.js';
-import { aclOfNewKey, findSlot, makeSlot, notAFile, type Slot } from './entries.js';
+import { aclOfNewKey, checkWritable, findSlot, makeSlot, notAFile, type Slot } from './entries.js';
 import { noteChange } from './events.js';
 import { etagOf, writtenOf } from './key-rows.js';
 import { quoted } from './limits.js';
@@ -81,6 +81,8 @@ export function withVersion<Result>(
   { key, versionId }: { readonly key: string; readonly versionId?: string },
   use: (slot: Slot, row: KeyRow) => Result,
 ): Result | Promise<Result> {
+  // A read has left the prefix of a snapshot behind by now.
+  checkWritable(bucket, key);
   const slot = findSlot(reader, bucket, key);
   if (slot === undefined) throw versionError(key, versionId);
   const check = (row: KeyRow | undefined): Result => {

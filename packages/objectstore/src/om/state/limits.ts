@@ -44,7 +44,7 @@ export function quoted(text: string): string {
   return JSON.stringify(text.length > 200 ? `${text.slice(0, 200)}...` : text);
 }
 
-export function checkName(kind: 'volume' | 'bucket', name: string): void {
+export function checkName(kind: 'volume' | 'bucket' | 'snapshot', name: string): void {
   const hasLength = name.length >= 3 && name.length <= 63;
   if (hasLength && !IPV4.test(name) && name.split('.').every((label) => LABEL.test(label))) return;
   throw new StoreError(

@@ -56,6 +56,14 @@ export interface Bucket extends Omit<BucketInfo, 'usedBytes' | 'keyCount' | 'lin
   readonly prefixAcls?: number;
   /** A directory may have default entries that the bucket lacks. */
   readonly hasDirectoryDefaults?: true;
+  /** The id of its latest snapshot; 0 if all were deleted. Absent if it never had one. */
+  readonly lastSnapshotId?: number;
+}
+
+/** A bucket's time between two snapshots, named by the id of the earlier one, or else by 0. */
+export interface Epoch {
+  readonly bucketId: number;
+  readonly epoch: number;
 }
 
 export type StoredBlockId = readonly [containerId: number, localId: number];
@@ -188,9 +196,11 @@ export interface InlineRow extends InlineBytes {
 export interface GarbageRow {
   /**
    * The entries of a directory, a block list, the parts of an upload, a bucket's uploads, a
-   * webhook's events.
+   * webhook's events, the rows that were saved for a snapshot.
    */
-  readonly kind: 'directory' | 'list' | 'parts' | 'uploads' | 'events';
+  readonly kind: 'directory' | 'list' | 'parts' | 'uploads' | 'events' | 'snapshot';
+  /** Of a directory: when it was deleted. Of a snapshot: the first epoch that is not its own. */
+  readonly at?: Epoch;
   /** The row key at which the next step continues. */
   readonly from?: string;
 }

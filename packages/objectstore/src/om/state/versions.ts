@@ -2,6 +2,7 @@
  * The versions of a key. Its newest version is in `KEYS` unless it is a delete marker; all others
  * are in `HISTORY`. A bucket that never had versioning has no history.
  */
+
 import { numberKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { isVersionId, NULL_VERSION } from '../../model/namespace.js';
@@ -11,7 +12,8 @@ import { releaseContent } from './content.js';
 import { nextId } from './counters.js';
 import { attach, destroy, type Slot } from './entries.js';
 import { protectionOf } from './locks.js';
-import { groupKey, HISTORY, historyKey, KEYS, type KeyRow, NULL_VERSIONS } from './tables.js';
+import { dropPlace, epochOf, setKeyRow } from './saved-rows.js';
+import { groupKey, HISTORY, historyKey, type KeyRow, NULL_VERSIONS } from './tables.js';
 
 export type NewVersion = Omit<KeyRow, 'id' | 'ms' | 'hasVersionId'>;
 
@@ -64,7 +66,7 @@ export function addVersion(tx: Transaction, slot: Slot, version: NewVersion, tim
   const replaced = replacedId === undefined ? undefined : versionById(tx, slot, replacedId);
   if (replaced !== undefined) destroyVersion(tx, slot, replaced, timeMs);
   if (current !== undefined && current.id !== replacedId) {
-    tx.delete(KEYS, slot.rowKey);
+    setKeyRow(tx, slot, undefined);
     putInHistory(tx, slot, current);
   }
   if (row.kind === 'marker') putInHistory(tx, slot, row);
@@ -83,13 +85,13 @@ export async function removeVersion(tx: Transaction, slot: Slot, row: KeyRow, ti
     tx.delete(NULL_VERSIONS, rowKey);
   } else if (newest.kind !== 'marker') {
     tx.delete(HISTORY, historyKey(bucket.id, key, newest.id));
-    tx.put(KEYS, rowKey, newest);
+    setKeyRow(tx, slot, newest);
   }
 }
 
 /** Stores a changed row in the place of the version with its id. */
 export function updateVersion(tx: Transaction, slot: Slot, row: KeyRow): void {
-  if (slot.row?.id === row.id) tx.put(KEYS, slot.rowKey, row);
+  if (slot.row?.id === row.id) setKeyRow(tx, slot, row);
   else putInHistory(tx, slot, row);
 }
 
@@ -108,5 +110,6 @@ function destroyVersion(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number
   tx.delete(HISTORY, historyKey(slot.bucket.id, slot.key, row.id));
   if (row.kind === 'marker') return;
   addUsage(tx, slot.bucket, { bytes: -row.size, keys: -1 });
+  dropPlace(tx, epochOf(slot.bucket), row.id);
   releaseContent(tx, row.data, timeMs);
 }

@@ -1,0 +1,60 @@
+/** The leader's work for snapshots of buckets: running restores, and schedules. */
+import { numberOfKey } from '../../db/keys.js';
+import type { Table } from '../../db/types.js';
+import { isStoreError, type StoreError } from '../../model/errors.js';
+import type { BucketName } from '../../model/namespace.js';
+import { isScheduleDue } from '../snapshots/schedule.js';
+import { findBucket } from '../state/buckets.js';
+import { RESTORES, SCHEDULES, snapshotCountsOf } from '../state/snapshot-tables.js';
+import type { Maintenance } from './maintenance.js';
+
+/** The restores of all buckets take turns. */
+export async function continueRestores(work: Maintenance): Promise<void> {
+  // Each restored key changes about ten rows.
+  let budget = Math.ceil(work.settings.maintenanceStepRows / 4);
+  while (!work.signal.aborted && work.read(snapshotCountsOf).restores > 0) {
+    try {
+      await forEachBucket(work, RESTORES, (ref) =>
+        work.om.call('continueRestore', { ...ref, budget }),
+      );
+    } catch (error) {
+      // The events of a whole step may be more than a webhook's backlog can ever hold.
+      if (!isStoreError(error, 'LimitExceeded') || budget === 1) throw error;
+      budget = Math.ceil(budget / 8);
+    }
+  }
+}
+
+export async function runSnapshotSchedules(work: Maintenance): Promise<void> {
+  if (work.read(snapshotCountsOf).schedules === 0) return;
+  await forEachBucket(work, SCHEDULES, async (ref, { lastMs }) => {
+    const bucket = work.read((reader) => findBucket(reader, ref.volume, ref.bucket));
+    const schedule = bucket?.snapshotSchedule;
+    if (schedule === undefined || !isScheduleDue(schedule, lastMs, work.now())) return;
+    await work.om.call('runSnapshotSchedule', ref);
+  });
+}
+
+/** A bucket whose command is refused does not hold up the others. The refusal is thrown last. */
+async function forEachBucket<Row extends BucketName>(
+  work: Maintenance,
+  table: Table<Row>,
+  act: (ref: BucketName & { bucketId: number }, row: Row) => Promise<unknown>,
+): Promise<void> {
+  const limit = work.settings.maintenanceStepRows;
+  let refusal: StoreError | undefined;
+  for (let from = ''; !work.signal.aborted; ) {
+    const page = await work.read((reader) => reader.scan(table, { from }).take(limit));
+    for (const [key, row] of page) {
+      try {
+        await act({ volume: row.volume, bucket: row.bucket, bucketId: numberOfKey(key) }, row);
+      } catch (error) {
+        if (!isStoreError(error, 'LimitExceeded', 'KeyExists', 'Corrupt', 'Internal')) throw error;
+        refusal ??= error;
+      }
+    }
+    if (page.length < limit) break;
+    from = `${page.at(-1)?.[0]}\0`;
+  }
+  if (refusal !== undefined) throw refusal;
+}

@@ -1,0 +1,31 @@
+/** Counts the references to blocks and lists anew, and compares them with the stored counts. */
+import { numberKey } from '../../db/keys.js';
+import type { Entry, Table } from '../../db/types.js';
+import { SAVED } from '../state/snapshot-tables.js';
+import { BLOCKS, HISTORY, KEYS, LIST_PAGES, LISTS, PARTS, pairKey } from '../state/tables.js';
+
+export const COUNTED_TABLES = [KEYS, HISTORY, PARTS, SAVED, LIST_PAGES, LISTS, BLOCKS] as const;
+
+/** Describes the first count that is wrong, if any is. */
+export function wrongReferenceCount(
+  rowsOf: <Row>(table: Table<Row>) => readonly Entry<Row>[],
+): string | undefined {
+  const contents = [
+    ...[...rowsOf(KEYS), ...rowsOf(HISTORY), ...rowsOf(PARTS)].map(([, row]) => row.data),
+    ...rowsOf(SAVED).map(([, saved]) => saved.row?.data),
+    ...rowsOf(LIST_PAGES).flatMap(([, blocks]) => blocks),
+  ];
+  const counted = new Map<string, number>();
+  for (const content of contents) {
+    if (content === undefined) continue;
+    const key = typeof content === 'number' ? numberKey(content) : pairKey(content[0], content[1]);
+    counted.set(key, (counted.get(key) ?? 0) + 1);
+  }
+  const stored = new Map(rowsOf(LISTS).map(([key, { references }]) => [key, references]));
+  for (const [key, row] of rowsOf(BLOCKS)) if (Array.isArray(row)) stored.set(key, row[1]);
+  for (const key of new Set([...counted.keys(), ...stored.keys()])) {
+    const [real, said] = [counted.get(key) ?? 0, stored.get(key) ?? 0];
+    if (real !== said) return `the block or list ${key} has ${real} references, and counts ${said}`;
+  }
+  return undefined;
+}

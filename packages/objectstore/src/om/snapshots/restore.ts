@@ -1,0 +1,243 @@
+/**
+ * Puts keys back as a snapshot saw them (spec: O-74). Each step is one log entry and stores its
+ * position, so the next leader continues. A key comes back as a copy does: a new version that
+ * shares the old blocks.
+ *
+ * A restore destroys nothing that cannot be had again. What it replaces or deletes is in the
+ * snapshot that it took first, whose id is also the restore's. A key with a higher id was written
+ * later, is in no snapshot, and is left alone. In a bucket with versions it only adds versions.
+ *
+ * A flat bucket is restored from its saved rows alone. A bucket of directories is compared by path,
+ * depth first, since a rename changes the paths of rows that were never saved.
+ */
+import { numberKey, textKey, textOfKey } from '../../db/keys.js';
+import type { Reader, Transaction } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import type { RestoreInfo, SnapshotInfo } from '../../model/snapshots.js';
+import { retainContent } from '../state/content.js';
+import { nextId } from '../state/counters.js';
+import { attach, destroy, findSlot, hasChildren, type Slot } from '../state/entries.js';
+import { noteChange } from '../state/events.js';
+import { etagOf } from '../state/key-rows.js';
+import { lockOfNewVersion } from '../state/locks.js';
+import { setKeyRow } from '../state/saved-rows.js';
+import { EPOCHS, RESTORED, RESTORES, type RestoreRow } from '../state/snapshot-tables.js';
+import { type Bucket, ID_LENGTH, KEYS, type KeyRow } from '../state/tables.js';
+import { addVersion } from '../state/versions.js';
+import { addSnapshotCount, takeSnapshot } from './catalog.js';
+import { isSameKey } from './difference.js';
+import { EverUsedRows, SnapshotReader } from './view.js';
+
+/** Entering or leaving a directory costs about as much as this many rows. */
+const DIRECTORY_ROWS = 20;
+
+export async function startRestore(
+  tx: Transaction,
+  bucket: Bucket,
+  { snapshot, prefix, timeMs }: { snapshot: SnapshotInfo; prefix: string; timeMs: number },
+): Promise<RestoreInfo> {
+  if (tx.get(RESTORES, numberKey(bucket.id)) !== undefined) {
+    const message = `the bucket ${bucket.name} is being restored: wait until that ends`;
+    throw new StoreError('RestoreInProgress', message);
+  }
+  const undo = await takeSnapshot(tx, bucket, { origin: 'restore', timeMs });
+  const info = {
+    ...{ id: undo.id, snapshot: snapshot.name, prefix, undoSnapshot: undo.name },
+    ...{ startedMs: timeMs, restored: 0, deleted: 0, skipped: 0 },
+  };
+  const name = { volume: bucket.volume, bucket: bucket.name };
+  const position = { snapshotId: snapshot.id, path: '', from: '' };
+  tx.put(RESTORES, numberKey(bucket.id), { ...name, info, ...position });
+  addSnapshotCount(tx, 'restores', 1);
+  return info;
+}
+
+export class RestoreStep {
+  readonly #tx: Transaction;
+  readonly #bucket: Bucket;
+  readonly #past: Reader;
+  readonly #job: RestoreRow;
+  readonly #timeMs: number;
+  readonly #counts: { restored: number; deleted: number; skipped: number };
+  #path: string;
+  #from: string;
+
+  constructor(tx: Transaction, bucket: Bucket, job: RestoreRow, timeMs: number) {
+    this.#tx = tx;
+    // With suspended versioning, a write would destroy the null version.
+    this.#bucket = bucket.versioning ? { ...bucket, versioning: 'enabled' } : bucket;
+    this.#past = new SnapshotReader(tx, bucket.id, job.snapshotId);
+    this.#job = job;
+    this.#timeMs = timeMs;
+    const { restored, deleted, skipped } = job.info;
+    this.#counts = { restored, deleted, skipped };
+    this.#path = job.path;
+    this.#from = job.from;
+  }
+
+  /** Examines about `budget` rows, and stores the progress. */
+  async run(budget: number): Promise<void> {
+    const isDone = await (this.#bucket.layout === 'flat' ? this.#flat(budget) : this.#tree(budget));
+    const [tx, id] = [this.#tx, numberKey(this.#bucket.id)];
+    const info = { ...this.#job.info, ...this.#counts };
+    if (!isDone)
+      return tx.put(RESTORES, id, { ...this.#job, info, path: this.#path, from: this.#from });
+    tx.delete(RESTORES, id);
+    tx.put(RESTORED, id, { ...info, finishedMs: this.#timeMs });
+    addSnapshotCount(tx, 'restores', -1);
+  }
+
+  async #flat(budget: number): Promise<boolean> {
+    const id = numberKey(this.#bucket.id);
+    const range = { prefix: id + textKey(this.#job.info.prefix), from: id + this.#from };
+    const entries = await this.#tx.scan(EPOCHS, range).take(budget);
+    for (const [rowKey] of entries) {
+      const name = rowKey.slice(ID_LENGTH);
+      this.#restoreKey(textOfKey(name), this.#past.get(KEYS, rowKey));
+      this.#from = `${name}\0`;
+    }
+    return entries.length < budget;
+  }
+
+  async #tree(budget: number): Promise<boolean> {
+    for (let left = budget; left > 0; left -= DIRECTORY_ROWS) {
+      const { names, hasMore } = await this.#nextNames(left);
+      let isEntered = false;
+      for (const name of names) {
+        left--;
+        this.#from = `${name}\0`;
+        isEntered = !name.endsWith('/') && this.#visit(this.#path + textOfKey(name));
+        if (isEntered) break;
+      }
+      if (isEntered || hasMore) continue;
+      if (this.#path === '') return true;
+      await this.#leave();
+    }
+    return false;
+  }
+
+  /** The next names in the current directory, of the present and of the snapshot. */
+  async #nextNames(most: number): Promise<{ names: string[]; hasMore: boolean }> {
+    const rest = textKey(this.#job.info.prefix.slice(this.#path.length));
+    if (rest.includes('/')) {
+      const only = rest.slice(0, rest.indexOf('/'));
+      return { names: only >= this.#from ? [only] : [], hasMore: false };
+    }
+    // The batch is small, since the names after a directory are read again.
+    const limit = Math.min(most, 2 * DIRECTORY_ROWS);
+    const found = new Set<string>();
+    for (const id of new Set([this.#directoryIn(this.#tx), this.#directoryIn(this.#past)])) {
+      if (id === undefined) continue;
+      const rows = new EverUsedRows(this.#tx, { prefix: id + rest, from: id + this.#from });
+      for (let count = 0; count <= limit; count++) {
+        const row = await rows.next();
+        if (row === undefined) break;
+        found.add(row.key.slice(ID_LENGTH));
+      }
+    }
+    return { names: [...found].sort().slice(0, limit), hasMore: found.size > limit };
+  }
+
+  #directoryIn(reader: Reader): string | undefined {
+    const bucket = this.#bucket;
+    const id = this.#path === '' ? bucket.id : findSlot(reader, bucket, this.#path)?.row?.id;
+    return id === undefined ? undefined : numberKey(id);
+  }
+
+  /** Returns whether it has entered a directory. */
+  #visit(key: string): boolean {
+    const wanted = findSlot(this.#past, this.#bucket, key)?.row;
+    if (wanted?.kind === 'directory') {
+      if (!this.#restoreDirectory(key, wanted)) return false;
+    } else if (findSlot(this.#tx, this.#bucket, key)?.row?.kind !== 'directory') {
+      if (this.#covers(key)) this.#restoreKey(key, wanted);
+      return false;
+    }
+    this.#path = `${key}/`;
+    this.#from = '';
+    return true;
+  }
+
+  /** Goes up. A directory that the snapshot lacks was emptied by now, and is removed. */
+  async #leave(): Promise<void> {
+    const key = this.#path.slice(0, -1);
+    this.#path = key.slice(0, key.lastIndexOf('/') + 1);
+    this.#from = `${textKey(key.slice(this.#path.length))}\0`;
+    const wanted = findSlot(this.#past, this.#bucket, key)?.row;
+    if (wanted?.kind === 'directory' || !this.#covers(`${key}/`)) return;
+    const slot = findSlot(this.#tx, this.#bucket, key);
+    const row = slot?.row;
+    if (slot && row?.kind === 'directory' && !this.#isNewer(row)) {
+      if (!(await hasChildren(this.#tx, row.id))) this.#remove(slot, row);
+    }
+    if (wanted !== undefined && this.#covers(key)) this.#restoreKey(key, wanted);
+  }
+
+  /** Returns whether the directory exists now. */
+  #restoreDirectory(key: string, wanted: KeyRow): boolean {
+    const slot = findSlot(this.#tx, this.#bucket, key);
+    const row = slot?.row;
+    if (slot !== undefined && row?.kind === 'directory') {
+      const hasOtherAcl = JSON.stringify(row.acl) !== JSON.stringify(wanted.acl);
+      if (hasOtherAcl && this.#covers(`${key}/`) && !this.#isNewer(row)) {
+        const { acl: _, ...rest } = row;
+        setKeyRow(this.#tx, slot, { ...rest, ...(wanted.acl && { acl: wanted.acl }) });
+      }
+      return true;
+    }
+    if (slot === undefined || (row !== undefined && (this.#isNewer(row) || !this.#covers(key)))) {
+      this.#counts.skipped++;
+      return false;
+    }
+    if (row !== undefined) this.#remove(slot, row);
+    // A checkpoint of the trash must age anew.
+    const { stampedMs: _, ...directory } = wanted;
+    attach(this.#tx, slot, { ...directory, id: nextId(this.#tx) });
+    return true;
+  }
+
+  #restoreKey(key: string, wanted: KeyRow | undefined): void {
+    const slot = findSlot(this.#tx, this.#bucket, key);
+    const row = slot?.row;
+    if (row === undefined || wanted === undefined ? row === wanted : isSameKey(row, wanted)) return;
+    if (slot === undefined || (row && (row.kind === 'directory' || this.#isNewer(row)))) {
+      this.#counts.skipped++;
+    } else if (wanted !== undefined) {
+      this.#write(slot, wanted);
+    } else if (row !== undefined) {
+      this.#remove(slot, row);
+    }
+  }
+
+  #write(slot: Slot, wanted: KeyRow): void {
+    const [tx, timeMs, bucket] = [this.#tx, this.#timeMs, this.#bucket];
+    const { owner, size, data, sum, attrs, cipher, acl } = wanted;
+    retainContent(tx, data);
+    const lock = lockOfNewVersion(bucket, undefined, timeMs);
+    const version = { owner, size, etag: etagOf(wanted), data, sum, attrs, cipher, lock };
+    const row = addVersion(tx, slot, { ...version, ...(acl && { acl }) }, timeMs);
+    noteChange(tx, bucket, { name: 'ObjectCreated:Copy', key: slot.key, row, by: {}, timeMs });
+    this.#counts.restored++;
+  }
+
+  #remove(slot: Slot, row: KeyRow): void {
+    const [tx, timeMs, bucket] = [this.#tx, this.#timeMs, this.#bucket];
+    const change = { key: slot.key, by: {}, timeMs };
+    if (bucket.versioning === undefined) {
+      destroy(tx, slot, row, timeMs);
+      noteChange(tx, bucket, { ...change, name: 'ObjectRemoved:Delete', row });
+    } else {
+      const marker = addVersion(tx, slot, { owner: bucket.owner, size: 0, kind: 'marker' }, timeMs);
+      noteChange(tx, bucket, { ...change, name: 'ObjectRemoved:DeleteMarkerCreated', row: marker });
+    }
+    if (row.kind !== 'directory') this.#counts.deleted++;
+  }
+
+  #covers(key: string): boolean {
+    return key.startsWith(this.#job.info.prefix);
+  }
+
+  #isNewer(row: KeyRow): boolean {
+    return row.id > this.#job.info.id;
+  }
+}
