@@ -368,3 +368,41 @@ test('the object store: the settings of a bucket, and the safe actions', options
   await assertFitsPhone(page);
   assert.deepEqual(problems, []);
 });
+
+test('the object store: a snapshot is browsed, compared and restored', options, async (t) => {
+  const store = await startObjectStore({ console: { port: 0 }, buckets: ['files'] });
+  t.after(() => store.close());
+  const { client, config, node } = store;
+  await client.put('files', 'report.txt', 'text');
+  const { page, problems, role, see } = await open(t, `${node.consoleUrl}/#/browse?bucket=files`);
+  await page.getByLabel('Access key').fill(config.credentials.accessKeyId);
+  await page.getByLabel('Secret key').fill(config.credentials.secretAccessKey);
+  await page.keyboard.press('Enter');
+  const submit = async () => {
+    await role('dialog').locator('[type=submit]').click();
+    await role('dialog').waitFor({ state: 'hidden' });
+  };
+
+  await role('button', 'Snapshots').click();
+  await role('button', 'New snapshot').click();
+  await role('dialog').getByLabel('Name').fill('good');
+  await submit();
+  await client.delete('files', 'report.txt');
+  await role('link', 'good').click();
+  await role('button', 'Download report.txt').waitFor();
+  assert.equal(await role('button', 'Delete report.txt').count(), 0);
+  await page.goBack();
+  await role('button', 'Changes').click();
+  await role('row').filter({ hasText: 'report.txt' }).getByText('Deleted').waitFor();
+  await page.goBack();
+  await role('button', 'Restore').click();
+  await page.getByLabel('Delete the objects').check();
+  await submit();
+  await eventually('the key is back', () => client.head('files', 'report.txt'), WAIT_MS);
+  await role('button', 'Schedule').click();
+  await page.getByLabel('Minutes between').fill('60');
+  await submit();
+  await see('Every 60 min, keeping 24');
+  await assertFitsPhone(page);
+  assert.deepEqual(problems, []);
+});

@@ -43,13 +43,14 @@ public final class Driver {
     org.apache.log4j.LogManager.getRootLogger();
     PrintStream replies = System.out;
     ByteArrayOutputStream printed = new ByteArrayOutputStream();
-    System.setOut(new PrintStream(printed, true, UTF_8));
-    System.setErr(System.out);
     Driver driver = new Driver();
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     for (String line = input.readLine(); line != null; line = input.readLine()) {
       String[] words = line.split("\t", -1);
       int status = 1;
+      // `snapshot diff` closes its output, so each command gets a new one.
+      System.setOut(new PrintStream(printed, true, UTF_8));
+      System.setErr(System.out);
       try {
         status = driver.run(words[0], Arrays.copyOfRange(words, 1, words.length));
       } catch (OMException refusal) {

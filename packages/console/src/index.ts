@@ -27,6 +27,14 @@ export type {
   SettingRequest,
 } from './api/settings.js';
 export type {
+  SnapshotAction,
+  SnapshotDifference,
+  SnapshotListing,
+  SnapshotPlan,
+  SnapshotSource,
+  SnapshotSummary,
+} from './api/snapshots.js';
+export type {
   AccessKeySummary,
   BucketSummary,
   ContainerStatus,

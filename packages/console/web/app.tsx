@@ -19,6 +19,7 @@ import { ObjectPage } from './store/object.js';
 import { OperationsPage } from './store/operations.js';
 import { OverviewPage } from './store/overview.js';
 import { SettingsPage } from './store/settings/page.js';
+import { ChangesPage, SnapshotsPage } from './store/snapshots.js';
 import { UploadTray } from './store/uploads.js';
 
 interface Section {
@@ -44,6 +45,8 @@ const SECTIONS: Record<ConsoleInfo['kind'], readonly Section[]> = {
         browse: BrowserPage,
         object: ObjectPage,
         settings: SettingsPage,
+        snapshots: SnapshotsPage,
+        changes: ChangesPage,
       },
     },
     { label: 'Nodes', icon: 'server', needs: 'viewCluster', pages: { nodes: NodesPage } },

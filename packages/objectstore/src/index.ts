@@ -32,6 +32,12 @@ export { type Download, type ListEntry, ObjectStore } from './client/object-stor
 export type { RepairOptions, RepairPlan, RepairReport } from './client/repair.js';
 export type { NodeScrub, ScrubOptions, ScrubReport } from './client/scrub.js';
 export type { TransferSettings } from './client/settings.js';
+export {
+  BucketSnapshots,
+  type CreateSnapshotOptions,
+  type DiffSnapshotOptions,
+  type RestoreSnapshotOptions,
+} from './client/snapshots.js';
 export type { ClusterStatus, Finding, NodeSummary } from './client/status.js';
 export type { StopCheck } from './client/stop-check.js';
 export type { DatanodeSettings } from './datanode/index.js';
@@ -66,6 +72,12 @@ export type {
   VolumeInfo,
 } from './model/namespace.js';
 export type { Redundancy } from './model/redundancy.js';
+export type {
+  RestoreInfo,
+  SnapshotChange,
+  SnapshotInfo,
+  SnapshotSchedule,
+} from './model/snapshots.js';
 export {
   type EmbeddedStore,
   type ObjectStoreOptions,

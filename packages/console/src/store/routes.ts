@@ -6,6 +6,7 @@ import type { RequestHandler } from '../server/listen.js';
 import { clusterRoutes } from './cluster-routes.js';
 import { LOOKUP_TIMEOUT_MS, requirePermission, StoreSession } from './session.js';
 import { settingsRoutes } from './settings-routes.js';
+import { snapshotRoutes } from './snapshot-routes.js';
 import type { StoreAccount } from './source.js';
 import { Transfers } from './transfers.js';
 
@@ -103,6 +104,7 @@ export function storeApp(options: StoreConsoleOptions): RequestHandler {
       ...clusterRoutes(options),
       ...BUCKET_ROUTES,
       ...settingsRoutes(options),
+      ...snapshotRoutes(options),
       ...KEY_ROUTES,
       'PUT /api/store/object': (call, session) => transfers.upload(call, session),
       'POST /api/store/downloads': async (call, session) =>

@@ -2,6 +2,7 @@
 import type { Permissions } from '../api/common.js';
 import type { StoreOperation } from '../api/operations.js';
 import type { BucketSettings, SettingRequest } from '../api/settings.js';
+import type { SnapshotSource } from '../api/snapshots.js';
 import type {
   AccessKeySummary,
   BucketSummary,
@@ -77,6 +78,7 @@ export interface StoreAccount {
   readSettings?(bucket: string): Promise<BucketSettings>;
   /** Resolves to a `warning`, and changes nothing, if the request lacks a `confirm` of that. */
   changeSetting?(request: SettingRequest): Promise<{ readonly warning?: string }>;
+  readonly snapshots?: SnapshotSource;
 
   listObjects(query: ListQuery): Promise<ObjectListing>;
   describeObject(name: Omit<ObjectName, 'versionId'>): Promise<ObjectReport>;

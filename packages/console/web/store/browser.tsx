@@ -19,6 +19,7 @@ import { bytes, date, NONE } from '../format.js';
 import { link, type PageProps } from '../router.js';
 import { BucketTraits, openFolder, openSettings } from './buckets.js';
 import { Crumbs, RowActions, splitKey } from './object-actions.js';
+import { openSnapshots } from './snapshots.js';
 import { droppedFiles, enqueue } from './upload-queue.js';
 
 type Upload = (files: readonly (readonly [path: string, file: File])[]) => void;
@@ -74,6 +75,13 @@ function UploadButton({ upload }: { upload: Upload }) {
   );
 }
 
+const OwnerButtons = ({ bucket }: { bucket: string }) => (
+  <>
+    <Button label="Snapshots" onClick={() => openSnapshots(bucket)} />
+    <Button label="Settings" onClick={() => openSettings(bucket)} />
+  </>
+);
+
 export function BrowserPage({ params }: PageProps) {
   const bucket = params.get('bucket') ?? '';
   const folder = params.get('prefix') ?? '';
@@ -115,9 +123,7 @@ export function BrowserPage({ params }: PageProps) {
         {resource.error?.status === 403 && (
           <Button label="Go to a folder" onClick={() => openFolder(bucket, folder)} />
         )}
-        {info?.owner !== undefined && (
-          <Button label="Settings" onClick={() => openSettings(bucket)} />
-        )}
+        {info?.owner !== undefined && <OwnerButtons bucket={bucket} />}
         {info?.canWrite && <UploadButton upload={upload} />}
       </Header>
       <Card title="Objects" aside={tools}>

@@ -12,6 +12,14 @@ export function integer(min: number, max: number): (text: string) => number {
 
 export const port = integer(0, 65_535);
 
+const UNITS_MS: Readonly<Record<string, number>> = { s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
+
+/** The milliseconds of a time such as `30m`; NaN for any other text. */
+export function parseDuration(text: string): number {
+  const [, count, unit = ''] = /^(\d{1,7})([smhd])$/.exec(text) ?? [];
+  return Number(count) * (UNITS_MS[unit] ?? 0);
+}
+
 /** For an option that may be repeated. */
 export function repeated(text: string, earlier: readonly string[] = []): string[] {
   return [...earlier, text];

@@ -5,20 +5,19 @@ import { CliError, ExitCode } from 'kontiki/cli';
 import type { ClusterAdmin } from '../client/admin.js';
 import type { NodeScrub, ScrubReport } from '../client/scrub.js';
 import { counted } from '../model/text.js';
+import { parseDuration } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import { ProgressLine, printJson, printLine, sizeText } from './output.js';
 
 const NODE_HELP = 'its address, or the start of its id';
 const POLL_MS = 500;
-const UNITS_MS: Readonly<Record<string, number>> = { s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
 
 type WorkFlags = ClientFlags & { readonly wait?: boolean; readonly cancel?: boolean };
 
 const timeText = (ms: number): string => new Date(ms).toISOString();
 
 function duration(text: string): number {
-  const [, count, unit = ''] = /^(\d{1,7})([smhd])$/.exec(text) ?? [];
-  const durationMs = Number(count) * (UNITS_MS[unit] ?? 0);
+  const durationMs = parseDuration(text);
   if (durationMs >= 1000 && durationMs <= 7 * 864e5) return durationMs;
   throw new InvalidArgumentError('Expected a time from 1s to 7d, such as 90s, 30m, 2h or 1d');
 }

@@ -13,6 +13,7 @@ import { addFsckCommand } from './fsck-command.js';
 import { addKeyCommands } from './key-commands.js';
 import { addObjectCommands } from './object-commands.js';
 import { addRestoreCommands } from './restore-commands.js';
+import { addSnapshotCommands } from './snapshot-commands.js';
 import { addStartCommand } from './start-command.js';
 import { addStatusCommands } from './status-commands.js';
 
@@ -29,6 +30,7 @@ function createProgram(): Command {
   addStartCommand(program);
   addDemoCommand(program);
   addObjectCommands(program);
+  addSnapshotCommands(program);
   addStatusCommands(program);
   addFsckCommand(program);
   addFreezeCommands(program);

@@ -146,6 +146,7 @@ export interface UpdateBucketOptions extends Abortable {
   readonly unset?: readonly (keyof BucketSettings)[] | undefined;
 }
 const SETTING_NAMES: readonly (keyof BucketSettings)[] = [
+  'snapshotSchedule',
   'versioning',
   'isPublic',
   'grants',

@@ -57,6 +57,7 @@ import { requireCurrentOm } from './protection.js';
 import { attributesOf, conditionsOf, writeBody } from './put.js';
 import { checkedBucketPolicy } from './redundancy.js';
 import { transferSettingsOf } from './settings.js';
+import { BucketSnapshots } from './snapshots.js';
 
 /** The user of the first access key, and of clients that name none. */
 export const DEFAULT_USER = 'admin';
@@ -76,6 +77,8 @@ export type Download = Readable & { readonly info: KeyInfo };
 export class ObjectStore implements AsyncDisposable {
   /** Nodes, access keys, status and `fsck`. */
   readonly admin: ClusterAdmin;
+  /** Creates, compares and restores the snapshots of buckets. */
+  readonly snapshots: BucketSnapshots;
   readonly #cluster: ClusterClient;
   readonly #om: OmClient;
   readonly #user: string;
@@ -88,6 +91,7 @@ export class ObjectStore implements AsyncDisposable {
     this.#user = user;
     this.#release = release;
     this.admin = new ClusterAdmin(cluster);
+    this.snapshots = new BucketSnapshots(cluster);
   }
 
   /** Connects through any of the nodes, as `host:port`, and finds the others. */
@@ -211,7 +215,7 @@ export class ObjectStore implements AsyncDisposable {
     })();
   }
 
-  /** The bucket must be empty. */
+  /** The bucket must be empty, and have no snapshots. */
   async deleteBucket(bucket: string, options: Abortable = {}): Promise<void> {
     checkOptions('deleteBucket', options, ABORTABLE);
     await this.#om.call('deleteBucket', parseBucket(bucket), options);

@@ -12,6 +12,7 @@ const REASONS: Partial<Readonly<Record<Reason, ConsoleErrorReason>>> = {
   NoSuchKey: 'NotFound',
   NoSuchVersion: 'NotFound',
   NoSuchAccessKey: 'NotFound',
+  NoSuchSnapshot: 'NotFound',
   NoSuchNode: 'NotFound',
   Unavailable: 'Unavailable',
   Closed: 'Unavailable',

@@ -13,6 +13,7 @@ import { shown } from './errors.js';
 import { Objects, type Presign } from './objects.js';
 import { operate } from './operations.js';
 import { Settings } from './settings.js';
+import { snapshotSourceOf } from './snapshots.js';
 import { statusOf } from './status.js';
 
 export type { Presign };
@@ -63,6 +64,7 @@ function accountOf(
     deleteBucket: (name) => shown(objects.deleteBucket(name)),
     readSettings: (bucket) => shown(settings.read(bucket)),
     changeSetting: (request) => shown(settings.change(request)),
+    snapshots: snapshotSourceOf(cluster, access),
     listObjects: (query) => shown(objects.list(query)),
     describeObject: (name) => shown(objects.describe(name)),
     locateObject: (name) => shown(objects.locate(name)),

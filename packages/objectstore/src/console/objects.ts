@@ -29,6 +29,7 @@ import {
   type KeySummary,
   S3_VOLUME,
 } from '../model/namespace.js';
+import { isSnapshotPath } from '../model/snapshots.js';
 import type { FoundKey, Listing } from '../rpc/om-api.js';
 import type { Authorizer } from './authorizer.js';
 import { isPublic } from './setting-changes.js';
@@ -127,7 +128,7 @@ export class Objects {
       : await om.call('listKeys', args);
     const items = page.items.map(summaryOf);
     return {
-      bucket: this.#visible(bucket),
+      bucket: this.#visible(bucket, prefix),
       folders: page.prefixes,
       items,
       next: cursorAfter(page),
@@ -138,7 +139,10 @@ export class Objects {
     const { bucket, ref, object } = await this.#access.open('GetObject', name);
     const listing = { bucket, values: { 's3:prefix': name.key } };
     const mayList = this.#access.may('ListBucket', listing);
-    const hasVersions = bucket.versioning && this.#access.may('ListBucketVersions', listing);
+    const hasVersions =
+      bucket.versioning &&
+      !isSnapshotPath(bucket, name.key) &&
+      this.#access.may('ListBucketVersions', listing);
     const args = { ...ref, prefix: name.key, limit: MAX_VERSIONS + 1 };
     const listed = hasVersions ? (await this.#cluster.om.call('listVersions', args)).items : [];
     const versions = listed.filter(({ key }) => key === name.key).map(summaryOf);
@@ -155,7 +159,7 @@ export class Objects {
       ...this.#protectionOf(bucket, object),
     };
     return {
-      bucket: this.#visible(bucket),
+      bucket: this.#visible(bucket, name.key),
       current: current ?? null,
       versions: versions.slice(0, MAX_VERSIONS),
       hasMoreVersions: versions.length > MAX_VERSIONS,
@@ -271,10 +275,12 @@ export class Objects {
   }
 
   /** As over S3, what is public in a bucket tells nothing about the bucket itself. */
-  #visible(bucket: BucketInfo): VisibleBucket {
-    if (this.#access.may('GetBucketVersioning', { bucket })) return this.#summaryOf(bucket);
+  #visible(bucket: BucketInfo, path: string): VisibleBucket {
+    const frozen = isSnapshotPath(bucket, path) && { canWrite: false, versioning: null };
+    if (this.#access.may('GetBucketVersioning', { bucket }))
+      return { ...this.#summaryOf(bucket), ...frozen };
     const { name, isPublic = false } = bucket;
-    return { name, versioning: null, isPublic, canWrite: this.#canWrite(bucket) };
+    return { name, versioning: null, isPublic, canWrite: this.#canWrite(bucket), ...frozen };
   }
 
   /** It only decides what the page offers. A policy may allow writes below one prefix alone. */

@@ -28,6 +28,7 @@ import { fileCommands } from './commands/files.js';
 import { keyCommands } from './commands/keys.js';
 import { multipartCommands } from './commands/multipart.js';
 import { keyArgsIn, normalizePaths } from './commands/paths.js';
+import { snapshotCommands } from './commands/snapshots.js';
 import { bucketCommands, volumeCommands } from './commands/volumes-and-buckets.js';
 import { writeCommands } from './commands/writes.js';
 import { Placement } from './placement.js';
@@ -56,6 +57,7 @@ const COMMANDS: Commands = {
   ...multipartCommands,
   ...administrationCommands,
   ...aclCommands,
+  ...snapshotCommands,
 };
 
 /** The client tries the next node. */

@@ -171,3 +171,36 @@ test('a policy is public unless it names its users or a narrow network', () => {
     [true, true, false, false, false],
   );
 });
+
+test('a read in a snapshot is judged by its original key or prefix', () => {
+  const resource = (path: string) => ({ Resource: `arn:aws:s3:::b/${path}` });
+  const policy = documentOf(
+    { ...READ, ...resource('open/*') },
+    { ...READ, Effect: 'Deny', ...resource('open/secret') },
+    { ...READ, Effect: 'Deny', ...resource('.snapshot/hidden/*') },
+    {
+      ...{ ...READ, Action: 's3:ListBucket', Resource: 'arn:aws:s3:::b' },
+      Condition: { StringLike: { 's3:prefix': 'open/*' } },
+    },
+  );
+  const bucket = { name: 'b', owner: 'ann', policy, snapshotCount: 2 };
+  const may = (more: Partial<AccessRequest>) =>
+    decideAccess({ principal: undefined, action: 'GetObject', bucket, ...more }).isAllowed;
+  const keys = ['one/open/k', 'one/open/secret', 'one/other', 'hidden/open/k'];
+  assert.deepEqual(
+    keys.map((key) => may({ key: `.snapshot/${key}` })),
+    [true, false, false, false],
+  );
+  const mayList = (prefix: string) =>
+    may({ action: 'ListBucket', values: (name) => (name === 's3:prefix' ? [prefix] : undefined) });
+  assert.deepEqual(['.snapshot/one/open/', '.snapshot/one/', '.snapshot/'].map(mayList), [
+    true,
+    false,
+    false,
+  ]);
+  // Without snapshots, such a name is an ordinary key.
+  assert.equal(
+    may({ bucket: { ...bucket, snapshotCount: 0 }, key: '.snapshot/one/open/k' }),
+    false,
+  );
+});

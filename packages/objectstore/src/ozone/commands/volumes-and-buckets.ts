@@ -258,13 +258,22 @@ export const bucketCommands: Commands = {
   ListBuckets: {
     async run({ listBucketsRequest }, { om }) {
       const request = required(listBucketsRequest, 'listBucketsRequest');
-      const { items } = await om.call('listBuckets', {
-        volume: request.volumeName,
-        prefix: request.prefix,
-        after: request.startKey,
-        limit: request.hasSnapshot ? 0 : pageLimit(request.count),
-      });
-      return { listBucketsResponse: { bucketInfo: items.map(bucketMessage) } };
+      const { volumeName: volume, prefix, hasSnapshot } = request;
+      const limit = pageLimit(request.count);
+      // An empty page ends the client's listing, so pages without a match are passed over.
+      for (let after = request.startKey; ; ) {
+        const { items, isTruncated } = await om.call('listBuckets', {
+          volume,
+          prefix,
+          after,
+          limit,
+        });
+        const shown = hasSnapshot ? items.filter((one) => one.snapshotCount && !one.link) : items;
+        if (shown.length > 0 || !isTruncated) {
+          return { listBucketsResponse: { bucketInfo: shown.map(bucketMessage) } };
+        }
+        after = items.at(-1)?.name ?? after;
+      }
     },
   },
 };

@@ -13,6 +13,7 @@ import { describeMultipart, MIN_PART_BYTES } from './rules/multipart.test-suppor
 import { describeObjects } from './rules/objects.test-support.js';
 import { describeProtection } from './rules/protection.test-support.js';
 import { describeSignatures } from './rules/signatures.test-support.js';
+import { describeSnapshots } from './rules/snapshots.test-support.js';
 import { describeStrictness } from './rules/strictness.test-support.js';
 import { describeVersions } from './rules/versions.test-support.js';
 import { startTestStore } from './store.test-support.js';
@@ -39,3 +40,4 @@ describeAccess(store);
 describeProtection(store);
 describeEvents(store);
 describeLinks(store);
+describeSnapshots(store);
