@@ -61,7 +61,9 @@ async function repair({ admin }: ObjectStore, options: FsckOptions, flags: FsckF
   if (!report.isDone && !isEmpty(report)) process.exitCode = ExitCode.FAILURE;
   if (flags.json) printJson(report);
   else if (report.lockedKeys)
-    printLine(`Repaired, but object lock keeps ${counted(report.lockedKeys, 'lost key')}.`);
+    printLine(
+      `Repaired, but object lock or snapshots keep ${counted(report.lockedKeys, 'lost key')}.`,
+    );
   else if (report.isDone) printLine('Repaired. Blocks are freed in the background.');
   else printLine('Nothing was changed. To repair the store, repeat the command with --yes.');
 }

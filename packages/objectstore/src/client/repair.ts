@@ -27,7 +27,7 @@ export interface RepairReport extends RepairPlan {
   readonly schema: 'kontiki.objectstore.repair/1';
   /** False if the plan was not confirmed, so that nothing has changed. */
   readonly isDone: boolean;
-  /** The lost keys that stay, because object lock protects them. */
+  /** The lost keys that stay, because object lock protects them or they are in a snapshot. */
   readonly lockedKeys?: number;
 }
 

@@ -8,6 +8,7 @@ import { Database } from './database.js';
 import type { Query, ServiceDefinition } from './definition.js';
 import { type AnyCommand, execute, findMethod, unknownMethod } from './executor.js';
 import { RELEASE_LEVEL } from './levels.js';
+import { tooEarly } from './replicated-service.js';
 import { storageOf } from './storage.js';
 
 const throughJson = <Value>(value: Value): Value => JSON.parse(JSON.stringify(value));
@@ -39,6 +40,8 @@ export async function localService<C, Q>(
     const command = findMethod<AnyCommand>(definition.commands, method);
     if (command === undefined) throw unknownMethod(name, method);
     const args = command.parse(throughJson(sent));
+    const { since = 1 } = command;
+    if (level() < (typeof since === 'number' ? since : since(args))) throw tooEarly(name, method);
     const prepared = await command.prepare?.(args);
     const position = { term: 1, index: ++index };
     const requestId = options?.requestId ?? `call-${index}`;

@@ -292,7 +292,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
   }
 }
 
-function tooEarly(service: string, method: string): StoreError {
+export function tooEarly(service: string, method: string): StoreError {
   const what = `${method} needs the current release on all members of the ${service.toUpperCase()}`;
   const next = 'Upgrade the nodes that `kontiki-objectstore status` names';
   return new StoreError('NotSupported', `${what}. ${next}`);

@@ -3,7 +3,7 @@
  * holds no noncurrent versions, delete markers, unfinished uploads or settings.
  *
  * While a bucket has snapshots (`BucketInfo.snapshotCount`), `.snapshot/` is reserved in it:
- * - The ordinary lookups and listings serve `.snapshot/NAME/key`, and their replies keep the prefix.
+ * - The ordinary lookups and listings serve `.snapshot/NAME/key`. Their replies keep the prefix.
  * - A listing of `.snapshot/` with the delimiter `/` gives the snapshots as common prefixes. No
  *   listing of a shorter prefix shows them.
  * - Writes and deletions there fail as `ReadOnlySnapshot`.
@@ -76,7 +76,7 @@ export interface RestoreInfo {
   readonly restored: number;
   /** Keys that the snapshot lacks, and that were deleted or got a delete marker. */
   readonly deleted: number;
-  /** Names that were left alone: written since the restore began, or blocked by such a key. */
+  /** Names left alone: open, changed since the restore began, or blocked by such a key. */
   readonly skipped: number;
 }
 

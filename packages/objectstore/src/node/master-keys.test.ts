@@ -150,8 +150,14 @@ test('what a lost master key protects is reported, and rotated when it is back',
       node,
       /cannot read 2 objects or secrets, such as the object dropped, the object kept/,
     );
+    await node.client.snapshots.create('data', { name: 'one' });
     await node.client.delete('data', 'dropped');
+    await until(node, /cannot read 2 .* the object dropped in a snapshot/);
+    await node.client.snapshots.delete('data', 'one');
     await until(node, /cannot read 1 /);
+    // The rotation then finds this key only in a snapshot.
+    await node.client.snapshots.create('data', { name: 'two' });
+    await node.client.delete('data', 'kept');
   }
   {
     await using node = await start({ masterKeys: [SECOND, FIRST] });
@@ -159,6 +165,9 @@ test('what a lost master key protects is reported, and rotated when it is back',
   }
   {
     await using node = await start({ masterKeys: [SECOND] });
+    assert.equal(`${await node.client.getBytes('data', '.snapshot/two/kept')}`, 'kept');
+    const { undoSnapshot } = await node.client.snapshots.restore('data', 'two');
+    for (const name of ['two', undoSnapshot]) await node.client.snapshots.delete('data', name);
     assert.equal(`${await node.client.getBytes('data', 'kept')}`, 'kept');
     await node.client.delete('data', 'kept');
   }

@@ -3,11 +3,13 @@ import { numberKey, numberOfKey, textOfKey } from '../db/keys.js';
 import type { Reader } from '../db/types.js';
 import type { BlockRef } from '../model/blocks.js';
 import { isStoreError, StoreError } from '../model/errors.js';
+import type { BucketName } from '../model/namespace.js';
 import type { FoundKey, ReadOptions } from '../rpc/om-api.js';
 import type { ServiceClient } from '../rpc/service.js';
 import type { SyncedFileCommands } from './methods/synced-files.js';
-import { findBucket } from './state/buckets.js';
+import { endOfLinks, findBucket } from './state/buckets.js';
 import { blocksOf } from './state/content.js';
+import { countersOf } from './state/counters.js';
 import { findSlot } from './state/entries.js';
 import { blockRefOf } from './state/key-rows.js';
 import { MAX_COUNTS } from './state/limits.js';
@@ -26,7 +28,7 @@ export interface FileSettlerDependencies {
 /** The replies of `getKey` and `lookup`. */
 type KeyReply = FoundKey | { readonly key?: FoundKey };
 
-const RECOVERIES_AT_ONCE = 32;
+const FILES_AT_ONCE = 32;
 
 export class FileSettler {
   readonly #deps: FileSettlerDependencies;
@@ -51,8 +53,7 @@ export class FileSettler {
 
   /** Closes a file whose recovery has begun. `key` is its path, if that is known. */
   async recover(openId: number, key?: string): Promise<void> {
-    const path = key ?? (await this.#deps.read((reader) => pathOf(reader, openId)));
-    await this.#settle(openId, path, true);
+    await this.#settle(openId, key, true);
     if (key === undefined || !this.#deps.read((reader) => syncedRowOf(reader, openId))) return;
     // The caller's next attempt finds it closed by `recoverAll`.
     throw new StoreError('Unavailable', 'the file was moved during its recovery: try again');
@@ -65,21 +66,50 @@ export class FileSettler {
     );
     let failure: PromiseRejectedResult | undefined;
     while (rows.length > 0 && !signal.aborted) {
-      const some = rows.splice(0, RECOVERIES_AT_ONCE).map(([id]) => this.recover(numberOfKey(id)));
+      const some = rows.splice(0, FILES_AT_ONCE).map(([id]) => this.recover(numberOfKey(id)));
       const results = await Promise.allSettled(some);
       failure ??= results.find((result) => result.status === 'rejected');
     }
     if (failure !== undefined) throw failure.reason;
   }
 
-  async #settle(openId: number, key: string, isFinal: boolean): Promise<void> {
+  /**
+   * Lets the next snapshot of a bucket hold all that was synced (spec: O-76). A snapshot is most
+   * wanted when something fails, so if the datanodes do not answer it gets the OM's lengths.
+   */
+  async settleBucket(name: BucketName): Promise<void> {
+    const openIds = await this.#deps.read((reader) => syncedFilesIn(reader, name));
+    try {
+      while (openIds.length > 0) {
+        const some = openIds.splice(0, FILES_AT_ONCE);
+        const results = await Promise.allSettled(
+          some.map((id) => this.#settle(id, undefined, false)),
+        );
+        for (const result of results) if (result.status === 'rejected') throw result.reason;
+      }
+    } catch (error) {
+      if (!isStoreError(error)) throw error;
+    }
+  }
+
+  async #settle(openId: number, path: string | undefined, isFinal: boolean): Promise<void> {
     const { read, om, measure } = this.#deps;
     const last = read((reader) => blocksOf(reader, syncedRowOf(reader, openId)?.data).at(-1));
     const known = last && blockRefOf(last);
     const block = known && (await measure(known, isFinal));
     if (!isFinal && block?.length === known?.length) return;
+    const key = path ?? (await read((reader) => pathOf(reader, openId)));
     await om.call('settleFile', { openId, key, isFinal, ...(block && { block }) });
   }
+}
+
+async function syncedFilesIn(reader: Reader, { volume, bucket }: BucketName): Promise<number[]> {
+  const named = countersOf(reader).openKeys > 0 ? findBucket(reader, volume, bucket) : undefined;
+  const end = named && endOfLinks(reader, named);
+  if (end?.kind !== 'bucket') return [];
+  return (await reader.scan(OPEN_KEYS).take(MAX_COUNTS.openKeys))
+    .filter(([, { synced, file }]) => synced !== undefined && file?.bucketId === end.real.id)
+    .map(([id]) => numberOfKey(id));
 }
 
 /** A directory does not know its parent, so a file below a renamed one has to be searched for. */

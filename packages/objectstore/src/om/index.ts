@@ -100,6 +100,9 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
       if (request.method !== 'probeMember') counters.requests.increment();
       if (KEY_READS.has(request.method)) return readKeys(request, service, context.access, files);
       if (request.method === 'recoverLease') return recoverLease(request, service, files);
+      if (request.method === 'createSnapshot' && leader?.hasEnded === false) {
+        return createSnapshot(request, service, files);
+      }
       return Object.hasOwn(internalCommands, request.method)
         ? Promise.reject(unknownMethod('om', request.method))
         : service.handle(request);
@@ -134,6 +137,15 @@ async function recoverLease(request: ControlRequest, service: OmService, files?:
   const { key } = request.args as KeyRef;
   if (result.openId !== undefined) await files?.recover(result.openId, key);
   return result;
+}
+
+async function createSnapshot(request: ControlRequest, service: OmService, files?: FileSettler) {
+  // The command itself refuses arguments that are malformed.
+  const { volume, bucket } = (request.args ?? {}) as Record<string, unknown>;
+  if (typeof volume === 'string' && typeof bucket === 'string') {
+    await files?.settleBucket({ volume, bucket });
+  }
+  return await service.handle(request);
 }
 
 function readKeys(

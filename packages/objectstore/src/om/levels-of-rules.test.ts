@@ -24,6 +24,17 @@ test('while an older member may apply the log, its rules for names and quotas ho
     false,
   );
   await om.call('createBucket', { ...bucket, bucket: 'two' });
+  const snapshot = { ...tree.ref, name: 'one' };
+  for (const method of ['createSnapshot', 'deleteSnapshot', 'restoreSnapshot'] as const) {
+    await refused(om.call(method, snapshot), 'NotSupported');
+  }
+  await refused(om.call('renameSnapshot', { ...snapshot, to: 'two' }), 'NotSupported');
+  const set = { snapshotSchedule: { intervalMs: 60_000, keep: 1 } };
+  await refused(om.call('updateBucket', { ...tree.ref, set }), 'NotSupported');
+  await refused(
+    om.call('createBucket', { ...bucket, bucket: 'new', settings: set }),
+    'NotSupported',
+  );
 
   level = 2;
   await refused(om.call('createBucket', { ...bucket, bucket: 'three' }), 'NoSuchAccessKey');

@@ -6,6 +6,7 @@ import type { Entry, Table } from '../db/types.js';
 import { messageOf } from '../model/errors.js';
 import type { Cipher, LockedOut } from '../rpc/protection-api.js';
 import { type Keyring, storeKeysOf } from './state/keyring.js';
+import { SAVED } from './state/snapshot-tables.js';
 import { ACCESS_KEYS, HISTORY, ID_LENGTH, KEYS, nameInGroup, WEBHOOKS } from './state/tables.js';
 
 const PAGE_ROWS = 2048;
@@ -84,6 +85,11 @@ export class LockedOutSearch {
     );
     await visit(KEYS, sealedKeyOf, (rowKey) => `the object ${textOfKey(rowKey.slice(ID_LENGTH))}`);
     await visit(HISTORY, sealedKeyOf, (rowKey) => `a version of ${textOfKey(nameInGroup(rowKey))}`);
+    await visit(
+      SAVED,
+      ({ row }) => row && sealedKeyOf(row),
+      (rowKey) => `the object ${textOfKey(rowKey.slice(3 * ID_LENGTH))} in a snapshot`,
+    );
     this.#last = found;
   }
 

@@ -153,3 +153,54 @@ test('a bucket with object lock takes no synced file', async () => {
     'NotSupported',
   );
 });
+
+test('a snapshot has what was synced before it, and never grows (O-76)', async () => {
+  await using file = await openFile('d/log');
+  const { om, bucket, files, stored } = file;
+  const take = async (name: string): Promise<void> => {
+    await files.settleBucket(bucket.ref);
+    await om.call('createSnapshot', { ...bucket.ref, name });
+  };
+  const inSnapshot = async (name: string) => {
+    const { size, openId, blocks } = await bucket.get(`.snapshot/${name}/d/log`);
+    return [size, openId, blocks.map(({ length }) => length)];
+  };
+  stored.length = 5;
+  await take('one');
+  assert.deepEqual(await inSnapshot('one'), [5, undefined, [5]]);
+  await file.sync(6, 1);
+  Object.assign(stored, { length: 2, isReachable: false });
+  await take('two');
+  await file.close(6, 4);
+  await bucket.delete('d', { recursive: true });
+  await om.maintain();
+  assert.deepEqual(await inSnapshot('one'), [5, undefined, [5]]);
+  assert.deepEqual(await inSnapshot('two'), [7, undefined, [6, 1]]);
+  for (const [name, freed] of [
+    ['two', file.ids.slice(1)],
+    ['one', file.ids],
+  ] as const) {
+    await om.call('deleteSnapshot', { ...bucket.ref, name });
+    await om.maintain();
+    assert.deepEqual(localIds(om.scm.deleted), freed);
+  }
+});
+
+for (const when of ['during', 'after'] as const) {
+  test(`a restore leaves alone a file that is closed ${when} it (O-74)`, async () => {
+    await using file = await openFile('d/log');
+    const { om, bucket } = file;
+    await om.call('createSnapshot', { ...bucket.ref, name: 'one' });
+    await file.sync(3, 1);
+    await om.call('restoreSnapshot', { ...bucket.ref, name: 'one' });
+    if (when === 'after') await om.maintain();
+    await file.close(3, 4);
+    await om.maintain();
+    const { restore } = await om.call('getRestore', bucket.ref);
+    assert.deepEqual([restore?.skipped, (await file.read()).size], [1, 7]);
+    await om.call('restoreSnapshot', { ...bucket.ref, name: 'one' });
+    await om.maintain();
+    const { size, openId } = await file.read();
+    assert.deepEqual([size, openId], [3, undefined]);
+  });
+}

@@ -43,7 +43,7 @@ export interface OmLeaderDependencies {
   readonly settings: OmSettings;
   readonly keyring: Keyring;
   readonly counters: OmCounters;
-  readonly files: Pick<FileSettler, 'recoverAll'> | undefined;
+  readonly files: Pick<FileSettler, 'recoverAll' | 'settleBucket'> | undefined;
 }
 
 const CALL_TIMEOUT_MS = 1500;
@@ -111,6 +111,7 @@ export class OmLeader {
     const recoverFiles = async (): Promise<void> => {
       if (work.read(countersOf).openKeys > 0) await this.#deps.files?.recoverAll(work.signal);
     };
+    const takeSnapshots = () => runSnapshotSchedules(work, this.#deps.files);
     await Promise.all([
       repeat(work, context, intervalMs, recoverFiles),
       repeat(work, context, intervalMs, watchPipelines),
@@ -120,7 +121,7 @@ export class OmLeader {
       repeat(work, context, intervalMs, collectGarbage),
       repeat(work, context, intervalMs, purgeBlocks),
       repeat(work, context, intervalMs, continueRestores),
-      repeat(work, context, intervalMs, runSnapshotSchedules),
+      repeat(work, context, intervalMs, takeSnapshots),
       repeat(work, context, intervalMs, keepKeysAndWebhooks),
       repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
       trash && repeat(work, context, trashPauseMs(work.settings, trash), emptyTrash),

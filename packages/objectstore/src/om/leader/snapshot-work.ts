@@ -3,6 +3,7 @@ import { numberOfKey } from '../../db/keys.js';
 import type { Table } from '../../db/types.js';
 import { isStoreError, type StoreError } from '../../model/errors.js';
 import type { BucketName } from '../../model/namespace.js';
+import type { FileSettler } from '../file-settler.js';
 import { isScheduleDue } from '../snapshots/schedule.js';
 import { findBucket } from '../state/buckets.js';
 import { RESTORES, SCHEDULES, snapshotCountsOf } from '../state/snapshot-tables.js';
@@ -25,12 +26,16 @@ export async function continueRestores(work: Maintenance): Promise<void> {
   }
 }
 
-export async function runSnapshotSchedules(work: Maintenance): Promise<void> {
+export async function runSnapshotSchedules(
+  work: Maintenance,
+  files?: Pick<FileSettler, 'settleBucket'>,
+): Promise<void> {
   if (work.read(snapshotCountsOf).schedules === 0) return;
   await forEachBucket(work, SCHEDULES, async (ref, { lastMs }) => {
     const bucket = work.read((reader) => findBucket(reader, ref.volume, ref.bucket));
     const schedule = bucket?.snapshotSchedule;
     if (schedule === undefined || !isScheduleDue(schedule, lastMs, work.now())) return;
+    await files?.settleBucket(ref);
     await work.om.call('runSnapshotSchedule', ref);
   });
 }

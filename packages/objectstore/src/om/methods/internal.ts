@@ -43,8 +43,8 @@ import { type UploadName, uploadKey } from '../state/uploads.js';
 import { historyOf, removeVersion, versionById } from '../state/versions.js';
 import { deleteKey } from './deletion.js';
 import { abortUpload } from './multipart.js';
-import { type SyncedFileCommands, settleFile } from './synced-files.js';
 import { type InternalSnapshotCommands, internalSnapshotCommands } from './snapshots.js';
+import { type SyncedFileCommands, settleFile } from './synced-files.js';
 import { type TrashArgs, trashCommand } from './trash.js';
 
 /** A version that the lifecycle sweep found due. */

@@ -6,6 +6,7 @@ import { levelOf } from '../../db/levels.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { AccessKey } from '../../model/namespace.js';
+import { isSnapshotPath } from '../../model/snapshots.js';
 import type { FoundKey, ReadOptions, Selection } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
 import { namesMissingSnapshot, targetOf, virtualDirectory } from '../snapshots/paths.js';
@@ -67,6 +68,10 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
         if (!args.knownLevel) checkFirstRelease(accessKey, named);
         const end = named?.source && endOfLinks(reader, named);
         const bucket = end === undefined ? named : end.kind === 'bucket' ? end.real : undefined;
+        if (!args.knownLevel && bucket && isSnapshotPath(bucket, key ?? '')) {
+          // It would grant a read by the ACL that the object had when the snapshot was taken.
+          throw new StoreError('NotSupported', 'this gateway does not know snapshots: upgrade it');
+        }
         const level = levelOf(reader);
         const result = {
           level,

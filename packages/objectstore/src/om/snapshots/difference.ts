@@ -132,7 +132,8 @@ function changesAt(rowKey: string, older: Names, newer: Names): SnapshotChange[]
   return changes;
 }
 
-function isChanged(before: KeyRow, after: KeyRow): boolean {
+/** For two rows with the same id. */
+export function isChanged(before: KeyRow, after: KeyRow): boolean {
   return before.modifiedMs !== after.modifiedMs || !isSameKey(before, after);
 }
 

@@ -5,10 +5,17 @@ import type { Entry, Table } from '../../db/types.js';
 import { isStoreError } from '../../model/errors.js';
 import type { BucketSettings } from '../../model/namespace.js';
 import { type SnapshotChange, snapshotPrefix } from '../../model/snapshots.js';
-import { allBlocks, localIds, newBucket, stillOm, type TestBucket, written } from '../fixture.test-support.js';
+import {
+  allBlocks,
+  localIds,
+  newBucket,
+  stillOm,
+  type TestBucket,
+  written,
+} from '../fixture.test-support.js';
 import type { LocalOm } from '../local-om.test-support.js';
 import { EPOCHS, PLACES, SAVED, SNAPSHOT_IDS } from '../state/snapshot-tables.js';
-import { COUNTED_TABLES, wrongReferenceCount } from './references.test-support.js';
+import { COUNTED_TABLES, uncountedReferences } from './references.test-support.js';
 
 interface Item {
   readonly id: number;
@@ -22,7 +29,8 @@ type State = ReadonlyMap<string, Item>;
 const DIRECTORY = 'directory';
 const NAMES = ['a', 'a.b', 'é'];
 const parentOf = (key: string): string => key.slice(0, Math.max(0, key.lastIndexOf('/')));
-const sorted = (list: readonly unknown[]): string[] => list.map((one) => JSON.stringify(one)).sort();
+const sorted = (list: readonly unknown[]): string[] =>
+  list.map((one) => JSON.stringify(one)).sort();
 
 class Trial {
   readonly #snapshots = new Map<string, State>();
@@ -68,9 +76,11 @@ class Trial {
     const [om, bucket, key, draw] = [this.#om, this.#bucket, this.#path(), this.#below(20)];
     const { ref } = bucket;
     try {
-      if (draw < 7) await bucket.put(key, { data: await written(om, ...(draw < 2 ? [1, 2] : [3])) });
+      if (draw < 7)
+        await bucket.put(key, { data: await written(om, ...(draw < 2 ? [1, 2] : [3])) });
       else if (draw < 10) await bucket.delete(key, { recursive: true });
-      else if (draw < 15) await om.call('renameKey', { ...ref, key, to: this.#path(), overwrite: draw < 13 });
+      else if (draw < 15)
+        await om.call('renameKey', { ...ref, key, to: this.#path(), overwrite: draw < 13 });
       else if (draw < 16) await om.call('updateKey', { ...ref, key, tags: [['t', this.#path()]] });
       else if (draw < 17) {
         const source = { ...ref, key: (snapshot ? snapshotPrefix(snapshot) : '') + this.#path() };
@@ -94,13 +104,23 @@ class Trial {
     const [om, { ref }] = [this.#om, this.#bucket];
     const keys: string[] = [];
     for (let isTruncated = true; isTruncated; ) {
-      const page = await om.call('listKeys', { ...ref, prefix, after: keys.at(-1) ?? '', limit: 5 });
+      const page = await om.call('listKeys', {
+        ...ref,
+        prefix,
+        after: keys.at(-1) ?? '',
+        limit: 5,
+      });
       keys.push(...page.items.map(({ key }) => key));
       ({ isTruncated } = page);
     }
     const directories = this.#isTree ? [prefix] : [];
     for (const key of directories) {
-      const { items } = await om.call('listDirectory', { ...ref, key, limit: 99, withBlocks: false });
+      const { items } = await om.call('listDirectory', {
+        ...ref,
+        key,
+        limit: 99,
+        withBlocks: false,
+      });
       directories.push(...items.filter((one) => one.isDirectory).map((one) => one.key));
     }
     const state = new Map<string, Item>();
@@ -163,8 +183,12 @@ class Trial {
       }
       const found = changes.map(({ type, key, to }) => (to ? [type, key, to] : [type, key]));
       // A directory also counts as modified for its time, which this model does not follow.
-      const isKept = ([type, key = '']: string[]) => type !== 'modify' || newer.get(key)?.facts !== DIRECTORY;
-      assert.deepEqual(sorted(found.filter(isKept)), sorted(this.#difference(state, newer).filter(isKept)));
+      const isKept = ([type, key = '']: string[]) =>
+        type !== 'modify' || newer.get(key)?.facts !== DIRECTORY;
+      assert.deepEqual(
+        sorted(found.filter(isKept)),
+        sorted(this.#difference(state, newer).filter(isKept)),
+      );
     }
   }
 
@@ -195,7 +219,7 @@ class Trial {
     return [...changes, ...[...added].map(({ key }) => ['create', key])];
   }
 
-  /** After each deletion, exactly the blocks of the other snapshots and of the versions are used. */
+  /** After each deletion, exactly the blocks of the other snapshots and the versions are used. */
   async deleteAll(): Promise<void> {
     const [om, bucket] = [this.#om, this.#bucket];
     const own: number[] = [];
@@ -215,7 +239,10 @@ class Trial {
       }
       const tables = new Map<unknown, unknown>();
       for (const table of COUNTED_TABLES) tables.set(table, await rowsOf<unknown>(om, table));
-      assert.equal(wrongReferenceCount(<Row>(table: Table<Row>) => tables.get(table) as Entry<Row>[]), undefined);
+      assert.deepEqual(
+        uncountedReferences(<Row>(table: Table<Row>) => tables.get(table) as Entry<Row>[]),
+        new Map(),
+      );
       const name = this.#pick([...this.#snapshots.keys()]);
       if (name === undefined) break;
       await om.call('deleteSnapshot', { ...bucket.ref, name });
@@ -233,6 +260,7 @@ function rowsOf<Row>(om: LocalOm, table: Table<Row>): Promise<Entry<Row>[]> {
   return om.database.read((reader) => reader.scan(table).take(100_000));
 }
 
+const SEEDS = process.env['KONTIKI_TEST_LONG'] === '1' ? 12 : 1;
 const KINDS: Record<string, BucketSettings> = {
   directories: {},
   flat: {},
@@ -241,9 +269,9 @@ const KINDS: Record<string, BucketSettings> = {
 };
 
 for (const [kind, settings] of Object.entries(KINDS)) {
-  test(`snapshots, differences and restores agree with a model: ${kind} (O-70 to O-74)`, async () => {
+  test(`snapshots, differences and restores agree with a model: ${kind} (O-70)`, async () => {
     const isTree = kind === 'directories';
-    for (let seed = 1; seed <= caseCount(isTree ? 3 : 1, isTree ? 40 : 10); seed++) {
+    for (let seed = 1; seed <= SEEDS * (isTree ? 2 : 1); seed++) {
       await using om = await stillOm({ maintenanceStepRows: 20 });
       const bucket = await newBucket(om, isTree ? 'directories' : 'flat', settings);
       const trial = new Trial(om, bucket, isTree, seed * 7919);

@@ -6,10 +6,10 @@ import { BLOCKS, HISTORY, KEYS, LIST_PAGES, LISTS, PARTS, pairKey } from '../sta
 
 export const COUNTED_TABLES = [KEYS, HISTORY, PARTS, SAVED, LIST_PAGES, LISTS, BLOCKS] as const;
 
-/** Describes the first count that is wrong, if any is. */
-export function wrongReferenceCount(
+/** For each block and list whose count is wrong: the references in these rows, less its count. */
+export function uncountedReferences(
   rowsOf: <Row>(table: Table<Row>) => readonly Entry<Row>[],
-): string | undefined {
+): Map<string, number> {
   const contents = [
     ...[...rowsOf(KEYS), ...rowsOf(HISTORY), ...rowsOf(PARTS)].map(([, row]) => row.data),
     ...rowsOf(SAVED).map(([, saved]) => saved.row?.data),
@@ -23,9 +23,10 @@ export function wrongReferenceCount(
   }
   const stored = new Map(rowsOf(LISTS).map(([key, { references }]) => [key, references]));
   for (const [key, row] of rowsOf(BLOCKS)) if (Array.isArray(row)) stored.set(key, row[1]);
+  const wrong = new Map<string, number>();
   for (const key of new Set([...counted.keys(), ...stored.keys()])) {
     const [real, said] = [counted.get(key) ?? 0, stored.get(key) ?? 0];
-    if (real !== said) return `the block or list ${key} has ${real} references, and counts ${said}`;
+    if (real !== said) wrong.set(key, real - said);
   }
-  return undefined;
+  return wrong;
 }

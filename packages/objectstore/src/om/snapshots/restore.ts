@@ -4,8 +4,9 @@
  * shares the old blocks.
  *
  * A restore destroys nothing that cannot be had again. What it replaces or deletes is in the
- * snapshot that it took first, whose id is also the restore's. A key with a higher id was written
- * later, is in no snapshot, and is left alone. In a bucket with versions it only adds versions.
+ * snapshot that it took first, whose id is also the restore's. It leaves alone a key that differs
+ * from that snapshot, and a file that is open, whose synced bytes may reach beyond its row. In a
+ * bucket with versions it only adds versions.
  *
  * A flat bucket is restored from its saved rows alone. A bucket of directories is compared by path,
  * depth first, since a rename changes the paths of rows that were never saved.
@@ -22,10 +23,11 @@ import { etagOf } from '../state/key-rows.js';
 import { lockOfNewVersion } from '../state/locks.js';
 import { setKeyRow } from '../state/saved-rows.js';
 import { EPOCHS, RESTORED, RESTORES, type RestoreRow } from '../state/snapshot-tables.js';
+import { openIdOf } from '../state/synced-rows.js';
 import { type Bucket, ID_LENGTH, KEYS, type KeyRow } from '../state/tables.js';
 import { addVersion } from '../state/versions.js';
 import { addSnapshotCount, takeSnapshot } from './catalog.js';
-import { isSameKey } from './difference.js';
+import { isChanged, isSameKey } from './difference.js';
 import { EverUsedRows, SnapshotReader } from './view.js';
 
 /** Entering or leaving a directory costs about as much as this many rows. */
@@ -56,6 +58,8 @@ export class RestoreStep {
   readonly #tx: Transaction;
   readonly #bucket: Bucket;
   readonly #past: Reader;
+  /** The bucket when the restore began. */
+  readonly #undo: Reader;
   readonly #job: RestoreRow;
   readonly #timeMs: number;
   readonly #counts: { restored: number; deleted: number; skipped: number };
@@ -67,6 +71,7 @@ export class RestoreStep {
     // With suspended versioning, a write would destroy the null version.
     this.#bucket = bucket.versioning ? { ...bucket, versioning: 'enabled' } : bucket;
     this.#past = new SnapshotReader(tx, bucket.id, job.snapshotId);
+    this.#undo = new SnapshotReader(tx, bucket.id, job.info.id);
     this.#job = job;
     this.#timeMs = timeMs;
     const { restored, deleted, skipped } = job.info;
@@ -185,7 +190,10 @@ export class RestoreStep {
       }
       return true;
     }
-    if (slot === undefined || (row !== undefined && (this.#isNewer(row) || !this.#covers(key)))) {
+    if (
+      slot === undefined ||
+      (row !== undefined && !(this.#covers(key) && this.#canUndo(slot, row)))
+    ) {
       this.#counts.skipped++;
       return false;
     }
@@ -200,7 +208,7 @@ export class RestoreStep {
     const slot = findSlot(this.#tx, this.#bucket, key);
     const row = slot?.row;
     if (row === undefined || wanted === undefined ? row === wanted : isSameKey(row, wanted)) return;
-    if (slot === undefined || (row && (row.kind === 'directory' || this.#isNewer(row)))) {
+    if (slot === undefined || (row && (row.kind === 'directory' || !this.#canUndo(slot, row)))) {
       this.#counts.skipped++;
     } else if (wanted !== undefined) {
       this.#write(slot, wanted);
@@ -237,7 +245,13 @@ export class RestoreStep {
     return key.startsWith(this.#job.info.prefix);
   }
 
-  #isNewer(row: KeyRow): boolean {
-    return row.id > this.#job.info.id;
+  /** Whether the snapshot that the restore took first has all of this key. */
+  #canUndo({ rowKey }: Slot, row: KeyRow): boolean {
+    const saved = this.#undo.get(KEYS, rowKey);
+    return saved?.id === row.id && !isChanged(saved, row) && openIdOf(this.#tx, row) === undefined;
+  }
+
+  #isNewer(directory: KeyRow): boolean {
+    return directory.id > this.#job.info.id;
   }
 }

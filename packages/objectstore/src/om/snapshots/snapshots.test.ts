@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type AccessRequest, decideAccess } from '../../model/access/decide.js';
 import { MAX_SNAPSHOTS_PER_BUCKET } from '../../model/snapshots.js';
+import { CURRENT } from '../../rpc/om-api.js';
 import { newBucket, refused, stillOm } from '../fixture.test-support.js';
 import { localOm } from '../local-om.test-support.js';
 
@@ -14,8 +15,12 @@ for (const layout of ['flat', 'directories'] as const) {
     await om.call('createSnapshot', { ...ref, name: 'one' });
     await bucket.delete('d/k');
     const key = '.snapshot/one/d/k';
-    assert.equal((await om.call('lookup', { ...ref, key })).key?.key, key);
-    assert.equal((await om.call('lookup', { ...ref, key: '.snapshot/two/d/k' })).key, undefined);
+    assert.equal((await om.call('lookup', { ...ref, key, ...CURRENT })).key?.key, key);
+    assert.equal(
+      (await om.call('lookup', { ...ref, key: '.snapshot/two/d/k', ...CURRENT })).key,
+      undefined,
+    );
+    await refused(om.call('lookup', { ...ref, key }), 'NotSupported');
     const prefixesOf = async (prefix: string) =>
       (await om.call('listKeys', { ...ref, prefix, delimiter: '/', limit: 9 })).prefixes;
     assert.deepEqual(await prefixesOf(''), []);
@@ -25,12 +30,15 @@ for (const layout of ['flat', 'directories'] as const) {
     await refused(bucket.put(key), 'ReadOnlySnapshot');
     await refused(om.call('updateKey', { ...ref, key, tags: [] }), 'ReadOnlySnapshot');
     await refused(om.call('renameKey', { ...ref, key, to: 'x' }), 'ReadOnlySnapshot');
-    await refused(om.call('changeAcl', { ...ref, key, how: 'set', entries: [] }), 'ReadOnlySnapshot');
+    await refused(
+      om.call('changeAcl', { ...ref, key, how: 'set', entries: [] }),
+      'ReadOnlySnapshot',
+    );
     assert.equal((await bucket.delete(key)).error?.reason, 'ReadOnlySnapshot');
     await refused(om.call('deleteBucket', ref), 'BucketHasSnapshots');
   });
 
-  test(`a restore leaves alone what is written while it runs: ${layout} (O-74)`, async () => {
+  test(`a restore leaves alone what is written meanwhile: ${layout} (O-74)`, async () => {
     await using om = await stillOm();
     const bucket = await newBucket(om, layout);
     const { ref } = bucket;
@@ -52,7 +60,7 @@ for (const layout of ['flat', 'directories'] as const) {
   });
 }
 
-test('keys under .snapshot/ stay ordinary, and keep their bucket from getting a snapshot', async () => {
+test('keys under .snapshot/ stay ordinary, and keep their bucket from a snapshot', async () => {
   await using om = await stillOm();
   const bucket = await newBucket(om);
   await bucket.put('.snapshot/one/k');
@@ -72,7 +80,10 @@ test('names, tokens and the number of snapshots are checked', async () => {
     await om.call('createSnapshot', { ...ref, name: `snap${n}` });
   }
   await refused(om.call('createSnapshot', ref), 'LimitExceeded');
-  await refused(om.call('renameSnapshot', { ...ref, name: 'snap0', to: 'snap1' }), 'SnapshotExists');
+  await refused(
+    om.call('renameSnapshot', { ...ref, name: 'snap0', to: 'snap1' }),
+    'SnapshotExists',
+  );
   const diff = { ...ref, from: 'snap1', limit: 1 };
   await refused(om.call('diffSnapshots', { ...diff, to: 'snap0' }), 'InvalidArgument');
   await refused(om.call('diffSnapshots', { ...diff, token: '0AA' }), 'InvalidArgument');
@@ -99,7 +110,9 @@ test('only administrators delete, rename, restore and schedule snapshots', async
 
 test('a schedule deletes only its own oldest snapshots, and none in a freeze (O-75)', async () => {
   await using om = await stillOm();
-  const { ref } = await newBucket(om, 'flat', { snapshotSchedule: { intervalMs: 60_000, keep: 2 } });
+  const { ref } = await newBucket(om, 'flat', {
+    snapshotSchedule: { intervalMs: 60_000, keep: 2 },
+  });
   await om.call('createSnapshot', { ...ref, name: 'own' });
   const after = async (minutes: number): Promise<string[]> => {
     for (let half = 0; half < 2 * minutes; half++) {

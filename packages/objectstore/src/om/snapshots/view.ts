@@ -12,6 +12,11 @@ export function bucketInSnapshot(bucket: Bucket): Bucket {
   return rest;
 }
 
+/** A reader of an open file would ask the datanodes for its length, which may have grown since. */
+function closed(row: KeyRow): KeyRow {
+  return row.openId === undefined ? row : { ...row, openId: undefined };
+}
+
 export class SnapshotReader implements Reader {
   readonly #present: Reader;
   readonly #bucketId: number;
@@ -28,8 +33,8 @@ export class SnapshotReader implements Reader {
     if (table === USAGE) return MAY_HOLD_KEYS as Row;
     const isSaved = table === KEYS || table === PLACES;
     const saved = isSaved ? this.#saved(key, this.#present.get(EPOCHS, key)) : undefined;
-    if (saved === undefined) return this.#present.get(table, key);
-    return (saved.row ?? saved.place) as Row | undefined;
+    const row = saved === undefined ? this.#present.get(table, key) : (saved.row ?? saved.place);
+    return (table === KEYS && row ? closed(row as KeyRow) : row) as Row | undefined;
   }
 
   scan<Row>(table: Table<Row>, range?: Range): Cursor<Row> {
@@ -38,7 +43,7 @@ export class SnapshotReader implements Reader {
     const next = async (): Promise<Entry<Row> | undefined> => {
       for (let found = await rows.next(); found !== undefined; found = await rows.next()) {
         const { row } = this.#saved(found.key, found.epochs) ?? found;
-        if (row !== undefined) return [found.key, row as Row];
+        if (row !== undefined) return [found.key, closed(row) as Row];
       }
       return undefined;
     };

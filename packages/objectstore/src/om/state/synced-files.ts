@@ -60,10 +60,11 @@ export function setBlocks(
   }
   const size = stored.reduce((sum, [, , length]) => sum + length, 0);
   const data = storeContent(tx, stored);
-  releaseContent(tx, row.data, timeMs);
   const changed = { ...row, data, size, etag: opaqueEtag(nextId(tx)), modifiedMs: timeMs };
   addUsage(tx, slot.bucket, { bytes: size - row.size, keys: 0 }, slot.parents);
   updateVersion(tx, slot, changed);
+  // Only now, because a snapshot may have taken a reference to the old content.
+  releaseContent(tx, row.data, timeMs);
   return changed;
 }
 
