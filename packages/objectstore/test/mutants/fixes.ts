@@ -275,6 +275,36 @@ const ROWS: readonly Row[] = [
     'growFile(tx, file, block, timeMs)',
     '(isFinal ? row : growFile(tx, file, block, timeMs))',
   ],
+  [
+    'snapshots: a saved row has no reference',
+    'om/state/saved-rows.ts',
+    'retainContent(tx, row?.data)',
+    'undefined',
+  ],
+  [
+    'snapshots: a deletion drops what another snapshot sees',
+    'om/state/saved-rows.ts',
+    'ids.some((one) => one > previous && one <= epoch)',
+    'false',
+  ],
+  [
+    'snapshots: a deletion misses the rows of later epochs',
+    'om/state/saved-rows.ts',
+    'pairKey(bucketId, end)',
+    'pairKey(bucketId, id + 1)',
+  ],
+  [
+    'snapshots: the keys of a deleted directory are not saved',
+    'om/state/garbage.ts',
+    'saveKeyRow(tx, epoch, key, () => row, true)',
+    'undefined',
+  ],
+  [
+    'snapshots: a restored key has no reference',
+    'om/snapshots/restore.ts',
+    'retainContent(tx, data)',
+    'undefined',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

@@ -3,7 +3,7 @@
  * list of faults changes. The search gives each seed the faults that such a mutant needs instead.
  */
 import { drawReplicated, drawScenario, type Scenario } from '../sim/scenario.js';
-import { SYNC_OPERATION, TRASH_OPERATION } from '../sim/settings.js';
+import { SNAPSHOT_OPERATION, SYNC_OPERATION, TRASH_OPERATION } from '../sim/settings.js';
 import type { Mutant } from './mutant.js';
 
 export interface Occasion {
@@ -128,6 +128,7 @@ const OCCASIONS: readonly Occasion[] = [
     faults: [],
     shape: { ...ONE, syncWrites: true, operations: [SYNC_OPERATION] },
   },
+  { title: /^rule snapshots: /, faults: [], shape: { ...ONE, operations: [SNAPSHOT_OPERATION] } },
   { title: /^rule a start lowers/, faults: ['lower count at a start'], shape: THREE },
 ];
 

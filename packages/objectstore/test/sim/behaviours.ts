@@ -84,6 +84,9 @@ const OTHERS = [
   'trash emptied',
   'synced file read',
   'lease recovered',
+  'bucket snapshot read',
+  'bucket snapshot deleted',
+  'bucket snapshot restored',
 ];
 
 export const REACHABLE: readonly string[] = [

@@ -4,6 +4,7 @@
  */
 import type { ClusterStatus } from '#src/index.js';
 import { leftInlineBytes } from './invariants/inline-bytes.js';
+import { clearSnapshots } from './invariants/snapshots.js';
 import { unsettledFile } from './invariants/synced-files.js';
 import { askGate, readStatus, repair } from './operator.js';
 import { Repairs } from './repairs.js';
@@ -51,6 +52,8 @@ export class Recovery {
     if (!(await this.#until('events', async () => undeliveredEvent(run)))) return;
     const settled = () => this.#ask((client) => unsettledFile(run, client));
     if (run.syncedFiles.length > 0 && !(await this.#until('synced files', settled))) return;
+    const cleared = () => this.#ask((client) => clearSnapshots(run, client));
+    if (run.snapshotBuckets.length > 0 && !(await this.#until('snapshots', cleared))) return;
     await askGate(run, pick(run.random, run.nodes));
     if (!(await this.#until('redundancy', (status) => this.#lackOfRedundancy(status)))) return;
     run.note('fault', 'the operator deletes everything');

@@ -1,5 +1,6 @@
 import { type SeededRandom, SimWorld } from 'kontiki/internal/simulator';
 import type { ControlRequest } from '#src/rpc/control-protocol.js';
+import type { Snapshot } from './invariants/snapshots.js';
 import type { SyncedFile } from './invariants/synced-files.js';
 import type { Observer } from './observer.js';
 import type { Scenario } from './scenario.js';
@@ -40,6 +41,10 @@ export class Run {
   /** By ETag: when a file's move to the trash began. Infinite for one that must stay. */
   readonly trashedAtMs = new Map<string, number>();
   readonly syncedFiles: SyncedFile[] = [];
+  /** The buckets that were made for snapshots, and are not yet emptied. */
+  readonly snapshotBuckets: string[] = [];
+  /** The snapshots that were acknowledged, and whose deletion has not been asked for. */
+  readonly snapshots = new Set<Snapshot>();
   readonly tolerance = new Tolerance(this);
   /** How often each fault and behaviour occurred. */
   readonly reached = new Map<string, number>();

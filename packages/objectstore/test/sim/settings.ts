@@ -9,6 +9,7 @@ export const TRASH_INTERVAL_MS = 1500;
 /** The trash is emptied only in the runs that have this operation. */
 export const TRASH_OPERATION = 'move to the trash';
 export const SYNC_OPERATION = 'sync a file';
+export const SNAPSHOT_OPERATION = 'use snapshots';
 export const TRIM_DELAY_MS = 800;
 export const CALL_TIMEOUT_MS = 4000;
 

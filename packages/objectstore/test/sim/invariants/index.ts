@@ -9,7 +9,9 @@ import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
 import { linearizability } from './linearizability.js';
 import { listeners, nodes } from './nodes.js';
+import { referenceCounts } from './reference-counts.js';
 import { bookkeeping, deletions, removals } from './removals.js';
+import { snapshots } from './snapshots.js';
 import { stopGate } from './stop-gate.js';
 import { trash } from './trash.js';
 import { trueStatus } from './true-status.js';
@@ -35,6 +37,8 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   removals,
   freezes,
   trash,
+  referenceCounts,
+  snapshots,
   repairs,
   backups,
   trueStatus,

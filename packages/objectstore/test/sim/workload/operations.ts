@@ -10,6 +10,7 @@ import type { Client } from './client.js';
 import { type Endpoint, type S3Endpoint, split } from './endpoints.js';
 import { PROTECTION_OPERATIONS } from './protection.js';
 import { RIGHTS_OPERATIONS } from './rights.js';
+import { SNAPSHOT_OPERATIONS } from './snapshots.js';
 import { SYNC_OPERATIONS } from './synced-files.js';
 import { TRASH_OPERATIONS } from './trash.js';
 import { VERSION_OPERATIONS } from './versions.js';
@@ -219,4 +220,5 @@ export const OPERATIONS: readonly Operation[] = [
   ...RIGHTS_OPERATIONS,
   ...TRASH_OPERATIONS,
   ...SYNC_OPERATIONS,
+  ...SNAPSHOT_OPERATIONS,
 ];

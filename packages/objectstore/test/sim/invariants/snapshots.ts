@@ -1,0 +1,80 @@
+/** A snapshot keeps its keys and their bytes until it is deleted (O-70, O-71, O-74). */
+import { S3_VOLUME } from '#src/model/namespace.js';
+import { snapshotPrefix } from '#src/model/snapshots.js';
+import { identify, type Value } from '../../chaos/contents.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import type { Client } from '../workload/client.js';
+import { describeBlock } from '../workload/copies.js';
+import { type Endpoint, storeEndpoint } from '../workload/endpoints.js';
+
+const NAME = 'snapshots';
+
+export type Keys = ReadonlyMap<string, Value>;
+
+export interface Snapshot {
+  readonly bucket: string;
+  readonly name: string;
+  readonly keys: Keys;
+}
+
+const mayBeUndone = ({ tolerance }: Run): boolean =>
+  tolerance.isExceeded || tolerance.isRolledBack || tolerance.wasRestored;
+
+/** The OM frees no block of a key that a snapshot has. */
+export function snapshots(run: Run): Observer {
+  return {
+    onDeletion(block) {
+      if (mayBeUndone(run) || (block.isTentative && !block.isCommitted)) return;
+      for (const { bucket, name, keys } of run.snapshots) {
+        if (![...keys.values()].includes(block.value)) continue;
+        run.fail(NAME, `the OM deletes ${describeBlock(block)} of ${bucket}'s snapshot ${name}`);
+      }
+    },
+  };
+}
+
+/** Lists and reads a snapshot, or without a name the present, and compares it with `keys`. */
+export async function checkKeys(
+  run: Run,
+  { client, endpoint }: { readonly client: Client; readonly endpoint: Endpoint },
+  { bucket, name, keys }: Omit<Snapshot, 'name'> & { readonly name?: string },
+): Promise<void> {
+  const prefix = name === undefined ? '' : snapshotPrefix(name);
+  const fail = (what: string): void => {
+    if (!mayBeUndone(run)) run.fail(NAME, `${bucket}/${prefix} ${what}`);
+  };
+  const args = { volume: S3_VOLUME, bucket, prefix, limit: 1000 };
+  const { items } = await client.cluster.om.call('listKeys', args);
+  const listed = items.map(({ key }) => key.slice(prefix.length)).join();
+  const wanted = [...keys.keys()].sort().join();
+  if (listed !== wanted) fail(`lists [${listed}], and must have [${wanted}]`);
+  for (const [key, value] of keys) {
+    if (mayBeUndone(run) || run.ledger.mayBeLost(value)) continue;
+    const bytes = await endpoint.get(`${bucket}/${prefix}${key}`);
+    const found = bytes && identify(bytes).value;
+    if (found !== value) fail(`has ${found} in ${key}, and must have ${value}`);
+    if (name !== undefined) run.reach('bucket snapshot read');
+  }
+}
+
+/** After the faults, each snapshot must be whole. All are then deleted, with the buckets' keys. */
+export async function clearSnapshots(run: Run, client: Client): Promise<undefined> {
+  const { store, cluster } = client;
+  for (const snapshot of mayBeUndone(run) ? [] : run.snapshots) {
+    await checkKeys(run, { client, endpoint: storeEndpoint(client) }, snapshot);
+    run.snapshots.delete(snapshot);
+  }
+  for (const bucket of [...run.snapshotBuckets]) {
+    const ref = { volume: S3_VOLUME, bucket };
+    await store.createBucket(bucket, { ifMissing: true });
+    for (const { name } of await store.snapshots.list(bucket)) {
+      await store.snapshots.delete(bucket, name);
+    }
+    const { items } = await cluster.om.call('listKeys', { ...ref, limit: 1000 });
+    const keys = items.map(({ key }) => ({ key }));
+    if (keys.length > 0) await cluster.om.call('deleteKeys', { ...ref, keys });
+    run.snapshotBuckets.shift();
+  }
+  return undefined;
+}
