@@ -126,11 +126,15 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     help: 'object store: the CPU time of the Reed-Solomon codec',
     run: () => runStoreProgram('coding/codec.js', []),
   },
+  snapshots: {
+    help: 'object store: the cost of bucket snapshots: snapshots [--keys N]',
+    run: (args) => runStoreProgram('scale/snapshots.js', args),
+  },
   scale: { help: SCALE_HELP, run: runScale },
 };
 
 function usage(): string {
-  const names = Object.entries(BENCHMARKS).map(([name, { help }]) => `  ${name.padEnd(9)}${help}`);
+  const names = Object.entries(BENCHMARKS).map(([name, { help }]) => `  ${name.padEnd(10)}${help}`);
   const help = [COMPARE_HELP, SETTINGS_HELP, STREAM_HELP, STORE_HELP, OPTIONS_HELP, MICRO_HELP];
   return `npm run bench -- NAME [options]\n\n${names.join('\n')}\n${help.join('')}`;
 }

@@ -16,23 +16,23 @@ import { storageOf } from '#src/db/storage.js';
 import { COUNTERS, childKey, FORMAT_VERSION, KEYS, USAGE } from '#src/om/state/tables.js';
 import { type NodeProcess, StoreCluster } from '#src/testing/index.js';
 
-const BUCKET = 'data';
+export const BUCKET = 'data';
 const BATCH_ROWS = 2000;
 const IN_FLIGHT = 32;
 const PAGE_KEYS = 1000;
-const BODY = randomBytes(4096);
+export const BODY = randomBytes(4096);
 /** A backup reads all rows, and would fall into some measurements and not into others. */
 const SETTINGS = ['--set', 'om.backupIntervalMs=0'];
 
 export type Figures = Record<string, number>;
 
-const nameOf = (n: number): string =>
+export const nameOf = (n: number): string =>
   `photos/${`${n}`.padStart(10, '0')}-${(Math.imul(n, 0x9e3779b1) >>> 0).toString(16)}.jpg`;
 
 const databaseOf = (node: NodeProcess): string => join(node.directory, 'om', 'db');
 
 /** Adds the keys from `from` up to `to`. The key 0 is a real one. */
-async function load(node: NodeProcess, from: number, to: number): Promise<void> {
+export async function load(node: NodeProcess, from: number, to: number): Promise<void> {
   const database = await Database.open({
     ...{ directory: databaseOf(node), format: { name: 'om', version: FORMAT_VERSION } },
     ...{ storage: storageOf(), runtime: nodeRuntime(), mustExist: 'the node has run' },
@@ -65,7 +65,11 @@ async function load(node: NodeProcess, from: number, to: number): Promise<void> 
 }
 
 /** The node's CPU time for each request in microseconds, and the requests a second. */
-async function run(node: NodeProcess, count: number, request: (n: number) => Promise<unknown>) {
+export async function run(
+  node: NodeProcess,
+  count: number,
+  request: (n: number) => Promise<unknown>,
+) {
   const cpuSeconds = () => readProcessUsage(node.pid!)!.cpuSeconds;
   const [before, startMs] = [cpuSeconds(), performance.now()];
   let next = 0;
@@ -111,18 +115,24 @@ function bytesIn(directory: string): number {
   return names.reduce((sum, name) => sum + statSync(join(directory, name)).size, 0);
 }
 
-/** Grows one node to each of the ascending `sizes`, and measures it there. */
-export async function measureKeys(sizes: readonly number[], requests: number): Promise<Figures[]> {
-  await using cluster = await StoreCluster.start({
-    size: 1,
-    args: ['--bucket', BUCKET, ...SETTINGS],
-  });
-  const node = cluster.nodes[0]!;
+export function startNode(...args: string[]): Promise<StoreCluster> {
+  return StoreCluster.start({ size: 1, args: ['--bucket', BUCKET, ...SETTINGS, ...args] });
+}
+
+/** Writes the key 0, and stops the node for `load`. */
+export async function prepareLoad(node: NodeProcess): Promise<void> {
   {
     await using store = await ObjectStore.connect(node.address);
     await store.put(BUCKET, nameOf(0), '');
   }
   await node.stop();
+}
+
+/** Grows one node to each of the ascending `sizes`, and measures it there. */
+export async function measureKeys(sizes: readonly number[], requests: number): Promise<Figures[]> {
+  await using cluster = await startNode();
+  const node = cluster.nodes[0]!;
+  await prepareLoad(node);
   const results: Figures[] = [];
   for (const [n, keys] of sizes.entries()) {
     await load(node, sizes[n - 1] ?? 1, keys);
