@@ -131,7 +131,7 @@ describe("Ozone's shell and library", () => {
     const lab = shared();
     const coded = ['--type', 'EC', '--replication', 'xor-3-2-1024k'];
     for (const [name, ...args] of [
-      ['ListSnapshot', 'snapshot', 'list', '/vol/flat'],
+      ['ListSnapshotDiffJobs', 'snapshot', 'listDiff', '/vol/flat'],
       ['codec xor', 'key', 'put', ...coded, '/vol/flat/coded', lab.file(1).path],
       ['codec xor', 'bucket', 'create', ...coded, '/vol/coded'],
       ['LEGACY', 'bucket', 'create', '--layout', 'LEGACY', '/vol/old'],

@@ -28,9 +28,10 @@ describe("a short run of Ozone's clients against three nodes", () => {
     assert.equal(await lab.ok('fs', '-cat', `${OFS}/vol/files/two/ours/hello`), 'hello');
   });
 
-  it('is refused a snapshot by name', async () => {
-    const output = await shared().fails('sh', 'snapshot', 'create', '/vol/files', 'first');
-    assert.match(output, /^NOT_SUPPORTED_OPERATION .*the command CreateSnapshot/);
+  it('takes a snapshot, and is refused the jobs of its differences by name', async () => {
+    await shared().ok('sh', 'snapshot', 'create', '/vol/files', 'first');
+    const output = await shared().fails('sh', 'snapshot', 'listDiff', '/vol/files');
+    assert.match(output, /^NOT_SUPPORTED_OPERATION .*the command ListSnapshotDiffJobs/);
   });
 
   it("goes on when the OM's leader is killed", async () => {
