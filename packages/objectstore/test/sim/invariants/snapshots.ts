@@ -4,6 +4,7 @@ import { snapshotPrefix } from '#src/model/snapshots.js';
 import { identify, type Value } from '../../chaos/contents.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
+import { emptyBuckets } from '../workload/buckets.js';
 import type { Client } from '../workload/client.js';
 import { describeBlock } from '../workload/copies.js';
 import { type Endpoint, storeEndpoint } from '../workload/endpoints.js';
@@ -60,20 +61,17 @@ export async function checkKeys(
 
 /** After the faults, each snapshot must be whole. All are then deleted, with the buckets' keys. */
 export async function clearSnapshots(run: Run, client: Client): Promise<undefined> {
-  const { store, cluster } = client;
+  const { store } = client;
   for (const snapshot of mayBeUndone(run) ? [] : run.snapshots) {
     await checkKeys(run, { client, endpoint: storeEndpoint(client) }, snapshot);
     run.snapshots.delete(snapshot);
   }
   for (const bucket of [...run.snapshotBuckets]) {
-    const ref = { volume: S3_VOLUME, bucket };
     await store.createBucket(bucket, { ifMissing: true });
     for (const { name } of await store.snapshots.list(bucket)) {
       await store.snapshots.delete(bucket, name);
     }
-    const { items } = await cluster.om.call('listKeys', { ...ref, limit: 1000 });
-    const keys = items.map(({ key }) => ({ key }));
-    if (keys.length > 0) await cluster.om.call('deleteKeys', { ...ref, keys });
+    await emptyBuckets(client, [bucket]);
     run.snapshotBuckets.shift();
   }
   return undefined;

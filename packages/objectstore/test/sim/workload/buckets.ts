@@ -45,8 +45,8 @@ export async function listAll(endpoint: Endpoint): Promise<string[]> {
 }
 
 /** Deletes every key, version and multipart upload. */
-export async function emptyBuckets({ cluster: { om } }: Client): Promise<void> {
-  for (const bucket of BUCKETS) {
+export async function emptyBuckets({ cluster: { om } }: Client, buckets = BUCKETS): Promise<void> {
+  for (const bucket of buckets) {
     const ref = { volume: S3_VOLUME, bucket };
     const isVersioned = bucket === VERSIONED;
     const { items } = await om.call(isVersioned ? 'listVersions' : 'listKeys', {
