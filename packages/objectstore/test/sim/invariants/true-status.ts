@@ -1,5 +1,6 @@
 /** Whenever `status` finds no problem, there is none that has lasted long enough to be noticed. */
-import type { ClusterStatus } from '#src/index.js';
+import type { BlockId, ClusterStatus } from '#src/index.js';
+import type { Value } from '../../chaos/contents.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { copiesOf, describeBlock, holdersOf } from '../workload/copies.js';
@@ -26,12 +27,12 @@ function* machineProblems(run: Run, machine: Machine): Generator<string> {
 }
 
 /** A flipped bit cannot be known until it is read, so here such a copy counts. */
-function* blockProblems(run: Run): Generator<string> {
+function* blockProblems(run: Run, dismissed: ReadonlySet<Value>): Generator<string> {
   const { tolerance, ledger, nowMs } = run;
   const replicas = tolerance.replicasSince(nowMs);
   const mounted = run.nodes.flatMap((machine) => [machine.root, ...machine.mounts.values()]);
   for (const block of tolerance.isRolledBack ? [] : ledger.needed) {
-    if (!block.isCommitted) continue;
+    if (!block.isCommitted || (block.mayBeLost && dismissed.has(block.value))) continue;
     const copies = copiesOf(block, mounted);
     const holders = holdersOf(copies);
     const isSpread = replicas === 1 || survivesOne(block, copies, ({ volume }) => volume.owner);
@@ -56,10 +57,12 @@ export function trueStatus(run: Run): Observer {
   let problems = new Map<string, number>();
   /** The node ids that a ready process has had, and when it last did. */
   const aliveAtMs = new Map<string, number>();
+  /** The values of keys that a repair has deleted. The OM frees their blocks a little later. */
+  const dismissed = new Set<Value>();
   const look = (): void => {
     const all = [
       ...run.nodes.flatMap((one) => [...machineProblems(run, one)]),
-      ...blockProblems(run),
+      ...blockProblems(run, dismissed),
     ];
     problems = new Map(all.map((text) => [text, problems.get(text) ?? run.nowMs]));
     for (const { process, nodeId } of run.nodes) {
@@ -68,6 +71,15 @@ export function trueStatus(run: Run): Observer {
   };
   return {
     onTick: look,
+    onCall(_from, { method, args }, reply) {
+      if (method !== 'dismissKey') return;
+      const value = run.ledger.find((args as { block: BlockId }).block)?.value;
+      // The caller gets the failure.
+      (reply as Promise<{ isDeleted: boolean }>).then(
+        ({ isDeleted }) => isDeleted && value !== undefined && dismissed.add(value),
+        () => undefined,
+      );
+    },
     onStatus(status, sinceMs) {
       const { replicas = Number.POSITIVE_INFINITY } = status.storage ?? {};
       if (replicas < run.tolerance.replicasSince(sinceMs)) {
