@@ -123,6 +123,8 @@ export class Maintenance {
           if (index <= applied || state !== 'open' || isDeleted) staged.delete(index);
         }
         if (!(await compact(environment, container)) || container.row.state !== state) return;
+        // Otherwise a power failure could bring back files that nothing looks for any more.
+        container.syncLater();
         container.update({ isUntidy: undefined });
       }
     } catch (error) {

@@ -2,7 +2,7 @@
  * A datanode's files and its index change in an order that survives a power failure at any step: a
  * row becomes durable after the bytes that it names, and a file goes after the rows that name it.
  */
-import { SimInode } from 'kontiki/internal/simulator';
+import { SimFolder, SimInode } from 'kontiki/internal/simulator';
 import { RECORD_HEADER_BYTES } from '#src/datanode/storage/packs.js';
 import {
   APPLIED,
@@ -85,6 +85,20 @@ function* copyProblems(run: Run, machine: Machine, batch: Batch): Generator<stri
   }
 }
 
+/** Nothing looks for unused files in a closed container again, once its row says that it is tidy. */
+function* tidyProblems(machine: Machine, batch: Batch): Generator<string> {
+  for (const [key, row] of changesOf(batch, CONTAINERS)) {
+    if (row?.state !== 'closed' || row.isUntidy === true) continue;
+    const [volume, path] = findDisk(machine, row.diskId) ?? [];
+    const folder = volume?.tree.find(`${path}/containers/${numberOfKey(key)}`);
+    if (!(folder instanceof SimFolder) || volume?.isHarmed) continue;
+    for (const name of folder.durable.keys()) {
+      if (folder.entries.has(name) || !/\.(block|pack)$/.test(name)) continue;
+      yield `calls container ${numberOfKey(key)} tidy before ${name} is durably gone`;
+    }
+  }
+}
+
 /** O-13: without the log, a record that has no row may still be an acknowledged block. */
 function isOfLostLog({ machine, path }: Removal): boolean {
   const [, , id, , kind] = BLOCK_FILE.exec(path) ?? [];
@@ -152,6 +166,7 @@ export function indexOrder(run: Run): Observer {
       for (const problem of [
         ...batchProblems(machine, batch),
         ...copyProblems(run, machine, batch),
+        ...tidyProblems(machine, batch),
       ])
         run.fail(NAME, `${machine.host} ${problem}`);
     },
