@@ -106,8 +106,8 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
   printLine(`Problems: ${found.map(([kind, count]) => `${count} ${kind}`).join(', ')}.`);
   if (counts.lost > 0) {
     printLine(
-      `${counted(report.lostKeyCount, 'key')} cannot be read. Start the nodes that are down, ` +
-        'with their disks. If all run, upload these keys again, or run `fsck --repair`.',
+      `${counted(report.lostKeyCount, 'key')} cannot be read. Bring back the nodes and disks that ` +
+        '`status` names. If none is away, upload these keys again, or run `fsck --repair`.',
     );
   }
   if (counts.leaked > 0) printLine('`fsck --repair` frees the blocks that no key names.');
@@ -116,6 +116,6 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
     const repair = isCoded
       ? 'Pieces and replicas are rebuilt while their block can be read'
       : 'Replicas are repaired while an intact one exists';
-    printLine(`Start the nodes that are down. ${repair}.`);
+    printLine(`${repair}. \`status\` names the nodes and disks that are down, if any.`);
   }
 }

@@ -55,11 +55,13 @@ function conversionText({ codedContainers, unconverted, converting }: Redundancy
 }
 
 function spaceText(
-  { codedBytes, storedBytes, savedBytes }: RedundancyStatus,
+  { codedBytes, storedBytes, savedBytes, survives }: RedundancyStatus,
   replicas: number,
 ): string {
   const difference = `${sizeText(Math.abs(savedBytes))} ${savedBytes < 0 ? 'more' : 'less'}`;
   const sizes = `${sizeText(codedBytes)} in ${sizeText(storedBytes)} on the disks`;
+  // Pieces that are lost are no saving.
+  if (survives === undefined) return sizes;
   return `${sizes}, ${difference} than with ${counted(replicas, 'replica')}`;
 }
 
@@ -70,7 +72,7 @@ export function redundancyLines(status: ClusterStatus): string[] {
   const head = `Redundancy: ${policyText(redundancy?.policy ?? 'replicas', storage)}`;
   if (redundancy === undefined) return [head];
   const { survives, codedBytes } = redundancy;
-  const unknown = 'not known, because some data cannot be read or has not been reviewed yet';
+  const unknown = 'not known, because some data is missing, or is not yet known to be complete';
   return [
     head,
     ...(usesCoding(storage) ? [`Conversion: ${conversionText(redundancy)}`] : []),

@@ -164,9 +164,10 @@ async function judgeBlock(
 ): Promise<void> {
   const { localId } = id;
   let intact = 0;
-  for (const { node, blocks: listed, layout: own } of listings) {
+  for (const { node, id: storedId, blocks: listed, layout: own } of listings) {
     const { corruption, length: stored = -1 } = listed.get(localId) ?? {};
-    if (corruption !== undefined) add('corrupt', corruption, { localId, node: node.address });
+    const where = own === undefined ? '' : `in its shard ${storedId}, `;
+    if (corruption !== undefined) add('corrupt', where + corruption, { localId, node: node.address });
     else if (own === undefined && stored >= length) intact++;
   }
   const coded = piecesIn(listings, localId, length);

@@ -33,7 +33,7 @@ export function lossesOf(placement: Placement): LossOutcome[] | undefined {
     replies.find(({ node }) => node.id === id)?.zone;
   const isCoded = (storage.redundancy?.codedContainers ?? 0) > 0;
   const none = isCoded
-    ? 'some containers cannot be read already'
+    ? 'some containers already have too few shards, or no replica that is known to be complete'
     : 'some containers already have no replica that is known to be complete';
   const one = isCoded
     ? 'some containers would have too few shards, or no replica'

@@ -35,8 +35,8 @@ export function findingsOf(store: Store, address: string, paths: readonly string
     const more = paths.length > NAMED_PATHS ? ` and ${paths.length - NAMED_PATHS} more` : '';
     const what = `${address} keeps data that its block index does not account for`;
     const next =
-      'If its --dir is an old copy, put the current one back. Otherwise run ' +
-      '`kontiki-objectstore fsck --repair`, which lists what it would delete';
+      'If its --dir is an old copy, put the current one back. Otherwise, or after a restore, ' +
+      'run `kontiki-objectstore fsck --repair`, which lists what it would delete';
     findings.push(warning(`${what}: ${paths.slice(0, NAMED_PATHS).join(', ')}${more}`, next));
   }
   return findings;
@@ -45,14 +45,18 @@ export function findingsOf(store: Store, address: string, paths: readonly string
 function absentFindings(store: Store, address: string): NodeFinding[] {
   const counts = new Map<string, number>();
   for (const { isAbsent, row } of store.containers.values()) {
-    if (isAbsent) counts.set(row.diskId, (counts.get(row.diskId) ?? 0) + 1);
+    // The SCM deletes an empty layout instead of rebuilding it, so nothing would end the finding.
+    const isEmptyShard = row.shard !== undefined && row.blockCount === 0;
+    if (!isAbsent || (isEmptyShard && store.disks.isReplaced(row.diskId))) continue;
+    counts.set(row.diskId, (counts.get(row.diskId) ?? 0) + 1);
   }
   return [...counts].map(([diskId, count]) => {
     const { path, failure = 'their folders are gone' } = store.disks.describe(diskId);
     const what = `${address} lacks ${counted(count, 'container')} of its disk ${path}`;
+    const stays = store.disks.isReplaced(diskId) ? '. The new disk stays in use' : '';
     const next =
       'Mount or restore the disk, and restart the node. If it is permanently lost, run ' +
-      `\`kontiki-objectstore disk write-off ${address} ${path}\``;
+      `\`kontiki-objectstore disk write-off ${address} ${path}\`${stays}`;
     return { ...error(`${what}: ${failure.replace(/\. .*$/, '')}`, next), blocksRepair: true };
   });
 }

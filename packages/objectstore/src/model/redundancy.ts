@@ -61,3 +61,7 @@ export const sameCode = (a: Code | undefined, b: Code | undefined): boolean =>
 
 /** The nodes, or the disks, that a code needs so that none holds more than `m` pieces. */
 export const domainsFor = (code: Code): number => Math.ceil(widthOf(code) / code.m);
+
+/** What a policy needs when it is chosen. Two copies of a mirror in one place protect nothing. */
+export const domainsToChoose = (code: Code): number =>
+  code.k === 1 ? widthOf(code) : domainsFor(code);

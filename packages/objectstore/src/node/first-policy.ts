@@ -1,7 +1,7 @@
 /** The redundancy policy that a start asks for. */
 import { resolve } from 'node:path';
 import { isStoreError, StoreError } from '../model/errors.js';
-import { codeOf, domainsFor, parseRedundancy, type Redundancy } from '../model/redundancy.js';
+import { codeOf, domainsToChoose, parseRedundancy, type Redundancy } from '../model/redundancy.js';
 import type { ClusterDescription } from '../rpc/node-api.js';
 import { sleep } from '../rpc/time.js';
 import type { NodeRecord } from './node-file.js';
@@ -22,10 +22,10 @@ export function checkDisksHoldPolicy(options: Options): void {
   if (options.redundancy === undefined) return;
   const policy = parseRedundancy(options.redundancy);
   const [code, count] = [codeOf(policy), diskCountOf(options)];
-  if (code === undefined || count >= domainsFor(code)) return;
+  if (code === undefined || count >= domainsToChoose(code)) return;
   throw new StoreError(
     'InvalidConfiguration',
-    `on a single node ${policy} needs ${domainsFor(code)} disks, and this one has ${count}. ` +
+    `on a single node ${policy} needs ${domainsToChoose(code)} disks, and this one has ${count}. ` +
       'Give a --disk for each, or form a cluster with --peers',
   );
 }

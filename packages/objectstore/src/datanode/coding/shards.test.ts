@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
-import { appendFileSync, cpSync, existsSync, rmSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import type { BlockRef } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
@@ -61,6 +61,21 @@ test('pieces that arrive side by side in reused buffers are stored as they were 
   const lengths = [9 * MIB, 9 * MIB, 8 * MIB, 8 * MIB, 200 * KIB, 200 * KIB];
   const blocks = await Promise.all(lengths.map((length) => cluster.write(pipeline, 1, length)));
   await assertReadable(cluster, layout, blocks);
+});
+
+test('a replaced disk is missed only for the shards that had pieces', async () => {
+  await using cluster = await Datanodes.start(3);
+  const [used, empty] = [new TestLayout(cluster, RS_2_1, 1), new TestLayout(cluster, RS_2_1, 100)];
+  await cluster.write(await used.open(), 1, MIB);
+  await empty.open();
+  const node = cluster.node(0);
+  await node.stop();
+  rmSync(node.disks[0]!, { recursive: true });
+  mkdirSync(node.disks[0]!);
+  await node.start();
+  const [finding] = await node.role!.findings();
+  ok(finding?.what.includes('lacks 1 container of'), finding?.what);
+  ok(finding.next.endsWith('The new disk stays in use'));
 });
 
 test('a key that uses the start of a block reads it, and one of another block fails', async () => {

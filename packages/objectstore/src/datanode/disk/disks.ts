@@ -104,6 +104,12 @@ export class Disks {
     return { path, failure: failure ?? 'it is missing' };
   }
 
+  /** Whether another disk works at the path that this one had. */
+  isReplaced(id: string): boolean {
+    const { path } = this.describe(id);
+    return this.working.some((other) => other.path === path && other.id !== id);
+  }
+
   /** The disk for a new container: the one with the most space for each open container. */
   choose(openContainersOn: (disk: Disk) => number): Disk | undefined {
     const score = (disk: Disk): number => disk.freeBytes / (1 + openContainersOn(disk));
@@ -169,7 +175,8 @@ export class Disks {
         const identity = await readDiskIdentity(fs, disk.path);
         if (identity !== undefined) checkOwner(identity, this.#owner, this.#formerClusterIds);
         if (identity?.id !== disk.id) {
-          throw new Error('it was removed, wiped or swapped. Put it back and restart the node');
+          const next = 'Put it back and restart the node, or create an empty directory there';
+          throw new Error(`it was removed, wiped or swapped. ${next}`);
         }
         await disk.measure(fs);
       } catch (error) {

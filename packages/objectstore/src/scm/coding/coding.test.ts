@@ -22,6 +22,7 @@ test('a policy that the nodes or disks cannot hold is refused with what is missi
   throws(set('rs-2-1'), { reason: 'Unavailable' });
   bed.run(500);
   throws(set('rs-3-1'), /needs 4 datanodes.*cluster has 3\. Add 1 node, or choose rs-2-1$/);
+  throws(set('mirror-5'), /needs 5 datanodes, one for each copy.*Add 2 nodes, or choose mirror-3$/);
   bed.nodes[1]!.knowsShards = false;
   bed.run(100);
   throws(set('rs-2-1'), /node1:9860 runs a release without erasure coding/);

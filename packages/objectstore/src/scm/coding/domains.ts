@@ -4,6 +4,7 @@ import {
   type Code,
   codeOf,
   domainsFor,
+  domainsToChoose,
   policyOf,
   type Redundancy,
   sameCode,
@@ -66,19 +67,22 @@ export function writeCodeOf(view: ClusterView, policy: Redundancy | undefined): 
 }
 
 /** What the cluster lacks for a code, with the next step. Undefined if it can hold it. */
-export function lackOf(view: ClusterView, code: Code): { what: string; next: string } | undefined {
+export function lackOf(view: ClusterView, code: Code, needed = domainsFor(code)): { what: string; next: string } | undefined {
   const nodes = [...view.nodes.values()].filter(isInService);
   const [only] = nodes;
   const isSingle = only !== undefined && nodes.length === 1 && view.replicas === 1;
-  const [needed, count] = [domainsFor(code), isSingle ? countDisks(only) : nodes.length];
+  const count = isSingle ? countDisks(only) : nodes.length;
   if (count >= needed) return undefined;
   const [name, unit] = [policyOf(code), isSingle ? 'working disk' : 'datanode'];
-  const what =
-    `${name} needs ${counted(needed, unit)}, so that none holds more than ${code.m} of its ` +
-    `${widthOf(code)} pieces, and the ${isSingle ? 'node' : 'cluster'} has ${count}`;
+  const why =
+    needed > domainsFor(code)
+      ? 'one for each copy'
+      : `so that none holds more than ${code.m} of its ${widthOf(code)} pieces`;
+  const has = `the ${isSingle ? 'node' : 'cluster'} has ${count}`;
+  const what = `${name} needs ${counted(needed, unit)}, ${why}, and ${has}`;
   const add = `Add ${counted(needed - count, isSingle ? 'disk' : 'node')}`;
-  const k = (count - 1) * code.m;
-  return { what, next: k < 1 ? add : `${add}, or choose ${policyOf({ k, m: code.m })}` };
+  const narrower = code.k === 1 ? { k: 1, m: count - 1 } : { k: (count - 1) * code.m, m: code.m };
+  return { what, next: count < 2 ? add : `${add}, or choose ${policyOf(narrower)}` };
 }
 
 /** Refuses a policy that the cluster cannot hold. */
@@ -94,7 +98,7 @@ export function checkPolicy(view: ClusterView, policy: Redundancy): void {
     const what = `${outdated.row.address} runs a release without erasure coding`;
     throw new StoreError('PreconditionFailed', `${what}. Upgrade every node first`);
   }
-  const lack = lackOf(view, code);
+  const lack = lackOf(view, code, domainsToChoose(code));
   if (lack !== undefined) throw new StoreError('InvalidArgument', `${lack.what}. ${lack.next}`);
 }
 
