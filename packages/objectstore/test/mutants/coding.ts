@@ -105,7 +105,29 @@ const SHARDS = 'datanode/coding/shards.test.ts';
 const SCM = 'scm/coding/coding.test.ts';
 const AFTER_RESTORE = 'Few seeds restore a node or the SCM between the steps of a conversion.';
 
+const GUARDS = 'scm/coding/deletion-guards.test.ts';
+
 export const CODING_EXCEPTIONS: readonly Exception[] = [
+  {
+    mutant: 'sync datanode/coding/container-build.ts #fill:',
+    reason: 'It matters only if an fsync fails, or if a restored index adopts the manifest.',
+    test: [SHARDS, 'before its manifest names'],
+  },
+  {
+    mutant: 'guard scm/coding/coded-review.ts advanceCoded: keptAfterOf',
+    reason: 'No run has so many deletions in one container.',
+    test: [GUARDS, 'its whole log of deletions'],
+  },
+  {
+    mutant: 'guard scm/coding/coded-review.ts isEmpty: all.some',
+    reason: 'Few seeds empty a container before all its shards have closed.',
+    test: [GUARDS, 'one of its shards is open'],
+  },
+  {
+    mutant: 'guard scm/lifecycle.ts isEmpty: view.shards',
+    reason: 'It needs replicas that lose their blocks just after a conversion.',
+    test: [GUARDS, 'its former shards have blocks'],
+  },
   {
     mutant: 'rule coding: a node takes any',
     reason: 'The shards are spread again when the node returns, before anything is checked.',

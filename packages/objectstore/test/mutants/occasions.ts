@@ -33,7 +33,6 @@ const OCCASIONS: readonly Occasion[] = [
     faults: ['restart'],
     shape: { ...CODED, ...ONE, disks: 3 },
   },
-  { title: /^sync .*-build\.ts.* #fill:/, faults: ['failed fsync in a copy'], shape: CODED },
   {
     title: /^sync datanode\/coding\//,
     faults: ['crash', 'replaced disk'],

@@ -152,6 +152,18 @@ test('a replica becomes shards, is retired, and is built again from two of them'
   await cluster.assertStored(blocks, [first]);
 });
 
+test('a shard is durable before its manifest names its blocks', async () => {
+  await using cluster = await Datanodes.start(3);
+  const { layout, sources } = await replicated(cluster);
+  const steps: string[] = [];
+  layout.nodeOf(1).lossy.intercept = (operation, path) => {
+    if (path.includes('/manifest')) steps.push('manifest');
+    else if (path.endsWith('.pack') && /sync/i.test(operation)) steps.push('pack');
+  };
+  await layout.build(1, sources);
+  deepEqual([steps[0], steps.at(-1)], ['pack', 'manifest']);
+});
+
 test('a replica is not retired for a shard that is corrupt, or that lacks a block', async () => {
   await using cluster = await Datanodes.start(3);
   const { blocks, layout, sources } = await replicated(cluster);

@@ -15,6 +15,7 @@ interface Held {
   origin: string;
   shard?: ShardOf | undefined;
   stamp?: number;
+  applied?: number;
 }
 
 export class BedNode {
@@ -36,11 +37,11 @@ export class BedNode {
   }
 
   get reports(): ReplicaReport[] {
-    return [...this.held].map(([containerId, { state, blocks, origin, shard, stamp }]) => {
+    return [...this.held].map(([containerId, { state, blocks, origin, shard, stamp, applied }]) => {
       const wholeBytes = blocks.size * BLOCK_BYTES;
       const diskId = `${containerId % this.disks}`;
       return {
-        ...{ containerId, state, origin, blockCount: blocks.size, deletionSequence: 0 },
+        ...{ containerId, state, origin, blockCount: blocks.size, deletionSequence: applied ?? 0 },
         ...{ usedBytes: wholeBytes / (shard?.k ?? 1), commitSequenceId: 1 },
         idSum: [...blocks].reduce((sum, id) => sum + id, 0),
         ...(shard && { shard, wholeBytes, diskId, ...(stamp !== undefined && { stamp }) }),
