@@ -1,4 +1,5 @@
 import type { Logger, Runtime } from 'kontiki';
+import { MessagePool } from 'kontiki/internal';
 import type { BlockRef, ContainerLocation, NodeRef } from '../model/blocks.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import { bytesOfInline } from '../model/inline.js';
@@ -50,10 +51,12 @@ export class DataReader {
   readonly #deps: DataReaderDependencies;
   readonly #locations: Locations;
   readonly #suspects: Suspects<string>;
+  readonly #decoded: MessagePool;
   #reservedBytes = 0;
 
   constructor(deps: DataReaderDependencies) {
     this.#deps = deps;
+    this.#decoded = new MessagePool(deps.runtime.timers);
     this.#locations = new Locations(deps);
     this.#suspects = new Suspects(deps.runtime.clock, AVOID_NODE_MS);
   }
@@ -162,7 +165,7 @@ export class DataReader {
     );
     for (const layout of coded?.layouts ?? []) {
       const connect = (node: NodeRef) => blocks.connect(node);
-      const access = { connect, suspects: this.#suspects, signal };
+      const access = { connect, suspects: this.#suspects, signal, buffers: this.#decoded };
       attempts.push({ read: (range) => readCoded(access, layout, block, range) });
     }
     return attempts;

@@ -167,7 +167,8 @@ async function judgeBlock(
   for (const { node, id: storedId, blocks: listed, layout: own } of listings) {
     const { corruption, length: stored = -1 } = listed.get(localId) ?? {};
     const where = own === undefined ? '' : `in its shard ${storedId}, `;
-    if (corruption !== undefined) add('corrupt', where + corruption, { localId, node: node.address });
+    if (corruption !== undefined)
+      add('corrupt', where + corruption, { localId, node: node.address });
     else if (own === undefined && stored >= length) intact++;
   }
   const coded = piecesIn(listings, localId, length);

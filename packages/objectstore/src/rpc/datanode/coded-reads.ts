@@ -2,7 +2,7 @@
  * Reads a range of a coded block (spec: O-51). A healthy read takes each byte from the one data
  * piece that has it. For a piece that fails, the same range of `k` others is read and decoded.
  */
-import { loanOf } from 'kontiki/internal';
+import { loanOf, type MessagePool } from 'kontiki/internal';
 import type { BlockRef, NodeRef } from '../../model/blocks.js';
 import { computePieces } from '../../model/codec/reed-solomon.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
@@ -28,10 +28,14 @@ export interface PieceAccess {
   /** The nodes that have failed lately, by id. They are asked last. */
   readonly suspects?: { has(id: string): boolean; add(id: string): void } | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Lends the buffers of whole decoded slices. */
+  readonly buffers?: Pick<MessagePool, 'lend'> | undefined;
 }
 
 /** What is decoded at a time. A degraded read holds about `2 * k` times this. */
 const SLICE_BYTES = 1024 * 1024;
+/** So many slices are fetched at a time, so that one arrives while another is decoded. */
+const SLICES_AHEAD = 2;
 const NO_BYTES = new Uint8Array(0);
 
 /**
@@ -136,18 +140,21 @@ export class CodedBlock {
         this.#noted(node, error);
       }
     }
-    const decodeFrom = (at: number): Promise<Uint8Array> | undefined => {
-      if (at >= end) return undefined;
-      const sliceEnd = Math.min(end, at - (at % SLICE_BYTES) + SLICE_BYTES);
-      const slice = this.#decode(piece, { start: at, end: sliceEnd });
-      // A failure is thrown when its turn comes, or is of no interest by then.
-      slice.catch(() => undefined);
-      return slice;
+    const slices: Promise<Uint8Array>[] = [];
+    const fetchAhead = (): void => {
+      while (start < end && slices.length < SLICES_AHEAD) {
+        const sliceEnd = Math.min(end, start - (start % SLICE_BYTES) + SLICE_BYTES);
+        const slice = this.#decode(piece, { start, end: sliceEnd });
+        // A failure is thrown when its turn comes, or is of no interest by then.
+        slice.catch(() => undefined);
+        slices.push(slice);
+        start = sliceEnd;
+      }
     };
-    for (let next = decodeFrom(start); next !== undefined; ) {
+    fetchAhead();
+    for (let next = slices.shift(); next !== undefined; next = slices.shift()) {
       const bytes = await next;
-      start += bytes.length;
-      next = decodeFrom(start);
+      fetchAhead();
       yield bytes;
     }
   }
@@ -178,7 +185,9 @@ export class CodedBlock {
     const own = known.get(wanted);
     if (own !== undefined) return own;
     if (known.size < layout.k) throw this.#undecodable(failures);
-    const [decoded] = computePieces(layout, known, [wanted], range.end - range.start);
+    const length = range.end - range.start;
+    const lent = length === SLICE_BYTES ? this.#access.buffers?.lend(length) : undefined;
+    const [decoded] = computePieces(layout, known, [wanted], length, lent && [lent]);
     for (const bytes of known.values()) loanOf(bytes)?.release();
     return decoded as Uint8Array;
   }

@@ -67,7 +67,11 @@ export function writeCodeOf(view: ClusterView, policy: Redundancy | undefined): 
 }
 
 /** What the cluster lacks for a code, with the next step. Undefined if it can hold it. */
-export function lackOf(view: ClusterView, code: Code, needed = domainsFor(code)): { what: string; next: string } | undefined {
+export function lackOf(
+  view: ClusterView,
+  code: Code,
+  needed = domainsFor(code),
+): { what: string; next: string } | undefined {
   const nodes = [...view.nodes.values()].filter(isInService);
   const [only] = nodes;
   const isSingle = only !== undefined && nodes.length === 1 && view.replicas === 1;
