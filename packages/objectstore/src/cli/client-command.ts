@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { type Command, Option } from 'commander';
 import { CliError, onStopSignal, type TlsFiles, tlsOf } from 'kontiki/cli';
 import type { ObjectStore } from '../client/object-store.js';
@@ -28,6 +29,8 @@ export async function withStore(
   const { ObjectStore } = await import('../client/object-store.js');
   const controller = new AbortController();
   const { signal } = controller;
+  // `status` and others call every node at once.
+  setMaxListeners(0, signal);
   const stopListening = onStopSignal(() => controller.abort(new CliError('interrupted')));
   try {
     await using store = await ObjectStore.connect(flags.node, { tls: tlsOf(flags), signal });

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime } from 'kontiki';
 import { backUpToDisks } from '../../client/backup.js';
 import type { StatusSource } from '../../client/status.js';
@@ -28,6 +29,8 @@ export class BackupRounds {
   #notBeforeMs: number | undefined;
 
   constructor(dependencies: BackupRoundsDependencies) {
+    // A round calls every node at once.
+    setMaxListeners(0, this.#closer.signal);
     this.#deps = dependencies;
     this.#running = this.#run();
   }

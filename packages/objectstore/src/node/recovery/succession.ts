@@ -7,6 +7,7 @@
  * An operator may restore several nodes of one store. At its first start each asks the others, and
  * all follow the one that answers with the latest metadata.
  */
+import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime } from 'kontiki';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { Connections } from '../../rpc/connections.js';
@@ -112,6 +113,7 @@ export function watchSuccession(
 ): { close(): Promise<void> } {
   const closer = new AbortController();
   const { signal } = closer;
+  setMaxListeners(0, signal);
   const watch = async (): Promise<never> => {
     for (;;) {
       await sleep(context.runtime, WATCH_MS, signal);
