@@ -21,7 +21,7 @@ import {
 } from './workload/copies.js';
 import { split, storeEndpoint } from './workload/endpoints.js';
 import { FAILED } from './workload/history.js';
-import { isFullyCoded, survivesOne } from './workload/pieces.js';
+import { hasTooFewShards, isFullyCoded, survivesOne } from './workload/pieces.js';
 import { undeliveredEvent } from './workload/protection.js';
 import { leftInTrash } from './workload/trash.js';
 
@@ -149,6 +149,9 @@ export class Recovery {
       if (!block.isCommitted || lost.has(block.containerId)) continue;
       const copies = [...copiesOf(block, run.volumes), ...copiesDespiteHeader(block)];
       if (isFullyCoded(block, copies) && survivesOne(block, copies, placeOf)) continue;
+      // A small block can outlast its layout, which is then reported as lost, and is not rebuilt.
+      const isReported = hasLostContainers && findings.some(({ severity }) => severity === 'error');
+      if (isReported && hasTooFewShards(block, run.volumes)) continue;
       const { size } = holdersOf(copies);
       if (size < (storage?.replicas ?? 1)) return `${describeBlock(block)} has ${size} copies`;
     }
