@@ -106,8 +106,8 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
   printLine(`Problems: ${found.map(([kind, count]) => `${count} ${kind}`).join(', ')}.`);
   if (counts.lost > 0) {
     printLine(
-      `${counted(report.lostKeyCount, 'key')} cannot be read. Bring back the nodes and disks that ` +
-        '`status` names. If none is away, upload these keys again, or run `fsck --repair`.',
+      `${counted(report.lostKeyCount, 'key')} cannot be read. Bring back the nodes and disks ` +
+        'that `status` names. If none is away, upload these keys again, or run `fsck --repair`.',
     );
   }
   if (counts.leaked > 0) printLine('`fsck --repair` frees the blocks that no key names.');

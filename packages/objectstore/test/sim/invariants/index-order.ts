@@ -85,7 +85,7 @@ function* copyProblems(run: Run, machine: Machine, batch: Batch): Generator<stri
   }
 }
 
-/** Nothing looks for unused files in a closed container again, once its row says that it is tidy. */
+/** Once the row of a closed container says that it is tidy, nothing looks for unused files. */
 function* tidyProblems(machine: Machine, batch: Batch): Generator<string> {
   for (const [key, row] of changesOf(batch, CONTAINERS)) {
     if (row?.state !== 'closed' || row.isUntidy === true) continue;
