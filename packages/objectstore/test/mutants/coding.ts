@@ -125,8 +125,8 @@ export const CODING_EXCEPTIONS: readonly Exception[] = [
   },
   {
     mutant: 'guard scm/lifecycle.ts isEmpty: view.shards',
-    reason: 'It needs replicas that lose their blocks just after a conversion.',
-    test: [GUARDS, 'its former shards have blocks'],
+    reason: 'Few seeds empty a container between a conversion and its retirements.',
+    test: [GUARDS, 'its former shards are retired'],
   },
   {
     mutant: 'rule coding: a node takes any',

@@ -154,14 +154,17 @@ test('a replica becomes shards, is retired, and is built again from two of them'
 
 test('a shard is durable before its manifest names its blocks', async () => {
   await using cluster = await Datanodes.start(3);
-  const { layout, sources } = await replicated(cluster);
+  const pipeline = await cluster.pipeline([cluster.node(0)]);
+  await cluster.write(pipeline, 1, 200 * KIB);
+  await cluster.closeContainer(pipeline, 1);
+  const layout = new TestLayout(cluster, RS_2_1, 1, pipeline.id);
   const steps: string[] = [];
   layout.nodeOf(1).lossy.intercept = (operation, path) => {
     if (path.includes('/manifest')) steps.push('manifest');
-    else if (path.endsWith('.pack') && /sync/i.test(operation)) steps.push('pack');
+    else if (path.endsWith('.pack')) steps.push(operation);
   };
-  await layout.build(1, sources);
-  deepEqual([steps[0], steps.at(-1)], ['pack', 'manifest']);
+  await layout.build(1, { replicas: [cluster.node(0).ref], layouts: [] });
+  deepEqual([...new Set(steps)], ['write', 'sync', 'manifest']);
 });
 
 test('a replica is not retired for a shard that is corrupt, or that lacks a block', async () => {

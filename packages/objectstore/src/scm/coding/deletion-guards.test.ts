@@ -41,12 +41,16 @@ test('an empty coded container goes only after its whole log of deletions', () =
   equal(removed.length, count);
 });
 
-test('a container with empty replicas stays while its former shards have blocks', () => {
+test('a container with empty replicas stays until its former shards are retired', () => {
   const bed = converted();
   bed.manager.setRedundancy({ policy: 'replicas' });
   for (let step = 0; step < 100 && bed.rowOf(1).layout !== undefined; step++) bed.run(100);
   equal(shardsOf(bed).length, 3);
-  for (const { held } of bed.nodes) held.get(1)!.blocks.clear();
-  bed.run(200);
-  ok(exists(bed));
+  for (const { blocks } of bed.nodes.flatMap(({ held }) => [...held.values()])) blocks.clear();
+  bed.run();
+  ok(!exists(bed));
+  const shardIds = bed.commands.flatMap((one) =>
+    one.kind === 'retireContainer' && one.containerId !== 1 ? [one.containerId] : [],
+  );
+  equal(new Set(shardIds).size, 3);
 });
