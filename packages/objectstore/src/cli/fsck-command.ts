@@ -5,6 +5,7 @@ import type { LostKey } from '../client/lost-keys.js';
 import type { ObjectStore } from '../client/object-store.js';
 import type { RepairPlan } from '../client/repair.js';
 import { S3_VOLUME } from '../model/namespace.js';
+import { SNAPSHOT_ROOT } from '../model/snapshots.js';
 import { counted } from '../model/text.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import { ProgressLine, printJson, printLine, sizeText } from './output.js';
@@ -76,6 +77,15 @@ function printPlan(plan: RepairPlan): void {
   const keys = counted(lostKeys.length, 'lost key');
   const all = `${keys}, ${counted(paths.length, 'path')} and ${blocks}`;
   printLine(isEmpty(plan) ? 'There is nothing to delete.' : `A repair permanently deletes ${all}.`);
+  printSnapshotAdvice(lostKeys);
+}
+
+function printSnapshotAdvice(lostKeys: readonly LostKey[]): void {
+  if (!lostKeys.some(({ key }) => key.startsWith(SNAPSHOT_ROOT))) return;
+  printLine(
+    'A repair leaves the lost keys of a snapshot, and a restore would bring them back ' +
+      'unreadable. To clear them, run `snapshot delete`.',
+  );
 }
 
 function nameOf({ volume, bucket, key, versionId }: LostKey): string {
@@ -109,6 +119,7 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
       `${counted(report.lostKeyCount, 'key')} cannot be read. Bring back the nodes and disks ` +
         'that `status` names. If none is away, upload these keys again, or run `fsck --repair`.',
     );
+    printSnapshotAdvice(report.lostKeys);
   }
   if (counts.leaked > 0) printLine('`fsck --repair` frees the blocks that no key names.');
   if (isQuick && counts.corrupt > 0) printLine('Run `fsck` without --quick to find the keys.');

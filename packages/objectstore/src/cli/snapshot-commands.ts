@@ -79,7 +79,7 @@ function bucketOf(path: string): string {
 function interval(text: string): number {
   const intervalMs = parseDuration(text);
   if (intervalMs >= MIN_SNAPSHOT_INTERVAL_MS) return intervalMs;
-  throw new InvalidArgumentError('Expected a minute or more, such as 15m, 1h or 1d');
+  throw new InvalidArgumentError('Expected a duration such as 15m, 1h or 1d, of at least a minute');
 }
 
 const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
@@ -149,6 +149,10 @@ function diff(
 const progressText = ({ restored, deleted }: RestoreInfo): string =>
   `${counted(restored, 'key')} put back, ${deleted} deleted`;
 
+const NO_CHANGES =
+  'No key with this prefix differs from the snapshot. If you expected some, check the prefix: ' +
+  'it is the literal start of their names, without wildcards.';
+
 async function preview(changes: AsyncIterable<SnapshotChange>, flags: ClientFlags): Promise<void> {
   const counts = { create: 0, modify: 0, delete: 0, rename: 0 };
   let total = 0;
@@ -158,6 +162,7 @@ async function preview(changes: AsyncIterable<SnapshotChange>, flags: ClientFlag
       printLine(`${UNDO[change.type].padEnd(11)}  ${namesOf(change)}`);
   }
   if (total > PREVIEW_LINES && !flags.json) printLine(`and ${total - PREVIEW_LINES} more`);
+  if (total === 0 && !flags.json) printLine(NO_CHANGES);
   const what = Object.entries(counts)
     .map(([type, count]) => `${UNDO[type as keyof typeof UNDO]} ${count}`)
     .join(', ');
@@ -180,6 +185,7 @@ function restore(path: string, name: string, flags: ConfirmedFlags): Promise<voi
     line.end();
     if (flags.json) return printJson({ ...result, isDone: true });
     printLine(`restored ${path} from ${name}: ${progressText(result)}`);
+    if (result.restored + result.deleted + result.skipped === 0) printLine(NO_CHANGES);
     if (result.skipped > 0)
       printLine(
         `Left alone, because of writes during the restore: ${counted(result.skipped, 'key')}.`,

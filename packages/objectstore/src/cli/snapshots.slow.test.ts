@@ -69,6 +69,7 @@ test('the commands change nothing without --yes, keep to a prefix, and escape na
     status: 0,
     out: 'delete  a/\\u001b[2J\n',
   });
+  assert.match((await run('snapshot restore data/no* good')).out, /check the prefix/);
   for (const verb of ['restore', 'delete']) {
     const { status, out } = await run(`snapshot ${verb} data good`);
     assert.deepEqual([status, /Nothing was changed/.test(out)], [1, true], out);

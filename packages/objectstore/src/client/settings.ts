@@ -4,7 +4,7 @@ import { withDefaults } from '../rpc/options.js';
 
 /** How a client moves bytes. Its memory is bounded by these, whatever the size of a key. */
 export interface TransferSettings {
-  /** The size of the blocks that it writes. */
+  /** The size of the blocks of an upload, from 64 KiB to 256 MiB. */
   readonly blockBytes: number;
   /** The blocks of one upload that are in flight at once. */
   readonly parallelBlocks: number;
@@ -14,7 +14,7 @@ export interface TransferSettings {
   readonly downloadMemoryBytes: number;
   /** A block that cannot be written or read for this long fails the transfer. */
   readonly retryTimeoutMs: number;
-  /** How blocks reach the datanodes; `auto` chooses by size. */
+  /** How blocks reach the datanodes: by `raft` or by data `stream`. `auto` chooses by size. */
   readonly writePath: 'auto' | 'raft' | 'stream';
   /** Blocks up to this size are sent in one request, and share pack files. At most 4 MiB. */
   readonly packedBytes?: number;
@@ -44,7 +44,7 @@ export function transferSettingsOf(given?: Partial<TransferSettings>): TransferS
     blockBytes < MIN_BLOCK_BYTES ||
     blockBytes > MAX_BLOCK_BYTES
   ) {
-    refuse(`blockBytes must be from ${MIN_BLOCK_BYTES} to ${MAX_BLOCK_BYTES}`);
+    refuse(`blockBytes must be a whole number from ${MIN_BLOCK_BYTES} to ${MAX_BLOCK_BYTES}`);
   }
   if (packedBytes > MAX_PACKED_BYTES) refuse(`packedBytes must be at most ${MAX_PACKED_BYTES}`);
   if (parallelBlocks < 1) refuse('parallelBlocks must be at least 1');

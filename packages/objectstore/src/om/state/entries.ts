@@ -141,7 +141,8 @@ export function destroy(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number
 
 export function readOnlySnapshot(key: string): StoreError {
   const what = `${quoted(key)} is under ${SNAPSHOT_ROOT}, where the bucket's snapshots are`;
-  return new StoreError('ReadOnlySnapshot', `${what}, and those are read-only: use another name`);
+  const next = 'use another name, or `snapshot delete` to remove a whole snapshot';
+  return new StoreError('ReadOnlySnapshot', `${what}, and those are read-only: ${next}`);
 }
 
 /** Refuses to change what is in a snapshot. */
