@@ -174,7 +174,8 @@ test('the scrubber finds flipped bits that nobody reads, and the blocks are rest
 });
 
 test('a full cluster refuses uploads by name, reads, deletes, and then takes uploads', async () => {
-  const datanode = { settings: { diskCapacityBytes: 2_000_000, compactionDelayMs: 100 } };
+  // Eight objects fit even if no upload outruns a heartbeat.
+  const datanode = { settings: { diskCapacityBytes: 2_700_000, compactionDelayMs: 100 } };
   const scm = scmWith({ minFreeBytes: 500_000 });
   await using cluster = await inProcessCluster(3, { scm, datanode, buckets: [BUCKET] });
   await cluster.form();
@@ -193,7 +194,7 @@ test('a full cluster refuses uploads by name, reads, deletes, and then takes upl
   for (const key of objects.bodies.keys()) assert.equal(await store.delete(BUCKET, key), true);
   objects.bodies.clear();
   await untilStorage(store, 'the space is free', ({ nodes }) =>
-    nodes.every(({ disks }) => (disks[0]?.freeBytes ?? 0) > 1_500_000),
+    nodes.every(({ disks }) => (disks[0]?.freeBytes ?? 0) > 2_200_000),
   );
   const tryToAdd = () =>
     objects.add(store, 'again').then(

@@ -23,7 +23,8 @@ test('a failure is shrunk to the one fault that it needs', async () => {
   const names = ['restart', 'flipped bit in a block', 'pause', 'full disk'];
   const faults = names.map((name, n) => ({ name, atMs: 2000 + 300 * n, seed: n }));
   const shape = { founders: 1, joiners: 0, durationMs: 5000, startFaults: [], faults };
-  const given = { ...drawScenario(1), ...shape, operations: ['put', 'get'] };
+  // In large blocks the bit is sure to hit data, whatever the other faults do to the timing.
+  const given = { ...drawScenario(1), ...shape, largePercent: 100, operations: ['put', 'get'] };
   const { scenario, result } = await shrinkScenario(given, 0);
   assert.deepEqual(
     scenario.faults.map(({ name }) => name),
