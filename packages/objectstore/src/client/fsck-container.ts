@@ -213,7 +213,10 @@ async function pendingDeletions(
   return (localId) => localIds.has(localId);
 }
 
-async function containerStatus({ scm }: Cluster, id: number): Promise<ContainerStatus | undefined> {
+export async function containerStatus(
+  { scm }: Cluster,
+  id: number,
+): Promise<ContainerStatus | undefined> {
   const { items } = await scm.call('listContainers', { after: id - 1, limit: 1 });
   return items.find(({ containerId }) => containerId === id);
 }
