@@ -1,32 +1,28 @@
-import { Readable } from 'node:stream';
 import { NULL_LOGGER, nodeRuntime, RaftProperties } from 'kontiki';
 import { loanOf } from 'kontiki/internal';
 import { DEFAULT_PORT } from '../model/address.js';
-import { fromErrorRecord, isStoreError, StoreError } from '../model/errors.js';
+import { fromErrorRecord, StoreError } from '../model/errors.js';
 import type { BucketEvent } from '../model/events.js';
-import {
-  type BucketInfo,
-  type KeyInfo,
-  type KeySummary,
-  S3_VOLUME,
-  type VolumeInfo,
-} from '../model/namespace.js';
+import { type BucketInfo, type KeyInfo, S3_VOLUME, type VolumeInfo } from '../model/namespace.js';
 import { Connections } from '../rpc/connections.js';
-import {
-  CURRENT,
-  type FoundKey,
-  type OmClient,
-  type Protection,
-  type Written,
-} from '../rpc/om-api.js';
+import type { OmClient, Written } from '../rpc/om-api.js';
 import { checkOptions } from '../rpc/options.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import { ClusterAdmin } from './admin.js';
+import { createBucket, updateBucket } from './buckets.js';
 import { ClusterClient, discoverCluster } from './cluster-client.js';
 import type { ByteSource } from './data-access.js';
-import { dataKeyOf, encrypt, readContent } from './encryption.js';
+import {
+  type Download,
+  describeKey,
+  download,
+  type ListEntry,
+  listKeys,
+  streamKey,
+} from './key-reads.js';
+import { putKey, startMultipartUpload } from './key-writes.js';
 import { ALL_EVENTS, listen } from './listening.js';
-import { MultipartUpload } from './multipart-upload.js';
+import type { MultipartUpload } from './multipart-upload.js';
 import {
   ABORTABLE,
   type Abortable,
@@ -51,23 +47,15 @@ import {
   WATCH_OPTIONS,
   type WatchOptions,
 } from './object-options.js';
-import { allPages, compareNames, PAGE_SIZE } from './pages.js';
+import { allPages, PAGE_SIZE } from './pages.js';
 import { parseBucket } from './paths.js';
-import { requireCurrentOm } from './protection.js';
-import { attributesOf, conditionsOf, writeBody } from './put.js';
-import { checkedBucketPolicy } from './redundancy.js';
 import { transferSettingsOf } from './settings.js';
 import { BucketSnapshots } from './snapshots.js';
 
+export type { Download, ListEntry };
+
 /** The user of the first access key, and of clients that name none. */
 export const DEFAULT_USER = 'admin';
-
-export type ListEntry =
-  | (KeySummary & { readonly isPrefix?: undefined })
-  | { readonly key: string; readonly isPrefix: true };
-
-/** A stream of a key's bytes, with the key's description. */
-export type Download = Readable & { readonly info: KeyInfo };
 
 /**
  * A client of the object store, over its cluster ports. It has the rights of an administrator. A
@@ -154,27 +142,7 @@ export class ObjectStore implements AsyncDisposable {
 
   async createBucket(bucket: string, options: CreateBucketOptions = {}): Promise<BucketInfo> {
     checkOptions('createBucket', options, CREATE_BUCKET_OPTIONS);
-    const { layout = 'flat', ifMissing, signal } = options;
-    const name = parseBucket(bucket);
-    const redundancy = await checkedBucketPolicy(this.#cluster, options.redundancy, signal);
-    const settings = redundancy && { settings: { redundancy } };
-    try {
-      const args = { ...name, layout, owner: this.#user, ...settings };
-      const created = await this.#om.call('createBucket', args, { signal });
-      this.#cluster.bucketDefaults.forget();
-      return created;
-    } catch (error) {
-      if (!ifMissing || !isStoreError(error, 'BucketExists')) throw error;
-      const existing = await this.#om.call('getBucket', name, { signal });
-      if (existing.link && !existing.link.real) throw error;
-      if (redundancy !== undefined && redundancy !== existing.redundancy) {
-        const what = `the bucket ${bucket} exists, and its own policy is not ${redundancy}`;
-        throw new StoreError('BucketExists', `${what}: change that, or choose another name`);
-      }
-      if ((options.layout ?? existing.layout) === existing.layout) return existing;
-      const what = `the bucket ${bucket} exists with the layout "${existing.layout}"`;
-      throw new StoreError('BucketExists', `${what}: choose another name`);
-    }
+    return await createBucket(this.#cluster, this.#user, bucket, options);
   }
 
   async getBucket(bucket: string, options: Abortable = {}): Promise<BucketInfo> {
@@ -185,13 +153,7 @@ export class ObjectStore implements AsyncDisposable {
   /** Changes some settings of a bucket, such as its policy or its default encryption. */
   async updateBucket(bucket: string, options: UpdateBucketOptions): Promise<void> {
     checkOptions('updateBucket', options, UPDATE_BUCKET_OPTIONS);
-    const { unset = [], signal } = options;
-    await requireCurrentOm(this.#om, 'updateBucket');
-    const redundancy = await checkedBucketPolicy(this.#cluster, options.set?.redundancy, signal);
-    const set = { ...options.set, ...(redundancy && { redundancy }) };
-    if (set.isEncrypted) await this.#cluster.om.call('prepareEncryption', {}, { signal });
-    await this.#om.call('updateBucket', { ...parseBucket(bucket), set, unset }, { signal });
-    this.#cluster.bucketDefaults.forget();
+    await updateBucket(this.#cluster, bucket, options);
   }
 
   /**
@@ -240,23 +202,7 @@ export class ObjectStore implements AsyncDisposable {
     options: PutOptions = {},
   ): Promise<Written> {
     checkOptions('put', options, PUT_OPTIONS);
-    const name = parseBucket(bucket);
-    const target = { ...name, key };
-    const rest = { owner: this.#user, attributes: attributesOf(options), ...conditionsOf(options) };
-    const { data: access, ciphers, runtime } = this.#cluster;
-    const { signal } = options;
-    let protection: Protection = {};
-    return await writeBody(access, body, options, {
-      check: () => this.#om.call('getBucket', name, { signal }),
-      defaults: () => this.#cluster.bucketDefaults.of(name, signal),
-      async encrypter() {
-        const made = await ciphers.cipherFor(name, options);
-        if (made !== undefined) protection = { cipher: made.cipher };
-        return made && ((source) => encrypt(source, { ...made, partNumber: 0 }, runtime.random));
-      },
-      commit: (data) =>
-        this.#om.call('commitKey', { ...target, ...rest, ...protection, data }, { signal }),
-    }).catch(ciphers.rethrow);
+    return await putKey(this.#cluster, this.#user, { ...parseBucket(bucket), key }, body, options);
   }
 
   /** Starts an upload whose parts may be written in any order, and by several tasks. */
@@ -274,38 +220,13 @@ export class ObjectStore implements AsyncDisposable {
       signal,
     });
     const target = { ...parseBucket(bucket), key };
-    const { ciphers, runtime } = this.#cluster;
-    const made = await ciphers.cipherFor(parseBucket(bucket), options);
-    const args = {
-      ...target,
-      owner: this.#user,
-      attributes: attributesOf(options),
-      ...(made && { cipher: made.cipher }),
-    };
-    const { uploadId } = await this.#om
-      .call('createMultipartUpload', args, { signal: options.signal })
-      .catch(ciphers.rethrow);
-    const encryptPart =
-      made &&
-      ((source: ByteSource, partNumber: number) =>
-        encrypt(source, { ...made, partNumber }, runtime.random));
-    return new MultipartUpload(this.#cluster, { ...target, uploadId }, encryptPart);
+    return await startMultipartUpload(this.#cluster, this.#user, target, options);
   }
 
   /** Streams the version that is current now, or a range of it. Every byte is verified. */
   async get(bucket: string, key: string, options: GetOptions = {}): Promise<Download> {
     checkOptions('get', options, GET_OPTIONS);
-    const { signal } = options;
-    const destroyed = new AbortController();
-    const { info, chunks } = await this.#download(bucket, key, options, destroyed.signal);
-    const stream = Readable.from(chunks, { objectMode: false, ...(signal && { signal }) });
-    // A generator that waits for a datanode would otherwise delay the stream's end.
-    const destroy = stream._destroy.bind(stream);
-    stream._destroy = (error, done) => {
-      destroyed.abort(error ?? undefined);
-      destroy(error, done);
-    };
-    return Object.assign(stream, { info });
+    return await streamKey(this.#cluster, bucket, key, options);
   }
 
   /**
@@ -322,7 +243,7 @@ export class ObjectStore implements AsyncDisposable {
     if (typeof consume !== 'function') {
       throw new StoreError('InvalidArgument', 'read takes a function that consumes each chunk');
     }
-    const { info, chunks } = await this.#download(bucket, key, options, options.signal);
+    const { info, chunks } = await download(this.#cluster, bucket, key, options, options.signal);
     for await (const chunk of chunks) {
       await consume(chunk);
       loanOf(chunk)?.release();
@@ -344,13 +265,7 @@ export class ObjectStore implements AsyncDisposable {
     options: VersionOptions = {},
   ): Promise<KeyInfo | undefined> {
     checkOptions('head', options, VERSION_OPTIONS);
-    try {
-      const { cipher: _, ...info } = await this.#getKey(bucket, key, options, false);
-      return info;
-    } catch (error) {
-      if (isStoreError(error, 'NoSuchKey', 'NoSuchVersion')) return undefined;
-      throw error;
-    }
+    return await describeKey(this.#om, bucket, key, options);
   }
 
   /** Resolves to false if there was no such key. */
@@ -386,17 +301,7 @@ export class ObjectStore implements AsyncDisposable {
   /** Yields the keys in the order of their UTF-8 bytes, fetching a page at a time. */
   async *list(bucket: string, options: ListOptions = {}): AsyncGenerator<ListEntry> {
     checkOptions('list', options, LIST_OPTIONS);
-    const { prefix = '', delimiter = '', signal } = options;
-    const args = { ...parseBucket(bucket), prefix, delimiter, limit: PAGE_SIZE };
-    for (let after = options.after ?? ''; ; ) {
-      const page = await this.#om.call('listKeys', { ...args, after }, { signal });
-      const prefixes = page.prefixes.map((key) => ({ key, isPrefix: true as const }));
-      const entries: ListEntry[] = [...page.items, ...prefixes];
-      if (prefixes.length > 0) entries.sort((a, b) => compareNames(a.key, b.key));
-      yield* entries;
-      if (!page.isTruncated) return;
-      after = entries.at(-1)?.key ?? after;
-    }
+    yield* listKeys(this.#om, bucket, options);
   }
 
   close(): Promise<void> {
@@ -405,38 +310,5 @@ export class ObjectStore implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  async #download(bucket: string, key: string, options: GetOptions, signal?: AbortSignal) {
-    const { onProgress, start = 0 } = options;
-    const found = await this.#getKey(bucket, key, options, true);
-    const { cipher: _, ...info } = found;
-    if (info.isDirectory) throw new StoreError('NotAFile', `${key} is a directory: list it`);
-    const end = Math.min(info.size, (options.end ?? info.size) + 1);
-    if (start > end) {
-      throw new StoreError('InvalidRange', `no range starts at ${start} and ends at ${end - 1}`);
-    }
-    const chunks = readContent(this.#cluster.data, info, dataKeyOf(found), { start, end, signal });
-    async function* counted(): AsyncGenerator<Uint8Array> {
-      let bytes = 0;
-      for await (const chunk of chunks) {
-        bytes += chunk.length;
-        onProgress?.({ bytes, totalBytes: end - start });
-        yield chunk;
-      }
-    }
-    const blocks = info.blocks.filter(({ inline }) => inline === undefined);
-    return { info: { ...info, blocks }, chunks: counted() };
-  }
-
-  #getKey(
-    bucket: string,
-    key: string,
-    { versionId, signal }: VersionOptions,
-    withBlocks: boolean,
-  ): Promise<FoundKey> {
-    const version = versionId === undefined ? {} : { versionId };
-    const args = { ...parseBucket(bucket), key, withBlocks, ...version, ...CURRENT };
-    return this.#om.call('getKey', args, { signal });
   }
 }

@@ -1,0 +1,55 @@
+/** The methods of the OM that say what it accounts for, to `fsck` and `status`. */
+import type { BlockId } from '../../model/blocks.js';
+import type { Empty } from '../service.js';
+import type { BucketRef, Page } from './arguments.js';
+
+export interface AccountingQueries {
+  /**
+   * For `fsck`: every block of a container that the OM accounts for, by local id. `used`: a key or
+   * a part refers to it. `allocated`: an open key or a lease holds it. `deleting`: it is freed, and
+   * not yet handed to the SCM. Without `containerId`, the blocks of all containers.
+   */
+  listBlocks(args: {
+    containerId?: number;
+    after?: { containerId: number; localId: number };
+    limit: number;
+  }): Page<{
+    containerId: number;
+    localId: number;
+    state: 'used' | 'allocated' | 'deleting';
+    /** Of a used block. */
+    length?: number;
+  }>;
+  /** The ids of the containers in which a key or a part has a block. */
+  listUsedContainers(args: { after: number; limit: number }): Page<number>;
+  /**
+   * Examines up to `limit` versions of a bucket's keys, and returns those with blocks in the given
+   * containers, or in any, with these blocks. `next` is absent at the end. The keys that only
+   * snapshots have come last, each under the prefix of the newest snapshot that has it.
+   */
+  listKeyBlocks(
+    args: BucketRef & {
+      containerIds?: readonly number[];
+      after?: { key: string; id: number; saved?: string };
+      limit: number;
+    },
+  ): {
+    items: readonly { key: string; versionId: string; blocks: readonly BlockId[] }[];
+    next?: { key: string; id: number; saved?: string };
+  };
+  getStatistics(args: Empty): OmStatistics;
+}
+
+export interface OmStatistics {
+  readonly volumes: number;
+  readonly buckets: number;
+  readonly keys: number;
+  readonly usedBytes: number;
+  readonly openKeys: number;
+  readonly leases: number;
+  readonly multipartUploads: number;
+  /** Freed blocks, and deleted directories whose contents are not yet freed. */
+  readonly pendingDeletions: number;
+  /** No lifecycle rule is applied and no space is freed until `unfreeze`. */
+  readonly isFrozen?: boolean;
+}
