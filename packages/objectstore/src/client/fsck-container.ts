@@ -50,7 +50,7 @@ interface Scope extends FsckOptions {
   /** Are asked instead of the nodes that the SCM names. Not all of them have the container. */
   readonly nodes?: readonly NodeRef[];
   /** Is awaited before a container with problems is examined again. */
-  beforeRepeat?(): Promise<void>;
+  beforeRepeat?(containerId: number, first: Examination): Promise<void>;
 }
 
 /** A verified page is read whole within one call. */

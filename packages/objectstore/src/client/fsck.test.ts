@@ -63,3 +63,39 @@ test('blocks do not count as lost while a new leader of the SCM waits for report
   const report = await fsck(storeWithNewLeader() as never, {});
   assert.deepEqual([report.problems, report.blocks], [[], 1]);
 });
+
+/** A restarted node, which applies the log with the only block once its pipeline has a leader. */
+function storeWithUnappliedLog(leaderAtMs: number) {
+  let nowMs = 0;
+  const real = nodeRuntime();
+  const clock = { ...real.clock, nowMs: () => nowMs };
+  const hasLeader = () => nowMs >= leaderAtMs;
+  const replicas = [{ node: { id: 'a', address: '127.0.0.1:1' }, isAlive: true, state: 'open' }];
+  const block = { containerId: 1, localId: 7, length: 5, state: 'used' };
+  const answers: Record<string, (args: { after?: unknown }) => unknown> = {
+    getStatus() {
+      nowMs += 4000;
+      const pipelines = [{ id: 'p', leaderId: hasLeader() ? 'a' : undefined }];
+      return { replicas: 1, containers: { total: 1 }, nodes: [], pipelines };
+    },
+    listContainers: ({ after }) => ({
+      items: after === 0 ? [{ containerId: 1, state: 'open', pipelineId: 'p', replicas }] : [],
+    }),
+    listBlocks: ({ after }) => ({ items: after === undefined ? [block] : [], isTruncated: false }),
+  };
+  const call = async (method: string, args: object) => answers[method]?.(args) ?? { items: [] };
+  const listBlocks = async (_node: unknown, from: { localId: number }) =>
+    hasLeader() && from.localId <= block.localId ? [block] : [];
+  const runtime = { ...real, clock };
+  return { om: { call }, scm: { call }, blocks: { listBlocks }, runtime } as never;
+}
+
+test('a block that is only in the log of a restarted pipeline does not count as lost', async () => {
+  const report = await fsck(storeWithUnappliedLog(28_000), {});
+  assert.deepEqual([report.problems, report.blocks], [[], 1]);
+});
+
+test('the wait for the leader of a pipeline ends', async () => {
+  const { counts } = await fsck(storeWithUnappliedLog(Number.POSITIVE_INFINITY), {});
+  assert.equal(counts.lost, 1);
+});

@@ -10,6 +10,7 @@ import {
   type FsckProblem,
 } from './fsck-container.js';
 import { type LostKey, lostKeys } from './lost-keys.js';
+import { OpenLogs } from './open-logs.js';
 
 export type { FsckOptions, FsckProblem } from './fsck-container.js';
 
@@ -70,7 +71,12 @@ export async function examineStore(
   const lost = new Map<number, Set<number>>();
   const leaked: BlockId[] = [];
   let leakedBytes = 0;
-  const scope = { ...options, unknown, beforeRepeat: () => untilReviewed(cluster, signal) };
+  const logs = new OpenLogs(cluster, signal);
+  const beforeRepeat = async (containerId: number, first: Examination): Promise<void> => {
+    await untilReviewed(cluster, signal);
+    if (first.problems.some(({ kind }) => kind === 'lost')) await logs.untilApplied(containerId);
+  };
+  const scope = { ...options, unknown, beforeRepeat };
   for await (const containerId of allContainers(cluster, unknown.keys())) {
     const found = await examineTwice(cluster, containerId, replicas, scope);
     for (const { kind } of found.problems) counts[kind]++;
@@ -172,7 +178,7 @@ export async function lostOnAll(
 async function examineTwice(...args: Parameters<typeof examine>): Promise<Examination> {
   const first = await examine(...args);
   if (first.problems.length === 0) return first;
-  await args[3].beforeRepeat?.();
+  await args[3].beforeRepeat?.(args[1], first);
   const earlier = new Set(first.problems.map(identityOf));
   const found = await examine(...args);
   const problems = found.problems.filter((problem) => earlier.has(identityOf(problem)));

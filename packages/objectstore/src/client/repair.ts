@@ -2,11 +2,10 @@
 import type { BlockId, NodeRef } from '../model/blocks.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import { removeUnaccounted } from '../rpc/node-api.js';
-import { sleep } from '../rpc/time.js';
 import type { ClusterClient } from './cluster-client.js';
 import { examineStore, type FsckOptions, lostOnAll, unknownContainers } from './fsck.js';
-import { containerStatus } from './fsck-container.js';
 import { type LostKey, lostKeys } from './lost-keys.js';
+import { OpenLogs } from './open-logs.js';
 import { examineCluster, type StatusSource } from './status.js';
 
 export interface RepairOptions extends FsckOptions {
@@ -38,8 +37,6 @@ type Cluster = StatusSource & Pick<ClusterClient, 'blocks' | 'runtime'>;
 const MAX_LOST_KEYS = 100_000;
 const IDS_PER_CALL = 1000;
 const REMOVAL_TIMEOUT_MS = 600_000;
-const ELECTION_WAIT_MS = 30_000;
-const POLL_MS = 200;
 
 /** Each step is idempotent, so a repair that was interrupted is simply run again. */
 export async function repair(cluster: Cluster, options: RepairOptions): Promise<RepairReport> {
@@ -93,8 +90,9 @@ async function provenLost(
   const { signal } = options;
   await checkAllPresent(cluster, signal);
   const { nodes } = await cluster.scm.call('getStatus', {}, { signal });
+  const logs = new OpenLogs(cluster, signal);
   for (const [containerId, localIds] of suspects) {
-    await untilLogIsApplied(cluster, containerId, signal);
+    if (!(await logs.untilApplied(containerId))) throw leaderless(containerId);
     const denied = await lostOnAll(cluster, containerId, { ...options, nodes }).catch((error) => {
       if (!isStoreError(error) || signal?.aborted) throw error;
       throw refusal(`a replica could not be examined: ${error.message}`);
@@ -105,35 +103,10 @@ async function provenLost(
   return lost;
 }
 
-/**
- * After a restart, a block of an open container may be in its pipeline's log alone, so that every
- * replica denies it. A leader has applied that log, and so has a replica that is no longer open.
- */
-async function untilLogIsApplied(
-  cluster: Cluster,
-  containerId: number,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  const { runtime, scm } = cluster;
-  const deadlineMs = runtime.clock.nowMs() + ELECTION_WAIT_MS;
-  for (;;) {
-    const {
-      state,
-      pipelineId,
-      replicas = [],
-    } = (await containerStatus(cluster, containerId)) ?? {};
-    if (state !== 'open' && !replicas.some((one) => one.isAlive && one.state === 'open')) return;
-    const { pipelines } = await scm.call('getStatus', {}, { signal });
-    const pipeline = pipelines.find(({ id }) => id === pipelineId);
-    // Open shards have no log.
-    if (pipeline === undefined ? replicas.length === 0 : pipeline.leaderId !== undefined) return;
-    if (runtime.clock.nowMs() >= deadlineMs) {
-      const what = `container ${containerId} is open, and its pipeline has no leader`;
-      const next = 'Repeat the repair when it has one, or is closed. Nothing was deleted';
-      throw new StoreError('PreconditionFailed', `${what}. ${next}`);
-    }
-    await sleep(runtime, POLL_MS, signal);
-  }
+function leaderless(containerId: number): StoreError {
+  const what = `container ${containerId} is open, and its pipeline has no leader`;
+  const next = 'Repeat the repair when it has one, or is closed. Nothing was deleted';
+  return new StoreError('PreconditionFailed', `${what}. ${next}`);
 }
 
 function* batchesOf<Item>(items: readonly Item[]): Generator<Item[]> {

@@ -32,6 +32,11 @@ const EXCEPTIONS: readonly Exception[] = [
     scenario: 'node-that-returns-during-a-repair',
   },
   {
+    mutant: 'rule a repair does not wait for the log',
+    reason: 'Few seeds repair a store just after all its nodes have restarted.',
+    test: ['client/fsck.test.ts', 'only in the log of a restarted pipeline'],
+  },
+  {
     mutant: 'rule a pending deletion hides',
     reason: 'Few seeds run their last repair while deletions are pending.',
     test: ['client/fsck.test.ts', 'beside blocks that are being deleted'],

@@ -136,6 +136,12 @@ const ROWS: readonly Row[] = [
     'suspects',
   ],
   [
+    'a repair does not wait for the log of a pipeline',
+    'client/open-logs.ts',
+    '!(await this.#isApplied(containerId))',
+    'false',
+  ],
+  [
     'a recovery ignores the log of its member',
     'node/recovery/seed.ts',
     'await replay?.(database)',
