@@ -169,7 +169,10 @@ export class Tolerance {
   review(blocks: Readonly<Run['ledger']['needed']>, without?: object): void {
     const volumes = this.#reliableVolumes();
     for (const block of blocks) {
-      const copies = copiesOf(block, volumes).filter(({ file }) => file !== without);
+      // Bytes that a failed fsync has left in the page cache are no copy to rely on.
+      const copies = copiesOf(block, volumes).filter(
+        ({ file, isDurable }) => file !== without && (isDurable || !file.hasFailedSync),
+      );
       if (isRecoverable(block, copies)) continue;
       block.mayBeLost = true;
       this.hasLostContainers = true;

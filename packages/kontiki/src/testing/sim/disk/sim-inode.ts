@@ -44,6 +44,8 @@ class Content {
 
 /** A file: its visible content, and the content that survives a power failure. */
 export class SimInode {
+  /** An fsync has failed, so what is not durable by now may never be. */
+  hasFailedSync = false;
   readonly #now = new Content();
   readonly #durable = new Content();
   /** Changes that are not durable, oldest first. */
@@ -129,6 +131,7 @@ export class SimInode {
    * without them. The file size is kept.
    */
   failSync(count: number): void {
+    this.hasFailedSync = true;
     const kept = Math.max(0, count - this.#settled);
     for (let i = 0; i < kept; i++) {
       const change = this.#changes[i];
