@@ -33,7 +33,8 @@ export async function checkFile(run: Run, { cluster }: Client, file: SyncedFile)
   const found = await cluster.om
     .call('getKey', { ...SYNC_REF, key, withBlocks: true })
     .catch((error) => {
-      if (!isStoreError(error, 'NoSuchKey')) throw error;
+      // Its writer may have failed before it made the bucket.
+      if (!isStoreError(error, 'NoSuchKey', 'NoSuchBucket')) throw error;
     });
   if (found === undefined) {
     if (syncedBytes > 0 && !file.mayBeDeleted) fail('was synced, and is gone');
