@@ -1,5 +1,6 @@
 import { Loan } from '../common/loans.js';
 import type { Timers } from '../common/runtime.js';
+import { ALIGNED_BYTES_MIN, allocatePageAligned } from '../runtime/page-aligned.js';
 import { BufferPool, roundedCapacity } from './buffer-pool.js';
 import { BufferStock } from './buffer-stock.js';
 
@@ -16,6 +17,7 @@ export class MessagePool {
   readonly #isShared: boolean;
   readonly #stock: BufferStock | undefined;
   #lentBytes = 0;
+  #isPageAligned = false;
 
   /** `isShared`: other threads can see the buffers. */
   constructor(timers: Timers, isShared = false) {
@@ -23,13 +25,17 @@ export class MessagePool {
     this.#stock = isShared ? undefined : new BufferStock(timers);
     this.#buffers = new BufferPool({
       capacityFor: roundedCapacity,
-      allocate: (capacity) =>
-        isShared
-          ? new Uint8Array(new SharedArrayBuffer(capacity))
-          : Buffer.allocUnsafeSlow(capacity),
+      allocate: (capacity) => this.#allocate(capacity),
       idleBytesMax: IDLE_BYTES_MAX,
       timers,
     });
+  }
+
+  /** A pool whose large buffers suit direct I/O. @internal */
+  static pageAligned(timers: Timers): MessagePool {
+    const pool = new MessagePool(timers);
+    pool.#isPageAligned = true;
+    return pool;
   }
 
   /** @internal */
@@ -71,5 +77,11 @@ export class MessagePool {
   /** Accounts for a lent buffer that will not come back. @internal */
   writeOff(capacity: number): void {
     this.#lentBytes -= capacity;
+  }
+
+  #allocate(capacity: number): Uint8Array {
+    if (this.#isShared) return new Uint8Array(new SharedArrayBuffer(capacity));
+    const isAligned = this.#isPageAligned && capacity >= ALIGNED_BYTES_MIN;
+    return isAligned ? allocatePageAligned(capacity) : Buffer.allocUnsafeSlow(capacity);
   }
 }

@@ -6,6 +6,8 @@
 
 /** A multiple of the sector size of common disks. */
 export const ALIGNMENT_BYTES = 4096;
+/** Buffers of this size and more suit direct I/O. Smaller writes are faster through the cache. */
+export const ALIGNED_BYTES_MIN = 512 * 1024;
 
 type Resizable = new (sizeBytes: number, options: { maxByteLength: number }) => ArrayBufferLike;
 

@@ -74,12 +74,13 @@ export class BlockWriter {
    */
   async tryEarly<Block extends AllocatedBlock>(
     data: GrowingBlock,
+    expectedBytes: number,
     allocate: () => Promise<Block>,
   ): Promise<{ readonly block?: Block; readonly ref?: BlockRef | undefined }> {
     let block: Block | undefined;
     try {
       block = await unlessAborted(allocate(), data.signal);
-      const ref = await this.#deps.blocks.streamBlock(block, data, data.signal);
+      const ref = await this.#deps.blocks.streamBlock(block, data, data.signal, expectedBytes);
       return ref === undefined ? {} : { block, ref };
     } catch (error) {
       this.#deps.logger.log('debug', `a block is written once it is whole: ${messageOf(error)}`);

@@ -149,7 +149,7 @@ export class DataWriter {
         const leftMs = (clock.nowMs() - startMs) * (expectedBytes / buffer.length - 1);
         if (leftMs > SOON_MS) continue;
         growing.abandonAfter(3 * SOON_MS, timers);
-        early = this.#writer.tryEarly(growing, allocate);
+        early = this.#writer.tryEarly(growing, expectedBytes, allocate);
       }
       growing.end();
       const { block, ref } = (await early) ?? {};

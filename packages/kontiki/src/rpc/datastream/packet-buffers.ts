@@ -1,9 +1,7 @@
-import { allocatePageAligned } from '../../runtime/page-aligned.js';
+import { ALIGNED_BYTES_MIN, allocatePageAligned } from '../../runtime/page-aligned.js';
 import { BufferPool } from '../buffer-pool.js';
 
 const SMALLEST_CLASS = 10;
-/** Buffers of this size and more suit direct I/O. Smaller writes are faster through the cache. */
-const ALIGNED_BYTES_MIN = 512 * 1024;
 /** Memory that a pool keeps for reuse while nobody needs it. */
 const IDLE_BYTES_MAX = 64 * 1024 * 1024;
 

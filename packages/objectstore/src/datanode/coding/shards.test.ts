@@ -1,7 +1,10 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { appendFileSync, cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
-import type { BlockRef } from '../../model/blocks.js';
+import { setTimeout } from 'node:timers/promises';
+import { GrowingBlock } from '../../client/growing-block.js';
+import type { BlockRef, Pipeline } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { shardIndexOf } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
@@ -274,4 +277,66 @@ test("a range is checked against the writer's checksums that lie within it", () 
     [check(0, 100, 99), check(50, 20_000, 100), check(40_000, 50_000, 49_999)],
     [false, false, false],
   );
+});
+
+/** Gives the next part only when the test says so. */
+function arriving(cluster: Datanodes, pipeline: Pipeline, localId: number, length: number) {
+  const [growing, bytes] = [new GrowingBlock(), randomBytes(length)];
+  const block = { containerId: 1, localId, pipeline };
+  const written = cluster.client.streamBlock(block, growing, growing.signal, length);
+  let sent = 0;
+  const sendUpTo = async (end: number) => {
+    for (; sent < end; sent = Math.min(end, sent + 700 * KIB + 1)) {
+      growing.add(bytes.subarray(sent, Math.min(end, sent + 700 * KIB + 1)));
+      await setTimeout(1);
+    }
+  };
+  return { growing, bytes, written, sendUpTo };
+}
+
+test('a block is coded while it arrives, at any length', async () => {
+  await using cluster = await Datanodes.start(3);
+  for (const [n, code] of [RS_2_1, { k: 3, m: 2 }, { k: 1, m: 1 }].entries()) {
+    const layout = new TestLayout(cluster, code, 1);
+    const pipeline = await layout.open();
+    const lengths = [100, 2 * MIB, 4 * MIB + 1, 6 * MIB + 5, 8 * MIB, 13 * MIB - 1];
+    for (const [localId, length] of lengths.entries()) {
+      const one = arriving(cluster, pipeline, 10 * n + localId + 1, length);
+      await one.sendUpTo(length);
+      one.growing.end();
+      const block = (await one.written)!;
+      for (const lost of layout.indexes) {
+        ok((await layout.read(block, [lost])).equals(one.bytes), `${length} without ${lost}`);
+      }
+    }
+  }
+});
+
+test('pieces are written before their source ends, and are committed only if it is whole', async () => {
+  await using cluster = await Datanodes.start(3);
+  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const pipeline = await layout.open();
+  const hasFile = (localId: number, piece: number) => {
+    const index = shardIndexOf(RS_2_1, localId, piece);
+    const folder = `${layout.nodeOf(index).disks[0]}/containers/${layout.idOf(index)}`;
+    return existsSync(`${folder}/${localId}.block`);
+  };
+  const failed = arriving(cluster, pipeline, 1, 12 * MIB);
+  await failed.sendUpTo(3 * MIB);
+  await until('the first piece', () => hasFile(1, 0));
+  await failed.sendUpTo(12 * MIB);
+  await until('the parity', () => hasFile(1, 2));
+  await setTimeout(200);
+  failed.growing.abandon();
+  await rejects(failed.written, { reason: 'Unavailable' });
+
+  const short = arriving(cluster, pipeline, 2, 12 * MIB);
+  await short.sendUpTo(12 * MIB - 1);
+  short.growing.end();
+  equal(await short.written, undefined);
+  for (const index of layout.indexes) {
+    const from = { containerId: layout.idOf(index), localId: 0 };
+    const options = { limit: 10, verify: false };
+    deepEqual(await cluster.client.listBlocks(layout.nodeOf(index).ref, from, options), []);
+  }
 });

@@ -15,6 +15,7 @@ import type { Layout } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
 import type { BlockClient, StoredBlock, WritePath } from '../block-client.js';
 import type { StoreRuntime } from '../transport.js';
+import { ArrivingBlock, ShortSource } from './arriving-block.js';
 import { writeCoded } from './coded-writes.js';
 import { groupOf } from './pipeline-group.js';
 import { PipelineWriter } from './pipeline-writer.js';
@@ -74,6 +75,8 @@ class DatanodeClient implements BlockClient {
   readonly #transport: SharedTransport;
   readonly #reads: ReadConnections;
   readonly #frames: MessagePool;
+  /** A datanode in this process writes them to its disks without a copy. */
+  readonly #segments: MessagePool;
   readonly #writers = new Map<string, PipelineWriter>();
   readonly #stalled = new Map<string, { readonly untilMs: number; readonly error: StoreError }>();
   readonly #closing = new Set<Promise<void>>();
@@ -90,6 +93,7 @@ class DatanodeClient implements BlockClient {
       this.#properties.setIfUnset(name, text);
     }
     this.#frames = new MessagePool(runtime.timers);
+    this.#segments = MessagePool.pageAligned(runtime.timers);
     this.#tls = tls;
     this.#transport = new SharedTransport(runtime);
     this.#reads = new ReadConnections({ tls, runtime, timeoutMs: this.#settings.readTimeoutMs });
@@ -109,10 +113,9 @@ class DatanodeClient implements BlockClient {
     if (length > MAX_BLOCK_BYTES) {
       throw new StoreError('LimitExceeded', `a block holds at most ${MAX_BLOCK_BYTES} bytes`);
     }
-    const { layout, members } = block.pipeline;
+    const { layout } = block.pipeline;
     if (layout !== undefined) {
-      const [buffers, connect] = [this.#frames, (node: NodeRef) => this.connect(node)];
-      return await writeCoded({ block, layout, members, data, signal, buffers, connect });
+      return await this.#writeCoded(block, layout, new ArrivingBlock(data, length), signal);
     }
     const write = { id: block, data, length, signal };
     const { level = 1 } = block.pipeline;
@@ -124,10 +127,20 @@ class DatanodeClient implements BlockClient {
     block: AllocatedBlock,
     data: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
+    expectedBytes?: number,
   ): Promise<BlockRef | undefined> {
     signal.throwIfAborted();
-    if (block.pipeline.layout !== undefined) return undefined;
-    return await this.#writerOf(block.pipeline).stream({ id: block, data, signal });
+    const { layout } = block.pipeline;
+    if (layout === undefined) {
+      return await this.#writerOf(block.pipeline).stream({ id: block, data, signal });
+    }
+    if (expectedBytes === undefined) return undefined;
+    try {
+      return await this.#writeCoded(block, layout, new ArrivingBlock(data, expectedBytes), signal);
+    } catch (error) {
+      if (error instanceof ShortSource) return undefined;
+      throw error;
+    }
   }
 
   readBlock(
@@ -186,6 +199,17 @@ class DatanodeClient implements BlockClient {
     this.#sweep?.cancel();
     for (const [id, writer] of this.#writers) this.#release(id, writer);
     await Promise.all([this.#reads.close(), ...this.#closing]);
+  }
+
+  #writeCoded(
+    block: AllocatedBlock,
+    layout: Layout,
+    data: ArrivingBlock,
+    signal: AbortSignal | undefined,
+  ): Promise<BlockRef> {
+    const [{ members }, buffers] = [block.pipeline, this.#segments];
+    const connect = (node: NodeRef): ReadSource => this.connect(node);
+    return writeCoded({ block, layout, members, data, signal, buffers, connect });
   }
 
   #writerOf(pipeline: Pipeline): PipelineWriter {
