@@ -2,12 +2,13 @@
  * Runs the compiled tests with Node's test runner. Finding no test is a failure.
  *
  *   node scripts/test.mjs [FILE_FILTER ...] [--name PATTERN] [--unit | --long | --slow]
- *                         [--skip FILE_FILTER] [--list]
+ *                         [--skip FILE_FILTER] [--half 0|1] [--list]
  *
  *   (no option)   all tests but the long ones (see `lib/test-suites.mjs`)
  *   --unit        only tests without clusters and processes
  *   --long        only the long tests, and random tests with their full numbers of cases
  *   --slow        all tests
+ *   --half N      every other one of the selected files; 0 and 1 together are all of them
  *
  * A file filter is a part of the path, such as `core/` or `storage/segment`. A filter or a name
  * also finds long tests, except those named `*.slow.test.*`, and turns on source maps.
@@ -44,9 +45,14 @@ const { values, positionals } = parseArgs({
     unit: { type: 'boolean', default: false },
     long: { type: 'boolean', default: false },
     slow: { type: 'boolean', default: false },
+    half: { type: 'string' },
     list: { type: 'boolean', default: false },
   },
 });
+if (![undefined, '0', '1'].includes(values.half)) {
+  console.error(`test: --half takes 0 or 1, not ${values.half}`);
+  process.exit(1);
+}
 const isFiltered = positionals.length > 0 || values.name.length > 0;
 
 function isInSuite(path) {
@@ -74,7 +80,8 @@ function writeBatches(paths, folder) {
 const files = testFiles()
   .filter((path) => positionals.length === 0 || positionals.some((part) => path.includes(part)))
   .filter((path) => !values.skip.some((part) => path.includes(part)))
-  .filter(isInSuite);
+  .filter(isInSuite)
+  .filter((_, index) => values.half === undefined || index % 2 === Number(values.half));
 if (files.length === 0) {
   console.error('test: no test file found (was it built? does the filter match?)');
   process.exit(1);
