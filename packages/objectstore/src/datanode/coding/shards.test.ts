@@ -312,7 +312,7 @@ test('a block is coded while it arrives, at any length', async () => {
   }
 });
 
-test('pieces are written before their source ends, and are committed only if it is whole', async () => {
+test('pieces are written before their source ends, but committed only if it is whole', async () => {
   await using cluster = await Datanodes.start(3);
   const layout = new TestLayout(cluster, RS_2_1, 1);
   const pipeline = await layout.open();
