@@ -77,12 +77,19 @@ export async function backUpToDisks(
 ): Promise<DiskBackupReport> {
   const { members } = await om.call('getMembers', {}, { signal });
   const isMember = (id: string): number => Number(members.some((member) => member.id === id));
-  const addresses = (await scm.call('getStatus', {}, { signal })).nodes
+  const { nodes } = await scm.call('getStatus', {}, { signal });
+  const addresses = nodes
     .filter(({ health }) => health === 'healthy')
     .sort((a, b) => isMember(b.id) - isMember(a.id))
     .map(({ address }) => address);
   const done = { metadata: [] as string[], index: [] as string[] };
-  const failures: { node: string; message: string }[] = [];
+  // The result must not depend on whether the SCM has noticed yet that a node is away.
+  const failures = nodes
+    .filter(({ health, service }) => health !== 'healthy' && service !== 'decommissioned')
+    .map(({ address, health }) => ({
+      node: address,
+      message: `the node is ${health}, so it has stored no backup: start it, or remove it`,
+    }));
   const store = async (address: string, kind: BackupKind): Promise<void> => {
     try {
       const call = { clusterId, timeoutMs: STORE_TIMEOUT_MS, signal };
