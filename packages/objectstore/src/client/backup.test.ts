@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backUpToDisks } from './backup.js';
 
-test('a backup to the disks names the datanodes that are away, except decommissioned ones', async () => {
+test('a backup names the datanodes that are away, except decommissioned ones', async () => {
   const nodes = [
     { id: 'a', address: 'a:1', health: 'healthy', service: 'inService' },
     { id: 'b', address: 'b:1', health: 'stale', service: 'inService' },
