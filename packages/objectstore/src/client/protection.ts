@@ -1,18 +1,18 @@
 /** What a client must find out before it uses a policy, a lock or encryption. */
 import type { Runtime } from 'kontiki';
-import { isStoreError, StoreError } from '../model/errors.js';
+import { isStoreError } from '../model/errors.js';
 import { S3_VOLUME } from '../model/namespace.js';
 import type { BucketRef, OmClient } from '../rpc/om-api.js';
 import type { Cipher, OmKeys } from '../rpc/protection-api.js';
 import type { ServiceClient } from '../rpc/service.js';
+import { upgradeNeeded } from '../rpc/upgrade.js';
 import type { BucketDefaults } from './bucket-defaults.js';
 import { type Encryption, newStoreCipher } from './encryption.js';
 
 /** A member of the first release would drop what it does not know, and report success. */
 export async function requireCurrentOm(om: OmClient, feature: string): Promise<void> {
   if (((await om.call('lookup', { volume: S3_VOLUME })).level ?? 1) >= 2) return;
-  const next = 'Upgrade the nodes that `kontiki-objectstore status` names';
-  throw new StoreError('NotSupported', `${feature} needs the current release on the OM. ${next}`);
+  throw upgradeNeeded('om', feature);
 }
 
 /** Decides whether an upload is encrypted. */

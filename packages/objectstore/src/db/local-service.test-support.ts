@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { nodeRuntime } from 'kontiki';
 import { fromErrorRecord } from '../model/errors.js';
 import type { ServiceClient } from '../rpc/service.js';
+import { upgradeNeeded } from '../rpc/upgrade.js';
 import { Database } from './database.js';
 import type { Query, ServiceDefinition } from './definition.js';
 import { type AnyCommand, execute, findMethod, unknownMethod } from './executor.js';
 import { RELEASE_LEVEL } from './levels.js';
-import { tooEarly } from './replicated-service.js';
 import { storageOf } from './storage.js';
 
 const throughJson = <Value>(value: Value): Value => JSON.parse(JSON.stringify(value));
@@ -41,7 +41,8 @@ export async function localService<C, Q>(
     if (command === undefined) throw unknownMethod(name, method);
     const args = command.parse(throughJson(sent));
     const { since = 1 } = command;
-    if (level() < (typeof since === 'number' ? since : since(args))) throw tooEarly(name, method);
+    if (level() < (typeof since === 'number' ? since : since(args)))
+      throw upgradeNeeded(name, method);
     const prepared = await command.prepare?.(args);
     const position = { term: 1, index: ++index };
     const requestId = options?.requestId ?? `call-${index}`;

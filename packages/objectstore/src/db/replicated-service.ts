@@ -3,11 +3,12 @@ import type { RaftServer, Timer } from 'kontiki';
 import * as v from 'valibot';
 import { nodeAddressOf, parseAddress } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';
-import { fromErrorRecord, messageOf, StoreError } from '../model/errors.js';
+import { fromErrorRecord, messageOf, type StoreError } from '../model/errors.js';
 import { type ControlRequest, decodeJson, encodeJson } from '../rpc/control-protocol.js';
 import type { GroupMembers } from '../rpc/group-api.js';
 import { parser } from '../rpc/parse.js';
 import type { ArgsOf, MethodName, ResultOf } from '../rpc/service.js';
+import { upgradeNeeded } from '../rpc/upgrade.js';
 import { CopySource } from './copy.js';
 import type { Database } from './database.js';
 import type { Query, ServiceDefinition } from './definition.js';
@@ -141,7 +142,8 @@ export class ReplicatedService<CommandApi, QueryApi> {
     const { level } = leader;
     const { since = 1 } = command;
     if (level < (typeof since === 'number' ? since : since(parsed))) {
-      throw tooEarly(this.#definition.name, typeof since === 'number' ? method : `this ${method}`);
+      const what = typeof since === 'number' ? method : `this ${method}`;
+      throw upgradeNeeded(this.#definition.name, what);
     }
     const prepared = command.prepare === undefined ? undefined : await command.prepare(parsed);
     const logged: LoggedCommand = {
@@ -290,10 +292,4 @@ export class ReplicatedService<CommandApi, QueryApi> {
   #randomId(): string {
     return Buffer.from(this.#context.runtime.random.bytes(12)).toString('base64url');
   }
-}
-
-export function tooEarly(service: string, method: string): StoreError {
-  const what = `${method} needs the current release on all members of the ${service.toUpperCase()}`;
-  const next = 'Upgrade the nodes that `kontiki-objectstore status` names';
-  return new StoreError('NotSupported', `${what}. ${next}`);
 }

@@ -14,6 +14,14 @@ import { ObjectStore } from '../client/object-store.js';
 import { NodeProcess } from '../testing/index.js';
 import { untilHealthy, WAIT_MS } from './cluster.test-support.js';
 import { untilCoded } from './redundancy.test-support.js';
+import {
+  assertRefused,
+  assertWorking,
+  FEATURE_ARGS,
+  openFile,
+  writeOldData,
+} from './upgrade-features.test-support.js';
+import { assertMembersAgree } from './upgrade-members.test-support.js';
 
 const RELEASE = 'b2b68f0e';
 const cwd = fileURLToPath(new URL('../../../..', import.meta.url));
@@ -31,6 +39,7 @@ const args = [
   .flatMap((setting) => [`ozone.om.ha.${setting}`, `ozone.scm.ha.${setting}`])
   .concat('om.deletionGraceMs=1000', 'om.leaseMs=10000', 'scm.containerBytes=4000000')
   .flatMap((setting) => ['--set', setting]);
+const upgradedArgs = [...args, ...FEATURE_ARGS, '--set', 'scm.trimDelayMs=1000'];
 
 async function buildRelease(folder: string): Promise<typeof import('../testing/index.js')> {
   execFileSync('git', ['archive', '--output', join(folder, 'release.tar'), RELEASE], { cwd });
@@ -46,6 +55,7 @@ async function buildRelease(folder: string): Promise<typeof import('../testing/i
 function startLoad(store: ObjectStore) {
   const bodies = new Map<string, Buffer>();
   let [count, isRunning] = [0, true];
+  let pause: Promise<unknown> | undefined;
   const done = (async () => {
     for (; isRunning; count++) {
       const body = randomBytes(count % 10 === 0 ? 600_000 : 2000);
@@ -54,13 +64,18 @@ function startLoad(store: ObjectStore) {
       if (count % 3 === 2 && bodies.delete(`key${count - 1}`)) {
         await store.delete('data', `key${count - 1}`);
       }
-      await sleep(20);
+      await Promise.allSettled([sleep(20), pause]);
     }
   })();
   return {
     /** Waits for enough writes to purge the logs. */
     goOn(goal = count + 60) {
       return Promise.race([done, eventually('more writes', async () => count >= goal, WAIT_MS)]);
+    },
+    /** No further write begins until `work` has ended. */
+    pauseFor(work: Promise<void>) {
+      pause = work;
+      return work;
     },
     async stop() {
       isRunning = false;
@@ -78,6 +93,8 @@ test('three nodes of the first release are upgraded in turn under load, and then
   await using cluster = await (await buildRelease(folder)).StoreCluster.start({ args });
   await using store = await ObjectStore.connect(cluster.addresses);
   await store.createBucket('data');
+  await writeOldData(store);
+  const early = await openFile(cluster.addresses[0]!, 'early');
   const load = startLoad(store);
   const nodes = [...cluster.nodes];
   const restart = async (index: number, next: NodeProcess) => {
@@ -98,12 +115,17 @@ test('three nodes of the first release are upgraded in turn under load, and then
     for (const [index, { directory, port }] of cluster.nodes.entries()) {
       // Now only members of this release can supply the copy.
       if (index === 2) await restart(index, nodes[index]!);
-      await restart(
-        index,
-        new NodeProcess({ directory, port, args: [...args, '--set', 'scm.trimDelayMs=1000'] }),
-      );
+      if (index > 0) {
+        // The node that was restarted last follows: first an upgraded one, and then the old one.
+        await assertRefused(store, cluster.addresses, nodes[index - 1]!);
+        await load.goOn();
+        await load.pauseFor(assertMembersAgree(cluster.addresses));
+      }
+      await restart(index, new NodeProcess({ directory, port, args: upgradedArgs }));
     }
+    await assertWorking(store, nodes[2]!, early);
     const bodies = await load.stop();
+    await assertMembersAgree(cluster.addresses);
     await untilHealthy(store, 3);
     for (const [key, body] of bodies)
       assert.ok(body.equals(await store.getBytes('data', key)), key);

@@ -4,6 +4,7 @@ import type { Connections } from './connections.js';
 import type { ServiceName } from './control-protocol.js';
 import type { ArgsOf, CallOptions, MethodName, ResultOf, ServiceClient } from './service.js';
 import { backoffMs, sleep } from './time.js';
+import { isUnknownMethod, upgradeNeeded } from './upgrade.js';
 
 export interface LeaderClientOptions {
   readonly service: ServiceName;
@@ -65,6 +66,7 @@ export class LeaderClient<Api> implements ServiceClient<Api> {
         const result = await connections.send(address, request, attemptMs, options.signal);
         return result as ResultOf<Api, Name>;
       } catch (error) {
+        if (isUnknownMethod(error)) throw upgradeNeeded(service, method, error);
         if (!isStoreError(error, 'Unavailable', 'WrongCluster')) throw error;
         failures ??= new Map();
         // The last attempt may be too short for the reply that names the cause.

@@ -75,7 +75,12 @@ const syncFile: PreparedCommand<'syncFile', undefined> = {
     const open = requireOpenKey(tx, openId);
     const { file, parentId, intent } = open;
     const bucket = requireBucket(tx, args);
-    if (parentId === undefined || file?.key !== key) {
+    // An open key has no `file` if it was logged at level 1.
+    if (file === undefined) {
+      const what = `${quoted(key)} was opened before the upgrade of the OM was finished`;
+      throw new StoreError('NotSupported', `${what}: close it, and open it again for hsync`);
+    }
+    if (parentId === undefined || file.key !== key) {
       const message = `${quoted(key)} was not opened as this file: sync no part of an upload`;
       throw new StoreError('InvalidArgument', message);
     }

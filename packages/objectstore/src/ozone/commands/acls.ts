@@ -7,6 +7,7 @@ import {
   type OzoneObj,
 } from '../../proto/gen/om_types_pb.js';
 import type { AclHolder } from '../../rpc/ozone-api.js';
+import { isUpgradeNeeded } from '../../rpc/upgrade.js';
 import { nameOf, required } from '../refusals.js';
 import { aclEntryOf, aclMessage } from './acl-messages.js';
 import type { Call, Commands } from './command.js';
@@ -38,7 +39,12 @@ async function change(
 /** Adds the entries that came with a new volume or bucket. */
 export async function addFirstAcl({ om }: Call, holder: AclHolder, acl: readonly OzoneAclInfo[]) {
   if (acl.length === 0) return;
-  await om.call('changeAcl', { ...holder, how: 'add', entries: acl.map(aclEntryOf) });
+  try {
+    await om.call('changeAcl', { ...holder, how: 'add', entries: acl.map(aclEntryOf) });
+  } catch (error) {
+    // The volume or bucket exists now. The first release ignores these entries, and so must we.
+    if (!isUpgradeNeeded(error)) throw error;
+  }
 }
 
 export const aclCommands: Commands = {

@@ -8,6 +8,7 @@ import { Status } from '../../proto/gen/om_pb.js';
 import type { KeyArgs } from '../../proto/gen/om_types_pb.js';
 import type { Conditions, OmCommands } from '../../rpc/om-api.js';
 import type { ArgsOf } from '../../rpc/service.js';
+import { isUpgradeNeeded } from '../../rpc/upgrade.js';
 import { clientIdOf, openIdOf, policyOfClientId } from '../coding.js';
 import { pipelineMessage, replicationOf } from '../placement.js';
 import { required, unsupported } from '../refusals.js';
@@ -96,8 +97,14 @@ function exclusionsOf(list: ExcludeListProto): Exclusions {
  */
 async function withoutOldContainers({ om }: Call, clientId: bigint, given: Exclusions) {
   if ((given.containerIds?.length ?? 0) < 2) return given;
-  const { containerIds } = await om.call('getRecentContainers', { openId: openIdOf(clientId) });
-  return containerIds === undefined ? given : { ...given, containerIds };
+  try {
+    const { containerIds } = await om.call('getRecentContainers', { openId: openIdOf(clientId) });
+    return containerIds === undefined ? given : { ...given, containerIds };
+  } catch (error) {
+    // No file is synced while a member runs the first release.
+    if (isUpgradeNeeded(error)) return given;
+    throw error;
+  }
 }
 
 /** A block on running datanodes, if there is one. The commit frees those that were not used. */
