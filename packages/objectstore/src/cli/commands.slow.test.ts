@@ -7,8 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
+import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
 import { reservePorts } from '../node/ports.js';
+import { Connections } from '../rpc/connections.js';
 import { COMMAND_PATH } from '../testing/node-process.js';
 
 let folder: string;
@@ -156,4 +158,26 @@ test('start reads ozone-site.xml, prints the secret once, and stops on SIGTERM',
   const second = await start();
   assert.equal(second.includes(secret!), false);
   assert.match(second, /export \$\(kontiki-objectstore key show KT\w+ --node /);
+});
+
+test('ls says where a link leads, and that it is broken', async (t) => {
+  const connections = new Connections({
+    tls: undefined,
+    runtime: nodeRuntime(),
+    logger: NULL_LOGGER,
+  });
+  t.after(() => connections.close());
+  await json('mb', '/links/real');
+  for (const [bucket, to] of Object.entries({ good: 'real', bad: 'none' })) {
+    const args = { volume: 'links', bucket, source: { volume: 'links', bucket: to }, owner: 'a' };
+    const { address, clusterId } = store.node;
+    const request = { clusterId, method: 'createLink', requestId: bucket, args };
+    await connections.send(address, { ...request, service: 'om' }, 60_000);
+  }
+  assert.deepEqual((await run('ls', '/links')).out.replace(/ +/g, ' ').split('\n'), [
+    'bad broken link to /links/none',
+    'good 0 keys 0 B link to /links/real',
+    'real 0 keys 0 B',
+    '',
+  ]);
 });

@@ -5,7 +5,7 @@ import { badArgument } from 'kontiki/cli';
 import type { ListEntry, ObjectStore } from '../client/object-store.js';
 import { parseBucket, parseKeyPath } from '../client/paths.js';
 import { isStoreError, StoreError } from '../model/errors.js';
-import type { BucketLayout } from '../model/namespace.js';
+import type { BucketInfo, BucketLayout } from '../model/namespace.js';
 import { parseRedundancy } from '../model/redundancy.js';
 import { pairs } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
@@ -209,8 +209,14 @@ async function listBuckets(
 ): Promise<void> {
   const buckets = await store.listBuckets(volume);
   if (flags.json) for (const bucket of buckets) printJson(bucket);
-  else
-    printTable(buckets.map((one) => [one.name, `${one.keyCount} keys`, sizeText(one.usedBytes)]));
+  else printTable(buckets.map(bucketRow));
+}
+
+function bucketRow({ name, keyCount, usedBytes, link }: BucketInfo): string[] {
+  const usage = [`${keyCount} keys`, sizeText(usedBytes)];
+  if (link === undefined) return [name, ...usage, ''];
+  const what = `link to /${link.source.volume}/${link.source.bucket}`;
+  return link.real === undefined ? [name, '', '', `broken ${what}`] : [name, ...usage, what];
 }
 
 function entryText(entry: ListEntry): string {

@@ -71,6 +71,20 @@ test('a new key gets the default entries of its prefix, its directory or its buc
   assert.deepEqual(await inherited('k'), [user('of-bucket', 1)]);
 });
 
+test('a key that is overwritten keeps its ACL, and one that was deleted does not', async () => {
+  await using om = await stillOm();
+  const { ref, put } = await newBucket(om, 'directories');
+  const key = { ...ref, key: 'k' };
+  await put('k');
+  await change(om, key, 'set', user('bob', 1));
+  await change(om, ref, 'add', passed('cy'));
+  await put('k');
+  assert.deepEqual(await aclOf(om, key), [user('bob', 1)]);
+  await om.call('deleteKeys', { ...ref, keys: [{ key: 'k' }] });
+  await put('k');
+  assert.deepEqual(await aclOf(om, key), [OWNER, user('cy', 1)]);
+});
+
 test('a directory goes on passing what its bucket no longer has', async () => {
   await using om = await stillOm();
   const { ref, put } = await newBucket(om, 'directories');

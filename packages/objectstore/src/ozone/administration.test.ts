@@ -98,6 +98,18 @@ describe("Ozone's commands for administrators", () => {
       (await front.submit('RecoverLease', { RecoverLeaseRequest: { ...NAMES, keyName } })).status;
     assert.equal(await recover('e'), Status.KEY_ALREADY_CLOSED);
     for (const key of ['d', 'd/a', 'none']) assert.equal(await recover(key), Status.KEY_NOT_FOUND);
+    assert.equal(await recover(''), Status.INVALID_KEY_NAME);
+  });
+
+  it('refuse a quota for a link, and name the real bucket', async () => {
+    await using front = await withBucket();
+    await front.om.call('createLink', { ...BUCKET, bucket: 'link', source: BUCKET, owner: 'ann' });
+    const bucketArgs = { ...NAMES, bucketName: 'link', quotaInBytes: 9n };
+    const { status, message } = await front.submit('SetBucketProperty', {
+      setBucketPropertyRequest: { bucketArgs },
+    });
+    assert.equal(status, Status.NOT_SUPPORTED_OPERATION);
+    assert.match(message, /set it on \/s3v\/tree$/);
   });
 
   it('return an ACL entry as it came, and refuse a path or rights that mean nothing', async () => {

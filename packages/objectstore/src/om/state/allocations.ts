@@ -274,7 +274,9 @@ export function requireOpenKey(tx: Transaction, openId: number): OpenKeyRow {
 }
 
 function expired(): StoreError {
-  const message = 'the upload has expired or was closed, and its blocks are freed: start it again';
+  const message =
+    'the upload has expired or was closed, perhaps by a lease recovery: start it again. ' +
+    'Only what was committed or synced is kept';
   return new StoreError('UploadExpired', message);
 }
 

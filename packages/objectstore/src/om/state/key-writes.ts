@@ -31,7 +31,8 @@ export function writeKey(
   if (slot.row?.kind === 'directory') throw notAFile(key);
   checkConditions(slot, conditions);
   const lock = lockOfNewVersion(bucket, version.lock, timeMs);
-  const acl = aclOfNewKey(tx, slot, owner);
+  // As in Ozone, an ACL outlives the bytes that it was set for.
+  const acl = slot.row?.acl ? { acl: slot.row.acl } : aclOfNewKey(tx, slot, owner);
   const whole = lock || acl ? { ...version, ...(lock && { lock }), ...acl } : version;
   const row = addVersion(tx, slot, whole, timeMs);
   noteChange(tx, bucket, { name: event, key, row, by: { ...by, owner }, timeMs });

@@ -33,8 +33,8 @@ export function brokenLink(link: Bucket, end: Exclude<LinkEnd, { kind: 'bucket' 
   switch (end.kind) {
     case 'missing': {
       const where = `/${end.name.volume}/${end.name.bucket}`;
-      const message = `${what} leads to ${where}, which does not exist: create that bucket`;
-      return new StoreError('NoSuchBucket', message);
+      const message = `${what} leads to ${where}, which does not exist`;
+      return new StoreError('NoSuchBucket', `${message}: create that bucket, or delete the link`);
     }
     case 'loop':
       return new StoreError('LinkLoop', `${what} leads into a loop: delete one of its links`);

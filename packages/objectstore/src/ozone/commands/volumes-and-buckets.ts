@@ -226,7 +226,9 @@ export const bucketCommands: Commands = {
       const ref = { volume: args.volumeName, bucket: args.bucketName };
       const bucket = await om.call('getBucket', ref);
       if (bucket.link !== undefined) {
-        throw unsupported('SetBucketProperty on a link', 'change the bucket that it names');
+        const real = bucket.link.real ?? bucket.link.source;
+        const next = `set it on /${real.volume}/${real.bucket}`;
+        throw unsupported("a link's own quota or replication", next);
       }
       const chosen = (name: 'quotaInBytes' | 'quotaInNamespace'): bigint =>
         (names.includes(name) ? args : bucketMessage(bucket))[name];
