@@ -1,10 +1,10 @@
 /** The object store on the Raft write path, the only one that these two settings affect. */
 import { prepare } from 'kontiki-interop/ozone';
+import { OZONE_PROGRAMS } from 'kontiki-interop/ozone-servers';
 import { requireDisk } from '../disk.js';
 import { perSecond } from '../store/loop.js';
 import { figure, printTable, quotient } from '../store/markdown.js';
 import { parseStoreOptions, type StoreOptions } from '../store/options.js';
-import { OZONE_PROGRAMS } from '../store/ozone-cluster.js';
 import { bytesOf, type Run, type RunResult } from '../store/transfer-runs.js';
 import { measureRuns } from '../store/transfers.js';
 import type { SettingsOptions } from './options.js';

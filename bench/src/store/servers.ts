@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { requireLoopbackOnly } from 'kontiki-interop/ozone-servers';
 import { Program } from '../compare/program.js';
 import type { RoleProcess } from './meter.js';
-import { inDirectory, requireLoopbackOnly } from './workspace.js';
+import { inDirectory } from './workspace.js';
 
 const LOG_TAIL_BYTES = 1500;
 

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { requireLoopbackOnly } from 'kontiki-interop/ozone-servers';
 import { runLoop } from './loop.js';
 import { figure, median, printTable, quotient, step, verdict } from './markdown.js';
 import { metered } from './meter.js';
@@ -10,7 +11,7 @@ import type { StoreOptions } from './options.js';
 import { S3Connection, type S3Endpoint } from './s3-connection.js';
 import { BUCKET } from './s3-load.js';
 import { withNode } from './single-node.js';
-import { requireFreeSpace, requireLoopbackOnly } from './workspace.js';
+import { requireFreeSpace } from './workspace.js';
 
 const CLIENTS = 5000;
 const ARRIVALS_PER_SECOND = 200;

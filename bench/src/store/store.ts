@@ -1,11 +1,11 @@
 /** The benchmarks of the object store. */
 import { OZONE_VERSION, prepare } from 'kontiki-interop/ozone';
+import { OZONE_PROGRAMS } from 'kontiki-interop/ozone-servers';
 import { requireDisk } from '../disk.js';
 import { describeMachine } from '../machine.js';
 import { runCoding } from './coding.js';
 import { Failures, step } from './markdown.js';
 import { type BenchmarkName, parseStoreOptions, type SystemName } from './options.js';
-import { OZONE_PROGRAMS } from './ozone-cluster.js';
 import { runS3 } from './s3.js';
 import { installS3Servers } from './s3-servers.js';
 import { runMillion, runNode } from './single-node.js';

@@ -2,9 +2,9 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { lstatSync, mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { LOOPBACK_NAMESPACE } from 'kontiki-interop/ozone-servers';
 import { figure } from './markdown.js';
 
 const IS_INSIDE = 'KONTIKI_BENCH_NAMESPACE';
@@ -17,25 +17,22 @@ export const isInNamespace = (): boolean => process.env[IS_INSIDE] === '1';
  * on all interfaces without authentication. Resolves to whether it succeeded.
  */
 export async function runInNamespace(): Promise<boolean> {
-  const flags = ['--net', '--uts', ...(process.getuid?.() === 0 ? [] : ['--map-root-user'])];
-  const setUp = ['sh', '-c', 'ip link set lo up && hostname localhost && exec "$@"', 'sh'];
-  const probe = spawnSync('unshare', [...flags, ...setUp, 'true'], { encoding: 'utf8' });
+  const probe = spawnSync('unshare', [...LOOPBACK_NAMESPACE, 'true'], { encoding: 'utf8' });
   if (probe.status !== 0) {
     const why = probe.error?.message ?? probe.stderr.trim();
     throw new Error(`cannot create a network namespace (${why}): run with --only kontiki`);
   }
-  const child = spawn('unshare', [...flags, ...setUp, process.execPath, ...process.argv.slice(1)], {
-    stdio: 'inherit',
-    env: { ...process.env, [IS_INSIDE]: '1' },
-  });
+  const child = spawn(
+    'unshare',
+    [...LOOPBACK_NAMESPACE, process.execPath, ...process.argv.slice(1)],
+    {
+      stdio: 'inherit',
+      env: { ...process.env, [IS_INSIDE]: '1' },
+    },
+  );
   process.once('exit', () => child.kill('SIGTERM'));
   const [status] = await once(child, 'exit');
   return status === 0;
-}
-
-export function requireLoopbackOnly(): void {
-  const names = Object.keys(networkInterfaces()).filter((name) => name !== 'lo');
-  if (names.length > 0) throw new Error(`other systems must not listen on ${names.join(', ')}`);
 }
 
 export function requireFreeSpace(directory: string, bytes: number): void {

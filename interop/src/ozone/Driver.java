@@ -101,7 +101,7 @@ public final class Driver {
       case "delete-keys" -> bucket.deleteKeys(Arrays.asList(args));
       case "open-files" -> listOpenFiles(args[0]);
       case "multipart" -> multipart(args[0], Arrays.copyOfRange(args, 1, args.length));
-      case "recover-lease", "safe-mode" -> callFileSystem(command, args);
+      case "recover-lease", "force-recover-lease", "safe-mode" -> callFileSystem(command, args);
       default -> throw new IllegalArgumentException("no command " + command);
     }
   }
@@ -121,6 +121,8 @@ public final class Driver {
   /** The first argument is a whole ofs:// address. */
   private static void callFileSystem(String command, String[] args) throws IOException {
     var path = new org.apache.hadoop.fs.Path(args[0]);
+    boolean isForced = command.equals("force-recover-lease");
+    System.setProperty("OZONE.CLIENT.RECOVER.LEASE.FORCE", String.valueOf(isForced));
     try (FileSystem system = FileSystem.newInstance(path.toUri(), new OzoneConfiguration())) {
       System.out.print(
           command.equals("safe-mode")

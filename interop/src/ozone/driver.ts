@@ -33,6 +33,11 @@ async function compile(): Promise<string> {
   }
 }
 
+export interface Result {
+  readonly status: number;
+  readonly output: string;
+}
+
 export class Driver {
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #closed: Promise<unknown>;
@@ -77,15 +82,21 @@ export class Driver {
     await this.#closed.finally(() => clearTimeout(timer));
   }
 
-  async #run(words: string[], mustSucceed: boolean): Promise<string> {
+  /** Resolves to the result of the command, whether it has succeeded or not. */
+  async attempt(words: readonly string[]): Promise<Result> {
     const timer = setTimeout(() => this.#child.kill('SIGKILL'), COMMAND_TIMEOUT_MS);
     this.#log = '';
     this.#child.stdin.write(`${words.join('\t')}\n`);
     const reply = await this.#replies.next().finally(() => clearTimeout(timer));
     const [status, encoded = ''] = reply.done ? [] : reply.value.split(' ');
     const output = Buffer.from(encoded, 'base64').toString();
-    if (status !== undefined && (status === '0') === mustSucceed) return output;
-    const what = status === undefined ? 'did not end' : `ended with ${status}`;
-    throw new Error(`${words.join(' ')} ${what}\n${output}\n${this.#log}`);
+    if (status === undefined) throw new Error(`${words.join(' ')} did not end\n${this.#log}`);
+    return { status: Number(status), output };
+  }
+
+  async #run(words: string[], mustSucceed: boolean): Promise<string> {
+    const { status, output } = await this.attempt(words);
+    if ((status === 0) === mustSucceed) return output;
+    throw new Error(`${words.join(' ')} ended with ${status}\n${output}\n${this.#log}`);
   }
 }
