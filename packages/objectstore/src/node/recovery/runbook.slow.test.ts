@@ -66,6 +66,25 @@ test('a single node that has lost its directory comes back from its disk', async
   await book.untilNoProblem(0, 1);
 });
 
+test('a snapshot comes back with the metadata, and a repair keeps its blocks', async () => {
+  await using book = await runbook(1);
+  const [node] = book.nodes;
+  await book.startAll([]);
+  await book.fill(0, 'held', 8);
+  await book.on(0, 0, 'snapshot', 'create', 'data', 'good');
+  await book.on(0, 0, 'rm', '--recursive', 'data/');
+  await book.on(0, 0, 'backup');
+  await node!.kill();
+  await wipe(node!.directory);
+  await book.offline(0, 0, 'restore', '--yes');
+  await node!.start();
+  await book.on(0, 0, 'unfreeze');
+  await book.on(0, 0, 'fsck', '--repair', '--yes');
+  await untilFreed(book);
+  await book.on(0, 0, 'snapshot', 'restore', 'data', 'good', '--yes');
+  await book.verify(0);
+});
+
 test('three nodes that have lost their directories come back as one store', async () => {
   await using book = await runbook(3, ['--set', 'om.backupIntervalMs=2000']);
   await book.startAll();
