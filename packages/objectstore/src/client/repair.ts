@@ -2,6 +2,7 @@
 import type { BlockId, NodeRef } from '../model/blocks.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import { removeUnaccounted } from '../rpc/node-api.js';
+import { backUpToDisks } from './backup.js';
 import type { ClusterClient } from './cluster-client.js';
 import { examineStore, type FsckOptions, lostOnAll, unknownContainers } from './fsck.js';
 import { type LostKey, lostKeys } from './lost-keys.js';
@@ -71,12 +72,34 @@ export async function repair(cluster: Cluster, options: RepairOptions): Promise<
   }
   for (const blocks of batchesOf(leaked))
     await cluster.scm.call('deleteBlocks', { blocks }, { signal });
-  const call = { clusterId: cluster.clusterId, timeoutMs: REMOVAL_TIMEOUT_MS, signal };
-  for (const [{ address }, path] of paths) {
-    await removeUnaccounted(cluster.connections, { address, path }, call);
-  }
+  await removePaths(cluster, paths, signal);
   const done = { ...plan, lostKeys: doomed.map(([key]) => key), isDone: true };
   return { schema, ...done, ...(lockedKeys > 0 && { lockedKeys }) };
+}
+
+/** The backups from before a restore go last, and only when there are new ones (spec: O-30). */
+async function removePaths(
+  cluster: Cluster,
+  paths: readonly (readonly [NodeRef, string])[],
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const call = { clusterId: cluster.clusterId, timeoutMs: REMOVAL_TIMEOUT_MS, signal };
+  const remove = async (some: typeof paths): Promise<void> => {
+    for (const [{ address }, path] of some) {
+      await removeUnaccounted(cluster.connections, { address, path }, call);
+    }
+  };
+  const backups = paths.filter(([, path]) => path.endsWith('.backup'));
+  await remove(paths.filter(([, path]) => !path.endsWith('.backup')));
+  if (backups.length === 0) return;
+  const [failure] = (await backUpToDisks(cluster, signal)).failures;
+  if (failure !== undefined) {
+    const why = `${failure.node} could not store a new one: ${failure.message}`;
+    const next = 'Repeat the repair when `kontiki-objectstore backup` succeeds';
+    const what = 'the repair is done, but has kept the backups from before the restore';
+    throw new StoreError('PreconditionFailed', `${what}, because ${why}. ${next}`);
+  }
+  await remove(backups);
 }
 
 /** Those of the blocks that every datanode has denied to have. */

@@ -136,6 +136,12 @@ const ROWS: readonly Row[] = [
     'suspects',
   ],
   [
+    'a repair removes the former backups before there is a new one',
+    'client/repair.ts',
+    '(await backUpToDisks(cluster, signal)).failures',
+    '[]',
+  ],
+  [
     'a repair does not wait for the log of a pipeline',
     'client/open-logs.ts',
     '!(await this.#isApplied(containerId))',

@@ -68,6 +68,7 @@ const OTHERS = [
   'lost key dismissed',
   'unaccounted path removed',
   'old backup removed',
+  'backup of a former cluster removed',
   'restore interrupted',
   'store restored',
   'store recovered',

@@ -81,6 +81,11 @@ test('a snapshot comes back with the metadata, and a repair keeps its blocks', a
   await book.on(0, 0, 'unfreeze');
   await book.on(0, 0, 'fsck', '--repair', '--yes');
   await untilFreed(book);
+  // The repair has removed the earlier backups, and must have made a new one.
+  await node!.kill();
+  await wipe(node!.directory);
+  await book.offline(0, 0, 'restore', '--yes');
+  await node!.start();
   await book.on(0, 0, 'snapshot', 'restore', 'data', 'good', '--yes');
   await book.verify(0);
 });

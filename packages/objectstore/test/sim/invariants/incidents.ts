@@ -67,6 +67,8 @@ function durableBackups(volume: Volume, folder: string, kind: string | undefined
 /** A backup is durable before it has its name or replaces one. A restore deletes nothing. */
 export function backups(run: Run): Observer {
   const NAME = 'backups';
+  /** The clusters whose metadata was backed up, by the start of their id. */
+  const backedUp = new Set<string | undefined>();
   return {
     onRename(machine, path, file) {
       if (!path.endsWith('/backups/unfinished') || file.isFullyDurable) return;
@@ -74,6 +76,8 @@ export function backups(run: Run): Observer {
     },
     onRenamed(machine, from, to) {
       if (!from.endsWith('/backups/unfinished')) return;
+      const [, , kind, cluster] = BACKUP.exec(posix.basename(to)) ?? [];
+      if (kind === 'metadata') backedUp.add(cluster);
       const [volume, folder] = machine.locate(posix.dirname(to));
       if (volume.isHarmed || volume.isDurable(folder)) return;
       run.fail(NAME, `${machine.host} stores ${to} in a folder that is not durable`);
@@ -83,8 +87,13 @@ export function backups(run: Run): Observer {
         run.fail(NAME, `a restore on ${machine.host} removes ${path}`);
       }
       const [, number, kind, cluster = ''] = BACKUP.exec(posix.basename(path)) ?? [];
-      // A repair removes those of former clusters.
-      if (number === undefined || !machine.node?.clusterId.startsWith(cluster)) return;
+      const own = machine.node?.clusterId.slice(0, cluster.length);
+      if (number === undefined || own === undefined) return;
+      if (own !== cluster) {
+        run.reach('backup of a former cluster removed');
+        if (backedUp.has(own)) return;
+        return run.fail(NAME, `${machine.host} removes ${path}, and its cluster has no backup`);
+      }
       run.reach('old backup removed');
       const others = durableBackups(volume, posix.dirname(path), kind);
       if (others.some((other) => other > Number(number))) return;
