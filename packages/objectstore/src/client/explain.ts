@@ -109,6 +109,10 @@ export async function checkKeyCanWork(om: OmClient, key: Principal): Promise<voi
     new StoreError('InvalidArgument', `this access key could never work: ${why}`);
   if (buckets?.length === 0)
     throw refuse('it is limited to no bucket. Name one, or leave the limit out');
+  if (buckets?.every((name) => !/^[a-z0-9.-]{3,63}$/.test(name))) {
+    const next = 'Name a bucket as S3 does, or for one of another volume its link in s3v';
+    throw refuse(`no bucket can have the name ${JSON.stringify(buckets[0])}. ${next}`);
+  }
   if (policy !== undefined) {
     const isUsable = (action: Action): boolean => !isReadOnly || !ACTIONS[action].isWrite;
     if (parsePolicy(policy).some(({ isDeny, actions }) => !isDeny && [...actions].some(isUsable)))

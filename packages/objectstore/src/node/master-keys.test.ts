@@ -101,7 +101,11 @@ test('declarations are applied, explained, and refused where they could never wo
   const changed = { keys: [{ id: 'app', secret: 'chosen', policy: 'readonly' }] };
   assert.deepEqual(await admin.declare(changed), ['the key app']);
   assert.equal((await ask('k')).isAllowed, true);
-  for (const limits of [{ buckets: ['photos'] }, { policy: 'writeonly', buckets: [] }]) {
+  for (const limits of [
+    { buckets: ['photos'] },
+    { policy: 'writeonly', buckets: [] },
+    { buckets: ['/vol/files'] },
+  ]) {
     await assert.rejects(admin.createAccessKey({ user: 'bob', ...limits }), /could never work/);
   }
 });

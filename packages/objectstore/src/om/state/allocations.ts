@@ -275,8 +275,8 @@ export function requireOpenKey(tx: Transaction, openId: number): OpenKeyRow {
 
 function expired(): StoreError {
   const message =
-    'the upload has expired or was closed, perhaps by a lease recovery: start it again. ' +
-    'Only what was committed or synced is kept';
+    'the upload has expired or was closed: start it again. If it is a file whose lease was ' +
+    'recovered, that file has all that was synced, so go on in a new one';
   return new StoreError('UploadExpired', message);
 }
 

@@ -37,7 +37,10 @@ export function findVolume(reader: Reader, name: string): VolumeInfo | undefined
 export function requireVolume(reader: Reader, name: string): VolumeInfo {
   const volume = findVolume(reader, name);
   if (volume !== undefined) return volume;
-  throw new StoreError('NoSuchVolume', `there is no volume ${quoted(name)}: create it first`);
+  throw new StoreError(
+    'NoSuchVolume',
+    `there is no volume ${quoted(name)}: check the name, or create it`,
+  );
 }
 
 /** A bucket or a link. */
@@ -84,8 +87,8 @@ export function requireBucketOrLink(reader: Reader, ref: BucketRef): Bucket {
   const end = row?.source && endOfLinks(reader, row);
   const id = end?.kind === 'bucket' ? end.real.id : row?.id;
   if (row !== undefined && (ref.bucketId ?? id) === id) return row;
-  const message = `the volume ${ref.volume} has no bucket ${quoted(ref.bucket)}: create it first`;
-  throw new StoreError('NoSuchBucket', message);
+  const what = `the volume ${ref.volume} has no bucket ${quoted(ref.bucket)}`;
+  throw new StoreError('NoSuchBucket', `${what}: check the name, or create it`);
 }
 
 /** Refuses a call whose access key was revoked, also if another key has its id by now. */
