@@ -149,11 +149,17 @@ function diff(
 const progressText = ({ restored, deleted }: RestoreInfo): string =>
   `${counted(restored, 'key')} put back, ${deleted} deleted`;
 
-const NO_CHANGES =
-  'No key with this prefix differs from the snapshot. If you expected some, check the prefix: ' +
-  'it is the literal start of their names, without wildcards.';
+const noChanges = (prefix: string | undefined): string =>
+  prefix === undefined
+    ? 'No key differs from the snapshot.'
+    : 'No key with this prefix differs from the snapshot. If you expected some, check the ' +
+      'prefix: it is the literal start of their names, without wildcards.';
 
-async function preview(changes: AsyncIterable<SnapshotChange>, flags: ClientFlags): Promise<void> {
+async function preview(
+  changes: AsyncIterable<SnapshotChange>,
+  prefix: string | undefined,
+  flags: ClientFlags,
+): Promise<void> {
   const counts = { create: 0, modify: 0, delete: 0, rename: 0 };
   let total = 0;
   for await (const change of changes) {
@@ -162,7 +168,7 @@ async function preview(changes: AsyncIterable<SnapshotChange>, flags: ClientFlag
       printLine(`${UNDO[change.type].padEnd(11)}  ${namesOf(change)}`);
   }
   if (total > PREVIEW_LINES && !flags.json) printLine(`and ${total - PREVIEW_LINES} more`);
-  if (total === 0 && !flags.json) printLine(NO_CHANGES);
+  if (total === 0 && !flags.json) printLine(noChanges(prefix));
   const what = Object.entries(counts)
     .map(([type, count]) => `${UNDO[type as keyof typeof UNDO]} ${count}`)
     .join(', ');
@@ -177,18 +183,21 @@ function restore(path: string, name: string, flags: ConfirmedFlags): Promise<voi
   const { bucket, key } = parseKeyPath(path);
   const prefix = key || undefined;
   return withStore(flags, async ({ snapshots }, signal) => {
-    if (!flags.yes) return await preview(snapshots.diff(bucket, name, { prefix, signal }), flags);
+    if (!flags.yes)
+      return await preview(snapshots.diff(bucket, name, { prefix, signal }), prefix, flags);
     using line = new ProgressLine();
     const onProgress = (progress: RestoreInfo) =>
       line.show(`${progressText(progress)}; Ctrl-C does not stop the restore`);
     const result = await snapshots.restore(bucket, name, { prefix, signal, onProgress });
     line.end();
+    if (result.skipped > 0) process.exitCode = ExitCode.FAILURE;
     if (flags.json) return printJson({ ...result, isDone: true });
     printLine(`restored ${path} from ${name}: ${progressText(result)}`);
-    if (result.restored + result.deleted + result.skipped === 0) printLine(NO_CHANGES);
+    if (result.restored + result.deleted + result.skipped === 0) printLine(noChanges(prefix));
     if (result.skipped > 0)
       printLine(
-        `Left alone, because of writes during the restore: ${counted(result.skipped, 'key')}.`,
+        `Not restored, because open or written meanwhile: ${counted(result.skipped, 'key')}. ` +
+          '`snapshot diff` shows what still differs.',
       );
     printLine(`The state before the restore is kept as the snapshot ${result.undoSnapshot}.`);
   });

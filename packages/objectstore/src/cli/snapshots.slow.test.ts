@@ -70,6 +70,10 @@ test('the commands change nothing without --yes, keep to a prefix, and escape na
     out: 'delete  a/\\u001b[2J\n',
   });
   assert.match((await run('snapshot restore data/no* good')).out, /check the prefix/);
+  for (const yes of ['', ' --yes']) {
+    const pasted = await run(`snapshot restore data/.snapshot/good/b/ good${yes}`);
+    assert.match(pasted.out, /leave out \.snapshot\/NAME\//);
+  }
   for (const verb of ['restore', 'delete']) {
     const { status, out } = await run(`snapshot ${verb} data good`);
     assert.deepEqual([status, /Nothing was changed/.test(out)], [1, true], out);
@@ -91,4 +95,20 @@ test('the commands change nothing without --yes, keep to a prefix, and escape na
     JSON.parse((await run(`snapshot schedule data ${flags} --json`)).out).schedule;
   assert.deepEqual(await scheduled('--every 1h --keep 24'), { intervalMs: 3_600_000, keep: 24 });
   assert.equal(await scheduled('--off'), null);
+});
+
+test('a restore names a file that is in its way, and leaves no difference', async () => {
+  await using embedded = await startObjectStore();
+  const store = embedded.client;
+  const run = commandFor(embedded.node.address);
+  await store.createBucket('data', { layout: 'directories' });
+  await store.put('data', 'd/x', 'old');
+  await store.snapshots.create('data', { name: 'good' });
+  assert.equal((await run('rm --recursive data/d')).status, 0);
+  await store.put('data', 'd', 'a file');
+  const { status, out } = await run('snapshot restore data/d/ good --yes');
+  assert.deepEqual([status, /"d" is a file now/.test(out)], [1, true], out);
+  assert.equal((await store.snapshots.list('data')).length, 1);
+  assert.equal((await run('snapshot restore data good --yes')).status, 0);
+  assert.deepEqual(await run('snapshot diff data good'), { status: 0, out: '' });
 });

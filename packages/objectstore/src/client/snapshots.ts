@@ -13,6 +13,7 @@ import { ABORTABLE, type Abortable } from './object-options.js';
 import { allPages, PAGE_SIZE } from './pages.js';
 import { parseBucket } from './paths.js';
 import { requireCurrentOm } from './protection.js';
+import { changesByPath } from './snapshot-changes.js';
 
 export interface CreateSnapshotOptions extends Abortable {
   /** It follows the rules of bucket names. Default: one that is made from the time. */
@@ -97,15 +98,7 @@ export class BucketSnapshots {
     checkOptions('snapshots.diff', options, { to: filledText, prefix: text, signal });
     const { to, prefix } = options;
     const args = { ...parseBucket(bucket), from, ...(to && { to }), ...(prefix && { prefix }) };
-    for (let position: { token?: string } = {}; ; ) {
-      const page = { ...args, ...position, limit: PAGE_SIZE };
-      const { items, next } = await this.#cluster.om.call('diffSnapshots', page, {
-        signal: options.signal,
-      });
-      yield* items;
-      if (next === undefined) return;
-      position = { token: next };
-    }
+    yield* changesByPath({ om: this.#cluster.om, range: args, signal: options.signal });
   }
 
   /**

@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import type { Commands, Queries } from '../../db/definition.js';
 import { numberKey } from '../../db/keys.js';
 import { StoreError } from '../../model/errors.js';
+import { SNAPSHOT_ROOT } from '../../model/snapshots.js';
 import type { BucketRef } from '../../rpc/om-api.js';
 import type { Empty } from '../../rpc/service.js';
 import type { SnapshotCommands, SnapshotQueries } from '../../rpc/snapshot-api.js';
@@ -24,6 +25,12 @@ import { fields, pageOf } from './method-types.js';
 import { between, bucketRef, name, optionalName, pageArgs } from './schemas.js';
 
 const snapshotRef = { ...bucketRef, name };
+
+function checkPrefix(prefix: string): void {
+  if (!prefix.startsWith(SNAPSHOT_ROOT)) return;
+  const message = `a prefix names keys as the bucket has them: leave out ${SNAPSHOT_ROOT}NAME/`;
+  throw new StoreError('InvalidArgument', message);
+}
 
 export const snapshotCommands: Commands<SnapshotCommands> = {
   createSnapshot: {
@@ -58,6 +65,7 @@ export const snapshotCommands: Commands<SnapshotCommands> = {
       requireAdministrator(tx, args, 'restore a snapshot');
       const bucket = requireBucket(tx, args);
       const snapshot = requireSnapshot(tx, bucket, args.name);
+      checkPrefix(args.prefix ?? '');
       return startRestore(tx, bucket, { snapshot, prefix: args.prefix ?? '', timeMs });
     },
   },
@@ -89,6 +97,7 @@ export const snapshotQueries: Queries<SnapshotQueries> = {
         const message = `the snapshot ${to} is older than ${from}: name the older one first`;
         throw new StoreError('InvalidArgument', message);
       }
+      checkPrefix(prefix);
       return differenceOf(reader, bucket, { fromId, toId, prefix, token, limit });
     },
   },

@@ -141,7 +141,16 @@ class Trial {
     const [before, wanted] = [await this.#read(''), this.#snapshots.get(name)!];
     const { versioning } = await om.call('getBucket', ref);
     const versions = versioning ? await this.#bucket.versions() : [];
-    const { undoSnapshot } = await om.call('restoreSnapshot', { ...ref, name, prefix });
+    const filesAbove = [...before].filter(
+      ([key, { facts }]) => this.#isTree && facts !== DIRECTORY && prefix.startsWith(`${key}/`),
+    );
+    const started = om.call('restoreSnapshot', { ...ref, name, prefix });
+    // A file outside the prefix stays, also if it stands where the snapshot has a directory.
+    if (filesAbove.some(([key]) => wanted.get(key)?.facts === DIRECTORY)) {
+      await assert.rejects(started, { reason: 'NotADirectory' });
+      return assert.deepEqual(await this.#read(''), before);
+    }
+    const { undoSnapshot } = await started;
     this.#snapshots.set(undoSnapshot, before);
     while (!(await om.call('getRestore', ref)).restore?.finishedMs) {
       await om.call('continueRestore', { ...ref, budget: 1 + this.#below(40) });
@@ -155,11 +164,7 @@ class Trial {
           return !isAbove && path.startsWith(prefix) === isInside;
         })
         .map(([key, { facts }]) => [key, facts]);
-    // A file outside the prefix stays, also if it stands where the snapshot has a directory.
-    const isBlocked =
-      this.#isTree &&
-      [...before].some(([key, { facts }]) => facts !== DIRECTORY && prefix.startsWith(`${key}/`));
-    assert.deepEqual(sorted(part(after, true)), isBlocked ? [] : sorted(part(wanted, true)));
+    assert.deepEqual(sorted(part(after, true)), sorted(part(wanted, true)));
     assert.deepEqual(sorted(part(after, false)), sorted(part(before, false)));
     for (const { key, versionId, etag, isDeleteMarker } of versions) {
       if (!isDeleteMarker) assert.equal((await this.#bucket.get(key, versionId)).etag, etag);

@@ -20,6 +20,7 @@ import { nextId } from '../state/counters.js';
 import { attach, destroy, findSlot, hasChildren, type Slot } from '../state/entries.js';
 import { noteChange } from '../state/events.js';
 import { etagOf } from '../state/key-rows.js';
+import { quoted } from '../state/limits.js';
 import { lockOfNewVersion } from '../state/locks.js';
 import { setKeyRow } from '../state/saved-rows.js';
 import { EPOCHS, RESTORED, RESTORES, type RestoreRow } from '../state/snapshot-tables.js';
@@ -42,6 +43,7 @@ export async function startRestore(
     const message = `the bucket ${bucket.name} is being restored: wait until that ends`;
     throw new StoreError('RestoreInProgress', message);
   }
+  checkNotBlocked(tx, bucket, snapshot, prefix);
   const undo = await takeSnapshot(tx, bucket, { origin: 'restore', timeMs });
   const info = {
     ...{ id: undo.id, snapshot: snapshot.name, prefix, undoSnapshot: undo.name },
@@ -52,6 +54,20 @@ export async function startRestore(
   tx.put(RESTORES, numberKey(bucket.id), { ...name, info, ...position });
   addSnapshotCount(tx, 'restores', 1);
   return info;
+}
+
+/** A file above the prefix is not the restore's to replace, and no key can come back below it. */
+function checkNotBlocked(tx: Reader, bucket: Bucket, snapshot: SnapshotInfo, prefix: string): void {
+  if (bucket.layout === 'flat') return;
+  const past = new SnapshotReader(tx, bucket.id, snapshot.id);
+  for (let end = prefix.indexOf('/'); end > 0; end = prefix.indexOf('/', end + 1)) {
+    const key = prefix.slice(0, end);
+    const row = findSlot(tx, bucket, key)?.row;
+    if (row === undefined || findSlot(past, bucket, key)?.row?.kind !== 'directory') return;
+    if (row.kind === 'directory') continue;
+    const what = `${quoted(key)} is a file now, and was a directory in ${snapshot.name}`;
+    throw new StoreError('NotADirectory', `${what}: rename or delete it, and restore again`);
+  }
 }
 
 export class RestoreStep {
