@@ -88,6 +88,7 @@ const OCCASIONS: readonly Occasion[] = [
   },
   { title: /^rule each restored/, faults: ['restore from the disks'], shape: THREE },
   { title: /^rule a member runs without/, faults: ['deleted log'], shape: THREE },
+  { title: /^rule a repair removes/, faults: ['restore from the disks'], shape: ONE },
   { title: /^rule a repair/, faults: ['restart during a repair'], shape: ONE },
   { title: /^sync .*container-move/, faults: ['emptied disk'], shape: { ...ONE, disks: 2 } },
   {
