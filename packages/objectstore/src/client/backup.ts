@@ -90,10 +90,12 @@ export async function backUpToDisks(
       node: address,
       message: `the node is ${health}, so it has stored no backup: start it, or remove it`,
     }));
+  const asked = new Set<string>();
   const store = async (address: string, kind: BackupKind): Promise<void> => {
+    if (kind === 'metadata') asked.add(address);
     try {
       const call = { clusterId, timeoutMs: STORE_TIMEOUT_MS, signal };
-      await storeBackup(connections, { address, kind }, call);
+      await storeBackup(connections, { address, kind, isIndexOnly: !asked.has(address) }, call);
       done[kind].push(address);
     } catch (error) {
       if (!isStoreError(error)) throw error;

@@ -7,7 +7,7 @@ import { StoreError } from '../model/errors.js';
 import type { Finding } from '../model/findings.js';
 import type { ControlRequest } from '../rpc/control-protocol.js';
 import type {
-  BackupKind,
+  BackupOrder,
   DiskOrder,
   NodeDescription,
   NodeInspection,
@@ -36,8 +36,8 @@ const MAX_UNACCOUNTED = 1000;
 
 const parsePath = parser<{ path: string }>(v.object({ path: v.pipe(v.string(), v.minLength(1)) }));
 
-const parseKind = parser<{ kind: BackupKind }>(
-  v.object({ kind: v.picklist(['metadata', 'index']) }),
+const parseBackupOrder = parser<BackupOrder>(
+  v.object({ kind: v.picklist(['metadata', 'index']), isIndexOnly: v.optional(v.boolean()) }),
 );
 
 const parseEmptying = parser<DiskOrder>(
@@ -67,7 +67,7 @@ export class NodeService {
       case 'removeUnaccounted':
         return await this.#removeUnaccounted(parsePath(args).path);
       case 'storeBackup':
-        return await this.#storeBackup(parseKind(args).kind);
+        return await this.#storeBackup(parseBackupOrder(args));
       case 'manageDisk':
         return await this.#manageDisk(parseEmptying(args));
       case 'scrub':
@@ -105,13 +105,14 @@ export class NodeService {
     return [...(await formerFolders(platform.fileSystem, directory)), ...backups];
   }
 
-  async #storeBackup(kind: BackupKind): Promise<object> {
+  async #storeBackup({ kind, isIndexOnly }: BackupOrder): Promise<object> {
     const { platform, roles, signal } = this.#deps;
     const { cluster, id, address, roles: own } = this.#deps.describe();
     const [client, backups] = [this.#deps.client(), roles.datanode?.backups];
     if (client === undefined || backups === undefined || cluster === undefined) {
       throw new StoreError('Unavailable', `no datanode runs on ${address}`);
     }
+    if (isIndexOnly) backups.forgetMetadataFailure();
     const createdMs = platform.runtime.clock.wallTimeMs();
     await (kind === 'metadata'
       ? backups.storeMetadata(metadataBackup(client, signal))

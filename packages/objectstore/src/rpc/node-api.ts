@@ -155,13 +155,19 @@ export async function removeUnaccounted(
   await callNode(connections, address, ['removeUnaccounted', { path }], options);
 }
 
+export interface BackupOrder {
+  readonly kind: BackupKind;
+  /** Other nodes keep the metadata of this round. */
+  readonly isIndexOnly?: boolean | undefined;
+}
+
 /** Resolves when the datanode has the backup on its disks. */
 export async function storeBackup(
   connections: Pick<Connections, 'send'>,
-  { address, kind }: { readonly address: string; readonly kind: BackupKind },
+  { address, ...order }: BackupOrder & { readonly address: string },
   options: NodeCall,
 ): Promise<void> {
-  await callNode(connections, address, ['storeBackup', { kind }], options);
+  await callNode(connections, address, ['storeBackup', order], options);
 }
 
 /** Without `isEmptying`, nothing changes. */

@@ -51,6 +51,8 @@ export interface BackupKeeper {
     readonly cluster: ClusterDescription;
     readonly node: ClusterDescription['founders'][number];
   }): Promise<void>;
+  /** For a node that is no longer asked for the metadata, so that no later success ends it. */
+  forgetMetadataFailure(): void;
   /** When the latest backup of the metadata was made. */
   latestMs(): Promise<number | undefined>;
   /** The paths of the backups from before a restore. */

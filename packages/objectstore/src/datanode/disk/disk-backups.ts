@@ -50,6 +50,10 @@ export class DiskBackups implements BackupKeeper {
     );
   }
 
+  forgetMetadataFailure(): void {
+    this.#failures.delete('metadata');
+  }
+
   async latestMs(): Promise<number | undefined> {
     const [latest] = (await this.#list()).filter((one) => this.#isOwn(one, 'metadata'));
     if (latest === undefined) return undefined;
