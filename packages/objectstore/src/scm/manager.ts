@@ -251,6 +251,10 @@ export class Manager implements ScmApi {
 
   setFrozen({ isFrozen }: Args<'setFrozen'>): Empty {
     this.cluster.update({ isFrozen: isFrozen || undefined });
+    // A review of all containers leaves out the deleted ones, whose replicas the freeze has kept.
+    for (const { unlisted } of isFrozen ? [] : this.cluster.nodes.values()) {
+      for (const id of unlisted) this.cluster.reviews.changed.add(id);
+    }
     this.cluster.noteSetting();
     return {};
   }
