@@ -257,8 +257,10 @@ export class Store {
         // It was deleted meanwhile.
         if (codeOf(error) === 'ENOENT') return;
         container.failedFsyncs++;
-        if (container.isReplica) container.update({ isUnsynced: true });
         container.markCorrupt(`cannot fsync ${path}: ${messageOf(error)}`);
+        // On a disk that has already failed it is no replica now, but is one after a restart.
+        const isKept = container.row.state !== 'copying' && container.row.state !== 'deleted';
+        if (isKept) container.update({ isUnsynced: true, isCorrupt: true });
         this.onWriteError(container, error);
       }
     });
