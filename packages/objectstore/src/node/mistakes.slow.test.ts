@@ -4,14 +4,30 @@
  */
 import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
-import { cp, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
+import {
+  cp,
+  mkdir,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  symlink,
+  truncate,
+  writeFile,
+} from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from 'kontiki/testing';
 import { inProcessCluster, untilHealthy, WAIT_MS } from './cluster.test-support.js';
-import { blockFilesIn, fill, replace, untilFinding } from './mistakes.test-support.js';
+import {
+  blockFilesIn,
+  copyWhileInUse,
+  fill,
+  replace,
+  untilFinding,
+} from './mistakes.test-support.js';
 
 test('a disk stays in use when a start leaves it out, and a missing one is named', async () => {
   await using cluster = await inProcessCluster(1);
@@ -202,25 +218,37 @@ test('block files that were deleted or truncated are found without a read', asyn
 
 test('the copy that replaces a pack takes later writes, and a moved directory none', async () => {
   await using cluster = await inProcessCluster(1, { datanode: { settings: { diskCheckMs: 20 } } });
-  const [directory, node] = [cluster.directoryOf(0), await cluster.start(0)];
+  const directory = cluster.directoryOf(0);
+  // A link is replaced in one step. Between two renames, the node could find the disk missing.
+  const disk = `${directory}-disk`;
+  await mkdir(`${disk}-first`);
+  await symlink(`${disk}-first`, disk);
+  const node = await cluster.start(0, { disks: [disk] });
   const checks = [await fill(node.client, 'early', 16)];
-  const swap = async (path: string) => {
-    // The running node may rename a temporary file between its listing and its copy.
-    await cp(path, `${directory}-copy`, {
-      recursive: true,
-      filter: (one) => !one.endsWith('.new'),
-    });
-    await rename(path, `${directory}-${basename(path)}`);
-    await rename(`${directory}-copy`, path);
-  };
-  await swap(join(directory, 'blocks'));
+  await copyWhileInUse(`${disk}-first`, `${disk}-second`);
+  await symlink(`${disk}-second`, `${disk}-link`);
+  await rename(`${disk}-link`, disk);
   await sleep(1000);
   checks.push(await fill(node.client, 'late', 16));
   await cluster.stop(0);
-  const restarted = await cluster.start(0);
+  const restarted = await cluster.start(0, { disks: [disk] });
   for (const check of checks) await check(restarted.client);
-  await swap(directory);
+  await copyWhileInUse(directory, `${directory}-copy`);
+  await rename(directory, `${directory}-moved`);
+  await rename(`${directory}-copy`, directory);
   assert.match(`${await restarted.stopped}`, /was removed or replaced while the node ran/);
+});
+
+test('an upload to a node whose only disk is gone is refused for that reason', async () => {
+  await using cluster = await inProcessCluster(1, { datanode: { settings: { diskCheckMs: 20 } } });
+  const { client, address } = await cluster.start(0);
+  await client.createBucket('data');
+  await rename(join(cluster.directoryOf(0), 'blocks'), `${cluster.directoryOf(0)}-away`);
+  await untilFinding(client, /Too few datanodes have a working disk/);
+  await assert.rejects(client.put('data', 'key', Buffer.alloc(600_000)), {
+    reason: 'ClusterFull',
+    message: new RegExp(`each disk of ${address} has failed. .* status\\W says what to do`),
+  });
 });
 
 test('disks that two nodes have swapped are to be given back, not emptied', async () => {

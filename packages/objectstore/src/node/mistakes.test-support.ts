@@ -40,3 +40,14 @@ export async function replace(directory: string, copy: string): Promise<void> {
   await rm(directory, { recursive: true });
   await cp(copy, directory, { recursive: true });
 }
+
+/** Begins again when the running node removes a file between its listing and its copy. */
+export function copyWhileInUse(directory: string, copy: string) {
+  return eventually(`a copy of ${directory}`, async () => {
+    await rm(copy, { recursive: true, force: true });
+    return await cp(directory, copy, { recursive: true }).then(
+      () => true,
+      (error) => (error.code === 'ENOENT' ? false : Promise.reject(error)),
+    );
+  });
+}

@@ -7,7 +7,7 @@ import { isMissed } from './audits.js';
 import type { Cluster } from './cluster.js';
 import { codingFindings } from './coding/coding-status.js';
 import { isDeletable } from './lifecycle.js';
-import { eligibleNodes, isClusterFull } from './placement.js';
+import { eligibleNodes, isClusterFull, nodeWithoutDisks } from './placement.js';
 import { ownerIdOf } from './replicas.js';
 import { isFull, isInService, isLive, MAX_REPLICAS, majorityOf, type NodeState } from './state.js';
 
@@ -82,9 +82,7 @@ function capacityFindings(cluster: Cluster): Finding[] {
   const registered = [...cluster.nodes.values()].filter(isInService).length;
   const needed = majorityOf(replicas);
   if (isClusterFull(cluster)) {
-    const hasNoDisk = ({ disks }: NodeState): boolean =>
-      disks.length > 0 && disks.every(({ failure }) => failure !== undefined);
-    if ([...cluster.nodes.values()].some(hasNoDisk)) {
+    if (nodeWithoutDisks(cluster) !== undefined) {
       const what = 'Too few datanodes have a working disk with free space, so uploads are refused';
       return [error(what, 'Deal with the disks that have failed')];
     }

@@ -185,6 +185,15 @@ export function isDrained(view: ClusterView, pipeline: PipelineState): boolean {
   );
 }
 
+/** A running node in service whose disks have all failed. It counts as full, but no deletion helps. */
+export function nodeWithoutDisks(view: ClusterView): NodeState | undefined {
+  const hasNoDisk = ({ disks }: NodeState): boolean =>
+    disks.length > 0 && disks.every(({ failure }) => failure !== undefined);
+  return [...view.nodes.values()].find(
+    (node) => isHealthy(node) && isInService(node) && hasNoDisk(node),
+  );
+}
+
 /** Whether writes are impossible for lack of space, rather than for the moment. */
 export function isClusterFull(view: ClusterView): boolean {
   const nodes = [...view.nodes.values()].filter((node) => isHealthy(node) && isInService(node));

@@ -4,7 +4,13 @@ import { StoreError } from '../model/errors.js';
 import type { Redundancy } from '../model/redundancy.js';
 import { closedAmong, locateLayouts, suffices } from './coding/forms.js';
 import { openContainersOf } from './pipelines.js';
-import { defectOf, eligibleNodes, isClusterFull, isWritable } from './placement.js';
+import {
+  defectOf,
+  eligibleNodes,
+  isClusterFull,
+  isWritable,
+  nodeWithoutDisks,
+} from './placement.js';
 import { rankForReading, sortForReading } from './repair.js';
 import { preferring, type Replica, replicasOf, shardsOf } from './replicas.js';
 import type { ContainerRow } from './rows.js';
@@ -74,6 +80,13 @@ export function notWritable(view: ClusterView): StoreError {
     return new StoreError('Unavailable', 'uploads wait while a conversion frees space');
   }
   if (isClusterFull(view)) {
+    const diskless = nodeWithoutDisks(view);
+    if (diskless !== undefined) {
+      const what = 'too few datanodes have a working disk with free space';
+      const why = `each disk of ${diskless.row.address} has failed`;
+      const next = '`kontiki-objectstore status` says what to do';
+      return new StoreError('ClusterFull', `${what}: ${why}. ${next}`);
+    }
     const next = 'Delete objects, free disk space, or add nodes';
     return new StoreError('ClusterFull', `too few datanodes have free space. ${next}`);
   }
