@@ -211,6 +211,17 @@ const EXCEPTIONS: readonly Exception[] = [
     test: ['datanode/guards.test.ts', 'the target of its move fails'],
   },
   {
+    mutant: 'rule a failed fsync is forgotten',
+    reason: 'Few seeds fail a disk between the copies of a compaction and their fsync.',
+    scenario: 'failed-fsync-on-a-disk-that-has-failed',
+  },
+  {
+    mutant: 'rule the replicas of deleted containers outlast',
+    reason:
+      'Few seeds freeze a store between the deletion of a container and that of its replicas.',
+    scenario: 'freeze-before-a-deleted-container-goes',
+  },
+  {
     mutant: 'rule a tombstone covers',
     reason: 'It needs a restored SCM that deletes a container while a later replica is away.',
     test: ['scm/deletion-guards.test.ts', 'a tombstone covers'],

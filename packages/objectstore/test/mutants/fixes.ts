@@ -93,7 +93,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'an old index is trusted with a newer disk',
-    'datanode/storage/store.ts',
+    'datanode/storage/disk-scan.ts',
     'await isInStep(this.#environment, disk)',
     'true',
   ],
@@ -316,6 +316,18 @@ const ROWS: readonly Row[] = [
     'om/snapshots/restore.ts',
     'retainContent(tx, data)',
     'undefined',
+  ],
+  [
+    'a failed fsync is forgotten on a disk that has failed',
+    'datanode/storage/store.ts',
+    "container.row.state !== 'copying' && container.row.state !== 'deleted'",
+    'container.isReplica',
+  ],
+  [
+    'the replicas of deleted containers outlast a freeze',
+    'scm/manager.ts',
+    'isFrozen ? [] : this.cluster.nodes.values()',
+    '[]',
   ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];

@@ -4,15 +4,13 @@ import { messageOf, StoreError } from '../../model/errors.js';
 import type { ShardOf } from '../../model/pieces.js';
 import { assertRule } from '../../model/rules.js';
 import type { DiskReport } from '../../rpc/scm-api.js';
-import { incomingDirectoryOf } from '../disk/container-move.js';
 import type { Disk } from '../disk/disk.js';
-import { isInStep } from '../disk/disk-marks.js';
 import { type DiskOwner, type DiskPaths, Disks } from '../disk/disks.js';
-import { isDoubtful, setAside, takeBack } from '../disk/set-aside.js';
+import { isDoubtful, setAside } from '../disk/set-aside.js';
 import { codeOf, type Environment, makeDirectory } from '../environment.js';
 import { allFinished } from '../limits.js';
 import { Container, type ContainerListener } from './container.js';
-import { adoptFolder } from './manifest.js';
+import { DiskScan, namesIn } from './disk-scan.js';
 import { CONTAINERS, type ContainerRow, INDEX_FORMAT, PIPELINES } from './rows.js';
 import { Shards } from './shards.js';
 
@@ -65,12 +63,7 @@ export class Store {
       this.#add(numberOfKey(key), row).needsRecovery = row.shard === undefined;
     }
     await this.disks.open(paths, new Set(rows.map(([, { diskId }]) => diskId)));
-    const others = new Map<Disk, string[]>();
-    await this.#withEachDisk(async (disk) => void others.set(disk, await this.#placeOn(disk)));
-    await this.#withEachDisk(async (disk) => {
-      others.set(disk, await this.#findMoved(disk, others.get(disk) ?? []));
-    });
-    await this.#withEachDisk((disk) => this.#examine(disk, others.get(disk) ?? []));
+    await new DiskScan(this.#environment, this, (id, row) => this.#add(id, row)).run();
     for (const container of this.containers.values()) {
       if (container.disk === undefined) this.#onUnavailable(container);
       if (container.row.state === 'copying') container.update({ state: 'deleted', isUntidy: true });
@@ -204,7 +197,7 @@ export class Store {
     assertRule(state === 'deleted' || state === 'copying', 'O-8', violation);
     const { disk, directory } = container;
     if (disk !== undefined) {
-      for (const name of await this.#namesIn(directory)) {
+      for (const name of await namesIn(fs, directory)) {
         if (isDoubtful(container, name)) await setAside(this.#environment, container, name);
       }
       await fs.removeTree(directory);
@@ -265,115 +258,6 @@ export class Store {
       }
     });
     await Promise.all([...syncs, ...this.#newDirectories]);
-  }
-
-  async #withEachDisk(task: (disk: Disk) => Promise<void>): Promise<void> {
-    for (const disk of this.disks.working) {
-      await task(disk).catch((error) => {
-        if (error instanceof StoreError) throw error;
-        this.disks.fail(disk, error);
-      });
-    }
-  }
-
-  /** Finds the containers of a disk, and returns the names of whatever else is among them. */
-  async #placeOn(disk: Disk): Promise<string[]> {
-    const { fs, logger } = this.#environment;
-    const isTrusted = await isInStep(this.#environment, disk);
-    if (!isTrusted) {
-      const what = `the disk ${disk.path} and the block index are from different times`;
-      logger.log('warn', `${what}: its containers are verified, and no unknown file is removed`);
-      await takeBack(this.#environment, disk);
-    }
-    await fs.removeTree(incomingDirectoryOf(disk));
-    // The last process may have made a container's folder, and ended or failed before this fsync.
-    await fs.syncDirectory(disk.containersDirectory);
-    const others: string[] = [];
-    for (const { name } of await fs.list(disk.containersDirectory)) {
-      const container = this.containers.get(Number(name));
-      if (container?.row.diskId !== disk.id || name !== `${container.id}`) {
-        others.push(name);
-        continue;
-      }
-      container.place(disk);
-      if (container.row.isWrittenOff === true) container.update({ isWrittenOff: undefined });
-      if (isTrusted) continue;
-      await container.preserve();
-      container.update({ scrubbedAtMs: 0, isUntidy: true });
-    }
-    return others;
-  }
-
-  /**
-   * An index from a copy may name the disk from which a container has moved since. The container is
-   * then taken from where it is, and verified. Returns the names that are left.
-   */
-  async #findMoved(disk: Disk, names: readonly string[]): Promise<string[]> {
-    const others: string[] = [];
-    for (const name of names) {
-      const container = this.containers.get(Number(name));
-      const hasMoved =
-        container?.isAbsent === true &&
-        name === `${container.id}` &&
-        this.disks.find(container.row.diskId) !== undefined &&
-        (await this.#namesIn(`${disk.containersDirectory}/${name}`)).length > 0;
-      if (!hasMoved) {
-        others.push(name);
-        continue;
-      }
-      container.place(disk);
-      await container.preserve();
-      container.update({
-        diskId: disk.id,
-        replacedDiskId: undefined,
-        scrubbedAtMs: 0,
-        isUntidy: true,
-      });
-    }
-    return others;
-  }
-
-  /** Removes the replicas that copies have replaced while the disk was away, and notes the rest. */
-  async #examine(disk: Disk, names: readonly string[]): Promise<void> {
-    const { fs } = this.#environment;
-    for (const name of names) {
-      const path = `${disk.containersDirectory}/${name}`;
-      const copy = this.containers.get(Number(name));
-      const { replacedDiskId, state, isCorrupt, scrubbedAtMs } = copy?.row ?? {};
-      const isIntact = copy?.isReplica && state === 'closed' && !isCorrupt && scrubbedAtMs !== 0;
-      if (isIntact === true && replacedDiskId === disk.id && name === `${copy?.id}`) {
-        await fs.removeTree(path);
-        continue;
-      }
-      if (copy === undefined && (await this.#adopt(disk, name))) continue;
-      const files = (await fs.stat(path)).isDirectory ? await this.#namesIn(path) : [name];
-      const packs = files.map((file) => Number(/^(\d+)\.pack$/.exec(file)?.[1] ?? 0));
-      // A crash can leave the empty folder of a container whose row was never flushed.
-      if (files.length > 0)
-        this.unexpected.set(
-          path,
-          packs.reduce((a, b) => Math.max(a, b)),
-        );
-    }
-  }
-
-  async #adopt(disk: Disk, name: string): Promise<boolean> {
-    if (!/^[1-9]\d*$/.test(name)) return false;
-    const [id, directory] = [Number(name), `${disk.containersDirectory}/${name}`];
-    const row = await adoptFolder(this.#environment, { id, diskId: disk.id, directory });
-    if (row === undefined) return false;
-    this.#add(id, row).place(disk);
-    this.#environment.logger.log('info', `${directory} is taken into the block index`);
-    return true;
-  }
-
-  async #namesIn(directory: string): Promise<string[]> {
-    try {
-      return (await this.#environment.fs.list(directory)).map(({ name }) => name);
-    } catch (error) {
-      if (codeOf(error) === 'ENOENT') return [];
-      throw error;
-    }
   }
 
   #add(id: number, row: ContainerRow): Container {
