@@ -1,6 +1,6 @@
 /** Bytes leave a disk only for a committed deletion, or when enough other copies exist. */
 import { BLOCKS, CONTAINERS, keyOf } from '#src/datanode/storage/rows.js';
-import { numberOfKey } from '#src/db/keys.js';
+import { numberKey, numberOfKey } from '#src/db/keys.js';
 import type { OmCommands, WrittenData } from '#src/rpc/om-api.js';
 import type { HeartbeatReply, ScmApi } from '#src/rpc/scm-api.js';
 import type { Observer, Removal } from '../observer.js';
@@ -126,6 +126,21 @@ function replicaWatch() {
   return { watch, isIndexed };
 }
 
+/**
+ * Whether a bit has flipped in the copy that replaces the one that a machine removes, and the
+ * machine cannot know it yet. That is the same as a flip just after the removal, and is noted so.
+ */
+function reliesOnRottenTwin(block: Block, machine: Machine, nowMs: number): boolean {
+  const rottedAtMs = block.twinRottedAtMs.get(machine);
+  if (rottedAtMs === undefined) return false;
+  const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(block.containerId));
+  if (row?.isCorrupt === true && rottedAtMs < nowMs - VERIFIED_FOR_MS) return false;
+  block.twinRottedAtMs.delete(machine);
+  block.destroyed.push({ machine, atMs: nowMs });
+  block.rottenOn.add(machine);
+  return true;
+}
+
 export function removals(run: Run): Observer {
   /**
    * When each machine sent the heartbeat that was first answered with the deletion of a container.
@@ -143,10 +158,12 @@ export function removals(run: Run): Observer {
     const isSame = ({ shardId = block.containerId }) => shardId === id;
     if (durable.some((copy) => isSame(copy) && copy.volume.owner === volume.owner)) return;
     const holders = holdersOf(durable);
+    const isReplica = id === block.containerId;
+    if (isReplica && reliesOnRottenTwin(block, volume.owner, nowMs)) holders.add(volume.owner);
     const decidedMs = orderedAtMs.get(`${machine.host} ${id}`) ?? nowMs;
     const sinceMs = decidedMs - VERIFIED_FOR_MS;
     for (const lost of block.destroyed) {
-      const isOther = lost.machine !== volume.owner || id !== block.containerId;
+      const isOther = lost.machine !== volume.owner || !isReplica;
       if (lost.atMs >= sinceMs && isOther) holders.add(lost.machine);
     }
     // Bytes that belong to no replica may go, unless they are the last.

@@ -28,6 +28,8 @@ export interface Block extends BlockId {
   mayBeLost: boolean;
   /** The machines on which a fault has corrupted its copy. */
   readonly rottenOn: Set<Machine>;
+  /** When a bit flipped in one of two copies that a machine had, as it has during a compaction. */
+  readonly twinRottedAtMs: Map<Machine, number>;
   /** Every shard that its container has ever had, by id. */
   readonly shards: ReadonlyMap<number, ShardOf>;
   /** When a fault last destroyed one of its pieces. */
@@ -103,6 +105,7 @@ export class Ledger {
         mayBeLost: false,
         destroyed: [],
         shards: this.#shardsOf(containerId),
+        twinRottedAtMs: new Map(),
         rottenOn: new Set(rotted.map(([machine]) => machine)),
       };
       return { ...body, containerId, localId, bytes, ...state };
