@@ -4,8 +4,10 @@ import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { ObjectStore } from '../client/object-store.js';
+import { S3_VOLUME } from '../model/namespace.js';
 import { startObjectStore } from '../node/embedded.js';
 import { untilCoded } from '../node/redundancy.test-support.js';
+import { clientOf } from '../node/upgrade-members.test-support.js';
 import { COMMAND_PATH } from '../testing/node-process.js';
 import { StoreCluster } from '../testing/process-cluster.js';
 
@@ -111,4 +113,22 @@ test('a restore names a file that is in its way, and leaves no difference', asyn
   assert.equal((await store.snapshots.list('data')).length, 1);
   assert.equal((await run('snapshot restore data good --yes')).status, 0);
   assert.deepEqual(await run('snapshot diff data good'), { status: 0, out: '' });
+});
+
+test('a restore that leaves an open file alone says so, and fails', async () => {
+  await using embedded = await startObjectStore();
+  const store = embedded.client;
+  const run = commandFor(embedded.node.address);
+  await store.createBucket('data', { layout: 'directories' });
+  await store.put('data', 'kept', 'x');
+  await store.snapshots.create('data', { name: 'good' });
+  await store.delete('data', 'kept');
+  await using client = await clientOf(embedded.node.address);
+  const target = { volume: S3_VOLUME, bucket: 'data', key: 'log' };
+  const { openId } = await client.om.call('openKey', { blockCount: 1, target, isLongLived: true });
+  await client.om.call('syncFile', { ...target, data: { openId, size: 0, blocks: [] } });
+  const { status, out } = await run('snapshot restore data good --yes');
+  assert.equal(status, 1, out);
+  assert.match(out, /Not restored, because open or written meanwhile: 1 key\./);
+  assert.deepEqual(await keysOf(store), ['kept', 'log']);
 });

@@ -1,6 +1,6 @@
 /** The procedures of `docs/objectstore/runbook.md`. */
 import assert from 'node:assert/strict';
-import { readdir, rm, stat } from 'node:fs/promises';
+import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
@@ -87,6 +87,30 @@ test('a snapshot comes back with the metadata, and a repair keeps its blocks', a
   await book.offline(0, 0, 'restore', '--yes');
   await node!.start();
   await book.on(0, 0, 'snapshot', 'restore', 'data', 'good', '--yes');
+  await book.verify(0);
+});
+
+test('a repair keeps the backups from before a restore until it can store new ones', async () => {
+  await using book = await runbook(1, ['--set', 'om.backupIntervalMs=0']);
+  const [node] = book.nodes;
+  const folder = join(book.diskOf(0), 'backups');
+  await book.startAll([]);
+  await book.fill(0, 'key', 4);
+  await book.on(0, 0, 'backup');
+  const former = await readdir(folder);
+  const formerLeft = async () => (await readdir(folder)).filter((name) => former.includes(name));
+  await node!.kill();
+  await wipe(node!.directory);
+  await book.offline(0, 0, 'restore', '--yes');
+  await node!.start();
+  await book.on(0, 0, 'unfreeze');
+  // Each backup is first written to a file with this name.
+  await mkdir(join(folder, 'unfinished'));
+  assert.match(await book.on(0, 1, 'fsck', '--repair', '--yes'), /has kept the backups/);
+  assert.deepEqual(await formerLeft(), former);
+  await wipe(join(folder, 'unfinished'));
+  await book.on(0, 0, 'fsck', '--repair', '--yes');
+  assert.deepEqual(await formerLeft(), []);
   await book.verify(0);
 });
 
