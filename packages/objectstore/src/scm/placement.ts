@@ -185,7 +185,7 @@ export function isDrained(view: ClusterView, pipeline: PipelineState): boolean {
   );
 }
 
-/** A running node in service whose disks have all failed. It counts as full, but no deletion helps. */
+/** A running node whose disks have all failed. It counts as full, but no deletion helps. */
 export function nodeWithoutDisks(view: ClusterView): NodeState | undefined {
   const hasNoDisk = ({ disks }: NodeState): boolean =>
     disks.length > 0 && disks.every(({ failure }) => failure !== undefined);
