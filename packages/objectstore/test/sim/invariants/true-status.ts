@@ -1,12 +1,13 @@
 /** Whenever `status` finds no problem, there is none that has lasted long enough to be noticed. */
-import type { BlockId, ClusterStatus } from '#src/index.js';
-import type { Value } from '../../chaos/contents.js';
+import type { ClusterStatus } from '#src/index.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { copiesOf, describeBlock, holdersOf } from '../workload/copies.js';
+import type { Block } from '../workload/ledger.js';
 import { isFullyCoded, survivesOne } from '../workload/pieces.js';
 import { HOME, type Machine } from '../world/machine.js';
 import { VOLUME_BYTES } from '../world/volume.js';
+import { freedBlocks } from './freed-blocks.js';
 
 const NAME = 'true status';
 /**
@@ -27,12 +28,12 @@ function* machineProblems(run: Run, machine: Machine): Generator<string> {
 }
 
 /** A flipped bit cannot be known until it is read, so here such a copy counts. */
-function* blockProblems(run: Run, dismissed: ReadonlySet<Value>): Generator<string> {
+function* blockProblems(run: Run, isFreed: (block: Block) => boolean): Generator<string> {
   const { tolerance, ledger, nowMs } = run;
   const replicas = tolerance.replicasSince(nowMs);
   const mounted = run.nodes.flatMap((machine) => [machine.root, ...machine.mounts.values()]);
   for (const block of tolerance.isRolledBack ? [] : ledger.needed) {
-    if (!block.isCommitted || (block.mayBeLost && dismissed.has(block.value))) continue;
+    if (!block.isCommitted || isFreed(block)) continue;
     const copies = copiesOf(block, mounted);
     const holders = holdersOf(copies);
     const isSpread = replicas === 1 || survivesOne(block, copies, ({ volume }) => volume.owner);
@@ -57,12 +58,11 @@ export function trueStatus(run: Run): Observer {
   let problems = new Map<string, number>();
   /** The node ids that a ready process has had, and when it last did. */
   const aliveAtMs = new Map<string, number>();
-  /** The values of keys that a repair has deleted. The OM frees their blocks a little later. */
-  const dismissed = new Set<Value>();
+  const { watch, isFreed } = freedBlocks(run);
   const look = (): void => {
     const all = [
       ...run.nodes.flatMap((one) => [...machineProblems(run, one)]),
-      ...blockProblems(run, dismissed),
+      ...blockProblems(run, isFreed),
     ];
     problems = new Map(all.map((text) => [text, problems.get(text) ?? run.nowMs]));
     for (const { process, nodeId } of run.nodes) {
@@ -70,16 +70,8 @@ export function trueStatus(run: Run): Observer {
     }
   };
   return {
+    ...watch,
     onTick: look,
-    onCall(_from, { method, args }, reply) {
-      if (method !== 'dismissKey') return;
-      const value = run.ledger.find((args as { block: BlockId }).block)?.value;
-      // The caller gets the failure.
-      (reply as Promise<{ isDeleted: boolean }>).then(
-        ({ isDeleted }) => isDeleted && value !== undefined && dismissed.add(value),
-        () => undefined,
-      );
-    },
     onStatus(status, sinceMs) {
       const { replicas = Number.POSITIVE_INFINITY } = status.storage ?? {};
       if (replicas < run.tolerance.replicasSince(sinceMs)) {
