@@ -56,6 +56,26 @@ test('a node that restarts during writes catches up from the log', () => {
   assert.equal(cluster.executed.get('syncContainer'), undefined);
 });
 
+for (const how of ['while it runs', 'at a restart', 'before a new leader'] as const) {
+  test(`a member that loses a closed container of its pipeline ${how} is no holder`, () => {
+    const cluster = new ModelCluster(1, 3, 3, { closeTimeoutMs: 60_000 });
+    const node = cluster.nodes[1]!;
+    const closed = () => [...node.replicas].find(([, { state }]) => state === 'closed')?.[0];
+    cluster.run(5000);
+    while (closed() === undefined) cluster.run(100, () => cluster.write());
+    cluster.run(2 * cluster.settings.heartbeatMs);
+    assert.deepEqual([cluster.status().fewestReplicas, findingsOf(cluster)], [3, []]);
+    node.replicas.delete(closed()!);
+    if (how !== 'while it runs') node.restart();
+    if (how === 'before a new leader') cluster.changeLeader();
+    cluster.run(3 * cluster.settings.heartbeatMs);
+    assert.equal(cluster.status().fewestReplicas, 2);
+    assert.deepEqual(findingsOf(cluster), ['Replicas are lacking for 1 container']);
+    cluster.run(90_000);
+    cluster.assertSettled();
+  });
+}
+
 test('with one of three nodes down, writes go on, and the node is restored later', () => {
   const cluster = filled(3, 3);
   const node = cluster.nodes[0]!;

@@ -182,6 +182,16 @@ export interface Condition {
   readonly isCorrupt: boolean;
 }
 
+/**
+ * Whether a member that is expected to get a container from its log may have it already. One that
+ * has not reported a closed container a heartbeat later lags behind, or has lost it.
+ */
+function mayHave({ view, container, row }: ContainerReplicas, node: NodeState): boolean {
+  if (row.state !== 'closed' || node.replicas.has(row.id) || !node.hasReported) return true;
+  const { sinceMs } = container;
+  return node.returnedAtMs < sinceMs && node.heardAtMs < sinceMs + view.settings.heartbeatMs;
+}
+
 export function conditionOf(replicaSet: ContainerReplicas): Condition {
   const { view, row, all, intact } = replicaSet;
   const reachable = all.filter(({ node }) => isHealthy(node));
@@ -190,6 +200,7 @@ export function conditionOf(replicaSet: ContainerReplicas): Condition {
   const laggingIds = leader?.pipelines.get(row.pipelineId)?.laggingIds ?? [];
   const writing = replicaSet.writing.filter(
     (node) =>
+      mayHave(replicaSet, node) &&
       node.replicas.get(row.id)?.isCorrupt !== true &&
       node.pipelines.get(row.pipelineId)?.failure === undefined &&
       !laggingIds.includes(node.row.id),
