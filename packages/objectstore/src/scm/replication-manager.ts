@@ -7,6 +7,7 @@ import {
   buildCommand,
   type CodingNeeds,
   codingNeeds,
+  repairFromShards,
 } from './coding/coded-review.js';
 import { isUnconverted } from './coding/converter.js';
 import { forgetShards, reconsider } from './coding/form-changes.js';
@@ -184,12 +185,9 @@ export class ReplicationManager {
         copies.set(node, containerId, 0);
         this.#cluster.options.count('syncsStarted', 1);
         const sources = chooseSources(replicaSet, node).map(refOf);
-        commands.push({
-          kind: 'syncContainer',
-          containerId,
-          sources,
-          ...historyOf(replicaSet.row),
-        });
+        const sync = { containerId, sources, ...historyOf(replicaSet.row) };
+        const rebuild = coding?.forms && repairFromShards(coding.forms, node);
+        commands.push(rebuild ?? { kind: 'syncContainer', ...sync });
       }
     }
     return commands;

@@ -10,6 +10,12 @@ export const CODING_ROWS: readonly Row[] = [
     'false',
   ],
   [
+    'coding: former shards repair no replica',
+    'scm/coding/coded-review.ts',
+    'isNeeded && isItsTurn',
+    'false',
+  ],
+  [
     'coding: a writer sends no parity',
     'rpc/datanode/coded-writes.ts',
     'computePieces(layout, known, wanted, size, into)',
@@ -167,6 +173,11 @@ export const CODING_EXCEPTIONS: readonly Exception[] = [
     mutant: 'rule coding: a restored SCM',
     reason: AFTER_RESTORE,
     test: [SCM, 'from before a conversion'],
+  },
+  {
+    mutant: 'rule coding: former shards repair',
+    reason: 'Few seeds corrupt the only replica between its conversion and the retirements.',
+    scenario: 'corrupt-replica-beside-its-former-shards',
   },
   {
     mutant: 'rule coding: a frozen store',

@@ -28,6 +28,7 @@ import {
   type Forms,
   formsOf,
   inForm,
+  layoutsAmong,
   stampOf,
   suffices,
 } from './forms.js';
@@ -243,4 +244,21 @@ export function buildCommand(forms: Forms, { node, id, layout }: Build): Datanod
     sources: describeSources(forms),
     stamp: stampOf(forms.sources, node, id),
   };
+}
+
+/**
+ * Once a container was converted to replicas, its former shards may have the only intact bytes of
+ * a block. A copy between replicas does not read them, and a build does not read what was set
+ * aside, so the two take turns until one succeeds.
+ */
+export function repairFromShards(forms: Forms, node: NodeState): DatanodeCommand | undefined {
+  const { id } = forms.row;
+  const closed = closedAmong(forms.sources);
+  const replicas = inForm(closed, undefined);
+  const isNeeded =
+    replicas.some((one) => one.node === node) &&
+    replicas.every(({ report }) => report.isCorrupt === true) &&
+    layoutsAmong(closed).some((layout) => suffices(closed, layout));
+  const isItsTurn = (node.replicationFailures.get(id)?.count ?? 0) % 2 === 0;
+  return isNeeded && isItsTurn ? buildCommand(forms, { node, id, layout: undefined }) : undefined;
 }
