@@ -170,6 +170,10 @@ export function removals(run: Run): Observer {
     // A majority from old copies may overwrite an entry that this node did not know was committed.
     const least = block.startedMs < (tolerance.rolledBackAtMs ?? 0) ? 0 : 1;
     const isKnown = isIndexed(machine, id, block);
+    // Without `syncWrites`, the replicas that have acknowledged a block have not promised an fsync.
+    if (!isKnown && !run.scenario.syncWrites) {
+      for (const holder of holdersOf(others)) if (holder !== volume.owner) holders.add(holder);
+    }
     const needed = isKnown ? tolerance.replicasSince(sinceMs) : least;
     const isCoded =
       (isKnown && !tolerance.isRolledBack ? isFullyCoded : isRecoverable)(block, durable) ||
