@@ -339,7 +339,12 @@ export class ClusterAdmin {
         if (!isStoreError(error, 'NotSupported')) throw error;
       });
     }
-    if (isDatanode) await scm.call('removeNode', { nodeId });
+    if (isDatanode) {
+      await scm.call('removeNode', { nodeId }).catch((error) => {
+        // The attempt that a former leader did not answer has taken effect.
+        if (!isStoreError(error, 'NoSuchNode')) throw error;
+      });
+    }
     await om.call('removeMember', { nodeId });
     await scm.call('removeMember', { nodeId });
   }

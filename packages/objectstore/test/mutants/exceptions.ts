@@ -222,6 +222,11 @@ const EXCEPTIONS: readonly Exception[] = [
     scenario: 'freeze-before-a-deleted-container-goes',
   },
   {
+    mutant: 'rule a removal ends when',
+    reason: "Few seeds change the SCM's leader just as it removes a node.",
+    scenario: 'new-leader-during-a-removal',
+  },
+  {
     mutant: 'rule a tombstone covers',
     reason: 'It needs a restored SCM that deletes a container while a later replica is away.',
     test: ['scm/deletion-guards.test.ts', 'a tombstone covers'],

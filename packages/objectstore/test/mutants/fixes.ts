@@ -329,6 +329,12 @@ const ROWS: readonly Row[] = [
     'isFrozen ? [] : this.cluster.nodes.values()',
     '[]',
   ],
+  [
+    'a removal ends when a new leader repeats its first step',
+    'client/admin.ts',
+    "!isStoreError(error, 'NoSuchNode')",
+    'true',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 
