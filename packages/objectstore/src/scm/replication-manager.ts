@@ -7,10 +7,10 @@ import {
   buildCommand,
   type CodingNeeds,
   codingNeeds,
-  repairFromShards,
 } from './coding/coded-review.js';
 import { isUnconverted } from './coding/converter.js';
 import { forgetShards, reconsider } from './coding/form-changes.js';
+import { repairFromShards } from './coding/leftover-shards.js';
 import { forgetDeletions, readDeletions, settleDeletions, skipDeletions } from './deletion-log.js';
 import {
   chooseFinalization,
@@ -186,8 +186,9 @@ export class ReplicationManager {
         this.#cluster.options.count('syncsStarted', 1);
         const sources = chooseSources(replicaSet, node).map(refOf);
         const sync = { containerId, sources, ...historyOf(replicaSet.row) };
-        const rebuild = coding?.forms && repairFromShards(coding.forms, node);
-        commands.push(rebuild ?? { kind: 'syncContainer', ...sync });
+        const forms = coding?.forms;
+        const rebuild = forms && repairFromShards(forms, node);
+        commands.push(rebuild ? buildCommand(forms, rebuild) : { kind: 'syncContainer', ...sync });
       }
     }
     return commands;

@@ -11,9 +11,15 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: former shards repair no replica',
-    'scm/coding/coded-review.ts',
+    'scm/coding/leftover-shards.ts',
     'isNeeded && isItsTurn',
     'false',
+  ],
+  [
+    'coding: replicas fetch nothing from former shards',
+    'scm/coding/coded-review.ts',
+    'fetchesFromShards(forms)',
+    '[]',
   ],
   [
     'coding: a writer sends no parity',
@@ -178,6 +184,11 @@ export const CODING_EXCEPTIONS: readonly Exception[] = [
     mutant: 'rule coding: former shards repair',
     reason: 'Few seeds corrupt the only replica between its conversion and the retirements.',
     scenario: 'corrupt-replica-beside-its-former-shards',
+  },
+  {
+    mutant: 'rule coding: replicas fetch nothing',
+    reason: AFTER_RESTORE,
+    test: [SCM, 'only a leftover shard lists'],
   },
   {
     mutant: 'rule coding: a frozen store',

@@ -28,10 +28,10 @@ import {
   type Forms,
   formsOf,
   inForm,
-  layoutsAmong,
   stampOf,
   suffices,
 } from './forms.js';
+import { fetchesFromShards } from './leftover-shards.js';
 import { excessOf, retirements } from './retirement.js';
 import {
   type Build,
@@ -182,7 +182,7 @@ function planWork(cluster: Cluster, container: ContainerState, forms: Forms): Wo
   const isWhole = keepers.length === (layout === undefined ? cluster.replicas : widthOf(layout));
   const spare = countShards(inForm(forms.intact, layout)) - (layout?.k ?? 1);
   const urgency = Math.max(0, Math.min(MAX_REPLICAS, spare + 1));
-  const repairs = hasNoBlocks(forms) ? [] : (present?.builds ?? []);
+  const repairs = hasNoBlocks(forms) ? [] : (present?.builds ?? fetchesFromShards(forms));
   const isBusy = present?.isBusy === true || repairs.length > 0;
   const others: Build[] = [];
   // A frozen store deletes nothing, so these would only take space.
@@ -244,21 +244,4 @@ export function buildCommand(forms: Forms, { node, id, layout }: Build): Datanod
     sources: describeSources(forms),
     stamp: stampOf(forms.sources, node, id),
   };
-}
-
-/**
- * Once a container was converted to replicas, its former shards may have the only intact bytes of
- * a block. A copy between replicas does not read them, and a build does not read what was set
- * aside, so the two take turns until one succeeds.
- */
-export function repairFromShards(forms: Forms, node: NodeState): DatanodeCommand | undefined {
-  const { id } = forms.row;
-  const closed = closedAmong(forms.sources);
-  const replicas = inForm(closed, undefined);
-  const isNeeded =
-    replicas.some((one) => one.node === node) &&
-    replicas.every(({ report }) => report.isCorrupt === true) &&
-    layoutsAmong(closed).some((layout) => suffices(closed, layout));
-  const isItsTurn = (node.replicationFailures.get(id)?.count ?? 0) % 2 === 0;
-  return isNeeded && isItsTurn ? buildCommand(forms, { node, id, layout: undefined }) : undefined;
 }

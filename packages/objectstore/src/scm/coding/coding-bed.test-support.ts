@@ -44,7 +44,8 @@ export class BedNode {
         ...{ containerId, state, origin, blockCount: blocks.size, deletionSequence: applied ?? 0 },
         ...{ usedBytes: wholeBytes / (shard?.k ?? 1), commitSequenceId: 1 },
         idSum: [...blocks].reduce((sum, id) => sum + id, 0),
-        ...(shard && { shard, wholeBytes, diskId, ...(stamp !== undefined && { stamp }) }),
+        ...(shard && { shard, wholeBytes, diskId }),
+        ...(stamp !== undefined && { stamp }),
       };
     });
   }

@@ -169,6 +169,20 @@ test('a shard that lacks a block gets it, and a fragment is not fetched again an
   deepEqual([countOf(bed, 'buildContainer'), findingsOf(bed)], [builds, []]);
 });
 
+test('replicas ask for a block that only a leftover shard lists, and then let it go', () => {
+  const bed = new CodingBed(3);
+  const shard = { k: 2, m: 1, firstId: 50, ownerId: 1 };
+  for (const [n, { held }] of bed.nodes.entries()) {
+    const blocks = new Set([...held.get(1)!.blocks, ...(n === 0 ? [77] : [])]);
+    held.set(50 + n, { state: 'closed', blocks, origin: 'origin', shard });
+  }
+  bed.run();
+  const builds = countOf(bed, 'buildContainer');
+  deepEqual([builds >= 3, bed.spread, findingsOf(bed)], [true, [0, 0, 0], []]);
+  bed.run();
+  equal(countOf(bed, 'buildContainer'), builds);
+});
+
 test('an SCM from before a conversion takes the container from its shards', () => {
   const bed = coded(new CodingBed(3), 'rs-2-1');
   const { layout } = bed.rowOf(1);
