@@ -141,51 +141,62 @@ function reliesOnRottenTwin(block: Block, machine: Machine, nowMs: number): bool
   return true;
 }
 
+interface Removed {
+  readonly block: Block;
+  /** Of the block's container, or of one of its shards. */
+  readonly id: number;
+  /** The machine's index has had the block. */
+  readonly isKnown: boolean;
+  readonly decidedMs: number;
+}
+
+function checkRemoval(
+  run: Run,
+  removal: Removal,
+  { block, id, isKnown, decidedMs }: Removed,
+): void {
+  const { machine, volume, path, file, replacement } = removal;
+  const { tolerance, nowMs } = run;
+  const part = partIn(block, id) ?? block;
+  if (replacement && holds(`${block.localId}.block`, replacement.durable, part)) return;
+  const others = copiesOf(block, run.volumes).filter((copy) => copy.file !== file);
+  const durable = others.filter(({ isDurable }) => isDurable);
+  const isSame = ({ shardId = block.containerId }) => shardId === id;
+  if (durable.some((copy) => isSame(copy) && copy.volume.owner === volume.owner)) return;
+  const holders = holdersOf(durable);
+  const isReplica = id === block.containerId;
+  if (isReplica && reliesOnRottenTwin(block, volume.owner, nowMs)) holders.add(volume.owner);
+  const sinceMs = decidedMs - VERIFIED_FOR_MS;
+  for (const lost of block.destroyed) {
+    const isOther = lost.machine !== volume.owner || !isReplica;
+    if (lost.atMs >= sinceMs && isOther) holders.add(lost.machine);
+  }
+  // Bytes that belong to no replica may go, unless they are the last.
+  // A majority from old copies may overwrite an entry that this node did not know was committed.
+  const least = block.startedMs < (tolerance.rolledBackAtMs ?? 0) ? 0 : 1;
+  // Without `syncWrites`, the replicas that have acknowledged a block have not promised an fsync.
+  if (!isKnown && !run.scenario.syncWrites) {
+    for (const holder of holdersOf(others)) if (holder !== volume.owner) holders.add(holder);
+  }
+  const needed = isKnown ? tolerance.replicasSince(sinceMs) : least;
+  const isCoded =
+    (isKnown && !tolerance.isRolledBack ? isFullyCoded : isRecoverable)(block, durable) ||
+    (block.pieceLostAtMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
+  if (isCoded && block.shards.size > 0) run.reach('removal covered by shards');
+  if (holders.size >= needed || (isCoded && block.shards.size > 0) || block.mayBeLost) {
+    if (Number.isFinite(tolerance.harmedAtMs)) tolerance.review([block], file);
+    return;
+  }
+  const what = `${machine.host} removes ${path} with ${describeBlock(block)}`;
+  run.fail(NAME, `${what}, which has ${holders.size} other durable copies and needs ${needed}`);
+}
+
 export function removals(run: Run): Observer {
   /**
    * When each machine sent the heartbeat that was first answered with the deletion of a container.
    */
   const orderedAtMs = new Map<string, number>();
   const { watch, isIndexed } = replicaWatch();
-  /** `id` is that of the block's container, or of one of its shards. */
-  const check = (block: Block, id: number, removal: Removal): void => {
-    const { machine, volume, path, file, replacement } = removal;
-    const { tolerance, nowMs } = run;
-    const part = partIn(block, id) ?? block;
-    if (replacement && holds(`${block.localId}.block`, replacement.durable, part)) return;
-    const others = copiesOf(block, run.volumes).filter((copy) => copy.file !== file);
-    const durable = others.filter(({ isDurable }) => isDurable);
-    const isSame = ({ shardId = block.containerId }) => shardId === id;
-    if (durable.some((copy) => isSame(copy) && copy.volume.owner === volume.owner)) return;
-    const holders = holdersOf(durable);
-    const isReplica = id === block.containerId;
-    if (isReplica && reliesOnRottenTwin(block, volume.owner, nowMs)) holders.add(volume.owner);
-    const decidedMs = orderedAtMs.get(`${machine.host} ${id}`) ?? nowMs;
-    const sinceMs = decidedMs - VERIFIED_FOR_MS;
-    for (const lost of block.destroyed) {
-      const isOther = lost.machine !== volume.owner || !isReplica;
-      if (lost.atMs >= sinceMs && isOther) holders.add(lost.machine);
-    }
-    // Bytes that belong to no replica may go, unless they are the last.
-    // A majority from old copies may overwrite an entry that this node did not know was committed.
-    const least = block.startedMs < (tolerance.rolledBackAtMs ?? 0) ? 0 : 1;
-    const isKnown = isIndexed(machine, id, block);
-    // Without `syncWrites`, the replicas that have acknowledged a block have not promised an fsync.
-    if (!isKnown && !run.scenario.syncWrites) {
-      for (const holder of holdersOf(others)) if (holder !== volume.owner) holders.add(holder);
-    }
-    const needed = isKnown ? tolerance.replicasSince(sinceMs) : least;
-    const isCoded =
-      (isKnown && !tolerance.isRolledBack ? isFullyCoded : isRecoverable)(block, durable) ||
-      (block.pieceLostAtMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
-    if (isCoded && block.shards.size > 0) run.reach('removal covered by shards');
-    if (holders.size >= needed || (isCoded && block.shards.size > 0) || block.mayBeLost) {
-      if (Number.isFinite(tolerance.harmedAtMs)) tolerance.review([block], file);
-      return;
-    }
-    const what = `${machine.host} removes ${path} with ${describeBlock(block)}`;
-    run.fail(NAME, `${what}, which has ${holders.size} other durable copies and needs ${needed}`);
-  };
   return {
     ...watch,
     onCall(from, { method }, reply) {
@@ -203,14 +214,16 @@ export function removals(run: Run): Observer {
       reply.then(note, () => undefined);
     },
     onRemoval(removal) {
-      const { volume, path, file, keptBytes } = removal;
+      const { machine, volume, path, file, keptBytes } = removal;
       const [, id, name = ''] = /\/containers\/(\d+)\/([^/]+)$/.exec(path) ?? [];
       if (id === undefined || volume.owner.isClone) return;
       for (const block of run.ledger.needed) {
         const part = partIn(block, Number(id));
         if (part === undefined || !holds(name, file.content, part)) continue;
-        if (!holds(name, file.content.subarray(0, keptBytes), part))
-          check(block, Number(id), removal);
+        if (holds(name, file.content.subarray(0, keptBytes), part)) continue;
+        const isKnown = isIndexed(machine, Number(id), block);
+        const decidedMs = orderedAtMs.get(`${machine.host} ${id}`) ?? run.nowMs;
+        checkRemoval(run, removal, { block, id: Number(id), isKnown, decidedMs });
       }
     },
   };
