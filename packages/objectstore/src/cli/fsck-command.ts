@@ -88,8 +88,9 @@ function printSnapshotAdvice(lostKeys: readonly LostKey[]): void {
   );
 }
 
-function nameOf({ volume, bucket, key, versionId }: LostKey): string {
-  const version = versionId === 'null' ? '' : ` (version ${versionId})`;
+function nameOf({ volume, bucket, key, versionId, part }: LostKey): string {
+  let version = versionId === 'null' ? '' : ` (version ${versionId})`;
+  if (part) version = ` (only part ${part.partNumber} of its unfinished upload ${part.uploadId})`;
   return `${volume === S3_VOLUME ? '' : `/${volume}/`}${bucket}/${key}${version}`;
 }
 

@@ -5,13 +5,15 @@ import type { BucketInfo, VolumeInfo } from '../model/namespace.js';
 import type { OmClient } from '../rpc/om-api.js';
 import { itemsOf, PAGE_SIZE } from './pages.js';
 
-/** A version of a key that cannot be read whole. */
+/** A version of a key, or a part of an unfinished upload, that cannot be read whole. */
 export interface LostKey {
   readonly volume: string;
   readonly bucket: string;
   readonly key: string;
   /** `null` in a bucket without versioning. */
   readonly versionId: string;
+  /** Present if only this part of a multipart upload is lost. The key itself is not meant then. */
+  readonly part?: { readonly uploadId: string; readonly partNumber: number };
 }
 
 /** With more containers than this, the OM sends the blocks of every key. */
@@ -33,9 +35,9 @@ export async function* lostKeys(
       for (let position = {}; ; ) {
         const args = { ...ref, ...filter, ...position, limit: PAGE_SIZE };
         const { items, next } = await om.call('listKeyBlocks', args, { signal });
-        for (const { key, versionId, blocks } of items) {
+        for (const { blocks, ...name } of items) {
           const block = blocks.find(isLost);
-          if (block !== undefined) yield [{ ...ref, key, versionId }, block];
+          if (block !== undefined) yield [{ ...ref, ...name }, block];
         }
         if (next === undefined) break;
         position = { after: next };

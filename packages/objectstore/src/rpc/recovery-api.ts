@@ -1,16 +1,21 @@
 /** The methods of the OM and the SCM that an operator needs during and after an incident. */
 import type { BlockId, NodeRef } from '../model/blocks.js';
+import type { PartRef } from './om/accounting.js';
 import type { Empty } from './service.js';
 
 export interface OmRecovery {
   /** While it is frozen, the OM applies no lifecycle rule and hands no block to the SCM. */
   setFrozen(args: { isFrozen: boolean }): Empty;
-  /** Deletes a version only if it still has this block, so that a new upload is never hit. */
+  /**
+   * Deletes a version, or with `part` only that part of an upload. It must still have this block,
+   * so that a new upload is never hit.
+   */
   dismissKey(args: {
     volume: string;
     bucket: string;
     key: string;
     versionId: string;
+    part?: PartRef;
     block: BlockId;
   }): { isDeleted: boolean; isLocked?: boolean };
 }

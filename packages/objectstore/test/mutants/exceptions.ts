@@ -227,6 +227,12 @@ const EXCEPTIONS: readonly Exception[] = [
     scenario: 'new-leader-during-a-removal',
   },
   {
+    mutant: 'rule fsck names no lost part',
+    reason:
+      'Few seeds restore a backup from the middle of an upload whose object is deleted later.',
+    scenario: 'lost-part-of-an-unfinished-upload',
+  },
+  {
     mutant: 'rule a tombstone covers',
     reason: 'It needs a restored SCM that deletes a container while a later replica is away.',
     test: ['scm/deletion-guards.test.ts', 'a tombstone covers'],

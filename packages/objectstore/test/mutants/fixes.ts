@@ -335,6 +335,12 @@ const ROWS: readonly Row[] = [
     "!isStoreError(error, 'NoSuchNode')",
     'true',
   ],
+  [
+    'fsck names no lost part',
+    'om/methods/key-blocks.ts',
+    'partsOf(reader, bucket, upload === undefined ? undefined : after)',
+    '[]',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

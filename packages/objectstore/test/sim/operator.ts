@@ -63,6 +63,8 @@ export async function unfreeze(run: Run): Promise<boolean> {
 export async function repair(run: Run): Promise<void> {
   const nameOf = ({ bucket, key, versionId }: LostKey): string =>
     `${bucket}/${key}${bucket === VERSIONED ? `?versionId=${versionId}` : ''}`;
+  // The loss of a part says nothing about its key, and excuses no change of it.
+  const namesOf = (keys: readonly LostKey[]) => keys.filter(({ part }) => !part).map(nameOf);
   // No plan can know the blocks of a removed node that is yet to return. They must still be spared.
   const mayReturn = run.nodes.some(({ mayBeForgotten }) => mayBeForgotten);
   const readable = new Set<string>();
@@ -79,13 +81,13 @@ export async function repair(run: Run): Promise<void> {
     client.store.admin.repair({
       async confirm({ lostKeys }) {
         // Each read of a lost key takes seconds, which count against the time for the recovery.
-        await Promise.all(lostKeys.map((key) => check(client, nameOf(key))));
+        await Promise.all(namesOf(lostKeys).map((name) => check(client, name)));
         return true;
       },
     }),
   );
   const { leakedBlocks = 0, lostKeys = [], paths = [] } = result ?? {};
-  const victim = lostKeys.map(nameOf).find((name) => readable.has(name));
+  const victim = namesOf(lostKeys).find((name) => readable.has(name));
   if (victim !== undefined) run.fail('safe repairs', `${victim} is readable, and is dismissed`);
   const done = `${leakedBlocks} blocks, ${lostKeys.length} keys and ${paths.length} paths are gone`;
   run.note('fault', `the operator runs fsck --repair: ${error?.message ?? done}`);

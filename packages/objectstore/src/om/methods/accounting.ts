@@ -1,29 +1,18 @@
 /** What the OM holds, for `fsck`, the console and metrics. */
 
 import * as v from 'valibot';
-import { numberKey, numberOfKey, textOfKey } from '../../db/keys.js';
+import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import type { BlockId } from '../../model/blocks.js';
 import type { OmQueries, OmStatistics } from '../../rpc/om-api.js';
 import { count } from '../../rpc/parse.js';
-import type { ArgsOf, ResultOf } from '../../rpc/service.js';
-import { heldRows } from '../snapshots/held-keys.js';
+import type { ResultOf } from '../../rpc/service.js';
 import { unspentBlocks } from '../state/allocations.js';
-import { requireBucket, STORE_ID, usageOf } from '../state/buckets.js';
-import { blocksOf } from '../state/content.js';
+import { STORE_ID, usageOf } from '../state/buckets.js';
 import { countersOf } from '../state/counters.js';
 import { MAX_BLOCK_PAGE_ITEMS, MAX_COUNTS } from '../state/limits.js';
-import { versionSource } from '../state/sources.js';
-import {
-  BLOCKS,
-  type BlockRow,
-  FROZEN,
-  ID_LENGTH,
-  type KeyRow,
-  LEASES,
-  pairKey,
-} from '../state/tables.js';
-import { versionIdOf } from '../state/versions.js';
+import { BLOCKS, type BlockRow, FROZEN, ID_LENGTH, LEASES, pairKey } from '../state/tables.js';
+import { listKeyBlocks } from './key-blocks.js';
 import { fields, type SomeQueries } from './method-types.js';
 import { between, bucketRef, listOf } from './schemas.js';
 
@@ -65,48 +54,18 @@ export const accountingQueries: SomeQueries<
     parse: fields({
       ...bucketRef,
       containerIds: v.optional(listOf(count, MAX_BLOCK_PAGE_ITEMS)),
-      after: v.optional(v.object({ key: v.string(), id: count, saved: v.optional(v.string()) })),
+      after: v.optional(
+        v.object({
+          ...{ key: v.string(), id: count },
+          ...{ saved: v.optional(v.string()), upload: v.optional(v.string()) },
+        }),
+      ),
       limit: between(1, MAX_BLOCK_PAGE_ITEMS),
     }),
     run: listKeyBlocks,
   },
   getStatistics: { parse: fields({}), run: statisticsOf },
 };
-
-type KeyBlocks = ResultOf<OmQueries, 'listKeyBlocks'>;
-
-async function listKeyBlocks(
-  reader: Reader,
-  args: ArgsOf<OmQueries, 'listKeyBlocks'>,
-): Promise<KeyBlocks> {
-  const bucket = requireBucket(reader, args);
-  const wanted = args.containerIds && new Set(args.containerIds);
-  const items: KeyBlocks['items'][number][] = [];
-  let [versions, blockCount] = [0, 0];
-  /** Returns whether the page is full. */
-  const examine = (row: KeyRow | undefined, name: () => string | undefined): boolean => {
-    const all = blocksOf(reader, row?.data);
-    const blocks = all
-      .filter(([containerId]) => wanted?.has(containerId) ?? true)
-      .map(([containerId, localId]) => ({ containerId, localId }));
-    const key = blocks.length > 0 ? name() : undefined;
-    if (row && key !== undefined) items.push({ key, versionId: versionIdOf(row), blocks });
-    blockCount += all.length;
-    return ++versions === args.limit || blockCount >= MAX_BLOCK_PAGE_ITEMS;
-  };
-  if (args.after?.saved === undefined) {
-    const source = versionSource(reader, bucket, '', args.after);
-    for (let entry = await source.next(); entry !== undefined; entry = await source.next()) {
-      const key = textOfKey(entry.name);
-      if (examine(entry.row, () => key)) return { items, next: { key, id: entry.row.id } };
-    }
-  }
-  if (!bucket.snapshotCount) return { items };
-  for await (const { position, row, name } of heldRows(reader, bucket, args.after?.saved ?? '')) {
-    if (examine(row, name)) return { items, next: { key: '', id: 0, saved: position } };
-  }
-  return { items };
-}
 
 export function statisticsOf(reader: Pick<Reader, 'get'>): OmStatistics {
   const { volumes, buckets, openKeys, leases, multipartUploads, freedBlocks, garbage } =

@@ -6,7 +6,8 @@ import { blocksOf } from '../state/content.js';
 import { findSlot, isReadOnly } from '../state/entries.js';
 import { noteChange } from '../state/events.js';
 import { protectionOf, safeTimeOf } from '../state/locks.js';
-import { FROZEN } from '../state/tables.js';
+import { FROZEN, PARTS, type PartRow, pairKey, UPLOADS } from '../state/tables.js';
+import { removePart, uploadKey } from '../state/uploads.js';
 import { findVersion, removeVersion } from '../state/versions.js';
 import { fields, type SomeCommands } from './method-types.js';
 import { bucketRef, name } from './schemas.js';
@@ -27,6 +28,7 @@ export const recoveryCommands: SomeCommands<'setFrozen' | 'dismissKey'> = {
       ...bucketRef,
       key: name,
       versionId: name,
+      part: v.optional(v.object({ uploadId: name, partNumber: count })),
       block: v.object({ containerId: count, localId: count }),
     }),
     async apply(tx, args, { timeMs }) {
@@ -35,15 +37,22 @@ export const recoveryCommands: SomeCommands<'setFrozen' | 'dismissKey'> = {
         throw new StoreError('PreconditionFailed', `deletion is frozen. ${next}`);
       }
       const bucket = requireBucket(tx, args);
+      const { containerId, localId } = args.block;
+      const hasBlock = (data: PartRow['data']): boolean =>
+        blocksOf(tx, data).some((block) => block[0] === containerId && block[1] === localId);
+      if (args.part !== undefined) {
+        const upload = tx.get(UPLOADS, uploadKey(bucket, { key: args.key, ...args.part }));
+        const part = upload && tx.get(PARTS, pairKey(upload.id, args.part.partNumber));
+        if (!upload || !part || !hasBlock(part.data)) return { isDeleted: false };
+        removePart(tx, bucket, [upload, part], timeMs);
+        return { isDeleted: true };
+      }
       // A snapshot never changes. It keeps its lost keys until it is deleted.
       if (isReadOnly(bucket, args.key)) return { isDeleted: false, isLocked: true };
       const slot = findSlot(tx, bucket, args.key);
       const row = slot && (await findVersion(tx, slot, args.versionId));
-      const { containerId, localId } = args.block;
-      const hasBlock = blocksOf(tx, row?.data).some(
-        (block) => block[0] === containerId && block[1] === localId,
-      );
-      if (slot === undefined || row === undefined || !hasBlock) return { isDeleted: false };
+      if (slot === undefined || row === undefined || !hasBlock(row.data))
+        return { isDeleted: false };
       if (protectionOf(row, safeTimeOf(tx, timeMs, { isTimeInDoubt: true }))) {
         return { isDeleted: false, isLocked: true };
       }

@@ -3,9 +3,18 @@ import { textKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { addUsage } from './buckets.js';
+import { releaseContent } from './content.js';
 import { addCount } from './counters.js';
 import { quoted } from './limits.js';
-import { type Bucket, groupKey, UPLOADS, type UploadRow } from './tables.js';
+import {
+  type Bucket,
+  groupKey,
+  PARTS,
+  type PartRow,
+  pairKey,
+  UPLOADS,
+  type UploadRow,
+} from './tables.js';
 
 export interface UploadName {
   readonly key: string;
@@ -35,4 +44,17 @@ export function removeUpload(tx: Transaction, bucket: Bucket, upload: UploadRow)
   tx.delete(UPLOADS, uploadKey(bucket, upload.info));
   addUsage(tx, bucket, { bytes: -upload.bytes, keys: 0 });
   addCount(tx, 'multipartUploads', -1);
+}
+
+/** The upload goes on, and can be completed when the part was sent again. */
+export function removePart(
+  tx: Transaction,
+  bucket: Bucket,
+  [upload, { info, data }]: readonly [UploadRow, PartRow],
+  timeMs: number,
+): void {
+  tx.delete(PARTS, pairKey(upload.id, info.partNumber));
+  releaseContent(tx, data, timeMs);
+  tx.put(UPLOADS, uploadKey(bucket, upload.info), { ...upload, bytes: upload.bytes - info.size });
+  addUsage(tx, bucket, { bytes: -info.size, keys: 0 });
 }

@@ -3,6 +3,19 @@ import type { BlockId } from '../../model/blocks.js';
 import type { Empty } from '../service.js';
 import type { BucketRef, Page } from './arguments.js';
 
+/** One part of an unfinished multipart upload of a key. */
+export interface PartRef {
+  readonly uploadId: string;
+  readonly partNumber: number;
+}
+
+interface KeyBlocksPosition {
+  readonly key: string;
+  readonly id: number;
+  readonly saved?: string;
+  readonly upload?: string;
+}
+
 export interface AccountingQueries {
   /**
    * For `fsck`: every block of a container that the OM accounts for, by local id. `used`: a key or
@@ -25,17 +38,23 @@ export interface AccountingQueries {
   /**
    * Examines up to `limit` versions of a bucket's keys, and returns those with blocks in the given
    * containers, or in any, with these blocks. `next` is absent at the end. The keys that only
-   * snapshots have come last, each under the prefix of the newest snapshot that has it.
+   * snapshots have come next, each under the prefix of the newest snapshot that has it, and the
+   * parts of unfinished uploads last.
    */
   listKeyBlocks(
     args: BucketRef & {
       containerIds?: readonly number[];
-      after?: { key: string; id: number; saved?: string };
+      after?: KeyBlocksPosition;
       limit: number;
     },
   ): {
-    items: readonly { key: string; versionId: string; blocks: readonly BlockId[] }[];
-    next?: { key: string; id: number; saved?: string };
+    items: readonly {
+      key: string;
+      versionId: string;
+      part?: PartRef;
+      blocks: readonly BlockId[];
+    }[];
+    next?: KeyBlocksPosition;
   };
   getStatistics(args: Empty): OmStatistics;
 }
