@@ -97,7 +97,7 @@ class Restore {
     const backup = await this.#metadataBackup(disks);
     const known = this.#identity(index, backup, ownerId);
     if (backup !== undefined) checkSameStore(backup, known);
-    if (needsIndex && index === undefined) throw noBackup('of the block index', disks);
+    if (needsIndex && index === undefined) throw noIndex(disks);
     const formers = [known.cluster, ...(backup ? [backup.cluster] : [])];
     const addresses = [...new Set(formers.flatMap(({ om, scm }) => [...om, ...scm]))];
     const formerIds = [...new Set(formers.flatMap(lineageOf))];
@@ -283,6 +283,13 @@ class Restore {
       ...{ setAside, warnings: this.#warnings },
     };
   }
+}
+
+function noIndex(disks: readonly string[]): StoreError {
+  const what = 'the block index of this node is missing or corrupt';
+  const why = `there is no backup of it on ${disks.join(', ')}`;
+  const next = 'Name every --disk of the node, or run the command on another node';
+  return new StoreError('InvalidArgument', `${what}, and ${why}. ${next}`);
 }
 
 function noBackup(what: string, disks: readonly string[]): StoreError {

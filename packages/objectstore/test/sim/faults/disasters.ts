@@ -123,7 +123,10 @@ async function goBack(context: FaultContext): Promise<void> {
   if (!(await context.alone()) || run.tolerance.isExceeded) return;
   const [machines, formerId, sinceMs] = [run.nodes, run.clusterId, run.nowMs];
   const { result } = await command(run, ({ store }) => store.admin.backUpToDisks());
-  const first = random.pick(machines.filter(({ address }) => result?.metadata.includes(address)));
+  // A node with a corrupt index and no backup of it refuses, and the operator takes another.
+  const isRestorable = ({ address, isDoomed }: Machine) =>
+    result?.metadata.includes(address) && (!isDoomed || result.index.includes(address));
+  const first = random.pick(machines.filter(isRestorable));
   if (first === undefined) return;
   await run.sleep(durationMs / 2);
   await mishandling(machines, async () => {
