@@ -16,7 +16,7 @@ import type { Throttle } from '../limits.js';
 import { PIECE_BYTES, piecesOf, readPiece } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import { readChunkAt } from '../storage/open-block.js';
-import { RECORD_HEADER_BYTES } from '../storage/packs.js';
+import { RECORD_HEADER_BYTES } from '../storage/pack-records.js';
 import { MANIFEST } from '../storage/rows.js';
 import type { Disk } from './disk.js';
 import { readDiskIdentity } from './disk-identity.js';

@@ -61,7 +61,7 @@ export class ContainerRepair {
     this.#history = order;
     this.#sources = [...order.sources];
     this.#signal = signal;
-    this.#setAside = new SetAsideBlocks(deps.environment, deps.store.disks.working, this.#id);
+    this.#setAside = new SetAsideBlocks(deps.environment, deps.store, this.#id);
   }
 
   async run(): Promise<void> {

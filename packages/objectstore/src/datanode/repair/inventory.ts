@@ -10,7 +10,7 @@ import { codeOf, type Environment } from '../environment.js';
 import type { Tasks } from '../limits.js';
 import { piecesOf, readPiece } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
-import { RECORD_HEADER_BYTES } from '../storage/packs.js';
+import { RECORD_HEADER_BYTES } from '../storage/pack-records.js';
 import type { Block } from '../storage/rows.js';
 import type { Store } from '../storage/store.js';
 

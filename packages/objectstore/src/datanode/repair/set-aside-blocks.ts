@@ -1,10 +1,13 @@
-/** The last source of a repair: the files that this node has set aside for a container. */
+/**
+ * The last source of a repair: the files that this node has set aside for a container, and the
+ * records in the replica's own packs that no row refers to.
+ */
 import { type Chunk, matchesChunk } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
-import type { Disk } from '../disk/disk.js';
 import { setAsideDirectoryOf } from '../disk/set-aside.js';
 import type { Environment } from '../environment.js';
-import { RECORD_HEADER_BYTES, recordsIn } from '../storage/packs.js';
+import { RECORD_HEADER_BYTES, recordsIn } from '../storage/pack-records.js';
+import type { Store } from '../storage/store.js';
 
 /** A file gets a further number if its name was taken. */
 const KEPT_FILE = /^(\d+)\.(block|pack)(?:\.\d+)?$/;
@@ -18,10 +21,14 @@ export class SetAsideBlocks {
   /** Where each block may begin, by its local id. */
   #places: Promise<Map<number, Place[]>> | undefined;
 
-  constructor({ fs, logger }: Environment, disks: readonly Disk[], containerId: number) {
+  constructor({ fs, logger }: Environment, { disks, containers }: Store, containerId: number) {
     this.#fs = fs;
     this.#logger = logger;
-    this.#folders = disks.map((disk) => `${setAsideDirectoryOf(disk)}/${containerId}`);
+    const own = containers.get(containerId);
+    this.#folders = [
+      ...disks.working.map((disk) => `${setAsideDirectoryOf(disk)}/${containerId}`),
+      ...(own?.isReplica === true ? [own.directory] : []),
+    ];
   }
 
   /** The bytes of a piece of a block, if a file has them with the right checksums. */

@@ -5,7 +5,7 @@ import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
 import type { Container } from './container.js';
 import { readChunkAt } from './open-block.js';
-import { RECORD_HEADER_BYTES } from './packs.js';
+import { RECORD_HEADER_BYTES } from './pack-records.js';
 import { type Block, createBlock } from './rows.js';
 
 export const PIECE_BYTES = 1024 * 1024;

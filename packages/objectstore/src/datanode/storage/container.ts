@@ -7,7 +7,8 @@ import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import { Semaphore } from '../limits.js';
 import { OpenBlock } from './open-block.js';
-import { Packs, RECORD_HEADER_BYTES } from './packs.js';
+import { RECORD_HEADER_BYTES } from './pack-records.js';
+import { Packs } from './packs.js';
 import {
   BLOCKS,
   type Block,

@@ -7,7 +7,7 @@ import { type Environment, removeFile } from '../environment.js';
 import { allFinished } from '../limits.js';
 import { hasChunks, readPiece } from './block-reader.js';
 import type { Container } from './container.js';
-import { recordsIn } from './packs.js';
+import { recordsIn } from './pack-records.js';
 import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
 
 /** A pack is compacted when at most this part of it is live. */
@@ -151,7 +151,10 @@ async function salvage(
     const block = container.find(localId);
     if (typeof block !== 'object' || (await hasChunks(environment, container, block))) continue;
     const found = { ...block, record };
-    if (block.record === undefined || !(await hasChunks(environment, container, found))) continue;
+    // A block has no record if its pack could not be read when its log entry was applied.
+    const isVerifiable = block.chunks.length === 1 && block.chunks[0]?.checksums.length !== 0;
+    if (block.record === undefined && !isVerifiable) continue;
+    if (!(await hasChunks(environment, container, found))) continue;
     environment.index.write((tx) => container.replace(tx, localId, [block, found]));
   }
 }

@@ -12,7 +12,7 @@ import type { Table } from '../../db/types.js';
 import { matchesChunk } from '../../model/checksums.js';
 import { readDiskIdentity } from '../disk/disk-identity.js';
 import { countRecord, hashOf } from './container.js';
-import { RECORD_HEADER_BYTES, recordsIn } from './packs.js';
+import { RECORD_HEADER_BYTES, recordsIn } from './pack-records.js';
 import {
   APPLIED,
   BLOCKS,

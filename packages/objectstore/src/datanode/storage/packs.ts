@@ -1,20 +1,13 @@
 /**
- * Pack files hold the small blocks of a container. A pack is a series of records, and is only ever
- * appended to, by one run of the process. A record is a header and the block's bytes:
- *
- *     0 local id (f64)   8 log index (f64)   16 term (u32)   20 length (u32)
- *     24 CRC-32C of the bytes                28 CRC-32C of the header up to here
- *
- * The log index is 0 for a block that was compacted or copied.
+ * Pack files hold the small blocks of a container, as the records of `pack-records.ts`. A pack is
+ * only ever appended to, by one run of the process.
  */
-import { crc32c } from '@node-rs/crc32';
 import type { TermIndex } from 'kontiki';
 import type { Chunk } from '../../model/checksums.js';
 import { codeOf, type Environment } from '../environment.js';
+import { headerOf, RECORD_HEADER_BYTES, recordsIn } from './pack-records.js';
 import type { PackPosition } from './rows.js';
 
-export const RECORD_HEADER_BYTES = 32;
-const HEADER_CRC_AT = 28;
 /** Two buffers each, and the system call takes 1024. */
 const MAX_BATCH_RECORDS = 512;
 
@@ -58,37 +51,6 @@ interface Queued {
   readonly record: NewRecord;
   resolve(position: PackPosition): void;
   reject(error: unknown): void;
-}
-
-function headerOf({ localId, data, entry }: NewRecord): Buffer {
-  const header = Buffer.allocUnsafe(RECORD_HEADER_BYTES);
-  header.writeDoubleBE(localId, 0);
-  header.writeDoubleBE(entry?.index ?? 0, 8);
-  header.writeUInt32BE((entry?.term ?? 0) >>> 0, 16);
-  header.writeUInt32BE(data.length, 20);
-  header.writeUInt32BE(crc32c(data), 24);
-  header.writeUInt32BE(crc32c(header.subarray(0, HEADER_CRC_AT)), HEADER_CRC_AT);
-  return header;
-}
-
-/** The intact records of a pack from an offset on. It ends at the first broken header. */
-export function* recordsIn(bytes: Buffer, [pack, start]: PackPosition): Generator<StagedRecord> {
-  for (let at = start; at + RECORD_HEADER_BYTES <= bytes.length; ) {
-    const header = bytes.subarray(at, at + RECORD_HEADER_BYTES);
-    if (crc32c(header.subarray(0, HEADER_CRC_AT)) !== header.readUInt32BE(HEADER_CRC_AT)) return;
-    const end = at + RECORD_HEADER_BYTES + header.readUInt32BE(20);
-    if (crc32c(bytes.subarray(at + RECORD_HEADER_BYTES, end)) === header.readUInt32BE(24)) {
-      yield {
-        localId: header.readDoubleBE(0),
-        index: header.readDoubleBE(8),
-        term: header.readUInt32BE(16),
-        position: [pack, at],
-        chunk: undefined,
-        isRecovered: true,
-      };
-    }
-    at = end;
-  }
 }
 
 /** The pack files of one container. */
@@ -168,6 +130,7 @@ export class Packs {
   /** Finds the records of the log entries after `appliedIndex`. */
   async recover(appliedIndex: number): Promise<void> {
     this.staged.clear();
+    const certainTerms = new Map<number, number>();
     const [first, offset] = this.#owner.row.recoverFrom ?? [0, 0];
     for (const pack of await this.list()) {
       if (pack < first) continue;
@@ -177,8 +140,13 @@ export class Packs {
         return new Uint8Array(0);
       });
       const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
-      for (const record of recordsIn(bytes, [pack, pack === first ? offset : 0])) {
-        if (record.index > Math.max(0, appliedIndex)) this.#stage(record);
+      const records = recordsIn(bytes, [pack, pack === first ? offset : 0]);
+      for (const { isDoubtful, ...record } of records) {
+        if (record.index <= Math.max(0, appliedIndex)) continue;
+        if (!isDoubtful) certainTerms.set(record.index, record.term);
+        // Only a later term can have used the index again.
+        else if (record.term <= (certainTerms.get(record.index) ?? -1)) continue;
+        this.#stage({ ...record, chunk: undefined, isRecovered: true });
       }
     }
   }
@@ -221,7 +189,7 @@ export class Packs {
       const { localId, entry, data } = record;
       const position: PackPosition = [active.pack, active.sizeBytes];
       active.sizeBytes += RECORD_HEADER_BYTES + data.length;
-      buffers.push(headerOf(record), data);
+      buffers.push(headerOf(localId, data, entry), data);
       const [term, index] = [(entry?.term ?? 0) >>> 0, entry?.index ?? 0];
       const staged: StagedRecord = { term, index, localId, position, chunk: undefined };
       if (entry !== undefined) this.#stage(staged);

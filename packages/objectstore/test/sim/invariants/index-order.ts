@@ -3,7 +3,7 @@
  * row becomes durable after the bytes that it names, and a file goes after the rows that name it.
  */
 import { SimFolder, SimInode } from 'kontiki/internal/simulator';
-import { RECORD_HEADER_BYTES } from '#src/datanode/storage/packs.js';
+import { RECORD_HEADER_BYTES } from '#src/datanode/storage/pack-records.js';
 import {
   APPLIED,
   BLOCKS,

@@ -1,6 +1,6 @@
 /** Finds the copies of a block by their bytes on the simulated disks, never by asking a node. */
 import { SimFolder, SimInode } from 'kontiki/internal/simulator';
-import { RECORD_HEADER_BYTES } from '#src/datanode/storage/packs.js';
+import { RECORD_HEADER_BYTES } from '#src/datanode/storage/pack-records.js';
 import type { Machine } from '../world/machine.js';
 import type { Volume } from '../world/volume.js';
 import type { Block } from './ledger.js';

@@ -1,0 +1,58 @@
+/** A single replica keeps every block whose bytes are still in one of its packs. */
+import { deepEqual } from 'node:assert/strict';
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { Datanodes, KIB, until } from './datanodes.test-support.js';
+import { RECORD_HEADER_BYTES } from './storage/pack-records.js';
+
+/** Three blocks that only the log and the pack know of, on a node that has lost its power. */
+async function unapplied(settings = {}) {
+  const cluster = await Datanodes.start(1, { settings });
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  await cluster.write(pipeline, 1, KIB);
+  await until('the report', () => node.replicas.get(1)?.blockCount === 1);
+  const [index, earlier] = [`${node.directory}/index`, `${node.directory}/earlier`];
+  cpSync(index, earlier, { recursive: true });
+  const blocks = [];
+  for (let n = 0; n < 3; n++) blocks.push(await cluster.write(pipeline, 1, KIB));
+  await node.cutPower()();
+  rmSync(index, { recursive: true });
+  renameSync(earlier, index);
+  const path = `${node.containerDirectory(1)}/1.pack`;
+  const isCorrupt = () => until('the report', () => node.replicas.get(1)?.isCorrupt);
+  const dispose = () => cluster[Symbol.asyncDispose]();
+  return { cluster, node, pipeline, blocks, path, isCorrupt, [Symbol.asyncDispose]: dispose };
+}
+
+test('a broken header in a pack hides no later block from a restart', async () => {
+  await using bed = await unapplied();
+  const { cluster, node, blocks, path } = bed;
+  const at = RECORD_HEADER_BYTES + KIB;
+  writeFileSync(path, readFileSync(path).fill(0, at, at + RECORD_HEADER_BYTES));
+  await node.start();
+  await bed.isCorrupt();
+  await until('the log is applied', () => node.replicas.get(1)?.blockCount === 4);
+  await cluster.assertStored(blocks.slice(1));
+});
+
+for (const finder of ['a repair', 'a compaction']) {
+  test(`${finder} finds the blocks of a pack that was away at a restart`, async () => {
+    const compactionDelayMs = finder === 'a repair' ? 600_000 : 1;
+    await using bed = await unapplied({ compactionDelayMs });
+    const { cluster, node, pipeline, blocks, path } = bed;
+    const pack = readFileSync(path);
+    rmSync(path);
+    await node.start();
+    await bed.isCorrupt();
+    await until('the log is applied', () => node.replicas.get(1)?.blockCount === 4);
+    writeFileSync(path, pack);
+    await cluster.closeContainer(pipeline, 1);
+    if (finder === 'a repair') {
+      const command = { kind: 'syncContainer', containerId: 1, sources: [node.ref] } as const;
+      await node.command(command, () => node.replicas.get(1)?.isCorrupt !== true);
+    } else await node.deleteBlocks(1, [99]);
+    const isReadable = () => cluster.read(node, blocks[2]!).then(Boolean, () => false);
+    await until('the blocks are found', isReadable);
+    for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+  });
+}

@@ -1,0 +1,83 @@
+/**
+ * The format of a pack. It is a series of records, each of which is a header and a block's bytes:
+ *
+ *     0 local id (f64)   8 log index (f64)   16 term (u32)   20 length (u32)
+ *     24 CRC-32C of the bytes                28 CRC-32C of the header up to here
+ *
+ * The log index is 0 for a block that was compacted or copied.
+ */
+import { crc32c } from '@node-rs/crc32';
+import type { TermIndex } from 'kontiki';
+import type { PackPosition } from './rows.js';
+
+export const RECORD_HEADER_BYTES = 32;
+const LENGTH_AT = 20;
+const DATA_CRC_AT = 24;
+const HEADER_CRC_AT = 28;
+
+export interface FoundRecord extends TermIndex {
+  readonly localId: number;
+  readonly position: PackPosition;
+  /** It follows a broken header, so it may be a part of another block that only looks like one. */
+  readonly isDoubtful: boolean;
+}
+
+export function headerOf(localId: number, data: Uint8Array, entry?: TermIndex): Buffer {
+  const header = Buffer.allocUnsafe(RECORD_HEADER_BYTES);
+  header.writeDoubleBE(localId, 0);
+  header.writeDoubleBE(entry?.index ?? 0, 8);
+  header.writeUInt32BE((entry?.term ?? 0) >>> 0, 16);
+  header.writeUInt32BE(data.length, LENGTH_AT);
+  header.writeUInt32BE(crc32c(data), DATA_CRC_AT);
+  header.writeUInt32BE(crc32c(header.subarray(0, HEADER_CRC_AT)), HEADER_CRC_AT);
+  return header;
+}
+
+/**
+ * The records of a pack from an offset on whose bytes are intact. A header with one flipped bit is
+ * corrected. After a header with more damage, the next record is searched for.
+ */
+export function* recordsIn(bytes: Buffer, [pack, start]: PackPosition): Generator<FoundRecord> {
+  let isDoubtful = false;
+  let isSearching = false;
+  for (let at = start; at + RECORD_HEADER_BYTES <= bytes.length; ) {
+    const header: Buffer | undefined = isSearching ? plausibleAt(bytes, at) : corrected(bytes, at);
+    const end = at + RECORD_HEADER_BYTES + (header?.readUInt32BE(LENGTH_AT) ?? 0);
+    const isIntact: boolean =
+      header !== undefined &&
+      end <= bytes.length &&
+      crc32c(bytes.subarray(at + RECORD_HEADER_BYTES, end)) === header.readUInt32BE(DATA_CRC_AT);
+    if (header !== undefined && isIntact) {
+      const [localId, index] = [header.readDoubleBE(0), header.readDoubleBE(8)];
+      yield { localId, index, term: header.readUInt32BE(16), position: [pack, at], isDoubtful };
+    }
+    isDoubtful ||= header === undefined;
+    // The length of a doubtful record is believed only if its bytes bear it out.
+    isSearching = isDoubtful && !isIntact;
+    at = isSearching ? at + 1 : end;
+  }
+}
+
+const matchesCrc = (header: Buffer): boolean =>
+  crc32c(header.subarray(0, HEADER_CRC_AT)) === header.readUInt32BE(HEADER_CRC_AT);
+
+/** Two valid headers differ in at least six bits, so this cannot turn one into another. */
+function corrected(bytes: Buffer, at: number): Buffer | undefined {
+  const stored = bytes.subarray(at, at + RECORD_HEADER_BYTES);
+  if (matchesCrc(stored)) return stored;
+  for (let bit = 0; bit < 8 * RECORD_HEADER_BYTES; bit++) {
+    const header = Buffer.from(stored);
+    header.writeUInt8(header.readUInt8(bit >> 3) ^ (1 << (bit & 7)), bit >> 3);
+    if (matchesCrc(header)) return header;
+  }
+  return undefined;
+}
+
+/** Nearly all offsets are ruled out before a checksum is computed. */
+function plausibleAt(bytes: Buffer, at: number): Buffer | undefined {
+  const length = bytes.readUInt32BE(at + LENGTH_AT);
+  if (length === 0 || length > bytes.length - at) return undefined;
+  if (!Number.isSafeInteger(bytes.readDoubleBE(at))) return undefined;
+  const header = bytes.subarray(at, at + RECORD_HEADER_BYTES);
+  return matchesCrc(header) ? header : undefined;
+}
