@@ -233,6 +233,16 @@ const EXCEPTIONS: readonly Exception[] = [
     scenario: 'lost-part-of-an-unfinished-upload',
   },
   {
+    mutant: 'rule a move leaves out members that are not listed',
+    reason: 'Few seeds move all nodes within seconds after they have joined.',
+    scenario: 'move-just-after-the-joins',
+  },
+  {
+    mutant: 'rule a flipped bit in a header is not corrected',
+    reason: 'Few seeds flip a bit in the header of a record that the index lacks.',
+    scenario: 'flipped-header-before-unapplied-records',
+  },
+  {
     mutant: 'rule a tombstone covers',
     reason: 'It needs a restored SCM that deletes a container while a later replica is away.',
     test: ['scm/deletion-guards.test.ts', 'a tombstone covers'],

@@ -341,6 +341,18 @@ const ROWS: readonly Row[] = [
     'partsOf(reader, bucket, upload === undefined ? undefined : after)',
     '[]',
   ],
+  [
+    'a move leaves out members that are not listed',
+    'node/recovery/moves.ts',
+    'Object.fromEntries(all)',
+    'Object.fromEntries(all.filter(([from]) => known.includes(from)))',
+  ],
+  [
+    'a flipped bit in a header is not corrected',
+    'datanode/storage/pack-records.ts',
+    'bit < 8 * RECORD_HEADER_BYTES',
+    'false',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

@@ -19,7 +19,10 @@ function overlap(a: string, b: string): boolean {
   return one.host === other.host && Math.abs(one.port - other.port) < PORTS_PER_NODE;
 }
 
-/** The moves that are not complete. Those that the node has seen through have no effect. */
+/**
+ * The moves that are not complete. A list that the node has seen through has no effect. Any other
+ * counts whole, since the node's file may lack a member that has joined only a moment ago.
+ */
 export function pendingMoves(stored: NodeRecord | undefined, given: Moves = {}): Moves | undefined {
   const all = Object.entries(given).map(([from, to]) => [canonical(from), canonical(to)] as const);
   for (const [n, [, to]] of all.entries()) {
@@ -34,10 +37,8 @@ export function pendingMoves(stored: NodeRecord | undefined, given: Moves = {}):
     );
   }
   const known = [stored?.address, ...(stored?.cluster?.om ?? []), ...(stored?.cluster?.scm ?? [])];
-  const pending = all.filter(([from]) => known.includes(from));
-  return pending.length === 0
-    ? stored?.moves
-    : { ...stored?.moves, ...Object.fromEntries(pending) };
+  const isNews = all.some(([from]) => known.includes(from));
+  return isNews ? { ...stored?.moves, ...Object.fromEntries(all) } : stored?.moves;
 }
 
 /** Whether a group still knows a member by an old address. */
