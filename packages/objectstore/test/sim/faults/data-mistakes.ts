@@ -143,6 +143,7 @@ async function deleteBlockFile({ run, random, machine, tell }: FaultContext): Pr
   if (path === undefined || file === undefined) return;
   tell(`${volume.name}${path} is deleted`);
   const remove = (): void => {
+    volume.deletedPaths.add(path);
     volume.tree.remove(path);
     volume.tree.sync(volume.tree.folder(posix.dirname(path)));
   };

@@ -34,6 +34,8 @@ function hasDurably(
   { localId, record, length }: Block,
 ): boolean {
   const path = `${directory}/${record === undefined ? `${localId}.block` : `${record[0]}.pack`}`;
+  // No node can know that a file was deleted just after its fsync.
+  if (volume.deletedPaths.has(path) && volume.tree.find(path) === undefined) return true;
   const file = volume.tree.findDurable(path);
   if (!(file instanceof SimInode) || file !== volume.tree.find(path)) return false;
   const start = record === undefined ? 0 : record[1] + RECORD_HEADER_BYTES;

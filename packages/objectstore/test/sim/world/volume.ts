@@ -17,6 +17,8 @@ export class Volume extends SimDisk {
   availableBytes = VOLUME_BYTES;
   /** A fault has changed or failed its files, so they may not be what the index says. */
   isHarmed = false;
+  /** The files of blocks that an operator has deleted. */
+  readonly deletedPaths = new Set<string>();
   /** Called for each operation that succeeds, just before it takes effect. */
   readonly watchers = new Set<(use: DiskUse) => void>();
 
