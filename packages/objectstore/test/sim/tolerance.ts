@@ -147,7 +147,9 @@ export class Tolerance {
       const [replicasLeft, piecesLeft] = machine.isRetired ? [0, 0] : countsOf(block);
       const isGone = replicas > 0 && replicasLeft === 0;
       if (isGone) block.destroyed.push({ machine, atMs: nowMs });
-      else if (isSilent && replicasLeft < replicas) block.twinRottedAtMs.set(machine, nowMs);
+      const hasTwin = (): boolean => replicasAmong(copiesOf(block, machine.volumes)).length > 0;
+      if (isSilent && replicasLeft < replicas && hasTwin())
+        block.twinRottedAtMs.set(machine, nowMs);
       if (piecesLeft < pieces) block.pieceLostAtMs = nowMs;
       if ((isGone || piecesLeft < pieces) && isSilent) block.rottenOn.add(machine);
     }

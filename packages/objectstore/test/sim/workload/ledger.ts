@@ -28,7 +28,7 @@ export interface Block extends BlockId {
   mayBeLost: boolean;
   /** The machines on which a fault has corrupted its copy. */
   readonly rottenOn: Set<Machine>;
-  /** When a bit flipped in one of two copies that a machine had, as it has during a compaction. */
+  /** When a bit flipped in one of two copies that a machine had, in two packs or on two disks. */
   readonly twinRottedAtMs: Map<Machine, number>;
   /** Every shard that its container has ever had, by id. */
   readonly shards: ReadonlyMap<number, ShardOf>;
