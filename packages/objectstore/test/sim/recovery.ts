@@ -5,12 +5,12 @@
 import type { ClusterStatus } from '#src/index.js';
 import { leftInlineBytes } from './invariants/inline-bytes.js';
 import { clearSnapshots } from './invariants/snapshots.js';
-import { unsettledFile } from './invariants/synced-files.js';
+import { SYNC_REF, unsettledFile } from './invariants/synced-files.js';
 import { askGate, readStatus, repair } from './operator.js';
 import { Repairs } from './repairs.js';
 import type { Run } from './run.js';
 import { pick } from './scenario.js';
-import { emptyBuckets, listAll } from './workload/buckets.js';
+import { clearBucket, emptyBuckets, listAll } from './workload/buckets.js';
 import { type Client, command } from './workload/client.js';
 import {
   type Copy,
@@ -39,6 +39,7 @@ export class Recovery {
   /** The keys that have been read, or were found to be lost. */
   readonly #checked = new Set<string>();
   #unreportedCount = 0;
+  #leakChecks = 0;
 
   constructor(run: Run) {
     this.#run = run;
@@ -168,9 +169,13 @@ export class Recovery {
 
   async #leak(): Promise<string | undefined> {
     const run = this.#run;
-    const problem = await this.#ask((client) =>
-      emptyBuckets(client).then(() => leftInTrash(run, client)),
-    );
+    const problem = await this.#ask(async (client) => {
+      await emptyBuckets(client);
+      // A write that its client had given up may have taken effect after these were cleared.
+      const others = ++this.#leakChecks > 10 ? [...run.snapshotBuckets, SYNC_REF.bucket] : [];
+      for (const bucket of others) await clearBucket(client, bucket);
+      return await leftInTrash(run, client);
+    });
     if (problem !== undefined) return problem;
     const [block] = run.ledger.needed;
     if (block !== undefined) return `the OM has not freed ${describeBlock(block)}`;

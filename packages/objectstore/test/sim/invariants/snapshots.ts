@@ -4,7 +4,7 @@ import { snapshotPrefix } from '#src/model/snapshots.js';
 import { identify, type Value } from '../../chaos/contents.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
-import { emptyBuckets } from '../workload/buckets.js';
+import { clearBucket } from '../workload/buckets.js';
 import type { Client } from '../workload/client.js';
 import { describeBlock } from '../workload/copies.js';
 import { type Endpoint, storeEndpoint } from '../workload/endpoints.js';
@@ -61,18 +61,10 @@ export async function checkKeys(
 
 /** After the faults, each snapshot must be whole. All are then deleted, with the buckets' keys. */
 export async function clearSnapshots(run: Run, client: Client): Promise<undefined> {
-  const { store } = client;
   for (const snapshot of mayBeUndone(run) ? [] : run.snapshots) {
     await checkKeys(run, { client, endpoint: storeEndpoint(client) }, snapshot);
     run.snapshots.delete(snapshot);
   }
-  for (const bucket of [...run.snapshotBuckets]) {
-    await store.createBucket(bucket, { ifMissing: true });
-    for (const { name } of await store.snapshots.list(bucket)) {
-      await store.snapshots.delete(bucket, name);
-    }
-    await emptyBuckets(client, [bucket]);
-    run.snapshotBuckets.shift();
-  }
+  for (const bucket of run.snapshotBuckets) await clearBucket(client, bucket);
   return undefined;
 }

@@ -61,3 +61,13 @@ export async function emptyBuckets({ cluster: { om } }: Client, buckets = BUCKET
     }
   }
 }
+
+/** Deletes its snapshots too. It need not exist. */
+export async function clearBucket(client: Client, bucket: string): Promise<void> {
+  const { store } = client;
+  await store.createBucket(bucket, { ifMissing: true });
+  for (const { name } of await store.snapshots.list(bucket)) {
+    await store.snapshots.delete(bucket, name);
+  }
+  await emptyBuckets(client, [bucket]);
+}
