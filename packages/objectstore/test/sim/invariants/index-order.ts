@@ -60,7 +60,12 @@ function* batchProblems(machine: Machine, batch: Batch): Generator<string> {
     const before = row ?? durableRow(machine, ['datanode', CONTAINERS], key);
     const [volume, path] = (before && findDisk(machine, before.diskId)) ?? [];
     if (row !== undefined || volume === undefined || volume.isHarmed) continue;
-    if (volume.tree.findDurable(`${path}/containers/${numberOfKey(key)}`) === undefined) continue;
+    const directory = `${path}/containers/${numberOfKey(key)}`;
+    const folder = volume.tree.findDurable(directory);
+    // The next copy may have made its own already. That stays empty until its row is durable.
+    const isNew = folder instanceof SimFolder && folder === volume.tree.find(directory);
+    if (folder === undefined || (isNew && folder.entries.size + folder.durable.size === 0))
+      continue;
     yield `forgets container ${numberOfKey(key)} before its directory is durably gone`;
   }
   for (const [id, row] of changesOf(batch, PIPELINES)) {
