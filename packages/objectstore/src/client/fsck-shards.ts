@@ -10,6 +10,7 @@ import {
   type LocatedLayout,
   layoutOf,
   pieceBytesOf,
+  sameLayout,
   shardIdsOf,
   type WholeBlock,
 } from '../model/pieces.js';
@@ -38,14 +39,13 @@ const NO_BYTES = new Uint8Array(0);
 
 /** The intact pieces of a block of at least `length` bytes, in each layout that is listed. */
 export function piecesIn(listings: readonly Listing[], localId: number, length: number): Pieces[] {
-  const layouts = new Map(
-    listings.flatMap(({ layout }) => (layout ? [[layout.firstId, layout]] : [])),
-  );
-  return [...layouts.values()].map((layout) => {
+  const all = listings.flatMap(({ layout }) => layout ?? []);
+  const layouts = all.filter((one, n) => all.findIndex((other) => sameLayout(one, other)) === n);
+  return layouts.map((layout) => {
     const rows = listings.flatMap(({ node, id, blocks, layout: own }) => {
       const { whole, corruption } = blocks.get(localId) ?? {};
       const isIntact = whole !== undefined && corruption === undefined && whole.length >= length;
-      return own?.firstId === layout.firstId && isIntact ? [{ node, id, whole }] : [];
+      return sameLayout(own, layout) && isIntact ? [{ node, id, whole }] : [];
     });
     const whole = rows.find((row) => row.whole.chunks !== undefined)?.whole ?? rows[0]?.whole;
     const same = rows.filter((row) => row.whole.digest === whole?.digest);

@@ -4,7 +4,7 @@
  */
 import type { NodeRef } from './blocks.js';
 import type { Chunk } from './checksums.js';
-import { type Code, widthOf } from './redundancy.js';
+import { type Code, sameCode, widthOf } from './redundancy.js';
 
 /** One coded form of a container. Its shards have the container ids from `firstId` on. */
 export interface Layout extends Code {
@@ -64,6 +64,14 @@ export const indexesOf = (code: Code): number[] =>
 
 export const shardIdsOf = (layout: Layout): number[] =>
   indexesOf(layout).map((index) => layout.firstId + index);
+
+/** After a restore, two histories may have given the same ids to different layouts. */
+export const sameLayout = (a: Layout | undefined, b: Layout | undefined): boolean =>
+  a?.firstId === b?.firstId && sameCode(a, b);
+
+/** All that decides which bytes of a block the shard `id` has, as one number. It is never 0. */
+export const placeOf = ({ k, m, firstId }: Layout, id: number): number =>
+  (k << 16) | (m << 8) | (id - firstId);
 
 export const layoutOf = ({ k, m, firstId }: Layout): Layout => ({ k, m, firstId });
 

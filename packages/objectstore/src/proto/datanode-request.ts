@@ -184,6 +184,7 @@ export function encodeRequest(request: DatanodeRequest): Buffer {
   }
   if (request.command === Command.StreamInit && request.isLast) writer.number(1004, 1);
   if (request.digest !== 0) writer.number(1000, request.digest);
+  if (request.shardPlace !== 0) writer.number(1005, request.shardPlace);
   if (request.whole !== undefined) {
     writeWhole(writer, 1001, request.whole);
     for (const chunk of request.chunks) writeChunk(writer, 1002, chunk);
@@ -206,6 +207,7 @@ export function decodeRequest(bytes: Uint8Array): DatanodeRequest {
     else if (field === 1002) request.chunks.push(readChunk(reader.message()));
     else if (field === 1003) request.data = reader.bytes();
     else if (field === 1004) request.isLast = reader.number() !== 0;
+    else if (field === 1005) request.shardPlace = reader.number();
   }
   if (request.command === 0) throw malformed('it has no command');
   if (request.traceId.length > MAX_TRACE_ID_LENGTH) throw malformed('its traceID is too long');

@@ -79,6 +79,8 @@ export interface DatanodeRequest {
   isUncommitted: boolean;
   /** A read: what `digestOf` must give for the block. */
   digest: number;
+  /** A read of a piece: what `placeOf` must give for the shard. */
+  shardPlace: number;
   /** The last write of a piece: its block. A read of one: the length that the reader assumes. */
   whole: WholeBlock | undefined;
   /** A write of a piece: the bytes of `chunk`. */
@@ -108,6 +110,7 @@ export function createRequest(
     verify: false,
     isUncommitted: false,
     digest: 0,
+    shardPlace: 0,
     whole: undefined,
     data: undefined,
     unsupported: undefined,

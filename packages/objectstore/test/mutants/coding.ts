@@ -22,6 +22,18 @@ export const CODING_ROWS: readonly Row[] = [
     '[]',
   ],
   [
+    'coding: a piece is served for any layout',
+    'datanode/read/read-requests.ts',
+    'shardPlace !== (shard && placeOf(shard, containerId))',
+    'false',
+  ],
+  [
+    'coding: layouts share the holders of an id',
+    'scm/coding/forms.ts',
+    'withId(inForm(holders, layout), id)',
+    'withId(holders, id)',
+  ],
+  [
     'coding: a writer sends no parity',
     'rpc/datanode/coded-writes.ts',
     'computePieces(layout, known, wanted, size, into)',
@@ -189,6 +201,16 @@ export const CODING_EXCEPTIONS: readonly Exception[] = [
     mutant: 'rule coding: replicas fetch nothing',
     reason: AFTER_RESTORE,
     test: [SCM, 'only a leftover shard lists'],
+  },
+  {
+    mutant: 'rule coding: a piece is served for any',
+    reason: AFTER_RESTORE,
+    test: [SHARDS, 'assumes another layout'],
+  },
+  {
+    mutant: 'rule coding: layouts share',
+    reason: AFTER_RESTORE,
+    test: [SCM, 'another layout with the same id'],
   },
   {
     mutant: 'rule coding: a frozen store',

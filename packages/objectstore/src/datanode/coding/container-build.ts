@@ -2,7 +2,7 @@ import { loanOf } from 'kontiki/internal';
 import { type NodeRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import { keepsChunks, pieceAt, pieceBytesOf } from '../../model/pieces.js';
+import { keepsChunks, pieceAt, pieceBytesOf, sameLayout } from '../../model/pieces.js';
 import type { CodingCommand } from '../../rpc/coding-api.js';
 import type { PieceAccess } from '../../rpc/datanode/coded-reads.js';
 import type { ReadSource } from '../../rpc/datanode/read-connections.js';
@@ -89,7 +89,7 @@ export class ContainerBuild {
     if (this.#deps.store.containers.get(container.id) !== container) {
       throw new StoreError('Unavailable', 'it was being deleted');
     }
-    const isOther = container.isForeignTo(origin) || own?.firstId !== shard?.firstId;
+    const isOther = container.isForeignTo(origin) || !sameLayout(own, shard);
     if (state !== 'deleted' && isOther) {
       throw new StoreError('Unavailable', 'this node has another container with the same id');
     }

@@ -8,6 +8,7 @@ import type { BlockRef, Pipeline } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { shardIndexOf } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
+import { gather, readCoded } from '../../rpc/datanode/coded-reads.js';
 import { matchesWriter } from '../../rpc/datanode/form-reads.js';
 import { Datanodes, KIB, MIB, type TestNode, until } from '../datanodes.test-support.js';
 import { TestLayout } from './shards.test-support.js';
@@ -54,6 +55,25 @@ test('blocks around each boundary read back after any losses that the code allow
     }
     if (length <= 128 * KIB) continue;
     await rejects(layout.read(block, [0, 1, 2]), { reason: 'Unavailable', message: /rs-3-2/ });
+  }
+});
+
+test('a reader that assumes another layout for the same ids gets no bytes (O-51)', async () => {
+  await using cluster = await Datanodes.start(1);
+  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const pipeline = await layout.open();
+  const own = layout.located();
+  const access = { connect: cluster.client.connect.bind(cluster.client) };
+  const others = [
+    { ...own, firstId: own.firstId + 1 },
+    { ...own, m: 2, holders: [...own.holders, []] },
+  ];
+  for (const length of [KIB, KIB, KIB, MIB, MIB, MIB]) {
+    const block = await cluster.write(pipeline, 1, length);
+    for (const other of others) {
+      const parts = readCoded(access, other, block, { start: 0, end: length });
+      await rejects(gather(parts, length), /not the shard that the reader assumes/);
+    }
   }
 });
 

@@ -2,6 +2,7 @@ import { loanOf } from 'kontiki/internal';
 import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf, digestOf } from '../../model/checksums.js';
 import { isStoreError, messageOf, type Reason, StoreError } from '../../model/errors.js';
+import { placeOf } from '../../model/pieces.js';
 import {
   type BlockData,
   Command,
@@ -145,8 +146,15 @@ export class ReadRequests {
   }
 
   #find(request: DatanodeRequest): ReadableBlock | Promise<ReadableBlock> {
-    if (this.#store.decodes(request.containerId)) return this.#coding.decoded.find(request);
+    const { containerId, shardPlace } = request;
+    if (shardPlace === 0 && this.#store.decodes(containerId))
+      return this.#coding.decoded.find(request);
     const container = this.#container(request);
+    const { shard } = container.row;
+    if (shardPlace !== 0 && shardPlace !== (shard && placeOf(shard, containerId))) {
+      const what = `container ${containerId} is not the shard that the reader assumes`;
+      throw new StoreError('NoSuchBlock', `${what}, but another from before a restore`);
+    }
     const block = this.#block(container, request);
     checkWholeLength(request, block);
     return { block, read: (piece) => readPiece(this.#environment, container, block, piece) };

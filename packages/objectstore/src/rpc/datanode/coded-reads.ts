@@ -11,6 +11,7 @@ import {
   indexesOf,
   type LocatedLayout,
   pieceBytesOf,
+  placeOf,
   shardIndexOf,
 } from '../../model/pieces.js';
 import { policyOf } from '../../model/redundancy.js';
@@ -197,7 +198,8 @@ export class CodedBlock {
     const { localId, length: wholeLength } = this.#block;
     const containerId = this.#layout.firstId + shardIndexOf(this.#layout, localId, piece);
     const stored = { ...this.#block, containerId, length: this.#lengthOf(piece), wholeLength };
-    return readBlock(() => connect(node), stored, range, signal);
+    const shardPlace = placeOf(this.#layout, containerId);
+    return readBlock(() => connect(node), { ...stored, shardPlace }, range, signal);
   }
 
   #lengthOf(piece: number): number {

@@ -17,10 +17,10 @@ import type { ReadConnections, ReadSource } from './read-connections.js';
 /** A page may have to wait for the disk to read all its blocks. */
 const LISTING_TIMEOUT_MS = 60_000;
 
-/** See `BlockClient.readBlock`. For a piece, `wholeLength` is the length of its block. */
+/** See `BlockClient.readBlock`. The other fields are those of a piece. */
 export async function* readBlock(
   connect: () => ReadSource,
-  block: BlockRef & { readonly wholeLength?: number },
+  block: BlockRef & { readonly wholeLength?: number; readonly shardPlace?: number },
   { start, end }: { readonly start: number; readonly end: number },
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array, void> {
@@ -28,13 +28,14 @@ export async function* readBlock(
     throw new StoreError('InvalidRange', `${nameOf(block)} has no bytes from ${start} to ${end}`);
   }
   if (start === end) return;
-  const { containerId, localId, commitSequenceId, digest = 0, wholeLength } = block;
+  const { containerId, localId, commitSequenceId, digest = 0, wholeLength, shardPlace = 0 } = block;
   const whole = wholeLength === undefined ? undefined : { length: wholeLength, digest: 0 };
   let position = start;
   if (block.length <= SMALL_BLOCK_BYTES) {
     const request = createRequest(Command.GetSmallFile, containerId, localId, commitSequenceId);
     request.digest = digest;
     request.whole = whole;
+    request.shardPlace = shardPlace;
     const source = connect();
     const data = verified(source, await source.call(request, signal), block, start, end);
     position += data.length;
@@ -44,6 +45,7 @@ export async function* readBlock(
   const request = createRequest(Command.ReadBlock, containerId, localId, commitSequenceId);
   request.digest = digest;
   request.whole = whole;
+  request.shardPlace = shardPlace;
   request.offset = position;
   request.length = end - position;
   const source = connect();

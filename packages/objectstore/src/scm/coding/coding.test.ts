@@ -183,6 +183,24 @@ test('replicas ask for a block that only a leftover shard lists, and then let it
   equal(countOf(bed, 'buildContainer'), builds);
 });
 
+test('a shard of another layout with the same id is no holder of the present one', () => {
+  const bed = coded(new CodingBed(3), 'rs-2-1');
+  const { firstId } = bed.rowOf(1).layout!;
+  bed.manager.setFrozen({ isFrozen: true });
+  const [blocks, shard] = [new Set([1]), { k: 2, m: 1, firstId: firstId - 2, ownerId: 1 }];
+  const stranger = bed.add();
+  stranger.held.set(firstId, { state: 'closed', blocks, origin: 'origin', shard });
+  bed.run();
+  const { layouts } = bed.manager.locateContainers({ containerIds: [1] }).locations[0]!.coded!;
+  deepEqual(
+    layouts.map(({ holders }) => holders.map(({ length }) => length)),
+    [
+      [1, 1, 1],
+      [0, 0, 1],
+    ],
+  );
+});
+
 test('an SCM from before a conversion takes the container from its shards', () => {
   const bed = coded(new CodingBed(3), 'rs-2-1');
   const { layout } = bed.rowOf(1);

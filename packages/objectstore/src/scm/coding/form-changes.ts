@@ -1,5 +1,5 @@
 /** Changes which form of a container is the present one, and which is planned (spec: O-55). */
-import { type Layout, shardIdsOf } from '../../model/pieces.js';
+import { type Layout, sameLayout, shardIdsOf } from '../../model/pieces.js';
 import { policyOf, sameCode, widthOf } from '../../model/redundancy.js';
 import { assertRule } from '../../model/rules.js';
 import type { Cluster } from '../cluster.js';
@@ -66,11 +66,11 @@ export function forgetShards(cluster: Cluster, ownerId: number): void {
  */
 function betterLayout({ view, row, all, sources }: Forms): Layout | undefined {
   if (view.census.unreported.length > 0) return undefined;
-  const others = layoutsAmong(all).filter(({ firstId }) => firstId !== row.layout?.firstId);
+  const others = layoutsAmong(all).filter((one) => !sameLayout(one, row.layout));
   const present = inForm(all, row.layout).filter(({ node }) => node.liveness !== 'dead');
   const closed = closedAmong(sources);
   const isAhead = (layout: Layout): boolean => {
-    if (row.layout !== undefined || layout.firstId === plannedLayoutOf(row)?.firstId) return false;
+    if (row.layout !== undefined || sameLayout(layout, plannedLayoutOf(row))) return false;
     const fuller = closed.filter((one) =>
       present.every(({ report }) => report.state !== 'closed' || mayHaveMore(one.report, report)),
     );

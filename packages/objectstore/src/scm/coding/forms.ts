@@ -4,7 +4,13 @@
  * planned. All others are leftovers: they are read and copied from like any, until they are
  * retired. Pure.
  */
-import { type Layout, type LocatedLayout, layoutOf, shardIdsOf } from '../../model/pieces.js';
+import {
+  type Layout,
+  type LocatedLayout,
+  layoutOf,
+  sameLayout,
+  shardIdsOf,
+} from '../../model/pieces.js';
 import type { Sources } from '../../rpc/coding-api.js';
 import type { ReplicaReport } from '../../rpc/scm-api.js';
 import { mix } from '../census.js';
@@ -64,7 +70,7 @@ export function stampOf(sources: readonly Replica[], self?: NodeState, selfId?: 
 
 /** The replicas, or the shards of one layout. */
 export const inForm = (holders: readonly Replica[], layout: Layout | undefined): Replica[] =>
-  holders.filter(({ report }) => report.shard?.firstId === layout?.firstId);
+  holders.filter(({ report }) => sameLayout(report.shard, layout));
 
 export const withId = (holders: readonly Replica[], id: number): Replica[] =>
   holders.filter(({ report }) => report.containerId === id);
@@ -77,11 +83,11 @@ export const suffices = (holders: readonly Replica[], layout: Layout | undefined
   countShards(inForm(holders, layout)) >= (layout?.k ?? 1);
 
 export function layoutsAmong(holders: readonly Replica[]): Layout[] {
-  const layouts = new Map<number, Layout>();
-  for (const { report } of holders) {
-    if (report.shard !== undefined) layouts.set(report.shard.firstId, layoutOf(report.shard));
+  const layouts: Layout[] = [];
+  for (const { shard } of holders.map(({ report }) => report)) {
+    if (shard && !layouts.some((one) => sameLayout(one, shard))) layouts.push(layoutOf(shard));
   }
-  return [...layouts.values()];
+  return layouts;
 }
 
 export const anySuffices = (holders: readonly Replica[]): boolean =>
@@ -92,12 +98,14 @@ export const closedAmong = (holders: readonly Replica[]): Replica[] =>
 
 /** `holders` are in order of preference. The layout `first` comes before the others. */
 export function locateLayouts(holders: readonly Replica[], first?: Layout): LocatedLayout[] {
-  const isFirst = (layout: Layout): number => Number(layout.firstId === first?.firstId);
+  const isFirst = (layout: Layout): number => Number(sameLayout(layout, first));
   return layoutsAmong(holders)
     .sort((a, b) => isFirst(b) - isFirst(a))
     .map((layout) => ({
       ...layout,
-      holders: shardIdsOf(layout).map((id) => withId(holders, id).map(({ node }) => refOf(node))),
+      holders: shardIdsOf(layout).map((id) =>
+        withId(inForm(holders, layout), id).map(({ node }) => refOf(node)),
+      ),
     }));
 }
 

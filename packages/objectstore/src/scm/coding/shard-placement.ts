@@ -118,7 +118,7 @@ export function placeShards(forms: Forms, layout: Layout): Placement {
   const homeless: number[] = [];
   for (const id of lacking) {
     const [builder] = buildersOf(view, id);
-    const holder = builder === undefined ? holderToWaitFor(forms, id) : undefined;
+    const holder = builder === undefined ? holderToWaitFor(forms, layout, id) : undefined;
     const node = builder ?? holder?.node;
     if (node === undefined) homeless.push(id);
     else spread.add(node);
@@ -146,9 +146,13 @@ export const buildersOf = (view: ClusterView, id: number): readonly NodeState[] 
 /**
  * A bad shard is repaired where it is. One whose node is away, or in maintenance, is not replaced.
  */
-function holderToWaitFor({ view, all, sources }: Forms, id: number): Replica | undefined {
+function holderToWaitFor(
+  { view, all, sources }: Forms,
+  layout: Layout,
+  id: number,
+): Replica | undefined {
   const excused = view.census.paused.find(({ liveness }) => liveness === 'dead');
-  const holders = withId(all, id).filter(({ node }) => isInService(node));
+  const holders = withId(inForm(all, layout), id).filter(({ node }) => isInService(node));
   return (
     holders.find((one) => sources.includes(one)) ??
     holders.find(({ node }) => node.liveness !== 'dead' || node === excused)
