@@ -12,13 +12,7 @@ import type { Run } from './run.js';
 import { pick } from './scenario.js';
 import { clearBucket, emptyBuckets, listAll } from './workload/buckets.js';
 import { type Client, command } from './workload/client.js';
-import {
-  type Copy,
-  copiesDespiteHeader,
-  copiesOf,
-  describeBlock,
-  holdersOf,
-} from './workload/copies.js';
+import { type Copy, copiesOf, describeBlock, holdersOf } from './workload/copies.js';
 import { split, storeEndpoint } from './workload/endpoints.js';
 import { FAILED } from './workload/history.js';
 import { hasTooFewShards, isFullyCoded, survivesOne } from './workload/pieces.js';
@@ -148,7 +142,7 @@ export class Recovery {
     const placeOf = ({ volume }: Copy) => (storage?.replicas === 1 ? volume : volume.owner);
     for (const block of run.ledger.needed) {
       if (!block.isCommitted || lost.has(block.containerId)) continue;
-      const copies = [...copiesOf(block, run.volumes), ...copiesDespiteHeader(block)];
+      const copies = copiesOf(block, run.volumes);
       if (isFullyCoded(block, copies) && survivesOne(block, copies, placeOf)) continue;
       // A small block can outlast its layout, which is then reported as lost, and is not rebuilt.
       const isReported = hasLostContainers && findings.some(({ severity }) => severity === 'error');

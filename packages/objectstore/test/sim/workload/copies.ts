@@ -1,4 +1,5 @@
 /** Finds the copies of a block by their bytes on the simulated disks, never by asking a node. */
+import { crc32c } from '@node-rs/crc32';
 import { SimFolder, SimInode } from 'kontiki/internal/simulator';
 import { RECORD_HEADER_BYTES } from '#src/datanode/storage/pack-records.js';
 import type { Machine } from '../world/machine.js';
@@ -32,27 +33,17 @@ export function holds(
     at >= 0;
     at = pack.indexOf(bytes, at + 1)
   ) {
-    if (pack.readDoubleBE(at - RECORD_HEADER_BYTES) === localId) return true;
+    if (isHeaderOf(localId, pack.subarray(at - RECORD_HEADER_BYTES, at))) return true;
   }
   return false;
 }
 
-/**
- * The copies on machines where a flipped bit may have hit only the header of the block's record.
- * Their indexes know where the bytes are, so they serve the block and have nothing to repair.
- */
-export function copiesDespiteHeader(block: Block): Copy[] {
-  const volumes = [...block.rottenOn].flatMap((one) => (one.isRetired ? [] : one.volumes));
-  return volumes.flatMap((volume) =>
-    volume.blockFiles.flatMap(([path, file]) => {
-      const id = Number(/\/containers\/(\d+)\//.exec(path)?.[1]);
-      const part = partIn(block, id);
-      if (part === undefined || !bufferOf(file.content).includes(part.bytes)) return [];
-      return [
-        { volume, file, isDurable: true, shardId: id === block.containerId ? undefined : id },
-      ];
-    }),
-  );
+/** A bit may have flipped in the id, which loses no byte. The header's checksum then tells. */
+function isHeaderOf(localId: number, header: Buffer): boolean {
+  if (header.readDoubleBE(0) === localId) return true;
+  const restored = Buffer.from(header);
+  restored.writeDoubleBE(localId, 0);
+  return crc32c(restored.subarray(0, -4)) === header.readUInt32BE(RECORD_HEADER_BYTES - 4);
 }
 
 /** What a container, or one of its shards, must hold of a block. Undefined if that is nothing. */
