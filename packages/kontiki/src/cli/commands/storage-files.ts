@@ -11,6 +11,7 @@ import { inspectSnapshot } from '../../server/offline/index.js';
 import { parseSnapshotFileName } from '../../statemachine/simple-snapshot-storage.js';
 import { StorageCorruptedError } from '../../storage/errors.js';
 import { parseSegmentName } from '../../storage/log/segment-format.js';
+import { checkedEntryOf } from '../../storage/meta/configuration-checksum.js';
 import { decodeMetadata, META_FILE } from '../../storage/meta/raft-meta.js';
 import { CONFIGURATION_FILE } from '../../storage/meta/raft-meta-conf.js';
 import { CliError } from '../cli-error.js';
@@ -63,7 +64,7 @@ async function metadataContent(path: string): Promise<FileContent> {
 
 function parseConfiguration(path: string, content: Uint8Array): RaftConfiguration {
   try {
-    const entry = parseStoredEntry(content);
+    const entry = parseStoredEntry(checkedEntryOf(content));
     if (entry.kind === EntryKind.CONFIGURATION) return configurationOf(entry);
   } catch (error) {
     throw new StorageCorruptedError(path, undefined, messageOf(error), error);

@@ -29,6 +29,8 @@ import {
   readOtherHistoryFile,
   type StoredLineage,
 } from '../../storage/meta/lineage-file.js';
+import { CONFIGURATION_FILE, lostMembersError } from '../../storage/meta/raft-meta-conf.js';
+import { joinPath } from '../../storage/paths.js';
 import type {
   OpenedLog,
   RaftLog,
@@ -107,7 +109,9 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     const history = await readHistory(options, storage.currentDirectory);
     const fromFile = await storage.readConfiguration();
     const snapshotConfiguration = await storage.readTold();
-    if (options.keepsPeers === true && fromFile === undefined && group.peers.length > 0) {
+    const path = joinPath(storage.currentDirectory, CONFIGURATION_FILE);
+    const isDamaged = fromFile === undefined && (await fileSystem.exists(path));
+    if (options.keepsPeers === true && !fromFile && !isDamaged && group.peers.length > 0) {
       await storage.persistConfiguration(initialConfiguration(group.peers));
     }
     const { selfId: id, write } = options;
@@ -125,6 +129,9 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     const stores = dataStoresOf(options, () => log);
     const opened = await openLogOf(options, snapshot, { storage, dataStore: stores.dataStore });
     log = opened.log;
+    if (isDamaged && opened.configurations.length === 0 && log.startIndex > 0) {
+      throw lostMembersError(storage.currentDirectory);
+    }
     await retryCacheStore.load(snapshotIndex, log);
     const configurations = knownConfigurations({
       peers: group.peers,

@@ -15,7 +15,11 @@ import { parseSegmentName } from '../../storage/log/segment-format.js';
 import { readIdentityFile } from '../../storage/meta/group-identity-file.js';
 import { readOtherHistoryFile } from '../../storage/meta/lineage-file.js';
 import { META_FILE, readMetadata } from '../../storage/meta/raft-meta.js';
-import { readConfigurationFile } from '../../storage/meta/raft-meta-conf.js';
+import {
+  CONFIGURATION_FILE,
+  lostMembersError,
+  readConfigurationFile,
+} from '../../storage/meta/raft-meta-conf.js';
 import { joinPath } from '../../storage/paths.js';
 import { RetryCacheFiles } from '../../storage/snapshot/retry-cache-files.js';
 import { directoryAfterSwap, repairSnapshotSwap } from '../../storage/snapshot/snapshot-swap.js';
@@ -63,7 +67,12 @@ export interface InspectOptions {
  * with StorageUnavailableError if the directory is not a storage root.
  */
 export function inspectStorage(root: string, options: InspectOptions): Promise<StorageReport> {
-  return new Inspection(root, options).run();
+  return new Inspection(root, options).run({ needsMembers: true });
+}
+
+/** The same for a caller that writes a new configuration, so that a lost one is no obstacle. */
+export function inspectForRecovery(root: string, options: InspectOptions): Promise<StorageReport> {
+  return new Inspection(root, options).run({ needsMembers: false });
 }
 
 class Inspection {
@@ -79,7 +88,7 @@ class Inspection {
     this.#options = options;
   }
 
-  async run(): Promise<StorageReport> {
+  async run({ needsMembers }: { readonly needsMembers: boolean }): Promise<StorageReport> {
     const { fs } = this.#options;
     if (!(await fs.exists(this.#current))) {
       throw new StorageUnavailableError(
@@ -96,6 +105,10 @@ class Inspection {
     const snapshots = await inspectSnapshots(fs, await this.#machineDirectory(), problem);
     const repairs: string[] = [];
     const isLoadable = await this.#tryStart(snapshots, segments[0]?.first?.index ?? 0, repairs);
+    const isPurged = (segments[0]?.first?.index ?? snapshots.length) > 0;
+    const hasFile = await fs.exists(joinPath(this.#current, CONFIGURATION_FILE));
+    const lacksMembers = needsMembers && isPurged && hasFile && this.#configurations.length === 0;
+    if (lacksMembers) problem(lostMembersError(this.#current).message);
     return {
       rootDirectory: this.#root,
       metadata,
@@ -104,7 +117,7 @@ class Inspection {
       snapshots,
       problems: [...this.#problems],
       repairs,
-      canStart: metadata !== undefined && identity !== undefined && isLoadable,
+      canStart: metadata !== undefined && identity !== undefined && isLoadable && !lacksMembers,
       ...(stopped && { otherHistory: stopped.message }),
     };
   }

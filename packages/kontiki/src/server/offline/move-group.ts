@@ -1,5 +1,5 @@
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
-import { InvalidArgumentError } from '../../common/errors.js';
+import { InvalidArgumentError, messageOf } from '../../common/errors.js';
 import { LogEntryProtoSchema } from '../../proto/gen/ratis/common/log_pb.js';
 import { parseStoredEntry } from '../../proto/wire/index.js';
 import { EntryKind } from '../../proto/wire/types.js';
@@ -9,6 +9,7 @@ import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { StorageCorruptedError, StorageUnavailableError } from '../../storage/errors.js';
 import { HEADER_BYTES, recordFrame } from '../../storage/log/segment-format.js';
 import { SYNC_FAILURE_MARKER } from '../../storage/log/sync-failure-marker.js';
+import { checkedEntryOf, withChecksum } from '../../storage/meta/configuration-checksum.js';
 import {
   CONFIGURATION_FILE,
   SNAPSHOT_CONFIGURATION_FILE,
@@ -169,9 +170,16 @@ async function patchOfFile(
   const path = joinPath(directory, name);
   if (!(await fs.exists(path))) return undefined;
   const stored = await fs.readFile(path);
-  const { index } = parseStoredEntry(stored);
-  const content = movedEntry(stored, addresses);
-  if (content === undefined) return undefined;
+  let entry: Uint8Array;
+  try {
+    entry = checkedEntryOf(stored);
+  } catch (error) {
+    throw new StorageCorruptedError(path, undefined, messageOf(error), error);
+  }
+  const { index } = parseStoredEntry(entry);
+  const moved = movedEntry(entry, addresses);
+  if (moved === undefined) return undefined;
+  const content = entry.length < stored.length ? withChecksum(moved) : moved;
   const sizeBytes = stored.length;
   return { name, index, sizeBytes, replacements: [{ position: 0, sizeBytes, content }] };
 }

@@ -14,7 +14,7 @@ import {
 } from '../../storage/meta/raft-meta-conf.js';
 import { joinPath } from '../../storage/paths.js';
 import { forkIdentity } from './fork-identity.js';
-import { type InspectOptions, inspectStorage, type StorageReport } from './inspect-storage.js';
+import { type InspectOptions, inspectForRecovery, type StorageReport } from './inspect-storage.js';
 import { whileLocked } from './locked.js';
 
 export interface RecoverOptions extends InspectOptions {
@@ -47,7 +47,7 @@ export function recoverGroup(
 ): Promise<RecoveredGroup> {
   const { fs, logger, nowText } = options;
   return whileLocked(fs, rootDirectory, 'kontiki storage recover', async () => {
-    const before = await inspectStorage(rootDirectory, options);
+    const before = await inspectForRecovery(rootDirectory, options);
     if (!before.canStart) {
       const [why = 'it is corrupt'] = before.problems;
       throw new StorageCorruptedError(rootDirectory, undefined, why);

@@ -10,9 +10,11 @@ import type { TermIndex } from '../../protocol/term-index.js';
 import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { replaceFile } from '../atomic-file.js';
+import { StorageCorruptedError } from '../errors.js';
 import { toUnavailableError } from '../name-error.js';
 import { joinPath } from '../paths.js';
 import type { StoredConfiguration } from '../types.js';
+import { checkedEntryOf, withChecksum } from './configuration-checksum.js';
 
 export const CONFIGURATION_FILE = 'raft-meta.conf';
 /** The configuration that a leader sent with a snapshot, until the log or snapshot reaches it. */
@@ -43,6 +45,14 @@ export async function readConfigurationFile(
   return { configuration, recoveredInTerm: isRecovered ? Number(term) : undefined };
 }
 
+/** For an unreadable raft-meta.conf beside a purged log without a configuration entry. */
+export function lostMembersError(directory: string): StorageCorruptedError {
+  const what = 'it is unreadable, and the purged log no longer names the members either';
+  const next = 'Replace this member, or if it is the only one, run `kontiki storage recover`';
+  const path = joinPath(directory, CONFIGURATION_FILE);
+  return new StorageCorruptedError(path, undefined, `${what}. ${next}`);
+}
+
 /** Reads what `writeSnapshotConfiguration` last wrote; undefined when there is nothing. */
 export function readTold(
   fs: VirtualFileSystem,
@@ -59,7 +69,7 @@ export function writeSnapshotConfiguration(
   configuration: RaftConfiguration,
   logger: Logger,
 ): Promise<void> {
-  const content = createConfigurationEntry(undefined, configuration).stored;
+  const content = withChecksum(createConfigurationEntry(undefined, configuration).stored);
   return replaceFile(fs, directory, SNAPSHOT_CONFIGURATION_FILE, content, logger);
 }
 
@@ -97,7 +107,7 @@ async function read(
   const content = await contentOf(fs, path);
   if (content === undefined) return undefined;
   try {
-    const entry = parseStoredEntry(content);
+    const entry = parseStoredEntry(checkedEntryOf(content));
     if (entry.kind === EntryKind.CONFIGURATION) return configurationOf(entry);
     logger.log('warn', `${path} holds no configuration: ignored`);
   } catch (error) {
@@ -112,7 +122,7 @@ export function writeConfigurationFile(
   configuration: RaftConfiguration,
   logger: Logger,
 ): Promise<void> {
-  const content = createConfigurationEntry(undefined, configuration).stored;
+  const content = withChecksum(createConfigurationEntry(undefined, configuration).stored);
   return replaceFile(fs, directory, CONFIGURATION_FILE, content, logger);
 }
 
