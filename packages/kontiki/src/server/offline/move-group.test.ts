@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cp, readdir, readFile } from 'node:fs/promises';
+import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { NULL_LOGGER } from '../../common/logger.js';
@@ -10,9 +10,13 @@ import { parsePeers } from '../../protocol/peer-syntax.js';
 import { nodeFileSystem } from '../../runtime/index.js';
 import { replaceFile } from '../../storage/atomic-file.js';
 import { TEST_DATA, temporaryFolder } from '../../storage/log.test-support.js';
-import { readConfigurationFile, readTold } from '../../storage/meta/raft-meta-conf.js';
+import {
+  readConfigurationFile,
+  readTold,
+  writeConfigurationFile,
+} from '../../storage/meta/raft-meta-conf.js';
 import { CrashPoint, Disk } from '../../testing/faults/index.js';
-import { inspectStorage, moveGroup, planMove, readSegment } from './index.js';
+import { inspectStorage, moveGroup, planMove, readSegment, recoverGroup } from './index.js';
 import { whileLocked } from './locked.js';
 
 const fs = nodeFileSystem();
@@ -138,4 +142,20 @@ test('a move is refused for a running server, unknown ids and shared addresses',
   const shared = parsePeers(`${member.id}:b:1`);
   await assert.rejects(moveGroup(root, shared, OPTIONS), /would both have the address b:1/);
   assert.deepEqual(await filesOf(root), before);
+});
+
+test('after a purge, a corrupt raft-meta.conf stops the start until a recovery', async (t) => {
+  const { root } = await ratisDirectory(t, 'closed-cleanly');
+  const [current, path] = [join(root, 'current'), join(root, 'current/raft-meta.conf')];
+  const { configuration } = (await readConfigurationFile(fs, current, NULL_LOGGER))!;
+  await writeConfigurationFile(fs, current, configuration, NULL_LOGGER);
+  await moveGroup(root, parsePeers(`${configuration.cur.voters[0]!.id}:moved:1`), OPTIONS);
+  assert.deepEqual((await inspectStorage(root, OPTIONS)).problems, []);
+  await writeFile(path, (await readFile(path, 'latin1')).replace('moved', 'mowed'), 'latin1');
+  const { canStart, problems } = await inspectStorage(root, OPTIONS);
+  assert.equal(canStart, false);
+  assert.match(problems.join(), /raft-meta\.conf is corrupt: .*purged log/);
+  await recoverGroup(root, parsePeers('n0:a:1'), { fs, logger: NULL_LOGGER, nowText: 'now' });
+  const after = await inspectStorage(root, OPTIONS);
+  assert.deepEqual([after.canStart, after.configuration?.cur.voters[0]?.address], [true, 'a:1']);
 });

@@ -42,7 +42,7 @@ export function* recordsIn(bytes: Buffer, [pack, start]: PackPosition): Generato
   let isSearching = false;
   for (let at = start; at + RECORD_HEADER_BYTES <= bytes.length; ) {
     const header: Buffer | undefined = isSearching ? plausibleAt(bytes, at) : corrected(bytes, at);
-    const end = at + RECORD_HEADER_BYTES + (header?.readUInt32BE(LENGTH_AT) ?? 0);
+    const end: number = at + RECORD_HEADER_BYTES + (header?.readUInt32BE(LENGTH_AT) ?? 0);
     const isIntact: boolean =
       header !== undefined &&
       end <= bytes.length &&
