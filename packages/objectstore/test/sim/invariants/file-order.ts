@@ -135,8 +135,8 @@ export function awaitedLogs(run: Run): Observer {
 /** A database is never replaced by an empty one, nor dropped before its replacement is durable. */
 export function databases(run: Run): Observer {
   const indexIds = new Map<string, string>();
-  /** The machines whose present process has marked a database as corrupt, with the mark's path. */
-  const marks = new WeakMap<object, string>();
+  /** By process: the paths of the files with which it has marked databases as corrupt. */
+  const marks = new WeakMap<object, Set<string>>();
   return {
     onBatch(machine, database, batch) {
       for (const [, id] of database === 'datanode' ? changesOf(batch, INDEX_ID) : []) {
@@ -155,12 +155,13 @@ export function databases(run: Run): Observer {
       run.fail(NAME, `${machine.host} removes ${path} before ${directory} is durable`);
     },
     onCreate({ process }, path) {
-      if (path.endsWith('/db/CORRUPT')) marks.set(process ?? run, path);
+      if (!path.endsWith('/db/CORRUPT')) return;
+      marks.set(process ?? run, (marks.get(process ?? run) ?? new Set<string>()).add(path));
     },
     onLog(machine, _level, message) {
-      const mark = marks.get(machine.process ?? run);
-      if (mark === undefined || !message.includes('is being rebuilt')) return;
-      marks.delete(machine.process ?? run);
+      const [, directory] = /the database (\S+) .*is being rebuilt/.exec(message) ?? [];
+      const mark = `${directory}/CORRUPT`;
+      if (marks.get(machine.process ?? run)?.delete(mark) !== true) return;
       const [volume, path] = machine.locate(mark);
       if (!volume.isDurable(path))
         run.fail(NAME, `${machine.host} relies on ${mark} before its fsync`);
