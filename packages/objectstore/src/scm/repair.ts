@@ -182,14 +182,19 @@ export interface Condition {
   readonly isCorrupt: boolean;
 }
 
-/**
- * Whether a member that is expected to get a container from its log may have it already. One that
- * has not reported a closed container a heartbeat later lags behind, or has lost it.
- */
-function mayHave({ view, container, row }: ContainerReplicas, node: NodeState): boolean {
-  if (row.state !== 'closed' || node.replicas.has(row.id) || !node.hasReported) return true;
-  const { sinceMs } = container;
-  return node.returnedAtMs < sinceMs && node.heardAtMs < sinceMs + view.settings.heartbeatMs;
+/** Whether a member that is expected to get a container from its log may have all of it already. */
+function mayHave({ view, container, row, all }: ContainerReplicas, node: NodeState): boolean {
+  const own = node.replicas.get(row.id);
+  // The reports of a container that is being written always differ.
+  if (!node.hasReported || (own !== undefined && row.state !== 'closed')) return true;
+  const { closeTimeoutMs, heartbeatMs } = view.settings;
+  // The pipeline's leader may not have had the time to report it as lagging.
+  const wasAway = view.nowMs < node.returnedAtMs + closeTimeoutMs;
+  const isBehind = all.some(({ report }) => report.commitSequenceId > (own?.commitSequenceId ?? 0));
+  if (wasAway && isBehind) return false;
+  // It would have reported a closed one with its next heartbeat.
+  const isOverdue = row.state === 'closed' && node.heardAtMs >= container.sinceMs + heartbeatMs;
+  return own !== undefined || !isOverdue;
 }
 
 export function conditionOf(replicaSet: ContainerReplicas): Condition {

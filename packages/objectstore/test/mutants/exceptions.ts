@@ -243,6 +243,11 @@ const EXCEPTIONS: readonly Exception[] = [
     scenario: 'flipped-header-before-unapplied-records',
   },
   {
+    mutant: 'rule a member that was away counts for a container that it lacks',
+    reason: 'Few seeds ask for the status within a second after such a member has returned.',
+    scenario: 'member-that-returns-behind-its-pipeline',
+  },
+  {
     mutant: 'rule a tombstone covers',
     reason: 'It needs a restored SCM that deletes a container while a later replica is away.',
     test: ['scm/deletion-guards.test.ts', 'a tombstone covers'],

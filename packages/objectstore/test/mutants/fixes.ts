@@ -353,6 +353,12 @@ const ROWS: readonly Row[] = [
     'bit < 8 * RECORD_HEADER_BYTES',
     'false',
   ],
+  [
+    'a member that was away counts for a container that it lacks',
+    'scm/repair.ts',
+    'wasAway && isBehind',
+    'false',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 
