@@ -71,10 +71,12 @@ async function repair({ admin }: ObjectStore, options: FsckOptions, flags: FsckF
 
 function printPlan(plan: RepairPlan): void {
   const { lostKeys, paths, leakedBlocks, leakedBytes } = plan;
-  for (const key of lostKeys) printLine(`lost key: ${nameOf(key)}`);
+  printLost(lostKeys);
   for (const { node, path } of paths) printLine(`not accounted for on ${node}: ${path}`);
   const blocks = `${counted(leakedBlocks, 'block')} that no key names (${sizeText(leakedBytes)})`;
-  const keys = counted(lostKeys.length, 'lost key');
+  const parts = lostKeys.filter(({ part }) => part !== undefined).length;
+  const lostParts = parts > 0 ? `, ${counted(parts, 'lost part')} of unfinished uploads` : '';
+  const keys = `${counted(lostKeys.length - parts, 'lost key')}${lostParts}`;
   const all = `${keys}, ${counted(paths.length, 'path')} and ${blocks}`;
   printLine(isEmpty(plan) ? 'There is nothing to delete.' : `A repair permanently deletes ${all}.`);
   printSnapshotAdvice(lostKeys);
@@ -88,9 +90,13 @@ function printSnapshotAdvice(lostKeys: readonly LostKey[]): void {
   );
 }
 
+function printLost(lostKeys: readonly LostKey[]): void {
+  for (const key of lostKeys) printLine(`lost ${key.part ? 'part' : 'key'}: ${nameOf(key)}`);
+}
+
 function nameOf({ volume, bucket, key, versionId, part }: LostKey): string {
   let version = versionId === 'null' ? '' : ` (version ${versionId})`;
-  if (part) version = ` (only part ${part.partNumber} of its unfinished upload ${part.uploadId})`;
+  if (part) version = ` (part ${part.partNumber} of the unfinished upload ${part.uploadId})`;
   return `${volume === S3_VOLUME ? '' : `/${volume}/`}${bucket}/${key}${version}`;
 }
 
@@ -100,7 +106,7 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
     const block = localId === undefined ? '' : `, block ${localId}`;
     printLine(`${kind}: container ${containerId}${block}${node ? ` on ${node}` : ''}: ${detail}`);
   }
-  for (const key of report.lostKeys) printLine(`lost key: ${nameOf(key)}`);
+  printLost(report.lostKeys);
   printLine(
     `Checked ${blocks} blocks (${sizeText(bytes)}) in ${containers} containers; ` +
       `${pendingBlocks} more are being written or deleted.`,
@@ -121,6 +127,11 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
         'that `status` names. If none is away, upload these keys again, or run `fsck --repair`.',
     );
     printSnapshotAdvice(report.lostKeys);
+    if (report.lostKeys.some(({ part }) => part !== undefined)) {
+      printLine(
+        'Send a lost part again before its upload is completed, or the object is lost too.',
+      );
+    }
   }
   if (counts.leaked > 0) printLine('`fsck --repair` frees the blocks that no key names.');
   if (isQuick && counts.corrupt > 0) printLine('Run `fsck` without --quick to find the keys.');

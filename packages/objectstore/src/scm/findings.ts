@@ -52,7 +52,9 @@ function lossFindings(cluster: Cluster): Finding[] {
   if (corrupt > 0) {
     const which = counted(corrupt, 'container');
     const what = `Every replica of ${which} is corrupt, so objects may be lost`;
-    const end = 'This error ends when their blocks are repaired or freed';
+    const end =
+      'This error ends when their blocks are repaired, or freed after the grace period of a ' +
+      'deletion, which is 15 minutes by default';
     findings.push(error(what, `${FIND_KEYS}: upload them again, or delete them. ${end}`));
   }
   const lacking = replicated.length - corrupt;

@@ -59,7 +59,9 @@ const command = new Command('npm run sim -- --store')
   )
   .option('--shrink', 'looks for the smallest scenario that fails in the same way')
   .option('--save <file>', 'writes the scenario, after shrinking it')
-  .option('--log', 'adds every request and log line to the timeline');
+  .option('--log', 'adds every request and log line to the timeline')
+  // 1 is for a run that fails.
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
 
 async function replay(given: Scenario, options: Options): Promise<boolean> {
   let scenario = given;

@@ -110,8 +110,11 @@ function nowText(): string {
   return new Date().toISOString().replace(/[-:]|\.\d+/g, '');
 }
 
-function membersText({ configuration }: StorageReport): string {
-  if (configuration === undefined) return 'none: the group has never started';
+function membersText({ configuration, segments, snapshots }: StorageReport): string {
+  if (configuration === undefined) {
+    const hasRun = snapshots.length > 0 || segments.some(({ entries }) => entries > 0);
+    return hasRun ? 'unknown: no readable file names them' : 'none: the group has never started';
+  }
   const { cur, old, index } = configuration;
   const names = cur.voters.map(({ id }) => id).join(', ');
   const listeners = cur.listeners.map(({ id }) => `, ${id} (listener)`).join('');

@@ -4,7 +4,9 @@ import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
+import { S3_VOLUME } from '../../model/namespace.js';
 import { untilHealthy, WAIT_MS } from '../cluster.test-support.js';
+import { clientOf } from '../upgrade-members.test-support.js';
 import { command, runbook } from './runbook.test-support.js';
 
 type Runbook = Awaited<ReturnType<typeof runbook>>;
@@ -245,4 +247,28 @@ test('one node moves to a new address, and then the whole cluster', async () => 
   await Promise.all(book.nodes.map((node) => node.stop()));
   await Promise.all([1, 2].map((n) => book.nodes[n]!.start(book.peers())));
   await book.verify(1);
+});
+
+test('a lost part of an unfinished upload is named, and a repair deletes only that', async () => {
+  await using book = await runbook(1);
+  await book.startAll([]);
+  await book.fill(0, 'key', 1);
+  await using client = await clientOf(book.nodes[0]!.address);
+  const key = { volume: S3_VOLUME, bucket: 'data', key: 'key0' };
+  const { uploadId } = await client.om.call('createMultipartUpload', { ...key, owner: 'admin' });
+  // No datanode ever gets this block.
+  const { openId, blocks } = await client.om.call('openKey', { blockCount: 1 });
+  const { containerId, localId } = blocks[0]!;
+  const data = {
+    openId,
+    size: 9,
+    blocks: [{ containerId, localId, length: 9, commitSequenceId: 1 }],
+  };
+  await client.om.call('commitPart', { ...key, uploadId, partNumber: 2, data });
+  const report = await book.on(0, 1, 'fsck');
+  assert.match(report, /lost part: data\/key0 \(part 2 of the unfinished.*Send a lost part again/s);
+  const repaired = await book.on(0, 0, 'fsck', '--repair', '--yes');
+  assert.match(repaired, /deletes 0 lost keys, 1 lost part of unfinished uploads/);
+  assert.deepEqual((await client.om.call('listParts', { ...key, uploadId, limit: 9 })).items, []);
+  await book.verify(0);
 });
