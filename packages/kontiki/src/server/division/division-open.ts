@@ -110,7 +110,7 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     const fromFile = await storage.readConfiguration();
     const snapshotConfiguration = await storage.readTold();
     const path = joinPath(storage.currentDirectory, CONFIGURATION_FILE);
-    const isDamaged = fromFile === undefined && (await fileSystem.exists(path));
+    const isDamaged = !fromFile && !isNewStorage(storage) && (await fileSystem.exists(path));
     if (options.keepsPeers === true && !fromFile && !isDamaged && group.peers.length > 0) {
       await storage.persistConfiguration(initialConfiguration(group.peers));
     }
