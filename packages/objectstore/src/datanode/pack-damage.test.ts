@@ -2,6 +2,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { Datanodes, KIB, until } from './datanodes.test-support.js';
 import { RECORD_HEADER_BYTES } from './storage/pack-records.js';
 
@@ -56,3 +57,27 @@ for (const finder of ['a repair', 'a compaction']) {
     for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
   });
 }
+
+test('an fsync that fails after its disk has failed keeps the old pack at a restart', async () => {
+  await using cluster = await Datanodes.start(1, { settings: { diskCheckMs: 20 } });
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  for (let n = 0; n < 4; n++) await cluster.write(pipeline, 1, 4 * KIB);
+  await cluster.closeContainer(pipeline, 1);
+  const identity = `${node.disks[0]}/disk.json`;
+  node.lossy.intercept = async (operation, path) => {
+    if (operation !== 'sync' || !path.endsWith('/2.pack')) return;
+    node.lossy.intercept = () => undefined;
+    renameSync(identity, `${identity}.away`);
+    await setTimeout(500);
+    throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
+  };
+  const deletions = [{ sequence: 1, localIds: [1, 2, 3] }];
+  const hasFailed = () => node.heartbeats.at(-1)?.disks[0]?.failure;
+  await node.command({ kind: 'deleteBlocks', containerId: 1, deletions }, hasFailed);
+  await node.stop();
+  renameSync(`${identity}.away`, identity);
+  const heard = node.heartbeats.length;
+  await node.start();
+  await until('some heartbeats', () => node.heartbeats.length > heard + 10);
+  deepEqual([node.replicas.get(1)?.isCorrupt, node.filesOf(1)], [true, ['1.pack', '2.pack']]);
+});

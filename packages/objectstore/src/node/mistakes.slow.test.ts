@@ -251,6 +251,26 @@ test('an upload to a node whose only disk is gone is refused for that reason', a
   });
 });
 
+test('a key whose block returns while a repair awaits its confirmation stays', async () => {
+  await using cluster = await inProcessCluster(1);
+  const check = await fill((await cluster.start(0)).client, 'key');
+  await cluster.stop(0);
+  const paths = await blockFilesIn(cluster.directoryOf(0));
+  const asideOf = (path: string) => `${cluster.directoryOf(0)}-${paths.indexOf(path)}`;
+  for (const path of paths) await rename(path, asideOf(path));
+  const { client } = await cluster.start(0);
+  await untilFinding(client, /Every replica of \d+ containers? is corrupt/);
+  const report = await client.admin.repair({
+    async confirm({ lostKeys }) {
+      assert.ok(lostKeys.some(({ key }) => key === 'key1'));
+      for (const path of paths) await rename(asideOf(path), path);
+      return true;
+    },
+  });
+  assert.deepEqual(report.lostKeys, []);
+  await check(client);
+});
+
 test('disks that two nodes have swapped are to be given back, not emptied', async () => {
   await using cluster = await inProcessCluster(3);
   const [{ client }] = await cluster.form();

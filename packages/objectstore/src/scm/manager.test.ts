@@ -76,6 +76,20 @@ for (const how of ['while it runs', 'at a restart', 'before a new leader'] as co
   });
 }
 
+test('a member that returns without the last block of a closed container is no holder', () => {
+  const cluster = new ModelCluster(1, 3, 3, { closeTimeoutMs: 60_000 });
+  const node = cluster.nodes[1]!;
+  const closed = () => [...node.replicas.values()].find(({ state }) => state === 'closed');
+  cluster.run(5000);
+  while (closed() === undefined) cluster.run(100, () => cluster.write());
+  cluster.run(2 * cluster.settings.heartbeatMs);
+  assert.equal(cluster.status().fewestReplicas, 3);
+  Object.assign(closed()!, { state: 'open', commitSequenceId: closed()!.commitSequenceId - 1 });
+  node.restart();
+  cluster.run(3 * cluster.settings.heartbeatMs);
+  assert.equal(cluster.status().fewestReplicas, 2);
+});
+
 test('with one of three nodes down, writes go on, and the node is restored later', () => {
   const cluster = filled(3, 3);
   const node = cluster.nodes[0]!;

@@ -29,7 +29,7 @@ const EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'rule a key that has returned',
     reason: 'Few seeds bring back the only intact copy during a repair.',
-    scenario: 'node-that-returns-during-a-repair',
+    test: ['node/mistakes.slow.test.ts', 'whose block returns'],
   },
   {
     mutant: 'rule a repair does not wait for the log',
@@ -213,7 +213,7 @@ const EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'rule a failed fsync is forgotten',
     reason: 'Few seeds fail a disk between the copies of a compaction and their fsync.',
-    scenario: 'failed-fsync-on-a-disk-that-has-failed',
+    test: ['datanode/pack-damage.test.ts', 'after its disk has failed'],
   },
   {
     mutant: 'rule the replicas of deleted containers outlast',
@@ -224,7 +224,7 @@ const EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'rule a removal ends when',
     reason: "Few seeds change the SCM's leader just as it removes a node.",
-    scenario: 'new-leader-during-a-removal',
+    test: ['client/remove-node.test.ts', 'a removal goes on'],
   },
   {
     mutant: 'rule fsck names no lost part',
@@ -245,7 +245,7 @@ const EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'rule a member that was away counts for a container that it lacks',
     reason: 'Few seeds ask for the status within a second after such a member has returned.',
-    scenario: 'member-that-returns-behind-its-pipeline',
+    test: ['scm/manager.test.ts', 'returns without the last block'],
   },
   {
     mutant: 'rule a tombstone covers',
