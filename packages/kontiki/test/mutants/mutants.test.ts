@@ -44,7 +44,12 @@ for (const [title, level, invariant] of SAMPLES.slice(0, caseCount(1, SAMPLES.le
     const control = new Control();
     const mutated = new Simulator(title);
     try {
-      const found = await findMutant(mutated, control, { level, from: 1, to: 40 });
+      const search = (from: number) => findMutant(mutated, control, { level, from, to: 40 });
+      let found = await search(1);
+      // In some seeds another invariant notices it first.
+      while (found !== undefined && found.failed.invariant !== invariant) {
+        found = await search(found.failed.seed + 1);
+      }
       assert.equal(found?.failed.invariant, invariant);
       assert.equal(await control.fails(level, found.failed.seed), false);
     } finally {
