@@ -113,7 +113,7 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: a frozen store retires',
-    'scm/replication-manager.ts',
+    'scm/container-review.ts',
     "kind !== 'retireContainer'",
     'true',
   ],

@@ -121,7 +121,7 @@ const ROWS: readonly Row[] = [
     '[old, next]',
     '[old]',
   ],
-  ['a frozen SCM deletes', 'scm/replication-manager.ts', 'withoutDeletions(wanted)', 'wanted'],
+  ['a frozen SCM deletes', 'scm/container-review.ts', 'withoutDeletions(wanted)', 'wanted'],
   [
     'a frozen OM frees blocks',
     'om/leader/maintenance.ts',
