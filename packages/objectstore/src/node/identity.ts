@@ -46,13 +46,14 @@ export function recordFor(
     );
   }
   const hasNewRole = roles.some((role) => !stored.roles.includes(role));
-  const moves = pendingMoves(stored, moved);
+  const moves = pendingMoves(stored, address, moved);
   const isSetUp = stored.isSetUp && !hasNewRole;
   const record = { ...stored, roles, isSetUp, ...(moves && { moves }) };
   const movedTo = moves?.[stored.address];
   if (movedTo !== undefined && movedTo !== address) {
     const what = `--moved gives this node the address ${movedTo}, and it is started at ${address}`;
-    throw new StoreError('InvalidConfiguration', `${what}. Give it --address ${movedTo}`);
+    const next = `Give it --address ${movedTo}, or leave out that pair if another node moved`;
+    throw new StoreError('InvalidConfiguration', `${what}. ${next}`);
   }
   if (address === stored.address) return record;
   const isKnown = stored.startedRoles.length > 0 || stored.succession !== undefined;

@@ -344,8 +344,8 @@ const ROWS: readonly Row[] = [
   [
     'a move leaves out members that are not listed',
     'node/recovery/moves.ts',
-    'Object.fromEntries(all)',
-    'Object.fromEntries(all.filter(([from]) => known.includes(from)))',
+    'Object.fromEntries(open)',
+    'Object.fromEntries(open.filter(([from]) => known.includes(from)))',
   ],
   [
     'a flipped bit in a header is not corrected',

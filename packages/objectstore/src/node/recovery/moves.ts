@@ -19,12 +19,9 @@ function overlap(a: string, b: string): boolean {
   return one.host === other.host && Math.abs(one.port - other.port) < PORTS_PER_NODE;
 }
 
-/**
- * The moves that are not complete. A list that the node has seen through has no effect. Any other
- * counts whole, since the node's file may lack a member that has joined only a moment ago.
- */
-export function pendingMoves(stored: NodeRecord | undefined, given: Moves = {}): Moves | undefined {
-  const all = Object.entries(given).map(([from, to]) => [canonical(from), canonical(to)] as const);
+type Move = readonly [from: string, to: string];
+
+function checkPorts(all: readonly Move[]): void {
   for (const [n, [, to]] of all.entries()) {
     const clash = all.find(
       ([from, other], m) => overlap(from, to) || (m < n && overlap(other, to)),
@@ -32,13 +29,34 @@ export function pendingMoves(stored: NodeRecord | undefined, given: Moves = {}):
     if (clash === undefined) continue;
     throw new StoreError(
       'InvalidConfiguration',
-      `the new address ${to} shares ports with ${clash.join('=')} in --moved. Give each node ` +
-        'ports that no node had; to exchange addresses, move twice',
+      `the new address ${to} shares ports with ${clash.join('=')} in --moved. Leave out ` +
+        'the pairs of earlier moves, and give each node ports that no other pair names. To ' +
+        'exchange addresses, move twice',
     );
   }
-  const known = [stored?.address, ...(stored?.cluster?.om ?? []), ...(stored?.cluster?.scm ?? [])];
-  const isNews = all.some(([from]) => known.includes(from));
-  return isNews ? { ...stored?.moves, ...Object.fromEntries(all) } : stored?.moves;
+}
+
+/**
+ * The moves that are not complete, for a node that starts at `address`. A pair whose new address
+ * the node knows has no effect, since another node may have the old one by now. The others count
+ * all or not at all, since the node's file may lack a member that has joined only a moment ago.
+ */
+export function pendingMoves(
+  stored: NodeRecord,
+  address: string,
+  given: Moves = {},
+): Moves | undefined {
+  const all = Object.entries(given).map(([from, to]): Move => [canonical(from), canonical(to)]);
+  checkPorts(all);
+  const groups = [stored.cluster?.om ?? [], stored.cluster?.scm ?? []];
+  const known = [stored.address, ...groups.flat()];
+  const isComplete = ([from, to]: Move): boolean =>
+    known.includes(to) &&
+    !(from === stored.address && to === address) &&
+    groups.every((members) => members.includes(to) || !members.includes(from));
+  const open = all.filter((move) => !isComplete(move));
+  const isNews = open.some(([from]) => known.includes(from));
+  return isNews ? { ...stored.moves, ...Object.fromEntries(open) } : stored.moves;
 }
 
 /** Whether a group still knows a member by an old address. */

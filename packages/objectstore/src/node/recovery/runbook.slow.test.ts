@@ -4,6 +4,7 @@ import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
+import { parseAddress } from '../../model/address.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { untilHealthy, WAIT_MS } from '../cluster.test-support.js';
 import { clientOf } from '../upgrade-members.test-support.js';
@@ -229,24 +230,42 @@ test('one node moves to a new address, and then the whole cluster', async () => 
   await using book = await runbook(3);
   await book.startAll();
   await book.fill(0, 'key', 4);
-  const move = async (n: number) => {
-    const { address } = book.nodes[n]!;
-    await book.nodes[n]!.stop();
-    return `${address}=${(await book.place(n)).address}`;
-  };
-  const one = await move(2);
+  const one = await book.move(2);
   await assert.rejects(book.nodes[2]!.start(), new RegExp(`give --moved ${one}`));
   await book.nodes[2]!.start(['--moved', one]);
   await book.fill(2, 'second', 4);
   await book.untilNoProblem(0, 3);
 
-  const all = (await Promise.all([0, 1, 2].map(move))).join();
+  const all = (await Promise.all([0, 1, 2].map(book.move))).join();
   await book.startAll([...book.peers(), '--moved', all]);
   await book.fill(1, 'third', 4);
   await book.untilNoProblem(0, 3);
   await Promise.all(book.nodes.map((node) => node.stop()));
   await Promise.all([1, 2].map((n) => book.nodes[n]!.start(book.peers())));
   await book.verify(1);
+});
+
+test('a finished move that stays in --moved spares a new node at the old address', async () => {
+  await using book = await runbook(3);
+  await book.startAll();
+  await book.fill(0, 'key', 4);
+  const { port } = parseAddress(book.nodes[2]!.address);
+  const first = await book.move(2);
+  await book.nodes[2]!.start(['--moved', first]);
+  await book.untilNoProblem(0, 3);
+
+  const flags = ['--join', book.nodes[0]!.address, '--moved', first];
+  await (await book.place(3, undefined, port)).start(flags);
+  await book.untilNoProblem(0, 3);
+  await Promise.all(book.nodes.map((node) => node.stop()));
+  await book.startAll(['--moved', first]);
+  await book.untilNoProblem(0, 3);
+
+  const second = await book.move(1);
+  await book.nodes[1]!.start(['--moved', `${first},${second}`]);
+  await book.fill(1, 'second', 4);
+  await book.untilNoProblem(1, 3);
+  await book.verify(3);
 });
 
 test('a lost part of an unfinished upload is named, and a repair deletes only that', async () => {

@@ -33,11 +33,11 @@ export async function runbook(size: number, more: readonly string[] = []) {
   const nodes: NodeProcess[] = [];
   const objects = new Map<string, Buffer>();
   const diskOf = (n: number) => join(cluster.directory, `disk${n}`);
-  /** Gives a node new ports, without starting it. */
-  const place = async (n: number, disk = diskOf(n)) => {
-    ranges.push(await reservePorts());
+  /** Gives a node new ports, or those that another has left, without starting it. */
+  const place = async (n: number, disk = diskOf(n), vacated?: number) => {
+    if (vacated === undefined) ranges.push(await reservePorts());
     const args = ['--disk', disk, ...SETTINGS, ...more];
-    const [directory, { port }] = [join(cluster.directory, `node${n}`), ranges.at(-1)!];
+    const [directory, port] = [join(cluster.directory, `node${n}`), vacated ?? ranges.at(-1)!.port];
     const log = process.env['KONTIKI_TEST_LOG'];
     const onLog = (line: string) => log && console.error(`n${n} ${line}`);
     if (log) args.push('--log-level', log);
@@ -53,6 +53,12 @@ export async function runbook(size: number, more: readonly string[] = []) {
   return {
     ...{ nodes, objects, diskOf, place, withStore, peers, folder: cluster.directory },
     startAll: (args = peers()) => Promise.all(nodes.map((node) => node.start(args))),
+    /** Stops a node and gives it new ports. Resolves to its pair for `--moved`. */
+    move: async (n: number) => {
+      const { address } = nodes[n]!;
+      await nodes[n]!.stop();
+      return `${address}=${(await place(n)).address}`;
+    },
     on: (n: number, status: number, ...args: string[]) =>
       command(status, ...args, '--node', nodes[n]!.address),
     offline: (n: number, status: number, ...args: string[]) =>
