@@ -1,8 +1,9 @@
 /** What the simulator does not show; `test/mutants/exceptions.ts` says why. */
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
 import {
   copyFileSync,
+  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -275,6 +276,37 @@ test('a container stays in use where it is if the target of its move fails (O-42
   await node.role?.setDiskEmptying(from, true);
   await until('the end of the move', () => node.heartbeats.length > failedAt + 5);
   deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+});
+
+test('a start removes only the very folder that an intact replica has replaced (O-42)', async () => {
+  await using cluster = await Datanodes.start(1, TWO_DISKS);
+  const { node, block, from, to } = await movable(cluster);
+  const restartWithCopies = async (disk: string, copies: string[]) => {
+    await node.stop();
+    for (const copy of copies) cpSync(`${disk}/containers/1`, copy, { recursive: true });
+    await node.start();
+    return copies.filter((copy) => existsSync(copy));
+  };
+  const stranger = `${to}/containers/1`;
+  deepEqual(await restartWithCopies(from, [stranger]), [stranger]);
+  rmSync(stranger, { recursive: true });
+  await restartWithCopies(from, []);
+
+  // The last step of a move fails, so the row goes on naming the former disk.
+  node.lossy.intercept = (operation, path) => {
+    if (operation === 'sync' && path === `${from}/containers` && !holds(from)) {
+      throw Object.assign(new Error('EIO'), { code: 'EIO' });
+    }
+  };
+  await node.role?.setDiskEmptying(from, true);
+  await until('the move', () => !holds(from));
+  const [former, namesake] = [`${from}/containers/1`, `${from}/containers/01`];
+  deepEqual(await restartWithCopies(to, [former, namesake]), [namesake]);
+
+  node.flipBit(1, '1.pack', 100);
+  await rejects(cluster.read(node, block));
+  await until('the report', () => node.replicas.get(1)?.isCorrupt);
+  deepEqual(await restartWithCopies(to, [former]), [former]);
 });
 
 test('the start and the end of a scrub survive a power failure', async () => {

@@ -76,8 +76,13 @@ test('an fsync that fails after its disk has failed keeps the old pack at a rest
   await node.command({ kind: 'deleteBlocks', containerId: 1, deletions }, hasFailed);
   await node.stop();
   renameSync(`${identity}.away`, identity);
-  const heard = node.heartbeats.length;
   await node.start();
+  // This starts another compaction.
+  await node.command(
+    { kind: 'deleteBlocks', containerId: 1, deletions: [{ sequence: 2, localIds: [99] }] },
+    () => node.replicas.get(1)?.deletionSequence === 2,
+  );
+  const heard = node.heartbeats.length;
   await until('some heartbeats', () => node.heartbeats.length > heard + 10);
   deepEqual([node.replicas.get(1)?.isCorrupt, node.filesOf(1)], [true, ['1.pack', '2.pack']]);
 });

@@ -18,7 +18,7 @@ const EMPTY: ReplicaReport = {
 
 /** A closed container that should have two replicas, with one node for each report. */
 function replicasWith(
-  reports: readonly (Partial<ReplicaReport> & { isReplicating?: true })[],
+  reports: readonly (Partial<ReplicaReport> & { isReplicating?: true; isDead?: true })[],
   change: Partial<ContainerRow> = {},
 ): ContainerReplicas {
   const row: ContainerRow = {
@@ -35,9 +35,9 @@ function replicasWith(
       ...{ wallTimeMs: () => 0, readDeletion: () => undefined, count: () => undefined },
     },
   );
-  for (const [n, { isReplicating, ...report }] of reports.entries()) {
+  for (const [n, { isReplicating, isDead = false, ...report }] of reports.entries()) {
     const ref = { id: `${n}`, address: `n${n}:1` };
-    const node = cluster.createNode({ ...ref, service: 'inService', isDead: false });
+    const node = cluster.createNode({ ...ref, service: 'inService', isDead });
     node.hasReported = true;
     node.replicas.set({ ...EMPTY, ...report });
     if (isReplicating) cluster.copies.set(node, 1, 0);
@@ -47,6 +47,8 @@ function replicasWith(
 
 test('an empty container stays while its replicas may not show all its blocks (O-11)', () => {
   assert.equal(isEmpty(replicasWith([{}, {}])), true);
+  assert.equal(isEmpty(replicasWith([{}, {}], { state: 'closing' })), false);
+  assert.equal(isEmpty(replicasWith([{}, {}, { isDead: true }])), false);
   assert.equal(isEmpty(replicasWith([{}, {}], { needsAudit: true })), false);
   assert.equal(isEmpty(replicasWith([{}, { isReplicating: true }])), false);
   assert.equal(isEmpty(replicasWith([{}, {}], { forced: { commitSequenceIds: [10] } })), false);
@@ -58,6 +60,8 @@ test('no replicas are chosen to stay during a repair, or if too few are intact (
   assert.deepEqual(chooseReplicasToKeep(replicasWith([{}, corrupt, {}]))?.nodeIds, ['0', '2']);
   assert.equal(chooseReplicasToKeep(replicasWith([{}, {}, { isReplicating: true }])), undefined);
   assert.equal(chooseReplicasToKeep(replicasWith([{}, corrupt, corrupt])), undefined);
+  assert.equal(chooseReplicasToKeep(replicasWith([{}, {}, {}], { state: 'closing' })), undefined);
+  assert.equal(chooseReplicasToKeep(replicasWith([{}, {}])), undefined);
 });
 
 test('a tombstone covers no replica with blocks that were committed after it (O-11)', () => {

@@ -147,6 +147,18 @@ export const CODING_EXCEPTIONS: readonly Exception[] = [
     reason: 'Few seeds empty a container before all its shards have closed.',
     test: [GUARDS, 'one of its shards is open'],
   },
+  ...['row.state', 'row.needsAudit', 'isBuilding'].map(
+    (condition): Exception => ({
+      mutant: `guard scm/coding/coded-review.ts isEmpty: ${condition}`,
+      reason: 'The other guards imply it, unless a restore has hidden blocks from every shard.',
+      test: [GUARDS, 'may not show all blocks'],
+    }),
+  ),
+  {
+    mutant: 'guard scm/coding/coded-review.ts isEmpty: !view.census',
+    reason: 'It matters only if the absent node has blocks that no other has.',
+    test: [GUARDS, 'while a node is dead'],
+  },
   {
     mutant: 'guard scm/lifecycle.ts isEmpty: view.shards',
     reason: 'Few seeds empty a container between a conversion and its retirements.',

@@ -62,7 +62,7 @@ const EXCEPTIONS: readonly Exception[] = [
     test: ['datanode/guards.test.ts', 'the one that took its blocks was removed'],
   },
   {
-    mutant: 'rule packs are compacted without',
+    mutant: "guard datanode/storage/deletion.ts compact: container.row.state === 'open'",
     reason: 'Few seeds lose a log while its container has garbage and a block without a row.',
     test: ['datanode/guards.test.ts', 'whose log is gone is not compacted'],
   },
@@ -119,9 +119,13 @@ const EXCEPTIONS: readonly Exception[] = [
     mutant: 'guard datanode/storage/deletion.ts removeBlockFiles:',
     reason: 'It only saves a flush when there is no file to remove.',
   },
-  {
-    mutant: 'guard datanode/write/pipelines.ts #seal: container.row.state',
+  ...['state', 'pipelineId'].map((field) => ({
+    mutant: `guard datanode/write/pipelines.ts #seal: container.row.${field}`,
     reason: 'It only saves tasks: each checks the state again, and `purge` checks the pipeline.',
+  })),
+  {
+    mutant: 'guard datanode/commands.ts #deleteContainer: container.row.state',
+    reason: 'It only saves work: the deletion of a replica is idempotent.',
   },
   {
     mutant: 'guard datanode/storage/deletion.ts compact: (index.get',
@@ -134,25 +138,29 @@ const EXCEPTIONS: readonly Exception[] = [
     test: ['datanode/guards.test.ts', 'without a checksum'],
   },
   {
-    mutant: 'guard datanode/commands.ts #deleteContainer:',
+    mutant: 'guard datanode/commands.ts #deleteContainer: container.isForeignTo',
     reason: 'It is a second defence: the SCM sends no command for a replica of another origin.',
     test: ['datanode/guards.test.ts', 'another origin'],
   },
-  {
-    mutant: 'guard scm/lifecycle.ts isEmpty: row.state',
-    reason: 'The other guards imply it, unless a restore has hidden blocks from every replica.',
-    test: ['scm/deletion-guards.test.ts', 'an empty container stays'],
-  },
+  ...['row.state', 'row.needsAudit', 'writing', 'view.census'].map(
+    (condition): Exception => ({
+      mutant: `guard scm/lifecycle.ts isEmpty: ${condition}`,
+      reason: 'The other guards imply it, unless a restore has hidden blocks from every replica.',
+      test: ['scm/deletion-guards.test.ts', 'an empty container stays'],
+    }),
+  ),
   {
     mutant: 'guard scm/lifecycle.ts isEmpty: !intact',
     reason: 'It needs a forced close whose replicas are emptied before a later one returns.',
     test: ['scm/deletion-guards.test.ts', 'an empty container stays'],
   },
-  {
-    mutant: 'guard scm/repair.ts chooseReplicasToKeep: row.state',
-    reason: 'It only delays a deletion that the check of the replicas that stay makes safe.',
-    test: ['scm/deletion-guards.test.ts', 'no replicas are chosen'],
-  },
+  ...['row.state', 'live.length', 'replicating'].map(
+    (condition): Exception => ({
+      mutant: `guard scm/repair.ts chooseReplicasToKeep: ${condition}`,
+      reason: 'It only delays a deletion that the check of the replicas that stay makes safe.',
+      test: ['scm/deletion-guards.test.ts', 'no replicas are chosen'],
+    }),
+  ),
   {
     mutant: 'guard scm/repair.ts chooseReplicasToKeep: nodes.length',
     reason: 'Too small a choice is made anew each time, so its delay never ends.',
@@ -196,10 +204,17 @@ const EXCEPTIONS: readonly Exception[] = [
       test: ['datanode/guards.test.ts', 'the end of a scrub'],
     }),
   ),
-  {
-    mutant: 'guard datanode/disk/container-move.ts moveContainer: source',
+  ...['source', '!mayGoOn'].map((condition) => ({
+    mutant: `guard datanode/disk/container-move.ts moveContainer: ${condition}`,
     reason: 'It only saves a copy: the same is checked again before anything changes.',
-  },
+  })),
+  ...['isIntact', 'replacedDiskId', 'name'].map(
+    (condition): Exception => ({
+      mutant: `guard datanode/storage/disk-scan.ts #examine: ${condition}`,
+      reason: 'Few seeds start a node with two folders of a container, of which both must stay.',
+      test: ['datanode/guards.test.ts', 'only the very folder'],
+    }),
+  ),
   {
     mutant: 'sync datanode/disk/container-move.ts moveContainer: fs.syncDirectory(target.path)',
     reason: 'On the simulated disk, the fsync of one folder makes both halves of a rename durable.',
@@ -209,6 +224,33 @@ const EXCEPTIONS: readonly Exception[] = [
     mutant: 'guard datanode/disk/container-move.ts moveContainer: target.failure',
     reason: 'The next guard keeps the bytes. The replica would only be missing until a restart.',
     test: ['datanode/guards.test.ts', 'the target of its move fails'],
+  },
+  {
+    mutant: 'guard datanode/storage/deletion.ts compact: index.get',
+    reason: 'Without it, the assertion that follows stops the removal.',
+    test: ['datanode/storage/deletion.test.ts', 'a pack stays'],
+  },
+  ...['!wasEmptied', 'container.disk'].map(
+    (condition): Exception => ({
+      mutant: `guard datanode/storage/deletion.ts compact: ${condition}`,
+      reason: 'It matters only during the flush of a compaction, and if no other guard holds.',
+      test: ['datanode/storage/deletion.test.ts', 'a pack stays'],
+    }),
+  ),
+  {
+    mutant: 'guard datanode/storage/deletion.ts compact: container.row.isUnsynced',
+    reason: 'Few seeds restart a node between a failed fsync in a compaction and the repair.',
+    test: ['datanode/pack-damage.test.ts', 'after its disk has failed'],
+  },
+  {
+    mutant: 'rule a restored index is not compared',
+    reason: 'Without it the replica is corrupt, and then repairs itself from its own packs.',
+    test: ['datanode/storage/index-restore.test.ts', 'a block has moved since'],
+  },
+  {
+    mutant: 'rule a repair trusts the SCM',
+    reason: 'The examination waits for a new leader, and the proof is repeated before a deletion.',
+    test: ['client/repair.test.ts', 'the SCM does not know'],
   },
   {
     mutant: 'rule a failed fsync is forgotten',

@@ -254,12 +254,6 @@ const ROWS: readonly Row[] = [
     'undefined',
   ],
   [
-    'packs are compacted without the log',
-    'datanode/storage/deletion.ts',
-    'container.needsRecovery',
-    'false',
-  ],
-  [
     'the trash is emptied at once',
     'om/methods/trash.ts',
     'nowMs - row.stampedMs >= intervalMs',

@@ -53,7 +53,8 @@ async function searchOn(
     const candidates = [...alive].filter(([, survived]) => survived < runs);
     if (candidates.length === 0) break;
     const scenario = scenarioFor(seed, occasion);
-    const name = `seed ${seed}${occasion ? ` with "${occasion.faults.at(-1)}"` : ''}`;
+    const fault = occasion?.faults.at(-1);
+    const name = `seed ${seed}${fault === undefined ? '' : ` with "${fault}"`}`;
     const control = await runScenario(scenario);
     if (control.violation !== undefined)
       print(`${name} fails without a mutant: ${control.violation.message}`);

@@ -54,6 +54,23 @@ function unguarded(guard: ts.IfStatement, source: string): string | undefined {
   return isPermit || later.some(deletes) ? 'false' : undefined;
 }
 
+/** The last condition of a check for emptiness, which it returns. */
+function verdictOf(node: ts.Node, source: string): ts.Expression | undefined {
+  if (!ts.isReturnStatement(node) || !ts.isFunctionDeclaration(node.parent.parent))
+    return undefined;
+  return source.startsWith('scm/') && functionOf(node) === 'isEmpty' ? node.expression : undefined;
+}
+
+/** The parts of a guard's condition of which each prevents the deletion by itself. */
+function reasonsIn(condition: ts.Expression, unguardedValue: string): ts.Expression[] {
+  const { BarBarToken, AmpersandAmpersandToken } = ts.SyntaxKind;
+  const operator = unguardedValue === 'false' ? BarBarToken : AmpersandAmpersandToken;
+  if (!ts.isBinaryExpression(condition) || condition.operatorToken.kind !== operator) {
+    return [condition];
+  }
+  return [condition.left, condition.right].flatMap((side) => reasonsIn(side, unguardedValue));
+}
+
 function* mutantsOf(source: string): Generator<Mutant> {
   const file = ts.createSourceFile(source, readSource(source), ts.ScriptTarget.Latest, true);
   const mutant = (kind: string, node: ts.Node, replacement: string): Mutant => {
@@ -69,8 +86,13 @@ function* mutantsOf(source: string): Generator<Mutant> {
       const unsynced = node.getText().replace('writeThrough', 'writev');
       yield mutant('sync', node, callee === 'writeThrough' ? unsynced : 'Promise.resolve()');
     }
+    const verdict = verdictOf(node, source);
+    if (verdict !== undefined) yield mutant('guard', verdict, 'true');
     const value = ts.isIfStatement(node) ? unguarded(node, source) : undefined;
-    if (value !== undefined) yield mutant('guard', (node as ts.IfStatement).expression, value);
+    if (value === undefined) continue;
+    for (const reason of reasonsIn((node as ts.IfStatement).expression, value)) {
+      yield mutant('guard', reason, value);
+    }
   }
 }
 

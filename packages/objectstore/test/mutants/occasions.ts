@@ -60,17 +60,12 @@ const OCCASIONS: readonly Occasion[] = [
     shape: ONE,
   },
   {
-    title: /^guard .* compact: container\.row/,
+    title: /^guard .* compact: container\.row\.state/,
     faults: ['lost logs beside a node that is down'],
     shape: THREE,
   },
   {
-    title: /^guard .* compact: container\.disk/,
-    faults: ['failed fsync in a compaction'],
-    shape: THREE,
-  },
-  {
-    title: /^guard .* compact: index\.get|^rule a datanode serves/,
+    title: /^rule a datanode serves/,
     faults: thrice('flipped bit in a block'),
     shape: { ...ONE, scrubIntervalMs: 600_000 },
   },
@@ -81,15 +76,9 @@ const OCCASIONS: readonly Occasion[] = [
     shape: ONE,
   },
   { title: /^rule a former member/, faults: ['recovery from one member'], shape: THREE },
-  {
-    title: /^rule a restored index/,
-    faults: ['restore from the disks'],
-    shape: { ...ONE, clients: 6, operations: ['put', 'overwrite', 'delete'] },
-  },
   { title: /^rule each restored/, faults: ['restore from the disks'], shape: THREE },
   { title: /^rule a member runs without/, faults: ['deleted log'], shape: THREE },
   { title: /^rule a repair removes/, faults: ['restore from the disks'], shape: ONE },
-  { title: /^rule a repair/, faults: ['restart during a repair'], shape: ONE },
   { title: /^sync .*container-move/, faults: ['emptied disk'], shape: { ...ONE, disks: 2 } },
   {
     title: /^guard .*container-move/,
@@ -129,6 +118,14 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, syncWrites: true, operations: [SYNC_OPERATION] },
   },
   { title: /^rule snapshots: /, faults: [], shape: { ...ONE, operations: [SNAPSHOT_OPERATION] } },
+  { title: /^rule a removed member/, faults: ['removal of a node that returns'], shape: THREE },
+  { title: /^rule a clone starts/, faults: ['clone'], shape: ONE },
+  {
+    title: /^rule a member is removed/,
+    faults: ['removal beside a member that is down'],
+    shape: THREE,
+  },
+  { title: /^rule the third datanode/, faults: [], shape: { ...ONE, joiners: 2 } },
   { title: /^rule a start lowers/, faults: ['lower count at a start'], shape: THREE },
 ];
 

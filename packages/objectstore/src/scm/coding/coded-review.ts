@@ -74,7 +74,7 @@ export function advanceCoded(cluster: Cluster, container: ContainerState): boole
 }
 
 /** As for replicas, every node must be running (spec: O-11). */
-function isEmpty(forms: Forms): boolean {
+export function isEmpty(forms: Forms): boolean {
   const { view, row, all } = forms;
   if (row.state !== 'closed' || row.needsAudit || !view.census.isEveryNodeLive) return false;
   if (all.some(({ report }) => report.state === 'open') || isBuilding(forms)) return false;

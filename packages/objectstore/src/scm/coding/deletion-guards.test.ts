@@ -1,7 +1,9 @@
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { DELETIONS } from '../rows.js';
+import { isEmpty } from './coded-review.js';
 import { CodingBed } from './coding-bed.test-support.js';
+import { formsOf } from './forms.js';
 
 function converted(): CodingBed {
   const bed = new CodingBed(3);
@@ -24,6 +26,41 @@ test('an empty coded container stays while one of its shards is open', () => {
   bed.run();
   ok(exists(bed));
   Object.defineProperty(shards[0], 'state', { value: 'closed', writable: true });
+  bed.run();
+  ok(!exists(bed));
+});
+
+/** The SCM has the reports of the emptied shards, and has not reviewed the container since. */
+function emptied() {
+  const bed = converted();
+  const { cluster } = bed.manager;
+  const { row } = cluster.containers.get(1)!;
+  for (const { node, report } of formsOf(cluster, row).all) {
+    node.replicas.set({ ...report, blockCount: 0, usedBytes: 0, idSum: 0 });
+  }
+  ok(isEmpty(formsOf(cluster, row)));
+  return { cluster, row };
+}
+
+test('a coded container is not empty while its shards may not show all blocks (O-11)', () => {
+  const { cluster, row } = emptied();
+  ok(!isEmpty(formsOf(cluster, { ...row, state: 'closing' })));
+  ok(!isEmpty(formsOf(cluster, { ...row, needsAudit: true })));
+  const { node, report } = formsOf(cluster, row).all[0]!;
+  cluster.copies.set(node, report.containerId, 0);
+  ok(!isEmpty(formsOf(cluster, row)));
+});
+
+test('an empty coded container stays while a node is dead (O-11)', () => {
+  const bed = converted();
+  const absent = bed.add();
+  bed.run(500);
+  absent.isRunning = false;
+  bed.run();
+  for (const { blocks } of shardsOf(bed)) blocks.clear();
+  bed.run();
+  ok(exists(bed));
+  absent.isRunning = true;
   bed.run();
   ok(!exists(bed));
 });

@@ -1,0 +1,39 @@
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import { compact } from './deletion.js';
+
+/** Compacts a container whose one pack has no row, or has one, and returns what was removed. */
+async function removedBy(hasRow: boolean, duringFlush: (state: State) => void) {
+  const state: State = { row: hasRow ? [1, 1, 1] : undefined, disk: {} };
+  const removed: string[] = [];
+  const environment = {
+    index: { get: () => state.row, flush: async () => duringFlush(state) },
+    fs: {
+      stat: async () => ({ sizeBytes: 100 }),
+      unlink: async (path: string) => removed.push(path),
+    },
+    files: { forget() {} },
+    metrics: { compactions: { increment() {} } },
+  };
+  const container = {
+    ...{ id: 1, row: { state: 'closed' }, blocks: () => [] },
+    packs: { list: () => [1], pathOf: () => '1.pack', retire: () => true, checkActive() {} },
+    get disk() {
+      return state.disk;
+    },
+  };
+  await compact(environment as never, container as never);
+  return removed;
+}
+
+interface State {
+  row: number[] | undefined;
+  disk: object | undefined;
+}
+
+test('a pack stays if its blocks change, or its disk fails, during the flush', async () => {
+  deepEqual(await removedBy(false, () => undefined), ['1.pack']);
+  deepEqual(await removedBy(true, (state) => Object.assign(state, { row: undefined })), []);
+  deepEqual(await removedBy(false, (state) => Object.assign(state, { row: [1, 1, 1] })), []);
+  deepEqual(await removedBy(false, (state) => Object.assign(state, { disk: undefined })), []);
+});
