@@ -278,7 +278,7 @@ test('a container stays in use where it is if the target of its move fails (O-42
   deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
 
-test('a start removes only the very folder that an intact replica has replaced (O-42)', async () => {
+test('a start removes only the very folder that an intact copy has replaced (O-42)', async () => {
   await using cluster = await Datanodes.start(1, TWO_DISKS);
   const { node, block, from, to } = await movable(cluster);
   const restartWithCopies = async (disk: string, copies: string[]) => {

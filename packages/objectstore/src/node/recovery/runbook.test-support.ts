@@ -15,6 +15,8 @@ const SETTINGS = [
   ...['scm.trimDelayMs=500', 'scm.pipelinesPerNode=1', 'datanode.compactionDelayMs=100'],
 ].flatMap((setting) => ['--set', setting]);
 
+const LOG_LEVEL = process.env['KONTIKI_TEST_LOG'];
+
 /** Runs the command, and resolves to its output if it ends with `status`. */
 export function command(status: number, ...args: string[]): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -38,9 +40,8 @@ export async function runbook(size: number, more: readonly string[] = []) {
     if (vacated === undefined) ranges.push(await reservePorts());
     const args = ['--disk', disk, ...SETTINGS, ...more];
     const [directory, port] = [join(cluster.directory, `node${n}`), vacated ?? ranges.at(-1)!.port];
-    const log = process.env['KONTIKI_TEST_LOG'];
-    const onLog = (line: string) => log && console.error(`n${n} ${line}`);
-    if (log) args.push('--log-level', log);
+    const onLog = (line: string) => LOG_LEVEL && console.error(`n${n} ${line}`);
+    if (LOG_LEVEL) args.push('--log-level', LOG_LEVEL);
     nodes[n] = new NodeProcess({ directory, port, args, onLog });
     return nodes[n];
   };
