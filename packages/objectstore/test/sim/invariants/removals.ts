@@ -1,4 +1,5 @@
 /** Bytes leave a disk only for a committed deletion, or when enough other copies exist. */
+import type { SimInode } from 'kontiki/internal/simulator';
 import { BLOCKS, CONTAINERS, keyOf } from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import type { OmCommands, WrittenData } from '#src/rpc/om-api.js';
@@ -91,14 +92,17 @@ export function deletions(run: Run): Observer {
 
 /** Tells the blocks of a machine's replicas from other bytes that it has. */
 function replicaWatch() {
-  /** The blocks that each machine's index has had, also before it was restored. */
+  /** The blocks that each machine's index has had since it was last restored. */
   const indexed = new Map<Machine, Set<string>>();
+  /** Those of its former indexes, for each file from their time. A later file is no part of them. */
+  const formerlyIndexed = new WeakMap<SimInode, ReadonlySet<string>[]>();
   /** The containers whose copy to a machine has not finished, and so is no replica yet. */
   const unfinished = new Set<string>();
-  const isIndexed = (machine: Machine, containerId: number, { localId }: Block): boolean => {
+  const isIndexed = ({ machine, file }: Removal, containerId: number, block: Block): boolean => {
     if (unfinished.has(`${machine.host} ${containerId}`)) return false;
-    const key = keyOf(containerId, localId);
-    if (indexed.get(machine)?.has(BLOCKS.prefix + key)) return true;
+    const key = keyOf(containerId, block.localId);
+    const indexes = [indexed.get(machine), ...(formerlyIndexed.get(file) ?? [])];
+    if (indexes.some((keys) => keys?.has(BLOCKS.prefix + key))) return true;
     return durableRow(machine, ['datanode', BLOCKS], key) !== undefined;
   };
   const watch: Observer = {
@@ -107,7 +111,13 @@ function replicaWatch() {
       const files = [...machine.home.tree.files()].filter(([path]) => path.includes('/index/'));
       const index = files.map(([, file]) => Buffer.from(file.content).toString()).join();
       const marks = machine.blockPaths.map((path) => machine.textOf(`${path}/mark`) ?? '');
-      if (marks.some((mark) => index.includes(mark))) indexed.delete(machine);
+      const passesForCurrent = marks.some((mark) => index.includes(mark));
+      const keys = indexed.get(machine) ?? new Set<string>();
+      indexed.delete(machine);
+      for (const [, file] of machine.volumes.flatMap(({ tree }) => [...tree.files()])) {
+        const earlier = formerlyIndexed.get(file) ?? [];
+        formerlyIndexed.set(file, passesForCurrent ? [] : [...earlier, keys]);
+      }
     },
     onBatch(machine, database, batch) {
       if (database !== 'datanode') return;
@@ -221,7 +231,7 @@ export function removals(run: Run): Observer {
         const part = partIn(block, Number(id));
         if (part === undefined || !holds(name, file.content, part)) continue;
         if (holds(name, file.content.subarray(0, keptBytes), part)) continue;
-        const isKnown = isIndexed(machine, Number(id), block);
+        const isKnown = isIndexed(removal, Number(id), block);
         const decidedMs = orderedAtMs.get(`${machine.host} ${id}`) ?? run.nowMs;
         checkRemoval(run, removal, { block, id: Number(id), isKnown, decidedMs });
       }
