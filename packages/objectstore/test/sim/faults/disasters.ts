@@ -58,10 +58,11 @@ async function runCommand(
 
 /** Checks that each of the machines becomes ready, and never as a node of another cluster. */
 async function untilUnited(run: Run, machines: readonly Machine[], formerId: unknown) {
+  const earlier = machines.map(({ failures }) => failures);
   const isUnited = (): boolean =>
-    machines.every(({ host, node, isDoomed, failures }) => {
+    machines.every(({ host, node, isDoomed, failures }, n) => {
       // One with corrupt metadata may refuse to start, and is wiped when the faults have ended.
-      if (node === undefined) return isDoomed && failures >= 2;
+      if (node === undefined) return isDoomed && failures >= (earlier[n] ?? 0) + 2;
       if (node.clusterId === run.clusterId && node.clusterId !== formerId) return true;
       run.fail('one history', `${host} is ready in a second cluster, ${node.clusterId}`);
       return false;
