@@ -303,7 +303,8 @@ test('a start removes only the very folder that an intact copy has replaced (O-4
   const [former, namesake] = [`${from}/containers/1`, `${from}/containers/01`];
   deepEqual(await restartWithCopies(to, [former, namesake]), [namesake]);
 
-  node.flipBit(1, '1.pack', 100);
+  const pack = `${to}/containers/1/1.pack`;
+  writeFileSync(pack, readFileSync(pack).fill(0));
   await rejects(cluster.read(node, block));
   await until('the report', () => node.replicas.get(1)?.isCorrupt);
   deepEqual(await restartWithCopies(to, [former]), [former]);

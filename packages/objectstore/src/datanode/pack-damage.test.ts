@@ -86,3 +86,25 @@ test('an fsync that fails after its disk has failed keeps the old pack at a rest
   await until('some heartbeats', () => node.heartbeats.length > heard + 10);
   deepEqual([node.replicas.get(1)?.isCorrupt, node.filesOf(1)], [true, ['1.pack', '2.pack']]);
 });
+
+test('a crash in a repair does not make the node forget the corruption that it found', async () => {
+  await using cluster = await Datanodes.start(2);
+  const [source, node] = [cluster.node(0), cluster.node(1)];
+  const pipeline = await cluster.pipeline([source]);
+  await cluster.write(pipeline, 1, KIB);
+  await cluster.closeContainer(pipeline, 1);
+  const command = { kind: 'syncContainer', containerId: 1, sources: [source.ref] } as const;
+  await node.command(command, () => node.replicas.get(1)?.state === 'closed');
+  node.flipBit(1, '1.pack', 100);
+  let restore: (() => Promise<void>) | undefined;
+  node.lossy.intercept = (operation, path) => {
+    if (operation === 'write' && path.endsWith('.pack')) restore ??= node.cutPower();
+  };
+  await node.command(command, () => restore);
+  await restore?.();
+  node.lossy.intercept = () => undefined;
+  const heard = node.heartbeats.length;
+  await node.start();
+  await until('some heartbeats', () => node.heartbeats.length > heard + 3);
+  deepEqual(node.replicas.get(1)?.isCorrupt, true);
+});

@@ -253,6 +253,11 @@ const EXCEPTIONS: readonly Exception[] = [
     test: ['client/repair.test.ts', 'the SCM does not know'],
   },
   {
+    mutant: 'sync datanode/repair/container-repair.ts #noteCorrupt:',
+    reason: 'Few seeds kill a node just after its repair has found an unknown flipped bit.',
+    test: ['datanode/pack-damage.test.ts', 'forget the corruption'],
+  },
+  {
     mutant: 'rule a failed fsync is forgotten',
     reason: 'Few seeds fail a disk between the copies of a compaction and their fsync.',
     test: ['datanode/pack-damage.test.ts', 'after its disk has failed'],

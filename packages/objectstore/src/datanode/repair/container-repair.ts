@@ -53,6 +53,7 @@ export class ContainerRepair {
   readonly #sources: NodeRef[];
   /** The blocks of which no source has an intact copy. */
   readonly #lost: number[] = [];
+  #corruptionStored: Promise<void> | undefined;
   readonly #setAside: SetAsideBlocks;
 
   constructor(deps: RepairDependencies, order: RepairOrder, signal: AbortSignal) {
@@ -262,7 +263,10 @@ export class ContainerRepair {
     // After a failed fsync, a block that can be read is written again as well.
     let isIntact = agrees && local.length === lengthOf(chunks) && !container.row.isUnsynced;
     for (const piece of isIntact ? piecesOf(wanted) : []) {
-      isIntact &&= (await readLocal(piece)) !== undefined;
+      isIntact = (await readLocal(piece)) !== undefined;
+      if (isIntact) continue;
+      await this.#noteCorrupt(container, localId);
+      break;
     }
     let record = local?.record;
     if (!isIntact) {
@@ -283,6 +287,16 @@ export class ContainerRepair {
     const block = createBlock(localId, commitSequenceId, chunks, record);
     const change = this.#lost.includes(localId) ? { isCorrupt: true } : undefined;
     environment.index.write((tx) => container.replace(tx, localId, [found, block], change));
+  }
+
+  /**
+   * A crash may leave the good copy of the block without a row. Compaction looks for such copies
+   * only in a container that is known to be corrupt, so that must be durable first.
+   */
+  #noteCorrupt(container: Container, localId: number): Promise<void> {
+    container.markCorrupt(`block ${localId} is missing or fails its checksum`);
+    this.#corruptionStored ??= this.#deps.environment.index.flush();
+    return this.#corruptionStored;
   }
 
   /** Stores a block in a pack, or replaces its file. */
