@@ -94,7 +94,7 @@ export function deletions(run: Run): Observer {
 function replicaWatch() {
   /** The blocks that each machine's index has had since it was last restored. */
   const indexed = new Map<Machine, Set<string>>();
-  /** Those of its former indexes, for each file from their time. A later file is no part of them. */
+  /** Those of its former indexes, for each file that existed in their time. */
   const formerlyIndexed = new WeakMap<SimInode, ReadonlySet<string>[]>();
   /** The containers whose copy to a machine has not finished, and so is no replica yet. */
   const unfinished = new Set<string>();
