@@ -11,6 +11,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { dirname } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { BackupReader, pagesOf } from '../db/backup-file.js';
@@ -112,6 +113,23 @@ test('a repair takes a block that no replica has from the files that were set as
   const command = { kind: 'syncContainer', containerId: 1, sources: [source.ref] } as const;
   await node.command(command, () => node.replicas.get(1)?.state === 'closed');
   for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+});
+
+test('a repair goes on past a disk whose set-aside files cannot be listed', async () => {
+  await using cluster = await Datanodes.start(2, { disks: 2 });
+  const [source, node] = [cluster.node(0), cluster.node(1)];
+  const pipeline = await cluster.pipeline([source]);
+  const block = await cluster.write(pipeline, 1, KIB);
+  await cluster.closeContainer(pipeline, 1);
+  const pack = `${source.disks.find(holds)}/containers/1/1.pack`;
+  const [unreadable, folder] = node.disks.map((disk) => `${disk}/set-aside/1`) as [string, string];
+  mkdirSync(dirname(unreadable));
+  writeFileSync(unreadable, 'not a folder');
+  cpSync(pack, `${folder}/1.pack`);
+  writeFileSync(pack, readFileSync(pack).fill(0));
+  const command = { kind: 'syncContainer', containerId: 1, sources: [source.ref] } as const;
+  await node.command(command, () => node.replicas.get(1)?.state === 'closed');
+  deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
 
 test('a chunk without a checksum is durable when it is acknowledged', async () => {

@@ -6,6 +6,7 @@ import { type Chunk, matchesChunk } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
 import { setAsideDirectoryOf } from '../disk/set-aside.js';
 import type { Environment } from '../environment.js';
+import { namesIn } from '../storage/disk-scan.js';
 import { RECORD_HEADER_BYTES, recordsIn } from '../storage/pack-records.js';
 import type { Store } from '../storage/store.js';
 
@@ -47,7 +48,10 @@ export class SetAsideBlocks {
     return undefined;
   }
 
-  /** A file that cannot be read must not stop the repair of other blocks. */
+  /**
+   * What cannot be read must not stop the repair. It may be on another disk, so the error must not
+   * count against the disk of the container either.
+   */
   #skip(path: string, error: unknown): undefined {
     this.#logger.log('warn', `a repair cannot read ${path}: ${messageOf(error)}`);
   }
@@ -56,7 +60,8 @@ export class SetAsideBlocks {
     const places = new Map<number, Place[]>();
     const add = (id: number, place: Place) => places.set(id, [...(places.get(id) ?? []), place]);
     for (const folder of this.#folders) {
-      for (const { name } of (await this.#fs.exists(folder)) ? await this.#fs.list(folder) : []) {
+      const names = await namesIn(this.#fs, folder).catch((error) => this.#skip(folder, error));
+      for (const name of names ?? []) {
         const [, number, kind] = KEPT_FILE.exec(name) ?? [];
         const path = `${folder}/${name}`;
         if (kind === 'block') add(Number(number), [path, 0]);

@@ -32,6 +32,11 @@ export function nodes(run: Run): Observer {
       if (isUntouched && /is corrupt, and is reported/.test(message) && !run.tolerance.isExceeded) {
         run.fail('safe removals', `no fault has touched ${machine.host}, and ${message}`);
       }
+      // An error of the block index reaches the writers of all disks, and stops the node.
+      const [, disk] = /the disk (\S+) is not used: EIO/.exec(message) ?? [];
+      if (disk !== undefined && !machine.locate(disk)[0].isHarmed && !machine.home.hasFailed) {
+        run.fail('availability', `${machine.host} blames a disk that works: ${message}`);
+      }
     },
     onClientError: (error) => checkError('a client', error),
     onFailure(machine, error) {
