@@ -42,7 +42,7 @@ function refusalOf(peers: string, members: string, votedFor = 'a'): string | und
 test('the directory of a member with another id is refused, and both ids are named', () => {
   assert.match(refusalOf('c:other:9', 'a:h:1')!, /started as c, .* the id of a /);
   assert.match(refusalOf('a:h:1,c:h:2', 'a:h:1,b:h:2')!, /started as c, .* the id of b /);
-  assert.match(refusalOf('c:x:1,d:x:2', 'a:h:1,b:h:2')!, /on disk are a, b\./);
+  assert.match(refusalOf('c:x:1,d:x:2', 'a:h:1,b:h:2')!, /on disk are a, b\. If it was removed/);
 });
 
 test('a server that is being added, or was removed, is not taken for another member', () => {

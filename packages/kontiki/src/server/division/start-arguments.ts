@@ -62,9 +62,10 @@ export function otherIdOf(start: StartArguments, votedFor: string | undefined): 
   const id = (members.length === 1 ? members[0] : former)?.id ?? 'the member that it belongs to';
   return (
     `this server is started as ${selfId}, but the members stored on disk are ${idsOf(members)}. ` +
-    `Start it with the id of ${id} (--id, and in --peers), or correct the storage directory ` +
-    '(--storage). To add it as a new member, start it with --join; to rename the only member, ' +
-    'run `kontiki storage recover` with the new --peers'
+    'If it was removed from the group, it can only return on an empty directory, with --join. ' +
+    `Otherwise start it with the id of ${id} (--id, and in --peers), or correct the storage ` +
+    'directory (--storage). To add it as a new member, start it with --join; to rename the only ' +
+    'member, run `kontiki storage recover` with the new --peers'
   );
 }
 

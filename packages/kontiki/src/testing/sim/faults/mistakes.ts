@@ -1,3 +1,4 @@
+import { allPeers } from '../../../protocol/configuration.js';
 import { createGroup } from '../../../protocol/group.js';
 import { createPeer } from '../../../protocol/peer.js';
 import type { Fault } from './fault.js';
@@ -27,7 +28,10 @@ export const MISTAKES = {
       'A member is restarted with a wrong peer list: itself alone, or servers that never were ' +
       'members. The configuration on its disk wins; it forms no group of its own.',
     begin: ({ cluster, target, random }) => {
-      if ((target.division?.commitIndex ?? -1) < 0) return false;
+      const { division } = target;
+      if (division === undefined || division.commitIndex < 0) return false;
+      // A removed server with such a list cannot be told from one on another member's directory.
+      if (!allPeers(division.configuration).some(({ id }) => id === target.id)) return false;
       const unknown = createPeer({ id: 'unknown', address: 'unknown:1' });
       const others = [unknown, ...cluster.members.map(({ peer }) => peer)].filter(
         ({ id }) => id !== target.id,
