@@ -28,10 +28,10 @@ export const MISTAKES = {
       'A member is restarted with a wrong peer list: itself alone, or servers that never were ' +
       'members. The configuration on its disk wins; it forms no group of its own.',
     begin: ({ cluster, target, random }) => {
-      const { division } = target;
-      if (division === undefined || division.commitIndex < 0) return false;
+      const { commitIndex = -1, configuration } = target.division ?? {};
+      if (commitIndex < 0 || configuration === undefined) return false;
       // A removed server with such a list cannot be told from one on another member's directory.
-      if (!allPeers(division.configuration).some(({ id }) => id === target.id)) return false;
+      if (!allPeers(configuration).some(({ id }) => id === target.id)) return false;
       const unknown = createPeer({ id: 'unknown', address: 'unknown:1' });
       const others = [unknown, ...cluster.members.map(({ peer }) => peer)].filter(
         ({ id }) => id !== target.id,
