@@ -353,6 +353,32 @@ const ROWS: readonly Row[] = [
     'wasAway && isBehind',
     'false',
   ],
+  // Seeds find these guards as a whole. Their single conditions need tests.
+  [
+    'compaction removes a pack that is in use',
+    'datanode/storage/deletion.ts',
+    'index.get(PACKS, key) !== undefined || !wasEmptied',
+    'false',
+  ],
+  [
+    'compaction ignores a failed fsync',
+    'datanode/storage/deletion.ts',
+    'container.disk === undefined || container.row.isUnsynced === true',
+    'false',
+  ],
+  [
+    'a start removes any folder without a row',
+    'datanode/storage/disk-scan.ts',
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: it is the text of a source file.
+    'isIntact === true && replacedDiskId === disk.id && name === `${copy?.id}`',
+    'true',
+  ],
+  [
+    'coding: a container counts as empty in any state',
+    'scm/coding/coded-review.ts',
+    "row.state !== 'closed' || row.needsAudit || !view.census.isEveryNodeLive",
+    'false',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

@@ -64,8 +64,9 @@ const OCCASIONS: readonly Occasion[] = [
     faults: ['lost logs beside a node that is down'],
     shape: THREE,
   },
+  { title: /^rule compaction ignores/, faults: ['failed fsync in a compaction'], shape: THREE },
   {
-    title: /^rule a datanode serves/,
+    title: /^rule (a datanode serves|compaction removes)/,
     faults: thrice('flipped bit in a block'),
     shape: { ...ONE, scrubIntervalMs: 600_000 },
   },
