@@ -110,7 +110,8 @@ export class Database {
 
   /** A promise to wait for, if the disk is too far behind. */
   capacity(): Promise<void> | undefined {
-    return this.#source.pending.size > MAX_PENDING_CHANGES ? this.flush() : undefined;
+    const { maxPendingChanges = MAX_PENDING_CHANGES } = this.#options.storage.engine;
+    return this.#source.pending.size > maxPendingChanges ? this.flush() : undefined;
   }
 
   /** Resolves when all earlier writes are durable. Concurrent callers share one batch. */

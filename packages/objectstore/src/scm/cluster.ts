@@ -11,6 +11,7 @@ import { type Census, takeCensus } from './census.js';
 import { ShardIndex } from './coding/shard-index.js';
 import { ContainerTable, isPlain, NOBODY, newContainer } from './container-table.js';
 import { Copies } from './copies.js';
+import { assertDeletable } from './deletion-rule.js';
 import { IdMap } from './id-map.js';
 import type { Condition } from './repair.js';
 import { ReplicaIndex } from './replica-index.js';
@@ -434,14 +435,9 @@ export class Cluster implements ClusterView {
 
   /** Its deletions must have been dropped. `commitSequenceId` is the last of any replica. */
   deleteContainer(container: ContainerState, commitSequenceId: number): void {
-    const { id, pipelineId: origin, state } = container.row;
+    assertDeletable(this, container.row);
+    const { id, pipelineId: origin } = container.row;
     const replicas = [...this.index.of(id), ...shardsOf(this, id)];
-    const areAllEmpty = replicas.every(({ report }) => report.blockCount === 0);
-    assertRule(
-      state === 'closed' && areAllEmpty && this.census.isEveryNodeLive,
-      'O-11',
-      `container ${id} would be deleted while it may have blocks`,
-    );
     const tombstone = { id, origin, commitSequenceId };
     this.containers.delete(container);
     this.reviews.unsettled.delete(id);

@@ -31,6 +31,7 @@ import {
   MAX_REPLICAS,
   MOVE_URGENCY,
   type NodeState,
+  type ReplicasToKeep,
   refOf,
 } from './state.js';
 
@@ -194,23 +195,8 @@ export class ContainerReviewer {
       commands.set(finalization.node, { kind: 'finalizeContainer', containerId });
     }
     container.toKeep = finalization === undefined ? chooseReplicasToKeep(replicaSet) : undefined;
-    for (const node of chooseExcess(replicaSet, container.toKeep)) {
-      const kept = replicaSet.intact.filter((one) =>
-        container.toKeep?.nodeIds.includes(one.node.row.id),
-      );
-      assertRule(
-        kept.length >= cluster.replicas && kept.every((one) => one.node !== node),
-        'O-10',
-        `too few intact replicas of container ${containerId} would remain`,
-      );
-      const keptOn = kept.map((one) => refOf(one.node));
-      commands.set(node, {
-        kind: 'deleteContainer',
-        containerId,
-        keptOn,
-        ...historyOf(replicaSet.row),
-      });
-    }
+    for (const [node, command] of trimsOf(replicaSet, container.toKeep))
+      commands.set(node, command);
     cluster.setHealth(container, conditionOf(replicaSet));
     if (container.toKeep !== undefined || this.#dependsOnTime(replicaSet)) {
       this.#waiting.add(containerId);
@@ -256,6 +242,26 @@ export class ContainerReviewer {
     };
     return { replicaSet: undefined, commands, backlog: new Map(), targets: [], coding };
   }
+}
+
+/** The commands that delete the replicas which are not to be kept, as far as they are due. */
+function trimsOf(
+  replicaSet: ContainerReplicas,
+  toKeep: ReplicasToKeep | undefined,
+): (readonly [NodeState, DatanodeCommand])[] {
+  if (toKeep === undefined) return [];
+  const { view, row, intact } = replicaSet;
+  const kept = intact.map(({ node }) => node).filter((one) => toKeep.nodeIds.includes(one.row.id));
+  const excess = chooseExcess(replicaSet, toKeep);
+  assertRule(
+    row.state === 'closed' &&
+      kept.length >= view.replicas &&
+      !excess.some((node) => kept.includes(node)),
+    'O-10',
+    `too few intact replicas of container ${row.id} would remain`,
+  );
+  const order = { containerId: row.id, keptOn: kept.map(refOf), ...historyOf(row) };
+  return excess.map((node) => [node, { kind: 'deleteContainer', ...order }]);
 }
 
 /** A frozen store deletes nothing (spec: O-28). */

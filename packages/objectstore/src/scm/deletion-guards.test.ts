@@ -47,7 +47,7 @@ function replicasWith(
 
 test('an empty container stays while its replicas may not show all its blocks (O-11)', () => {
   assert.equal(isEmpty(replicasWith([{}, {}])), true);
-  assert.equal(isEmpty(replicasWith([{}, {}], { state: 'closing' })), false);
+  assert.equal(isEmpty(replicasWith([{ state: 'sealed' }], { state: 'closing' })), false);
   assert.equal(isEmpty(replicasWith([{}, {}, { isDead: true }])), false);
   assert.equal(isEmpty(replicasWith([{}, {}], { needsAudit: true })), false);
   assert.equal(isEmpty(replicasWith([{}, { isReplicating: true }])), false);
@@ -60,7 +60,8 @@ test('no replicas are chosen to stay during a repair, or if too few are intact (
   assert.deepEqual(chooseReplicasToKeep(replicasWith([{}, corrupt, {}]))?.nodeIds, ['0', '2']);
   assert.equal(chooseReplicasToKeep(replicasWith([{}, {}, { isReplicating: true }])), undefined);
   assert.equal(chooseReplicasToKeep(replicasWith([{}, corrupt, corrupt])), undefined);
-  assert.equal(chooseReplicasToKeep(replicasWith([{}, {}, {}], { state: 'closing' })), undefined);
+  const closing = replicasWith(Array(3).fill({ state: 'sealed' }), { state: 'closing' });
+  assert.equal(chooseReplicasToKeep(closing), undefined);
   assert.equal(chooseReplicasToKeep(replicasWith([{}, {}])), undefined);
 });
 

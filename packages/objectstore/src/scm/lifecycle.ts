@@ -108,9 +108,9 @@ function force(row: ContainerRow, { node, report }: Replica, isOnlyChoice = fals
 }
 
 /**
- * Whether a closed container has no block left, and can be deleted with its log of deletions. Every
- * node must be running: one that is away may hold a block that was logged there and never
- * committed, and needs the deletion that names it.
+ * Whether a container has no block left, and can be deleted with its log of deletions. It is closed
+ * once it has an intact replica. Every node must be running: one that is away may hold a block that
+ * was logged there and never committed, and needs the deletion that names it.
  */
 export function isEmpty({
   view,
@@ -122,8 +122,7 @@ export function isEmpty({
 }: ContainerReplicas): boolean {
   // Its shards are retired first.
   if (view.shards.has(row.id)) return false;
-  if (row.state !== 'closed' || row.needsAudit || writing.length + replicating.length > 0)
-    return false;
+  if (row.needsAudit || writing.length + replicating.length > 0) return false;
   if (!intact.some(({ report }) => rankOf(row, report) >= 0)) return false;
   if (all.some(({ report }) => report.blockCount > 0 || report.state === 'open')) return false;
   return view.census.isEveryNodeLive;

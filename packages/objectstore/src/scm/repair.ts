@@ -134,9 +134,7 @@ export function chooseSources(
 /** The replicas that stay, if the container has more than it needs. */
 export function chooseReplicasToKeep(replicaSet: ContainerReplicas): ReplicasToKeep | undefined {
   const { view, row, container, live, intact, replicating } = replicaSet;
-  if (row.state !== 'closed' || live.length <= view.replicas || replicating.length > 0) {
-    return undefined;
-  }
+  if (live.length <= view.replicas || replicating.length > 0) return undefined;
   const nodes = intact.map(nodeOf).filter(isInService);
   if (nodes.length < view.replicas) return undefined;
   const { toKeep } = container;
@@ -162,9 +160,8 @@ export function chooseReplicasToKeep(replicaSet: ContainerReplicas): ReplicasToK
  */
 export function chooseExcess(
   { view, live }: ContainerReplicas,
-  toKeep: ReplicasToKeep | undefined,
+  toKeep: ReplicasToKeep,
 ): NodeState[] {
-  if (toKeep === undefined) return [];
   const { trimDelayMs, heartbeatMs } = view.settings;
   const notBeforeMs = Math.max(toKeep.sinceMs + trimDelayMs, view.nowMs - 2 * heartbeatMs);
   if (toKeep.nodeIds.some((id) => (view.nodes.get(id)?.heardAtMs ?? -1) < notBeforeMs)) return [];

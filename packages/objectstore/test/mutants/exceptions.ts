@@ -142,7 +142,7 @@ const EXCEPTIONS: readonly Exception[] = [
     reason: 'It is a second defence: the SCM sends no command for a replica of another origin.',
     test: ['datanode/guards.test.ts', 'another origin'],
   },
-  ...['row.state', 'row.needsAudit', 'writing', 'view.census'].map(
+  ...['row.needsAudit', 'writing', 'view.census'].map(
     (condition): Exception => ({
       mutant: `guard scm/lifecycle.ts isEmpty: ${condition}`,
       reason: 'The other guards imply it, unless a restore has hidden blocks from every replica.',
@@ -154,7 +154,7 @@ const EXCEPTIONS: readonly Exception[] = [
     reason: 'It needs a forced close whose replicas are emptied before a later one returns.',
     test: ['scm/deletion-guards.test.ts', 'an empty container stays'],
   },
-  ...['row.state', 'live.length', 'replicating'].map(
+  ...['live.length', 'replicating'].map(
     (condition): Exception => ({
       mutant: `guard scm/repair.ts chooseReplicasToKeep: ${condition}`,
       reason: 'It only delays a deletion that the check of the replicas that stay makes safe.',

@@ -14,6 +14,7 @@ interface Options {
   readonly seeds: number;
   readonly runs: number;
   readonly from: number;
+  readonly exceptions: boolean;
   readonly list?: true;
   readonly shrink?: true;
 }
@@ -31,6 +32,7 @@ const command = new Command('npm run mutants -- --store')
   .option('--seeds <count>', 'how many seeds a mutant may survive', wholeNumber, 200)
   .option('--runs <count>', 'gives a mutant up after so many runs with it', wholeNumber, 200)
   .option('--from <seed>', 'the first seed', wholeNumber, 1)
+  .option('--no-exceptions', 'searches by seeds also for the mutants that a named test finds')
   .option('--shrink', 'prints the shortest timeline found for each mutant')
   .option('--list', 'prints the titles');
 
@@ -115,7 +117,7 @@ async function main(): Promise<boolean> {
   const options = command.parse().opts<Options>();
   const { args } = command;
   const all = [...mechanicalMutants(), ...fixMutants()];
-  const exceptions = exceptionsAmong(all);
+  const exceptions = options.exceptions ? exceptionsAmong(all) : new Map<Mutant, Exception>();
   const mutants = all.filter(
     ({ title }) => args.length === 0 || args.some((text) => title.includes(text)),
   );

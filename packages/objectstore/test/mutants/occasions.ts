@@ -10,8 +10,12 @@ export interface Occasion {
   /** Matches the titles of its mutants. */
   readonly title: RegExp;
   readonly faults: readonly string[];
+  /** When the first fault begins. */
+  readonly firstMs?: number;
   /** Between the starts of two faults. */
   readonly gapMs?: number;
+  /** From the start of the last fault to the end of all. */
+  readonly afterMs?: number;
   readonly shape?: Partial<Scenario>;
 }
 
@@ -22,7 +26,169 @@ const thrice = (fault: string): string[] => [fault, fault, fault];
 
 const CODED = { ...THREE, redundancy: 'rs-2-1', largePercent: 30, containerBlocks: 4 } as const;
 
+const BUSY = { clients: 4, operations: ['put', 'overwrite', 'delete', 'delete contended', 'get'] };
+/** Containers become empty all the time. */
+const CHURN = { clients: 4, containerBlocks: 4, operations: ['overwrite', 'delete contended'] };
+const CODED_ONE = { ...CODED, ...ONE, disks: 3 };
+const JOINED = { ...ONE, joiners: 2 };
+
 const OCCASIONS: readonly Occasion[] = [
+  {
+    title: /^sync .*database\.ts.* capacity:/,
+    faults: [],
+    shape: { ...ONE, maxPendingChanges: 4 },
+  },
+  { title: /^sync .*database\.ts.* #commit:|compact: \(index/, faults: [], shape: ONE },
+  {
+    title: /^sync .*node-file.* open: fs/,
+    faults: [],
+    shape: { ...ONE, startFaults: [{ name: 'kill as the identity is stored', atMs: 0, seed: 0 }] },
+  },
+  { title: /^sync .*scrubber/, faults: thrice('scrub'), shape: ONE },
+  { title: /^sync .* setDiskEmptying/, faults: ['emptied disk'], shape: { ...ONE, disks: 2 } },
+  {
+    title: /^rule (a removed pack|compaction trusts)/,
+    faults: thrice('deleted pack that is open'),
+    shape: { ...ONE, ...BUSY },
+  },
+  {
+    title: /^rule a flipped bit in a header/,
+    faults: ['flipped bit in a new header'],
+    shape: { ...ONE, ...BUSY },
+  },
+  {
+    title: /^rule a failed fsync is forgotten|compact: container\.(disk|row\.isUnsynced)/,
+    faults: ['failed disk in a compaction'],
+    afterMs: 8000,
+    shape: { ...THREE, ...BUSY },
+  },
+  {
+    title: /#noteCorrupt:|^rule a pack with the only|compact: (index|!was)/,
+    faults: ['flipped bits on a node that is away'],
+    afterMs: 9000,
+    shape: { ...THREE, ...BUSY, containerBlocks: 30, scrubIntervalMs: 600_000 },
+  },
+  {
+    title: /compact: container\.row\.state === 'open'/,
+    faults: ['lost logs in a compaction'],
+    shape: { ...THREE, ...BUSY, containerBlocks: 30 },
+  },
+  {
+    title: /disk-scan.* #examine:|removeUnaccounted: !this/,
+    faults: ['meddling in a move'],
+    shape: { ...ONE, disks: 2, containerBlocks: 4 },
+  },
+  {
+    title: /^rule a log goes for a seal/,
+    faults: ['late return without a disk'],
+    afterMs: 9000,
+    shape: { ...THREE, disks: 2 },
+  },
+  {
+    title: /^rule the replicas of deleted/,
+    faults: ['freeze at a deletion'],
+    shape: { ...THREE, ...CHURN },
+  },
+  { title: /^rule coding: a frozen/, faults: ['freeze at a deletion'], shape: CODED },
+  {
+    title: /^rule a repair does not wait/,
+    faults: ['repair after a start'],
+    shape: { ...THREE, ...BUSY },
+  },
+  {
+    title: /^rule a repair trusts/,
+    faults: thrice('restart during a repair'),
+    gapMs: 3000,
+    shape: ONE,
+  },
+  {
+    title: /^rule a key that has returned/,
+    faults: ['return of a disk during a repair'],
+    shape: { ...ONE, disks: 2 },
+  },
+  {
+    title: /^rule a member that was away/,
+    faults: ['status at a return'],
+    afterMs: 9000,
+    shape: THREE,
+  },
+  {
+    title: /^rule a removal ends/,
+    faults: ['restart during a removal'],
+    shape: { ...THREE, joiners: 1 },
+  },
+  { title: /#prune:/, faults: ['backups beside a full disk'], shape: { ...ONE, disks: 2 } },
+  { title: /^rule a start asks only/, faults: ['return to a backup'], firstMs: 0, shape: JOINED },
+  { title: /^rule a move leaves out/, faults: ['move'], firstMs: 0, shape: JOINED },
+  {
+    title: /^rule (fsck names no lost part|a pending deletion|a tombstone|a restored index)/,
+    faults: ['return to a backup'],
+    shape: {
+      ...ONE,
+      clients: 4,
+      containerBlocks: 4,
+      operations: ['put in parts', 'delete', 'delete contended'],
+    },
+  },
+  {
+    title: /coded-review.* isEmpty: (row\.needs|!view|isBuilding)/,
+    faults: ['crash', 'replaced disk', 'crash'],
+    shape: { ...CODED, ...CHURN, largePercent: 50 },
+  },
+  { title: /coded-review/, faults: [], shape: { ...CODED, ...CHURN, largePercent: 50 } },
+  {
+    title: /isEmpty: view\.shards/,
+    faults: [],
+    afterMs: 8000,
+    shape: { ...CODED, ...CHURN, largePercent: 0 },
+  },
+  {
+    title: /lifecycle.* isEmpty: !intact/,
+    faults: ['flipped bit in a block', 'replaced disk'],
+    shape: { ...ONE, ...CHURN, containerBlocks: 30, scrubIntervalMs: 4000 },
+  },
+  {
+    title: /lifecycle.* isEmpty: (row|writing|view)/,
+    faults: thrice('crash'),
+    shape: { ...THREE, ...CHURN },
+  },
+  {
+    title: /chooseReplicasToKeep/,
+    faults: ['lower replica count after flipped bits'],
+    shape: THREE,
+  },
+  { title: /^rule coding: a node takes/, faults: ['lost machine'], afterMs: 8000, shape: CODED },
+  {
+    title: /^rule coding: a shard is built from too few/,
+    faults: ['replaced disk', 'lost sources of a build'],
+    gapMs: 0,
+    shape: CODED,
+  },
+  {
+    title: /^rule coding: former shards/,
+    faults: ['flipped bit in a new replica'],
+    shape: CODED_ONE,
+  },
+  {
+    title: /^rule coding: (a restored SCM|replicas fetch)/,
+    faults: ['return to a backup'],
+    shape: { ...CODED, largePercent: 0 },
+  },
+  {
+    title: /^rule coding: (shards are never|a form goes)/,
+    faults: ['restore of one node'],
+    shape: { ...CODED, largePercent: 100, containerBlocks: 30, operations: ['put', 'get'] },
+  },
+  {
+    title: /^rule coding: (a piece is served|layouts share)/,
+    faults: ['restore with repeated ids'],
+    shape: CODED,
+  },
+  {
+    title: /^rule coding: a block that a build/,
+    faults: thrice('flipped bit in a block'),
+    shape: { ...CODED, ...BUSY, scrubIntervalMs: 4000, containerBlocks: 10 },
+  },
   {
     title: /^rule coding: replicas go/,
     faults: thrice('flipped bit in a new shard'),
@@ -139,11 +305,11 @@ export function occasionOf(mutant: Mutant): Occasion | undefined {
 
 export function scenarioFor(seed: number, occasion: Occasion | undefined): Scenario {
   if (occasion === undefined) return drawScenario(seed);
-  const { gapMs = 1000, shape } = occasion;
+  const { firstMs = FIRST_MS, gapMs = 1000, afterMs = AFTER_MS, shape } = occasion;
   const faults = occasion.faults.map((name, n) => ({
-    ...{ name, atMs: FIRST_MS + n * gapMs },
+    ...{ name, atMs: firstMs + n * gapMs },
     seed: seed * 10 + n,
   }));
-  const durationMs = FIRST_MS + (faults.length - 1) * gapMs + AFTER_MS;
-  return { ...drawReplicated(seed), durationMs, ...shape, startFaults: [], faults };
+  const durationMs = firstMs + (faults.length - 1) * gapMs + afterMs;
+  return { ...drawReplicated(seed), durationMs, startFaults: [], ...shape, faults };
 }

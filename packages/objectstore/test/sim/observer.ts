@@ -33,6 +33,8 @@ export interface Observer {
   onDeletion?(block: Block, from: Machine | undefined): void;
   /** A batch is handed to a database's engine. From now on it may survive a power failure. */
   onBatch?(machine: Machine, database: DatabaseName, batch: Batch): void;
+  /** A folder is about to be made, or a file to be written. The path is one within the volume. */
+  onGrowth?(owner: Machine, volume: Volume, path: string): void;
   onRemoval?(removal: Removal): void;
   /** A file is about to get another name. */
   onRename?(machine: Machine, path: string, file: SimInode): void;

@@ -59,8 +59,11 @@ export async function unfreeze(run: Run): Promise<boolean> {
   return (await command(run, ({ store }) => store.admin.unfreeze())).error === undefined;
 }
 
-/** Runs `fsck --repair`, and confirms its plan. That must name no readable object (O-29). */
-export async function repair(run: Run): Promise<void> {
+/**
+ * Runs `fsck --repair`. Its plan must name no readable object (O-29), and is confirmed unless
+ * `meanwhile` resolves to false.
+ */
+export async function repair(run: Run, meanwhile?: () => Promise<boolean>): Promise<void> {
   const nameOf = ({ bucket, key, versionId }: LostKey): string =>
     `${bucket}/${key}${bucket === VERSIONED ? `?versionId=${versionId}` : ''}`;
   // The loss of a part says nothing about its key, and excuses no change of it.
@@ -82,7 +85,7 @@ export async function repair(run: Run): Promise<void> {
       async confirm({ lostKeys }) {
         // Each read of a lost key takes seconds, which count against the time for the recovery.
         await Promise.all(namesOf(lostKeys).map((name) => check(client, name)));
-        return true;
+        return meanwhile === undefined || (await meanwhile());
       },
     }),
   );

@@ -58,6 +58,8 @@ export class Run {
   /** Since when the store is certain to be frozen, and the values that keys had then. */
   frozen: { readonly sinceMs: number; readonly values: ReadonlySet<string> } | undefined;
   violation: Violation | undefined;
+  /** No fault has begun yet. */
+  isCalm = true;
   /** The faults have ended, and the cluster must recover. */
   isHealing = false;
   /** The SCM's ids no longer leap, so a restore makes it use them again. */

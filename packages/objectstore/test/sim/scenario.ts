@@ -30,6 +30,8 @@ export interface Scenario {
   readonly digestIntervalMs: number;
   /** How often the store backs up its metadata to its disks. Default: never. */
   readonly backupIntervalMs?: number;
+  /** Above this many unflushed changes, a database makes its writers wait. Default: its own. */
+  readonly maxPendingChanges?: number;
   /** The file system can write and fsync in one call. */
   readonly writesThrough: boolean;
   /** How many of the objects are too large for a pack. */
@@ -121,6 +123,7 @@ export function drawReplicated(seed: number): Scenario {
     startFaults: plan(random, START_FAULTS, random.chance(25) ? 1 + random.below(2) : 0, 100),
     faults: plan(random, kinds, 2 + random.below(7), durationMs),
     ...(random.chance(20) && { backupIntervalMs: 3000 }),
+    ...(random.chance(20) && { maxPendingChanges: pick(random, [4, 30]) }),
   };
 }
 

@@ -12,6 +12,8 @@ export type Batch = ReadonlyMap<string, string | undefined>;
  * that it would affect.
  */
 export interface DatabaseEngine {
+  /** Writers wait while more changes than this have yet to reach it. Default: 65,536. */
+  readonly maxPendingChanges?: number | undefined;
   /** Fills an empty directory. Its content is durable when the first write has resolved. */
   create(directory: string, fileSystem: VirtualFileSystem): Promise<StoredRows>;
   /** Never creates a database, and changes no file of one that it refuses. */

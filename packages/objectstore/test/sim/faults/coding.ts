@@ -4,7 +4,7 @@ import type { Redundancy } from '#src/model/redundancy.js';
 import { setRedundancy } from '../operator.js';
 import { pick } from '../scenario.js';
 import { type Fault, type FaultContext, whileDown } from './fault.js';
-import { atStep } from './steps.js';
+import { atCommand, atStep } from './steps.js';
 
 /** The store refuses those that its nodes or disks cannot hold. */
 const POLICIES: readonly Redundancy[] = [
@@ -64,8 +64,33 @@ async function crashInBuild(context: FaultContext): Promise<void> {
   );
 }
 
+/** The new replicas rot before the shards are retired, which then have the only copies (O-55). */
+async function rotNewReplicas(context: FaultContext): Promise<void> {
+  context.tell('the policy returns to replicas');
+  if (await setRedundancy(context.run, 'replicas')) await rotNewShards(context);
+}
+
+/** A node loses its way to the sources between the command for a build and their lists (O-54). */
+async function isolateBuilder(context: FaultContext): Promise<void> {
+  const { run, random, tell } = context;
+  const builder = await atCommand(context, (command) => {
+    if (command.kind !== 'buildContainer') return false;
+    return command.sources.replicas.length === 0 || random.chance(20);
+  });
+  if (builder === undefined) return;
+  tell(`the other nodes are killed as ${builder.host} begins a build`);
+  const others = run.nodes.filter((other) => other !== builder);
+  await whileDown(
+    others,
+    (one) => one.kill(),
+    () => run.during(1000),
+  );
+}
+
 export const CODING_FAULTS: readonly Fault[] = [
   { name: 'redundancy policy', weight: 6, run: changePolicy },
   { name: 'flipped bit in a new shard', weight: 2, run: rotNewShards },
   { name: 'crash in a build', weight: 2, run: crashInBuild },
+  { name: 'flipped bit in a new replica', weight: 2, run: rotNewReplicas },
+  { name: 'lost sources of a build', weight: 2, run: isolateBuilder },
 ];

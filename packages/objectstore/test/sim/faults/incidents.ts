@@ -7,6 +7,7 @@ import { BRIEF, FLAT } from '../workload/buckets.js';
 import { command } from '../workload/client.js';
 import { storeEndpoint } from '../workload/endpoints.js';
 import { type Machine, PORT } from '../world/machine.js';
+import { VOLUME_BYTES } from '../world/volume.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 import { atStep } from './steps.js';
 
@@ -29,7 +30,7 @@ async function putExpiring(run: Run): Promise<string | undefined> {
 }
 
 /** If `unfreeze` fails, `status` goes on advising it. */
-async function freeze({ run, durationMs, tell }: FaultContext): Promise<void> {
+export async function freeze({ run, durationMs, tell }: FaultContext): Promise<void> {
   if (freezing.has(run) || run.tolerance.wasRestored) return;
   freezing.add(run);
   if ((await command(run, ({ store }) => store.admin.freeze())).error === undefined) {
@@ -52,6 +53,20 @@ async function backUp({ run, random, tell }: FaultContext): Promise<void> {
   for (let count = 1 + random.below(5); count > 0 && !run.isHealing; count--) {
     await command(run, ({ store }) => store.admin.backUpToDisks());
   }
+}
+
+/** One of a node's disks misses more backups than a node keeps (O-30). */
+async function backUpToFullDisk(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const volume = random.pick(machine.blockVolumes.filter((one) => machine.disks.includes(one)));
+  const once = () => command(run, ({ store }) => store.admin.backUpToDisks());
+  await once();
+  if (volume === undefined || volume.availableBytes < VOLUME_BYTES) return;
+  tell(`${volume.name} has no space left for backups`);
+  volume.availableBytes = 0;
+  await run.during(1200);
+  for (let count = 4; count > 0 && !run.isHealing; count--) await once();
+  volume.availableBytes = VOLUME_BYTES;
 }
 
 /** A repair is run at any time, also when nothing calls for it. */
@@ -99,6 +114,7 @@ async function move(context: FaultContext): Promise<void> {
 export const INCIDENTS: readonly Fault[] = [
   { name: 'freeze', weight: 7, run: freeze },
   { name: 'backup', weight: 5, run: backUp },
+  { name: 'backups beside a full disk', weight: 3, run: backUpToFullDisk },
   { name: 'repair', weight: 8, run: repairOften },
   { name: 'move', weight: 6, run: move },
 ];

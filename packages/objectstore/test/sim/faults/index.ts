@@ -5,11 +5,14 @@ import { DATA_MISTAKES } from './data-mistakes.js';
 import { DISASTERS } from './disasters.js';
 import { DISK_FAULTS } from './disk-faults.js';
 import type { Fault } from './fault.js';
+import { FOLDER_FAULTS } from './folder-faults.js';
 import { INCIDENTS } from './incidents.js';
 import { NETWORK_FAULTS } from './network-faults.js';
+import { PACK_FAULTS } from './pack-faults.js';
 import { PLANNED_WORK } from './planned-work.js';
 import { PROCESS_FAULTS } from './process-faults.js';
 import { RESTORES } from './restores.js';
+import { UNTIMELY_WORK } from './untimely-work.js';
 
 export { START_FAULTS } from './process-faults.js';
 
@@ -22,6 +25,9 @@ export const FAULTS: readonly Fault[] = [
   ...CLUSTER_CHANGES,
   ...PLANNED_WORK,
   ...COINCIDENCES,
+  ...PACK_FAULTS,
+  ...FOLDER_FAULTS,
+  ...UNTIMELY_WORK,
   ...INCIDENTS,
   ...DISASTERS,
   ...CODING_FAULTS,

@@ -104,9 +104,14 @@ async function maintain({ run, random, machine, durationMs, tell }: FaultContext
   if (random.chance(50)) await command(run, ({ store }) => store.admin.resumeNode(machine.address));
 }
 
-async function scrub({ run, tell }: FaultContext): Promise<void> {
-  const { error } = await command(run, ({ store }) => store.admin.scrub());
-  if (error === undefined) tell('all nodes are scrubbed');
+/** The operator may cancel it at once. */
+async function scrub({ run, random, tell }: FaultContext): Promise<void> {
+  const isCancelled = random.chance(50);
+  const { error } = await command(run, async ({ store }) => {
+    await store.admin.scrub();
+    if (isCancelled) await store.admin.cancelScrub();
+  });
+  if (error === undefined) tell(`all nodes are scrubbed${isCancelled ? ', for a moment' : ''}`);
 }
 
 export const PLANNED_WORK: readonly Fault[] = [

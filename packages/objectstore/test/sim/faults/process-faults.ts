@@ -99,4 +99,18 @@ export const START_FAULTS: readonly Fault[] = [
       await crash({ ...context, durationMs: 100 }, [context.machine], ' in the first start');
     },
   },
+  {
+    name: 'kill as the identity is stored',
+    weight: 1,
+    async run(context) {
+      const { machine, tell } = context;
+      if (!(await atStep(context, machine, /^rename \/node\.json/, 3))) return;
+      tell(`${machine.host} is killed before the fsync of its node.json`);
+      await whileDown(
+        [machine],
+        (one) => one.kill(),
+        () => undefined,
+      );
+    },
+  },
 ];

@@ -38,6 +38,7 @@ export class FaultRunner {
     if (run.isHealing) return;
     const random = new SeededRandom(planned.seed);
     let hasTold = false;
+    run.isCalm = false;
     this.#active.add(planned);
     await fault.run({
       run,

@@ -20,6 +20,8 @@ function mayReturn(machine: Machine, diskId: string, path: string): boolean {
 export function containerMoves(run: Run): Observer {
   /** When each process gave up each of its disks, by id. */
   const givenUp = new WeakMap<object, Map<string | undefined, number>>();
+  /** By process: the disk on which it has renamed `incoming`, until it fsyncs that folder. */
+  const unsynced = new WeakMap<object, string>();
   const fail = ({ host }: Machine, what: string): void =>
     run.fail('order of writes', `${host} ${what}`);
   const rowOf = (machine: Machine, id: string) =>
@@ -27,15 +29,23 @@ export function containerMoves(run: Run): Observer {
   return {
     onRenamed(machine, from, to) {
       if (!from.endsWith('/incoming')) return;
+      unsynced.set(machine.process ?? run, posix.dirname(from));
       const row = rowOf(machine, posix.basename(to));
       if (row?.replacedDiskId === machine.diskIdAt(posix.dirname(from))) return;
       if (row?.state === 'closed') fail(machine, `makes ${to} before its index durably expects it`);
+    },
+    onDirectorySync({ process }, path) {
+      if (unsynced.get(process ?? run) === path) unsynced.delete(process ?? run);
     },
     onBatch(machine, database, batch) {
       for (const [key, row] of database === 'datanode' ? changesOf(batch, CONTAINERS) : []) {
         const id = numberOfKey(key);
         const { replacedDiskId: other, diskId } = rowOf(machine, `${id}`) ?? {};
         if (row?.state !== 'closed' || other === undefined) continue;
+        const disk = unsynced.get(machine.process ?? run);
+        if (row.diskId === other && disk !== undefined && machine.diskIdAt(disk) === other) {
+          fail(machine, `relies on the move of container ${id} before the fsync of ${disk}`);
+        }
         const isForgotten = row.diskId === diskId && row.replacedDiskId === undefined;
         if (isForgotten && mayReturn(machine, other, `/containers/${id}`)) {
           fail(machine, `forgets the former folder of container ${id} before it is durably gone`);

@@ -1,4 +1,5 @@
 /** Whatever a node promises to another is durable when the promise leaves. */
+import { posix } from 'node:path';
 import { SimInode } from 'kontiki/internal/simulator';
 import { BLOCKS, CONTAINERS, keyOf, PIPELINES } from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
@@ -161,8 +162,14 @@ export function writeOffs(run: Run): Observer {
 
 /** A node that is ready comes back as the same node, with the same databases. */
 export function identities(run: Run): Observer {
+  /** The node cannot know that its directory is a mount point, and that these are durable. */
+  const synced = new Set<string>();
   return {
+    onDirectorySync: ({ host }, path) => synced.add(`${host} ${path}`),
     onReady(machine) {
+      if (!machine.isClone && !synced.has(`${machine.host} ${posix.dirname(HOME)}`)) {
+        run.fail(NAME, `${machine.host} is ready, and has never fsynced the name of its directory`);
+      }
       const [volume, path] = machine.locate(`${HOME}/node.json`);
       const file = volume.tree.findDurable(path);
       const text = file instanceof SimInode ? Buffer.from(file.durable).toString() : '';

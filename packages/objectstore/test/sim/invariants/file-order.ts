@@ -118,7 +118,25 @@ export function diskMarks(run: Run): Observer {
 
 /** A crash never leaves a database without either its log or the note that it has none yet. */
 export function awaitedLogs(run: Run): Observer {
+  /** The processes that have made a note, with its role. */
+  const noted = new WeakMap<object, Set<string>>();
   return {
+    onCreate({ process }, path) {
+      if (process === undefined || !path.endsWith('/awaits-log')) return;
+      noted.set(process, (noted.get(process) ?? new Set<string>()).add(posix.dirname(path)));
+    },
+    onGrowth(machine, volume, path) {
+      const [, role] = /^(\/(?:om|scm))\/(?:raft|db)/.exec(path) ?? [];
+      if (volume !== machine.home || !noted.get(machine.process ?? run)?.has(HOME + role)) return;
+      const note = `${role}/awaits-log`;
+      if (volume.tree.find(note) === undefined || volume.isDurable(note)) return;
+      run.fail(NAME, `${machine.host} writes ${path} before ${note} is durable`);
+    },
+    onReady({ host, home: { tree, hasFailed } }) {
+      const notes = hasFailed ? [] : ['/om/awaits-log', '/scm/awaits-log'];
+      const note = notes.find((path) => !tree.find(path) && tree.findDurable(path));
+      if (note !== undefined) run.fail(NAME, `${host} is ready before ${note} is durably gone`);
+    },
     onRemoval({ machine, volume, path }) {
       const [, role] = /^(.*\/(?:om|scm))\/awaits-log$/.exec(path) ?? [];
       if (role === undefined) return;

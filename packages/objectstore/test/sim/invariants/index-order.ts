@@ -111,7 +111,8 @@ function isOfLostLog({ machine, path }: Removal): boolean {
   const [, , id, , kind] = BLOCK_FILE.exec(path) ?? [];
   if (kind !== 'pack') return false;
   const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(id)));
-  return row?.state === 'sealed' && row.logEnd === undefined;
+  if (row?.state !== 'open') return row?.state === 'sealed' && row.logEnd === undefined;
+  return row.shard === undefined && !machine.has(`${HOME}/datanode/raft/${row.pipelineId}`);
 }
 
 function isNamedByRow({ machine, volume, path, keptBytes, replacement }: Removal): boolean {

@@ -4,13 +4,17 @@ import { commands } from './commands.js';
 import { containerMoves } from './container-moves.js';
 import { acknowledgedBlocks, heartbeats, identities, writeOffs } from './durable-promises.js';
 import { awaitedLogs, databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
+import { flushes } from './flushes.js';
+import { compactions, folders } from './folders.js';
 import { backups, freezes, repairs } from './incidents.js';
 import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
 import { linearizability } from './linearizability.js';
 import { listeners, nodes } from './nodes.js';
+import { orders } from './orders.js';
 import { referenceCounts } from './reference-counts.js';
 import { bookkeeping, deletions, removals } from './removals.js';
+import { builds, openShards, spreadShards } from './shards.js';
 import { snapshots } from './snapshots.js';
 import { stopGate } from './stop-gate.js';
 import { trash } from './trash.js';
@@ -25,12 +29,19 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   heartbeats,
   identities,
   writeOffs,
+  orders,
   indexOrder,
   renames,
   rowsBeforeFiles,
   diskMarks,
   containerMoves,
+  folders,
+  compactions,
+  builds,
+  openShards,
+  spreadShards,
   databases,
+  flushes,
   awaitedLogs,
   commands,
   deletions,

@@ -222,7 +222,11 @@ export class Machine {
   #newVolume(name: string): Volume {
     const run = this.#run;
     const volume = new Volume(run, this, name);
-    volume.watchers.add(({ operation, path }) => {
+    volume.watchers.add((use) => {
+      const { operation, path } = use;
+      if (operation === 'mkdir' || operation === 'write') {
+        run.emit((observer) => observer.onGrowth?.(this, volume, path));
+      }
       if (operation !== 'unlink' && operation !== 'remove') return;
       const file = volume.tree.find(path);
       if (!(file instanceof SimInode)) return;

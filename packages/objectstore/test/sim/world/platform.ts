@@ -52,6 +52,7 @@ function engineOf(run: Run, machine: Machine): DatabaseEngine {
     return rows;
   };
   return {
+    maxPendingChanges: run.scenario.maxPendingChanges,
     create: async (directory, fs) => watch(directory, await engine.create(directory, fs)),
     open: async (directory, fs) => watch(directory, await engine.open(directory, fs)),
   };

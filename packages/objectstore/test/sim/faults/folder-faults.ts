@@ -1,0 +1,71 @@
+/** Faults that leave a container with two folders, or without one. */
+
+import { command } from '../workload/client.js';
+import type { Machine } from '../world/machine.js';
+import { DISK_PATHS } from '../world/machine.js';
+import { remount } from './disk-faults.js';
+import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
+import { atStep } from './steps.js';
+
+/** Gives the second disk a further copy of each of the first one's folders, under another name. */
+function copyFolders({ run }: FaultContext, machine: Machine, prefix: string): void {
+  const [[from], [to]] = [machine.locate(DISK_PATHS[0]), machine.locate(DISK_PATHS[1])];
+  const copies = from
+    .image()
+    .filter(([path]) => path.startsWith('/containers/'))
+    .map(
+      ([path, content]) =>
+        [path.replace('/containers/', `/containers/${prefix}`), content] as const,
+    )
+    .filter(([path]) => to.tree.find(path.split('/', 3).join('/')) === undefined);
+  run.tolerance.harm(machine, [to], () => to.restore([...to.image(), ...copies]));
+}
+
+/** A node dies in a move between its disks, and the operator tries to finish that by hand. */
+async function meddleInMove(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  if (machine.flags.disks?.join() !== DISK_PATHS.join() || !(await context.alone())) return;
+  const moving = atStep(context, machine, /^rename \/incoming$/, 1);
+  await command(run, ({ store }) => store.admin.emptyDisk(machine.address, DISK_PATHS[0]));
+  if (!(await moving)) return;
+  const way = random.below(3);
+  await mishandling([machine], () =>
+    whileDown(
+      [machine],
+      (one) => one.kill(),
+      () => {
+        const what = way === 0 ? 'the mark of a disk is deleted' : 'its folders are copied by hand';
+        tell(`${machine.host} is killed in a move, and ${what}`);
+        if (way > 0) return copyFolders(context, machine, way === 1 ? '' : '0');
+        run.tolerance.harm(machine, machine.blockVolumes, () =>
+          machine.delete(`${DISK_PATHS[0]}/mark`),
+        );
+      },
+    ),
+  );
+}
+
+/** A node returns without a disk. It gets copies while it slowly ends its pipelines (O-12). */
+function returnWithoutDisk({ run, random, machine, tell }: FaultContext): Promise<void> {
+  const path = DISK_PATHS[0];
+  if (run.nodes.length < 3 || !machine.flags.disks?.includes(path)) return Promise.resolve();
+  return mishandling([machine], async () => {
+    tell(`${machine.host} is down for long, and returns slowly and without ${path}`);
+    await whileDown([machine], anyEnd(random), async () => {
+      await run.during(4500);
+      machine.mounts.delete(path);
+      machine.hasLackedDisk = true;
+    });
+    await run.until(() => machine.isReady || run.isHealing, 3000);
+    const delay = { us: 20_000 + random.below(180_000) };
+    machine.home.slowUs.add(delay);
+    await run.during(3000);
+    machine.home.slowUs.delete(delay);
+    await whileDown([machine], anyEnd(random), () => remount(run, machine));
+  });
+}
+
+export const FOLDER_FAULTS: readonly Fault[] = [
+  { name: 'meddling in a move', weight: 5, run: meddleInMove },
+  { name: 'late return without a disk', weight: 4, run: returnWithoutDisk },
+];

@@ -1,0 +1,114 @@
+/** Commands of the operator that come at a bad moment. */
+import { readStatus, removeNode, repair, retire, writeOff } from '../operator.js';
+import { pick } from '../scenario.js';
+import { DISK_PATHS } from '../world/machine.js';
+import { remount } from './disk-faults.js';
+import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
+import { freeze } from './incidents.js';
+import { atCall, atCommand } from './steps.js';
+
+const nothing = (): void => undefined;
+
+/** A node has missed the deletion of a replica or a shard when the store is frozen (O-28). */
+async function freezeAtDeletion(context: FaultContext): Promise<void> {
+  const { run, tell } = context;
+  const machine = await atCommand(context, ({ kind }) => /^(delete|retire)Container/.test(kind));
+  if (machine === undefined) return;
+  tell(`${machine.host} is killed as it is told to delete a container`);
+  const restarted = whileDown(
+    [machine],
+    (one) => one.kill(),
+    () => run.sleep(300),
+  );
+  await Promise.all([restarted, freeze(context)]);
+}
+
+/** The last blocks are in the logs of pipelines alone, and those have no leaders yet (O-29). */
+async function repairAfterStart(context: FaultContext): Promise<void> {
+  const { run, random, tell } = context;
+  if (!(await atCall(context, 'commitKey', 'answered'))) return;
+  tell('all nodes are killed, and the store is repaired as soon as they are ready');
+  await whileDown(run.nodes, (one) => one.kill(), nothing);
+  for (let count = 4; count > 0 && !run.isHealing; count--) {
+    await run.until(() => run.nodes.every(({ isReady }) => isReady) || run.isHealing, 5000);
+    await repair(run);
+    await run.sleep(random.below(100));
+  }
+}
+
+/** A disk that was written off returns while a repair awaits its confirmation (O-29). */
+async function returnInRepair(context: FaultContext): Promise<void> {
+  const { run, machine, tell } = context;
+  const path = DISK_PATHS[0];
+  if (!(await context.alone()) || !machine.flags.disks?.includes(path)) return;
+  const stop = () => machine.stop();
+  const isBack = () => machine.mounts.has(path);
+  await mishandling([machine], async () => {
+    tell(`${path} of ${machine.host} is written off, and returns during a repair`);
+    await whileDown([machine], stop, () => {
+      machine.mounts.delete(path);
+      machine.hasLackedDisk = true;
+    });
+    await run.until(() => machine.isReady, 3000);
+    await writeOff(run, machine.address, path);
+    await run.sleep(2000);
+    const bringBack = async (): Promise<boolean> => {
+      if (!isBack()) await whileDown([machine], stop, () => remount(run, machine));
+      await run.sleep(3000);
+      return machine.isReady;
+    };
+    await repair(run, bringBack);
+    if (!isBack()) await bringBack();
+  });
+}
+
+/** A node returns after a long time with slow disks, and the operator watches it eagerly. */
+async function watchReturn({ run, random, machine, tell }: FaultContext): Promise<void> {
+  if (run.nodes.length < 3) return;
+  tell(`${machine.host} is down for long, and the status is watched as it returns`);
+  await whileDown([machine], anyEnd(random), () => run.during(pick(random, [1000, 2200, 4500])));
+  await run.until(() => machine.isReady || run.isHealing, 3000);
+  const delay = { us: 700_000 };
+  for (const volume of machine.disks) volume.slowUs.add(delay);
+  for (let count = 10; count > 0 && !run.isHealing; count--) {
+    await readStatus(run);
+    await run.sleep(100);
+  }
+  for (const volume of machine.disks) volume.slowUs.delete(delay);
+}
+
+/** The SCM removes a lost node, and its leader restarts before the operator has the reply. */
+async function restartInRemoval(context: FaultContext): Promise<void> {
+  const { run, machine, tell } = context;
+  const id = machine.node?.id;
+  if (id === undefined || run.nodes.length < 3 || !(await context.alone())) return;
+  await mishandling([machine], async () => {
+    if (!run.tolerance.canSpare(machine)) return;
+    tell(`${machine.host} is lost, and the other nodes restart during its removal`);
+    run.tolerance.damage(machine);
+    retire(run, machine);
+    await run.sleep(3000);
+    const sent = atCall(context, 'removeNode', 'sent');
+    const removed = removeNode(run, id);
+    if (await Promise.race([sent, removed.then(() => false)])) {
+      const links = run.nodes.map(({ host }) => run.world.network.link(host, 'operator'));
+      for (const link of links) link.cut();
+      await run.sleep(200);
+      await whileDown(run.nodes, (one) => one.kill(), nothing);
+      for (const link of links) link.restore();
+    }
+    if ((await removed) === 'refused') return;
+    const { om, scm } = (await readStatus(run)) ?? {};
+    if ([...(om?.members ?? []), ...(scm?.members ?? [])].some((one) => one.id === id)) {
+      run.fail('one history', `${machine.host} was removed, and is still a member`);
+    }
+  });
+}
+
+export const UNTIMELY_WORK: readonly Fault[] = [
+  { name: 'freeze at a deletion', weight: 4, run: freezeAtDeletion },
+  { name: 'repair after a start', weight: 3, run: repairAfterStart },
+  { name: 'return of a disk during a repair', weight: 4, run: returnInRepair },
+  { name: 'status at a return', weight: 3, run: watchReturn },
+  { name: 'restart during a removal', weight: 3, run: restartInRemoval },
+];

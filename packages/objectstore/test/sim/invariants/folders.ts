@@ -1,0 +1,92 @@
+/** What a datanode may do to the folders of containers, and to the packs in them (O-13). */
+import { SimInode } from 'kontiki/internal/simulator';
+import { RECORD_HEADER_BYTES } from '#src/datanode/storage/pack-records.js';
+import { BLOCKS, CONTAINERS, fromBlockRow, keyOf } from '#src/datanode/storage/rows.js';
+import { numberKey, numberOfKey } from '#src/db/keys.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import { copiesOf, describeBlock } from '../workload/copies.js';
+import type { Block } from '../workload/ledger.js';
+import type { Machine } from '../world/machine.js';
+import type { Volume } from '../world/volume.js';
+import { changesOf, durableRow, findDisk } from './index-rows.js';
+
+const NAME = 'safe removals';
+
+const rowOf = (machine: Machine, id: number) =>
+  durableRow(machine, ['datanode', CONTAINERS], numberKey(id));
+
+/** A folder that is not its container's goes only for an intact replica that has replaced it. */
+export function folders(run: Run): Observer {
+  return {
+    onRemoval({ machine, volume, path, keptBytes, replacement }) {
+      const [, root, name] = /^(.*)\/containers\/(\d+)\/[^/]+$/.exec(path) ?? [];
+      if (name === undefined || keptBytes > 0 || replacement !== undefined) return;
+      const isAt = (diskId = ''): boolean => {
+        const [own, ownRoot] = findDisk(machine, diskId) ?? [];
+        return own === volume && ownRoot === root;
+      };
+      const row = name === `${Number(name)}` ? rowOf(machine, Number(name)) : undefined;
+      if (isAt(row?.diskId) || machine.isDoomed) return;
+      // Once the node runs, a move has just read the replica back.
+      const isIntact = machine.isReady || (!row?.isCorrupt && row?.scrubbedAtMs !== 0);
+      if (isAt(row?.replacedDiskId) && isIntact) return;
+      run.fail(NAME, `${machine.host} removes ${path}, which no intact replica has replaced`);
+    },
+  };
+}
+
+/** Whether the place that the durable row of a block names has other bytes than the block. */
+function isRotten(machine: Machine, volume: Volume, folder: string, block: Block): boolean {
+  const row = durableRow(machine, ['datanode', BLOCKS], keyOf(block.containerId, block.localId));
+  const { record } = row ? fromBlockRow(block.localId, row) : {};
+  const file = record && volume.tree.find(`${folder}/${record[0]}.pack`);
+  if (record === undefined || !(file instanceof SimInode)) return false;
+  const start = record[1] + RECORD_HEADER_BYTES;
+  return !block.bytes.equals(file.content.subarray(start, start + block.bytes.length));
+}
+
+export function compactions(run: Run): Observer {
+  /** Compaction looks for the good copy of a block only in a replica that is known to be bad. */
+  const checkGoodCopies = (machine: Machine, volume: Volume, folder: string, id: number): void => {
+    const row = rowOf(machine, id);
+    if (row === undefined || row.isCorrupt || row.state === 'open') return;
+    for (const block of run.ledger.needed) {
+      if (block.containerId !== id || block.twinRottedAtMs.has(machine)) continue;
+      if (!block.rottenOn.has(machine) || !isRotten(machine, volume, folder, block)) continue;
+      const copies = copiesOf(block, [volume]).filter(({ shardId }) => shardId === undefined);
+      if (copies.length === 0) continue;
+      const what = `stores a good copy of ${describeBlock(block)}`;
+      run.fail('order of writes', `${machine.host} ${what} before it durably knows the bad one`);
+    }
+  };
+  return {
+    onGrowth(machine, volume, path) {
+      const [, folder, id] = /^(.*\/containers\/(\d+))\/\d+\.pack$/.exec(path) ?? [];
+      if (folder === undefined || machine.isDoomed || !run.tolerance.rottedAtMs.has(machine))
+        return;
+      const harmedAtMs = run.tolerance.harmedAtMs;
+      queueMicrotask(() => {
+        if (harmedAtMs === run.tolerance.harmedAtMs)
+          checkGoodCopies(machine, volume, folder, Number(id));
+      });
+    },
+    // To rewrite packs that are mostly live would multiply the writes of each deletion.
+    onBatch(machine, database, batch) {
+      const movedBytes = new Map<SimInode, number>();
+      for (const [key, row] of database === 'datanode' ? changesOf(batch, BLOCKS) : []) {
+        const before = durableRow(machine, ['datanode', BLOCKS], key);
+        if (!row || !before) continue;
+        const [old, now] = [fromBlockRow(0, before), fromBlockRow(0, row)];
+        if (old.record === undefined || old.record[0] === now.record?.[0]) continue;
+        const id = numberOfKey(key);
+        const [volume, path] = findDisk(machine, rowOf(machine, id)?.diskId ?? '') ?? [];
+        const file = volume?.tree.find(`${path}/containers/${id}/${old.record[0]}.pack`);
+        if (!(file instanceof SimInode) || !run.isCalm) continue;
+        movedBytes.set(file, (movedBytes.get(file) ?? 0) + old.length);
+      }
+      if ([...movedBytes].every(([file, bytes]) => bytes <= file.sizeBytes / 2)) return;
+      run.fail('bounded buffers', `${machine.host} compacts a pack that is mostly live`);
+    },
+  };
+}

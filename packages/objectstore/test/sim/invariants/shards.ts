@@ -1,0 +1,110 @@
+/** How shards are built, placed and closed (O-52 to O-57). */
+import { posix } from 'node:path';
+import { BLOCKS, CONTAINERS, keyOf, MANIFEST } from '#src/datanode/storage/rows.js';
+import type { Batch } from '#src/db/engine/types.js';
+import { numberKey, numberOfKey } from '#src/db/keys.js';
+import type { ShardOf } from '#src/model/pieces.js';
+import type { Heartbeat, HeartbeatReply } from '#src/rpc/scm-api.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import { describeBlock } from '../workload/copies.js';
+import type { Machine } from '../world/machine.js';
+import { changesOf, durableRow, findDisk } from './index-rows.js';
+import { reportsOf } from './reports.js';
+
+const NAME = 'whole shards';
+
+/** A new shard has every block, and a manifest that names only durable bytes. */
+export function builds(run: Run): Observer {
+  const problemOf = (machine: Machine, batch: Batch, id: number, { ownerId }: ShardOf) => {
+    const { ledger, tolerance } = run;
+    // After a fault, the sources may lack a block too.
+    const lacking = ledger.needed.find(
+      (block) =>
+        block.containerId === ownerId &&
+        block.isCommitted &&
+        block.startedMs > tolerance.harmedAtMs &&
+        !durableRow(machine, ['datanode', BLOCKS], keyOf(id, block.localId), batch),
+    );
+    return lacking && !tolerance.isRolledBack ? describeBlock(lacking) : undefined;
+  };
+  return {
+    onBatch(machine, database, batch) {
+      for (const [key, row] of database === 'datanode' ? changesOf(batch, CONTAINERS) : []) {
+        if (row?.state !== 'closed' || row.shard === undefined) continue;
+        if (durableRow(machine, ['datanode', CONTAINERS], key)?.state !== 'copying') continue;
+        const id = numberOfKey(key);
+        const [volume, path] = findDisk(machine, row.diskId) ?? [];
+        const hasManifest =
+          row.blockCount === 0 ||
+          volume?.isHarmed !== false ||
+          volume.isDurable(`${path}/containers/${id}/${MANIFEST}`);
+        const lacked = hasManifest ? problemOf(machine, batch, id, row.shard) : 'a manifest';
+        if (lacked) run.fail(NAME, `${machine.host} closes the new shard ${id} without ${lacked}`);
+      }
+    },
+    onRename(machine, path) {
+      const [, id] = /\/containers\/(\d+)\/manifest/.exec(path) ?? [];
+      if (id === undefined) return;
+      const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(id)));
+      const [volume, folder] = machine.locate(posix.dirname(path));
+      if (row?.state !== 'copying' || volume.isHarmed) return;
+      const names = [...volume.tree.folder(folder).entries.keys()];
+      const name = names.find(
+        (one) => one.endsWith('.pack') && !volume.isDurable(`${folder}/${one}`),
+      );
+      if (name === undefined) return;
+      run.fail('order of writes', `${machine.host} renames ${path} before ${name} is durable`);
+    },
+  };
+}
+
+/** A node may be an old copy of itself, so no shard takes writes after a start. */
+export function openShards(run: Run): Observer {
+  /** The start of its node in which each shard was first reported as open. */
+  const startIds = new Map<string, string>();
+  return {
+    onCall(from, { method, args }) {
+      if (method !== 'heartbeat' || run.tolerance.isRolledBack || from?.isDoomed) return;
+      const { node, startId } = args as Heartbeat;
+      for (const { containerId, state, shard } of reportsOf(args as Heartbeat)) {
+        if (state !== 'open' || shard === undefined) continue;
+        const name = `${node.id} ${containerId}`;
+        if (!startIds.has(name)) startIds.set(name, startId);
+        if (startIds.get(name) === startId) continue;
+        run.fail(NAME, `${from?.host} has started again, and its shard ${containerId} is open`);
+      }
+    },
+  };
+}
+
+/** Where the cluster survives the loss of a node, none gets more than `m` shards of a layout. */
+export function spreadShards(run: Run): Observer {
+  /** By process: the layout of each shard that it has told the SCM of. */
+  const reported = new WeakMap<object, Map<number, ShardOf>>();
+  return {
+    onCall(from, { method, args }, reply) {
+      if (method !== 'heartbeat' || from?.process === undefined) return;
+      const { host, process } = from;
+      const held = reported.get(process) ?? new Map<number, ShardOf>();
+      reported.set(process, held);
+      for (const id of (args as Heartbeat).removedContainerIds) held.delete(id);
+      for (const { containerId, shard, isCorrupt } of reportsOf(args as Heartbeat)) {
+        if (shard !== undefined && !isCorrupt) held.set(containerId, shard);
+        else held.delete(containerId);
+      }
+      const check = (result: unknown): void => {
+        if (run.tolerance.hasSetReplicas || run.tolerance.replicasSince(run.nowMs) < 2) return;
+        for (const command of (result as HeartbeatReply).commands) {
+          if (command.kind !== 'buildContainer' || held.has(command.containerId)) continue;
+          const { firstId, k = 0, m = Infinity } = command.shard ?? {};
+          const count = [...held.values()].filter((one) => one.firstId === firstId).length;
+          if (count < m || run.nodes.length * m < k + m) continue;
+          run.fail(NAME, `${host} has ${count} shards of a layout, and is to build another`);
+        }
+      };
+      // The datanode gets the failure.
+      reply.then(check, () => undefined);
+    },
+  };
+}
