@@ -1,9 +1,13 @@
-import { setMaxListeners } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
+import { setTimeout } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { CliError, onStopSignal, type TlsFiles, tlsOf } from 'kontiki/cli';
 import type { ObjectStore } from '../client/object-store.js';
 import { DEFAULT_PORT } from '../model/address.js';
 import { addTlsOptions } from './arguments.js';
+
+/** How long an interrupted command may take to end by itself. */
+const CLEAN_UP_MS = 2000;
 
 export interface ClientFlags extends TlsFiles {
   readonly node: string;
@@ -21,6 +25,13 @@ export function clientCommand(parent: Command, usage: string, description: strin
   return addTlsOptions(command);
 }
 
+/** Rejects once the signal has been aborted for a while, since not every call of a store takes one. */
+async function afterGrace(signal: AbortSignal): Promise<never> {
+  if (!signal.aborted) await once(signal, 'abort');
+  await setTimeout(CLEAN_UP_MS, undefined, { ref: false });
+  throw signal.reason;
+}
+
 /** Connects, runs `body`, and closes. Ctrl-C aborts the signal. */
 export async function withStore(
   flags: ClientFlags,
@@ -34,7 +45,7 @@ export async function withStore(
   const stopListening = onStopSignal(() => controller.abort(new CliError('interrupted')));
   try {
     await using store = await ObjectStore.connect(flags.node, { tls: tlsOf(flags), signal });
-    await body(store, signal);
+    await Promise.race([body(store, signal), afterGrace(signal)]);
   } finally {
     stopListening();
   }

@@ -58,3 +58,10 @@ test("Ozone's default replication with the type EC is the redundancy policy", ()
   assert.throws(() => optionsOf('EC', '3'), /write a Reed-Solomon code/);
   assert.throws(() => optionsOf('RATIS', 'rs-3-2-1024k'), /with the type EC/);
 });
+
+test('an old address cannot move to two places', () => {
+  const optionsOf = (...moved: string[]) =>
+    nodeOptionsOf({ moved, logLevel: 'warn' }, 'default', NULL_LOGGER);
+  assert.deepEqual(optionsOf('a:1=b:1', 'a:1=b:1').moved, { 'a:1': 'b:1' });
+  assert.throws(() => optionsOf('a:1=b:1', 'a:1=c:1'), /names both b:1 and c:1 for a:1/);
+});

@@ -91,7 +91,7 @@ export function nodeOptionsOf(
     bindHost: flags.bind,
     peers: flags.peers,
     join: flags.join,
-    moved: flags.moved && Object.fromEntries(flags.moved.map(moveOf)),
+    moved: flags.moved && movesOf(flags.moved),
     roles: flags.roles?.map(roleOf),
     replicas: flags.replicas,
     redundancy: flags.redundancy === undefined ? undefined : parseRedundancy(flags.redundancy),
@@ -171,6 +171,17 @@ function readConfiguration(files: readonly string[], logger: Logger): [string, s
 function settingValue(text: string): unknown {
   if (/^(true|false)$/i.test(text)) return text.toLowerCase() === 'true';
   return /^\d+(\.\d+)?(e\d+)?$/.test(text) ? Number(text) : text;
+}
+
+function movesOf(texts: readonly string[]): Record<string, string> {
+  const moves = new Map<string, string>();
+  for (const [from, to] of texts.map(moveOf)) {
+    const other = moves.get(from) ?? to;
+    if (other !== to)
+      throw badArgument(`--moved names both ${other} and ${to} for ${from}: keep one`);
+    moves.set(from, to);
+  }
+  return Object.fromEntries(moves);
 }
 
 function moveOf(text: string): [string, string] {

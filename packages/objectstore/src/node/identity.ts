@@ -60,10 +60,12 @@ export function recordFor(
   if (!isKnown || movedTo !== undefined) return { ...record, address };
   const { cluster } = stored;
   if ([...cluster.om, ...cluster.scm].some((member) => member !== stored.address)) {
+    const unmatched = moved ? `No pair in --moved begins with ${stored.address}. ` : '';
     throw new StoreError(
       'InvalidConfiguration',
-      `the cluster knows this node as ${stored.address}, not ${address}. Start it there. If it ` +
-        `has moved, and will never run there again, give --moved ${stored.address}=${address}. ` +
+      `this node was last started as ${stored.address}, not ${address}. ${unmatched}` +
+        'Start it there. If it has moved, and will never run there again, ' +
+        `give --moved ${stored.address}=${address}. ` +
         'If several nodes have moved, give each of them the whole list of pairs',
     );
   }

@@ -25,7 +25,7 @@ import type { Addresses } from './own-address.js';
 import type { Platform } from './platform.js';
 import { type RaftRoleName, raftPropertiesFor } from './raft-properties.js';
 import { BackupRounds } from './recovery/backup-rounds.js';
-import { hasOldMembers } from './recovery/moves.js';
+import { afterMoves, hasOldMembers } from './recovery/moves.js';
 import {
   checkNotSucceeded,
   type SuccessionContext,
@@ -78,7 +78,8 @@ export class NodeCore {
       runtime,
       logger,
       clusterId: () => this.#record.cluster?.id,
-      membersOf: (service) => (service === 'node' ? [] : (this.#record.cluster?.[service] ?? [])),
+      membersOf: (service) =>
+        service === 'node' ? [] : afterMoves(this.#record, this.#record.cluster?.[service] ?? []),
     });
     this.#startId = Buffer.from(runtime.random.bytes(12)).toString('base64url');
     const service = new NodeService({
@@ -325,7 +326,7 @@ export class NodeCore {
     if (cluster === undefined) return self;
     const [om, scm] = (['om', 'scm'] as const).map((service) => {
       const members = membersOf(this.roles[service], service);
-      return members.length > 0 ? members : cluster[service];
+      return afterMoves(this.#record, members.length > 0 ? members : cluster[service]);
     });
     return { ...self, cluster: { ...cluster, om: om ?? [], scm: scm ?? [] } };
   }

@@ -23,6 +23,8 @@ const RAFT_LINE = new RegExp(`^(om|scm|datanode): ${UUID}: (?:${UUID}@(group-\\w
 const MEMBER = new RegExp(`(?<![\\w/.-])(${UUID})(?:@group-\\w+)?(?![\\w/-])`, 'g');
 const FAILED_CALL = new RegExp(`^no answer from (${UUID}): (.*)$`, 's');
 const ANSWER = new RegExp(`^(${UUID}) answers again$`);
+/** On addresses that differ from the stored ones. A node checks and moves those itself. */
+const LIBRARY_ADVICE = /`kontiki storage move`|`kontiki member`/;
 
 interface Silence {
   /** The latest failure in each group. */
@@ -53,6 +55,7 @@ export class NodeLog implements Logger {
     const [, role, group, text = ''] = RAFT_LINE.exec(message) ?? [];
     const pauseMs = fields?.['pauseMs'];
     if (role === undefined) this.#write(level, message, fields);
+    else if (LIBRARY_ADVICE.test(text)) this.#write('debug', message, fields);
     else if (typeof pauseMs === 'number') this.#pause(text, pauseMs);
     else {
       const isPassing = group !== undefined && this.#track(group, text);

@@ -34,7 +34,9 @@ const command = new Command('npm run mutants -- --store')
   .option('--from <seed>', 'the first seed', wholeNumber, 1)
   .option('--no-exceptions', 'searches by seeds also for the mutants that a named test finds')
   .option('--shrink', 'prints the shortest timeline found for each mutant')
-  .option('--list', 'prints the titles');
+  .option('--list', 'prints the titles')
+  // 1 is for a mutant that survives.
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
 
 type Program = Awaited<ReturnType<typeof loadProgram>>;
 

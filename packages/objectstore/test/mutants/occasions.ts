@@ -47,7 +47,7 @@ const OCCASIONS: readonly Occasion[] = [
   { title: /^sync .*scrubber/, faults: thrice('scrub'), shape: ONE },
   { title: /^sync .* setDiskEmptying/, faults: ['emptied disk'], shape: { ...ONE, disks: 2 } },
   {
-    title: /^rule (a removed pack|compaction trusts)/,
+    title: /^rule (a removed pack|compaction trusts|a pack with the only)|compact: index\.get/,
     faults: thrice('deleted pack that is open'),
     shape: { ...ONE, ...BUSY },
   },
@@ -63,7 +63,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...BUSY },
   },
   {
-    title: /#noteCorrupt:|^rule a pack with the only|compact: (index|!was)/,
+    title: /#noteCorrupt:/,
     faults: ['flipped bits on a node that is away'],
     afterMs: 9000,
     shape: { ...THREE, ...BUSY, containerBlocks: 30, scrubIntervalMs: 600_000 },
@@ -122,7 +122,7 @@ const OCCASIONS: readonly Occasion[] = [
   { title: /^rule a move leaves out/, faults: ['move'], firstMs: 0, shape: JOINED },
   {
     title: /^rule (fsck names no lost part|a pending deletion|a tombstone|a restored index)/,
-    faults: ['return to a backup'],
+    faults: ['return to an old backup'],
     shape: {
       ...ONE,
       clients: 4,
@@ -157,7 +157,12 @@ const OCCASIONS: readonly Occasion[] = [
     faults: ['lower replica count after flipped bits'],
     shape: THREE,
   },
-  { title: /^rule coding: a node takes/, faults: ['lost machine'], afterMs: 8000, shape: CODED },
+  {
+    title: /^rule coding: a node takes/,
+    faults: ['flipped bits on a node that is away', 'crash'],
+    afterMs: 8000,
+    shape: CODED,
+  },
   {
     title: /^rule coding: a shard is built from too few/,
     faults: ['replaced disk', 'lost sources of a build'],
@@ -171,7 +176,7 @@ const OCCASIONS: readonly Occasion[] = [
   },
   {
     title: /^rule coding: (a restored SCM|replicas fetch)/,
-    faults: ['return to a backup'],
+    faults: ['return to an old backup'],
     shape: { ...CODED, largePercent: 0 },
   },
   {

@@ -1,6 +1,7 @@
 /** The command `npm run sim -- --store`. */
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { dirname } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '#src/model/errors.js';
 import { readCorpus, readScenario } from './corpus.js';
@@ -122,6 +123,9 @@ async function campaign(options: Options): Promise<boolean> {
 
 function main(): Promise<boolean> {
   const options = command.parse().opts<Options>();
+  if (options.save !== undefined && !existsSync(dirname(options.save))) {
+    throw new Error(`--save: the folder ${dirname(options.save)} does not exist. Create it first`);
+  }
   if (options.scenario !== undefined) return replay(readScenario(options.scenario), options);
   if (options.seed !== undefined) return replay(scenarioOf(options.seed, options), options);
   if (options.shrink || options.save !== undefined || options.log) {

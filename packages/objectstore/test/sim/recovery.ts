@@ -3,6 +3,7 @@
  * redundancy returns, and deleting everything frees all space.
  */
 import type { ClusterStatus } from '#src/index.js';
+import { leftFolder } from './invariants/folders.js';
 import { leftInlineBytes } from './invariants/inline-bytes.js';
 import { clearSnapshots } from './invariants/snapshots.js';
 import { SYNC_REF, unsettledFile } from './invariants/synced-files.js';
@@ -179,6 +180,6 @@ export class Recovery {
       const [path] = volume.blockFiles.find(([, file]) => file.sizeBytes > 0) ?? [];
       if (path !== undefined) return `${volume.name}${path} is still there`;
     }
-    return leftInlineBytes(run);
+    return leftFolder(run) ?? leftInlineBytes(run);
   }
 }

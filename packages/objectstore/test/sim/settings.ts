@@ -10,6 +10,7 @@ export const TRASH_INTERVAL_MS = 1500;
 export const TRASH_OPERATION = 'move to the trash';
 export const SYNC_OPERATION = 'sync a file';
 export const SNAPSHOT_OPERATION = 'use snapshots';
+export const PACK_BYTES = 3000;
 export const TRIM_DELAY_MS = 800;
 export const CALL_TIMEOUT_MS = 4000;
 
@@ -94,7 +95,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     syncWrites,
     diskReserveBytes: 4_000_000,
     diskCheckMs: 1000,
-    packBytes: 3000,
+    packBytes: PACK_BYTES,
     compactionDelayMs: 300,
     maxOpenFiles: 8,
     followerCacheBytes: 4000,

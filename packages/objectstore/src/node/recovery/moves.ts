@@ -64,6 +64,11 @@ export function hasOldMembers({ cluster, moves = {} }: NodeRecord): boolean {
   return [...(cluster?.om ?? []), ...(cluster?.scm ?? [])].some((one) => Object.hasOwn(moves, one));
 }
 
+/** Where members are now. A client does not follow the moves, so it is told the new addresses. */
+export function afterMoves({ moves = {} }: NodeRecord, members: readonly string[]): string[] {
+  return [...new Set(members.map((one) => moves[one] ?? one))];
+}
+
 /** A runtime whose connections follow the moves that are pending when each is made. */
 export function followingMoves(
   runtime: StoreRuntime,

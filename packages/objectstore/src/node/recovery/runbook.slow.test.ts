@@ -1,11 +1,14 @@
 /** The procedures of `docs/objectstore/runbook.md`. */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
 import { eventually } from 'kontiki/testing';
 import { parseAddress } from '../../model/address.js';
 import { S3_VOLUME } from '../../model/namespace.js';
+import { COMMAND_PATH } from '../../testing/index.js';
 import { untilHealthy, WAIT_MS } from '../cluster.test-support.js';
 import { clientOf } from '../upgrade-members.test-support.js';
 import { command, runbook } from './runbook.test-support.js';
@@ -232,6 +235,8 @@ test('one node moves to a new address, and then the whole cluster', async () => 
   await book.fill(0, 'key', 4);
   const one = await book.move(2);
   await assert.rejects(book.nodes[2]!.start(), new RegExp(`give --moved ${one}`));
+  const reversed = ['--moved', one.split('=').reverse().join('=')];
+  await assert.rejects(book.nodes[2]!.start(reversed), /No pair in --moved begins with/);
   await book.nodes[2]!.start(['--moved', one]);
   await book.fill(2, 'second', 4);
   await book.untilNoProblem(0, 3);
@@ -243,6 +248,32 @@ test('one node moves to a new address, and then the whole cluster', async () => 
   await Promise.all(book.nodes.map((node) => node.stop()));
   await Promise.all([1, 2].map((n) => book.nodes[n]!.start(book.peers())));
   await book.verify(1);
+});
+
+test('during a move, nodes name the new addresses to clients, and log no other advice', async () => {
+  await using book = await runbook(3);
+  await book.startAll();
+  await book.fill(0, 'key', 4);
+  await (await book.place(3)).start(['--join', book.nodes[0]!.address, '--roles', 'datanode,s3']);
+  const moved = ['--moved', (await Promise.all([0, 1, 2, 3].map(book.move))).join()];
+  const members = book.nodes.slice(0, 3);
+  const peers = ['--peers', members.map(({ address }) => address).join()];
+  await Promise.all(members.map((node) => node.start([...peers, ...moved])));
+  await book.nodes[3]!.start(['--join', members[0]!.address, ...moved]);
+  await book.verify(3);
+  await book.nodes[0]!.stop();
+  await book.nodes[0]!.start(peers);
+  assert.doesNotMatch(book.nodes.flatMap(({ log }) => log).join('\n'), /kontiki storage move/);
+});
+
+test('a command that waits for the store ends when it is interrupted', async () => {
+  await using book = await runbook(3);
+  await book.startAll();
+  await Promise.all([1, 2].map((n) => book.nodes[n]!.kill()));
+  const args = [COMMAND_PATH, 'ls', '--node', book.nodes[0]!.address];
+  const listing = promisify(execFile)(process.execPath, args);
+  setTimeout(() => listing.child.kill('SIGINT'), 5000);
+  await assert.rejects(listing, { code: 1, stderr: /interrupted/ });
 });
 
 test('a finished move that stays in --moved spares a new node at the old address', async () => {

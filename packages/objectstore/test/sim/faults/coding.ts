@@ -23,10 +23,14 @@ async function changePolicy({ run, random, tell }: FaultContext): Promise<void> 
   await setRedundancy(run, pick(random, POLICIES));
 }
 
-/** The shards rot unread between their build and the retirement of the replicas (O-56). */
-async function rotNewShards(context: FaultContext): Promise<void> {
+/** A new form rots unread between its build and the retirement of the former one (O-56). */
+async function rotNew(context: FaultContext, form: 'shard' | 'replica'): Promise<void> {
   const { run, random, machine, tell } = context;
-  const { path } = (await atStep(context, machine, /^rename .*\/manifest/, 1)) ?? {};
+  const isShard = (manifest: string): boolean =>
+    run.ledger.shards.has(Number(posix.basename(posix.dirname(manifest))));
+  let path: string | undefined;
+  do path = (await atStep(context, machine, /^rename .*\/manifest/, 1))?.path;
+  while (path !== undefined && form === 'replica' && isShard(path));
   const volume = machine.blockVolumes.find(({ tree }) => path && tree.find(posix.dirname(path)));
   if (path === undefined || volume === undefined) return;
   const files = volume.blockFiles.filter(
@@ -67,7 +71,7 @@ async function crashInBuild(context: FaultContext): Promise<void> {
 /** The new replicas rot before the shards are retired, which then have the only copies (O-55). */
 async function rotNewReplicas(context: FaultContext): Promise<void> {
   context.tell('the policy returns to replicas');
-  if (await setRedundancy(context.run, 'replicas')) await rotNewShards(context);
+  if (await setRedundancy(context.run, 'replicas')) await rotNew(context, 'replica');
 }
 
 /** A node loses its way to the sources between the command for a build and their lists (O-54). */
@@ -89,7 +93,7 @@ async function isolateBuilder(context: FaultContext): Promise<void> {
 
 export const CODING_FAULTS: readonly Fault[] = [
   { name: 'redundancy policy', weight: 6, run: changePolicy },
-  { name: 'flipped bit in a new shard', weight: 2, run: rotNewShards },
+  { name: 'flipped bit in a new shard', weight: 2, run: (context) => rotNew(context, 'shard') },
   { name: 'crash in a build', weight: 2, run: crashInBuild },
   { name: 'flipped bit in a new replica', weight: 2, run: rotNewReplicas },
   { name: 'lost sources of a build', weight: 2, run: isolateBuilder },

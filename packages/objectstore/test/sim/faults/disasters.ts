@@ -3,10 +3,12 @@
  * holding for everything else (O-30), and the nodes must end up in one new cluster (O-31).
  */
 import type { DiskFaults } from 'kontiki/internal/simulator';
+import type { ObjectStore } from '#src/index.js';
 import { type RestoreRequest, restoreNode } from '#src/node/recovery/restore.js';
 import { noteFrozen, retire } from '../operator.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
+import { FLAT } from '../workload/buckets.js';
 import { command } from '../workload/client.js';
 import { HOME, type Machine } from '../world/machine.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
@@ -15,6 +17,9 @@ import { atStep } from './steps.js';
 const READY_WITHIN_MS = 40_000;
 /** A member of a healthy cluster has every entry that was committed this long ago. */
 const REPLICATED_WITHIN_MS = 1000;
+/** Long enough for deletions, compactions and conversions to finish. */
+const OLD_BACKUP_MS = 5000;
+const PART_BYTES = 2000;
 
 /** Runs the command until it has finished. It may be killed once, or fail to rename a folder. */
 async function runCommand(
@@ -119,18 +124,29 @@ async function restoreFromDisks(context: FaultContext): Promise<void> {
   });
 }
 
+/** The backup has a part of an upload, whose block is deleted afterwards. */
+async function backUpInUpload(run: Run, store: ObjectStore) {
+  const upload = await store.createMultipartUpload(FLAT, 'abandoned');
+  await upload.putPart(1, run.ledger.newContent([PART_BYTES]).bytes);
+  const report = await store.admin.backUpToDisks();
+  await upload.abort();
+  return report;
+}
+
 /** No directory is lost. One node takes the store back to a backup, and the others follow. */
-async function goBack(context: FaultContext): Promise<void> {
+async function goBack(context: FaultContext, isOld = false): Promise<void> {
   const { run, random, durationMs, tell } = context;
   if (!(await context.alone()) || run.tolerance.isExceeded) return;
   const [machines, formerId, sinceMs] = [run.nodes, run.clusterId, run.nowMs];
-  const { result } = await command(run, ({ store }) => store.admin.backUpToDisks());
+  const { result } = await command(run, ({ store }) =>
+    isOld ? backUpInUpload(run, store) : store.admin.backUpToDisks(),
+  );
   // A node with a corrupt index and no backup of it refuses, and the operator takes another.
   const isRestorable = ({ address, isDoomed }: Machine) =>
     result?.metadata.includes(address) && (!isDoomed || result.index.includes(address));
   const first = random.pick(machines.filter(isRestorable));
   if (first === undefined) return;
-  await run.sleep(durationMs / 2);
+  await run.sleep(isOld ? OLD_BACKUP_MS : durationMs / 2);
   await mishandling(machines, async () => {
     await stopAll(context, machines);
     tell(`all nodes are stopped, and ${first.host} goes back to a backup`);
@@ -205,5 +221,6 @@ async function recoverFromMember(context: FaultContext): Promise<void> {
 export const DISASTERS: readonly Fault[] = [
   { name: 'restore from the disks', weight: 14, run: restoreFromDisks },
   { name: 'return to a backup', weight: 8, run: goBack },
+  { name: 'return to an old backup', weight: 4, run: (context) => goBack(context, true) },
   { name: 'recovery from one member', weight: 12, run: recoverFromMember },
 ];

@@ -57,7 +57,7 @@ function returnWithoutDisk({ run, random, machine, tell }: FaultContext): Promis
       machine.hasLackedDisk = true;
     });
     await run.until(() => machine.isReady || run.isHealing, 3000);
-    const delay = { us: 20_000 + random.below(180_000) };
+    const delay = { us: 20_000 + random.below(600_000) };
     machine.home.slowUs.add(delay);
     await run.during(3000);
     machine.home.slowUs.delete(delay);

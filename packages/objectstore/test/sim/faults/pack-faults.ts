@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import { SimInode } from 'kontiki/internal/simulator';
 import { RECORD_HEADER_BYTES, recordsIn } from '#src/datanode/storage/pack-records.js';
 import { pick } from '../scenario.js';
+import { PACK_BYTES } from '../settings.js';
 import { HOME } from '../world/machine.js';
 import type { Volume } from '../world/volume.js';
 import { failing, flipBits } from './disk-faults.js';
@@ -36,7 +37,7 @@ async function atWrite(context: FaultContext, writer: 'log' | 'other'): Promise<
 async function deleteOpenPack(context: FaultContext): Promise<void> {
   const { run, random, machine, tell } = context;
   const writer = pick(random, ['log', 'other'] as const);
-  const { volume, path } = (await atWrite(context, writer)) ?? {};
+  const { volume, path, file } = (await atWrite(context, writer)) ?? {};
   if (writer === 'log') await run.sleep(random.between(0, 100));
   if (volume === undefined || path === undefined || !volume.tree.find(path)) return;
   tell(`${volume.name}${path} is deleted while it is open`);
@@ -46,6 +47,11 @@ async function deleteOpenPack(context: FaultContext): Promise<void> {
     volume.tree.sync(volume.tree.folder(posix.dirname(path)));
   };
   run.tolerance.harm(machine, [volume], remove, true);
+  // Unlike a flipped bit, a node can see this for as long as the pack takes its appends.
+  for (const { twinRottedAtMs } of (file?.sizeBytes ?? 0) < PACK_BYTES ? run.ledger.needed : []) {
+    if (twinRottedAtMs.get(machine) === run.nowMs && writer === 'other')
+      twinRottedAtMs.delete(machine);
+  }
 }
 
 /** The next start must find the records that the index lacks, behind one with a bad header. */

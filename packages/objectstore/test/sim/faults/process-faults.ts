@@ -20,7 +20,7 @@ const STEPS: readonly RegExp[] = [
 function crash(context: FaultContext, machines: readonly Machine[], what: string): Promise<void> {
   const { run, random, durationMs, tell } = context;
   const isPower = random.chance(70);
-  tell(`${machines.map(({ host }) => host)} ${isPower ? 'lose power' : 'are killed'}${what}`);
+  tell(`${isPower ? 'a power failure' : 'a kill'} ends ${machines.map(({ host }) => host)}${what}`);
   const end = (machine: Machine) => (isPower ? machine.losePower() : machine.kill());
   return whileDown(machines, end, () => run.during(durationMs));
 }

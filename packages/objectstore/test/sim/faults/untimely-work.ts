@@ -1,6 +1,7 @@
 /** Commands of the operator that come at a bad moment. */
 import { readStatus, removeNode, repair, retire, writeOff } from '../operator.js';
 import { pick } from '../scenario.js';
+import { nodeSettings } from '../settings.js';
 import { DISK_PATHS } from '../world/machine.js';
 import { remount } from './disk-faults.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
@@ -8,6 +9,10 @@ import { freeze } from './incidents.js';
 import { atCall, atCommand } from './steps.js';
 
 const nothing = (): void => undefined;
+const LATE = {
+  'raft.server.rpc.first-election.timeout.min': '3s',
+  'raft.server.rpc.first-election.timeout.max': '4s',
+};
 
 /** A node has missed the deletion of a replica or a shard when the store is frozen (O-28). */
 async function freezeAtDeletion(context: FaultContext): Promise<void> {
@@ -25,15 +30,20 @@ async function freezeAtDeletion(context: FaultContext): Promise<void> {
 
 /** The last blocks are in the logs of pipelines alone, and those have no leaders yet (O-29). */
 async function repairAfterStart(context: FaultContext): Promise<void> {
-  const { run, random, tell } = context;
+  const { run, tell } = context;
   if (!(await atCall(context, 'commitKey', 'answered'))) return;
-  tell('all nodes are killed, and the store is repaired as soon as they are ready');
-  await whileDown(run.nodes, (one) => one.kill(), nothing);
-  for (let count = 4; count > 0 && !run.isHealing; count--) {
-    await run.until(() => run.nodes.every(({ isReady }) => isReady) || run.isHealing, 5000);
-    await repair(run);
-    await run.sleep(random.below(100));
-  }
+  const machines = run.nodes;
+  const { datanode } = nodeSettings(run.scenario);
+  await mishandling(machines, async () => {
+    tell('all nodes are killed, and the store is repaired before the pipelines have leaders');
+    for (const machine of machines) {
+      machine.mistakenFlags = { datanode: { ...datanode, raft: { ...datanode?.raft, ...LATE } } };
+    }
+    await whileDown(machines, (one) => one.kill(), nothing);
+    for (const machine of machines) machine.mistakenFlags = {};
+  });
+  await run.until(() => machines.every(({ isReady }) => isReady) || run.isHealing, 5000);
+  await repair(run);
 }
 
 /** A disk that was written off returns while a repair awaits its confirmation (O-29). */
@@ -54,7 +64,10 @@ async function returnInRepair(context: FaultContext): Promise<void> {
     await run.sleep(2000);
     const bringBack = async (): Promise<boolean> => {
       if (!isBack()) await whileDown([machine], stop, () => remount(run, machine));
-      await run.sleep(3000);
+      await run.until(() => machine.isReady, 3000);
+      // The node has put new containers below the mount point meanwhile.
+      await writeOff(run, machine.address, path);
+      await run.sleep(2000);
       return machine.isReady;
     };
     await repair(run, bringBack);
@@ -95,6 +108,7 @@ async function restartInRemoval(context: FaultContext): Promise<void> {
       for (const link of links) link.cut();
       await run.sleep(200);
       await whileDown(run.nodes, (one) => one.kill(), nothing);
+      await run.sleep(2000);
       for (const link of links) link.restore();
     }
     if ((await removed) === 'refused') return;

@@ -61,10 +61,15 @@ export function containerMoves(run: Run): Observer {
     onRemoval({ machine, volume, path }) {
       const [, id] = /\/containers\/(\d+)\//.exec(path) ?? [];
       const row = id === undefined ? undefined : rowOf(machine, id);
+      const failedAtMs = givenUp.get(machine.process ?? run)?.get(row?.diskId) ?? run.nowMs;
+      const isCompacted = row?.state === 'closed' && findDisk(machine, row.diskId)?.[0] === volume;
+      if (isCompacted && path.endsWith('.pack') && run.nowMs - failedAtMs > NOTICED_WITHIN_MS) {
+        fail(machine, `removes ${path} from a disk that it has given up`);
+      }
       if (row?.state !== 'closed' || row.replacedDiskId === undefined) return;
       if (findDisk(machine, row.replacedDiskId)?.[0] !== volume) return;
-      const atMs = givenUp.get(machine.process ?? run)?.get(row.diskId) ?? run.nowMs;
-      if (run.nowMs - atMs > NOTICED_WITHIN_MS) fail(machine, `moves ${path} to a failed disk`);
+      if (run.nowMs - failedAtMs > NOTICED_WITHIN_MS)
+        fail(machine, `moves ${path} to a failed disk`);
     },
   };
 }

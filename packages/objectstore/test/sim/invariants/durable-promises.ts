@@ -164,12 +164,17 @@ export function writeOffs(run: Run): Observer {
 export function identities(run: Run): Observer {
   /** The node cannot know that its directory is a mount point, and that these are durable. */
   const synced = new Set<string>();
+  /** The process that has last replaced the `node.json` of each machine. */
+  const writers = new Map<Machine, object | undefined>();
   return {
     onDirectorySync: ({ host }, path) => synced.add(`${host} ${path}`),
+    onRenamed(machine, _from, to) {
+      if (to !== `${HOME}/node.json` || machine.isClone) return;
+      writers.set(machine, machine.process);
+      if (synced.has(`${machine.host} ${posix.dirname(HOME)}`)) return;
+      run.fail(NAME, `${machine.host} stores its id before the fsync of its directory's name`);
+    },
     onReady(machine) {
-      if (!machine.isClone && !synced.has(`${machine.host} ${posix.dirname(HOME)}`)) {
-        run.fail(NAME, `${machine.host} is ready, and has never fsynced the name of its directory`);
-      }
       const [volume, path] = machine.locate(`${HOME}/node.json`);
       const file = volume.tree.findDurable(path);
       const text = file instanceof SimInode ? Buffer.from(file.durable).toString() : '';
@@ -184,6 +189,13 @@ export function identities(run: Run): Observer {
       const isDraft = /\.(new|tmp)$/.test(path) && !path.includes('/raft/');
       if (!isDraft || file.isFullyDurable) return;
       run.fail(NAME, `${machine.host} renames ${path} before its content is durable`);
+    },
+    onCreate(machine, path) {
+      if (writers.get(machine) === machine.process || !writers.has(machine)) return;
+      const [volume, record] = machine.locate(`${HOME}/node.json`);
+      if (/\.lock$|\/node\.json/.test(path) || !volume.tree.find(record) || volume.isHarmed) return;
+      if (volume.isDurable(record)) return;
+      run.fail(NAME, `${machine.host} creates ${path}, and its node.json is not durable`);
     },
     onCall(from, { method }) {
       if (method !== 'heartbeat' || from === undefined) return;

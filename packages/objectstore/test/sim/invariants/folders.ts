@@ -1,8 +1,16 @@
 /** What a datanode may do to the folders of containers, and to the packs in them (O-13). */
 import { SimInode } from 'kontiki/internal/simulator';
 import { RECORD_HEADER_BYTES } from '#src/datanode/storage/pack-records.js';
-import { BLOCKS, CONTAINERS, fromBlockRow, keyOf } from '#src/datanode/storage/rows.js';
+import {
+  BLOCKS,
+  CONTAINERS,
+  type ContainerRow,
+  fromBlockRow,
+  keyOf,
+  MARKS,
+} from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
+import { DELETED } from '#src/scm/rows.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { copiesOf, describeBlock } from '../workload/copies.js';
@@ -15,6 +23,27 @@ const NAME = 'safe removals';
 
 const rowOf = (machine: Machine, id: number) =>
   durableRow(machine, ['datanode', CONTAINERS], numberKey(id));
+
+/** Nothing speaks against a replica: neither its row, nor the mark of its disk. */
+function isTrusted(machine: Machine, { isCorrupt, scrubbedAtMs, diskId }: ContainerRow): boolean {
+  const disk = machine.diskPaths.find((path) => machine.diskIdAt(path) === diskId);
+  const marks = durableRow(machine, ['datanode', MARKS], diskId) ?? [''];
+  return !isCorrupt && scrubbedAtMs !== 0 && marks.includes(machine.textOf(`${disk}/mark`) ?? '');
+}
+
+/** A node keeps a replica or a shard, which may be empty, of a container that the SCM has deleted. */
+export function leftFolder(run: Run): string | undefined {
+  const isDeleted = (id: number): boolean =>
+    run.nodes.some((one) => durableRow(one, ['scm', DELETED], numberKey(id)));
+  for (const machine of run.nodes.filter(({ mayLeak }) => !mayLeak)) {
+    for (const id of machine.blockVolumes.flatMap((one) => one.containerNames).map(Number)) {
+      const row = rowOf(machine, id);
+      if (row?.state !== 'closed' || !isDeleted(row.shard?.ownerId ?? id)) continue;
+      return `${machine.host} keeps its folder ${id} of a deleted container`;
+    }
+  }
+  return undefined;
+}
 
 /** A folder that is not its container's goes only for an intact replica that has replaced it. */
 export function folders(run: Run): Observer {
@@ -29,7 +58,7 @@ export function folders(run: Run): Observer {
       const row = name === `${Number(name)}` ? rowOf(machine, Number(name)) : undefined;
       if (isAt(row?.diskId) || machine.isDoomed) return;
       // Once the node runs, a move has just read the replica back.
-      const isIntact = machine.isReady || (!row?.isCorrupt && row?.scrubbedAtMs !== 0);
+      const isIntact = machine.isReady || (row !== undefined && isTrusted(machine, row));
       if (isAt(row?.replacedDiskId) && isIntact) return;
       run.fail(NAME, `${machine.host} removes ${path}, which no intact replica has replaced`);
     },

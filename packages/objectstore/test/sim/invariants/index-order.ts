@@ -159,7 +159,7 @@ function openContainerOf({ machine, volume, path }: Removal): string | undefined
   const [, id] = /\/datanode\/raft\/([^/]+)\/current\/log_/.exec(path) ?? [];
   if (id === undefined || !machine.databases.has('datanode')) return undefined;
   if (!durableRow(machine, ['datanode', PIPELINES], id)?.closingWith) return undefined;
-  return [...new Set([volume, ...machine.blockVolumes].flatMap((one) => one.containerNames))].find(
+  return [...new Set([volume, ...machine.volumes].flatMap((one) => one.containerNames))].find(
     (name) => {
       const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(name)));
       return row?.state === 'open' && row.pipelineId === id;

@@ -82,8 +82,11 @@ export function openShards(run: Run): Observer {
 export function spreadShards(run: Run): Observer {
   /** By process: the layout of each shard that it has told the SCM of. */
   const reported = new WeakMap<object, Map<number, ShardOf>>();
+  /** With fewer nodes in service, a layout may be spread over disks. */
+  let mayHaveShrunk = false;
   return {
     onCall(from, { method, args }, reply) {
+      mayHaveShrunk ||= method === 'decommissionNode' || method === 'removeNode';
       if (method !== 'heartbeat' || from?.process === undefined) return;
       const { host, process } = from;
       const held = reported.get(process) ?? new Map<number, ShardOf>();
@@ -94,12 +97,13 @@ export function spreadShards(run: Run): Observer {
         else held.delete(containerId);
       }
       const check = (result: unknown): void => {
-        if (run.tolerance.hasSetReplicas || run.tolerance.replicasSince(run.nowMs) < 2) return;
+        const { tolerance, nowMs } = run;
+        if (mayHaveShrunk || tolerance.hasSetReplicas || tolerance.replicasSince(nowMs) < 2) return;
         for (const command of (result as HeartbeatReply).commands) {
           if (command.kind !== 'buildContainer' || held.has(command.containerId)) continue;
-          const { firstId, k = 0, m = Infinity } = command.shard ?? {};
+          const { firstId, m = Infinity } = command.shard ?? {};
           const count = [...held.values()].filter((one) => one.firstId === firstId).length;
-          if (count < m || run.nodes.length * m < k + m) continue;
+          if (count < m) continue;
           run.fail(NAME, `${host} has ${count} shards of a layout, and is to build another`);
         }
       };
