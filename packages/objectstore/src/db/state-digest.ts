@@ -10,6 +10,9 @@ const EVERY_TABLE: Table<unknown> = { prefix: '' };
 /** Members write or drop these rows at different moments. */
 const LOCAL_PREFIXES = [APPLIED.prefix, OUTCOMES.prefix, '_flush/'];
 
+export const isReplicated = (key: string): boolean =>
+  !LOCAL_PREFIXES.some((prefix) => key.startsWith(prefix));
+
 /** A step takes a few milliseconds, so a digest uses a small part of one core. */
 const STEP_ROWS = 256;
 const PAUSE_MS = 20;
@@ -41,7 +44,7 @@ export function digestOf(
 }
 
 /** The order of a row's fields can depend on whether it was made from a flushed row. */
-function withSortedFields(_name: string, value: unknown): unknown {
+export function withSortedFields(_name: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
 }

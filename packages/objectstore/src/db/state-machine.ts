@@ -59,6 +59,8 @@ export class DatabaseStateMachine extends BaseStateMachine {
   #snapshot: TermIndex | undefined;
   #copy: TermIndex | undefined;
   #failure: Error | undefined;
+  /** `lastAppliedTermIndex` names a command whose changes are not in the database yet. */
+  #isApplying = false;
 
   constructor(options: DatabaseStateMachineOptions) {
     super({ logger: options.logger, sequentialApplies: true });
@@ -121,7 +123,7 @@ export class DatabaseStateMachine extends BaseStateMachine {
       const full = this.database.capacity();
       const reply =
         full === undefined ? this.#apply(context) : full.then(() => this.#apply(context));
-      return reply instanceof Promise ? reply.catch((error) => this.#fail(error)) : reply;
+      return reply instanceof Promise ? this.#finishApply(reply) : reply;
     } catch (error) {
       return this.#fail(error);
     }
@@ -146,11 +148,14 @@ export class DatabaseStateMachine extends BaseStateMachine {
     return position.index;
   }
 
-  /** The database, with a position that includes the entries that are no commands. For a copy. */
+  /**
+   * The database, for a copy. Its position includes the entries that are no commands, unless a
+   * command is being applied: that stores its own position together with its changes.
+   */
   upToDate(): Database {
     if (this.#failure !== undefined) throw this.#failure;
     const { database, lastAppliedTermIndex: position } = this;
-    if (position.index > (database.get(APPLIED, '')?.index ?? -1)) {
+    if (!this.#isApplying && position.index > (database.get(APPLIED, '')?.index ?? -1)) {
       database.write((tx) => tx.put(APPLIED, '', position));
     }
     return database;
@@ -196,6 +201,17 @@ export class DatabaseStateMachine extends BaseStateMachine {
     this.#options.beforeCommand(position.index, logged.timeMs);
     const outcome = execute(this.database, command, logged, position);
     return outcome instanceof Promise ? outcome.then(encodeJson) : encodeJson(outcome);
+  }
+
+  #finishApply(reply: Promise<Uint8Array>): Promise<Uint8Array> {
+    this.#isApplying = true;
+    return reply.then(
+      (bytes) => {
+        this.#isApplying = false;
+        return bytes;
+      },
+      (error) => this.#fail(error),
+    );
   }
 
   /** Raft counts a rejected apply as applied, so nothing may be applied or read after it. */

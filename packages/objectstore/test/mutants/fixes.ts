@@ -379,6 +379,12 @@ const ROWS: readonly Row[] = [
     "row.state !== 'closed' || row.needsAudit || !view.census.isEveryNodeLive",
     'false',
   ],
+  [
+    'a copy claims a command that is still being applied',
+    'db/state-machine.ts',
+    '!this.#isApplying',
+    'true',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

@@ -34,6 +34,16 @@ const JOINED = { ...ONE, joiners: 2 };
 
 const OCCASIONS: readonly Occasion[] = [
   {
+    title: /^rule a copy claims/,
+    faults: thrice('backup'),
+    shape: { ...ONE, ...BUSY, maxPendingChanges: 4, syncUs: 30_000 },
+  },
+  {
+    title: /^rule a pending deletion/,
+    faults: ['return to an old backup'],
+    shape: { ...ONE, containerBlocks: 30 },
+  },
+  {
     title: /^sync .*database\.ts.* capacity:/,
     faults: [],
     shape: { ...ONE, maxPendingChanges: 4 },
@@ -81,7 +91,7 @@ const OCCASIONS: readonly Occasion[] = [
   {
     title: /^rule a log goes for a seal/,
     faults: ['late return without a disk'],
-    afterMs: 9000,
+    afterMs: 14_000,
     shape: { ...THREE, disks: 2 },
   },
   {
@@ -107,12 +117,6 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, disks: 2 },
   },
   {
-    title: /^rule a member that was away/,
-    faults: ['status at a return'],
-    afterMs: 9000,
-    shape: THREE,
-  },
-  {
     title: /^rule a removal ends/,
     faults: ['restart during a removal'],
     shape: { ...THREE, joiners: 1 },
@@ -121,7 +125,7 @@ const OCCASIONS: readonly Occasion[] = [
   { title: /^rule a start asks only/, faults: ['return to a backup'], firstMs: 0, shape: JOINED },
   { title: /^rule a move leaves out/, faults: ['move'], firstMs: 0, shape: JOINED },
   {
-    title: /^rule (fsck names no lost part|a pending deletion|a tombstone|a restored index)/,
+    title: /^rule (fsck names no lost part|a tombstone|a restored index)/,
     faults: ['return to an old backup'],
     shape: {
       ...ONE,
@@ -316,5 +320,6 @@ export function scenarioFor(seed: number, occasion: Occasion | undefined): Scena
     seed: seed * 10 + n,
   }));
   const durationMs = firstMs + (faults.length - 1) * gapMs + afterMs;
-  return { ...drawReplicated(seed), durationMs, startFaults: [], ...shape, faults };
+  const startFaults = (shape?.startFaults ?? []).map((fault) => ({ ...fault, seed }));
+  return { ...drawReplicated(seed), durationMs, ...shape, startFaults, faults };
 }

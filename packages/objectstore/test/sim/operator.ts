@@ -59,6 +59,10 @@ export async function unfreeze(run: Run): Promise<boolean> {
   return (await command(run, ({ store }) => store.admin.unfreeze())).error === undefined;
 }
 
+const isUnharmed = ({ machines, tolerance }: Run): boolean =>
+  !Number.isFinite(tolerance.harmedAtMs) &&
+  machines.every((one) => !one.hasLackedDisk && one.volumes.every(({ isHarmed }) => !isHarmed));
+
 /**
  * Runs `fsck --repair`. Its plan must name no readable object (O-29), and is confirmed unless
  * `meanwhile` resolves to false.
@@ -83,6 +87,13 @@ export async function repair(run: Run, meanwhile?: () => Promise<boolean>): Prom
   const { result, error } = await command(run, (client) =>
     client.store.admin.repair({
       async confirm({ lostKeys }) {
+        const [first] = lostKeys;
+        if (first !== undefined && isUnharmed(run)) {
+          run.fail(
+            'safe repairs',
+            `no fault has touched a disk, and ${nameOf(first)} is called lost`,
+          );
+        }
         // Each read of a lost key takes seconds, which count against the time for the recovery.
         await Promise.all(namesOf(lostKeys).map((name) => check(client, name)));
         return meanwhile === undefined || (await meanwhile());

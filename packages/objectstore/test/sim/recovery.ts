@@ -151,6 +151,13 @@ export class Recovery {
       const { size } = holdersOf(copies);
       if (size < (storage?.replicas ?? 1)) return `${describeBlock(block)} has ${size} copies`;
     }
+    const corrupt = report.problems.find(
+      ({ kind, containerId, localId = -1 }) =>
+        kind === 'corrupt' &&
+        !lost.has(containerId) &&
+        run.ledger.find({ containerId, localId })?.isCommitted,
+    );
+    if (corrupt !== undefined) return `fsck finds: ${JSON.stringify(corrupt)}`;
     const needsRepair = report.counts.leaked + report.counts.lost > 0 && run.tolerance.wasRestored;
     if (needsRepair) await repair(run);
     if (hasLostContainers) return undefined;

@@ -51,6 +51,11 @@ export function simulatedEngine({ compactionBytes = 64 * 1024 } = {}): DatabaseE
   };
 }
 
+/** All durable rows of a database of this engine, without any use of its disk. */
+export function everyRowOf(rows: StoredRows): StoredRow[] {
+  return (rows as SimulatedRows).all;
+}
+
 class SimulatedRows implements StoredRows {
   readonly #directory: string;
   readonly #fs: VirtualFileSystem;
@@ -80,6 +85,10 @@ class SimulatedRows implements StoredRows {
       if (!name.startsWith('rows-') || name === `rows-${this.#head.generation}`) continue;
       await this.#fs.unlink(`${this.#directory}/${name}`);
     }
+  }
+
+  get all(): StoredRow[] {
+    return this.#tree.toArray();
   }
 
   get(key: string): string | undefined {

@@ -3,13 +3,13 @@
  * holding for everything else (O-30), and the nodes must end up in one new cluster (O-31).
  */
 import type { DiskFaults } from 'kontiki/internal/simulator';
-import type { ObjectStore } from '#src/index.js';
+import type { FsckProblem, ObjectStore } from '#src/index.js';
 import { type RestoreRequest, restoreNode } from '#src/node/recovery/restore.js';
 import { noteFrozen, retire } from '../operator.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
 import { FLAT } from '../workload/buckets.js';
-import { command } from '../workload/client.js';
+import { type Client, command } from '../workload/client.js';
 import { HOME, type Machine } from '../world/machine.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 import { atStep } from './steps.js';
@@ -133,6 +133,22 @@ async function backUpInUpload(run: Run, store: ObjectStore) {
   return report;
 }
 
+/** As a repair that ends after its first step. That deletion is pending while the store is frozen. */
+async function freeOneLeak(run: Run, { store, cluster }: Client): Promise<void> {
+  const leaks = async () => {
+    const { problems, counts } = await store.admin.fsck();
+    return counts.unreachable > 0 ? undefined : problems.filter(({ kind }) => kind === 'leaked');
+  };
+  const [first, ...others] = (await leaks()) ?? [];
+  const { containerId = 0, localId = 0 } = first ?? {};
+  const isSibling = (one: FsckProblem) =>
+    one.containerId === containerId && one.localId !== localId;
+  if (!others.some(isSibling)) return;
+  await cluster.scm.call('deleteBlocks', { blocks: [{ containerId, localId }] });
+  if ((await leaks())?.some(isSibling) !== false) return;
+  run.fail('no leaks', `fsck no longer finds the leaked blocks of container ${containerId}`);
+}
+
 /** No directory is lost. One node takes the store back to a backup, and the others follow. */
 async function goBack(context: FaultContext, isOld = false): Promise<void> {
   const { run, random, durationMs, tell } = context;
@@ -159,6 +175,7 @@ async function goBack(context: FaultContext, isOld = false): Promise<void> {
       await untilUnited(run, group, formerId);
     }
     run.reach('store restored');
+    if (isOld) await command(run, (client) => freeOneLeak(run, client));
   });
 }
 

@@ -5,7 +5,7 @@ import type { Machine } from '../world/machine.js';
 import { DISK_PATHS } from '../world/machine.js';
 import { remount } from './disk-faults.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
-import { atStep } from './steps.js';
+import { atCommand, atStep } from './steps.js';
 
 /** Gives the second disk a further copy of each of the first one's folders, under another name. */
 function copyFolders({ run }: FaultContext, machine: Machine, prefix: string): void {
@@ -46,21 +46,26 @@ async function meddleInMove(context: FaultContext): Promise<void> {
 }
 
 /** A node returns without a disk. It gets copies while it slowly ends its pipelines (O-12). */
-function returnWithoutDisk({ run, random, machine, tell }: FaultContext): Promise<void> {
+function returnWithoutDisk(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
   const path = DISK_PATHS[0];
   if (run.nodes.length < 3 || !machine.flags.disks?.includes(path)) return Promise.resolve();
   return mishandling([machine], async () => {
     tell(`${machine.host} is down for long, and returns slowly and without ${path}`);
     await whileDown([machine], anyEnd(random), async () => {
-      await run.during(4500);
+      await run.during(6000);
       machine.mounts.delete(path);
       machine.hasLackedDisk = true;
     });
-    await run.until(() => machine.isReady || run.isHealing, 3000);
+    await atCommand(context, ({ kind }) => kind === 'closePipeline', machine);
     const delay = { us: 20_000 + random.below(600_000) };
+    const links = run.nodes.map(({ host }) => run.world.network.link(machine.host, host));
+    const lag = { us: random.below(50_000) };
     machine.home.slowUs.add(delay);
+    for (const link of links) link.slowUs.add(lag);
     await run.during(3000);
     machine.home.slowUs.delete(delay);
+    for (const link of links) link.slowUs.delete(lag);
     await whileDown([machine], anyEnd(random), () => remount(run, machine));
   });
 }

@@ -50,10 +50,12 @@ function atEvent<Found>(
 export function atCommand(
   context: FaultContext,
   test: (command: DatanodeCommand) => boolean,
+  only?: Machine,
 ): Promise<Machine | undefined> {
   return atEvent(context, (found) => ({
     onCall(from, { method }, reply) {
       if (method !== 'heartbeat' || from === undefined || from.isClone) return;
+      if (only !== undefined && from !== only) return;
       const look = (result: unknown): void => {
         if ((result as HeartbeatReply).commands.some(test))
           void context.run.sleep(0).then(() => found(from));

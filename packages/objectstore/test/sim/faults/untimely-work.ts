@@ -1,10 +1,9 @@
 /** Commands of the operator that come at a bad moment. */
 import { readStatus, removeNode, repair, retire, writeOff } from '../operator.js';
-import { pick } from '../scenario.js';
 import { nodeSettings } from '../settings.js';
 import { DISK_PATHS } from '../world/machine.js';
 import { remount } from './disk-faults.js';
-import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
+import { type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 import { freeze } from './incidents.js';
 import { atCall, atCommand } from './steps.js';
 
@@ -75,21 +74,6 @@ async function returnInRepair(context: FaultContext): Promise<void> {
   });
 }
 
-/** A node returns after a long time with slow disks, and the operator watches it eagerly. */
-async function watchReturn({ run, random, machine, tell }: FaultContext): Promise<void> {
-  if (run.nodes.length < 3) return;
-  tell(`${machine.host} is down for long, and the status is watched as it returns`);
-  await whileDown([machine], anyEnd(random), () => run.during(pick(random, [1000, 2200, 4500])));
-  await run.until(() => machine.isReady || run.isHealing, 3000);
-  const delay = { us: 700_000 };
-  for (const volume of machine.disks) volume.slowUs.add(delay);
-  for (let count = 10; count > 0 && !run.isHealing; count--) {
-    await readStatus(run);
-    await run.sleep(100);
-  }
-  for (const volume of machine.disks) volume.slowUs.delete(delay);
-}
-
 /** The SCM removes a lost node, and its leader restarts before the operator has the reply. */
 async function restartInRemoval(context: FaultContext): Promise<void> {
   const { run, machine, tell } = context;
@@ -123,6 +107,5 @@ export const UNTIMELY_WORK: readonly Fault[] = [
   { name: 'freeze at a deletion', weight: 4, run: freezeAtDeletion },
   { name: 'repair after a start', weight: 3, run: repairAfterStart },
   { name: 'return of a disk during a repair', weight: 4, run: returnInRepair },
-  { name: 'status at a return', weight: 3, run: watchReturn },
   { name: 'restart during a removal', weight: 3, run: restartInRemoval },
 ];

@@ -11,6 +11,7 @@ import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
 import { linearizability } from './linearizability.js';
 import { listeners, nodes } from './nodes.js';
+import { oneState } from './one-state.js';
 import { orders } from './orders.js';
 import { referenceCounts } from './reference-counts.js';
 import { bookkeeping, deletions, removals } from './removals.js';
@@ -42,6 +43,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   spreadShards,
   databases,
   flushes,
+  oneState,
   awaitedLogs,
   commands,
   deletions,

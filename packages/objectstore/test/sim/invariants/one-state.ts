@@ -1,0 +1,43 @@
+/** The members of the OM and of the SCM have the same rows whenever they are at the same entry. */
+import { crc32c } from '@node-rs/crc32';
+import { everyRowOf } from '#src/db/engine/simulated-engine.test-support.js';
+import type { StoredRows } from '#src/db/engine/types.js';
+import { APPLIED } from '#src/db/executor.js';
+import { decodeRecord } from '#src/db/records.js';
+import { isReplicated, withSortedFields } from '#src/db/state-digest.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import { HOME } from '../world/machine.js';
+import { durableRow } from './index-rows.js';
+
+function hashOf(key: string, record: string | undefined): number {
+  if (record === undefined || !isReplicated(key)) return 0;
+  return crc32c(JSON.stringify([key, decodeRecord(key, record, 'simulator')], withSortedFields));
+}
+
+export function oneState(run: Run): Observer {
+  /** Of each open database: the sum of its rows' hashes after the last batch. */
+  const sums = new WeakMap<StoredRows, number>();
+  /** By group and log position. */
+  const states = new Map<string, { readonly host: string; readonly sum: number }>();
+  return {
+    onBatch(machine, database, batch) {
+      const { directory, rows } = machine.databases.get(database) ?? {};
+      if (database === 'datanode' || rows === undefined || machine.runsCommand) return;
+      let sum = sums.get(rows) ?? everyRowOf(rows).reduce((all, row) => all + hashOf(...row), 0);
+      for (const [key, record] of batch) sum += hashOf(key, record) - hashOf(key, rows.get(key));
+      sums.set(rows, sum);
+      const applied = durableRow(machine, [database, APPLIED], '', batch);
+      const [volume, logs] = machine.locate(`${HOME}/${database}/raft`);
+      if (applied === undefined || directory !== `${HOME}/${database}/db`) return;
+      if (run.tolerance.isExceeded || machine.isDoomed || machine.isClone) return;
+      const groups = volume.tree.find(logs) ? [...volume.tree.folder(logs).entries.keys()] : [];
+      const name = `${groups} ${applied.term} ${applied.index}`;
+      const first = states.get(name) ?? { host: machine.host, sum };
+      states.set(name, first);
+      if (first.sum === sum) return;
+      const what = `at the entry ${applied.index}, the ${database} on ${machine.host}`;
+      run.fail('one state', `${what} has other rows than it had on ${first.host}`);
+    },
+  };
+}
