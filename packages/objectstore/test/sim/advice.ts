@@ -57,10 +57,13 @@ const ADVICE: readonly Advice[] = [
   },
   {
     text: /unknown to the SCM .*fsck --repair|No running node has /,
-    async follow(run) {
-      if (!run.tolerance.wasRestored) return false;
-      return 'repair';
-    },
+    follow: async (run) => run.tolerance.wasRestored && 'repair',
+  },
+  {
+    text: /unknown to the SCM .*fsck --repair/,
+    // A disk that was away may have unacknowledged blocks of a container that is deleted (O-11).
+    follow: async (_run, machine) =>
+      machine !== undefined && (machine.hasLackedDisk || isExplained(machine)) && 'repair',
   },
   {
     text: /^The policy .* Add \d+ \w+(?:, or choose ([\w-]+))?\. /,

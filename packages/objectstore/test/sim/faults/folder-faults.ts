@@ -58,9 +58,9 @@ function returnWithoutDisk(context: FaultContext): Promise<void> {
       machine.hasLackedDisk = true;
     });
     await atCommand(context, ({ kind }) => kind === 'closePipeline', machine);
-    const delay = { us: 20_000 + random.below(600_000) };
+    const delay = { us: 10_000 + random.below(40_000) };
     const links = run.nodes.map(({ host }) => run.world.network.link(machine.host, host));
-    const lag = { us: random.below(50_000) };
+    const lag = { us: random.below(100_000) };
     machine.home.slowUs.add(delay);
     for (const link of links) link.slowUs.add(lag);
     await run.during(3000);

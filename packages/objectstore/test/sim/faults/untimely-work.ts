@@ -9,8 +9,9 @@ import { atCall, atCommand } from './steps.js';
 
 const nothing = (): void => undefined;
 const LATE = {
-  'raft.server.rpc.first-election.timeout.min': '3s',
-  'raft.server.rpc.first-election.timeout.max': '4s',
+  'raft.server.rpc.first-election.timeout.min': '6s',
+  'raft.server.rpc.first-election.timeout.max': '7s',
+  'raft.server.notification.no-leader.timeout': '10s',
 };
 
 /** A node has missed the deletion of a replica or a shard when the store is frozen (O-28). */
@@ -43,6 +44,8 @@ async function repairAfterStart(context: FaultContext): Promise<void> {
   });
   await run.until(() => machines.every(({ isReady }) => isReady) || run.isHealing, 5000);
   await repair(run);
+  // With such timeouts, no new pipeline would open in time.
+  await whileDown(machines, (one) => one.stop(), nothing);
 }
 
 /** A disk that was written off returns while a repair awaits its confirmation (O-29). */
