@@ -1,4 +1,7 @@
-/** For `node --import`: makes the process load the library with the mutant `KONTIKI_MUTANT`. */
+/**
+ * For `node --import`: makes the process load the library module by module, with the mutant
+ * `KONTIKI_MUTANT` if that is set.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { register } from 'node:module';
 import { transformSync } from 'esbuild';
@@ -13,7 +16,8 @@ for (const path of readdirSync(UNBUNDLED, { recursive: true, encoding: 'utf8' })
   const url = new URL(`../../dist/${path}`, import.meta.url);
   compiled.set(url.href, readFileSync(new URL(path, UNBUNDLED), 'utf8'));
 }
-for (const [path, text] of mutatedSources(mutantNamed(process.env['KONTIKI_MUTANT'] ?? ''))) {
+const title = process.env['KONTIKI_MUTANT'];
+for (const [path, text] of title === undefined ? [] : mutatedSources(mutantNamed(title))) {
   const url = new URL(`../../dist/${path.replace(/\.ts$/, '.js')}`, import.meta.url);
   compiled.set(url.href, transformSync(text, { loader: 'ts', target: 'es2022' }).code);
 }

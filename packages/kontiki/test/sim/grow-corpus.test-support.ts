@@ -3,6 +3,9 @@
  * `npm run sim -- --corpus`.
  *
  * The saved seeds run first, newest first. Those that no longer reach new code are dropped.
+ *
+ * Code is recognized by the path of its module, so the library must not be loaded from its bundle.
+ * `npm run sim:corpus` imports `mutants/preload.js` for that.
  */
 import { writeFileSync } from 'node:fs';
 import { drawScenario } from '#src/testing/sim/scenario.js';
@@ -28,7 +31,11 @@ async function grow({ steps, seeds }: Corpus, more: Iterable<number>): Promise<C
   for (const seed of new Set([...[...seeds].reverse(), ...more])) {
     const { failure } = await simulate(drawScenario(seed, steps));
     if (failure !== undefined) throw new Error(`seed ${seed}: ${failure.message}`);
-    if (!coverage.take(true)) continue;
+    const isNew = coverage.take(true);
+    if (coverage.functions === 0) {
+      throw new Error('no coverage was measured in the bundled library; use npm run sim:corpus');
+    }
+    if (!isNew) continue;
     kept.push(seed);
     print(`${seed} reaches more: ${coverage.functions} functions`);
   }
