@@ -7,6 +7,7 @@ import type { DiskSpeed } from './disk/sim-disk.js';
 import { FAULTS, type PlannedFault } from './faults/index.js';
 import { MISTAKES } from './faults/mistakes.js';
 import { NETWORK_FAULTS } from './faults/network-faults.js';
+import { TIMED_FAULTS } from './faults/timed-faults.js';
 import type { ClockFault } from './time/sim-process.js';
 
 /** Plain data that, together with the code, fully determines a simulation. */
@@ -72,9 +73,23 @@ const SOON_MS = 200;
 /** Bursts of faults: the gap after the previous fault, and the duration, in milliseconds. */
 const BURST_MS = 20;
 
-/** The share of runs that also have misconfigurations, and their maximum duration. */
-const MISTAKEN_PERCENT = 30;
-const MISTAKE_MS = 1_500;
+/** Faults that some runs have in addition to the others, one at a time. */
+interface FaultSeries {
+  readonly names: readonly string[];
+  /** The share of runs that have the series. */
+  readonly percent: number;
+  /** The maximum duration of a fault. */
+  readonly forMs: number;
+  /** The maximum time before the first fault, and between two faults. */
+  readonly gapMs: number;
+}
+
+/** The position of a series seeds its random generator, so new ones go at the end. */
+const SERIES: readonly FaultSeries[] = [
+  { names: Object.keys(MISTAKES), percent: 30, forMs: 1_500, gapMs: 1_500 },
+  // A timed fault spends most of its duration waiting, and so needs hardly a gap.
+  { names: Object.keys(TIMED_FAULTS), percent: 15, forMs: 1_000, gapMs: 100 },
+];
 
 /** Reads served from the current state, which may include unacknowledged writes. */
 const SEES_UNACKNOWLEDGED: readonly ClientWay[] = ['stale', 'nonLinearizable'];
@@ -209,26 +224,27 @@ export function drawScenario(seed: number, events = 5_000): Scenario {
   };
   const isShort =
     patienceMs === SHORT_TIMEOUT_MS && hasBoundedDelays(scenario) && random.chance(50);
+  const added = SERIES.flatMap((series, i) => drawSeries(series, mix(seed, 1 + i), servers));
   return {
     ...scenario,
     options: isShort ? { ...options, ...SHORT_RETRY_CACHE } : options,
-    faults: [...scenario.faults, ...drawMistakes(seed, servers)].sort((a, b) => a.atMs - b.atMs),
+    faults: [...scenario.faults, ...added].sort((a, b) => a.atMs - b.atMs),
   };
 }
 
 /** Uses a separate random generator, so that the rest of a seed's scenario is unaffected. */
-function drawMistakes(seed: number, servers: number): PlannedFault[] {
-  const random = new SeededRandom(mix(seed, 1));
-  if (!random.chance(MISTAKEN_PERCENT)) return [];
-  const names = Object.keys(MISTAKES);
+function drawSeries(series: FaultSeries, seed: number, servers: number): PlannedFault[] {
+  const { names, percent, gapMs } = series;
+  const random = new SeededRandom(seed);
+  if (!random.chance(percent)) return [];
   const kinds = random.shuffle(names).slice(0, 1 + random.below(names.length));
   const faults: PlannedFault[] = [];
-  for (let atMs = random.below(MISTAKE_MS); atMs < PLANNED_MS; ) {
-    const forMs = 1 + random.below(MISTAKE_MS);
+  for (let atMs = random.below(gapMs); atMs < PLANNED_MS; ) {
+    const forMs = 1 + random.below(series.forMs);
     const target = random.chance(25) ? 'leader' : random.below(servers);
-    const kind = random.pick(kinds) ?? 'misroute';
+    const kind = random.pick(kinds) ?? 'kill';
     faults.push({ atMs, kind, target, forMs, choice: random.nextUint32() });
-    atMs += forMs + 1 + random.below(MISTAKE_MS);
+    atMs += forMs + 1 + random.below(gapMs);
   }
   return faults;
 }
@@ -246,7 +262,8 @@ function drawClock(random: SeededRandom): ClockFault {
 }
 
 function drawFaults(random: SeededRandom, servers: number): PlannedFault[] {
-  const names = Object.keys(FAULTS).filter((name) => !Object.hasOwn(MISTAKES, name));
+  const ofSeries = SERIES.flatMap((series) => series.names);
+  const names = Object.keys(FAULTS).filter((name) => !ofSeries.includes(name));
   // With few kinds, each fault occurs often and at many points of the same run.
   const most = random.pick([FEW_KINDS, names.length]) ?? names.length;
   const kinds = random.shuffle(names).slice(0, 1 + random.below(most));

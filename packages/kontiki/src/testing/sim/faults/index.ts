@@ -5,6 +5,7 @@ import { MACHINE_FAULTS } from './machine-faults.js';
 import { MISTAKES } from './mistakes.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { PROCESS_FAULTS } from './process-faults.js';
+import { TIMED_FAULTS } from './timed-faults.js';
 
 /** All faults that the simulator can inject, by name. */
 export const FAULTS: Readonly<Record<string, Fault>> = {
@@ -14,6 +15,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   ...MACHINE_FAULTS,
   ...LIFE,
   ...MISTAKES,
+  ...TIMED_FAULTS,
 };
 
 export type { Fault, FaultContext, PlannedFault } from './fault.js';
