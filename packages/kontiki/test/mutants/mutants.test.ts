@@ -27,7 +27,8 @@ test('an edit that matches nowhere, or twice, is refused', () => {
   assert.throws(() => applyEdit('aa', edit), /2 times/);
 });
 
-const SAMPLES: readonly (readonly [title: string, Level, invariant: string])[] = [
+/** `to` ends the range of seeds, for a mutant that needs a fault which only some seeds have. */
+const SAMPLES: readonly (readonly [title: string, Level, invariant: string, to?: number])[] = [
   ['reply before the vote is durable', 'engines', 'I-3'],
   ['apply an entry again after a restart', 'servers', 'I-7'],
   ['report the vote as stored before its fsync', 'servers', 'durable promises'],
@@ -37,14 +38,17 @@ const SAMPLES: readonly (readonly [title: string, Level, invariant: string])[] =
   ['count whoever answers at the address of a peer', 'servers', 'I-10'],
   ['accept requests of another history', 'servers', 'one history'],
   ['tell leaderships apart by their terms alone', 'restores', 'one history'],
+  ["forget the leader's lease on restart", 'engines', 'I-21'],
+  ["forget the leader's lease on restart", 'servers', 'I-21'],
+  ['treat a torn tail as corruption', 'servers', 'own acts', 200],
 ];
 
-for (const [title, level, invariant] of SAMPLES.slice(0, caseCount(1, SAMPLES.length))) {
-  test(`an invariant finds the mutant "${title}", and the seed passes without it`, async () => {
+for (const [title, level, invariant, to = 40] of SAMPLES.slice(0, caseCount(1, SAMPLES.length))) {
+  test(`the mutant "${title}" is found in ${level}, and the seed passes without it`, async () => {
     const control = new Control();
     const mutated = new Simulator(title);
     try {
-      const search = (from: number) => findMutant(mutated, control, { level, from, to: 40 });
+      const search = (from: number) => findMutant(mutated, control, { level, from, to });
       let found = await search(1);
       // In some seeds another invariant notices it first.
       while (found !== undefined && found.failed.invariant !== invariant) {

@@ -84,6 +84,7 @@ export class RandomCluster implements NodeHost {
 
   private readonly shares: EventShares;
   private readonly ofLeases: boolean;
+  private readonly isLeaseEnabled: boolean;
   /** The share of messages that are delayed although their link is not slow. */
   private readonly lateShare: number;
   /** The share of requests that are reads. A lagging server is elected only if writes are rare. */
@@ -97,6 +98,7 @@ export class RandomCluster implements NodeHost {
     this.lateShare = this.ofLeases ? (random.pick([0, 0.01, 0.05]) as number) : 0;
     this.readShare = this.ofLeases ? (random.pick([0.9, 0.9995]) as number) : 0.2;
     const config = this.drawConfig();
+    this.isLeaseEnabled = config.leaderLeaseEnabled;
     this.sendsFullCommit = random.chance(30);
     const joint = !this.ofLeases && random.chance(30);
     const peers = this.drawPeers(joint || this.ofLeases ? 3 : 1, random.chance(30));
@@ -292,6 +294,9 @@ export class RandomCluster implements NodeHost {
 
   private take(message: Message): void {
     const node = this.nodes.get(message.to);
+    if (node?.up === true && message.kind === 'vote') {
+      this.invariants.onVoteRequest(node, message, this.nowMs);
+    }
     node?.receive(message);
     if (node?.up !== true) loseMessage(this.nodes, message);
     else this.invariants.onReceived(node, message, this.nowMs);
@@ -427,7 +432,8 @@ export class RandomCluster implements NodeHost {
       if (random.chance(50))
         for (const id of this.nodes.keys()) breakStream(this.nodes, id, node.id);
     } else if (dice < 985) {
-      random.pick([...this.nodes.values()].filter(({ up }) => !up))?.restart();
+      const down = random.pick([...this.nodes.values()].filter(({ up }) => !up));
+      if (down !== undefined) this.restart(down);
     } else if (dice < 990 && random.chance(50)) {
       // The leader continues for a while, with entries that no other server will have.
       this.cutOff(this.leaderOr(node));
@@ -466,11 +472,16 @@ export class RandomCluster implements NodeHost {
     return dice < 9;
   }
 
+  private restart(node: SimNode): void {
+    node.restart();
+    if (this.isLeaseEnabled) this.invariants.onRestarted(node, this.nowMs);
+  }
+
   private bringBack(): void {
     for (const [node, atMs] of this.backAtMs) {
       if (atMs > this.nowMs) continue;
       this.backAtMs.delete(node);
-      if (!node.up) node.restart();
+      if (!node.up) this.restart(node);
     }
   }
 
@@ -520,7 +531,7 @@ export class RandomCluster implements NodeHost {
     this.calm = true;
     this.heal();
     for (const node of this.nodes.values()) {
-      if (!node.up) node.restart();
+      if (!node.up) this.restart(node);
       if (!node.closed) node.call((engine, now) => engine.setElectionsPaused(false, now));
     }
     const untilMs = this.nowMs + limitMs;

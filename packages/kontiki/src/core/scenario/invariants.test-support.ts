@@ -5,7 +5,7 @@ import type { EngineCommand } from '../commands.js';
 import { leaseLengthMs } from '../lease.js';
 import { TEST_CONFIG } from './config.test-support.js';
 import type { MetadataWrite, SimEntry } from './disk.test-support.js';
-import type { Message } from './messages.test-support.js';
+import type { Message, VoteMessage } from './messages.test-support.js';
 import type { SimNode } from './node.test-support.js';
 
 /** The maximum lease duration, allowing for clock drift. */
@@ -31,6 +31,10 @@ export class Invariants {
   readonly #configurations = new Map<string, RaftConfiguration>();
   /** The leader that each server heard last, and when. */
   readonly #heard = new Map<string, { readonly leader: SimNode; readonly atMs: number }>();
+  /** When each server restarted that may have been part of a lease before. */
+  readonly #restartsMs = new Map<string, number>();
+  /** The vote requests that must be refused because they arrived too soon after a restart. */
+  readonly #earlyVotes = new Set<string>();
   /** Greatest index committed anywhere when a read was registered. */
   readonly #reads = new Map<number, number>();
   /** What is committed anywhere, by index. */
@@ -75,6 +79,24 @@ export class Invariants {
     this.#reads.set(readId, this.committed.length - 1);
   }
 
+  /** Called when a server with leases has restarted. In term 0 it never replied to a leader. */
+  onRestarted({ id, disk }: SimNode, atMs: number): void {
+    if (disk.term > 0) this.#restartsMs.set(id, atMs);
+  }
+
+  /**
+   * Called before a server receives a vote request. A lease may rely on a reply from before its
+   * restart, so until that lease has expired it supports only a transfer target or the leader that
+   * it follows, unless it is leader itself (spec: I-21, H-25).
+   */
+  onVoteRequest({ id, engine }: SimNode, message: VoteMessage, atMs: number): void {
+    const { from, incarnation, electionId, request } = message;
+    if (request.isTransferTarget === true || from === engine.leaderId) return;
+    if (engine.role === RaftPeerRole.LEADER) return;
+    const sinceMs = atMs - (this.#restartsMs.get(id) ?? Number.NEGATIVE_INFINITY);
+    if (sinceMs < LEASE_MS) this.#earlyVotes.add(`${id} ${from} ${incarnation} ${electionId}`);
+  }
+
   /** Called when a server has received a message. */
   onReceived(node: SimNode, message: Message, atMs: number): void {
     if (message.kind !== 'append' || node.engine.leaderId !== message.from) return;
@@ -115,6 +137,11 @@ export class Invariants {
       check(durable, `I-3: ${message.from} asks before its own vote is durable`);
     } else if (message.kind === 'voteReply' && message.reply?.granted === true) {
       check(disk.term >= message.reply.term - 1, 'I-3: a vote of a term that is not durable');
+      const { from, to, incarnation, electionId } = message;
+      check(
+        !this.#earlyVotes.has(`${from} ${to} ${incarnation} ${electionId}`),
+        `I-21: ${from} supports ${to} while a lease from before its restart may be valid`,
+      );
     } else if (message.kind === 'append') {
       check(disk.term >= message.request.leaderTerm, 'I-3: a leader whose term is not durable');
     } else if (message.kind === 'appendReply' && typeof message.reply !== 'string') {

@@ -13,6 +13,7 @@ import { LogBeliefs } from './log-beliefs.js';
 import { brokenPromise, type Sender } from './promises.js';
 import { ReadBeliefs, type ReadTruth } from './read-beliefs.js';
 import { type GroupKnowledge, ReplicationWatch } from './replication-watch.js';
+import { RestartLease } from './restart-lease.js';
 import { RetryBeliefs } from './retry-beliefs.js';
 import { check, InvariantViolation } from './violation.js';
 
@@ -45,6 +46,7 @@ export class MemberWatch {
   #before: DivisionInspection['engine'] | undefined;
   #replication: ReplicationWatch | undefined;
   #beliefs: { log: LogBeliefs; reads: ReadBeliefs; retries: RetryBeliefs } | undefined;
+  #restartLease: RestartLease | undefined;
   #sender: Sender | undefined;
   /** Thrown after the event, outside of the server that sent the message. */
   #brokenPromise: InvariantViolation | undefined;
@@ -117,6 +119,7 @@ export class MemberWatch {
     this.#beliefs?.log.look();
     this.#beliefs?.reads.look();
     this.#beliefs?.retries.look(nowMs);
+    this.#restartLease?.look();
     return this.#lookAtRole(life);
   }
 
@@ -161,8 +164,10 @@ export class MemberWatch {
     const { stateMachine, groupId } = division;
     this.#lookAtDisk(groupId.uuid);
     this.#watchBeliefs(division, life);
+    const { id, process } = this.member;
+    this.#restartLease = process && new RestartLease(id, life, process.clock.nowMs());
     this.#replication = new ReplicationWatch(
-      this.member.id,
+      id,
       life,
       this.#group,
       () => stateMachine.getLatestSnapshot()?.termIndex.index ?? -1,
