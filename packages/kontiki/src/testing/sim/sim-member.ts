@@ -29,6 +29,16 @@ export interface MemberOptions {
   stateMachine(context: SimMachineContext): StateMachine;
 }
 
+/**
+ * A server writes the real process id and host name into its lock file. Their length would affect
+ * how a power failure tears that write, and so the rest of the run.
+ */
+function withFixedLockOwner(fileSystem: VirtualFileSystem): VirtualFileSystem {
+  const tryLock = fileSystem.tryLock.bind(fileSystem);
+  fileSystem.tryLock = (path) => tryLock(path, '1@simulated');
+  return fileSystem;
+}
+
 /** A simulated server across all its restarts. Each run of its process is one incarnation. */
 export class SimMember {
   readonly peer: RaftPeer;
@@ -89,7 +99,7 @@ export class SimMember {
     if (this.process !== undefined) return;
     const { options, logger = NULL_LOGGER } = this.#options;
     const process = this.#world.startProcess(this.host);
-    const fileSystem = this.disk.mount(process);
+    const fileSystem = withFixedLockOwner(this.disk.mount(process));
     this.process = process;
     this.startFailure = undefined;
     this.disk.hasFailed = false;
