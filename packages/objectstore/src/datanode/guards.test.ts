@@ -1,4 +1,4 @@
-/** What the simulator does not show; `test/mutants/exceptions.ts` says why. */
+/** Guards and flushes, each by itself. `test/mutants/exceptions.ts` relies on some of these. */
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
 import {

@@ -1,4 +1,4 @@
-/** The flushes whose absence the simulator does not show; `test/mutants/exceptions.ts` says why. */
+/** Each flush by itself. `test/mutants/exceptions.ts` relies on some of these. */
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** The guards whose absence the simulator does not show; `test/mutants/exceptions.ts` says why. */
+/** Each guard of a deletion by itself. `test/mutants/exceptions.ts` relies on some of these. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NULL_LOGGER } from 'kontiki';

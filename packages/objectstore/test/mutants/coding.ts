@@ -127,47 +127,14 @@ export const CODING_ROWS: readonly Row[] = [
 
 const SHARDS = 'datanode/coding/shards.test.ts';
 const SCM = 'scm/coding/coding.test.ts';
-const AFTER_RESTORE = 'Few seeds restore a node or the SCM between the steps of a conversion.';
-
 const GUARDS = 'scm/coding/deletion-guards.test.ts';
+const TWO_HISTORIES = 'It needs two histories that give one id to shards of different layouts.';
 
 export const CODING_EXCEPTIONS: readonly Exception[] = [
   {
-    mutant: 'sync datanode/coding/container-build.ts #fill:',
-    reason: 'It matters only if an fsync fails, or if a restored index adopts the manifest.',
-    test: [SHARDS, 'before its manifest names'],
-  },
-  {
     mutant: 'guard scm/coding/coded-review.ts advanceCoded: keptAfterOf',
-    reason: 'No run has so many deletions in one container.',
+    reason: 'Only with --small-pages does a container have so many deletions.',
     test: [GUARDS, 'its whole log of deletions'],
-  },
-  {
-    mutant: 'guard scm/coding/coded-review.ts isEmpty: all.some',
-    reason: 'Few seeds empty a container before all its shards have closed.',
-    test: [GUARDS, 'one of its shards is open'],
-  },
-  ...['row.state', 'row.needsAudit', 'isBuilding'].map(
-    (condition): Exception => ({
-      mutant: `guard scm/coding/coded-review.ts isEmpty: ${condition}`,
-      reason: 'The other guards imply it, unless a restore has hidden blocks from every shard.',
-      test: [GUARDS, 'may not show all blocks'],
-    }),
-  ),
-  {
-    mutant: 'guard scm/coding/coded-review.ts isEmpty: !view.census',
-    reason: 'It matters only if the absent node has blocks that no other has.',
-    test: [GUARDS, 'while a node is dead'],
-  },
-  {
-    mutant: 'guard scm/lifecycle.ts isEmpty: view.shards',
-    reason: 'Few seeds empty a container between a conversion and its retirements.',
-    test: [GUARDS, 'its former shards are retired'],
-  },
-  {
-    mutant: 'rule coding: a node takes any',
-    reason: 'The shards are spread again when the node returns, before anything is checked.',
-    test: [SCM, 'waits for a node that has none'],
   },
   {
     mutant: 'rule coding: a form goes for one',
@@ -175,58 +142,18 @@ export const CODING_EXCEPTIONS: readonly Exception[] = [
     test: [SHARDS, 'that lacks a block'],
   },
   {
-    mutant: 'rule coding: a block that a build adds',
-    reason: 'Few seeds delete a block from a shard just before it is built again.',
-    test: [SHARDS, 'goes back to the deletions'],
-  },
-  {
-    mutant: 'rule coding: a shard is built from too few',
-    reason: 'Few seeds lose a source between the command and the build.',
-    test: [SHARDS, 'too few shards build nothing'],
-  },
-  {
-    mutant: 'rule coding: a shard has no manifest',
-    reason: AFTER_RESTORE,
-    test: [SHARDS, 'by their manifests'],
-  },
-  {
-    mutant: 'rule coding: a shard stays open',
-    reason: AFTER_RESTORE,
-    test: [SHARDS, 'survive a power failure'],
-  },
-  {
-    mutant: 'rule coding: shards are never compared',
-    reason: AFTER_RESTORE,
-    test: [SCM, 'lacks a block gets it'],
-  },
-  {
-    mutant: 'rule coding: a restored SCM',
-    reason: AFTER_RESTORE,
-    test: [SCM, 'from before a conversion'],
-  },
-  {
-    mutant: 'rule coding: former shards repair',
-    reason: 'Few seeds corrupt the only replica between its conversion and the retirements.',
-    scenario: 'corrupt-replica-beside-its-former-shards',
-  },
-  {
     mutant: 'rule coding: replicas fetch nothing',
-    reason: AFTER_RESTORE,
+    reason: 'It needs a leftover shard with a block that the replicas deleted in a lost history.',
     test: [SCM, 'only a leftover shard lists'],
   },
   {
     mutant: 'rule coding: a piece is served for any',
-    reason: AFTER_RESTORE,
+    reason: TWO_HISTORIES,
     test: [SHARDS, 'assumes another layout'],
   },
   {
     mutant: 'rule coding: layouts share',
-    reason: AFTER_RESTORE,
+    reason: TWO_HISTORIES,
     test: [SCM, 'another layout with the same id'],
-  },
-  {
-    mutant: 'rule coding: a frozen store',
-    reason: 'Few seeds freeze the store between a conversion and its retirements.',
-    test: [SCM, 'neither converts nor retires'],
   },
 ];

@@ -1,7 +1,6 @@
 /** The command `npm run mutants -- --store`. */
 import { Command, InvalidArgumentError } from 'commander';
 import { messageOf } from '#src/model/errors.js';
-import { readCorpus } from '../sim/corpus.js';
 import { describeTimeline, describeVerdict } from '../sim/timeline.js';
 import { type Exception, exceptionsAmong } from './exceptions.js';
 import { fixMutants } from './fixes.js';
@@ -94,25 +93,12 @@ async function search(mutants: readonly Mutant[], options: Options): Promise<boo
   return found === mutants.length;
 }
 
-async function isFoundByScenario(mutant: Mutant, name: string): Promise<boolean> {
-  const scenario = readCorpus().get(`${name}.json`);
-  if (scenario === undefined) throw new Error(`the corpus has no scenario ${name}`);
-  const { runScenario } = await loadProgram([mutant]);
-  const [without, mutated] = [await runScenario(scenario), await runScenario(scenario, 0)];
-  return without.violation === undefined && mutated.violation !== undefined;
-}
-
-/** What an exception names must pass without its mutant, and fail with it. */
-async function checkException(mutant: Mutant, exception: Exception): Promise<boolean> {
-  const { reason, test, scenario } = exception;
-  const finder = test?.[0] ?? scenario;
-  const isFound =
-    test !== undefined
-      ? (await passes(test)) && !(await passes(test, mutant))
-      : scenario !== undefined && (await isFoundByScenario(mutant, scenario));
-  const verdict = finder ? `${isFound ? 'found' : 'NOT FOUND'} by ${finder}` : 'changes nothing';
+/** The test that an exception names must pass without its mutant, and fail with it. */
+async function checkException(mutant: Mutant, { reason, test }: Exception): Promise<boolean> {
+  const isFound = test !== undefined && (await passes(test)) && !(await passes(test, mutant));
+  const verdict = test ? `${isFound ? 'found' : 'NOT FOUND'} by ${test[0]}` : 'changes nothing';
   print(`${verdict}: ${mutant.title}\n  ${reason}`);
-  return isFound || finder === undefined;
+  return isFound || test === undefined;
 }
 
 async function main(): Promise<boolean> {

@@ -32,6 +32,7 @@ const CHURN = { clients: 4, containerBlocks: 4, operations: ['overwrite', 'delet
 const CODED_ONE = { ...CODED, ...ONE, disks: 3 };
 const JOINED = { ...ONE, joiners: 2 };
 
+/** The first that matches a title counts. */
 const OCCASIONS: readonly Occasion[] = [
   {
     title: /^rule a copy claims/,
@@ -106,12 +107,6 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...BUSY },
   },
   {
-    title: /^rule a repair trusts/,
-    faults: thrice('restart during a repair'),
-    gapMs: 3000,
-    shape: ONE,
-  },
-  {
     title: /^rule a key that has returned/,
     faults: ['return of a disk during a repair'],
     shape: { ...ONE, disks: 2 },
@@ -125,7 +120,7 @@ const OCCASIONS: readonly Occasion[] = [
   { title: /^rule a start asks only/, faults: ['return to a backup'], firstMs: 0, shape: JOINED },
   { title: /^rule a move leaves out/, faults: ['move'], firstMs: 0, shape: JOINED },
   {
-    title: /^rule (fsck names no lost part|a tombstone|a restored index)/,
+    title: /^rule fsck names no lost part/,
     faults: ['return to an old backup'],
     shape: {
       ...ONE,
@@ -179,19 +174,14 @@ const OCCASIONS: readonly Occasion[] = [
     shape: CODED_ONE,
   },
   {
-    title: /^rule coding: (a restored SCM|replicas fetch)/,
+    title: /^rule coding: a restored SCM/,
     faults: ['return to an old backup'],
     shape: { ...CODED, largePercent: 0 },
   },
   {
-    title: /^rule coding: (shards are never|a form goes)/,
+    title: /^rule coding: shards are never/,
     faults: ['restore of one node'],
     shape: { ...CODED, largePercent: 100, containerBlocks: 30, operations: ['put', 'get'] },
-  },
-  {
-    title: /^rule coding: (a piece is served|layouts share)/,
-    faults: ['restore with repeated ids'],
-    shape: CODED,
   },
   {
     title: /^rule coding: a block that a build/,

@@ -6,9 +6,14 @@ import { build, type Plugin } from 'esbuild';
 import type { NamedTest } from './exceptions.js';
 import { type Mutant, readSource, SOURCES } from './mutant.js';
 
-const HOME = fileURLToPath(new URL('..', SOURCES));
+export const HOME = fileURLToPath(new URL('..', SOURCES));
 const SWITCHES = JSON.stringify(join(HOME, 'test/mutants/switches.ts'));
 const TEST_TIMEOUT_MS = 120_000;
+
+export const BUNDLING = {
+  ...{ bundle: true, format: 'esm', platform: 'node', target: 'es2022' },
+  ...{ packages: 'external', tsconfigRaw: {} },
+} as const;
 
 /** Wraps the expression of each mutant in its switch. Expressions may lie within each other. */
 function withSwitches(source: string, mutants: readonly Mutant[]): string {
@@ -31,10 +36,11 @@ function withSwitches(source: string, mutants: readonly Mutant[]): string {
   return insertions.length === 0 ? text : `import * as $mutants from ${SWITCHES};\n${text}`;
 }
 
-function mutating(mutants: readonly Mutant[]): Plugin {
+/** Takes the text of each file below `src/` from `textOf`. */
+export function rewriting(textOf: (source: string) => string): Plugin {
   const sources = fileURLToPath(SOURCES);
   return {
-    name: 'mutants',
+    name: 'sources',
     setup({ onResolve, onLoad }) {
       onResolve({ filter: /^#src\// }, ({ path }) => ({
         path: join(sources, path.slice('#src/'.length).replace(/\.js$/, '.ts')),
@@ -42,7 +48,7 @@ function mutating(mutants: readonly Mutant[]): Plugin {
       onLoad({ filter: /\.ts$/ }, ({ path }) => {
         if (!path.startsWith(sources)) return undefined;
         const source = relative(sources, path).replaceAll('\\', '/');
-        return { contents: withSwitches(source, mutants), loader: 'ts' };
+        return { contents: textOf(source), loader: 'ts' };
       });
     },
   };
@@ -61,10 +67,8 @@ async function withProgram<Result>(
   const outfile = join(folder, 'program.mjs');
   try {
     await build({
-      ...{ stdin: { contents: code, resolveDir: HOME }, outfile, bundle: true },
-      ...{ format: 'esm', platform: 'node', target: 'es2022', packages: 'external' },
-      tsconfigRaw: {},
-      plugins: [mutating(mutants)],
+      ...{ ...BUNDLING, stdin: { contents: code, resolveDir: HOME }, outfile },
+      plugins: [rewriting((source) => withSwitches(source, mutants))],
     });
     return await use(outfile);
   } finally {

@@ -21,6 +21,7 @@ interface Options {
   readonly workers: number;
   readonly corpus?: true;
   readonly coded?: true;
+  readonly smallPages?: true;
   readonly seed?: number;
   readonly scenario?: string;
   readonly fault?: string;
@@ -57,6 +58,11 @@ const command = new Command('npm run sim -- --store')
   )
   .addOption(
     new Option('--coded', 'gives every seed erasure coding').conflicts(['corpus', 'scenario']),
+  )
+  .addOption(
+    new Option('--small-pages', 'makes the pages and batches of the store tiny').conflicts(
+      'corpus',
+    ),
   )
   .option('--shrink', 'looks for the smallest scenario that fails in the same way')
   .option('--save <file>', 'writes the scenario, after shrinking it')
@@ -103,9 +109,10 @@ function* seedsOf(options: Options): Generator<Order> {
 async function campaign(options: Options): Promise<boolean> {
   const corpus = options.corpus ? readCorpus() : undefined;
   const nameOf = (order: Order): string => {
-    if (typeof order === 'number') return `--seed ${order}`;
+    const pages = options.smallPages ? ' --small-pages' : '';
+    if (typeof order === 'number') return `--seed ${order}${pages}`;
     const fault = options.fault ? ` --fault '${options.fault}'` : '';
-    const flags = `${options.coded ? ' --coded' : ''}${fault}`;
+    const flags = `${options.coded ? ' --coded' : ''}${fault}${pages}`;
     if (corpus === undefined) return `--seed ${order.seed}${flags}`;
     const [name] = [...corpus].find(([, scenario]) => scenario === order) ?? [];
     return `--scenario packages/objectstore/test/sim/testdata/${name}`;
@@ -121,8 +128,7 @@ async function campaign(options: Options): Promise<boolean> {
   return totals.failed.length === 0;
 }
 
-function main(): Promise<boolean> {
-  const options = command.parse().opts<Options>();
+function runHere(options: Options): Promise<boolean> {
   if (options.save !== undefined && !existsSync(dirname(options.save))) {
     throw new Error(`--save: the folder ${dirname(options.save)} does not exist. Create it first`);
   }
@@ -134,8 +140,17 @@ function main(): Promise<boolean> {
   return campaign(options);
 }
 
+async function main(): Promise<number> {
+  const options = command.parse().opts<Options>();
+  if (options.smallPages && process.env['KONTIKI_SMALL_PAGES'] === undefined) {
+    const { runWithSmallPages } = await import('./small-pages.js');
+    return await runWithSmallPages(process.argv.slice(2));
+  }
+  return (await runHere(options)) ? 0 : 1;
+}
+
 try {
-  process.exitCode = (await main()) ? 0 : 1;
+  process.exitCode = await main();
 } catch (error) {
   process.stderr.write(`sim: ${messageOf(error)}\n`);
   process.exitCode = 2;

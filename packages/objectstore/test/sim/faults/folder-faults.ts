@@ -59,7 +59,7 @@ function returnWithoutDisk(context: FaultContext): Promise<void> {
     });
     await atCommand(context, ({ kind }) => kind === 'closePipeline', machine);
     const delay = { us: 10_000 + random.below(40_000) };
-    const links = run.nodes.map(({ host }) => run.world.network.link(machine.host, host));
+    const links = run.nodes.map(({ host }) => run.world.network.link(host, machine.host));
     const lag = { us: random.below(100_000) };
     machine.home.slowUs.add(delay);
     for (const link of links) link.slowUs.add(lag);

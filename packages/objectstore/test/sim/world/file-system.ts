@@ -72,6 +72,8 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
       run.emit((observer) => observer.onDirectorySync?.(machine, given));
       return at(given, (fs, path) => fs.syncDirectory(path));
     },
-    tryLock: (given, content) => at(given, (fs, path) => fs.tryLock(path, content)),
+    // The library names the real process and host, whose length would decide how the write tears.
+    tryLock: (given, content) =>
+      at(given, (fs, path) => fs.tryLock(path, content.includes('@') ? '1@simulated' : content)),
   };
 }
