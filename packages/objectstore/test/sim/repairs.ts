@@ -73,14 +73,15 @@ export class Repairs {
 
   async #tend({ id, service, disks, health }: NodeStatus): Promise<void> {
     const run = this.#run;
-    const machine = run.nodes.find(({ node }) => node?.id === id);
+    const machine = run.nodes.find(({ nodeId }) => nodeId === id);
     if (machine === undefined || health !== 'healthy') return;
     if (service !== 'inService') {
       this.#tell(`recommissions ${machine.host}`);
       await command(run, ({ store }) => store.admin.recommissionNode(id));
     }
     const restarts = this.#restarts.get(machine) ?? 0;
-    if (restarts >= 2 || disks.every(({ failure }) => failure === undefined)) return;
+    if (!machine.isReady || restarts >= 2 || disks.every(({ failure }) => failure === undefined))
+      return;
     this.#restarts.set(machine, restarts + 1);
     this.#tell(`restarts ${machine.host} for its failed disk`);
     await whileDown(
