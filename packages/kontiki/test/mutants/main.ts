@@ -25,8 +25,8 @@ interface Options {
 
 const command = testCommand(
   'mutants',
-  'Applies known bugs to the library, and counts the seeds that the simulators need to find each. ' +
-    '--store does so for the object store.',
+  'Applies known bugs to the library, and counts the seeds that the simulators need to find ' +
+    'each. --store does so for the object store.',
 )
   .argument('[title...]', 'the mutants to run; all of them take hours')
   .addOption(wholeNumber('--ranges <count>', 'of seeds, for the median', { min: 1, otherwise: 5 }))

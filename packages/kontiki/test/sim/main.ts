@@ -38,7 +38,8 @@ const MANY_RUNS = ['seeds', 'from', 'corpus', 'campaign', 'workers'];
 
 const command = testCommand(
   'sim',
-  'Runs whole groups in virtual time, with faults, and reports failures. --store runs the object store.',
+  'Runs whole groups in virtual time, with faults, and reports failures. ' +
+    '--store runs the object store.',
 )
   .addOption(wholeNumber('--seeds <count>', 'how many runs', { min: 1, otherwise: 500 }))
   .addOption(wholeNumber('--from <seed>', 'the first seed', { otherwise: 1 }))

@@ -25,7 +25,7 @@ export function clientCommand(parent: Command, usage: string, description: strin
   return addTlsOptions(command);
 }
 
-/** Rejects once the signal has been aborted for a while, since not every call of a store takes one. */
+/** Rejects a while after the signal has aborted. Not every call of a store takes a signal. */
 async function afterGrace(signal: AbortSignal): Promise<never> {
   if (!signal.aborted) await once(signal, 'abort');
   await setTimeout(CLEAN_UP_MS, undefined, { ref: false });

@@ -80,7 +80,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...BUSY, containerBlocks: 30, scrubIntervalMs: 600_000 },
   },
   {
-    title: /compact: container\.row\.state === 'open'|#seal: directory/,
+    title: /compact: container\.row\.state === 'open'/,
     faults: ['lost logs in a compaction'],
     shape: { ...THREE, ...BUSY, containerBlocks: 30 },
   },
@@ -204,6 +204,12 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...CODED, redundancy: 'mirror-2', syncWrites: true },
   },
   { title: /^rule coding: |^\w+ \w+\/coding\//, faults: ['failing disk', 'crash'], shape: CODED },
+  {
+    title: /#seal: directory/,
+    faults: ['crash in the close of a pipeline'],
+    afterMs: 8000,
+    shape: THREE,
+  },
   { title: /^sync .* formatDisk:/, faults: ['added disk'], shape: ONE },
   { title: /^sync .*disks\.ts.* #open:/, faults: ['disk replaced in use'], shape: ONE },
   { title: /^sync .* recoverCopy:/, faults: ['crash in a database copy'], shape: THREE },

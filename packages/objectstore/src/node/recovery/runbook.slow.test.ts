@@ -250,7 +250,7 @@ test('one node moves to a new address, and then the whole cluster', async () => 
   await book.verify(1);
 });
 
-test('during a move, nodes name the new addresses to clients, and log no other advice', async () => {
+test('during a move, clients get the new addresses, and no log has other advice', async () => {
   await using book = await runbook(3);
   await book.startAll();
   await book.fill(0, 'key', 4);

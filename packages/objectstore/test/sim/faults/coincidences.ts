@@ -33,6 +33,23 @@ async function crashInCopy(context: FaultContext): Promise<void> {
   await whileDown([machine], (one) => (isPower ? one.losePower() : one.kill()), nothing);
 }
 
+/** A node is down until its pipelines are closed, and another dies as it removes such a log. */
+async function crashInClose(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const other = random.pick(run.nodes.filter((one) => one !== machine));
+  if (other === undefined) return;
+  await whileDown([other], anyEnd(random), async () => {
+    await run.during(2000);
+    if (!(await atStep(context, machine, /^syncDirectory \/datanode\/raft$/, 1))) return;
+    tell(`${other.host} is down, and ${machine.host} dies as it closes a pipeline`);
+    await whileDown(
+      [machine],
+      (one) => (random.chance(50) ? one.losePower() : one.kill()),
+      nothing,
+    );
+  });
+}
+
 const fsyncsOf =
   (kind: RegExp): DiskFaults =>
   ({ operation, path }) =>
@@ -163,6 +180,7 @@ function failNewFolder(context: FaultContext): Promise<void> {
 export const COINCIDENCES: readonly Fault[] = [
   { name: 'kill after a write', weight: 12, run: killAfterWrite },
   { name: 'crash in a database copy', weight: 7, run: crashInCopy },
+  { name: 'crash in the close of a pipeline', weight: 4, run: crashInClose },
   { name: 'failed fsync in a compaction', weight: 8, run: failCompaction },
   { name: 'failed fsync in a copy', weight: 6, run: failCopy },
   { name: 'lost logs beside a node that is down', weight: 6, run: loseLogs },

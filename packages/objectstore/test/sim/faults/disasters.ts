@@ -133,7 +133,7 @@ async function backUpInUpload(run: Run, store: ObjectStore) {
   return report;
 }
 
-/** As a repair that ends after its first step. That deletion is pending while the store is frozen. */
+/** As a repair that ends after its first step. The freeze keeps that deletion pending. */
 async function freeOneLeak(run: Run, { store, cluster }: Client): Promise<void> {
   const leaks = async () => {
     const { problems, counts } = await store.admin.fsck();

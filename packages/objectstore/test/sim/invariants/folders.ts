@@ -31,7 +31,7 @@ function isTrusted(machine: Machine, { isCorrupt, scrubbedAtMs, diskId }: Contai
   return !isCorrupt && scrubbedAtMs !== 0 && marks.includes(machine.textOf(`${disk}/mark`) ?? '');
 }
 
-/** A node keeps a replica or a shard, which may be empty, of a container that the SCM has deleted. */
+/** A replica or a shard, which may be empty, of a container that the SCM has deleted. */
 export function leftFolder(run: Run): string | undefined {
   const isDeleted = (id: number): boolean =>
     run.nodes.some((one) => durableRow(one, ['scm', DELETED], numberKey(id)));

@@ -5,6 +5,9 @@ import type { Run } from '../run.js';
 import type { Machine } from './machine.js';
 import { VOLUME_BYTES, type Volume } from './volume.js';
 
+/** The library names the real process and host, whose length would decide how the write tears. */
+const ownerFor = (content: string): string => (content.includes('@') ? '1@simulated' : content);
+
 /** The volumes of a machine as one process sees them, each at its mount point. */
 export function mountAll(run: Run, machine: Machine, process: SimProcess): StoreFileSystem {
   const mounted = new Map<Volume, VirtualFileSystem>();
@@ -72,8 +75,6 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
       run.emit((observer) => observer.onDirectorySync?.(machine, given));
       return at(given, (fs, path) => fs.syncDirectory(path));
     },
-    // The library names the real process and host, whose length would decide how the write tears.
-    tryLock: (given, content) =>
-      at(given, (fs, path) => fs.tryLock(path, content.includes('@') ? '1@simulated' : content)),
+    tryLock: (given, content) => at(given, (fs, path) => fs.tryLock(path, ownerFor(content))),
   };
 }
