@@ -37,7 +37,7 @@ export const CODED_COMMIT = 1;
 export const MIN_CODED_WRITE_BYTES = 1024 * 1024;
 
 const MIN_CELL_BYTES = 64 * 1024;
-const CELL_UNIT_BYTES = 16 * 1024;
+export const CELL_UNIT_BYTES = 16 * 1024;
 
 export function cellBytesOf({ k }: Code, blockBytes: number): number {
   return Math.max(MIN_CELL_BYTES, Math.ceil(blockBytes / k / CELL_UNIT_BYTES) * CELL_UNIT_BYTES);

@@ -112,6 +112,12 @@ export const CODING_ROWS: readonly Row[] = [
     'true',
   ],
   [
+    'coding: a build ignores the pieces that its node has kept',
+    'datanode/coding/container-build.ts',
+    '!isFullyVerified(supply)',
+    'true',
+  ],
+  [
     'coding: a frozen store retires',
     'scm/container-review.ts',
     "kind !== 'retireContainer'",

@@ -100,6 +100,12 @@ const OCCASIONS: readonly Occasion[] = [
     faults: ['freeze at a deletion'],
     shape: { ...THREE, ...CHURN },
   },
+  {
+    title: /^rule coding: a build ignores/,
+    faults: [...thrice('flipped bit in a block'), 'return of a disk during a repair'],
+    gapMs: 10,
+    shape: { ...CODED_ONE, largePercent: 0, scrubIntervalMs: 600_000, operations: ['put'] },
+  },
   { title: /^rule coding: a frozen/, faults: ['freeze at a deletion'], shape: CODED },
   {
     title: /^rule a repair does not wait/,

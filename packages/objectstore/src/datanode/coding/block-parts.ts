@@ -2,7 +2,7 @@
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { computePieces } from '../../model/codec/reed-solomon.js';
 import { StoreError } from '../../model/errors.js';
-import { cellBytesOf, pieceBytesOf } from '../../model/pieces.js';
+import { CELL_UNIT_BYTES, cellBytesOf, pieceBytesOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
 import { assertRule } from '../../model/rules.js';
 import type { PieceAccess } from '../../rpc/datanode/coded-reads.js';
@@ -52,6 +52,14 @@ export async function* pieceParts(
     }
     yield { chunk: chunkOf(offset, data), data };
   }
+}
+
+/** Whether the writer's checksums cover every byte that `pieceParts` reads, whatever the code. */
+export function isFullyVerified({ chunks }: Supply): boolean {
+  return chunks.every(
+    ({ offset, checksums, bytesPerChecksum: unit }) =>
+      checksums.length > 0 && CELL_UNIT_BYTES % unit === 0 && offset % unit === 0,
+  );
 }
 
 /** The replicas are deleted on the strength of this parity, so it must give the data back. */

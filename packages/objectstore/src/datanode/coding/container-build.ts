@@ -10,11 +10,12 @@ import { nameOf } from '../../rpc/datanode/reads.js';
 import { makeDirectory, removeFile } from '../environment.js';
 import { allFinished, Semaphore } from '../limits.js';
 import type { RepairDependencies } from '../repair/container-repair.js';
+import { SetAsideBlocks } from '../repair/set-aside-blocks.js';
 import { hasChunks } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import { writeManifest } from '../storage/manifest.js';
 import { type Block, createBlock, wholeOf } from '../storage/rows.js';
-import { blockParts, type Part, pieceParts } from './block-parts.js';
+import { blockParts, isFullyVerified, type Part, pieceParts } from './block-parts.js';
 import { SourceLists, type Supply, type Window } from './source-lists.js';
 
 export type BuildOrder = Extract<CodingCommand, { kind: 'buildContainer' }>;
@@ -41,6 +42,7 @@ export class ContainerBuild {
   readonly #access: PieceAccess;
   /** The blocks whose bytes neither this container nor the sources have intact. */
   readonly #lost: number[] = [];
+  #setAside: SetAsideBlocks | undefined;
   #hasWritten = false;
   #hasSkipped = false;
 
@@ -209,15 +211,17 @@ export class ContainerBuild {
     const { shard } = this.#order;
     const piece = shard === undefined ? 0 : pieceAt(shard, localId, container.id - shard.firstId);
     const size = shard === undefined ? length : pieceBytesOf(shard, length, piece);
-    const parts =
-      shard === undefined
-        ? blockParts(this.#access, supply)
-        : pieceParts(this.#access, supply, [shard, piece]);
+    const shape = { localId, size, isOneChunk: shard !== undefined || supply.chunks.length === 1 };
+    const storeFrom = (access: PieceAccess) =>
+      this.#store(
+        container,
+        shape,
+        shard ? pieceParts(access, supply, [shard, piece]) : blockParts(access, supply),
+      );
     const found = container.find(localId);
     let stored: Pick<Block, 'chunks' | 'record'>;
     try {
-      const isOneChunk = shard !== undefined || supply.chunks.length === 1;
-      stored = await this.#store(container, { localId, size, isOneChunk }, parts);
+      stored = await this.#withSpares(supply, storeFrom);
     } catch (error) {
       if (!isStoreError(error, 'Corrupt', 'NoSuchBlock', 'Unavailable')) throw error;
       if (error.details['isUnreachable'] === true) throw error;
@@ -247,6 +251,31 @@ export class ContainerBuild {
       container.replace(tx, localId, [found, block], change),
     );
     this.#hasWritten = true;
+  }
+
+  /** If too few pieces are intact, `use` is repeated with each that this node has kept aside. */
+  async #withSpares<Result>(supply: Supply, use: (access: PieceAccess) => Promise<Result>) {
+    const isLacking = (error: unknown): boolean =>
+      isStoreError(error, 'Corrupt', 'NoSuchBlock', 'Unavailable') &&
+      error.details['isUnreachable'] !== true;
+    try {
+      return await use(this.#access);
+    } catch (error) {
+      const { containerId: id, shard } = this.#order;
+      if (shard === undefined || !isLacking(error) || !isFullyVerified(supply)) throw error;
+      this.#setAside ??= new SetAsideBlocks(this.#deps.environment, this.#deps.store, id);
+      const kept = this.#setAside;
+      for (const place of await kept.placesOf(supply.block.localId)) {
+        const spare: PieceAccess['spare'] = async (shardId, { start, end }) =>
+          shardId === id ? await kept.readAt(place, start, end - start) : undefined;
+        try {
+          return await use({ ...this.#access, spare });
+        } catch (next) {
+          if (!isLacking(next)) throw next;
+        }
+      }
+      throw error;
+    }
   }
 
   /** Stores the parts in a pack, or replaces the block's file. */

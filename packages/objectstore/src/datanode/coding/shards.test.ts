@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { appendFileSync, cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { GrowingBlock } from '../../client/growing-block.js';
@@ -248,6 +248,31 @@ test('too few shards build nothing, and an undecodable block leaves a corrupt sh
   await assertReadable(cluster, layout, blocks);
   equal(shardIndexOf(layout.shard, bad.localId, 2), 0);
   await rejects(layout.read(bad), { reason: 'Corrupt' });
+});
+
+test('a build takes a piece that no shard has from what its node has set aside', async () => {
+  await using cluster = await Datanodes.start(3);
+  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const pipeline = await layout.open();
+  const blocks: BlockRef[] = [];
+  for (const _ of layout.indexes) blocks.push(await cluster.write(pipeline, 1, 700 * KIB));
+  await layout.close();
+  const [node, id] = [layout.nodeOf(0), layout.idOf(0)];
+  const [own, aside] = ['containers', 'set-aside'].map((name) => `${node.disks[0]}/${name}/${id}`);
+  cpSync(own!, aside!, { recursive: true });
+  for (const { localId } of blocks) {
+    for (const n of [0, 1]) layout.nodeOf(n).flipBit(layout.idOf(n), `${localId}.block`, 70_000);
+    renameSync(`${aside}/${localId}.block`, `${aside}/${localId}.block.2`);
+    cpSync(`${own}/${localId}.block`, `${aside}/${localId}.block`);
+  }
+  for (const n of [0, 1]) {
+    const from = { containerId: layout.idOf(n), localId: 0 };
+    await cluster.client.listBlocks(layout.nodeOf(n).ref, from, { limit: 9, verify: true });
+    await until('the corruption is reported', () => layout.reportOf(n)?.isCorrupt);
+  }
+  for (const n of [0, 1]) await layout.build(n, { replicas: [], layouts: [layout.located()] });
+  deepEqual([layout.reportOf(0)?.isCorrupt, layout.reportOf(1)?.isCorrupt], [undefined, undefined]);
+  await assertReadable(cluster, layout, blocks);
 });
 
 test('a shard that gets a block goes back to the deletions of its sources', async () => {

@@ -1,6 +1,6 @@
 /**
- * The last source of a repair: the files that this node has set aside for a container, and the
- * records in the replica's own packs that no row refers to.
+ * The last source of a repair or a build: the files that this node has set aside for a container,
+ * its folders on other disks, and the records in its own packs that no row refers to.
  */
 import { type Chunk, matchesChunk } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
@@ -22,30 +22,38 @@ export class SetAsideBlocks {
   /** Where each block may begin, by its local id. */
   #places: Promise<Map<number, Place[]>> | undefined;
 
-  constructor({ fs, logger }: Environment, { disks, containers }: Store, containerId: number) {
+  constructor({ fs, logger }: Environment, { disks }: Store, containerId: number) {
     this.#fs = fs;
     this.#logger = logger;
-    const own = containers.get(containerId);
-    this.#folders = [
-      ...disks.working.map((disk) => `${setAsideDirectoryOf(disk)}/${containerId}`),
-      ...(own?.isReplica === true ? [own.directory] : []),
-    ];
+    this.#folders = disks.working
+      .flatMap((disk) => [setAsideDirectoryOf(disk), disk.containersDirectory])
+      .map((root) => `${root}/${containerId}`);
   }
 
   /** The bytes of a piece of a block, if a file has them with the right checksums. */
   async read(localId: number, piece: Chunk): Promise<Uint8Array | undefined> {
     // The files may be of another history, and only a checksum tells.
     if (piece.checksums.length === 0) return undefined;
-    this.#places ??= this.#findPlaces();
-    for (const [path, offset] of (await this.#places).get(localId) ?? []) {
-      const data = Buffer.alloc(piece.length);
-      const count = await this.#fs
-        .open(path, 'r')
-        .then((file) => file.read(data, offset + piece.offset).finally(() => file.close()))
-        .catch((error) => this.#skip(path, error));
-      if (count === piece.length && matchesChunk(piece, data)) return data;
+    for (const place of await this.placesOf(localId)) {
+      const data = await this.readAt(place, piece.offset, piece.length);
+      if (data !== undefined && matchesChunk(piece, data)) return data;
     }
     return undefined;
+  }
+
+  async placesOf(localId: number): Promise<readonly Place[]> {
+    this.#places ??= this.#findPlaces();
+    return (await this.#places).get(localId) ?? [];
+  }
+
+  /** The bytes are not verified. Undefined if the file lacks some of them. */
+  async readAt([path, start]: Place, offset: number, length: number): Promise<Buffer | undefined> {
+    const data = Buffer.alloc(length);
+    const count = await this.#fs
+      .open(path, 'r')
+      .then((file) => file.read(data, start + offset).finally(() => file.close()))
+      .catch((error) => this.#skip(path, error));
+    return count === length ? data : undefined;
   }
 
   /**

@@ -29,6 +29,8 @@ export interface PieceAccess {
   /** The nodes that have failed lately, by id. They are asked last. */
   readonly suspects?: { has(id: string): boolean; add(id: string): void } | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** The last source of a shard's piece. Its bytes are not verified, so the reader must do that. */
+  spare?(shardId: number, range: Range): Promise<Uint8Array | undefined>;
   /** Lends the buffers of whole decoded slices. */
   readonly buffers?: Pick<MessagePool, 'lend'> | undefined;
 }
@@ -123,7 +125,9 @@ export class CodedBlock {
         failure = this.#noted(node, error);
       }
     }
-    throw failure;
+    const spare = await this.#access.spare?.(this.#shardIdOf(piece), range);
+    if (spare === undefined) throw failure;
+    return spare;
   }
 
   async *#data(piece: number, from: number, end: number): AsyncGenerator<Uint8Array, void> {
@@ -195,11 +199,14 @@ export class CodedBlock {
 
   #from(node: NodeRef, piece: number, range: Range): AsyncIterable<Uint8Array> {
     const { connect, signal } = this.#access;
-    const { localId, length: wholeLength } = this.#block;
-    const containerId = this.#layout.firstId + shardIndexOf(this.#layout, localId, piece);
+    const [containerId, wholeLength] = [this.#shardIdOf(piece), this.#block.length];
     const stored = { ...this.#block, containerId, length: this.#lengthOf(piece), wholeLength };
     const shardPlace = placeOf(this.#layout, containerId);
     return readBlock(() => connect(node), { ...stored, shardPlace }, range, signal);
+  }
+
+  #shardIdOf(piece: number): number {
+    return this.#layout.firstId + shardIndexOf(this.#layout, this.#block.localId, piece);
   }
 
   #lengthOf(piece: number): number {

@@ -22,8 +22,8 @@ export function fetchesFromShards({ view, row, sources, intact }: Forms): Build[
 
 /**
  * Once a container was converted to replicas, its former shards may have the only intact bytes of
- * a block. A copy between replicas does not read them, and a build does not read what was set
- * aside, so the two take turns until one succeeds.
+ * a block. A copy between replicas does not read them, and a build does not read the replica's
+ * set-aside files, so the two take turns until one succeeds.
  */
 export function repairFromShards(forms: Forms, node: NodeState): Build | undefined {
   const { id } = forms.row;

@@ -102,7 +102,12 @@ export function spreadShards(run: Run): Observer {
         for (const command of (result as HeartbeatReply).commands) {
           if (command.kind !== 'buildContainer' || held.has(command.containerId)) continue;
           const { firstId, m = Infinity } = command.shard ?? {};
-          const count = [...held.values()].filter((one) => one.firstId === firstId).length;
+          const { holders = [] } =
+            command.sources.layouts.find((one) => one.firstId === firstId) ?? {};
+          // A shard that another node has too is about to be retired on one of them.
+          const isOwn = ([id, one]: [number, ShardOf]): boolean =>
+            one.firstId === firstId && (holders[id - firstId]?.length ?? 0) <= 1;
+          const count = [...held].filter(isOwn).length;
           if (count < m) continue;
           run.fail(NAME, `${host} has ${count} shards of a layout, and is to build another`);
         }
