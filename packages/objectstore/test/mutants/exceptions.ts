@@ -117,7 +117,7 @@ const OUT_OF_REACH: readonly Exception[] = [
   },
   {
     mutant: 'rule a member that was away counts for a container that it lacks',
-    reason: 'The status is wrong for a second, and only if the member lacks nothing else.',
+    reason: 'The status is wrong for seconds, and only if the member lacks nothing else.',
     test: ['scm/manager.test.ts', 'returns without the last block'],
   },
   {

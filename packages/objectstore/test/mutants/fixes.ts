@@ -350,7 +350,7 @@ const ROWS: readonly Row[] = [
   [
     'a member that was away counts for a container that it lacks',
     'scm/repair.ts',
-    'wasAway && isBehind',
+    'isBehind && (wasAway || isLate)',
     'false',
   ],
   // Seeds find these guards as a whole. Their single conditions need tests.
