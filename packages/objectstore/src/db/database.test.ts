@@ -123,7 +123,7 @@ test('a transaction sees its own writes, and leaves nothing if it throws', async
 test('a write during a flush is kept for the next one, after `beforeFlush` ran', async (t) => {
   const { folder, open } = await setUp(t);
   let during = (): void => undefined;
-  const database = await open('db', { beforeFlush: async () => during() });
+  const database = await open('db', { beforeFlush: async () => void during() });
   database.write((tx) => tx.put(ROWS, 'a', 1));
   during = () => database.write((tx) => tx.put(ROWS, 'a', 2));
   await database.flush();
@@ -132,6 +132,24 @@ test('a write during a flush is kept for the next one, after `beforeFlush` ran',
   await database.flush();
   await cp(join(folder, 'db'), join(folder, 'copy'), { recursive: true });
   assert.deepEqual(await all(await open('copy')), [['a', 2]]);
+});
+
+test('what `beforeFlush` records about a failure is in the same batch', async (t) => {
+  const { folder, open } = await setUp(t);
+  const writes = ['b', 'c'];
+  const beforeFlush = async () => {
+    const key = writes.shift();
+    if (key !== undefined) database.write((tx) => tx.put(ROWS, key, 2));
+    return key === 'b' ? ('again' as const) : undefined;
+  };
+  const database = await open('db', { beforeFlush });
+  database.write((tx) => tx.put(ROWS, 'a', 1));
+  await database.flush();
+  await cp(join(folder, 'db'), join(folder, 'copy'), { recursive: true });
+  assert.deepEqual(await all(await open('copy')), [
+    ['a', 1],
+    ['b', 2],
+  ]);
 });
 
 test('another format version is refused by name', async (t) => {

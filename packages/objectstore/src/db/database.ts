@@ -21,9 +21,10 @@ export interface DatabaseOptions {
   readonly runtime: Runtime;
   /**
    * Awaited before each flush, after its changes are chosen: for files that those changes refer to
-   * and that must be durable first.
+   * and that must be durable first. If one is not, it records that, and resolves to `again`. The
+   * flush then also takes all changes up to that record, so that no crash separates the two.
    */
-  readonly beforeFlush?: () => Promise<void>;
+  readonly beforeFlush?: () => Promise<'again' | undefined>;
   /** Called once, when a read or a flush fails. The database then refuses all use. */
   readonly onFailure: (error: Error) => void;
 }
@@ -228,7 +229,10 @@ export class Database {
     const changes = this.#unflushed;
     if (changes.size === 0) return;
     this.#unflushed = new Map();
-    await this.#options.beforeFlush?.();
+    while ((await this.#options.beforeFlush?.()) === 'again') {
+      for (const [key, change] of this.#unflushed) changes.set(key, change);
+      this.#unflushed = new Map();
+    }
     const batch = new Map<string, string | undefined>();
     for (const [key, { row }] of changes) {
       batch.set(key, row === undefined ? undefined : encodeRecord(key, row));

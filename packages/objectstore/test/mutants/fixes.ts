@@ -385,6 +385,12 @@ const ROWS: readonly Row[] = [
     '!this.#isApplying',
     'true',
   ],
+  [
+    'a failed fsync is recorded after the rows that it concerns',
+    'datanode/storage/store.ts',
+    "hasMarked ? 'again' : undefined",
+    'undefined',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

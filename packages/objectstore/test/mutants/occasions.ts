@@ -68,7 +68,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, ...BUSY },
   },
   {
-    title: /^rule a failed fsync is forgotten|compact: container\.(disk|row\.isUnsynced)/,
+    title: /^rule a failed fsync is|compact: container\.(disk|row\.isUnsynced)/,
     faults: ['failed disk in a compaction'],
     afterMs: 8000,
     shape: { ...THREE, ...BUSY },

@@ -237,11 +237,12 @@ export class Store {
     this.#events.onNews();
   }
 
-  /** Makes durable what the next flush of the index refers to. Never rejects. */
-  async syncFiles(): Promise<void> {
+  /** Makes durable what the next flush of the index refers to; see `beforeFlush`. Never rejects. */
+  async syncFiles(): Promise<'again' | undefined> {
     const { fs, files } = this.#environment;
     const unsynced = this.#unsynced;
     this.#unsynced = new Map();
+    let hasMarked = false;
     const syncs = [...unsynced].map(async ([path, container]) => {
       try {
         if (path === container.directory) await fs.syncDirectory(path);
@@ -253,11 +254,13 @@ export class Store {
         container.markCorrupt(`cannot fsync ${path}: ${messageOf(error)}`);
         // On a disk that has already failed it is no replica now, but is one after a restart.
         const isKept = container.row.state !== 'copying' && container.row.state !== 'deleted';
+        hasMarked ||= isKept && container.row.isUnsynced !== true;
         if (isKept) container.update({ isUnsynced: true, isCorrupt: true });
         this.onWriteError(container, error);
       }
     });
     await Promise.all([...syncs, ...this.#newDirectories]);
+    return hasMarked ? 'again' : undefined;
   }
 
   #add(id: number, row: ContainerRow): Container {

@@ -52,7 +52,12 @@ function* batchProblems(machine: Machine, batch: Batch): Generator<string> {
     const container = durableRow(machine, ['datanode', CONTAINERS], numberKey(id), batch);
     if (container === undefined || container.isCorrupt || container.state === 'deleted') continue;
     const [volume, path] = findDisk(machine, container.diskId) ?? [];
-    if (volume === undefined || volume.isHarmed || block.length === 0) continue;
+    const pack = volume?.tree.find(`${path}/containers/${id}/${block.record?.[0]}.pack`);
+    // The process that moves a block has made its new pack, and so knows of a failed fsync.
+    const before = durableRow(machine, ['datanode', BLOCKS], key);
+    const isMoved = !!before && before[2]?.[0] !== block.record?.[0];
+    const isKnownBad = isMoved && pack instanceof SimInode && pack.hasFailedSync;
+    if (volume === undefined || (volume.isHarmed && !isKnownBad) || block.length === 0) continue;
     if (hasDurably(volume, `${path}/containers/${id}`, block)) continue;
     yield `stores the row of block ${block.localId} of container ${id} before its bytes`;
   }
