@@ -1,5 +1,5 @@
 /** A single replica keeps every block whose bytes are still in one of its packs. */
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, rejects } from 'node:assert/strict';
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
@@ -85,6 +85,24 @@ test('an fsync that fails after its disk has failed keeps the old pack at a rest
   const heard = node.heartbeats.length;
   await until('some heartbeats', () => node.heartbeats.length > heard + 10);
   deepEqual([node.replicas.get(1)?.isCorrupt, node.filesOf(1)], [true, ['1.pack', '2.pack']]);
+});
+
+test('a container takes no write after a failed fsync, also after a restart', async () => {
+  await using cluster = await Datanodes.start(1);
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  const stored = await cluster.write(pipeline, 1, KIB);
+  node.lossy.intercept = (operation, path) => {
+    if (operation !== 'sync' || !path.endsWith('.block')) return;
+    throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
+  };
+  // The client repeats it until the node is back.
+  const refused = rejects(cluster.write(pipeline, 1, 600 * KIB), /an fsync has failed/);
+  await until('the failure', () => node.heartbeats.at(-1)?.disks[0]?.failure);
+  await node.stop();
+  node.lossy.intercept = () => undefined;
+  await node.start();
+  await refused;
+  await cluster.assertStored([stored]);
 });
 
 test('a crash in a repair does not make the node forget the corruption that it found', async () => {

@@ -30,7 +30,7 @@ const SAVINGS: readonly Exception[] = [
     reason: 'It only saves the removal of a folder that does not exist.',
   },
   {
-    mutant: 'guard datanode/storage/deletion.ts removeBlockFiles:',
+    mutant: 'guard datanode/storage/deletion.ts removeBlockFiles: localIds',
     reason: 'It only saves a flush when there is no file to remove.',
   },
   ...['state', 'pipelineId'].map((field) => ({

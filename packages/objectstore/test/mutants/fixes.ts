@@ -391,6 +391,12 @@ const ROWS: readonly Row[] = [
     "hasMarked ? 'again' : undefined",
     'undefined',
   ],
+  [
+    'a write is repeated after its fsync has failed',
+    'datanode/write/admission.ts',
+    'known.row.isUnsynced',
+    'false',
+  ],
   ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
 ];
 

@@ -216,6 +216,13 @@ const OCCASIONS: readonly Occasion[] = [
     afterMs: 8000,
     shape: THREE,
   },
+  {
+    title: /^rule a write is repeated/,
+    faults: thrice('failed disk in a compaction'),
+    gapMs: 2500,
+    afterMs: 8000,
+    shape: { ...ONE, ...BUSY, containerBlocks: 30, syncWrites: true },
+  },
   { title: /^sync .* formatDisk:/, faults: ['added disk'], shape: ONE },
   { title: /^sync .*disks\.ts.* #open:/, faults: ['disk replaced in use'], shape: ONE },
   { title: /^sync .* recoverCopy:/, faults: ['crash in a database copy'], shape: THREE },

@@ -1,6 +1,6 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { compact } from './deletion.js';
+import { compact, removeBlockFiles } from './deletion.js';
 
 /** Compacts a container whose one pack has no row, or has one, and returns what was removed. */
 async function removedBy(hasRow: boolean, duringFlush: (state: State) => void) {
@@ -36,4 +36,20 @@ test('a pack stays if its blocks change, or its disk fails, during the flush', a
   deepEqual(await removedBy(true, (state) => Object.assign(state, { row: undefined })), []);
   deepEqual(await removedBy(false, (state) => Object.assign(state, { row: [1, 1, 1] })), []);
   deepEqual(await removedBy(false, (state) => Object.assign(state, { disk: undefined })), []);
+});
+
+test('the former file of a block stays if the fsync of its new pack fails', async () => {
+  const removed: string[] = [];
+  const row = { isUnsynced: false };
+  const environment = {
+    index: { flush: async () => Object.assign(row, { isUnsynced: true }) },
+    fs: { unlink: async (path: string) => removed.push(path) },
+    ...{ files: { forget() {} }, signal: new AbortController().signal },
+  };
+  const container = {
+    ...{ row, openBlocks: new Map(), blockPath: (id: number) => `${id}.block` },
+    find: (id: number) => (id === 1 ? { record: [3, 0] } : 'deleted'),
+  };
+  await removeBlockFiles(environment as never, container as never, [1, 2]);
+  deepEqual(removed, ['2.block']);
 });

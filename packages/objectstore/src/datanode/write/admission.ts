@@ -97,6 +97,7 @@ export function writableContainer(
     const { state, pipelineId: owner } = known.row;
     if (state !== 'open' || known.isClosing) throw notOpen(`container ${containerId} is closed`);
     if (owner !== pipelineId) throw notOpen(`container ${containerId} is on another pipeline`);
+    if (known.row.isUnsynced) throw notOpen(`an fsync has failed in container ${containerId}`);
   }
   const disk = known === undefined ? store.chooseDisk() : known.disk;
   // A commit needs no space.

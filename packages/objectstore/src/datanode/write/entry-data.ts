@@ -6,7 +6,7 @@ import { Command, createRequest, type DatanodeRequest } from '../../proto/datano
 import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import { backoffMs, sleep } from '../../rpc/time.js';
-import type { Environment } from '../environment.js';
+import { codeOf, type Environment } from '../environment.js';
 import type { Semaphore } from '../limits.js';
 import { readLogged } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
@@ -56,6 +56,9 @@ export class EntryData {
       if (request.command === Command.PutBlock) await this.#commit(container, entry, request);
       else await this.#store(container, entry, request, isVerified);
     } catch (error) {
+      // After a failed fsync the bytes can still be read, and a later fsync succeeds without them.
+      const isUnsynced = codeOf(error) === 'EIO' && container.row.state === 'open';
+      if (isUnsynced) container.update({ isUnsynced, isCorrupt: true });
       store.onWriteError(container, error);
       throw error;
     }
