@@ -72,6 +72,11 @@ const SECOND_DEFENCES: readonly Exception[] = [
     test: ['datanode/guards.test.ts', 'another origin'],
   },
   {
+    mutant: 'sync datanode/repair/container-repair.ts #copy:',
+    reason: 'Without it, the failed fsync marks the copy as corrupt in the batch that closes it.',
+    test: ['datanode/guards.test.ts', 'a copy whose fsync has failed'],
+  },
+  {
     mutant: 'sync datanode/disk/disk-backups.ts #rows:',
     reason: 'A heartbeat flushes the index while the OM and the SCM are backed up before it.',
     test: ['datanode/guards.test.ts', 'a backup of the index'],

@@ -85,7 +85,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...BUSY, containerBlocks: 30 },
   },
   {
-    title: /disk-scan.* #examine:|removeUnaccounted: !this|^rule an old index/,
+    title: /disk-scan.* #examine:|removeUnaccounted: !this|^rule (an old index|a start removes any)/,
     faults: ['meddling in a move'],
     shape: { ...ONE, disks: 2, containerBlocks: 4 },
   },
@@ -223,10 +223,10 @@ const OCCASIONS: readonly Occasion[] = [
     afterMs: 8000,
     shape: { ...ONE, ...BUSY, containerBlocks: 30, syncWrites: true },
   },
+  { title: /^rule safe-to-stop/, faults: ['replica count'], afterMs: 10_000, shape: THREE },
   { title: /^sync .* formatDisk:/, faults: ['added disk'], shape: ONE },
   { title: /^sync .*disks\.ts.* #open:/, faults: ['disk replaced in use'], shape: ONE },
   { title: /^sync .* recoverCopy:/, faults: ['crash in a database copy'], shape: THREE },
-  { title: /^sync .*-repair\.ts.* #copy:/, faults: ['failed fsync in a copy'], shape: THREE },
   {
     title: /^sync .* markCorrupt:/,
     faults: ['flipped bit in a database in use'],
