@@ -85,7 +85,8 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...BUSY, containerBlocks: 30 },
   },
   {
-    title: /disk-scan.* #examine:|removeUnaccounted: !this|^rule (an old index|a start removes any)/,
+    title:
+      /disk-scan.* #examine:|removeUnaccounted: !this|^rule (an old index|a start removes any)/,
     faults: ['meddling in a move'],
     shape: { ...ONE, disks: 2, containerBlocks: 4 },
   },
