@@ -14,6 +14,8 @@ import { reportsOf } from './reports.js';
 
 const NAME = 'whole shards';
 
+type Held = ShardOf & { readonly isCorrupt: boolean };
+
 /** A new shard has every block, and a manifest that names only durable bytes. */
 export function builds(run: Run): Observer {
   const problemOf = (machine: Machine, batch: Batch, id: number, { ownerId }: ShardOf) => {
@@ -81,7 +83,7 @@ export function openShards(run: Run): Observer {
 /** Where the cluster survives the loss of a node, none gets more than `m` shards of a layout. */
 export function spreadShards(run: Run): Observer {
   /** By process: the layout of each shard that it has told the SCM of. */
-  const reported = new WeakMap<object, Map<number, ShardOf>>();
+  const reported = new WeakMap<object, Map<number, Held>>();
   /** With fewer nodes in service, a layout may be spread over disks. */
   let mayHaveShrunk = false;
   return {
@@ -89,12 +91,11 @@ export function spreadShards(run: Run): Observer {
       mayHaveShrunk ||= method === 'decommissionNode' || method === 'removeNode';
       if (method !== 'heartbeat' || from?.process === undefined) return;
       const { host, process } = from;
-      const held = reported.get(process) ?? new Map<number, ShardOf>();
+      const held = reported.get(process) ?? new Map<number, Held>();
       reported.set(process, held);
       for (const id of (args as Heartbeat).removedContainerIds) held.delete(id);
-      for (const { containerId, shard, isCorrupt } of reportsOf(args as Heartbeat)) {
-        if (shard !== undefined && !isCorrupt) held.set(containerId, shard);
-        else held.delete(containerId);
+      for (const { containerId, shard, isCorrupt = false } of reportsOf(args as Heartbeat)) {
+        if (shard !== undefined) held.set(containerId, { ...shard, isCorrupt });
       }
       const check = (result: unknown): void => {
         const { tolerance, nowMs } = run;
@@ -105,8 +106,8 @@ export function spreadShards(run: Run): Observer {
           const { holders = [] } =
             command.sources.layouts.find((one) => one.firstId === firstId) ?? {};
           // A shard that another node has too is about to be retired on one of them.
-          const isOwn = ([id, one]: [number, ShardOf]): boolean =>
-            one.firstId === firstId && (holders[id - firstId]?.length ?? 0) <= 1;
+          const isOwn = ([id, one]: [number, Held]): boolean =>
+            one.firstId === firstId && !one.isCorrupt && (holders[id - firstId]?.length ?? 0) <= 1;
           const count = [...held].filter(isOwn).length;
           if (count < m) continue;
           run.fail(NAME, `${host} has ${count} shards of a layout, and is to build another`);
