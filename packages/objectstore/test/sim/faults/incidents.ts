@@ -107,7 +107,9 @@ async function move(context: FaultContext): Promise<void> {
     tell(`${machine.host} dies as it moves`);
     await whileDown([machine], anyEnd(random), () => run.sleep(random.below(2000)));
   }
-  const isDone = () => run.nodes.every(({ isReady }) => isReady);
+  // One with corrupt metadata may refuse to start, and is wiped when the faults have ended.
+  const isDone = () =>
+    run.nodes.every(({ isReady, isDoomed, failures }) => isReady || (isDoomed && failures >= 2));
   if (!(await run.until(isDone, 30_000))) run.fail('recovery', 'a move has not ended in 30 s');
 }
 
