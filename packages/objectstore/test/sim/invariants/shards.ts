@@ -52,9 +52,10 @@ export function builds(run: Run): Observer {
       const [volume, folder] = machine.locate(posix.dirname(path));
       if (row?.state !== 'copying' || volume.isHarmed) return;
       const names = [...volume.tree.folder(folder).entries.keys()];
-      const name = names.find(
-        (one) => one.endsWith('.pack') && !volume.isDurable(`${folder}/${one}`),
-      );
+      // The packs that the folder had before are only kept to be set aside.
+      const isNew = (one: string): boolean =>
+        one.endsWith('.pack') && Number.parseInt(one, 10) > (row.preservedPacks ?? 0);
+      const name = names.find((one) => isNew(one) && !volume.isDurable(`${folder}/${one}`));
       if (name === undefined) return;
       run.fail('order of writes', `${machine.host} renames ${path} before ${name} is durable`);
     },
