@@ -122,7 +122,7 @@ const OUT_OF_REACH: readonly Exception[] = [
   },
   {
     mutant: 'guard datanode/storage/deletion.ts removeBlockFiles: typeof',
-    reason: 'It needs a failed fsync in the repair that a failed fsync has caused, and a restart.',
+    reason: 'It needs a repair that moves a block into a pack, which is then lost or unsynced.',
     test: ['datanode/storage/deletion.test.ts', 'the former file'],
   },
   {

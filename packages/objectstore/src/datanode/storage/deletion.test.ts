@@ -38,11 +38,11 @@ test('a pack stays if its blocks change, or its disk fails, during the flush', a
   deepEqual(await removedBy(false, (state) => Object.assign(state, { disk: undefined })), []);
 });
 
-test('the former file of a block stays if the fsync of its new pack fails', async () => {
+test('the former file of a block stays if its new pack may be bad', async () => {
   const removed: string[] = [];
-  const row = { isUnsynced: false };
+  const row = { isCorrupt: false };
   const environment = {
-    index: { flush: async () => Object.assign(row, { isUnsynced: true }) },
+    index: { flush: async () => Object.assign(row, { isCorrupt: true }) },
     fs: { unlink: async (path: string) => removed.push(path) },
     ...{ files: { forget() {} }, signal: new AbortController().signal },
   };

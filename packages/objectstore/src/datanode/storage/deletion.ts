@@ -61,8 +61,8 @@ export async function removeBlockFiles(
     const found = container.find(localId);
     const isUnused = typeof found !== 'object' || found.record !== undefined;
     assertRule(isUnused, 'O-8', `the file of block ${container.id}/${localId} is still in use`);
-    // After a failed fsync, this may be the only durable copy of a block that is now in a pack.
-    if (typeof found === 'object' && container.row.isUnsynced === true) continue;
+    // The block's new pack may be lost or unsynced, and a repair then needs this file.
+    if (typeof found === 'object' && container.row.isCorrupt === true) continue;
     const open = container.openBlocks.get(localId);
     container.openBlocks.delete(localId);
     await (open?.remove() ?? removeFile(environment, container.blockPath(localId)));
