@@ -62,7 +62,7 @@ export async function removeBlockFiles(
     const isUnused = typeof found !== 'object' || found.record !== undefined;
     assertRule(isUnused, 'O-8', `the file of block ${container.id}/${localId} is still in use`);
     // The block's new pack may be lost or unsynced, and a repair then needs this file.
-    if (typeof found === 'object' && container.row.isCorrupt === true) continue;
+    if (typeof found === 'object' && container.row.isCorrupt) continue;
     const open = container.openBlocks.get(localId);
     container.openBlocks.delete(localId);
     await (open?.remove() ?? removeFile(environment, container.blockPath(localId)));
