@@ -20,6 +20,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -229,7 +230,24 @@ int close(int fd) {
   release(fd);
   return REAL(close)(fd);
 }
-/* Node closes files this way. */
+
+/* A file's size includes its held writes, which stay held. */
+static long statx_with_held(long (*next)(long, ...), const long *a) {
+  struct statx *found = (struct statx *)a[4];
+  pthread_mutex_lock(&lock);
+  long outcome = next(SYS_statx, a[0], a[1], a[2], a[3], a[4]);
+  for (int fd = 0; outcome == 0 && fd < DESCRIPTORS; fd++) {
+    if (first[fd] == NULL) continue;
+    dev_t device = makedev(found->stx_dev_major, found->stx_dev_minor);
+    if (!is_file(fd, &(struct stat){.st_ino = found->stx_ino, .st_dev = device})) continue;
+    for (struct held *one = first[fd]; one != NULL; one = one->next)
+      if (one->position + one->size > found->stx_size) found->stx_size = one->position + one->size;
+  }
+  pthread_mutex_unlock(&lock);
+  return outcome;
+}
+
+/* Node closes and examines files this way. */
 long syscall(long number, ...) {
   static long (*next)(long, ...);
   long a[6];
@@ -238,6 +256,7 @@ long syscall(long number, ...) {
   for (int i = 0; i < 6; i++) a[i] = va_arg(more, long);
   va_end(more);
   if (next == NULL) next = REAL(syscall);
+  if (number == SYS_statx) return statx_with_held(next, a);
   if (number == SYS_close) release((int)a[0]);
   return next(number, a[0], a[1], a[2], a[3], a[4], a[5]);
 }

@@ -77,6 +77,27 @@ test('reads see earlier writes, and syncs and writes fail on demand', options, a
   assert.equal(readFileSync(join(folder, 'n1/storage/a'), 'utf8'), 'abce');
 });
 
+test(
+  "a file's size includes its unsynced writes, which are lost all the same",
+  options,
+  async () => {
+    const [child, output] = await run(
+      'n5',
+      `import { open, stat } from 'node:fs/promises';
+     const [file] = [await open('a', 'w'), await open('b', 'w')];
+     await file.write(Buffer.from('held'), 0, 4, 3);
+     await file.write(Buffer.from('x'), 0, 1, 0);
+     const found = [await stat('a'), await file.stat(), await stat('b')];
+     console.log(found.map(({ size }) => size).join());
+     process.stdin.resume();`,
+    );
+    child.kill('SIGKILL');
+    await once(child, 'exit');
+    assert.equal(output, '7,7,0\n');
+    assert.equal(readFileSync(join(folder, 'n5/storage/a'), 'utf8'), '');
+  },
+);
+
 test('a sync through one descriptor keeps the writes through another', options, async () => {
   const [child] = await run(
     'n4',
