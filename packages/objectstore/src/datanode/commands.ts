@@ -115,6 +115,8 @@ export class Commands {
               command,
               command.keptOn.map((node) => ({ node })),
             );
+      case 'writeOffContainer':
+        return this.#writeOff(command);
       default: {
         const { kind } = command satisfies never as DatanodeCommand;
         throw new StoreError('NotSupported', `the command ${kind} is unknown: upgrade this node`);
@@ -194,6 +196,15 @@ export class Commands {
       container.update({ state: 'deleted', isUntidy: true });
       for (const block of container.openBlocks.values()) block.forget();
       await this.#deps.store.purge(container);
+    });
+  }
+
+  #writeOff({ containerId, origin }: CommandOf<'writeOffContainer'>): Promise<void> {
+    return this.#with(containerId, async (container) => {
+      if (!container.isAbsent || container.isForeignTo(origin)) return;
+      this.#deps.store.writeOffContainer(container);
+      const text = `container ${containerId} was deleted, so its missing replica is written off`;
+      this.#deps.environment.logger.log('info', text);
     });
   }
 

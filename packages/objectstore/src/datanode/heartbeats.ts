@@ -4,6 +4,7 @@ import type { NodeRef } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
 import type { Heartbeat, HeartbeatReply, ScmClient } from '../rpc/scm-api.js';
 import { backoffMs } from '../rpc/time.js';
+import { takeAbsent } from './absent-replicas.js';
 import type { Commands } from './commands.js';
 import { randomUuid } from './disk/disk-identity.js';
 import type { Environment } from './environment.js';
@@ -142,6 +143,7 @@ export class Heartbeats {
       const isDiskDone = disk !== undefined && (disk.freeBytes === 0 || !lasting.includes(disk));
       return row.state === 'open' && (row.isCorrupt || isDiskDone);
     });
+    const absent = takeAbsent(store);
     return {
       node,
       level: RELEASE_LEVEL,
@@ -152,6 +154,7 @@ export class Heartbeats {
       disks: store.disks.all.map((disk) => store.reportOf(disk)),
       pipelines: pipelines.reports,
       ...this.#reporter.take(),
+      ...(absent.length > 0 && { absent }),
       closeContainerIds: mustClose.map(({ id }) => id),
       syncs: commands.repairs,
       failedSyncs: [...commands.failedRepairs].map(([containerId, message]) => ({

@@ -27,6 +27,7 @@ import {
   fill,
   replace,
   untilFinding,
+  untilNoFinding,
 } from './mistakes.test-support.js';
 
 test('a disk stays in use when a start leaves it out, and a missing one is named', async () => {
@@ -56,6 +57,31 @@ test('a disk stays in use when a start leaves it out, and a missing one is named
   await cluster.stop(0);
   await rename(`${first}.away`, first!);
   await check((await cluster.start(0, { disks: [second!] })).client);
+});
+
+test('a replaced disk needs no write-off for the containers that were deleted meanwhile', async () => {
+  const scm = { settings: { heartbeatMs: 100, syncRetryMs: 200, containerBytes: 1 } };
+  await using cluster = await inProcessCluster(3, { scm });
+  const [first] = await cluster.form();
+  const { client } = first!;
+  await fill(client, 'key');
+  await untilHealthy(client, 3);
+  const disk = join(cluster.directoryOf(2), 'blocks');
+  await cluster.stop(2);
+  await rm(disk, { recursive: true });
+  await cluster.start(2);
+  await untilFinding(client, /lacks \d+ containers? of its disk/);
+  for (const key of ['key0', 'key1']) await client.delete('data', key);
+  await eventually(
+    'the containers are deleted',
+    async () => {
+      const { containers } = (await client.admin.status()).storage!;
+      return containers.total === containers.open;
+    },
+    WAIT_MS,
+  );
+  await mkdir(disk);
+  await untilNoFinding(client);
 });
 
 test('an old copy of the directory destroys nothing that the current one knows', async () => {

@@ -31,6 +31,19 @@ export function untilFinding(store: ObjectStore, pattern: RegExp) {
   );
 }
 
+export function untilNoFinding(store: ObjectStore) {
+  let last: unknown;
+  return eventually(
+    () => `status finds nothing: ${JSON.stringify(last)}`,
+    async () => {
+      const { findings } = await store.admin.status();
+      last = findings;
+      return findings.length === 0;
+    },
+    WAIT_MS,
+  );
+}
+
 export async function blockFilesIn(directory: string): Promise<string[]> {
   const names = await readdir(directory, { recursive: true });
   return names.filter((name) => name.endsWith('.block')).map((name) => join(directory, name));

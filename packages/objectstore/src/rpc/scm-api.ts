@@ -58,6 +58,12 @@ export interface ReplicaReport {
   readonly stamp?: number;
 }
 
+/** What a node's block index says of a replica whose disk or folder is missing. */
+export type AbsentReplica = Pick<
+  ReplicaReport,
+  'containerId' | 'origin' | 'shard' | 'blockCount' | 'commitSequenceId'
+>;
+
 export interface DiskReport {
   readonly id: string;
   readonly path: string;
@@ -125,6 +131,8 @@ export interface Heartbeat {
   readonly packed?: PackedReplicas;
   /** Replicas that were deleted or lost since then. */
   readonly removedContainerIds: readonly number[];
+  /** Some of the replicas that it waits for. They take turns. */
+  readonly absent?: readonly AbsentReplica[];
   /** Open containers that must be closed, since their disk is full or they are corrupt. */
   readonly closeContainerIds: readonly number[];
   /** The `syncContainer` commands that are queued or running. */
@@ -186,6 +194,8 @@ export type DatanodeCommand =
       containerId: number;
       keptOn?: readonly NodeRef[];
     } & ContainerHistory)
+  /** The container of an absent replica was deleted, so the node stops waiting for its disk. */
+  | { kind: 'writeOffContainer'; containerId: number; origin?: string }
   /** Like the deletion of an excess replica, where shards are deleted or stay. */
   | { kind: 'retireContainer'; containerId: number; origin: string; kept: readonly Holding[] };
 

@@ -97,6 +97,12 @@ const heartbeat = v.object({
   isFullReport: v.boolean(),
   page: v.optional(v.object({ reportId: count, index: count, isLast: v.boolean() })),
   removedContainerIds: v.array(containerId),
+  absent: v.optional(
+    list(
+      v.pick(replica, ['containerId', 'origin', 'shard', 'blockCount', 'commitSequenceId']),
+      4096,
+    ),
+  ),
   closeContainerIds: v.array(containerId),
   syncs: list(v.object({ containerId, copiedBytes: amount }), 4096),
   failedSyncs: list(v.object({ containerId, message: text }), 4096),

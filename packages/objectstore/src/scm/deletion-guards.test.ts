@@ -10,6 +10,7 @@ import { chooseReplicasToKeep } from './repair.js';
 import { type ContainerReplicas, classifyReplicas } from './replicas.js';
 import type { ContainerRow } from './rows.js';
 import { DEFAULT_SCM_SETTINGS } from './settings.js';
+import { writeOffsOf } from './write-offs.js';
 
 const EMPTY: ReplicaReport = {
   ...{ containerId: 1, state: 'closed', commitSequenceId: 10 },
@@ -70,4 +71,19 @@ test('a tombstone covers no replica with blocks that were committed after it (O-
   assert.equal(isDeletable(tombstone, { ...EMPTY, blockCount: 1 }), true);
   assert.equal(isDeletable(tombstone, { ...EMPTY, commitSequenceId: 11 }), true);
   assert.equal(isDeletable(tombstone, { ...EMPTY, blockCount: 1, commitSequenceId: 11 }), false);
+});
+
+test('an absent replica is written off only if a tombstone covers it (O-4)', () => {
+  const tombstones = new Map([[1, { id: 1, origin: 'p', commitSequenceId: 10 }]]);
+  const idsOf = (change: Partial<ReplicaReport>, isFrozen = false) =>
+    writeOffsOf({ tombstones, row: { isFrozen } } as unknown as Cluster, [
+      { ...EMPTY, origin: 'p', blockCount: 1, ...change },
+    ]).map((command) => command.kind === 'writeOffContainer' && command.containerId);
+  assert.deepEqual(idsOf({}), [1]);
+  const shard = { ownerId: 1, firstId: 5, k: 2, m: 1 };
+  assert.deepEqual(idsOf({ containerId: 6, shard }), [6]);
+  assert.deepEqual(idsOf({ containerId: 2 }), []);
+  assert.deepEqual(idsOf({ origin: 'another' }), []);
+  assert.deepEqual(idsOf({ commitSequenceId: 11 }), []);
+  assert.deepEqual(idsOf({}, true), []);
 });

@@ -1,5 +1,5 @@
 /** Decides when a container is closed, finalized and deleted, and when its log is dropped. Pure. */
-import type { ReplicaReport } from '../rpc/scm-api.js';
+import type { AbsentReplica, ReplicaReport } from '../rpc/scm-api.js';
 import { type ContainerReplicas, canCatchUp, type Replica, rankOf } from './replicas.js';
 import type { ContainerRow, ForcedClose, Tombstone } from './rows.js';
 import { isLive, majorityOf, membersOf, type NodeState } from './state.js';
@@ -133,7 +133,7 @@ export function isEmpty({
  * the tombstone's sequence id was deleted by name. Later ones are from a history that the SCM does
  * not know, so they are kept.
  */
-export function isDeletable(tombstone: Tombstone | undefined, report: ReplicaReport): boolean {
+export function isDeletable(tombstone: Tombstone | undefined, report: AbsentReplica): boolean {
   if (tombstone === undefined) return false;
   const { commitSequenceId = Number.POSITIVE_INFINITY } = tombstone;
   return report.blockCount === 0 || report.commitSequenceId <= commitSequenceId;

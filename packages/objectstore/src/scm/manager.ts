@@ -25,6 +25,7 @@ import type { StoredRows } from './rows.js';
 import { isCatchingUp, reasonsToKeep } from './safety.js';
 import { hasYetToReport, isInService, isLive, majorityOf, type NodeState } from './state.js';
 import { listContainers, statusOf } from './status.js';
+import { writeOffsOf } from './write-offs.js';
 
 type Args<Name extends keyof ScmApi> = ArgsOf<ScmApi, Name>;
 type Result<Name extends keyof ScmApi> = ResultOf<ScmApi, Name>;
@@ -132,7 +133,11 @@ export class Manager implements ScmApi {
     }
     const share = Math.ceil(REVIEWS_PER_ROUND / cluster.nodes.size);
     this.#maintain(Math.min(REVIEWS_PER_CALL, share), node);
-    const commands = [...pipelineCommands(cluster, node), ...this.#replication.commandsFor(node)];
+    const commands = [
+      ...pipelineCommands(cluster, node),
+      ...this.#replication.commandsFor(node),
+      ...writeOffsOf(cluster, heartbeat.absent),
+    ];
     const isStarting =
       cluster.pipelineCounts.open === 0 && cluster.nowMs < 2 * settings.silentAfterMs;
     const isAwaited = awaitsPipeline(cluster, node) || this.#codedWrites.awaits(node);

@@ -1,5 +1,5 @@
 /** Sorts the replicas of one container into the classes that decisions use. Pure. */
-import type { ReplicaReport } from '../rpc/scm-api.js';
+import type { AbsentReplica, ReplicaReport } from '../rpc/scm-api.js';
 import { mix } from './census.js';
 import { type ContainerRow, keptAfterOf } from './rows.js';
 import {
@@ -49,7 +49,7 @@ export function shardsOf(view: ClusterView, ownerId: number): Replica[] {
 }
 
 /** The container that a replica or a shard has blocks of. */
-export const ownerIdOf = ({ shard, containerId }: ReplicaReport): number =>
+export const ownerIdOf = ({ shard, containerId }: AbsentReplica): number =>
   shard?.ownerId ?? containerId;
 
 /** Whether it has shards, or is planned to have some. */

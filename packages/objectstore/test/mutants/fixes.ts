@@ -110,6 +110,12 @@ const ROWS: readonly Row[] = [
     'true',
   ],
   [
+    'an absent replica is written off without a tombstone',
+    'scm/write-offs.ts',
+    '!isDeletable(tombstone, replica)',
+    'false',
+  ],
+  [
     'a start gives the disks no new mark',
     'datanode/storage/store.ts',
     'this.disks.renewMarks()',

@@ -15,6 +15,7 @@ const COMMANDS = [
   'syncContainer',
   'deleteBlocks',
   'deleteContainer',
+  'writeOffContainer',
   'openShard',
   'closeShard',
   'buildContainer',

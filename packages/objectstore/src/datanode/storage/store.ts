@@ -28,6 +28,8 @@ export class Store {
   readonly shards = new Shards();
   /** The containers whose reports have changed. The heartbeat takes them out. */
   readonly changed = new Set<number>();
+  /** The containers that have been absent. The heartbeat takes out those that no longer are. */
+  readonly absent = new Set<number>();
   /** What was found among the containers and is none, by its path, with its last pack's number. */
   readonly unexpected = new Map<string, number>();
   /** Counts the changes of containers. */
@@ -84,9 +86,15 @@ export class Store {
     const absent = [...this.containers.values()].filter(
       ({ isAbsent, row }) => isAbsent && this.disks.describe(row.diskId).path === path,
     );
-    for (const container of absent) this.#writeOff(container);
+    for (const container of absent) this.writeOffContainer(container);
     this.disks.forgetUnnamed(path);
     return absent.length;
+  }
+
+  writeOffContainer(container: Container): void {
+    const seal =
+      container.row.state === 'open' && ({ state: 'sealed', logEnd: undefined } as const);
+    container.update({ isWrittenOff: true, ...seal });
   }
 
   reportOf({ id, isEmptying, report }: Disk): DiskReport {
@@ -160,7 +168,7 @@ export class Store {
     this.shards.add(container);
     this.#events.onNews();
     if (disk === undefined) {
-      this.#writeOff(container);
+      this.writeOffContainer(container);
       return container;
     }
     container.place(disk);
@@ -305,14 +313,9 @@ export class Store {
     const { state, diskId, scrubbedAtMs } = container.row;
     this.changed.add(container.id);
     if (!container.isAbsent) return;
+    this.absent.add(container.id);
     if (state !== 'closed' && scrubbedAtMs !== 0) container.update({ scrubbedAtMs: 0 });
     if (this.disks.find(diskId) === undefined) return;
     this.#environment.logger.log('error', `the directory of container ${container.id} is gone`);
-  }
-
-  #writeOff(container: Container): void {
-    const seal =
-      container.row.state === 'open' && ({ state: 'sealed', logEnd: undefined } as const);
-    container.update({ isWrittenOff: true, ...seal });
   }
 }

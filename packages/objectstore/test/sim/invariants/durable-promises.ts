@@ -145,21 +145,6 @@ export function heartbeats(run: Run): Observer {
   };
 }
 
-/** A node confirms a write-off only after it has handed that to its database. */
-export function writeOffs(run: Run): Observer {
-  let storedAtMs = -1;
-  return {
-    onBatch(_machine, database, batch) {
-      const rows = database === 'datanode' ? changesOf(batch, CONTAINERS) : [];
-      if (rows.some(([, row]) => row?.isWrittenOff)) storedAtMs = run.nowMs;
-    },
-    onWrittenOff(sinceMs) {
-      run.reach('disk written off');
-      if (storedAtMs < sinceMs) run.fail(NAME, 'a write-off is confirmed before it is stored');
-    },
-  };
-}
-
 /** A node that is ready comes back as the same node, with the same databases. */
 export function identities(run: Run): Observer {
   /** The node cannot know that its directory is a mount point, and that these are durable. */

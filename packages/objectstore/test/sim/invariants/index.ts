@@ -2,7 +2,7 @@ import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { commands } from './commands.js';
 import { containerMoves } from './container-moves.js';
-import { acknowledgedBlocks, heartbeats, identities, writeOffs } from './durable-promises.js';
+import { acknowledgedBlocks, heartbeats, identities } from './durable-promises.js';
 import { awaitedLogs, databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
 import { flushes } from './flushes.js';
 import { compactions, folders } from './folders.js';
@@ -20,6 +20,7 @@ import { snapshots } from './snapshots.js';
 import { stopGate } from './stop-gate.js';
 import { trash } from './trash.js';
 import { trueStatus } from './true-status.js';
+import { writeOffs } from './write-offs.js';
 
 /** Those that watch a run. What must hold once the faults have ended is in `recovery.ts`. */
 export const INVARIANTS: readonly ((run: Run) => Observer)[] = [

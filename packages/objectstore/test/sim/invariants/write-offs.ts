@@ -1,0 +1,40 @@
+/** A write-off ends the wait for a disk, and with it the log that could complete its containers. */
+import { CONTAINERS } from '#src/datanode/storage/rows.js';
+import type { HeartbeatReply } from '#src/rpc/scm-api.js';
+import type { Observer } from '../observer.js';
+import type { Run } from '../run.js';
+import { describeBlock, partIn } from '../workload/copies.js';
+import { changesOf } from './index-rows.js';
+
+/**
+ * A node confirms a write-off only after it has handed that to its database. The SCM orders none
+ * for a container that has a block of a key.
+ */
+export function writeOffs(run: Run): Observer {
+  let storedAtMs = -1;
+  const checkOrders = (reply: unknown): void => {
+    for (const command of (reply as HeartbeatReply).commands) {
+      if (command.kind !== 'writeOffContainer' || run.tolerance.isRolledBack) continue;
+      const block = run.ledger.needed.find(
+        (one) => one.isCommitted && !one.mayBeLost && partIn(one, command.containerId),
+      );
+      if (block === undefined) continue;
+      run.fail('safe removals', `the SCM writes off a replica with ${describeBlock(block)}`);
+    }
+  };
+  return {
+    onBatch(_machine, database, batch) {
+      const rows = database === 'datanode' ? changesOf(batch, CONTAINERS) : [];
+      if (rows.some(([, row]) => row?.isWrittenOff)) storedAtMs = run.nowMs;
+    },
+    onWrittenOff(sinceMs) {
+      run.reach('disk written off');
+      if (storedAtMs >= sinceMs) return;
+      run.fail('durable promises', 'a write-off is confirmed before it is stored');
+    },
+    onCall(_from, { method }, reply) {
+      // The datanode gets the failure.
+      if (method === 'heartbeat') reply.then(checkOrders, () => undefined);
+    },
+  };
+}
