@@ -59,7 +59,7 @@ test('a disk stays in use when a start leaves it out, and a missing one is named
   await check((await cluster.start(0, { disks: [second!] })).client);
 });
 
-test('a replaced disk needs no write-off for the containers that were deleted meanwhile', async () => {
+test('a replaced disk needs no write-off for containers that were deleted since', async () => {
   const scm = { settings: { heartbeatMs: 100, syncRetryMs: 200, containerBytes: 1 } };
   await using cluster = await inProcessCluster(3, { scm });
   const [first] = await cluster.form();
