@@ -48,6 +48,10 @@ export function nodes(run: Run): Observer {
       if (/would have no running majority/.test(messageOf(error))) return;
       run.fail('availability', `${machine.host} has failed without a cause: ${messageOf(error)}`);
     },
+    onRenamed(machine, from) {
+      // A repair may remove the former member's folder before the node is ready.
+      if (from === `${HOME}/om`) machine.wasRemoved = false;
+    },
     onReady(machine) {
       // O-20: the group has gone on without it, so its votes and its log count for nothing.
       const isVoter = machine.wasRemoved && machine.isMember && run.nodes.length === 3;
