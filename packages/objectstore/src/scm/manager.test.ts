@@ -91,16 +91,15 @@ test('a member that returns without the last block of a closed container is no h
 });
 
 test('a member that stays behind a closed container is no holder, whatever its leader says', () => {
-  const cluster = new ModelCluster(1, 3, 3, { closeTimeoutMs: 5000 });
+  const cluster = new ModelCluster(1, 3, 3, { closeTimeoutMs: 30_000 });
   const node = cluster.nodes[1]!;
   const closed = () => [...node.replicas.values()].find(({ state }) => state === 'closed');
-  cluster.run(5000);
+  cluster.run(35_000);
   while (closed() === undefined) cluster.run(100, () => cluster.write());
   cluster.run(2 * cluster.settings.heartbeatMs);
   const behind = { state: 'open', commitSequenceId: closed()!.commitSequenceId - 1 };
   const replica = Object.assign(closed()!, behind);
-  node.restart();
-  cluster.run(10_000, () => void Object.assign(replica, behind));
+  cluster.run(5000, () => void Object.assign(replica, behind));
   assert.equal(cluster.status().fewestReplicas, 2);
 });
 

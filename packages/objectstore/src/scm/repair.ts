@@ -188,11 +188,9 @@ function mayHave({ view, container, row, all }: ContainerReplicas, node: NodeSta
   // The pipeline's leader may not have had the time to report it as lagging.
   const wasAway = view.nowMs < node.returnedAtMs + closeTimeoutMs;
   const isBehind = all.some(({ report }) => report.commitSequenceId > (own?.commitSequenceId ?? 0));
-  // A leader that has just been elected has not had that time either.
-  const isLate = row.state === 'closed' && node.heardAtMs >= container.sinceMs + closeTimeoutMs;
-  if (isBehind && (wasAway || isLate)) return false;
-  // It would have reported a closed one with its next heartbeat.
+  // A member that keeps up would have reported all of a closed one with its next heartbeat.
   const isOverdue = row.state === 'closed' && node.heardAtMs >= container.sinceMs + heartbeatMs;
+  if (isBehind && (wasAway || isOverdue)) return false;
   return own !== undefined || !isOverdue;
 }
 

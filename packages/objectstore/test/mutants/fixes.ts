@@ -356,7 +356,7 @@ const ROWS: readonly Row[] = [
   [
     'a member that was away counts for a container that it lacks',
     'scm/repair.ts',
-    'isBehind && (wasAway || isLate)',
+    'isBehind && (wasAway || isOverdue)',
     'false',
   ],
   // Seeds find these guards as a whole. Their single conditions need tests.
