@@ -155,7 +155,11 @@ async function checkAllPresent(
   for (const { address, health, disks } of storage.nodes) {
     if (health !== 'healthy') throw refusal(`${address} does not report to the SCM`);
     const failed = disks.find(({ failure }) => failure !== undefined);
-    if (failed !== undefined) throw refusal(`the disk ${failed.path} of ${address} has failed`);
+    if (failed === undefined) continue;
+    const next =
+      'Bring it back, or give it up: put an empty directory at its path, or restart the node ' +
+      'without that --disk';
+    throw refusal(`the disk ${failed.path} of ${address} has failed`, next);
   }
   return replies.flatMap(({ node, failure, isOutdated, findings = [], unaccounted = [] }) => {
     if (failure !== undefined) throw refusal(`${node.address} does not answer`);
@@ -169,10 +173,12 @@ async function checkAllPresent(
   });
 }
 
-function refusal(why: string): StoreError {
+function refusal(
+  why: string,
+  next = 'Bring it back, or give it up with `node remove` or `disk write-off`',
+): StoreError {
   return new StoreError(
     'PreconditionFailed',
-    `a repair must see every node and disk, and ${why}. Bring it back, or give it up with ` +
-      '`node remove` or `disk write-off`. Nothing was deleted',
+    `a repair must see every node and disk, and ${why}. ${next}. Nothing was deleted`,
   );
 }

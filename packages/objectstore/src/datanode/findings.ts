@@ -35,8 +35,9 @@ export function findingsOf(store: Store, address: string, paths: readonly string
     const more = paths.length > NAMED_PATHS ? ` and ${paths.length - NAMED_PATHS} more` : '';
     const what = `${address} keeps data that its block index does not account for`;
     const next =
-      'If its --dir is an old copy, put the current one back. Otherwise, or after a restore, ' +
-      'run `kontiki-objectstore fsck --repair`, which lists what it would delete';
+      'If its --dir is an old copy, put the current one back. Otherwise, as after a restore or ' +
+      'the return of a disk, run `kontiki-objectstore fsck --repair`, which lists what it would ' +
+      'delete';
     findings.push(warning(`${what}: ${paths.slice(0, NAMED_PATHS).join(', ')}${more}`, next));
   }
   return findings;

@@ -84,6 +84,28 @@ test('a replaced disk needs no write-off for containers that were deleted since'
   await untilNoFinding(client);
 });
 
+test('a path that has had several disks, and now has none, is reported as missing', async () => {
+  await using cluster = await inProcessCluster(1);
+  const disk = `${cluster.directoryOf(0)}-disk`;
+  for (const name of ['first', 'second']) {
+    await mkdir(disk);
+    await fill((await cluster.start(0, { disks: [disk] })).client, name);
+    await cluster.stop(0);
+    await rm(disk, { recursive: true });
+  }
+  const { client, address } = await cluster.start(0, { disks: [disk] });
+  await untilFinding(client, /^The disk .* failed/);
+  const lacks = (await client.admin.status()).findings.filter(({ what }) => / lacks /.test(what));
+  assert.deepEqual(
+    lacks.map(({ what }) => what.split(': ').at(-1)),
+    ['it is missing', 'it is missing'],
+  );
+  await client.admin.writeOffDisk(address, disk);
+  const message = /restart the node without that --disk/;
+  await assert.rejects(client.admin.writeOffDisk(address, disk), { message });
+  await assert.rejects(client.admin.repair({ confirm: () => false }), { message });
+});
+
 test('an old copy of the directory destroys nothing that the current one knows', async () => {
   await using cluster = await inProcessCluster(1);
   const directory = cluster.directoryOf(0);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Runtime } from 'kontiki';
+import { type Runtime, StateMachineFailedError } from 'kontiki';
 import { NodeLog } from './node-log.js';
 
 const [SELF, PEER] = [
@@ -44,6 +44,19 @@ test('a line names nodes by their addresses, and leaves paths and unknown ids al
   assert.deepEqual(wait(), [
     `datanode: group-A: b:1 and ${other} wrote /data/${PEER}/log`,
     'om: b:1 is refused',
+  ]);
+});
+
+test("a datanode's lines do not have the library's advice on a failed or unopened group", () => {
+  const { log, raft, wait } = setUp();
+  const failure = new StateMachineFailedError(23, new Error('its disk is missing')).message;
+  raft('warn', 'A', `closing after a failure: ${failure}`);
+  const unserved = 'group-B is on disk, so it is not served';
+  const advice = 'If it is the group that you mean, start with its id (--raftGroup 1)';
+  log.log('warn', `datanode: ${SELF}: ${unserved}. ${advice}`);
+  assert.deepEqual(wait(), [
+    'datanode: group-A: closing after a failure: applying entry 23 failed: its disk is missing',
+    `datanode: ${unserved}`,
   ]);
 });
 

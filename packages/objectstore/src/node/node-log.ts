@@ -25,6 +25,8 @@ const FAILED_CALL = new RegExp(`^no answer from (${UUID}): (.*)$`, 's');
 const ANSWER = new RegExp(`^(${UUID}) answers again$`);
 /** On addresses that differ from the stored ones. A node checks and moves those itself. */
 const LIBRARY_ADVICE = /`kontiki storage move`|`kontiki member`/;
+/** A datanode needs no help with a pipeline that has failed, or that it has not opened. */
+const PIPELINE_ADVICE = /\. (?:This is fatal, because|If it is the group that you mean,) .*$/s;
 
 interface Silence {
   /** The latest failure in each group. */
@@ -60,7 +62,8 @@ export class NodeLog implements Logger {
     else {
       const isPassing = group !== undefined && this.#track(group, text);
       const where = role === 'datanode' && group ? `${role}: ${group}` : role;
-      this.#write(isPassing && level === 'warn' ? 'info' : level, `${where}: ${text}`, fields);
+      const line = `${where}: ${role === 'datanode' ? text.replace(PIPELINE_ADVICE, '') : text}`;
+      this.#write(isPassing && level === 'warn' ? 'info' : level, line, fields);
     }
   }
 

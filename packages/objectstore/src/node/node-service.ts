@@ -144,7 +144,10 @@ export class NodeService {
     const count = (await this.#deps.roles.datanode?.writeOffDisk(path)) ?? 0;
     if (count > 0) return count;
     const what = `${this.#deps.describe().address} lacks no container of a disk at ${path}`;
-    throw new StoreError('InvalidArgument', `${what}. Give the path that \`status\` shows`);
+    const next =
+      'Give the path that `status` shows. If that disk is already written off, put an empty ' +
+      'directory at its path, or restart the node without that --disk';
+    throw new StoreError('InvalidArgument', `${what}. ${next}`);
   }
 
   async #removeUnaccounted(path: string): Promise<object> {

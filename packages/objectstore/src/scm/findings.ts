@@ -55,7 +55,8 @@ function lossFindings(cluster: Cluster): Finding[] {
     const end =
       'This error ends when their blocks are repaired, or freed after the grace period of a ' +
       'deletion, which is 15 minutes by default';
-    findings.push(error(what, `${FIND_KEYS}: upload them again, or delete them. ${end}`));
+    const first = 'First bring back any node or disk that is away, which may have an intact one';
+    findings.push(error(what, `${first}. ${FIND_KEYS}: upload them again, or delete them. ${end}`));
   }
   const lacking = replicated.length - corrupt;
   if (lacking > 0) {

@@ -99,9 +99,11 @@ export class Disks {
     const disk = this.find(id) ?? this.all.find((one) => one.id === id);
     const path = disk?.path ?? this.#environment.index.get(DISKS, id) ?? id;
     if (disk !== undefined) return { path, failure: disk.failure };
-    const isReplaced = this.all.some((other) => other.path === path);
-    const failure = isReplaced ? 'another disk is at its path' : this.#unnamedFailures.get(id);
-    return { path, failure: failure ?? 'it is missing' };
+    const other = this.all.find((one) => one.path === path);
+    // A path that cannot be opened has the id of any one of the disks that it has had.
+    if (other !== undefined)
+      return { path, failure: other.failure ?? 'another disk is at its path' };
+    return { path, failure: this.#unnamedFailures.get(id) ?? 'it is missing' };
   }
 
   /** Whether another disk works at the path that this one had. */
