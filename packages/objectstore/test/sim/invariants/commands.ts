@@ -8,7 +8,7 @@ import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { TRIM_DELAY_MS } from '../settings.js';
 import type { Machine } from '../world/machine.js';
-import { durableRow } from './index-rows.js';
+import { durableRow, findDisk } from './index-rows.js';
 import { reportsOf } from './reports.js';
 
 export function commands(run: Run): Observer {
@@ -20,7 +20,10 @@ export function commands(run: Run): Observer {
     const key = numberKey(containerId);
     const replica = durableRow(machine, ['datanode', CONTAINERS], key);
     const origin = replica?.state === 'closed' ? originOf(replica) : undefined;
-    if (origin === undefined) return false;
+    if (replica === undefined || origin === undefined) return false;
+    // No heartbeat has one whose folder is missing. Only its node can refuse the command.
+    const [volume, path] = findDisk(machine, replica.diskId) ?? [];
+    if (!volume?.tree.find(`${path}/containers/${containerId}`)) return false;
     const rows = run.nodes.flatMap((one) => durableRow(one, ['scm', SCM_CONTAINERS], key) ?? []);
     return rows.length > 0 && rows.every(({ pipelineId }) => pipelineId !== origin);
   };
