@@ -47,8 +47,11 @@ const PAGE_BLOCKS = 256;
 type Row = readonly [Source, BlockData];
 
 export class SourceLists {
-  /** The earliest of the sources. Each has applied the deletions up to it before it was listed. */
-  readonly deletionSequence: number;
+  /**
+   * The earliest of all pages so far, so no listed block is named by a deletion up to it. It falls
+   * when a source goes back because it is being built as well.
+   */
+  deletionSequence: number;
   readonly commitSequenceId: number;
   /** Why some sources are left out. */
   readonly failures: readonly string[];
@@ -102,6 +105,8 @@ export class SourceLists {
     const pages = await Promise.all(
       this.#sources.map((source) => list(this.#options, source, from, limit)),
     );
+    const sequences = pages.map((page) => page.deletionSequence);
+    this.deletionSequence = Math.min(this.deletionSequence, ...sequences);
     const to = Math.min(
       ...pages.map(({ blocks }) => blocks.at(-1)?.localId ?? Number.POSITIVE_INFINITY),
     );

@@ -240,7 +240,9 @@ export class ReadRequests {
     if (this.#container(request) !== container) {
       throw new StoreError('Unavailable', `container ${container.id} was replaced: list it again`);
     }
-    const { state, commitSequenceId, deletionSequence } = before;
+    const { state, commitSequenceId } = before;
+    // A repair may have gone back in the deletions, and added a block that is listed here.
+    const deletionSequence = Math.min(before.deletionSequence, container.row.deletionSequence);
     const page = { blocks, isClosed: state === 'closed', commitSequenceId, deletionSequence };
     return { result: Result.SUCCESS, page };
   }

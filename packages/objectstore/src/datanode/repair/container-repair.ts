@@ -154,17 +154,20 @@ export class ContainerRepair {
   async #copy(container: Container, source: NodeRef, first: BlockPage): Promise<void> {
     const { index, runtime } = this.#deps.environment;
     const { state, deletionSequence: own, blockCount } = container.row;
-    const earlier =
-      blockCount === 0 ? first.deletionSequence : Math.min(own, first.deletionSequence);
+    let earlier = blockCount === 0 ? first.deletionSequence : Math.min(own, first.deletionSequence);
     // The first release dropped deletions once the running replicas had applied them.
     const canReplay = earlier >= (this.#history.keptAfter ?? Number.POSITIVE_INFINITY);
     // Then what a replica that is ahead lacks, it has deleted.
     const isAhead = !canReplay && state === 'closed' && own > first.deletionSequence;
     const deletedUpTo = !canReplay && own < first.deletionSequence ? first.commitSequenceId : -1;
-    if (canReplay && earlier < own) container.update({ deletionSequence: earlier });
     const { failedFsyncs } = container;
     const permits = new Semaphore(PARALLEL_BLOCKS);
     for (let page = first, from = 0; ; page = await this.#list(source, from)) {
+      // The source goes back too if it is being repaired, and may then list a deleted block.
+      earlier = Math.min(earlier, page.deletionSequence);
+      if (canReplay && earlier < container.row.deletionSequence) {
+        container.update({ deletionSequence: earlier });
+      }
       const to = page.blocks.at(-1)?.localId ?? Number.POSITIVE_INFINITY;
       await this.#reviewOthers(container, page.blocks, { from, to, deletedUpTo });
       if (page.blocks.length === 0) break;
