@@ -92,9 +92,9 @@ export class Machine {
     return this.flags.disks ?? [`${HOME}/blocks`];
   }
 
-  /** Those, and the ones that a mistake names. */
+  /** Those, the ones that a mistake names, and the default, which stays in use (O-14). */
   get diskPaths(): string[] {
-    return [...this.blockPaths, ...(this.mistakenFlags.disks ?? [])];
+    return [...this.blockPaths, ...(this.mistakenFlags.disks ?? []), `${HOME}/blocks`];
   }
 
   get blockVolumes(): Volume[] {
