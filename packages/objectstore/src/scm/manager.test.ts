@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ModelCluster } from './model-cluster.test-support.js';
 import { ModelDatanode } from './model-datanode.test-support.js';
+import { conditionOf } from './repair.js';
+import { classifyReplicas } from './replicas.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
 
 /** A running cluster with some closed containers and some open ones. */
@@ -101,6 +103,24 @@ test('a member that stays behind a closed container is no holder, whatever its l
   const replica = Object.assign(closed()!, behind);
   cluster.run(5000, () => void Object.assign(replica, behind));
   assert.equal(cluster.status().fewestReplicas, 2);
+});
+
+test('a member that has moved, and is behind an open container, is no holder', () => {
+  const cluster = new ModelCluster(1, 3, 3);
+  const node = cluster.nodes[1]!;
+  cluster.run(5000);
+  cluster.run(300, () => cluster.write());
+  cluster.run(2 * cluster.settings.heartbeatMs);
+  const [id, replica] = [...node.replicas].find(
+    ([, { commitSequenceId }]) => commitSequenceId > 0,
+  )!;
+  replica.commitSequenceId--;
+  // No pipeline is closed before the next tick.
+  const heartbeat = { ...node.heartbeat(), node: { ...node.ref, address: 'elsewhere:1' } };
+  cluster.scm.heartbeat(heartbeat);
+  const state = cluster.scm.cluster;
+  const { holders } = conditionOf(classifyReplicas(state, state.containers.get(id)!));
+  assert.deepEqual([replica.state, holders.length], ['open', 2]);
 });
 
 test('with one of three nodes down, writes go on, and the node is restored later', () => {

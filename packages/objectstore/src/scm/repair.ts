@@ -182,12 +182,18 @@ export interface Condition {
 /** Whether a member that is expected to get a container from its log may have all of it already. */
 function mayHave({ view, container, row, all }: ContainerReplicas, node: NodeState): boolean {
   const own = node.replicas.get(row.id);
+  if (!node.hasReported) return true;
+  const isBehind = all.some(({ report }) => report.commitSequenceId > (own?.commitSequenceId ?? 0));
+  const member = view.pipelines
+    .get(row.pipelineId)
+    ?.row.members.find(({ id }) => id === node.row.id);
+  // The log is still sent to its former address.
+  if (isBehind && member?.address !== node.row.address) return false;
   // The reports of a container that is being written always differ.
-  if (!node.hasReported || (own !== undefined && row.state !== 'closed')) return true;
+  if (own !== undefined && row.state !== 'closed') return true;
   const { closeTimeoutMs, heartbeatMs } = view.settings;
   // The pipeline's leader may not have had the time to report it as lagging.
   const wasAway = view.nowMs < node.returnedAtMs + closeTimeoutMs;
-  const isBehind = all.some(({ report }) => report.commitSequenceId > (own?.commitSequenceId ?? 0));
   // A member that keeps up would have reported all of a closed one with its next heartbeat.
   const isOverdue = row.state === 'closed' && node.heardAtMs >= container.sinceMs + heartbeatMs;
   if (isBehind && (wasAway || isOverdue)) return false;
