@@ -1,5 +1,5 @@
 import type { Run } from './run.js';
-import { type Copy, copiesOf, replicasAmong } from './workload/copies.js';
+import { copiesOf, replicasAmong } from './workload/copies.js';
 import type { Block } from './workload/ledger.js';
 import { isRecoverable } from './workload/pieces.js';
 import type { Machine } from './world/machine.js';
@@ -169,12 +169,12 @@ export class Tolerance {
   }
 
   /** Excuses the loss of those blocks whose only copies are on machines with damaged metadata. */
-  review(blocks: Readonly<Run['ledger']['needed']>, isVoid?: (copy: Copy) => boolean): void {
+  review(blocks: Readonly<Run['ledger']['needed']>, without?: object): void {
     const volumes = this.#reliableVolumes();
     for (const block of blocks) {
       // Bytes that a failed fsync has left in the page cache are no copy to rely on.
       const copies = copiesOf(block, volumes).filter(
-        (copy) => !isVoid?.(copy) && (copy.isDurable || !copy.file.hasFailedSync),
+        ({ file, isDurable }) => file !== without && (isDurable || !file.hasFailedSync),
       );
       if (isRecoverable(block, copies)) continue;
       block.mayBeLost = true;

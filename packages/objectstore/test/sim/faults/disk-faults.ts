@@ -3,7 +3,6 @@ import type { DiskFaults } from 'kontiki/internal/simulator';
 import { writeOff } from '../operator.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
-import { copiesOf, replicasAmong } from '../workload/copies.js';
 import type { Machine } from '../world/machine.js';
 import { VOLUME_BYTES, type Volume } from '../world/volume.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
@@ -72,16 +71,8 @@ function failOperations(context: FaultContext): Promise<void> {
 
 /** Mounts all disks again. That hides whatever the node has written to their mount points. */
 export function remount(run: Run, machine: Machine): void {
-  if (machine.root.containerNames.length === 0) {
-    machine.mountAll();
-    return;
-  }
-  const hidden = run.ledger.needed.filter(
-    (block) => replicasAmong(copiesOf(block, [machine.root])).length > 0,
-  );
-  run.tolerance.harm(machine, [machine.root], () => machine.mountAll());
-  // The index has no rows for the folder that a hidden replica has replaced (O-13).
-  run.tolerance.review(hidden, ({ volume, shardId }) => volume.owner === machine && !shardId);
+  if (machine.root.containerNames.length === 0) machine.mountAll();
+  else run.tolerance.harm(machine, [machine.root], () => machine.mountAll());
 }
 
 /** After a crash, nodes start once without a disk. Its mount point is empty or missing. */

@@ -194,8 +194,7 @@ function checkRemoval(
     (block.pieceLostAtMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
   if (isCoded && block.shards.size > 0) run.reach('removal covered by shards');
   if (holders.size >= needed || (isCoded && block.shards.size > 0) || block.mayBeLost) {
-    if (Number.isFinite(tolerance.harmedAtMs))
-      tolerance.review([block], (copy) => copy.file === file);
+    if (Number.isFinite(tolerance.harmedAtMs)) tolerance.review([block], file);
     return;
   }
   const what = `${machine.host} removes ${path} with ${describeBlock(block)}`;
