@@ -142,7 +142,9 @@ export class ContainerBuild {
     const closed = { state: 'closed', commitSequenceId, logEnd: undefined } as const;
     // This fsyncs the packs. After a failed fsync they can still be read from the page cache.
     await index.flush();
-    if (this.#hasWritten) await writeManifest(environment, container, closed);
+    // A start adopts a folder by its manifest, so that must not name blocks which are not durable.
+    const isDurable = container.failedFsyncs === failedFsyncs;
+    if (this.#hasWritten && isDurable) await writeManifest(environment, container, closed);
     if (container.failedFsyncs !== failedFsyncs) {
       throw new StoreError('Unavailable', 'an fsync of the new blocks has failed');
     }
