@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict';
+import { cp, readFile, writeFile } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import { test } from 'node:test';
-import { inProcessCluster } from '../node/cluster.test-support.js';
-import { fill } from '../node/mistakes.test-support.js';
+import { eventually } from 'kontiki/testing';
+import { ContainerRepair } from '../datanode/repair/container-repair.js';
+import { inProcessCluster, WAIT_MS } from '../node/cluster.test-support.js';
+import { blockFilesIn, fill } from '../node/mistakes.test-support.js';
 import { clientOf } from '../node/upgrade-members.test-support.js';
 import { fsck } from './fsck.js';
+import { containerStatus } from './fsck-container.js';
 import { repair } from './repair.js';
 
 test('a plan calls no key lost whose replica the SCM does not know (O-29)', async (t) => {
@@ -22,3 +27,27 @@ test('a plan calls no key lost whose replica the SCM does not know (O-29)', asyn
   assert.notEqual((await fsck(client, {})).lostKeyCount, 0);
   assert.deepEqual((await repair(client, { confirm: () => false })).lostKeys, []);
 });
+
+for (const verify of [true, false]) {
+  const name = `a ${verify ? 'full' : 'quick'} repair restores a block from a file that it deletes`;
+  test(`${name} (O-29)`, async (t) => {
+    const scm = { settings: { heartbeatMs: 100, containerBytes: 1 } };
+    await using cluster = await inProcessCluster(1, { scm });
+    const disk = `${cluster.directoryOf(0)}-disk`;
+    const { client } = await cluster.start(0, { disks: [disk] });
+    const check = await fill(client, 'key');
+    const [file = ''] = await blockFilesIn(disk);
+    const containerId = Number(basename(dirname(file)));
+    await using own = await clientOf(cluster.addresses[0]!);
+    const isClosed = async () =>
+      (await containerStatus(own, containerId))?.replicas[0]?.state === 'closed';
+    await eventually('the container is closed', isClosed, WAIT_MS);
+    // The SCM's order to repair it waits behind others.
+    t.mock.method(ContainerRepair.prototype, 'run', async () => undefined);
+    await cp(file, `${disk}/set-aside/${containerId}/${basename(file)}`);
+    await writeFile(file, (await readFile(file)).fill(0, 0, 100));
+    const { lostKeys, paths } = await client.admin.repair({ verify, confirm: () => true });
+    assert.deepEqual([lostKeys, paths.map(({ path }) => path)], [[], [`${disk}/set-aside`]]);
+    await check(client);
+  });
+}

@@ -1,7 +1,7 @@
 /** `fsck --repair`: frees what no key needs, and deletes the keys that can never be read again. */
 import type { BlockId, NodeRef } from '../model/blocks.js';
 import { isStoreError, StoreError } from '../model/errors.js';
-import { removeUnaccounted } from '../rpc/node-api.js';
+import { removeUnaccounted, restoreBlocks } from '../rpc/node-api.js';
 import { backUpToDisks } from './backup.js';
 import type { ClusterClient } from './cluster-client.js';
 import { examineStore, type FsckOptions, lostOnAll, unknownContainers } from './fsck.js';
@@ -37,12 +37,16 @@ type Cluster = StatusSource & Pick<ClusterClient, 'blocks' | 'runtime'>;
 
 const MAX_LOST_KEYS = 100_000;
 const IDS_PER_CALL = 1000;
-const REMOVAL_TIMEOUT_MS = 600_000;
+const NODE_TIMEOUT_MS = 600_000;
+/** The unaccounted paths that may have the last good copy of a block. */
+const KEPT_BLOCKS = /\/(set-aside|containers\/\d+)$/;
 
 /** Each step is idempotent, so a repair that was interrupted is simply run again. */
-export async function repair(cluster: Cluster, options: RepairOptions): Promise<RepairReport> {
-  const { signal } = options;
+export async function repair(cluster: Cluster, asked: RepairOptions): Promise<RepairReport> {
+  const { signal } = asked;
   const paths = await checkAllPresent(cluster, signal);
+  const hasKeptBlocks = paths.some(([, path]) => KEPT_BLOCKS.test(path));
+  const options = { signal, onProgress: asked.onProgress, verify: hasKeptBlocks || asked.verify };
   const { report, lost: suspects, leaked, leakedBytes } = await examineStore(cluster, options);
   const unreachable = report.counts.unreachable > 0 && 'a replica could not be examined';
   if (unreachable) throw refusal(unreachable);
@@ -56,7 +60,7 @@ export async function repair(cluster: Cluster, options: RepairOptions): Promise<
     paths: paths.map(([{ address }, path]) => ({ node: address, path })),
   };
   const schema = 'kontiki.objectstore.repair/1';
-  if (!(await options.confirm(plan))) return { schema, ...plan, isDone: false };
+  if (!(await asked.confirm(plan))) return { schema, ...plan, isDone: false };
 
   await checkAllPresent(cluster, signal, 'andNotFrozen');
   // A removed node or a written-off disk may have returned while the plan awaited its confirmation.
@@ -83,7 +87,7 @@ async function removePaths(
   paths: readonly (readonly [NodeRef, string])[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const call = { clusterId: cluster.clusterId, timeoutMs: REMOVAL_TIMEOUT_MS, signal };
+  const call = { clusterId: cluster.clusterId, timeoutMs: NODE_TIMEOUT_MS, signal };
   const remove = async (some: typeof paths): Promise<void> => {
     for (const [{ address }, path] of some) {
       await removeUnaccounted(cluster.connections, { address, path }, call);
@@ -116,7 +120,7 @@ async function provenLost(
   const logs = new OpenLogs(cluster, signal);
   for (const [containerId, localIds] of suspects) {
     if (!(await logs.untilApplied(containerId))) throw leaderless(containerId);
-    const denied = await lostOnAll(cluster, containerId, { ...options, nodes }).catch((error) => {
+    const denied = await deniedByAll(cluster, containerId, { ...options, nodes }).catch((error) => {
       if (!isStoreError(error) || signal?.aborted) throw error;
       throw refusal(`a replica could not be examined: ${error.message}`);
     });
@@ -124,6 +128,19 @@ async function provenLost(
     if (both.length > 0) lost.set(containerId, new Set(both));
   }
   return lost;
+}
+
+/** Each node first restores what it can from the files that the repair would delete. */
+async function deniedByAll(
+  cluster: Cluster,
+  containerId: number,
+  options: FsckOptions & { readonly nodes: readonly NodeRef[] },
+): Promise<Set<number>> {
+  const call = { clusterId: cluster.clusterId, timeoutMs: NODE_TIMEOUT_MS, signal: options.signal };
+  for (const { address } of options.nodes) {
+    await restoreBlocks(cluster.connections, { address, containerId }, call);
+  }
+  return await lostOnAll(cluster, containerId, options);
 }
 
 function leaderless(containerId: number): StoreError {

@@ -41,6 +41,7 @@ import { LargeReads } from './read/large-reads.js';
 import { LocalReads } from './read/local-reads.js';
 import { ReadRequests } from './read/read-requests.js';
 import { type ReadServiceDependencies, ReadStream } from './read/read-service.js';
+import { restoreBlocks } from './repair/block-restore.js';
 import { Inventory } from './repair/inventory.js';
 import { Maintenance } from './repair/maintenance.js';
 import { Scrubber } from './repair/scrubber.js';
@@ -246,8 +247,12 @@ export class Datanode implements DatanodeRole {
     if ((await this.unaccounted()).includes(path)) await this.#store.removeUnaccounted(path);
   }
 
+  restoreBlocks(containerId: number): Promise<void> {
+    return restoreBlocks(this.#environment, this.#store, containerId);
+  }
+
   async writeOffDisk(path: string): Promise<number> {
-    const count = this.#store.writeOff(path);
+    const count = await this.#store.writeOff(path);
     await this.#environment.index.flush();
     return count;
   }

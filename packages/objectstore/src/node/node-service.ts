@@ -36,6 +36,10 @@ const MAX_UNACCOUNTED = 1000;
 
 const parsePath = parser<{ path: string }>(v.object({ path: v.pipe(v.string(), v.minLength(1)) }));
 
+const parseContainer = parser<{ containerId: number }>(
+  v.object({ containerId: v.pipe(v.number(), v.safeInteger(), v.minValue(1)) }),
+);
+
 const parseBackupOrder = parser<BackupOrder>(
   v.object({ kind: v.picklist(['metadata', 'index']), isIndexOnly: v.optional(v.boolean()) }),
 );
@@ -66,6 +70,9 @@ export class NodeService {
         return await this.#writeOffDisk(resolve(parsePath(args).path));
       case 'removeUnaccounted':
         return await this.#removeUnaccounted(parsePath(args).path);
+      case 'restoreBlocks':
+        await this.#datanode.restoreBlocks(parseContainer(args).containerId);
+        return {};
       case 'storeBackup':
         return await this.#storeBackup(parseBackupOrder(args));
       case 'manageDisk':

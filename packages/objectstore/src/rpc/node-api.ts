@@ -155,6 +155,15 @@ export async function removeUnaccounted(
   await callNode(connections, address, ['removeUnaccounted', { path }], options);
 }
 
+/** Has a datanode restore those unreadable blocks of a container that such paths have. */
+export async function restoreBlocks(
+  connections: Pick<Connections, 'send'>,
+  { address, containerId }: { readonly address: string; readonly containerId: number },
+  options: NodeCall,
+): Promise<void> {
+  await callNode(connections, address, ['restoreBlocks', { containerId }], options);
+}
+
 export interface BackupOrder {
   readonly kind: BackupKind;
   /** Other nodes keep the metadata of this round. */

@@ -82,6 +82,8 @@ export interface DatanodeRole extends Role {
   unaccounted(): Promise<string[]>;
   /** Removes one of those. */
   removeUnaccounted(path: string): Promise<void>;
+  /** Restores those unreadable blocks of a container that these files and folders have. */
+  restoreBlocks(containerId: number): Promise<void>;
   /** Stops waiting for the containers that are missing from a disk, and returns their number. */
   writeOffDisk(path: string): Promise<number>;
   describeDisk(path: string): DiskReport;

@@ -1,5 +1,6 @@
 /** The mutants that drawn seeds do not find, each with the reason. */
 import { CODING_EXCEPTIONS } from './coding.js';
+import { KEPT_FILE_EXCEPTIONS } from './kept-files.js';
 import type { Mutant } from './mutant.js';
 
 /** A file below `src/`, and a part of a test's title. */
@@ -137,7 +138,13 @@ const OUT_OF_REACH: readonly Exception[] = [
   },
 ];
 
-const EXCEPTIONS = [...SAVINGS, ...SECOND_DEFENCES, ...OUT_OF_REACH, ...CODING_EXCEPTIONS];
+const EXCEPTIONS = [
+  ...SAVINGS,
+  ...SECOND_DEFENCES,
+  ...OUT_OF_REACH,
+  ...CODING_EXCEPTIONS,
+  ...KEPT_FILE_EXCEPTIONS,
+];
 
 /** Throws for an exception that does not name exactly one of all mutants. */
 export function exceptionsAmong(mutants: readonly Mutant[]): Map<Mutant, Exception> {

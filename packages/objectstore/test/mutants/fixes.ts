@@ -1,5 +1,6 @@
 /** Each of these takes out one rule of the store. */
 import { CODING_ROWS } from './coding.js';
+import { KEPT_FILE_ROWS } from './kept-files.js';
 import { type Mutant, readSource } from './mutant.js';
 
 /** `from` is an expression that occurs exactly once in the source. */
@@ -407,7 +408,7 @@ const ROWS: readonly Row[] = [
 ];
 
 export function fixMutants(): Mutant[] {
-  return [...ROWS, ...CODING_ROWS].map(([title, source, from, replacement]) => {
+  return [...ROWS, ...CODING_ROWS, ...KEPT_FILE_ROWS].map(([title, source, from, replacement]) => {
     const text = readSource(source);
     const start = text.indexOf(from);
     if (start < 0 || text.includes(from, start + 1)) {

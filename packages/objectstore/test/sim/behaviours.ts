@@ -30,6 +30,8 @@ const LOGGED: readonly (readonly [name: string, line: RegExp])[] = [
   ['close forced', /lost too many replicas before it was closed/],
   ['container taken from shards that the SCM did not name', /is taken from its \S+ shards/],
   ['folder adopted by its manifest', /is taken into the block index/],
+  ['spare folder taken', /takes the place of a replica/],
+  ['block restored before a repair', /is restored from a kept file/],
   ['disk failed', /the disk \S+ is not used/],
   ['pipeline failed', /must be closed/],
   ['snapshot taken', /took a snapshot/],

@@ -1,4 +1,4 @@
-import { type NodeRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import type { NodeRef } from '../../model/blocks.js';
 import { type Chunk, chunksAgree, lengthOf, matchesChunk } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import {
@@ -11,13 +11,14 @@ import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
 import { listPage, nameOf } from '../../rpc/datanode/reads.js';
 import type { ContainerHistory } from '../../rpc/scm-api.js';
 import { setAside } from '../disk/set-aside.js';
-import { type Environment, makeDirectory, removeFile } from '../environment.js';
+import { type Environment, makeDirectory } from '../environment.js';
 import { allFinished, Semaphore, type Throttle } from '../limits.js';
 import { hasChunks, piecesOf, tryPiece } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import { removeBlockFiles } from '../storage/deletion.js';
-import { type Block, createBlock, type PackPosition } from '../storage/rows.js';
+import { type Block, createBlock } from '../storage/rows.js';
 import type { Store } from '../storage/store.js';
+import { writeCopy } from './block-copy.js';
 import { SetAsideBlocks } from './set-aside-blocks.js';
 
 export interface RepairDependencies {
@@ -275,7 +276,7 @@ export class ContainerRepair {
     if (!isIntact) {
       try {
         const read = async (piece: Chunk) => (await readLocal(piece)) ?? this.#fetch(wanted, piece);
-        record = await this.#write(container, wanted, read);
+        record = await writeCopy(environment, container, wanted, read);
       } catch (error) {
         if (!isStoreError(error, 'Corrupt')) throw error;
         // The source may have deleted it since it was listed; that deletion will come here too.
@@ -300,43 +301,6 @@ export class ContainerRepair {
     container.markCorrupt(`block ${localId} is missing or fails its checksum`);
     this.#corruptionStored ??= this.#deps.environment.index.flush();
     return this.#corruptionStored;
-  }
-
-  /** Stores a block in a pack, or replaces its file. */
-  async #write(
-    container: Container,
-    block: BlockData,
-    read: (piece: Chunk) => Promise<Uint8Array>,
-  ): Promise<PackPosition | undefined> {
-    const { environment } = this.#deps;
-    const { fs, files } = environment;
-    const { localId, chunks } = block;
-    const [chunk] = chunks;
-    const { disk } = container;
-    if (chunk === undefined) return undefined;
-    if (disk === undefined || disk.freeBytes === 0) {
-      throw new StoreError(
-        'ClusterFull',
-        `the disk of container ${this.#id} is full or has failed`,
-      );
-    }
-    disk.consume(lengthOf(chunks));
-    if (chunks.length === 1 && chunk.length <= SMALL_BLOCK_BYTES) {
-      return container.packs.append({ localId, chunk, data: await read(chunk) });
-    }
-    const path = container.blockPath(localId);
-    const file = await fs.open(`${path}.new`, 'w');
-    try {
-      for (const piece of piecesOf(block)) await file.writev([await read(piece)], piece.offset);
-      await file.datasync();
-      await fs.rename(`${path}.new`, path);
-    } finally {
-      await file.close();
-      await removeFile(environment, `${path}.new`);
-    }
-    files.forget(path);
-    container.syncLater();
-    return undefined;
   }
 
   /** Throws `Corrupt` only if every source has answered, and none has these bytes. */

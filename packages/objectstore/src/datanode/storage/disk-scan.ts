@@ -8,6 +8,7 @@ import { codeOf, type Environment } from '../environment.js';
 import type { Container } from './container.js';
 import { adoptFolder } from './manifest.js';
 import type { ContainerRow } from './rows.js';
+import { takeSpareFolder } from './spare-folder.js';
 
 /** The parts of the store that a scan reads and fills. */
 interface ScannedStore {
@@ -39,6 +40,14 @@ export class DiskScan {
       others.set(disk, await this.#findMoved(disk, others.get(disk) ?? []));
     });
     await this.#withEachDisk((disk) => this.#examine(disk, others.get(disk) ?? []));
+    await this.#withEachDisk(async (disk) => {
+      const { containers, unexpected } = this.#store;
+      for (const name of others.get(disk) ?? []) {
+        const container = containers.get(Number(name));
+        if (container?.row.isWrittenOff !== true) continue;
+        await takeSpareFolder(this.#environment, unexpected, container, disk);
+      }
+    });
   }
 
   async #withEachDisk(task: (disk: Disk) => Promise<void>): Promise<void> {

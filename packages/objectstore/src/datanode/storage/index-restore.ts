@@ -146,7 +146,7 @@ export async function reconcile(
 }
 
 /** The records that have exactly the bytes which the rows describe, by local id. */
-async function findRecords(
+export async function findRecords(
   fs: VirtualFileSystem,
   directory: string,
   names: ReadonlySet<string>,

@@ -13,6 +13,7 @@ import { Container, type ContainerListener } from './container.js';
 import { DiskScan, namesIn } from './disk-scan.js';
 import { CONTAINERS, type ContainerRow, INDEX_FORMAT, PIPELINES } from './rows.js';
 import { Shards } from './shards.js';
+import { takeSpareFolder } from './spare-folder.js';
 
 /** What a store tells its datanode. */
 export interface StoreEvents {
@@ -80,13 +81,31 @@ export class Store {
 
   /**
    * Stops waiting for the containers that are missing from the disk at `path`, and returns their
-   * number. Their rows stay, so they are served again if the disk returns after all.
+   * number. Their rows stay, so they are served again if the disk returns after all, or from an
+   * earlier folder on another disk.
    */
-  writeOff(path: string): number {
+  async writeOff(path: string): Promise<number> {
     const absent = [...this.containers.values()].filter(
       ({ isAbsent, row }) => isAbsent && this.disks.describe(row.diskId).path === path,
     );
-    for (const container of absent) this.writeOffContainer(container);
+    const spared: [Container, Disk[]][] = [];
+    for (const container of absent) {
+      const disks = this.disks.working.filter((disk) =>
+        this.unexpected.has(`${disk.containersDirectory}/${container.id}`),
+      );
+      if (disks.length === 0) this.writeOffContainer(container);
+      else spared.push([container, disks]);
+    }
+    // Each stays absent until its turn, which keeps `fsck --repair` from its folders.
+    for (const [container, disks] of spared) {
+      await container.exclusive(async () => {
+        await this.#renames;
+        for (const disk of disks) {
+          await takeSpareFolder(this.#environment, this.unexpected, container, disk);
+        }
+        if (container.isAbsent) this.writeOffContainer(container);
+      });
+    }
     this.disks.forgetUnnamed(path);
     return absent.length;
   }

@@ -4,7 +4,7 @@ import type { HeartbeatReply } from '#src/rpc/scm-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { describeBlock, partIn } from '../workload/copies.js';
-import { changesOf } from './index-rows.js';
+import { changesOf, durableRow } from './index-rows.js';
 
 /**
  * A node confirms a write-off only after it has handed that to its database. The SCM orders none
@@ -23,9 +23,14 @@ export function writeOffs(run: Run): Observer {
     }
   };
   return {
-    onBatch(_machine, database, batch) {
+    onBatch(machine, database, batch) {
       const rows = database === 'datanode' ? changesOf(batch, CONTAINERS) : [];
-      if (rows.some(([, row]) => row?.isWrittenOff)) storedAtMs = run.nowMs;
+      for (const [key, row] of rows) {
+        const before = durableRow(machine, ['datanode', CONTAINERS], key);
+        const hasSpare =
+          row?.scrubbedAtMs === 0 && before?.state === 'closed' && before.diskId !== row.diskId;
+        if (row?.isWrittenOff || hasSpare) storedAtMs = run.nowMs;
+      }
     },
     onWrittenOff(sinceMs) {
       run.reach('disk written off');

@@ -1,0 +1,87 @@
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { Datanodes, KIB, until } from '../datanodes.test-support.js';
+
+/** The disk of a replica is away, a copy is made on its mount point, and the disk is back. */
+async function hideCopy(cluster: Datanodes) {
+  const [node, source] = [cluster.node(0), cluster.node(1)];
+  const [disk = ''] = node.disks;
+  const pipeline = await cluster.pipeline([node]);
+  // The copy lacks the first record, so its others are at other places.
+  await cluster.write(pipeline, 1, KIB);
+  const blocks = [];
+  for (const size of [4 * KIB, 8 * KIB, KIB * KIB]) {
+    blocks.push(await cluster.write(pipeline, 1, size));
+  }
+  await cluster.closeContainer(pipeline, 1);
+  await node.deleteBlocks(1, [1]);
+  const copy = async (from: typeof node, to: typeof node) => {
+    const command = { kind: 'syncContainer', containerId: 1, sources: [from.ref] } as const;
+    await to.command(command, () => to.replicas.get(1)?.state === 'closed');
+  };
+  await copy(node, source);
+  const mount = async (name: string, former: string) => {
+    await node.stop();
+    await node.lossy.fs.rename(disk, `${disk}.${former}`);
+    await node.lossy.fs.rename(`${disk}.${name}`, disk);
+    await node.start();
+  };
+  mkdirSync(`${disk}.point`);
+  await mount('point', 'first');
+  await copy(source, node);
+  return { node, disk, blocks, mount };
+}
+
+test('a write-off takes the folder that the lost copy had replaced (O-13)', async () => {
+  await using cluster = await Datanodes.start(2);
+  const { node, disk, blocks, mount } = await hideCopy(cluster);
+  await mount('first', 'point');
+  deepEqual(await node.role?.unaccounted(), [node.containerDirectory(1)]);
+  equal(await node.role?.writeOffDisk(disk), 1);
+  deepEqual(await node.role?.unaccounted(), []);
+  await node.cutPower()();
+  await node.start();
+  for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+  equal(node.replicas.get(1)?.isCorrupt, undefined);
+});
+
+test('a start takes the folder of a container that is written off (O-13)', async () => {
+  await using cluster = await Datanodes.start(2);
+  const { node, disk, blocks, mount } = await hideCopy(cluster);
+  mkdirSync(`${disk}.new`);
+  await mount('new', 'point');
+  equal(await node.role?.writeOffDisk(disk), 1);
+  await mount('first', 'new');
+  for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+});
+
+test('a block that the spare folder lacks is restored when the copy returns', async () => {
+  await using cluster = await Datanodes.start(2);
+  const { node, disk, blocks, mount } = await hideCopy(cluster);
+  rmSync(`${disk}.first/containers/1/1.pack`);
+  await mount('first', 'point');
+  await node.role?.writeOffDisk(disk);
+  await until('the report', () => node.replicas.get(1)?.isCorrupt);
+  await node.stop();
+  node.disks.push(`${disk}.point`);
+  await node.start();
+  await node.role?.restoreBlocks(1);
+  await node.role?.removeUnaccounted(`${disk}.point/containers/1`);
+  await node.cutPower()();
+  await node.start();
+  for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+});
+
+test('a folder without any block of a container does not take its place', async () => {
+  await using cluster = await Datanodes.start(2);
+  const { node, disk, blocks, mount } = await hideCopy(cluster);
+  const folder = `${disk}.first/containers/1`;
+  rmSync(`${folder}/4.block`);
+  writeFileSync(`${folder}/1.pack`, 'of another history');
+  await mount('first', 'point');
+  await node.role?.writeOffDisk(disk);
+  ok((await node.role?.unaccounted())?.includes(node.containerDirectory(1)));
+  await mount('point', 'first');
+  for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+});

@@ -1,0 +1,58 @@
+/** Each of these takes out one rule by which a node finds blocks in files that it has kept. */
+import type { Exception } from './exceptions.js';
+import type { Row } from './fixes.js';
+
+export const KEPT_FILE_ROWS: readonly Row[] = [
+  ['a write-off ignores a spare folder', 'datanode/storage/store.ts', 'disks.length === 0', 'true'],
+  [
+    'a start ignores a spare folder',
+    'datanode/storage/disk-scan.ts',
+    'container?.row.isWrittenOff !== true',
+    'true',
+  ],
+  [
+    'a block is denied although a kept file has it',
+    'datanode/repair/block-restore.ts',
+    '!container.isReplica || container.row.isCorrupt !== true',
+    'true',
+  ],
+  [
+    'a quick repair deletes kept files unread',
+    'client/repair.ts',
+    'KEPT_BLOCKS.test(path)',
+    'false',
+  ],
+];
+
+export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
+  {
+    mutant: 'rule a write-off ignores a spare folder',
+    reason: 'It needs the loss of a replica, of its sources and of its copy: one run in thousands.',
+    test: ['datanode/storage/spare-folder.test.ts', 'a write-off takes'],
+  },
+  {
+    mutant: 'rule a start ignores a spare folder',
+    reason: 'It needs the same losses, and the write-off before the return of the first disk.',
+    test: ['datanode/storage/spare-folder.test.ts', 'a start takes'],
+  },
+  {
+    mutant: 'rule a block is denied although',
+    reason: 'In a store as small as that of a run, the SCM has the container repaired at once.',
+    test: ['client/repair.test.ts', 'a full repair'],
+  },
+  {
+    mutant: 'rule a quick repair deletes',
+    reason: 'The operator of a run lets a repair verify.',
+    test: ['client/repair.test.ts', 'a quick repair'],
+  },
+  {
+    mutant: 'sync datanode/repair/block-restore.ts restoreBlocks:',
+    reason: 'The heartbeat that reports the corruption flushes the index too.',
+    test: ['datanode/repair/block-restore.test.ts', 'a corruption is on record'],
+  },
+  {
+    mutant: 'sync datanode/repair/block-restore.ts restoreIn:',
+    reason: 'It needs a power failure between such a repair and the next heartbeat.',
+    test: ['datanode/repair/block-restore.test.ts', 'survives a power failure'],
+  },
+];
