@@ -23,6 +23,8 @@ test('a restored block survives a power failure (O-29)', async (t) => {
   const { node, block } = await withKeptBlock(t, cluster);
   await node.role?.restoreBlocks(1);
   await node.cutPower()();
+  // The power failure has also undone the flip, which no fsync had seen.
+  node.flipBit(1, '1.pack', 100);
   await node.start();
   deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
