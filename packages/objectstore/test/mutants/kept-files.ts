@@ -36,9 +36,9 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
     test: ['datanode/storage/spare-folder.test.ts', 'a start takes'],
   },
   {
-    mutant: 'rule a block is denied although',
-    reason: 'In a store as small as that of a run, the SCM has the container repaired at once.',
-    test: ['client/repair.test.ts', 'a full repair'],
+    mutant: 'sync datanode/storage/spare-folder.ts takeSpareFolder:',
+    reason: 'It needs the same losses, of a replica whose process was killed before an fsync.',
+    test: ['datanode/storage/spare-folder.test.ts', 'is made durable'],
   },
   {
     mutant: 'rule a quick repair deletes',

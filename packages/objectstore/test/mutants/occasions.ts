@@ -91,6 +91,11 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, disks: 2, containerBlocks: 4 },
   },
   {
+    title: /^rule a block is denied/,
+    faults: ['repair beside copied folders'],
+    shape: { ...ONE, disks: 2, containerBlocks: 4 },
+  },
+  {
     title: /^rule a log goes for a seal/,
     faults: ['late return without a disk'],
     afterMs: 14_000,

@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Datanodes, KIB, until } from '../datanodes.test-support.js';
 
@@ -44,6 +44,28 @@ test('a write-off takes the folder that the lost copy had replaced (O-13)', asyn
   await node.start();
   for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
   equal(node.replicas.get(1)?.isCorrupt, undefined);
+});
+
+test('a spare folder is made durable, and a block that is cut short does not count', async () => {
+  await using cluster = await Datanodes.start(2);
+  const { node, disk, blocks, mount } = await hideCopy(cluster);
+  await mount('first', 'point');
+  const { fs } = node.lossy;
+  for (const name of node.filesOf(1)) {
+    const path = `${node.containerDirectory(1)}/${name}`;
+    const bytes = readFileSync(path).subarray(0, 100 * KIB);
+    await fs.unlink(path);
+    await fs.syncDirectory(node.containerDirectory(1));
+    const file = await fs.open(path, 'w');
+    await file.writev([bytes], 0).finally(() => file.close());
+  }
+  await node.role?.writeOffDisk(disk);
+  await until('the report', () => node.replicas.has(1));
+  const reports = node.heartbeats.flatMap(({ replicas }) => replicas);
+  equal(reports[0]?.isCorrupt, true);
+  await node.cutPower()();
+  await node.start();
+  deepEqual(await cluster.read(node, blocks[0]!), cluster.bytesOf(blocks[0]!));
 });
 
 test('a start takes the folder of a container that is written off (O-13)', async () => {

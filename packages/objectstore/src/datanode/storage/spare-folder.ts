@@ -29,11 +29,21 @@ export async function takeSpareFolder(
   const names = new Set((await fs.list(directory)).map(({ name }) => name));
   const records = await findRecords(fs, directory, names, blocks);
   const filled = [...blocks.values()].filter(({ length }) => length > 0);
-  const found = filled.filter(({ localId: id }) => records.has(id) || names.has(`${id}.block`));
-  if (found.length === 0 || !isWanted()) return;
+  const files: string[] = [];
+  for (const { localId, length } of filled) {
+    const [pack] = records.get(localId) ?? [];
+    const name = pack === undefined ? `${localId}.block` : `${pack}.pack`;
+    const path = `${directory}/${name}`;
+    // The replica may have been open, with blocks that were still being written.
+    const isWhole = async () => names.has(name) && (await fs.stat(path)).sizeBytes >= length;
+    if (pack !== undefined || (await isWhole())) files.push(path);
+  }
+  if (files.length === 0 || !isWanted()) return;
   const preservedPacks = unexpected.get(directory);
   unexpected.delete(directory);
   container.place(disk);
+  // Nothing says that the process which wrote them came to their fsync.
+  for (const path of [...files, directory]) container.syncLater(path);
   index.write((tx) => {
     for (const [localId, block] of blocks) {
       container.replace(tx, localId, [block, { ...block, record: records.get(localId) }]);
@@ -43,5 +53,5 @@ export async function takeSpareFolder(
     container.update({ ...forgotten, ...change }, tx);
   });
   logger.log('info', `${directory} takes the place of a replica that was written off`);
-  if (found.length < filled.length) container.markCorrupt(`${directory} lacks blocks`);
+  if (files.length < filled.length) container.markCorrupt(`${directory} lacks blocks`);
 }

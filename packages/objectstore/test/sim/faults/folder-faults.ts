@@ -1,9 +1,11 @@
 /** Faults that leave a container with two folders, or without one. */
 
+import { repair } from '../operator.js';
+import { nodeSettings } from '../settings.js';
 import { command } from '../workload/client.js';
 import type { Machine } from '../world/machine.js';
 import { DISK_PATHS } from '../world/machine.js';
-import { remount } from './disk-faults.js';
+import { flipBits, remount } from './disk-faults.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 import { atCommand, atStep } from './steps.js';
 
@@ -70,7 +72,39 @@ function returnWithoutDisk(context: FaultContext): Promise<void> {
   });
 }
 
+/** The only good copy of a block is in a folder that a repair deletes, and no copy runs (O-29). */
+async function repairBesideCopies(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const hasDisks = DISK_PATHS.every((path) => machine.flags.disks?.includes(path));
+  if (!hasDisks || !(await context.alone())) return;
+  const { datanode } = nodeSettings(run.scenario);
+  await mishandling([machine], async () => {
+    tell(`the folders of ${machine.host} are copied by hand, and a repair follows at once`);
+    machine.mistakenFlags = {
+      datanode: { ...datanode, settings: { ...datanode?.settings, maxSyncs: 0 } },
+    };
+    await whileDown(
+      [machine],
+      (one) => one.stop(),
+      () => {
+        copyFolders(context, machine, '');
+        flipBits(context, machine, 8);
+      },
+    );
+    await run.until(() => machine.isReady, 3000);
+    machine.mistakenFlags = {};
+    await run.sleep(random.below(2000));
+    await repair(run);
+    await whileDown(
+      [machine],
+      (one) => one.losePower(),
+      () => undefined,
+    );
+  });
+}
+
 export const FOLDER_FAULTS: readonly Fault[] = [
   { name: 'meddling in a move', weight: 5, run: meddleInMove },
   { name: 'late return without a disk', weight: 4, run: returnWithoutDisk },
+  { name: 'repair beside copied folders', weight: 3, run: repairBesideCopies },
 ];
