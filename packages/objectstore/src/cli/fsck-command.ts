@@ -65,6 +65,7 @@ async function repair({ admin }: ObjectStore, options: FsckOptions, flags: FsckF
     printLine(
       `Repaired, but object lock or snapshots keep ${counted(report.lockedKeys, 'lost key')}.`,
     );
+  else if (report.isDone && isEmpty(report)) printLine('Done.');
   else if (report.isDone) printLine('Repaired. Blocks are freed in the background.');
   else printLine('Nothing was changed. To repair the store, repeat the command with --yes.');
 }

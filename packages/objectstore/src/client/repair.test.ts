@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cp, readFile, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
@@ -49,5 +49,42 @@ for (const verify of [true, false]) {
     const { lostKeys, paths } = await client.admin.repair({ verify, confirm: () => true });
     assert.deepEqual([lostKeys, paths.map(({ path }) => path)], [[], [`${disk}/set-aside`]]);
     await check(client);
+  });
+}
+
+for (const root of ['containers', 'set-aside']) {
+  test(`a repair is refused while ${root} has bytes of a lost key (O-29)`, async () => {
+    await using cluster = await inProcessCluster(1);
+    const disk = `${cluster.directoryOf(0)}-disk`;
+    await fill((await cluster.start(0, { disks: [disk] })).client, 'key');
+    await cluster.stop(0);
+    // As the shards of a former layout do, they have ids that the block index does not know.
+    await rename(disk, `${disk}.old`);
+    await mkdir(disk);
+    await cluster.start(0, { disks: [disk] });
+    await cluster.stop(0);
+    const names = await readdir(`${disk}.old/containers`, { recursive: true });
+    const folders = [9000, 9001].map((id) => `${disk}/${root}/${id}`);
+    for (const name of names.filter((one) => /\.(pack|block)$/.test(one))) {
+      const folder = folders[Number(name.endsWith('.block'))];
+      await cp(`${disk}.old/containers/${name}`, `${folder}/${basename(name)}`);
+    }
+    await mkdir(`${disk}/${root}/9002`);
+    await writeFile(`${disk}/${root}/9002/77777.block`, 'of no key');
+    const { client, address } = await cluster.start(0, { disks: [disk] });
+    await client.admin.writeOffDisk(address, disk);
+    const attempt = () => client.admin.repair({ confirm: () => true });
+    const refusal = async () => {
+      const { message } = await attempt().then(
+        () => assert.fail('it is done'),
+        (error) => error,
+      );
+      return /bytes of lost keys/.test(message) && message;
+    };
+    const message = await eventually('the refusal', refusal, WAIT_MS);
+    assert.ok(message.includes(`in ${folders.map((one) => `${one} on ${address}`).join(', ')}. `));
+    for (const [n, folder] of folders.entries()) await rename(folder, `${disk}.old/${n}`);
+    const { lostKeys, paths } = await attempt();
+    assert.deepEqual([lostKeys.map(({ key }) => key).sort(), paths.length], [['key0', 'key1'], 1]);
   });
 }

@@ -5,6 +5,7 @@ import { removeUnaccounted, restoreBlocks } from '../rpc/node-api.js';
 import { backUpToDisks } from './backup.js';
 import type { ClusterClient } from './cluster-client.js';
 import { examineStore, type FsckOptions, lostOnAll, unknownContainers } from './fsck.js';
+import { checkNoneKept, mayHaveBlocks, NODE_TIMEOUT_MS, type NodePath } from './kept-blocks.js';
 import { type LostKey, lostKeys } from './lost-keys.js';
 import { OpenLogs } from './open-logs.js';
 import { examineCluster, type StatusSource } from './status.js';
@@ -37,16 +38,14 @@ type Cluster = StatusSource & Pick<ClusterClient, 'blocks' | 'runtime'>;
 
 const MAX_LOST_KEYS = 100_000;
 const IDS_PER_CALL = 1000;
-const NODE_TIMEOUT_MS = 600_000;
-/** The unaccounted paths that may have the last good copy of a block. */
-const KEPT_BLOCKS = /\/(set-aside|containers\/\d+)$/;
 
 /** Each step is idempotent, so a repair that was interrupted is simply run again. */
 export async function repair(cluster: Cluster, asked: RepairOptions): Promise<RepairReport> {
   const { signal } = asked;
   const paths = await checkAllPresent(cluster, signal);
-  const hasKeptBlocks = paths.some(([, path]) => KEPT_BLOCKS.test(path));
-  const options = { signal, onProgress: asked.onProgress, verify: hasKeptBlocks || asked.verify };
+  // Only a read shows that a block needs the copy which such a path has.
+  const verify = paths.some(mayHaveBlocks) || asked.verify;
+  const options = { signal, onProgress: asked.onProgress, verify };
   const { report, lost: suspects, leaked, leakedBytes } = await examineStore(cluster, options);
   const unreachable = report.counts.unreachable > 0 && 'a replica could not be examined';
   if (unreachable) throw refusal(unreachable);
@@ -84,7 +83,7 @@ export async function repair(cluster: Cluster, asked: RepairOptions): Promise<Re
 /** The backups from before a restore go last, and only when there are new ones (spec: O-30). */
 async function removePaths(
   cluster: Cluster,
-  paths: readonly (readonly [NodeRef, string])[],
+  paths: readonly NodePath[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const call = { clusterId: cluster.clusterId, timeoutMs: NODE_TIMEOUT_MS, signal };
@@ -115,7 +114,7 @@ async function provenLost(
   const lost = new Map<number, Set<number>>();
   if (suspects.size === 0) return lost;
   const { signal } = options;
-  await checkAllPresent(cluster, signal);
+  const paths = await checkAllPresent(cluster, signal);
   const { nodes } = await cluster.scm.call('getStatus', {}, { signal });
   const logs = new OpenLogs(cluster, signal);
   for (const [containerId, localIds] of suspects) {
@@ -127,6 +126,7 @@ async function provenLost(
     const both = [...localIds].filter((localId) => denied.has(localId));
     if (both.length > 0) lost.set(containerId, new Set(both));
   }
+  await checkNoneKept(cluster, paths, lost, signal);
   return lost;
 }
 
@@ -161,7 +161,7 @@ async function checkAllPresent(
   cluster: Cluster,
   signal: AbortSignal | undefined,
   more?: 'andNotFrozen',
-): Promise<(readonly [NodeRef, string])[]> {
+): Promise<NodePath[]> {
   const { status, replies } = await examineCluster(cluster, signal);
   const { om, storage } = status;
   if (om === undefined || storage === undefined) throw refusal(`${status.findings[0]?.what}`);

@@ -43,6 +43,7 @@ import { ReadRequests } from './read/read-requests.js';
 import { type ReadServiceDependencies, ReadStream } from './read/read-service.js';
 import { restoreBlocks } from './repair/block-restore.js';
 import { Inventory } from './repair/inventory.js';
+import { foldersWith } from './repair/kept-blocks.js';
 import { Maintenance } from './repair/maintenance.js';
 import { Scrubber } from './repair/scrubber.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
@@ -249,6 +250,10 @@ export class Datanode implements DatanodeRole {
 
   restoreBlocks(containerId: number): Promise<void> {
     return restoreBlocks(this.#environment, this.#store, containerId);
+  }
+
+  findKeptFolders(localIds: readonly number[]): Promise<string[]> {
+    return foldersWith(this.#environment, this.#store, localIds);
   }
 
   async writeOffDisk(path: string): Promise<number> {

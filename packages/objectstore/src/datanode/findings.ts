@@ -54,9 +54,10 @@ function absentFindings(store: Store, address: string): NodeFinding[] {
   return [...counts].map(([diskId, count]) => {
     const { path, failure = 'their folders are gone' } = store.disks.describe(diskId);
     const what = `${address} lacks ${counted(count, 'container')} of its disk ${path}`;
-    const stays = store.disks.isReplaced(diskId) ? '. The new disk stays in use' : '';
+    const stays = store.disks.isReplaced(diskId) ? '. The disk now at that path stays in use' : '';
     const next =
-      'Mount or restore the disk, and restart the node. If it is permanently lost, run ' +
+      'Mount or restore the missing disk, at that path or as a further --disk, and restart the ' +
+      'node. If it is permanently lost, run ' +
       `\`kontiki-objectstore disk write-off ${address} ${path}\`${stays}`;
     return { ...error(`${what}: ${failure.replace(/\. .*$/, '')}`, next), blocksRepair: true };
   });

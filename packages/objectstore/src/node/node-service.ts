@@ -40,6 +40,8 @@ const parseContainer = parser<{ containerId: number }>(
   v.object({ containerId: v.pipe(v.number(), v.safeInteger(), v.minValue(1)) }),
 );
 
+const parseBlocks = parser<{ localIds: number[] }>(v.object({ localIds: v.array(v.number()) }));
+
 const parseBackupOrder = parser<BackupOrder>(
   v.object({ kind: v.picklist(['metadata', 'index']), isIndexOnly: v.optional(v.boolean()) }),
 );
@@ -73,6 +75,8 @@ export class NodeService {
       case 'restoreBlocks':
         await this.#datanode.restoreBlocks(parseContainer(args).containerId);
         return {};
+      case 'findKeptFolders':
+        return await this.#datanode.findKeptFolders(parseBlocks(args).localIds);
       case 'storeBackup':
         return await this.#storeBackup(parseBackupOrder(args));
       case 'manageDisk':

@@ -164,6 +164,16 @@ export async function restoreBlocks(
   await callNode(connections, address, ['restoreBlocks', { containerId }], options);
 }
 
+/** The folders among or in such paths that may have bytes of one of these blocks. */
+export async function findKeptFolders(
+  connections: Pick<Connections, 'send'>,
+  { address, localIds }: { readonly address: string; readonly localIds: readonly number[] },
+  options: NodeCall,
+): Promise<string[]> {
+  const request = ['findKeptFolders', { localIds }] as const;
+  return (await callNode(connections, address, request, options)) as string[];
+}
+
 export interface BackupOrder {
   readonly kind: BackupKind;
   /** Other nodes keep the metadata of this round. */

@@ -84,6 +84,8 @@ export interface DatanodeRole extends Role {
   removeUnaccounted(path: string): Promise<void>;
   /** Restores those unreadable blocks of a container that these files and folders have. */
   restoreBlocks(containerId: number): Promise<void>;
+  /** Those of their folders that may have bytes of one of these blocks. */
+  findKeptFolders(localIds: readonly number[]): Promise<string[]>;
   /** Stops waiting for the containers that are missing from a disk, and returns their number. */
   writeOffDisk(path: string): Promise<number>;
   describeDisk(path: string): DiskReport;

@@ -19,9 +19,10 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
   [
     'a quick repair deletes kept files unread',
     'client/repair.ts',
-    'KEPT_BLOCKS.test(path)',
+    'paths.some(mayHaveBlocks)',
     'false',
   ],
+  ['a repair deletes bytes of lost keys', 'client/kept-blocks.ts', 'folders.size === 0', 'true'],
 ];
 
 export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [

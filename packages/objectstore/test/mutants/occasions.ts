@@ -91,6 +91,11 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, disks: 2, containerBlocks: 4 },
   },
   {
+    title: /^rule a repair deletes bytes/,
+    faults: ['disk that misses a conversion'],
+    shape: CODED_ONE,
+  },
+  {
     title: /^rule a block is denied/,
     faults: ['repair beside copied folders'],
     shape: { ...ONE, disks: 2, containerBlocks: 4 },

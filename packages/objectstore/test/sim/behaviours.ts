@@ -70,6 +70,7 @@ const OTHERS = [
   'leaked block freed',
   'lost key dismissed',
   'unaccounted path removed',
+  'kept folder given up',
   'old backup removed',
   'backup of a former cluster removed',
   'restore interrupted',

@@ -105,9 +105,22 @@ export async function repair(run: Run, meanwhile?: () => Promise<boolean>): Prom
   if (victim !== undefined) run.fail('safe repairs', `${victim} is readable, and is dismissed`);
   const done = `${leakedBlocks} blocks, ${lostKeys.length} keys and ${paths.length} paths are gone`;
   run.note('fault', `the operator runs fsck --repair: ${error?.message ?? done}`);
+  if (error !== undefined && run.isHealing) moveKeptFolders(run, error.message);
   if (leakedBlocks > 0) run.reach('leaked block freed');
   if (lostKeys.length > 0) run.reach('lost key dismissed');
   if (paths.length > 0) run.reach('unaccounted path removed');
+}
+
+/** The store cannot use them, so the operator takes the folders that a refusal names away. */
+function moveKeptFolders(run: Run, refusal: string): void {
+  if (!refusal.includes('bytes of lost keys')) return;
+  for (const [, path = '', address] of refusal.matchAll(/ (\/\S+) on (\w+:\d+)/g)) {
+    const machine = run.nodes.find((one) => one.address === address);
+    if (machine === undefined) continue;
+    run.note('fault', `the operator moves ${path} of ${machine.host} elsewhere`);
+    run.reach('kept folder given up');
+    run.tolerance.harm(machine, machine.blockVolumes, () => machine.delete(path));
+  }
 }
 
 export function joinFlags(run: Run, machine: Machine): Partial<NodeOptions> {

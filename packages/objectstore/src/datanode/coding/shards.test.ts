@@ -98,7 +98,7 @@ test('a replaced disk is missed only for the shards that had pieces', async () =
   await node.start();
   const [finding] = await node.role!.findings();
   ok(finding?.what.includes('lacks 1 container of'), finding?.what);
-  ok(finding.next.endsWith('The new disk stays in use'));
+  ok(finding.next.endsWith('The disk now at that path stays in use'));
 });
 
 test('a key that uses the start of a block reads it, and one of another block fails', async () => {

@@ -42,7 +42,7 @@ export class SetAsideBlocks {
   }
 
   async placesOf(localId: number): Promise<readonly Place[]> {
-    this.#places ??= this.#findPlaces();
+    this.#places ??= findPlaces(this.#fs, this.#folders, (path, error) => this.#skip(path, error));
     return (await this.#places).get(localId) ?? [];
   }
 
@@ -63,25 +63,30 @@ export class SetAsideBlocks {
   #skip(path: string, error: unknown): undefined {
     this.#logger.log('warn', `a repair cannot read ${path}: ${messageOf(error)}`);
   }
+}
 
-  async #findPlaces(): Promise<Map<number, Place[]>> {
-    const places = new Map<number, Place[]>();
-    const add = (id: number, place: Place) => places.set(id, [...(places.get(id) ?? []), place]);
-    for (const folder of this.#folders) {
-      const names = await namesIn(this.#fs, folder).catch((error) => this.#skip(folder, error));
-      for (const name of names ?? []) {
-        const [, number, kind] = KEPT_FILE.exec(name) ?? [];
-        const path = `${folder}/${name}`;
-        if (kind === 'block') add(Number(number), [path, 0]);
-        if (kind !== 'pack') continue;
-        const content = await this.#fs.readFile(path).catch((error) => this.#skip(path, error));
-        if (content === undefined) continue;
-        const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
-        for (const { localId, position } of recordsIn(bytes, [0, 0])) {
-          add(localId, [path, position[1] + RECORD_HEADER_BYTES]);
-        }
+/** Where each block may begin in the files of these folders, by its local id. */
+export async function findPlaces(
+  fs: Environment['fs'],
+  folders: readonly string[],
+  onError: (path: string, error: unknown) => undefined,
+): Promise<Map<number, Place[]>> {
+  const places = new Map<number, Place[]>();
+  const add = (id: number, place: Place) => places.set(id, [...(places.get(id) ?? []), place]);
+  for (const folder of folders) {
+    const names = await namesIn(fs, folder).catch((error) => onError(folder, error));
+    for (const name of names ?? []) {
+      const [, number, kind] = KEPT_FILE.exec(name) ?? [];
+      const path = `${folder}/${name}`;
+      if (kind === 'block') add(Number(number), [path, 0]);
+      if (kind !== 'pack') continue;
+      const content = await fs.readFile(path).catch((error) => onError(path, error));
+      if (content === undefined) continue;
+      const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+      for (const { localId, position } of recordsIn(bytes, [0, 0])) {
+        add(localId, [path, position[1] + RECORD_HEADER_BYTES]);
       }
     }
-    return places;
   }
+  return places;
 }

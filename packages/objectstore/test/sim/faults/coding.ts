@@ -1,9 +1,11 @@
 /** The faults that only runs with a code have. */
 import { posix } from 'node:path';
 import type { Redundancy } from '#src/model/redundancy.js';
-import { setRedundancy } from '../operator.js';
+import { repair, setRedundancy, writeOff } from '../operator.js';
 import { pick } from '../scenario.js';
-import { type Fault, type FaultContext, whileDown } from './fault.js';
+import { DISK_PATHS } from '../world/machine.js';
+import { remount } from './disk-faults.js';
+import { type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 import { atCommand, atStep } from './steps.js';
 
 /** The store refuses those that its nodes or disks cannot hold. */
@@ -21,6 +23,35 @@ const POLICIES: readonly Redundancy[] = [
 async function changePolicy({ run, random, tell }: FaultContext): Promise<void> {
   tell('the redundancy policy changes');
   await setRedundancy(run, pick(random, POLICIES));
+}
+
+/** A disk misses a conversion, and then has the last bytes of blocks in a retired form (O-29). */
+async function missConversion(context: FaultContext): Promise<void> {
+  const { run, machine, tell } = context;
+  const [away, lost] = DISK_PATHS;
+  const hasDisks = DISK_PATHS.every((path) => machine.flags.disks?.includes(path));
+  if (!hasDisks || !(await context.alone())) return;
+  const restart = async (meanwhile: () => void): Promise<void> => {
+    await whileDown([machine], (one) => one.stop(), meanwhile);
+    await run.until(() => machine.isReady, 3000);
+  };
+  await mishandling([machine], async () => {
+    tell(`${away} of ${machine.host} misses a change of policy, and returns as ${lost} dies`);
+    await restart(() => {
+      machine.mounts.delete(away);
+      machine.hasLackedDisk = true;
+    });
+    await run.sleep(2000);
+    await changePolicy(context);
+    await run.sleep(5000);
+    await restart(() => {
+      remount(run, machine);
+      const [volume] = machine.locate(lost);
+      run.tolerance.harm(machine, [volume], () => volume.wipe());
+    });
+    for (const path of DISK_PATHS) await writeOff(run, machine.address, path);
+    await repair(run);
+  });
 }
 
 /** A new form rots unread between its build and the retirement of the former one (O-56). */
@@ -97,4 +128,5 @@ export const CODING_FAULTS: readonly Fault[] = [
   { name: 'crash in a build', weight: 2, run: crashInBuild },
   { name: 'flipped bit in a new replica', weight: 2, run: rotNewReplicas },
   { name: 'lost sources of a build', weight: 2, run: isolateBuilder },
+  { name: 'disk that misses a conversion', weight: 2, run: missConversion },
 ];

@@ -72,28 +72,26 @@ function returnWithoutDisk(context: FaultContext): Promise<void> {
   });
 }
 
-/** The only good copy of a block is in a folder that a repair deletes, and no copy runs (O-29). */
+/** The only good copy of a block is in a folder that a repair deletes, and copies are slow (O-29). */
 async function repairBesideCopies(context: FaultContext): Promise<void> {
-  const { run, random, machine, tell } = context;
+  const { run, machine, tell } = context;
   const hasDisks = DISK_PATHS.every((path) => machine.flags.disks?.includes(path));
   if (!hasDisks || !(await context.alone())) return;
   const { datanode } = nodeSettings(run.scenario);
   await mishandling([machine], async () => {
     tell(`the folders of ${machine.host} are copied by hand, and a repair follows at once`);
-    machine.mistakenFlags = {
-      datanode: { ...datanode, settings: { ...datanode?.settings, maxSyncs: 0 } },
-    };
+    const settings = { ...datanode?.settings, maxSyncs: 1, syncBytesPerSecond: 100_000 };
+    machine.mistakenFlags = { datanode: { ...datanode, settings } };
     await whileDown(
       [machine],
       (one) => one.stop(),
       () => {
         copyFolders(context, machine, '');
-        flipBits(context, machine, 8);
+        flipBits(context, machine, 12);
       },
     );
     await run.until(() => machine.isReady, 3000);
     machine.mistakenFlags = {};
-    await run.sleep(random.below(2000));
     await repair(run);
     await whileDown(
       [machine],

@@ -20,7 +20,7 @@ const FSYNC_WITHIN_MS = 50;
  * folder that a repair renames is about to be removed.
  */
 const isStoreFile = (path: string): boolean =>
-  !/\/raft\/|\.block\.new$|\/containers\/\d+$/.test(path);
+  !/\/raft\/|\.block\.new$|\/containers\/\d+(\.removed)*$/.test(path);
 
 /** A node fsyncs the folder into which it has renamed a file, before it creates another there. */
 export function renames(run: Run): Observer {

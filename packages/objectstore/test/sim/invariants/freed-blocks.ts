@@ -5,6 +5,7 @@ import type { Value } from '../../chaos/contents.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { type Block, idOf } from '../workload/ledger.js';
+import { hasTooFewShards } from '../workload/pieces.js';
 
 type Args<Name extends keyof AccountingQueries> = Parameters<AccountingQueries[Name]>[0];
 type Reply<Name extends keyof AccountingQueries> = ReturnType<AccountingQueries[Name]>;
@@ -26,6 +27,9 @@ export function freedBlocks(run: Run): { watch: Observer; isFreed(block: Block):
   /** The values of keys that a repair has deleted. */
   const dismissed = new Set<Value>();
   const freed = new Set<Block>();
+  // A small block can outlast its layout, which is then reported as lost, and is not rebuilt.
+  const isLost = (block: Block): boolean =>
+    block.mayBeLost || (run.tolerance.hasLostContainers && hasTooFewShards(block, run.volumes));
   const watch: Observer = {
     onCall(from, { service, method, args }, reply) {
       if (service !== 'om' || from?.isClone) return;
@@ -39,7 +43,7 @@ export function freedBlocks(run: Run): { watch: Observer; isFreed(block: Block):
       }
       const reader = READERS[method];
       if (reader === undefined) return;
-      const lost = run.ledger.needed.filter((block) => block.mayBeLost && block.isCommitted);
+      const lost = run.ledger.needed.filter((block) => block.isCommitted && isLost(block));
       if (lost.length === 0) return;
       const note = (result: unknown): void => {
         const certain = new Set([...run.history.certainValues()].map(([, value]) => value));
@@ -52,6 +56,6 @@ export function freedBlocks(run: Run): { watch: Observer; isFreed(block: Block):
     },
   };
   const isFreed = (block: Block): boolean =>
-    block.mayBeLost && (dismissed.has(block.value) || freed.has(block));
+    freed.has(block) || (block.mayBeLost && dismissed.has(block.value));
   return { watch, isFreed };
 }
