@@ -72,7 +72,7 @@ function returnWithoutDisk(context: FaultContext): Promise<void> {
   });
 }
 
-/** The only good copy of a block is in a folder that a repair deletes, and copies are slow (O-29). */
+/** A repair deletes the folder with the only good copy of a block, and copies are slow (O-29). */
 async function repairBesideCopies(context: FaultContext): Promise<void> {
   const { run, machine, tell } = context;
   const hasDisks = DISK_PATHS.every((path) => machine.flags.disks?.includes(path));
