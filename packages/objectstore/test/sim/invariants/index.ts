@@ -9,6 +9,7 @@ import { compactions, folders } from './folders.js';
 import { backups, freezes, repairs } from './incidents.js';
 import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
+import { keptBlocks } from './kept-blocks.js';
 import { linearizability } from './linearizability.js';
 import { listeners, nodes } from './nodes.js';
 import { oneState } from './one-state.js';
@@ -54,6 +55,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   referenceCounts,
   snapshots,
   repairs,
+  keptBlocks,
   backups,
   trueStatus,
   stopGate,
