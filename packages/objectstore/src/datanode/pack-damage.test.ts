@@ -58,6 +58,27 @@ for (const finder of ['a repair', 'a compaction']) {
   });
 }
 
+for (const finder of ['a repair', 'a compaction']) {
+  test(`${finder} finds the block behind a broken header`, async () => {
+    const compactionDelayMs = finder === 'a repair' ? 600_000 : 1;
+    await using bed = await unapplied({ compactionDelayMs });
+    const { cluster, node, pipeline, blocks, path } = bed;
+    const at = RECORD_HEADER_BYTES + KIB;
+    writeFileSync(path, readFileSync(path).fill(0, at, at + RECORD_HEADER_BYTES));
+    await node.start();
+    await until('the log is applied', () => node.replicas.get(1)?.blockCount === 4);
+    await bed.isCorrupt();
+    await cluster.closeContainer(pipeline, 1);
+    if (finder === 'a repair') {
+      const command = { kind: 'syncContainer', containerId: 1, sources: [node.ref] } as const;
+      await node.command(command, () => node.replicas.get(1)?.isCorrupt !== true);
+    } else await node.deleteBlocks(1, [1, 3, 4]);
+    const isReadable = () => cluster.read(node, blocks[0]!).then(Boolean, () => false);
+    await until('the block is found', isReadable);
+    deepEqual(await cluster.read(node, blocks[0]!), cluster.bytesOf(blocks[0]!));
+  });
+}
+
 test('an fsync that fails after its disk has failed keeps the old pack at a restart', async () => {
   await using cluster = await Datanodes.start(1, { settings: { diskCheckMs: 20 } });
   const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];

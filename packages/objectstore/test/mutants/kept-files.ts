@@ -23,6 +23,18 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
     'false',
   ],
   ['a repair deletes bytes of lost keys', 'client/kept-blocks.ts', 'folders.size === 0', 'true'],
+  [
+    'a repair ignores the bytes behind a broken header',
+    'datanode/repair/set-aside-blocks.ts',
+    '[localId, UNKNOWN_ID]',
+    '[localId]',
+  ],
+  [
+    'compaction drops the bytes behind a broken header',
+    'datanode/storage/deletion.ts',
+    'broken.length === 0',
+    'true',
+  ],
 ];
 
 export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
@@ -40,6 +52,16 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
     mutant: 'sync datanode/storage/spare-folder.ts takeSpareFolder:',
     reason: 'It needs the same losses, of a replica whose process was killed before an fsync.',
     test: ['datanode/storage/spare-folder.test.ts', 'is made durable'],
+  },
+  {
+    mutant: 'rule a repair ignores the bytes behind',
+    reason: 'It needs two flipped bits in the header of a record whose log entry is not applied.',
+    test: ['datanode/pack-damage.test.ts', 'a repair finds the block behind'],
+  },
+  {
+    mutant: 'rule compaction drops the bytes behind',
+    reason: 'It needs the same flips, and a compaction that comes before the repair.',
+    test: ['datanode/pack-damage.test.ts', 'a compaction finds the block behind'],
   },
   {
     mutant: 'rule a quick repair deletes',

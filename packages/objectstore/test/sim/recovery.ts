@@ -5,6 +5,7 @@
 import type { ClusterStatus } from '#src/index.js';
 import { leftFolder } from './invariants/folders.js';
 import { leftInlineBytes } from './invariants/inline-bytes.js';
+import { hasTooFewShards } from './invariants/lost-layouts.js';
 import { clearSnapshots } from './invariants/snapshots.js';
 import { SYNC_REF, unsettledFile } from './invariants/synced-files.js';
 import { askGate, readStatus, repair } from './operator.js';
@@ -16,7 +17,7 @@ import { type Client, command } from './workload/client.js';
 import { type Copy, copiesOf, describeBlock, holdersOf } from './workload/copies.js';
 import { split, storeEndpoint } from './workload/endpoints.js';
 import { FAILED } from './workload/history.js';
-import { hasTooFewShards, isFullyCoded, survivesOne } from './workload/pieces.js';
+import { isFullyCoded, survivesOne } from './workload/pieces.js';
 import { undeliveredEvent } from './workload/protection.js';
 import { leftInTrash } from './workload/trash.js';
 

@@ -8,10 +8,14 @@ import { setAsideDirectoryOf } from '../disk/set-aside.js';
 import type { Environment } from '../environment.js';
 import { namesIn } from '../storage/disk-scan.js';
 import { RECORD_HEADER_BYTES, recordsIn } from '../storage/pack-records.js';
+import type { PackPosition } from '../storage/rows.js';
 import type { Store } from '../storage/store.js';
 
 /** A file gets a further number if its name was taken. */
 const KEPT_FILE = /^(\d+)\.(block|pack)(?:\.\d+)?$/;
+
+/** Stands for the local id of a record whose header is broken. */
+const UNKNOWN_ID = -1;
 
 type Place = readonly [path: string, offset: number];
 
@@ -43,7 +47,8 @@ export class SetAsideBlocks {
 
   async placesOf(localId: number): Promise<readonly Place[]> {
     this.#places ??= findPlaces(this.#fs, this.#folders, (path, error) => this.#skip(path, error));
-    return (await this.#places).get(localId) ?? [];
+    const places = await this.#places;
+    return [localId, UNKNOWN_ID].flatMap((id) => places.get(id) ?? []);
   }
 
   /** The bytes are not verified. Undefined if the file lacks some of them. */
@@ -83,9 +88,10 @@ export async function findPlaces(
       const content = await fs.readFile(path).catch((error) => onError(path, error));
       if (content === undefined) continue;
       const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
-      for (const { localId, position } of recordsIn(bytes, [0, 0])) {
-        add(localId, [path, position[1] + RECORD_HEADER_BYTES]);
-      }
+      const addRecord = (id: number, [, at]: PackPosition) =>
+        add(id, [path, at + RECORD_HEADER_BYTES]);
+      const records = recordsIn(bytes, [0, 0], (position) => addRecord(UNKNOWN_ID, position));
+      for (const { localId, position } of records) addRecord(localId, position);
     }
   }
   return places;

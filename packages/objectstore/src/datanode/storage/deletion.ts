@@ -1,5 +1,6 @@
 /** Deleting blocks, and reclaiming their space. Callers hold `Container.exclusive`. */
 
+import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { isStoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
 import { isDoubtful, setAside } from '../disk/set-aside.js';
@@ -8,7 +9,7 @@ import { allFinished } from '../limits.js';
 import { hasChunks, readPiece } from './block-reader.js';
 import type { Container } from './container.js';
 import { recordsIn } from './pack-records.js';
-import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
+import { type Block, keyOf, PACKS, type PackPosition, type PackRow } from './rows.js';
 
 /** A pack is compacted when at most this part of it is live. */
 const LIVE_RATIO = 0.5;
@@ -149,15 +150,25 @@ async function salvage(
   environment.files.forgetDirectory(container.directory);
   const content = await environment.fs.readFile(container.packs.pathOf(pack));
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
-  for (const { localId, position: record } of recordsIn(bytes, [pack, 0])) {
+  const tryPlace = async (localId: number, record: PackPosition): Promise<void> => {
     const block = container.find(localId);
-    if (typeof block !== 'object' || (await hasChunks(environment, container, block))) continue;
+    if (typeof block !== 'object' || (await hasChunks(environment, container, block))) return;
     const found = { ...block, record };
     // A block has no record if its pack could not be read when its log entry was applied.
     const isVerifiable = block.chunks.length === 1 && block.chunks[0]?.checksums.length !== 0;
-    if (block.record === undefined && !isVerifiable) continue;
-    if (!(await hasChunks(environment, container, found))) continue;
+    if (block.record === undefined && !isVerifiable) return;
+    if (!(await hasChunks(environment, container, found))) return;
     environment.index.write((tx) => container.replace(tx, localId, [block, found]));
+  };
+  const broken: PackPosition[] = [];
+  for (const { localId, position } of recordsIn(bytes, [pack, 0], (at) => broken.push(at))) {
+    await tryPlace(localId, position);
+  }
+  for await (const page of broken.length === 0 ? [] : container.blocks()) {
+    for (const { localId, record, length } of page) {
+      if (record !== undefined || length > SMALL_BLOCK_BYTES) continue;
+      for (const position of broken) await tryPlace(localId, position);
+    }
   }
 }
 

@@ -35,9 +35,14 @@ export function headerOf(localId: number, data: Uint8Array, entry?: TermIndex): 
 
 /**
  * The records of a pack from an offset on whose bytes are intact. A header with one flipped bit is
- * corrected. After a header with more damage, the next record is searched for.
+ * corrected. After a header with more damage, the next record is searched for, and `onBroken` is
+ * told: the bytes behind it may be intact, which only the checksums of a block's row can show.
  */
-export function* recordsIn(bytes: Buffer, [pack, start]: PackPosition): Generator<FoundRecord> {
+export function* recordsIn(
+  bytes: Buffer,
+  [pack, start]: PackPosition,
+  onBroken?: (position: PackPosition) => void,
+): Generator<FoundRecord> {
   let isDoubtful = false;
   let isSearching = false;
   for (let at = start; at + RECORD_HEADER_BYTES <= bytes.length; ) {
@@ -51,6 +56,7 @@ export function* recordsIn(bytes: Buffer, [pack, start]: PackPosition): Generato
       const [localId, index] = [header.readDoubleBE(0), header.readDoubleBE(8)];
       yield { localId, index, term: header.readUInt32BE(16), position: [pack, at], isDoubtful };
     }
+    if (header === undefined && !isSearching) onBroken?.([pack, at]);
     isDoubtful ||= header === undefined;
     // The length of a doubtful record is believed only if its bytes bear it out.
     isSearching = isDoubtful && !isIntact;

@@ -5,7 +5,7 @@ import type { Value } from '../../chaos/contents.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { type Block, idOf } from '../workload/ledger.js';
-import { hasTooFewShards } from '../workload/pieces.js';
+import { hasTooFewShards } from './lost-layouts.js';
 
 type Args<Name extends keyof AccountingQueries> = Parameters<AccountingQueries[Name]>[0];
 type Reply<Name extends keyof AccountingQueries> = ReturnType<AccountingQueries[Name]>;

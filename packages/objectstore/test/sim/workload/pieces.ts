@@ -2,7 +2,6 @@
  * What the pieces of a block must be, by a plain implementation of O-50, and what they suffice for.
  */
 import type { ShardOf } from '#src/model/pieces.js';
-import type { Volume } from '../world/volume.js';
 import type { Copy } from './copies.js';
 import type { Block } from './ledger.js';
 
@@ -56,15 +55,6 @@ function countPieces(block: Block, copies: readonly Copy[]): [ShardOf, number][]
 export function isRecoverable(block: Block, copies: readonly Copy[]): boolean {
   if (copies.some(({ shardId }) => shardId === undefined)) return true;
   return countPieces(block, copies).some(([{ k }, count]) => count >= k);
-}
-
-/** Whether the block's container is coded, and no layout of it has the folders of `k` shards. */
-export function hasTooFewShards({ shards }: Block, volumes: readonly Volume[]): boolean {
-  const names = new Set(volumes.flatMap(({ containerNames }) => containerNames));
-  const present = [...shards].filter(([id]) => names.has(`${id}`)).map(([, shard]) => shard);
-  const suffices = ({ firstId, k }: ShardOf): boolean =>
-    present.filter((other) => other.firstId === firstId).length >= k;
-  return shards.size > 0 && !present.some(suffices);
 }
 
 /** Whether they have every piece of some layout. */
