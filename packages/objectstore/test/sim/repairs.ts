@@ -9,13 +9,14 @@ import type { Machine } from './world/machine.js';
 
 /** How long a node with damaged metadata gets to recover by itself. */
 const PATIENCE_MS = 12_000;
-const MAX_MACHINES = 9;
+const MAX_ADDED_MACHINES = 6;
 
 export class Repairs {
   readonly #run: Run;
   readonly #sinceMs: number;
   /** How often each machine was restarted for a failed disk. */
   readonly #restarts = new Map<Machine, number>();
+  #added = 0;
 
   constructor(run: Run) {
     this.#run = run;
@@ -41,10 +42,8 @@ export class Repairs {
       if (error === undefined) return;
     }
     const lacksMember = run.nodes.length > 1 && Math.min(om.members.length, scm.members.length) < 3;
-    if (
-      (run.nodes.length < storage.replicas || lacksMember) &&
-      run.machines.length < MAX_MACHINES
-    ) {
+    if ((run.nodes.length < storage.replicas || lacksMember) && this.#added < MAX_ADDED_MACHINES) {
+      this.#added++;
       const machine = prepareJoiner(run);
       if (lacksMember) machine.flags = { ...machine.flags, roles: ['om', 'scm', 'datanode', 's3'] };
       this.#tell(`adds ${machine.host}`);
