@@ -175,7 +175,11 @@ function checkRemoval(
   if (durable.some((copy) => isSame(copy) && copy.volume.owner === volume.owner)) return;
   const holders = holdersOf(durable);
   const isReplica = id === block.containerId;
-  if (isReplica && reliesOnRottenTwin(block, volume.owner, nowMs)) holders.add(volume.owner);
+  // As with an intact twin, the node keeps its replica, so the other nodes do not matter.
+  if (isReplica && reliesOnRottenTwin(block, volume.owner, nowMs)) {
+    tolerance.review([block], file);
+    return;
+  }
   const sinceMs = decidedMs - VERIFIED_FOR_MS;
   for (const lost of block.destroyed) {
     const isOther = lost.machine !== volume.owner || !isReplica;
