@@ -16,6 +16,8 @@ export interface Copy {
   readonly shardId: number | undefined;
 }
 
+const LENGTH_AT = 20;
+
 const bufferOf = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
@@ -33,17 +35,30 @@ export function holds(
     at >= 0;
     at = pack.indexOf(bytes, at + 1)
   ) {
-    if (isHeaderOf(localId, pack.subarray(at - RECORD_HEADER_BYTES, at))) return true;
+    if (isHeaderOf(localId, bytes.length, pack.subarray(at - RECORD_HEADER_BYTES, at))) return true;
   }
   return false;
 }
 
-/** A bit may have flipped in the id, which loses no byte. The header's checksum then tells. */
-function isHeaderOf(localId: number, header: Buffer): boolean {
+/**
+ * Bits may have flipped in the id, and one more anywhere, which loses no byte. The header's
+ * checksum then tells.
+ */
+function isHeaderOf(localId: number, length: number, header: Buffer): boolean {
   if (header.readDoubleBE(0) === localId) return true;
+  const matches = (one: Buffer): boolean =>
+    crc32c(one.subarray(0, -4)) === one.readUInt32BE(RECORD_HEADER_BYTES - 4);
+  const lengthBits = header.readUInt32BE(LENGTH_AT) ^ length;
+  if ((lengthBits & (lengthBits - 1)) !== 0 || matches(header)) return false;
   const restored = Buffer.from(header);
   restored.writeDoubleBE(localId, 0);
-  return crc32c(restored.subarray(0, -4)) === header.readUInt32BE(RECORD_HEADER_BYTES - 4);
+  if (matches(restored)) return true;
+  for (let bit = 64; bit < 8 * RECORD_HEADER_BYTES; bit++) {
+    const flipped = Buffer.from(restored);
+    flipped.writeUInt8(flipped.readUInt8(bit >> 3) ^ (1 << (bit & 7)), bit >> 3);
+    if (matches(flipped)) return true;
+  }
+  return false;
 }
 
 /** What a container, or one of its shards, must hold of a block. Undefined if that is nothing. */
