@@ -98,7 +98,17 @@ function replicaWatch() {
   const formerlyIndexed = new WeakMap<SimInode, ReadonlySet<string>[]>();
   /** The containers whose copy to a machine has not finished, and so is no replica yet. */
   const unfinished = new Set<string>();
+  /** The new rows of each machine's last batch, which its process may not have outlived. */
+  const latest = new Map<Machine, { process: unknown; keys: string[] }>();
+  const forgetLostBatch = (machine: Machine): void => {
+    const { process, keys = [] } = latest.get(machine) ?? {};
+    if (process === machine.process) return;
+    const { rows } = machine.databases.get('datanode') ?? {};
+    for (const key of keys) if (rows && !rows.get(key)) indexed.get(machine)?.delete(key);
+    latest.delete(machine);
+  };
   const isIndexed = ({ machine, file }: Removal, containerId: number, block: Block): boolean => {
+    forgetLostBatch(machine);
     if (unfinished.has(`${machine.host} ${containerId}`)) return false;
     const key = keyOf(containerId, block.localId);
     const indexes = [indexed.get(machine), ...(formerlyIndexed.get(file) ?? [])];
@@ -130,7 +140,14 @@ function replicaWatch() {
       }
       const keys = indexed.get(machine) ?? new Set();
       indexed.set(machine, keys);
-      for (const key of batch.keys()) if (key.startsWith(BLOCKS.prefix)) keys.add(key);
+      forgetLostBatch(machine);
+      const isNew = (key: string): boolean => key.startsWith(BLOCKS.prefix) && !keys.has(key);
+      const added = [...batch.keys()].filter(isNew);
+      for (const key of added) keys.add(key);
+      latest.set(machine, {
+        process: machine.process,
+        keys: added.filter((key) => batch.get(key)),
+      });
     },
   };
   return { watch, isIndexed };
