@@ -1,6 +1,6 @@
 /** A single replica keeps every block whose bytes are still in one of its packs. */
 import { deepEqual, rejects } from 'node:assert/strict';
-import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { Datanodes, KIB, until } from './datanodes.test-support.js';
@@ -78,6 +78,28 @@ for (const finder of ['a repair', 'a compaction']) {
     deepEqual(await cluster.read(node, blocks[0]!), cluster.bytesOf(blocks[0]!));
   });
 }
+
+test('a copy whose pack is removed meanwhile is made again', async () => {
+  await using cluster = await Datanodes.start(2, { settings: { diskCheckMs: 600_000 } });
+  const [source, node] = [cluster.node(0), cluster.node(1)];
+  const pipeline = await cluster.pipeline([source]);
+  const blocks = [];
+  // More than are copied at a time.
+  for (let n = 0; n < 20; n++) blocks.push(await cluster.write(pipeline, 1, KIB));
+  await cluster.closeContainer(pipeline, 1);
+  const { fs } = node.lossy;
+  node.lossy.intercept = async (operation, path) => {
+    const pack = `${path}/1.pack`;
+    if (operation !== 'sync' || path !== node.containerDirectory(1) || !existsSync(pack)) return;
+    node.lossy.intercept = () => undefined;
+    await fs.unlink(pack);
+  };
+  const command = { kind: 'syncContainer', containerId: 1, sources: [source.ref] } as const;
+  await node.command(command, () => node.replicas.get(1)?.state === 'closed');
+  await node.stop();
+  await node.start();
+  for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+});
 
 test('an fsync that fails after its disk has failed keeps the old pack at a restart', async () => {
   await using cluster = await Datanodes.start(1, { settings: { diskCheckMs: 20 } });

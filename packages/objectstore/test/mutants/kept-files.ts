@@ -35,6 +35,7 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
     'broken.length === 0',
     'true',
   ],
+  ['a copy ignores a removed pack', 'datanode/storage/packs.ts', 'this.#owner.lostWrites++', '0'],
 ];
 
 export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
@@ -62,6 +63,16 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
     mutant: 'rule compaction drops the bytes behind',
     reason: 'It needs the same flips, and a compaction that comes before the repair.',
     test: ['datanode/pack-damage.test.ts', 'a compaction finds the block behind'],
+  },
+  {
+    mutant: 'rule a copy ignores a removed pack',
+    reason: 'The inventory soon finds the copy corrupt, and only a restart before that shows it.',
+    test: ['datanode/pack-damage.test.ts', 'is removed meanwhile'],
+  },
+  {
+    mutant: 'guard datanode/storage/disk-scan.ts #examine: !(await',
+    reason: 'It needs a file of a copy to be removed unseen before the former disk returns.',
+    test: ['datanode/storage/spare-folder.test.ts', 'its copy lacks a file'],
   },
   {
     mutant: 'rule a quick repair deletes',

@@ -126,7 +126,7 @@ export class ContainerBuild {
   async #fill(container: Container, lists: SourceLists, replaced: string | undefined) {
     const { environment } = this.#deps;
     const { index, runtime } = environment;
-    const { failedFsyncs, row: before } = container;
+    const { lostWrites, row: before } = container;
     const isNew = before.state === 'copying';
     const isSuspect = before.isCorrupt === true || before.isUnsynced === true;
     if (isNew) container.update({ deletionSequence: lists.deletionSequence });
@@ -143,10 +143,10 @@ export class ContainerBuild {
     // This fsyncs the packs. After a failed fsync they can still be read from the page cache.
     await index.flush();
     // A start adopts a folder by its manifest, so that must not name blocks which are not durable.
-    const isDurable = container.failedFsyncs === failedFsyncs;
+    const isDurable = container.lostWrites === lostWrites;
     if (this.#hasWritten && isDurable) await writeManifest(environment, container, closed);
-    if (container.failedFsyncs !== failedFsyncs) {
-      throw new StoreError('Unavailable', 'an fsync of the new blocks has failed');
+    if (container.lostWrites !== lostWrites) {
+      throw new StoreError('Unavailable', 'an fsync of new blocks has failed, or a pack is gone');
     }
     this.#signal.throwIfAborted();
     const { shard, stamp } = this.#order;

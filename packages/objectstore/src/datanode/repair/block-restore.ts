@@ -38,7 +38,7 @@ async function restoreIn(
   kept: SetAsideBlocks,
 ): Promise<void> {
   const { index, logger, signal } = environment;
-  const { id, failedFsyncs } = container;
+  const { id, lostWrites } = container;
   for await (const page of container.blocks()) {
     for (const block of page) {
       signal.throwIfAborted();
@@ -60,8 +60,11 @@ async function restoreIn(
     }
   }
   await index.flush();
-  if (container.failedFsyncs !== failedFsyncs) {
-    throw new StoreError('Unavailable', `an fsync of container ${id} has failed`);
+  if (container.lostWrites !== lostWrites) {
+    throw new StoreError(
+      'Unavailable',
+      `an fsync of container ${id} has failed, or a pack is gone`,
+    );
   }
 }
 

@@ -161,7 +161,7 @@ export class ContainerRepair {
     // Then what a replica that is ahead lacks, it has deleted.
     const isAhead = !canReplay && state === 'closed' && own > first.deletionSequence;
     const deletedUpTo = !canReplay && own < first.deletionSequence ? first.commitSequenceId : -1;
-    const { failedFsyncs } = container;
+    const { lostWrites } = container;
     const permits = new Semaphore(PARALLEL_BLOCKS);
     for (let page = first, from = 0; ; page = await this.#list(source, from)) {
       // The source goes back too if it is being repaired, and may then list a deleted block.
@@ -191,8 +191,8 @@ export class ContainerRepair {
     // This fsyncs the copied blocks. After a failed fsync they can still be read from the page
     // cache, so nothing later would show that a power failure loses them.
     await index.flush();
-    if (container.failedFsyncs !== failedFsyncs) {
-      throw new StoreError('Unavailable', 'an fsync of the copied blocks has failed');
+    if (container.lostWrites !== lostWrites) {
+      throw new StoreError('Unavailable', 'an fsync of the copies has failed, or a pack is gone');
     }
     this.#signal.throwIfAborted();
     container.update({

@@ -78,8 +78,8 @@ export class Container {
   readonly pieceWrites = new Set<Promise<unknown>>();
   /** Its close is logged and not applied, or waits for `pieceWrites`. */
   isClosing = false;
-  /** Counts the fsyncs of `syncLater` that have failed. */
-  failedFsyncs = 0;
+  /** Counts the fsyncs of `syncLater` that have failed, and the packs that vanished in use. */
+  lostWrites = 0;
   readonly #environment: Environment;
   readonly #listener: ContainerListener;
   readonly #maintenance = new Semaphore(1);

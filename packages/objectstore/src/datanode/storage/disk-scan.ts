@@ -7,7 +7,7 @@ import { takeBack } from '../disk/set-aside.js';
 import { codeOf, type Environment } from '../environment.js';
 import type { Container } from './container.js';
 import { adoptFolder } from './manifest.js';
-import type { ContainerRow } from './rows.js';
+import type { Block, ContainerRow } from './rows.js';
 import { takeSpareFolder } from './spare-folder.js';
 
 /** The parts of the store that a scan reads and fills. */
@@ -126,8 +126,10 @@ export class DiskScan {
       const { replacedDiskId, state, isCorrupt, scrubbedAtMs } = copy?.row ?? {};
       const isIntact = copy?.isReplica && state === 'closed' && !isCorrupt && scrubbedAtMs !== 0;
       if (isIntact === true && replacedDiskId === disk.id && name === `${copy?.id}`) {
-        await fs.removeTree(path);
-        continue;
+        if (!(await this.#lacksFiles(copy))) {
+          await fs.removeTree(path);
+          continue;
+        }
       }
       if (copy === undefined && (await this.#adopt(disk, name))) continue;
       const files = (await fs.stat(path)).isDirectory ? await namesIn(fs, path) : [name];
@@ -139,6 +141,21 @@ export class DiskScan {
           packs.reduce((a, b) => Math.max(a, b)),
         );
     }
+  }
+
+  /** Files may have been removed since a copy was verified. */
+  async #lacksFiles(copy: Container | undefined): Promise<boolean> {
+    if (copy?.disk === undefined) return false;
+    const { disk, directory } = copy;
+    const listed = await namesIn(this.#environment.fs, directory).catch((error) => {
+      this.#store.disks.fail(disk, error);
+      return [];
+    });
+    const names = new Set(listed);
+    const isMissing = ({ localId, length, record }: Block): boolean =>
+      length > 0 && !names.has(record === undefined ? `${localId}.block` : `${record[0]}.pack`);
+    for await (const page of copy.blocks()) if (page.some(isMissing)) return true;
+    return false;
   }
 
   async #adopt(disk: Disk, name: string): Promise<boolean> {

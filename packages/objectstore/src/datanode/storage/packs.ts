@@ -36,6 +36,8 @@ export interface PackOwner {
   /** Has a file, or with no path the directory, fsynced before the next flush of the index. */
   syncLater(path?: string): void;
   markCorrupt(why: string): void;
+  /** A copy is no replica yet, and a repair clears the mark, so both watch this count. */
+  lostWrites: number;
 }
 
 /** The pack that takes the appends. */
@@ -111,6 +113,7 @@ export class Packs {
     if (this.#active !== active || (found?.sizeBytes ?? 0) >= writtenBytes) return;
     active.isLost = true;
     this.#active = undefined;
+    this.#owner.lostWrites++;
     this.#owner.markCorrupt('a pack was removed or replaced while in use');
   }
 

@@ -95,6 +95,16 @@ test('a block that the spare folder lacks is restored when the copy returns', as
   for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
 
+test('a replaced folder stays while its copy lacks a file (O-13)', async () => {
+  await using cluster = await Datanodes.start(2);
+  const { node, disk } = await hideCopy(cluster);
+  await node.stop();
+  rmSync(`${node.containerDirectory(1)}/1.pack`);
+  node.disks.push(`${disk}.first`);
+  await node.start();
+  deepEqual(await node.role?.unaccounted(), [`${disk}.first/containers/1`]);
+});
+
 test('a folder without any block of a container does not take its place', async () => {
   await using cluster = await Datanodes.start(2);
   const { node, disk, blocks, mount } = await hideCopy(cluster);

@@ -277,7 +277,7 @@ export class Store {
       } catch (error) {
         // It was deleted meanwhile.
         if (codeOf(error) === 'ENOENT') return;
-        container.failedFsyncs++;
+        container.lostWrites++;
         container.markCorrupt(`cannot fsync ${path}: ${messageOf(error)}`);
         // On a disk that has already failed it is no replica now, but is one after a restart.
         const isKept = container.row.state !== 'copying' && container.row.state !== 'deleted';
