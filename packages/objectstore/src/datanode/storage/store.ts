@@ -269,7 +269,7 @@ export class Store {
     const { fs, files } = this.#environment;
     const unsynced = this.#unsynced;
     this.#unsynced = new Map();
-    let hasMarked = false;
+    const unmarked = [...unsynced.values()].filter(({ row }) => row.isUnsynced !== true);
     const syncs = [...unsynced].map(async ([path, container]) => {
       try {
         if (path === container.directory) await fs.syncDirectory(path);
@@ -281,12 +281,13 @@ export class Store {
         container.markCorrupt(`cannot fsync ${path}: ${messageOf(error)}`);
         // On a disk that has already failed it is no replica now, but is one after a restart.
         const isKept = container.row.state !== 'copying' && container.row.state !== 'deleted';
-        hasMarked ||= isKept && container.row.isUnsynced !== true;
         if (isKept) container.update({ isUnsynced: true, isCorrupt: true });
         this.onWriteError(container, error);
       }
     });
     await Promise.all([...syncs, ...this.#newDirectories]);
+    // The fsync of a log entry may also have set the mark since the rows of this flush were taken.
+    const hasMarked = unmarked.some(({ row }) => row.isUnsynced === true);
     return hasMarked ? 'again' : undefined;
   }
 
