@@ -148,6 +148,11 @@ export const CODING_EXCEPTIONS: readonly Exception[] = [
     test: [SHARDS, 'that lacks a block'],
   },
   {
+    mutant: 'rule coding: a block that a build adds',
+    reason: 'It needs a repair from shards that have not yet applied a deletion, which is rare.',
+    test: [SHARDS, 'goes back to the deletions'],
+  },
+  {
     mutant: 'rule coding: replicas fetch nothing',
     reason: 'It needs a leftover shard with a block that the replicas deleted in a lost history.',
     test: [SCM, 'only a leftover shard lists'],
