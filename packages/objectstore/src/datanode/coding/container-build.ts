@@ -7,8 +7,9 @@ import type { CodingCommand } from '../../rpc/coding-api.js';
 import type { PieceAccess } from '../../rpc/datanode/coded-reads.js';
 import type { ReadSource } from '../../rpc/datanode/read-connections.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
-import { makeDirectory, removeFile } from '../environment.js';
+import { makeDirectory } from '../environment.js';
 import { allFinished, Semaphore } from '../limits.js';
+import { replaceBlockFile, takeSpace } from '../repair/block-copy.js';
 import type { RepairDependencies } from '../repair/container-repair.js';
 import { SetAsideBlocks } from '../repair/set-aside-blocks.js';
 import { hasChunks } from '../storage/block-reader.js';
@@ -287,19 +288,13 @@ export class ContainerBuild {
     parts: AsyncGenerator<Part, void>,
   ): Promise<Pick<Block, 'chunks' | 'record'>> {
     const { environment, throttle } = this.#deps;
-    const { fs, files, metrics } = environment;
-    const { disk } = container;
     const chunks: Chunk[] = [];
     if (size === 0) return { chunks, record: undefined };
-    if (disk === undefined || disk.freeBytes === 0) {
-      const what = `the disk of container ${container.id} is full or has failed`;
-      throw new StoreError('ClusterFull', what);
-    }
-    disk.consume(size);
+    takeSpace(container, size);
     const count = async ({ chunk, data }: Part): Promise<void> => {
       chunks.push(chunk);
       this.copiedBytes += data.length;
-      metrics.copied.increment(data.length);
+      environment.metrics.copied.increment(data.length);
       loanOf(data)?.release();
       await throttle.take(data.length, this.#signal);
     };
@@ -309,21 +304,12 @@ export class ContainerBuild {
       await count(part);
       return { chunks, record };
     }
-    const path = container.blockPath(localId);
-    const file = await fs.open(`${path}.new`, 'w');
-    try {
+    await replaceBlockFile(environment, container, localId, async (file) => {
       for await (const part of parts) {
         await file.writev([part.data], part.chunk.offset);
         await count(part);
       }
-      await file.datasync();
-      await fs.rename(`${path}.new`, path);
-    } finally {
-      await file.close();
-      await removeFile(environment, `${path}.new`);
-    }
-    files.forget(path);
-    container.syncLater();
+    });
     return { chunks, record: undefined };
   }
 }

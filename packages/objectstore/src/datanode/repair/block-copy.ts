@@ -1,3 +1,4 @@
+import type { VirtualFile } from 'kontiki';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, lengthOf } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
@@ -14,22 +15,39 @@ export async function writeCopy(
   block: BlockData,
   read: (piece: Chunk) => Promise<Uint8Array>,
 ): Promise<PackPosition | undefined> {
-  const { fs, files } = environment;
   const { localId, chunks } = block;
   const [chunk] = chunks;
-  const { disk, id } = container;
   if (chunk === undefined) return undefined;
-  if (disk === undefined || disk.freeBytes === 0) {
-    throw new StoreError('ClusterFull', `the disk of container ${id} is full or has failed`);
-  }
-  disk.consume(lengthOf(chunks));
+  takeSpace(container, lengthOf(chunks));
   if (chunks.length === 1 && chunk.length <= SMALL_BLOCK_BYTES) {
     return container.packs.append({ localId, chunk, data: await read(chunk) });
   }
+  await replaceBlockFile(environment, container, localId, async (file) => {
+    for (const piece of piecesOf(block)) await file.writev([await read(piece)], piece.offset);
+  });
+  return undefined;
+}
+
+/** Counts a block that is about to be stored against the free space of its container's disk. */
+export function takeSpace({ disk, id }: Container, sizeBytes: number): void {
+  if (disk === undefined || disk.freeBytes === 0) {
+    throw new StoreError('ClusterFull', `the disk of container ${id} is full or has failed`);
+  }
+  disk.consume(sizeBytes);
+}
+
+/** Any former file of the block stays until `fill` has written the new one, and that is durable. */
+export async function replaceBlockFile(
+  environment: Environment,
+  container: Container,
+  localId: number,
+  fill: (file: VirtualFile) => Promise<void>,
+): Promise<void> {
+  const { fs, files } = environment;
   const path = container.blockPath(localId);
   const file = await fs.open(`${path}.new`, 'w');
   try {
-    for (const piece of piecesOf(block)) await file.writev([await read(piece)], piece.offset);
+    await fill(file);
     await file.datasync();
     await fs.rename(`${path}.new`, path);
   } finally {
@@ -38,5 +56,4 @@ export async function writeCopy(
   }
   files.forget(path);
   container.syncLater();
-  return undefined;
 }
