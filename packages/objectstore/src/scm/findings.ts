@@ -31,13 +31,14 @@ export function pendingAudits({ suspects }: Cluster): number {
 function lossFindings(cluster: Cluster): Finding[] {
   const findings: Finding[] = [];
   const suspects = [...cluster.suspects];
-  const missing = suspects.filter(isMissed).length;
-  if (missing > 0) {
-    const which = counted(missing, 'container');
-    const what = suspects.some((one) => isMissed(one) && one.row.layout !== undefined)
-      ? `The running nodes and working disks have too few shards of ${which}`
-      : `No running node has a replica of ${which}`;
-    findings.push(error(what, `Start the nodes that are down, with their disks. ${FIND_KEYS}`));
+  const missing = suspects.filter(isMissed);
+  const coded = missing.filter(({ row }) => row.layout !== undefined).length;
+  for (const [count, what] of [
+    [missing.length - coded, 'No running node has a replica of'],
+    [coded, 'The running nodes and working disks have too few shards of'],
+  ] as const) {
+    const next = `Start the nodes that are down, with their disks. ${FIND_KEYS}`;
+    if (count > 0) findings.push(error(`${what} ${counted(count, 'container')}`, next));
   }
   const lostBlocks = suspects
     .filter(({ health }) => health !== 'missing')

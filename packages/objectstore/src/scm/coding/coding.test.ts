@@ -66,6 +66,21 @@ test('a frozen store neither converts nor retires', () => {
   deepEqual(bed.spread, [1, 1, 1]);
 });
 
+test('the status counts missing replicas and missing shards apart', () => {
+  const bed = new CodingBed(3, { count: 3 });
+  for (const node of bed.nodes) node.held.delete(3);
+  coded(bed, 'rs-2-1');
+  for (const node of bed.nodes.slice(1)) node.isRunning = false;
+  bed.run();
+  deepEqual(
+    findingsOf(bed).filter((what) => /replica of|shards of/.test(what)),
+    [
+      'No running node has a replica of 1 container',
+      'The running nodes and working disks have too few shards of 2 containers',
+    ],
+  );
+});
+
 test('a shard of a dead node waits for a node that has none, and another stop is refused', () => {
   const bed = coded(new CodingBed(3), 'rs-2-1');
   bed.nodes[2]!.isRunning = false;
