@@ -25,10 +25,9 @@ export function isDoubtful(container: Container, name: string): boolean {
 /** Moves a file of a container to `set-aside/CONTAINER/`, if it still exists. */
 export async function setAside(
   { fs, files, logger }: Environment,
-  container: Container,
+  { id, disk, directory }: Pick<Container, 'id' | 'disk' | 'directory'>,
   name: string,
 ): Promise<void> {
-  const { disk, directory, id } = container;
   const path = `${directory}/${name}`;
   if (disk === undefined || !(await fs.exists(path))) return;
   const folder = `${setAsideDirectoryOf(disk)}/${id}`;

@@ -1,5 +1,5 @@
-import { deepEqual, equal, ok } from 'node:assert/strict';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Datanodes, KIB, until } from '../datanodes.test-support.js';
 
@@ -117,3 +117,44 @@ test('a folder without any block of a container does not take its place', async 
   await mount('point', 'first');
   for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
+
+test('a write-off does without a spare folder that was moved away', async () => {
+  await using cluster = await Datanodes.start(2);
+  const { node, disk, mount } = await hideCopy(cluster);
+  await mount('first', 'point');
+  renameSync(node.containerDirectory(1), `${disk}.moved`);
+  equal(await node.role?.writeOffDisk(disk), 1);
+  equal(await node.role?.writeOffDisk(disk), 0);
+});
+
+test('a write-off names a spare folder that it cannot read, and can be repeated', async () => {
+  await using cluster = await Datanodes.start(2);
+  const { node, disk, blocks, mount } = await hideCopy(cluster);
+  await mount('first', 'point');
+  mkdirSync(`${node.containerDirectory(1)}/7.pack`);
+  await rejects(node.role!.writeOffDisk(disk), {
+    reason: 'PreconditionFailed',
+    message: /containers\/1 may have blocks of that disk, and cannot be used: EISDIR.*repeat/,
+  });
+  rmSync(`${node.containerDirectory(1)}/7.pack`, { recursive: true });
+  equal(await node.role?.writeOffDisk(disk), 1);
+  for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+});
+
+for (const [which, name, offset] of [
+  ['another start', '4.block', 0],
+  ['another end', '4.block', KIB * KIB - 1],
+  ['the id of a packed block', '2.block', 0],
+] as const) {
+  test(`a spare file with ${which} is set aside, and outlives its block (O-13)`, async () => {
+    await using cluster = await Datanodes.start(2);
+    const { node, disk, mount } = await hideCopy(cluster);
+    const other = readFileSync(`${disk}.first/containers/1/4.block`);
+    other[offset]! ^= 1;
+    writeFileSync(`${disk}.first/containers/1/${name}`, other);
+    await mount('first', 'point');
+    await node.role?.writeOffDisk(disk);
+    await node.deleteBlocks(1, [2, 4]);
+    ok(other.equals(readFileSync(`${disk}/set-aside/1/${name}`)));
+  });
+}

@@ -13,7 +13,7 @@ import { Container, type ContainerListener } from './container.js';
 import { DiskScan, namesIn } from './disk-scan.js';
 import { CONTAINERS, type ContainerRow, INDEX_FORMAT, PIPELINES } from './rows.js';
 import { Shards } from './shards.js';
-import { takeSpareFolder } from './spare-folder.js';
+import { takeSpareFolder, unusableFolder } from './spare-folder.js';
 
 /** What a store tells its datanode. */
 export interface StoreEvents {
@@ -101,7 +101,10 @@ export class Store {
       await container.exclusive(async () => {
         await this.#renames;
         for (const disk of disks) {
-          await takeSpareFolder(this.#environment, this.unexpected, container, disk);
+          const taken = takeSpareFolder(this.#environment, this.unexpected, container, disk);
+          await taken.catch((error) => {
+            throw unusableFolder(`${disk.containersDirectory}/${container.id}`, error);
+          });
         }
         if (container.isAbsent) this.writeOffContainer(container);
       });
