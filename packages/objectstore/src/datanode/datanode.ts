@@ -43,7 +43,7 @@ import { ReadRequests } from './read/read-requests.js';
 import { type ReadServiceDependencies, ReadStream } from './read/read-service.js';
 import { restoreBlocks } from './repair/block-restore.js';
 import { Inventory } from './repair/inventory.js';
-import { foldersWith } from './repair/kept-blocks.js';
+import { checkUnneeded, foldersWith } from './repair/kept-blocks.js';
 import { Maintenance } from './repair/maintenance.js';
 import { Scrubber } from './repair/scrubber.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
@@ -245,7 +245,9 @@ export class Datanode implements DatanodeRole {
   }
 
   async removeUnaccounted(path: string): Promise<void> {
-    if ((await this.unaccounted()).includes(path)) await this.#store.removeUnaccounted(path);
+    if (!(await this.unaccounted()).includes(path)) return;
+    await checkUnneeded(this.#environment, this.#store, path);
+    await this.#store.removeUnaccounted(path);
   }
 
   restoreBlocks(containerId: number): Promise<void> {

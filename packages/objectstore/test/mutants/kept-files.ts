@@ -36,6 +36,18 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
     'true',
   ],
   ['a copy ignores a removed pack', 'datanode/storage/packs.ts', 'this.#owner.lostWrites++', '0'],
+  [
+    'a spare folder keeps a file of another history',
+    'datanode/storage/spare-folder.ts',
+    '!matchesChunk(piece, data)',
+    'false',
+  ],
+  [
+    'kept files go after a failed fsync',
+    'datanode/repair/kept-blocks.ts',
+    'row.isUnsynced !== true',
+    'true',
+  ],
 ];
 
 export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
@@ -53,6 +65,21 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
     mutant: 'sync datanode/storage/spare-folder.ts takeSpareFolder:',
     reason: 'It needs the same losses, of a replica whose process was killed before an fsync.',
     test: ['datanode/storage/spare-folder.test.ts', 'is made durable'],
+  },
+  {
+    mutant: 'rule a spare folder keeps',
+    reason: 'It needs the same losses, and a block id that two histories have used.',
+    test: ['datanode/storage/spare-folder.test.ts', 'with another end'],
+  },
+  {
+    mutant: 'rule kept files go after',
+    reason: 'It needs an fsync of a restored block to fail, and its disk to stay in use.',
+    test: ['datanode/repair/block-restore.test.ts', 'a failed fsync awaits'],
+  },
+  {
+    mutant: 'sync datanode/repair/kept-blocks.ts checkUnneeded:',
+    reason: 'It needs a removal between the write of a restored block and its fsync.',
+    test: ['datanode/repair/block-restore.test.ts', 'until the fsync'],
   },
   {
     mutant: 'rule a repair ignores the bytes behind',

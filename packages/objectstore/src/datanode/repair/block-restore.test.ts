@@ -1,6 +1,7 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Datanodes, KIB, until } from '../datanodes.test-support.js';
 import { Heartbeats } from '../heartbeats.js';
 
@@ -50,6 +51,40 @@ test('a restored block whose fsync fails is not called restored', async (t) => {
     throw Object.assign(new Error('the server of the disk does not answer'), { code: 'ETIMEDOUT' });
   };
   await rejects(node.role!.restoreBlocks(1), { message: /an fsync of container 1 has failed/ });
+});
+
+test('kept files stay while a failed fsync awaits its repair (O-29)', async (t) => {
+  await using cluster = await Datanodes.start(1);
+  const { node, block } = await withKeptBlock(t, cluster);
+  const folder = `${node.disks[0]}/set-aside`;
+  node.lossy.intercept = (operation, path) => {
+    if (operation !== 'sync' || !path.endsWith('.pack')) return;
+    throw Object.assign(new Error('the server of the disk does not answer'), { code: 'ETIMEDOUT' });
+  };
+  await rejects(node.role!.restoreBlocks(1));
+  // The page cache has the block, so a second repair sees no reason to restore it.
+  deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+  await rejects(node.role!.removeUnaccounted(folder), {
+    reason: 'PreconditionFailed',
+    message: /set-aside is kept, because an fsync of container 1 has failed/,
+  });
+  deepEqual(await node.role?.unaccounted(), [folder]);
+});
+
+test('kept files stay until the fsync of a block from them has ended (O-29)', async (t) => {
+  await using cluster = await Datanodes.start(1);
+  const { node } = await withKeptBlock(t, cluster);
+  const folder = `${node.disks[0]}/set-aside`;
+  let removal: Promise<unknown> | undefined;
+  node.lossy.intercept = async (operation, path) => {
+    if (operation !== 'sync' || !path.endsWith('.pack')) return;
+    removal ??= node.role!.removeUnaccounted(folder).catch((error) => error.reason);
+    await Promise.race([removal, delay(300)]);
+    throw Object.assign(new Error('the server of the disk does not answer'), { code: 'ETIMEDOUT' });
+  };
+  await rejects(node.role!.restoreBlocks(1));
+  equal(await removal, 'PreconditionFailed');
+  deepEqual(await node.role?.unaccounted(), [folder]);
 });
 
 test('a block of an open container is neither restored nor denied', async (t) => {

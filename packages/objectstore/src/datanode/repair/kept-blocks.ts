@@ -1,5 +1,5 @@
-/** Finds the unaccounted folders that have bytes of certain blocks, with or without a row. */
-import { messageOf } from '../../model/errors.js';
+/** Tells which unaccounted folders have bytes that are still needed, with or without a row. */
+import { messageOf, StoreError } from '../../model/errors.js';
 import { setAsideDirectoryOf } from '../disk/set-aside.js';
 import type { Environment } from '../environment.js';
 import { namesIn } from '../storage/disk-scan.js';
@@ -31,4 +31,24 @@ export async function foldersWith(
     if (isUnreadable || localIds.some((localId) => places.has(localId))) folders.push(path);
   }
   return folders;
+}
+
+/**
+ * A block that was taken from a kept file can be read before it is durable, and even after its
+ * fsync has failed. Throws if the path may have the only durable copy of such a block.
+ */
+export async function checkUnneeded(
+  { index }: Environment,
+  store: Store,
+  path: string,
+): Promise<void> {
+  await index.flush();
+  const hasAll = store.disks.working.map(setAsideDirectoryOf).includes(path);
+  for (const { id, isReplica, row } of store.containers.values()) {
+    if (!isReplica || row.isUnsynced !== true) continue;
+    if (!hasAll && !path.endsWith(`/containers/${id}`)) continue;
+    const what = `${path} is kept, because an fsync of container ${id} has failed`;
+    const next = 'Repeat the repair when `status` shows no corrupt replica';
+    throw new StoreError('PreconditionFailed', `${what}. ${next}`);
+  }
 }
