@@ -16,7 +16,7 @@ export const HOME = '/srv/node';
 export const PORT = 9854;
 export const DISK_PATHS = ['/mnt/a', '/mnt/b'] as const;
 /** Only a scenario that uses the third has it. */
-const ALL_DISK_PATHS = [...DISK_PATHS, '/mnt/c'];
+export const ALL_DISK_PATHS = [...DISK_PATHS, '/mnt/c'];
 
 const RESTART_MS = 700;
 
@@ -61,6 +61,7 @@ export class Machine {
   mayBeForgotten = false;
   /** It has started without one of its disks. */
   hasLackedDisk = false;
+  startedAtMs = 0;
   /** How often its process was started. */
   starts = 0;
   /** Its process is a command, and no node. */
@@ -242,6 +243,7 @@ export class Machine {
     const process = run.world.startProcess(this.host);
     if (this.keepsWrongClock) process.wallShiftMs = this.wallShiftMs;
     this.process = process;
+    this.startedAtMs = run.nowMs;
     this.starts++;
     for (const volume of this.volumes) volume.hasFailed = false;
     const options: NodeOptions = {
