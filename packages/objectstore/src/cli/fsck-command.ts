@@ -67,7 +67,10 @@ async function repair({ admin }: ObjectStore, options: FsckOptions, flags: FsckF
     );
   else if (report.isDone && isEmpty(report)) printLine('Done.');
   else if (report.isDone) printLine('Repaired. Blocks are freed in the background.');
+  else if (isEmpty(report)) printLine('If `status` advises a repair, repeat it with --yes.');
   else printLine('Nothing was changed. To repair the store, repeat the command with --yes.');
+  if (flags.quick && !flags.json)
+    printLine('With --quick, a repair may miss keys that are corrupt.');
 }
 
 function printPlan(plan: RepairPlan): void {
@@ -109,8 +112,9 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
   }
   printLost(report.lostKeys);
   printLine(
-    `Checked ${blocks} blocks (${sizeText(bytes)}) in ${containers} containers; ` +
-      `${pendingBlocks} more are being written or deleted.`,
+    `Checked ${counted(blocks, 'block')} (${sizeText(bytes)}) in ` +
+      `${counted(containers, 'container')}; ` +
+      `${pendingBlocks} more ${pendingBlocks === 1 ? 'is' : 'are'} being written or deleted.`,
   );
   if (report.isHealthy) {
     const copies =
@@ -125,7 +129,8 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
   if (counts.lost > 0) {
     printLine(
       `${counted(report.lostKeyCount, 'key')} cannot be read. Bring back the nodes and disks ` +
-        'that `status` names. If none is away, upload these keys again, or run `fsck --repair`.',
+        'that `status` names, and write off the disks that are lost, which may bring earlier ' +
+        'copies back. If none is away, upload these keys again, or run `fsck --repair`.',
     );
     printSnapshotAdvice(report.lostKeys);
     if (report.lostKeys.some(({ part }) => part !== undefined)) {

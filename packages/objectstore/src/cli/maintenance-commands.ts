@@ -130,7 +130,8 @@ function scrubText({ failure, running, last, verifiedSinceMs }: NodeScrub): stri
   if (running !== undefined) {
     return `scrubbing, ${sizeText(running.doneBytes)} of ${sizeText(running.totalBytes)} done`;
   }
-  const since = verifiedSinceMs && `all blocks were verified since ${timeText(verifiedSinceMs)}`;
+  const since =
+    verifiedSinceMs && `its working disks were all verified since ${timeText(verifiedSinceMs)}`;
   const weekly = since || 'it is verifying a disk';
   if (last === undefined) return `${weekly}; no scrub on demand has been completed`;
   const unread = last.absent > 0 ? `, and ${last.absent} could not be read` : '';

@@ -20,3 +20,8 @@ export const error = (what: string, next: string): Finding => ({ severity: 'erro
 export function warning(what: string, next: string): Finding {
   return { severity: 'warning', what, next };
 }
+
+/** For an error about corrupt blocks, which outlasts the deletion of their keys. */
+export const END_OF_LOSS =
+  'This error ends when their blocks are repaired, or freed after the grace period of a ' +
+  'deletion, which is 15 minutes by default';

@@ -1,6 +1,6 @@
 /** The problems of datanodes and containers, each with a next step that works. Pure. */
 import { BALANCER_OFF_PERCENT } from '../model/balance.js';
-import { error, type Finding, warning } from '../model/findings.js';
+import { END_OF_LOSS, error, type Finding, warning } from '../model/findings.js';
 import { counted } from '../model/text.js';
 import type { DiskReport } from '../rpc/scm-api.js';
 import { isMissed } from './audits.js';
@@ -53,11 +53,10 @@ function lossFindings(cluster: Cluster): Finding[] {
   if (corrupt > 0) {
     const which = counted(corrupt, 'container');
     const what = `Every replica of ${which} is corrupt, so objects may be lost`;
-    const end =
-      'This error ends when their blocks are repaired, or freed after the grace period of a ' +
-      'deletion, which is 15 minutes by default';
     const first = 'First bring back any node or disk that is away, which may have an intact one';
-    findings.push(error(what, `${first}. ${FIND_KEYS}: upload them again, or delete them. ${end}`));
+    findings.push(
+      error(what, `${first}. ${FIND_KEYS}: upload them again, or delete them. ${END_OF_LOSS}`),
+    );
   }
   const lacking = replicated.length - corrupt;
   if (lacking > 0) {

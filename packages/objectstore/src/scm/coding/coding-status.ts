@@ -1,5 +1,5 @@
 /** Describes erasure coding to the operator. Pure. */
-import { error, type Finding, warning } from '../../model/findings.js';
+import { END_OF_LOSS, error, type Finding, warning } from '../../model/findings.js';
 import { codeOf, policyOf, sameCode } from '../../model/redundancy.js';
 import { counted } from '../../model/text.js';
 import type { ContainerCoding, RedundancyStatus, Tolerance } from '../../rpc/coding-api.js';
@@ -75,7 +75,8 @@ export function codingFindings(cluster: Cluster): Finding[] {
     const containers = counted(corrupt, 'container');
     const what = `Too few shards of ${containers} are intact, so objects may be lost`;
     const next = '`kontiki-objectstore fsck` names the keys: upload them again, or delete them';
-    findings.push(error(what, `Start the nodes that are down, with their disks. ${next}`));
+    const first = 'Start the nodes that are down, with their disks';
+    findings.push(error(what, `${first}. ${next}. ${END_OF_LOSS}`));
   }
   const degraded = lacking.filter(({ isCorrupt }) => !isCorrupt);
   if (degraded.length > 0) {
