@@ -1,6 +1,7 @@
 /** Deleting blocks, and reclaiming their space. Callers hold `Container.exclusive`. */
 
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { matchesChunk } from '../../model/checksums.js';
 import { isStoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
 import { isDoubtful, setAside } from '../disk/set-aside.js';
@@ -8,7 +9,7 @@ import { type Environment, removeFile } from '../environment.js';
 import { allFinished } from '../limits.js';
 import { hasChunks, readPiece } from './block-reader.js';
 import type { Container } from './container.js';
-import { recordsIn } from './pack-records.js';
+import { RECORD_HEADER_BYTES, recordsIn } from './pack-records.js';
 import { type Block, keyOf, PACKS, type PackPosition, type PackRow } from './rows.js';
 
 /** A pack is compacted when at most this part of it is live. */
@@ -153,12 +154,14 @@ async function salvage(
   const tryPlace = async (localId: number, record: PackPosition): Promise<void> => {
     const block = container.find(localId);
     if (typeof block !== 'object' || (await hasChunks(environment, container, block))) return;
-    const found = { ...block, record };
+    const [chunk, more] = block.chunks;
+    if (chunk === undefined || more !== undefined) return;
     // A block has no record if its pack could not be read when its log entry was applied.
-    const isVerifiable = block.chunks.length === 1 && block.chunks[0]?.checksums.length !== 0;
-    if (block.record === undefined && !isVerifiable) return;
-    if (!(await hasChunks(environment, container, found))) return;
-    environment.index.write((tx) => container.replace(tx, localId, [block, found]));
+    if (block.record === undefined && chunk.checksums.length === 0) return;
+    const whole = bytes.subarray(record[1], record[1] + RECORD_HEADER_BYTES + chunk.length);
+    if (!matchesChunk(chunk, whole.subarray(RECORD_HEADER_BYTES))) return;
+    await container.packs.writeAgain(record, whole);
+    environment.index.write((tx) => container.replace(tx, localId, [block, { ...block, record }]));
   };
   const broken: PackPosition[] = [];
   for (const { localId, position } of recordsIn(bytes, [pack, 0], (at) => broken.push(at))) {

@@ -1,6 +1,6 @@
 /**
  * Pack files hold the small blocks of a container, as the records of `pack-records.ts`. A pack is
- * only ever appended to, by one run of the process.
+ * appended to by one run of the process, and its bytes never change.
  */
 import type { TermIndex } from 'kontiki';
 import type { Chunk } from '../../model/checksums.js';
@@ -92,6 +92,16 @@ export class Packs {
       this.#queue.push({ record, resolve, reject });
       this.#writing ??= this.#drain();
     });
+  }
+
+  /**
+   * Makes a record without a row durable with the next flush of the index. Its process may have
+   * ended before its fsync, or that has failed, after which only a new write reaches the disk.
+   */
+  async writeAgain([pack, at]: PackPosition, record: Uint8Array): Promise<void> {
+    const path = this.pathOf(pack);
+    await this.#environment.files.use(path, 'existing', (file) => file.writev([record], at));
+    for (const one of [path, undefined]) this.#owner.syncLater(one);
   }
 
   /** Resolves when no append is pending. */

@@ -50,14 +50,17 @@ function* batchProblems(machine: Machine, batch: Batch): Generator<string> {
     const id = numberOfKey(key);
     const block = fromBlockRow(numberOfKey(key, numberKey(0).length), row);
     const container = durableRow(machine, ['datanode', CONTAINERS], numberKey(id), batch);
-    if (container === undefined || container.isCorrupt || container.state === 'deleted') continue;
+    if (container === undefined || container.state === 'deleted') continue;
     const [volume, path] = findDisk(machine, container.diskId) ?? [];
     const pack = volume?.tree.find(`${path}/containers/${id}/${block.record?.[0]}.pack`);
     // The process that moves a block has made its new pack, and so knows of a failed fsync.
     const before = durableRow(machine, ['datanode', BLOCKS], key);
     const isMoved = !!before && before[2]?.[0] !== block.record?.[0];
     const isKnownBad = isMoved && pack instanceof SimInode && pack.hasFailedSync;
-    if (volume === undefined || (volume.isHarmed && !isKnownBad) || block.length === 0) continue;
+    // A corrupt replica may have rows without bytes, but a repaired block needs a durable record.
+    const isRepaired = isMoved && pack instanceof SimInode && container.isUnsynced !== true;
+    const isExempt = container.isCorrupt ? !isRepaired : volume?.isHarmed && !isKnownBad;
+    if (volume === undefined || isExempt || block.length === 0) continue;
     if (hasDurably(volume, `${path}/containers/${id}`, block)) continue;
     yield `stores the row of block ${block.localId} of container ${id} before its bytes`;
   }
