@@ -42,7 +42,7 @@ const IDS_PER_CALL = 1000;
 /** Each step is idempotent, so a repair that was interrupted is simply run again. */
 export async function repair(cluster: Cluster, asked: RepairOptions): Promise<RepairReport> {
   const { signal } = asked;
-  const paths = await checkAllPresent(cluster, signal);
+  let paths = await checkAllPresent(cluster, signal);
   // Only a read shows that a block needs the copy which such a path has.
   const verify = paths.some(mayHaveBlocks) || asked.verify;
   const options = { signal, onProgress: asked.onProgress, verify };
@@ -50,6 +50,8 @@ export async function repair(cluster: Cluster, asked: RepairOptions): Promise<Re
   const unreachable = report.counts.unreachable > 0 && 'a replica could not be examined';
   if (unreachable) throw refusal(unreachable);
   const lost = await provenLost(cluster, suspects, options);
+  // A folder may have become a replica again.
+  if (suspects.size > 0) paths = commonPaths(paths, await checkAllPresent(cluster, signal));
   const keys: (readonly [LostKey, BlockId])[] = [];
   for await (const found of lost.size === 0 ? [] : lostKeys(cluster.om, lost, signal)) {
     if (keys.push(found) >= MAX_LOST_KEYS) break;
@@ -78,6 +80,12 @@ export async function repair(cluster: Cluster, asked: RepairOptions): Promise<Re
   await removePaths(cluster, paths, signal);
   const done = { ...plan, lostKeys: doomed.map(([key]) => key), isDone: true };
   return { schema, ...done, ...(lockedKeys > 0 && { lockedKeys }) };
+}
+
+function commonPaths(some: readonly NodePath[], others: readonly NodePath[]): NodePath[] {
+  const nameOf = ([{ id }, path]: NodePath): string => `${id} ${path}`;
+  const names = new Set(others.map(nameOf));
+  return some.filter((one) => names.has(nameOf(one)));
 }
 
 /** The backups from before a restore go last, and only when there are new ones (spec: O-30). */

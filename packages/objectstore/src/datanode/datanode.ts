@@ -14,7 +14,7 @@ import { Database } from '../db/database.js';
 import { type EngineChoice, storageOf } from '../db/storage.js';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';
-import { messageOf, StoreError } from '../model/errors.js';
+import { isStoreError, messageOf, StoreError } from '../model/errors.js';
 import { error as errorFinding, type Finding } from '../model/findings.js';
 import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
 import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.js';
@@ -45,6 +45,7 @@ import { restoreBlocks } from './repair/block-restore.js';
 import { Inventory } from './repair/inventory.js';
 import { checkUnneeded, foldersWith } from './repair/kept-blocks.js';
 import { Maintenance } from './repair/maintenance.js';
+import { ReplacedFolders } from './repair/replaced-folders.js';
 import { Scrubber } from './repair/scrubber.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
 import { INDEX_FORMAT } from './storage/rows.js';
@@ -73,6 +74,12 @@ const AVOID_PEER_MS = 10_000;
 const MAX_CONNECTIONS = 4096;
 const INBOUND_MEMORY_BYTES = 128 * 1024 * 1024;
 
+function logFailure({ logger, signal }: Environment, what: string, error: unknown): void {
+  // Only an error that the store does not expect needs its stack.
+  const details = isStoreError(error) ? undefined : { error };
+  if (!signal.aborted) logger.log('warn', `failed to ${what}: ${messageOf(error)}`, details);
+}
+
 /** Wires the parts of a datanode together. */
 export class Datanode implements DatanodeRole {
   readonly raft: RaftServer;
@@ -81,6 +88,7 @@ export class Datanode implements DatanodeRole {
   readonly backups: DiskBackups;
   readonly scrubber: Scrubber;
   readonly #balancer: DiskBalancer;
+  readonly #replaced: ReplacedFolders;
   readonly #context: DatanodeContext;
   readonly #environment: Environment;
   readonly #closer = new AbortController();
@@ -113,9 +121,7 @@ export class Datanode implements DatanodeRole {
     const buffers = new MessagePool(runtime.timers);
     const environment = { settings, runtime, logger, metrics, fs, files, buffers, index, signal };
     const onNews = (): void => this.#heartbeats.hurry();
-    const tasks = new Tasks((what, error) => {
-      if (!signal.aborted) logger.log('warn', `failed to ${what}: ${messageOf(error)}`, { error });
-    });
+    const tasks = new Tasks((what, error) => logFailure(environment, what, error));
     const maintenance = new Maintenance(environment, tasks);
     const store = new Store(
       environment,
@@ -139,6 +145,7 @@ export class Datanode implements DatanodeRole {
     this.backups = new DiskBackups({ environment, disks: store.disks, tasks, clusterId });
     this.#inventory = new Inventory(environment, store, tasks);
     this.scrubber = new Scrubber(environment, store, tasks);
+    this.#replaced = new ReplacedFolders(environment, store, this.scrubber);
     const mayMove = (): boolean => this.isRegistered && !this.#heartbeats.isFrozen;
     this.#balancer = new DiskBalancer(environment, store, mayMove);
     this.#connections = connections;
@@ -230,7 +237,8 @@ export class Datanode implements DatanodeRole {
 
   async findings(): Promise<Finding[]> {
     const { address } = this.#context.node;
-    const findings = findingsOf(this.#store, address, await this.unaccounted());
+    const paths = await this.unaccounted();
+    const findings = findingsOf(this.#store, address, paths, new Set(this.#replaced.paths));
     findings.push(...(await this.#inventory.findings(address)));
     findings.push(...this.backups.findings(address), ...this.#balancer.findings(address));
     if (!this.#heartbeats.isScmOutdated) return findings;
@@ -297,6 +305,7 @@ export class Datanode implements DatanodeRole {
       inventory: this.#inventory,
       scrubber: this.scrubber,
       balancer: this.#balancer,
+      replaced: this.#replaced,
     };
     this.#maintenance.start(this.#store, chores, () => this.#heartbeats.hurry());
     this.#isOpen = true;

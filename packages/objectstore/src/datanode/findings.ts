@@ -20,8 +20,13 @@ export async function unaccountedIn(environment: Environment, store: Store): Pro
   return paths;
 }
 
-/** `paths` are those that the node does not account for. */
-export function findingsOf(store: Store, address: string, paths: readonly string[]): NodeFinding[] {
+/** `replaced` are those of the unaccounted paths that the node will remove by itself. */
+export function findingsOf(
+  store: Store,
+  address: string,
+  unaccounted: readonly string[],
+  replaced: ReadonlySet<string>,
+): NodeFinding[] {
   const findings: NodeFinding[] = absentFindings(store, address);
   const unverified = [...store.containers.values()].filter(
     ({ isReplica, row }) => isReplica && row.scrubbedAtMs === 0 && row.isCorrupt !== true,
@@ -31,6 +36,12 @@ export function findingsOf(store: Store, address: string, paths: readonly string
     const why = 'because a disk was away, or is from another time than the block index';
     findings.push({ ...warning(`${what}, ${why}`, 'Wait until that is done'), blocksStop: true });
   }
+  if (replaced.size > 0) {
+    const what = `${address} keeps the former ${replaced.size === 1 ? 'folder' : 'folders'} of`;
+    const next = 'Wait: each is removed when its copy has been read and found intact';
+    findings.push(warning(`${what} ${counted(replaced.size, 'container')}`, next));
+  }
+  const paths = unaccounted.filter((path) => !replaced.has(path));
   if (paths.length > 0) {
     const more = paths.length > NAMED_PATHS ? ` and ${paths.length - NAMED_PATHS} more` : '';
     const what = `${address} keeps data that its block index does not account for`;

@@ -303,6 +303,9 @@ test('a start removes only the very folder that an intact copy has replaced (O-4
     await node.stop();
     for (const copy of copies) cpSync(`${disk}/containers/1`, copy, { recursive: true });
     await node.start();
+    const isWaiting = async () =>
+      (await node.role!.findings()).some(({ what }) => /former/.test(what));
+    await until('the verification', async () => !(await isWaiting()));
     return copies.filter((copy) => existsSync(copy));
   };
   const stranger = `${to}/containers/1`;

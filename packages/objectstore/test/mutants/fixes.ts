@@ -376,9 +376,8 @@ const ROWS: readonly Row[] = [
   [
     'a start removes any folder without a row',
     'datanode/storage/disk-scan.ts',
-    // biome-ignore lint/suspicious/noTemplateCurlyInString: it is the text of a source file.
-    'isIntact === true && replacedDiskId === disk.id && name === `${copy?.id}`',
-    'true',
+    'this.#store.unexpected.set(path, lastPack)',
+    'await fs.removeTree(path)',
   ],
   [
     'coding: a container counts as empty in any state',

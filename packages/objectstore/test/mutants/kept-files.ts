@@ -37,6 +37,24 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
   ],
   ['a copy ignores a removed pack', 'datanode/storage/packs.ts', 'this.#owner.lostWrites++', '0'],
   [
+    'a repair ignores a spare folder',
+    'datanode/repair/block-restore.ts',
+    'container.row.isWrittenOff === true',
+    'false',
+  ],
+  [
+    'a replaced folder goes for a copy that nobody has read',
+    'datanode/repair/scrubber.ts',
+    'this.#scrub(container, this.#urgentThrottle)',
+    'Promise.resolve(true)',
+  ],
+  [
+    'compaction trusts a record that was never fsynced',
+    'datanode/storage/deletion.ts',
+    'container.packs.writeAgain(record, whole)',
+    'undefined',
+  ],
+  [
     'a spare folder keeps a file of another history',
     'datanode/storage/spare-folder.ts',
     '!matchesChunk(piece, data)',
@@ -97,9 +115,9 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
     test: ['datanode/pack-damage.test.ts', 'is removed meanwhile'],
   },
   {
-    mutant: 'guard datanode/storage/disk-scan.ts #examine: !(await',
-    reason: 'It needs a file of a copy to be removed unseen before the former disk returns.',
-    test: ['datanode/storage/spare-folder.test.ts', 'its copy lacks a file'],
+    mutant: 'rule a repair ignores a spare',
+    reason: 'It needs the same losses, and a folder that is away during the write-off alone.',
+    test: ['datanode/storage/spare-folder.test.ts', 'a repair takes a spare'],
   },
   {
     mutant: 'rule a quick repair deletes',

@@ -58,7 +58,8 @@ const OCCASIONS: readonly Occasion[] = [
   { title: /^sync .*scrubber/, faults: thrice('scrub'), shape: ONE },
   { title: /^sync .* setDiskEmptying/, faults: ['emptied disk'], shape: { ...ONE, disks: 2 } },
   {
-    title: /^rule (a removed pack|compaction trusts|a pack with the only)|compact: index\.get/,
+    title:
+      /^rule (a removed pack|compaction trusts a removed|a pack with the only)|compact: index\.get/,
     faults: thrice('deleted pack that is open'),
     shape: { ...ONE, ...BUSY },
   },
@@ -74,7 +75,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...BUSY },
   },
   {
-    title: /#noteCorrupt:/,
+    title: /#noteCorrupt:| writeAgain:|^rule compaction trusts a record/,
     faults: ['flipped bits on a node that is away'],
     afterMs: 9000,
     shape: { ...THREE, ...BUSY, containerBlocks: 30, scrubIntervalMs: 600_000 },
@@ -85,10 +86,15 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...BUSY, containerBlocks: 30 },
   },
   {
-    title:
-      /disk-scan.* #examine:|removeUnaccounted: !this|^rule (an old index|a start removes any)/,
+    title: /removeUnaccounted: !this|^rule (an old index|a start removes any)/,
     faults: ['meddling in a move'],
     shape: { ...ONE, disks: 2, containerBlocks: 4 },
+  },
+  {
+    title: /^rule a replaced folder goes|replaced-folders/,
+    faults: ['flipped bits in a replacement'],
+    afterMs: 8000,
+    shape: { ...CODED_ONE, redundancy: 'mirror-2', scrubIntervalMs: 600_000 },
   },
   {
     title: /^rule a repair deletes bytes/,

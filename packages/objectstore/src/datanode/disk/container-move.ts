@@ -5,9 +5,9 @@
  * 1. The files are copied to the folder `incoming` of the target, and every block is read back from
  *    there. That folder is never a replica, and is removed at the next start.
  * 2. The row names the target as `replacedDiskId`, and the folder is renamed to the container's. A
- *    start finds an intact replica on the source, and so removes the folder on the target.
- * 3. The row names the target as its disk, and the source as `replacedDiskId`. A start finds an
- *    intact replica on the target, and so removes the folder on the source.
+ *    start verifies the replica on the source, and then removes the folder on the target.
+ * 3. The row names the target as its disk, and the source as `replacedDiskId`. A start verifies
+ *    the replica on the target, and then removes the folder on the source.
  */
 import { loanOf } from 'kontiki/internal';
 import { StoreError } from '../../model/errors.js';

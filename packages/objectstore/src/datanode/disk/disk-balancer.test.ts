@@ -71,9 +71,12 @@ test('a power failure at any fsync of a move leaves the container on one disk (O
     node.isFrozen = true;
     await node.start();
     await cluster.assertStored(blocks);
+    await until(
+      'the former folder is gone',
+      async () => (await node.role!.unaccounted()).length === 0,
+    );
     const holding = node.disks.filter((disk) => existsSync(`${disk}/containers/1/1.pack`));
-    const spare = await node.role!.unaccounted();
-    deepEqual([holding.length, spare], [1, []], `step ${steps}`);
+    equal(holding.length, 1, `step ${steps}`);
     for (const disk of node.disks.filter((one) => one !== holding[0])) {
       // The simulated power failure leaves empty folders.
       rmSync(`${disk}/containers/1`, { recursive: true, force: true });

@@ -20,6 +20,8 @@ export async function restoreBlocks(
 ): Promise<void> {
   for (const container of [store.containers.get(containerId), ...store.shards.of(containerId)]) {
     await container?.exclusive(async () => {
+      // The folder may have been away, or unreadable, when the disk was written off.
+      if (container.row.isWrittenOff === true) await store.takeSpare(container);
       if (!container.isReplica || container.row.isCorrupt !== true) return;
       // Compaction looks for a good copy without a row only if the corruption is on record.
       await environment.index.flush();

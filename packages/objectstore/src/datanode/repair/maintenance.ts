@@ -8,6 +8,7 @@ import { compact, sweep } from '../storage/deletion.js';
 import { APPLIED, type ContainerRow } from '../storage/rows.js';
 import type { Store } from '../storage/store.js';
 import type { Inventory } from './inventory.js';
+import type { ReplacedFolders } from './replaced-folders.js';
 import type { Scrubber } from './scrubber.js';
 
 /** The longest pause between two looks for containers to scrub and blocks to forget. */
@@ -21,6 +22,7 @@ export interface Chores {
   readonly inventory: Pick<Inventory, 'patrol' | 'untilChecked'>;
   readonly scrubber: Pick<Scrubber, 'patrol' | 'resume'>;
   readonly balancer: Pick<DiskBalancer, 'run'>;
+  readonly replaced: Pick<ReplacedFolders, 'removeAll'>;
 }
 
 /** The background work of a datanode: disk checks, compaction, and the timers of the rest. */
@@ -41,7 +43,8 @@ export class Maintenance {
     this.#tasks = tasks;
   }
 
-  start(store: Store, { inventory, scrubber, balancer }: Chores, onDiskFull: () => void): void {
+  start(store: Store, chores: Chores, onDiskFull: () => void): void {
+    const { inventory, scrubber, balancer, replaced } = chores;
     const { settings } = this.#environment;
     this.#store = store;
     let fullDisks = 0;
@@ -59,14 +62,16 @@ export class Maintenance {
       await store.disks.renewMarks();
     });
     const patrolMs = Math.min(PATROL_MS, settings.scrubIntervalMs);
-    const scrub = (): Promise<void> => scrubber.patrol();
-    this.#after(0, 'scrub', () => scrub().finally(() => this.#every(patrolMs, 'scrub', scrub)));
+    this.#every(patrolMs, 'scrub', () => scrubber.patrol(), 0);
     scrubber.resume();
     this.#every(patrolMs, 'resume a scrub', async () => scrubber.resume());
     this.#every(settings.diskCheckMs, 'even out the disks', () => balancer.run());
     this.#every(Math.min(PATROL_MS, settings.idleBlockMs), 'forget idle blocks', async () =>
       this.#forgetIdleBlocks(store),
     );
+    if (store.replaced.size > 0) {
+      this.#every(settings.diskCheckMs, 'remove replaced folders', () => replaced.removeAll(), 0);
+    }
     inventory.patrol();
     this.#checked = inventory.untilChecked();
     this.#every(PATROL_MS, 'check the files', async () => inventory.patrol());
@@ -155,8 +160,8 @@ export class Maintenance {
     }
   }
 
-  #every(intervalMs: number, what: string, task: () => Promise<void>): void {
-    this.#after(intervalMs, what, () => task().finally(() => this.#every(intervalMs, what, task)));
+  #every(intervalMs: number, what: string, task: () => Promise<void>, firstMs = intervalMs): void {
+    this.#after(firstMs, what, () => task().finally(() => this.#every(intervalMs, what, task)));
   }
 
   #after(delayMs: number, what: string, task: () => Promise<void>): void {

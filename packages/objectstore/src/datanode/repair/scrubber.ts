@@ -90,6 +90,11 @@ export class Scrubber {
     }
   }
 
+  /** Reads a container now, and resolves to whether it is intact. */
+  async verify(container: Container): Promise<boolean> {
+    return (await this.#scrub(container, this.#urgentThrottle)) === true;
+  }
+
   get #row(): ScrubRow {
     return this.#environment.index.get(SCRUB, '') ?? {};
   }

@@ -7,7 +7,7 @@ import { takeBack } from '../disk/set-aside.js';
 import { codeOf, type Environment } from '../environment.js';
 import type { Container } from './container.js';
 import { adoptFolder } from './manifest.js';
-import type { Block, ContainerRow } from './rows.js';
+import type { ContainerRow } from './rows.js';
 import { takeSpareFolder } from './spare-folder.js';
 
 /** The parts of the store that a scan reads and fills. */
@@ -15,6 +15,7 @@ interface ScannedStore {
   readonly disks: Disks;
   readonly containers: ReadonlyMap<number, Container>;
   readonly unexpected: Map<string, number>;
+  readonly replaced: Map<Container, Disk>;
 }
 
 /** Gives the store a container that its index lacks. */
@@ -117,45 +118,23 @@ export class DiskScan {
     return others;
   }
 
-  /** Removes the replicas that copies have replaced while the disk was away, and notes the rest. */
+  /** Notes what is no replica, and which of those folders a copy has replaced. */
   async #examine(disk: Disk, names: readonly string[]): Promise<void> {
     const { fs } = this.#environment;
     for (const name of names) {
       const path = `${disk.containersDirectory}/${name}`;
       const copy = this.#store.containers.get(Number(name));
-      const { replacedDiskId, state, isCorrupt, scrubbedAtMs } = copy?.row ?? {};
-      const isIntact = copy?.isReplica && state === 'closed' && !isCorrupt && scrubbedAtMs !== 0;
-      if (isIntact === true && replacedDiskId === disk.id && name === `${copy?.id}`) {
-        if (!(await this.#lacksFiles(copy))) {
-          await fs.removeTree(path);
-          continue;
-        }
-      }
       if (copy === undefined && (await this.#adopt(disk, name))) continue;
       const files = (await fs.stat(path)).isDirectory ? await namesIn(fs, path) : [name];
       const packs = files.map((file) => Number(/^(\d+)\.pack$/.exec(file)?.[1] ?? 0));
       // A crash can leave the empty folder of a container whose row was never flushed.
-      if (files.length > 0)
-        this.#store.unexpected.set(
-          path,
-          packs.reduce((a, b) => Math.max(a, b)),
-        );
+      if (files.length === 0) continue;
+      const lastPack = packs.reduce((a, b) => Math.max(a, b));
+      this.#store.unexpected.set(path, lastPack);
+      // An index from another time than the copy's disk may be wrong about what that has replaced.
+      const isReplaced = copy?.row.replacedDiskId === disk.id && copy.row.scrubbedAtMs !== 0;
+      if (isReplaced && name === `${copy.id}`) this.#store.replaced.set(copy, disk);
     }
-  }
-
-  /** Files may have been removed since a copy was verified. */
-  async #lacksFiles(copy: Container | undefined): Promise<boolean> {
-    if (copy?.disk === undefined) return false;
-    const { disk, directory } = copy;
-    const listed = await namesIn(this.#environment.fs, directory).catch((error) => {
-      this.#store.disks.fail(disk, error);
-      return [];
-    });
-    const names = new Set(listed);
-    const isMissing = ({ localId, length, record }: Block): boolean =>
-      length > 0 && !names.has(record === undefined ? `${localId}.block` : `${record[0]}.pack`);
-    for await (const page of copy.blocks()) if (page.some(isMissing)) return true;
-    return false;
   }
 
   async #adopt(disk: Disk, name: string): Promise<boolean> {

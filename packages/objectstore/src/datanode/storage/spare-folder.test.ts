@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { Datanodes, KIB, until } from '../datanodes.test-support.js';
+import { Datanodes, KIB, type TestNode, until } from '../datanodes.test-support.js';
 
 /** The disk of a replica is away, a copy is made on its mount point, and the disk is back. */
 async function hideCopy(cluster: Datanodes) {
@@ -95,14 +95,36 @@ test('a block that the spare folder lacks is restored when the copy returns', as
   for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
 
-test('a replaced folder stays while its copy lacks a file (O-13)', async () => {
+for (const [damage, harm] of Object.entries({
+  'a lost file': (node: TestNode) => rmSync(`${node.containerDirectory(1)}/1.pack`),
+  'a flipped bit': (node: TestNode) => node.flipBit(1, '4.block', 500 * KIB),
+})) {
+  test(`a replaced folder stays until it has repaired ${damage} of its copy (O-13)`, async () => {
+    await using cluster = await Datanodes.start(2);
+    const { node, disk, blocks } = await hideCopy(cluster);
+    const former = `${disk}.first/containers/1`;
+    await node.stop();
+    harm(node);
+    node.disks.push(`${disk}.first`);
+    await node.start();
+    await until('the report', () => node.replicas.get(1)?.isCorrupt);
+    deepEqual(await node.role?.unaccounted(), [former]);
+    const command = { kind: 'syncContainer', containerId: 1, sources: [node.ref] } as const;
+    await node.command(command, () => !existsSync(former));
+    for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
+  });
+}
+
+test('a repair takes a spare folder that was away during the write-off (O-29)', async () => {
   await using cluster = await Datanodes.start(2);
-  const { node, disk } = await hideCopy(cluster);
-  await node.stop();
-  rmSync(`${node.containerDirectory(1)}/1.pack`);
-  node.disks.push(`${disk}.first`);
-  await node.start();
-  deepEqual(await node.role?.unaccounted(), [`${disk}.first/containers/1`]);
+  const { node, disk, blocks, mount } = await hideCopy(cluster);
+  await mount('first', 'point');
+  const folder = node.containerDirectory(1);
+  renameSync(folder, `${disk}.moved`);
+  await node.role?.writeOffDisk(disk);
+  renameSync(`${disk}.moved`, folder);
+  await node.role?.restoreBlocks(1);
+  for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
 
 test('a folder without any block of a container does not take its place', async () => {
@@ -134,7 +156,7 @@ test('a write-off names a spare folder that it cannot read, and can be repeated'
   mkdirSync(`${node.containerDirectory(1)}/7.pack`);
   await rejects(node.role!.writeOffDisk(disk), {
     reason: 'PreconditionFailed',
-    message: /containers\/1 may have blocks of that disk, and cannot be used: EISDIR.*repeat/,
+    message: /containers\/1 may have blocks of a lost disk, and cannot be used: EISDIR.*repeat/,
   });
   rmSync(`${node.containerDirectory(1)}/7.pack`, { recursive: true });
   equal(await node.role?.writeOffDisk(disk), 1);

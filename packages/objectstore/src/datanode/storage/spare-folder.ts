@@ -69,11 +69,12 @@ export async function takeSpareFolder(
   if (files.length < filled.length) container.markCorrupt(`${directory} lacks blocks`);
 }
 
-/** What a write-off fails with if `takeSpareFolder` does. The container stays absent. */
-export function unusableFolder(directory: string, cause: unknown): StoreError {
+/** What a write-off or a repair fails with if `takeSpareFolder` does. */
+export function unusableFolder({ id }: Container, disk: Disk, cause: unknown): StoreError {
   if (isStoreError(cause)) return cause;
-  const what = `${directory} may have blocks of that disk, and cannot be used: ${messageOf(cause)}`;
-  const next = 'Correct that, or move the folder elsewhere, and repeat the write-off';
+  const folder = `${disk.containersDirectory}/${id}`;
+  const what = `${folder} may have blocks of a lost disk, and cannot be used: ${messageOf(cause)}`;
+  const next = 'Correct that, or move the folder elsewhere, and repeat the command';
   return new StoreError('PreconditionFailed', `${what}. ${next}`, { cause });
 }
 

@@ -33,6 +33,8 @@ export class Store {
   readonly absent = new Set<number>();
   /** What was found among the containers and is none, by its path, with its last pack's number. */
   readonly unexpected = new Map<string, number>();
+  /** The copies whose former folder is among the unexpected ones, with the disk of that. */
+  readonly replaced = new Map<Container, Disk>();
   /** Counts the changes of containers. */
   changeCount = 0;
   readonly #environment: Environment;
@@ -88,29 +90,31 @@ export class Store {
     const absent = [...this.containers.values()].filter(
       ({ isAbsent, row }) => isAbsent && this.disks.describe(row.diskId).path === path,
     );
-    const spared: [Container, Disk[]][] = [];
+    const spared: Container[] = [];
     for (const container of absent) {
-      const disks = this.disks.working.filter((disk) =>
-        this.unexpected.has(`${disk.containersDirectory}/${container.id}`),
-      );
+      const disks = this.#disksWithSpare(container);
       if (disks.length === 0) this.writeOffContainer(container);
-      else spared.push([container, disks]);
+      else spared.push(container);
     }
     // Each stays absent until its turn, which keeps `fsck --repair` from its folders.
-    for (const [container, disks] of spared) {
+    for (const container of spared) {
       await container.exclusive(async () => {
-        await this.#renames;
-        for (const disk of disks) {
-          const taken = takeSpareFolder(this.#environment, this.unexpected, container, disk);
-          await taken.catch((error) => {
-            throw unusableFolder(`${disk.containersDirectory}/${container.id}`, error);
-          });
-        }
+        await this.takeSpare(container);
         if (container.isAbsent) this.writeOffContainer(container);
       });
     }
     this.disks.forgetUnnamed(path);
     return absent.length;
+  }
+
+  /** Serves a container that is given up from an earlier folder. The caller holds `exclusive`. */
+  async takeSpare(container: Container): Promise<void> {
+    await this.#renames;
+    for (const disk of this.#disksWithSpare(container)) {
+      await takeSpareFolder(this.#environment, this.unexpected, container, disk).catch((error) => {
+        throw unusableFolder(container, disk, error);
+      });
+    }
   }
 
   writeOffContainer(container: Container): void {
@@ -216,6 +220,7 @@ export class Store {
     index.write((tx) => tx.delete(CONTAINERS, numberKey(container.id)));
     this.containers.delete(container.id);
     this.shards.delete(container);
+    this.replaced.delete(container);
   }
 
   /** Removes the files and the blocks of a container that is no replica any more. */
@@ -253,7 +258,10 @@ export class Store {
     const doomed = `${path}.removed`;
     const renamed = fs.removeTree(doomed).then(() => fs.rename(path, doomed));
     this.#renames = Promise.allSettled([this.#renames, renamed]);
-    await renamed;
+    await renamed.catch((error) => {
+      // Its copy was verified meanwhile, or an operator has moved it away.
+      if (codeOf(error) !== 'ENOENT') throw error;
+    });
     this.unexpected.delete(path);
     await fs.removeTree(doomed);
   }
@@ -292,6 +300,12 @@ export class Store {
     // The fsync of a log entry may also have set the mark since the rows of this flush were taken.
     const hasMarked = unmarked.some(({ row }) => row.isUnsynced === true);
     return hasMarked ? 'again' : undefined;
+  }
+
+  #disksWithSpare({ id }: Container): Disk[] {
+    return this.disks.working.filter((one) =>
+      this.unexpected.has(`${one.containersDirectory}/${id}`),
+    );
   }
 
   #add(id: number, row: ContainerRow): Container {

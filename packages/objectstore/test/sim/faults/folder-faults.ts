@@ -101,8 +101,30 @@ async function repairBesideCopies(context: FaultContext): Promise<void> {
   });
 }
 
+/** The copies that have replaced the folders of a disk rot unread, and the disk returns (O-13). */
+async function rotReplacements(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  const [path] = DISK_PATHS;
+  const hasDisks = DISK_PATHS.every((one) => machine.flags.disks?.includes(one));
+  if (!hasDisks || !machine.mounts.has(path)) return;
+  await mishandling([machine], async () => {
+    tell(`${machine.host} starts without ${path}, which returns after bits have flipped`);
+    await whileDown([machine], anyEnd(random), () => {
+      machine.mounts.delete(path);
+      machine.hasLackedDisk = true;
+      machine.root.tree.remove(path);
+    });
+    await run.during(5000);
+    await whileDown([machine], anyEnd(random), () => {
+      flipBits(context, machine, 4);
+      remount(run, machine);
+    });
+  });
+}
+
 export const FOLDER_FAULTS: readonly Fault[] = [
   { name: 'meddling in a move', weight: 5, run: meddleInMove },
   { name: 'late return without a disk', weight: 4, run: returnWithoutDisk },
   { name: 'repair beside copied folders', weight: 3, run: repairBesideCopies },
+  { name: 'flipped bits in a replacement', weight: 3, run: rotReplacements },
 ];

@@ -1,19 +1,13 @@
 /** What a datanode may do to the folders of containers, and to the packs in them (O-13). */
+import { posix } from 'node:path';
 import { SimInode } from 'kontiki/internal/simulator';
 import { RECORD_HEADER_BYTES } from '#src/datanode/storage/pack-records.js';
-import {
-  BLOCKS,
-  CONTAINERS,
-  type ContainerRow,
-  fromBlockRow,
-  keyOf,
-  MARKS,
-} from '#src/datanode/storage/rows.js';
+import { BLOCKS, CONTAINERS, fromBlockRow, keyOf } from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import { DELETED } from '#src/scm/rows.js';
-import type { Observer } from '../observer.js';
+import type { Observer, Removal } from '../observer.js';
 import type { Run } from '../run.js';
-import { copiesOf, describeBlock } from '../workload/copies.js';
+import { copiesOf, describeBlock, holds, partIn } from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
 import type { Machine } from '../world/machine.js';
 import type { Volume } from '../world/volume.js';
@@ -23,13 +17,6 @@ const NAME = 'safe removals';
 
 const rowOf = (machine: Machine, id: number) =>
   durableRow(machine, ['datanode', CONTAINERS], numberKey(id));
-
-/** Nothing speaks against a replica: neither its row, nor the mark of its disk. */
-function isTrusted(machine: Machine, { isCorrupt, scrubbedAtMs, diskId }: ContainerRow): boolean {
-  const disk = machine.diskPaths.find((path) => machine.diskIdAt(path) === diskId);
-  const marks = durableRow(machine, ['datanode', MARKS], diskId) ?? [''];
-  return !isCorrupt && scrubbedAtMs !== 0 && marks.includes(machine.textOf(`${disk}/mark`) ?? '');
-}
 
 /** A replica or a shard, which may be empty, of a container that the SCM has deleted. */
 export function leftFolder(run: Run): string | undefined {
@@ -45,10 +32,25 @@ export function leftFolder(run: Run): string | undefined {
   return undefined;
 }
 
+/** A block of a file that goes, whose row names a place on the same machine that lacks it. */
+function unreplacedIn(run: Run, { machine, path, file }: Removal, id: number): Block | undefined {
+  // What a fault has done since the start may have come after the replacement was read.
+  if (run.tolerance.harmedAtMs > machine.startedAtMs) return undefined;
+  return run.ledger.needed.find((block) => {
+    const part = partIn(block, id);
+    if (part === undefined || !holds(posix.basename(path), file.content, part)) return false;
+    if (!durableRow(machine, ['datanode', BLOCKS], keyOf(id, block.localId))) return false;
+    const [home] = findDisk(machine, rowOf(machine, id)?.diskId ?? '') ?? [];
+    const copies = copiesOf(block, home === undefined ? [] : [home]);
+    return !copies.some((one) => one.file !== file && (one.shardId ?? block.containerId) === id);
+  });
+}
+
 /** A folder that is not its container's goes only for an intact replica that has replaced it. */
 export function folders(run: Run): Observer {
   return {
-    onRemoval({ machine, volume, path, keptBytes, replacement }) {
+    onRemoval(removal) {
+      const { machine, volume, path, keptBytes, replacement } = removal;
       const [, root, name] = /^(.*)\/containers\/(\d+)\/[^/]+$/.exec(path) ?? [];
       if (name === undefined || keptBytes > 0 || replacement !== undefined) return;
       const isAt = (diskId = ''): boolean => {
@@ -57,9 +59,8 @@ export function folders(run: Run): Observer {
       };
       const row = name === `${Number(name)}` ? rowOf(machine, Number(name)) : undefined;
       if (isAt(row?.diskId) || machine.isDoomed) return;
-      // Once the node runs, a move has just read the replica back.
-      const isIntact = machine.isReady || (row !== undefined && isTrusted(machine, row));
-      if (isAt(row?.replacedDiskId) && isIntact) return;
+      if (isAt(row?.replacedDiskId) && unreplacedIn(run, removal, Number(name)) === undefined)
+        return;
       run.fail(NAME, `${machine.host} removes ${path}, which no intact replica has replaced`);
     },
   };
