@@ -22,6 +22,8 @@ export interface DiskStatus {
   readonly isEmptying?: boolean;
   /** Of a disk that is being emptied. */
   readonly containersLeft?: number;
+  /** Of such a disk: it has data that its node does not account for, and that does not move. */
+  readonly keepsData?: boolean;
 }
 
 export interface DatanodeStatus {

@@ -119,6 +119,7 @@ function Disk(props: { node: DatanodeStatus; disk: DiskStatus; canChange: boolea
   const { path, usedBytes, freeBytes, capacityBytes, failure, isEmptying, containersLeft } = disk;
   const hasOther = node.disks.some((one) => one !== disk && !one.failure && !one.isEmptying);
   const left = containersLeft === undefined ? '' : `, ${plural(containersLeft, 'container')} left`;
+  const done = disk.keepsData ? 'Emptying, unaccounted data left' : 'Emptied';
   return (
     <div class="disk">
       <p class="mono">
@@ -132,7 +133,7 @@ function Disk(props: { node: DatanodeStatus; disk: DiskStatus; canChange: boolea
               {bytes(usedBytes)} used, {bytes(freeBytes)} free of {bytes(capacityBytes)}
             </p>
             {isEmptying && (
-              <Badge tone="warning">{containersLeft === 0 ? 'Emptied' : `Emptying${left}`}</Badge>
+              <Badge tone="warning">{containersLeft === 0 ? done : `Emptying${left}`}</Badge>
             )}
             {canChange && isEmptying && (
               <Button label="Use again" isQuiet onClick={() => keepDisk(node, disk)} />

@@ -68,9 +68,15 @@ export function addEmptyCommand(disks: Command): void {
         disk = await admin.getDisk(node, disk.path, { signal });
       }
       progress.end();
+      const isHeldUp = disk.containersLeft === 0 && disk.keepsData === true;
+      if (isHeldUp) process.exitCode = ExitCode.FAILURE;
       if (flags.json) printJson({ node, ...disk });
       else if (flags.cancel) printLine(`${path} of ${node} is in use`);
-      else if (disk.containersLeft === 0) {
+      else if (isHeldUp) {
+        const what = `${path} keeps data that ${node} does not account for`;
+        const next = 'Leave the disk in, and follow the advice of `status` first';
+        printLine(`${what}, which may be a last copy. ${next}.`);
+      } else if (disk.containersLeft === 0) {
         printLine(`${path} is empty. Restart ${node} without that --disk, and take the disk out.`);
       } else printLine(`${path} of ${node} is being emptied; \`status\` shows the progress`);
     }),

@@ -246,7 +246,7 @@ export class ClusterAdmin {
 
   /**
    * Starts to move the containers of a disk to the node's other disks, or with `cancel` puts the
-   * disk back into use. The disk is empty when its `containersLeft` is 0.
+   * disk back into use. The disk is empty when its `containersLeft` is 0, without `keepsData`.
    */
   async emptyDisk(
     node: string,

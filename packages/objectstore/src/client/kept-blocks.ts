@@ -38,7 +38,8 @@ export async function checkNoneKept(
     'a repair would delete bytes of lost keys, which the store cannot use by itself, in ' +
     `${[...folders].slice(0, NAMED_FOLDERS).join(', ')}${more}`;
   const next =
-    'If you still have a disk that you have written off, start its node with it as a further ' +
-    '--disk. Otherwise move those folders elsewhere, and repeat the repair';
+    'If they were put there while their node ran, restart it. If you still have a disk that you ' +
+    'have written off, start its node with it as a further --disk. Otherwise move those folders ' +
+    'elsewhere, and repeat the repair';
   throw new StoreError('PreconditionFailed', `${what}. ${next}. Nothing was deleted`);
 }

@@ -4,7 +4,6 @@ import { basename, dirname } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { ContainerRepair } from '../datanode/repair/container-repair.js';
-import { Store } from '../datanode/storage/store.js';
 import { inProcessCluster, WAIT_MS } from '../node/cluster.test-support.js';
 import { blockFilesIn, fill } from '../node/mistakes.test-support.js';
 import { clientOf } from '../node/upgrade-members.test-support.js';
@@ -52,39 +51,6 @@ for (const verify of [true, false]) {
     await check(client);
   });
 }
-
-test('a plan does not list the folder that the repair has made a replica again', async (t) => {
-  await using cluster = await inProcessCluster(1, {
-    scm: { settings: { heartbeatMs: 100, containerBytes: 1 } },
-  });
-  const disks = ['a', 'b'].map((name) => `${cluster.directoryOf(0)}-${name}`);
-  const [a = '', b = ''] = disks;
-  const check = await fill((await cluster.start(0, { disks: [a] })).client, 'key');
-  await eventually(
-    'the containers are closed',
-    async () => {
-      await using own = await clientOf(cluster.addresses[0]!);
-      const ids = (await blockFilesIn(a)).map((file) => Number(basename(dirname(file))));
-      const all = await Promise.all(ids.map((id) => containerStatus(own, id)));
-      return all.every((one) => one?.replicas[0]?.state === 'closed');
-    },
-    WAIT_MS,
-  );
-  await cluster.stop(0);
-  await cluster.start(0, { disks });
-  await cluster.stop(0);
-  await cp(`${a}/containers`, `${b}/containers`, { recursive: true });
-  await rename(a, `${a}.lost`);
-  await mkdir(a);
-  const { client, address } = await cluster.start(0, { disks });
-  const away = t.mock.method(Store.prototype, 'takeSpare', async () => undefined);
-  await client.admin.writeOffDisk(address, a);
-  away.mock.restore();
-  const { lostKeys, paths } = await client.admin.repair({ confirm: () => true });
-  const used = new Set((await blockFilesIn(b)).map((file) => dirname(file)));
-  assert.deepEqual([lostKeys, paths.filter(({ path }) => used.has(path))], [[], []]);
-  await check(client);
-});
 
 for (const root of ['containers', 'set-aside']) {
   test(`a repair is refused while ${root} has bytes of a lost key (O-29)`, async () => {

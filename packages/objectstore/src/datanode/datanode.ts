@@ -258,8 +258,9 @@ export class Datanode implements DatanodeRole {
     await this.#store.removeUnaccounted(path);
   }
 
-  restoreBlocks(containerId: number): Promise<void> {
-    return restoreBlocks(this.#environment, this.#store, containerId);
+  async restoreBlocks(containerId: number): Promise<void> {
+    await restoreBlocks(this.#environment, this.#store, containerId);
+    this.scrubber.hurry();
   }
 
   findKeptFolders(localIds: readonly number[]): Promise<string[]> {
@@ -269,6 +270,7 @@ export class Datanode implements DatanodeRole {
   async writeOffDisk(path: string): Promise<number> {
     const count = await this.#store.writeOff(path);
     await this.#environment.index.flush();
+    this.scrubber.hurry();
     return count;
   }
 

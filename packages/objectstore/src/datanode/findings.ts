@@ -4,20 +4,37 @@ import { error, warning } from '../model/findings.js';
 import { counted } from '../model/text.js';
 import { hasSetAside, setAsideDirectoryOf } from './disk/set-aside.js';
 import type { Environment } from './environment.js';
+import { noteNewFolders } from './storage/disk-scan.js';
 import type { Store } from './storage/store.js';
 
 const NAMED_PATHS = 3;
 
-/** The folders of unknown containers, and those that hold files which were set aside. */
+/**
+ * The folders of unknown containers, and those that hold files which were set aside. It looks at
+ * the disks, and updates their `keepsData`.
+ */
 export async function unaccountedIn(environment: Environment, store: Store): Promise<string[]> {
   const paths: string[] = [];
   for (const disk of store.disks.working) {
+    await noteNewFolders(environment, store, disk);
     if (await hasSetAside(environment, disk)) paths.push(setAsideDirectoryOf(disk));
   }
   for (const path of [...store.unexpected.keys()]) {
     if (await environment.fs.exists(path)) paths.push(path);
   }
+  for (const disk of store.disks.working) {
+    disk.keepsData = paths.some(
+      (path) =>
+        path === setAsideDirectoryOf(disk) || path.startsWith(`${disk.containersDirectory}/`),
+    );
+  }
   return paths;
+}
+
+/** Keeps heartbeats from calling a disk empty that has such folders. */
+export async function reviewEmptying(environment: Environment, store: Store): Promise<void> {
+  if (store.disks.working.some(({ isEmptying }) => isEmptying))
+    await unaccountedIn(environment, store);
 }
 
 /** `replaced` are those of the unaccounted paths that the node will remove by itself. */

@@ -141,7 +141,10 @@ export class NodeService {
 
   async #manageDisk({ path, isEmptying }: DiskOrder): Promise<DiskReport> {
     if (isEmptying !== undefined) await this.#datanode.setDiskEmptying(resolve(path), isEmptying);
-    return this.#datanode.describeDisk(resolve(path));
+    const describe = (): DiskReport => this.#datanode.describeDisk(resolve(path));
+    // This updates `keepsData`. It is left to the end, as a failing disk may fail it.
+    if (describe().containersLeft === 0) await this.#datanode.unaccounted();
+    return describe();
   }
 
   async #scrub(action: ScrubAction): Promise<ScrubStatus> {

@@ -76,6 +76,8 @@ export interface DiskReport {
   readonly isEmptying?: boolean;
   /** Of a disk that is being emptied. */
   readonly containersLeft?: number;
+  /** Of such a disk: it has data that its node does not account for, and that does not move. */
+  readonly keepsData?: boolean;
 }
 
 export interface PipelineReport {

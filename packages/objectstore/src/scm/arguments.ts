@@ -41,6 +41,7 @@ const disk = v.object({
   failure: v.optional(text),
   isEmptying: flag,
   containersLeft: v.optional(count),
+  keepsData: flag,
 });
 
 const replica = v.object({

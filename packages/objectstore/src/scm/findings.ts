@@ -141,6 +141,10 @@ function zoneFindings({ census, misplaced }: Cluster, nodes: readonly NodeState[
 function emptyingFinding(cluster: Cluster, address: string, disk: DiskReport): Finding {
   const name = `The disk ${disk.path} of ${address}`;
   const { containersLeft = 0 } = disk;
+  if (containersLeft === 0 && disk.keepsData === true) {
+    const what = `${name} is being emptied, and keeps data that its node does not account for`;
+    return warning(what, 'Leave the disk in, and deal with that data first: it may be a last copy');
+  }
   if (containersLeft === 0) {
     return warning(
       `${name} is empty`,

@@ -376,7 +376,7 @@ const ROWS: readonly Row[] = [
   [
     'a start removes any folder without a row',
     'datanode/storage/disk-scan.ts',
-    'this.#store.unexpected.set(path, lastPack)',
+    'this.#store.unexpected.set(path, lastPackOf(files))',
     'await fs.removeTree(path)',
   ],
   [

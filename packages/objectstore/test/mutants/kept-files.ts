@@ -43,6 +43,12 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
     'false',
   ],
   [
+    'a folder that is put back is overlooked',
+    'datanode/findings.ts',
+    'noteNewFolders(environment, store, disk)',
+    'undefined',
+  ],
+  [
     'a replaced folder goes for a copy that nobody has read',
     'datanode/repair/scrubber.ts',
     'this.#scrub(container, this.#urgentThrottle)',
@@ -83,6 +89,11 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
     mutant: 'sync datanode/storage/spare-folder.ts takeSpareFolder:',
     reason: 'It needs the same losses, of a replica whose process was killed before an fsync.',
     test: ['datanode/storage/spare-folder.test.ts', 'is made durable'],
+  },
+  {
+    mutant: 'rule a folder that is put back',
+    reason: 'The operator of a run puts nothing back while its node runs.',
+    test: ['client/spare-folders.test.ts', 'away at the start'],
   },
   {
     mutant: 'rule a spare folder keeps',

@@ -13,6 +13,8 @@ export class Disk {
   isNamed = true;
   /** An operator wants its containers moved to other disks. */
   isEmptying = false;
+  /** It may have files that the block index does not account for; `unaccountedIn` finds out. */
+  keepsData = true;
   /** Keeps another process from using it. */
   lock: FileLock | undefined;
   readonly #settings: Environment['settings'];

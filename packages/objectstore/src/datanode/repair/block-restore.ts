@@ -18,7 +18,7 @@ export async function restoreBlocks(
   store: Store,
   containerId: number,
 ): Promise<void> {
-  for (const container of [store.containers.get(containerId), ...store.shards.of(containerId)]) {
+  for (const container of [store.containers.get(containerId), ...store.shards.allOf(containerId)]) {
     await container?.exclusive(async () => {
       // The folder may have been away, or unreadable, when the disk was written off.
       if (container.row.isWrittenOff === true) await store.takeSpare(container);

@@ -2,6 +2,7 @@ import type { Timer } from 'kontiki';
 import { messageOf } from '../../model/errors.js';
 import type { DiskBalancer } from '../disk/disk-balancer.js';
 import { codeOf, type Environment } from '../environment.js';
+import { reviewEmptying } from '../findings.js';
 import type { Tasks } from '../limits.js';
 import type { Container } from '../storage/container.js';
 import { compact, sweep } from '../storage/deletion.js';
@@ -65,6 +66,8 @@ export class Maintenance {
     this.#every(patrolMs, 'scrub', () => scrubber.patrol(), 0);
     scrubber.resume();
     this.#every(patrolMs, 'resume a scrub', async () => scrubber.resume());
+    const review = (): Promise<void> => reviewEmptying(this.#environment, store);
+    this.#every(settings.diskCheckMs, 'examine a disk that is being emptied', review, 0);
     this.#every(settings.diskCheckMs, 'even out the disks', () => balancer.run());
     this.#every(Math.min(PATROL_MS, settings.idleBlockMs), 'forget idle blocks', async () =>
       this.#forgetIdleBlocks(store),

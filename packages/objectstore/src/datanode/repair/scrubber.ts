@@ -18,6 +18,7 @@ export class Scrubber {
   readonly #urgentThrottle: Throttle;
   /** Of the pass on demand that runs in this process. */
   #running: AbortController | undefined;
+  #isHurried = false;
 
   constructor(environment: Environment, store: Store, tasks: Tasks) {
     const { runtime, settings } = environment;
@@ -90,6 +91,16 @@ export class Scrubber {
     }
   }
 
+  /** Verifies the replicas that have never been, without waiting for the next patrol. */
+  hurry(): void {
+    if (this.#isHurried) return;
+    this.#isHurried = true;
+    const done = this.#verifyNew().finally(() => {
+      this.#isHurried = false;
+    });
+    this.#tasks.add('verify new replicas', done);
+  }
+
   /** Reads a container now, and resolves to whether it is intact. */
   async verify(container: Container): Promise<boolean> {
     return (await this.#scrub(container, this.#urgentThrottle)) === true;
@@ -102,6 +113,18 @@ export class Scrubber {
   #save(change: ScrubRow): void {
     const row = { ...this.#row, ...change };
     this.#environment.index.write((tx) => tx.put(SCRUB, '', row));
+  }
+
+  async #verifyNew(): Promise<void> {
+    const isNew = ({ isReplica, row }: Container): boolean =>
+      isReplica && row.scrubbedAtMs === 0 && row.isCorrupt !== true;
+    const { containers } = this.#store;
+    // A write-off may bring back further ones during a round.
+    while ([...containers.values()].some(isNew)) {
+      for (const container of containers.values()) {
+        if (isNew(container)) await this.verify(container);
+      }
+    }
   }
 
   async #pass(cancelled: AbortSignal): Promise<void> {

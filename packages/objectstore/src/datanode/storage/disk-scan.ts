@@ -1,4 +1,4 @@
-import { StoreError } from '../../model/errors.js';
+import { messageOf, StoreError } from '../../model/errors.js';
 import { incomingDirectoryOf } from '../disk/container-move.js';
 import type { Disk } from '../disk/disk.js';
 import { isInStep } from '../disk/disk-marks.js';
@@ -126,11 +126,9 @@ export class DiskScan {
       const copy = this.#store.containers.get(Number(name));
       if (copy === undefined && (await this.#adopt(disk, name))) continue;
       const files = (await fs.stat(path)).isDirectory ? await namesIn(fs, path) : [name];
-      const packs = files.map((file) => Number(/^(\d+)\.pack$/.exec(file)?.[1] ?? 0));
       // A crash can leave the empty folder of a container whose row was never flushed.
       if (files.length === 0) continue;
-      const lastPack = packs.reduce((a, b) => Math.max(a, b));
-      this.#store.unexpected.set(path, lastPack);
+      this.#store.unexpected.set(path, lastPackOf(files));
       // An index from another time than the copy's disk may be wrong about what that has replaced.
       const isReplaced = copy?.row.replacedDiskId === disk.id && copy.row.scrubbedAtMs !== 0;
       if (isReplaced && name === `${copy.id}`) this.#store.replaced.set(copy, disk);
@@ -147,6 +145,33 @@ export class DiskScan {
     return true;
   }
 }
+
+/** Notes the folders that an operator has put back since the start, and that no replica uses. */
+export async function noteNewFolders(
+  { fs, logger }: Environment,
+  { containers, unexpected }: ScannedStore,
+  disk: Disk,
+): Promise<void> {
+  for (const name of await namesIn(fs, disk.containersDirectory)) {
+    const path = `${disk.containersDirectory}/${name}`;
+    const isNew = (): boolean => {
+      const container = containers.get(Number(name));
+      return (
+        !unexpected.has(path) && (container === undefined || container.row.isWrittenOff === true)
+      );
+    };
+    if (!/^\d+$/.test(name) || !isNew()) continue;
+    const files = await namesIn(fs, path).catch((error) => {
+      logger.log('warn', `cannot read ${path}: ${messageOf(error)}`);
+      return undefined;
+    });
+    if (files?.length === 0 || !isNew()) continue;
+    unexpected.set(path, files === undefined ? Number.MAX_SAFE_INTEGER : lastPackOf(files));
+  }
+}
+
+const lastPackOf = (files: readonly string[]): number =>
+  files.reduce((last, file) => Math.max(last, Number(/^(\d+)\.pack$/.exec(file)?.[1] ?? 0)), 0);
 
 /** A folder that does not exist has none. */
 export async function namesIn(fs: Environment['fs'], directory: string): Promise<string[]> {

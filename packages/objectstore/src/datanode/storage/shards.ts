@@ -21,14 +21,19 @@ export class Shards {
 
   /** Those that serve reads. */
   of(ownerId: number): Container[] {
-    return [...(this.#byOwner.get(ownerId) ?? [])].filter(({ isReplica }) => isReplica);
+    return this.allOf(ownerId).filter(({ isReplica }) => isReplica);
+  }
+
+  /** Also those that are absent, written off or being built. */
+  allOf(ownerId: number): Container[] {
+    return [...(this.#byOwner.get(ownerId) ?? [])];
   }
 
   /** The shards of one layout on a disk, also those that are being built. */
   countOn(disk: Disk, { ownerId, firstId }: ShardOf): number {
     const isThere = ({ row, disk: own }: Container): boolean =>
       own === disk && row.state !== 'deleted' && row.shard?.firstId === firstId;
-    return [...(this.#byOwner.get(ownerId) ?? [])].filter(isThere).length;
+    return this.allOf(ownerId).filter(isThere).length;
   }
 
   /** A full disk is passed over only for one whose loss the code would still survive. */

@@ -123,14 +123,19 @@ export class Store {
     container.update({ isWrittenOff: true, ...seal });
   }
 
-  reportOf({ id, isEmptying, report }: Disk): DiskReport {
+  reportOf({ id, isEmptying, keepsData, report }: Disk): DiskReport {
     if (!isEmptying) return report;
     let containersLeft = 0;
     for (const { row } of this.containers.values()) {
       const isHeld = row.diskId === id && row.state !== 'deleted' && !row.isWrittenOff;
       if (isHeld) containersLeft++;
     }
-    return { ...report, isEmptying, containersLeft };
+    return {
+      ...report,
+      isEmptying,
+      containersLeft,
+      ...(keepsData && !report.failure && { keepsData }),
+    };
   }
 
   /** The open and sealed containers, of one pipeline or of all. */
