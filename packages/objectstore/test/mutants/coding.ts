@@ -66,7 +66,7 @@ export const CODING_ROWS: readonly Row[] = [
   [
     'coding: shards share a disk',
     'datanode/storage/shards.ts',
-    '[...(this.#byOwner.get(ownerId) ?? [])].filter(isThere).length',
+    'this.allOf(ownerId).filter(isThere).length',
     '0',
   ],
   [
