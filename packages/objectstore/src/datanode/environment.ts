@@ -39,6 +39,23 @@ export async function removeFile(
   files.forget(path);
 }
 
+/**
+ * Writes bytes back to where they were read, unless the file was removed since. If an earlier
+ * process has left them, their fsync may have failed, and Linux then skips them in each later one.
+ */
+export async function writeAgain(
+  { files }: Pick<Environment, 'files'>,
+  path: string,
+  position: number,
+  bytes: Uint8Array,
+): Promise<void> {
+  await files
+    .use(path, 'existing', (file) => file.writev([bytes], position))
+    .catch((error) => {
+      if (codeOf(error) !== 'ENOENT') throw error;
+    });
+}
+
 /** Durably creates a directory that may exist. Not its parent, whose absence means a lost disk. */
 export async function makeDirectory(fs: VirtualFileSystem, path: string): Promise<void> {
   await fs.mkdir(path, { recursive: false }).catch((error) => {

@@ -1,8 +1,9 @@
 /** A single replica keeps every block whose bytes are still in one of its packs. */
-import { deepEqual, rejects } from 'node:assert/strict';
+import { deepEqual, ok, rejects } from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { Database } from '../db/database.js';
 import { Datanodes, KIB, until } from './datanodes.test-support.js';
 import { RECORD_HEADER_BYTES } from './storage/pack-records.js';
 
@@ -169,3 +170,24 @@ test('a crash in a repair does not make the node forget the corruption that it f
   await until('some heartbeats', () => node.heartbeats.length > heard + 3);
   deepEqual(node.replicas.get(1)?.isCorrupt, true);
 });
+
+for (const [name, size] of [
+  ['1.pack', KIB],
+  ['2.block', 600 * KIB],
+] as const) {
+  test(`a start rewrites the logged bytes of ${name}, whose fsync may have failed`, async (t) => {
+    await using cluster = await Datanodes.start(1);
+    const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+    await cluster.write(pipeline, 1, KIB);
+    // The log has the entry, and the index lacks its row.
+    const flush = t.mock.method(Database.prototype, 'flush', async () => undefined);
+    const block = await cluster.write(pipeline, 1, size);
+    await node.cutPower()();
+    flush.mock.restore();
+    const written: string[] = [];
+    node.lossy.intercept = (operation, path) => void (operation === 'write' && written.push(path));
+    await node.start();
+    await cluster.assertStored([block]);
+    ok(written.includes(`${node.containerDirectory(1)}/${name}`));
+  });
+}

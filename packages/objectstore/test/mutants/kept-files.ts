@@ -55,9 +55,9 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
     'Promise.resolve(true)',
   ],
   [
-    'compaction trusts a record that was never fsynced',
-    'datanode/storage/deletion.ts',
-    'container.packs.writeAgain(record, whole)',
+    'a start trusts records whose fsync has failed',
+    'datanode/storage/packs.ts',
+    'writeAgain(this.#environment, this.pathOf(pack), at, bytes)',
     'undefined',
   ],
   [
@@ -114,6 +114,11 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
     mutant: 'rule a repair ignores the bytes behind',
     reason: 'It needs two flipped bits in the header of a record whose log entry is not applied.',
     test: ['datanode/pack-damage.test.ts', 'a repair finds the block behind'],
+  },
+  {
+    mutant: 'rule a flipped bit in a header',
+    reason: 'A repair or a compaction then finds the block behind the broken header.',
+    test: ['datanode/storage/pack-records.test.ts', 'no flipped bit in a header'],
   },
   {
     mutant: 'rule compaction drops the bytes behind',

@@ -64,18 +64,25 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, ...BUSY },
   },
   {
-    title: /^rule a flipped bit in a header/,
-    faults: ['flipped bit in a new header'],
-    shape: { ...ONE, ...BUSY },
-  },
-  {
     title: /^rule a failed fsync is|compact: container\.(disk|row\.isUnsynced)/,
     faults: ['failed disk in a compaction'],
     afterMs: 8000,
     shape: { ...THREE, ...BUSY },
   },
   {
-    title: /#noteCorrupt:| writeAgain:|^rule compaction trusts a record/,
+    title: /^sync .* salvage:|^rule a start trusts records/,
+    faults: [
+      'flipped bits on a node that is away',
+      'flipped bits on a node that is away',
+      'failed disk in a compaction',
+      'failed disk in a compaction',
+    ],
+    gapMs: 1200,
+    afterMs: 7000,
+    shape: { ...THREE, joiners: 1, containerBlocks: 30, scrubIntervalMs: 600_000, largePercent: 2 },
+  },
+  {
+    title: /#noteCorrupt:/,
     faults: ['flipped bits on a node that is away'],
     afterMs: 9000,
     shape: { ...THREE, ...BUSY, containerBlocks: 30, scrubIntervalMs: 600_000 },

@@ -5,7 +5,7 @@ import { matchesChunk } from '../../model/checksums.js';
 import { isStoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
 import { isDoubtful, setAside } from '../disk/set-aside.js';
-import { type Environment, removeFile } from '../environment.js';
+import { type Environment, removeFile, writeAgain } from '../environment.js';
 import { allFinished } from '../limits.js';
 import { hasChunks, readPiece } from './block-reader.js';
 import type { Container } from './container.js';
@@ -160,7 +160,10 @@ async function salvage(
     if (block.record === undefined && chunk.checksums.length === 0) return;
     const whole = bytes.subarray(record[1], record[1] + RECORD_HEADER_BYTES + chunk.length);
     if (!matchesChunk(chunk, whole.subarray(RECORD_HEADER_BYTES))) return;
-    await container.packs.writeAgain(record, whole);
+    // A repair that was killed may have left it.
+    const path = container.packs.pathOf(pack);
+    await writeAgain(environment, path, record[1], whole);
+    for (const one of [path, undefined]) container.syncLater(one);
     environment.index.write((tx) => container.replace(tx, localId, [block, { ...block, record }]));
   };
   const broken: PackPosition[] = [];

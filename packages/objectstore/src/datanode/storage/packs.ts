@@ -4,7 +4,7 @@
  */
 import type { TermIndex } from 'kontiki';
 import type { Chunk } from '../../model/checksums.js';
-import { codeOf, type Environment } from '../environment.js';
+import { codeOf, type Environment, writeAgain } from '../environment.js';
 import { headerOf, RECORD_HEADER_BYTES, recordsIn } from './pack-records.js';
 import type { PackPosition } from './rows.js';
 
@@ -94,16 +94,6 @@ export class Packs {
     });
   }
 
-  /**
-   * Makes a record without a row durable with the next flush of the index. Its process may have
-   * ended before its fsync, or that has failed, after which only a new write reaches the disk.
-   */
-  async writeAgain([pack, at]: PackPosition, record: Uint8Array): Promise<void> {
-    const path = this.pathOf(pack);
-    await this.#environment.files.use(path, 'existing', (file) => file.writev([record], at));
-    for (const one of [path, undefined]) this.#owner.syncLater(one);
-  }
-
   /** Resolves when no append is pending. */
   async settled(): Promise<void> {
     await this.#writing;
@@ -144,6 +134,7 @@ export class Packs {
   async recover(appliedIndex: number): Promise<void> {
     this.staged.clear();
     const certainTerms = new Map<number, number>();
+    const tails = new Map<number, readonly [at: number, bytes: Buffer]>();
     const [first, offset] = this.#owner.row.recoverFrom ?? [0, 0];
     for (const pack of await this.list()) {
       if (pack < first) continue;
@@ -160,7 +151,12 @@ export class Packs {
         // Only a later term can have used the index again.
         else if (record.term <= (certainTerms.get(record.index) ?? -1)) continue;
         this.#stage({ ...record, chunk: undefined, isRecovered: true });
+        const [, at] = record.position;
+        if (!tails.has(pack)) tails.set(pack, [at, Buffer.from(bytes.subarray(at))]);
       }
+    }
+    for (const [pack, [at, bytes]] of tails) {
+      await writeAgain(this.#environment, this.pathOf(pack), at, bytes);
     }
   }
 

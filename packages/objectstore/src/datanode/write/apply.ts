@@ -1,6 +1,7 @@
 import type { TermIndex } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
 import type { Transaction } from '../../db/types.js';
-import { StoreError } from '../../model/errors.js';
+import { messageOf, StoreError } from '../../model/errors.js';
 import {
   Command,
   type DatanodeRequest,
@@ -8,11 +9,11 @@ import {
   Result,
 } from '../../proto/datanode-types.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
-import type { Environment } from '../environment.js';
+import { type Environment, writeAgain } from '../environment.js';
 import type { Tasks } from '../limits.js';
-import { hasChunks } from '../storage/block-reader.js';
+import { piecesOf, tryPiece } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
-import { APPLIED, createBlock } from '../storage/rows.js';
+import { APPLIED, type Block, createBlock } from '../storage/rows.js';
 import type { Store } from '../storage/store.js';
 
 export interface ApplierDependencies {
@@ -54,13 +55,13 @@ export class Applier {
    */
   async verify(request: DatanodeRequest): Promise<void> {
     if (request.command !== Command.PutBlock) return;
-    const { environment, store } = this.#deps;
+    const { store } = this.#deps;
     const { containerId, localId } = request;
     const container = store.ofPipeline(containerId, this.#pipelineId);
     const found = container.find(localId);
     if (container.row.state !== 'open' || container.isAbsent || found === 'deleted') return;
     const chunks = request.chunks.slice(found?.chunks.length ?? 0);
-    if (await hasChunks(environment, container, { localId, chunks, record: undefined })) {
+    if (await this.#renew(container, { localId, chunks, record: undefined })) {
       container.syncLater(container.blockPath(localId));
       container.syncLater();
     } else if (container.find(localId) !== 'deleted') {
@@ -102,6 +103,23 @@ export class Applier {
     container.finalizing.delete(localId);
     if (!finalizedIds.includes(localId))
       container.update({ finalizedIds: [...finalizedIds, localId] });
+  }
+
+  /** Whether the file has these chunks, which are then written again for the next fsync. */
+  async #renew(container: Container, block: Pick<Block, 'localId' | 'chunks' | 'record'>) {
+    const { environment, store } = this.#deps;
+    for (const piece of piecesOf(block)) {
+      const data = await tryPiece(environment, container, block, piece);
+      if (data === undefined) return false;
+      const path = container.blockPath(block.localId);
+      // A full disk must not keep the entry from being applied.
+      await writeAgain(environment, path, piece.offset, data).catch((error) => {
+        environment.logger.log('warn', `cannot write ${path} again: ${messageOf(error)}`);
+        store.onWriteError(container, error);
+      });
+      loanOf(data)?.release();
+    }
+    return true;
   }
 
   #close(tx: Transaction, container: Container): DatanodeResponse {

@@ -2,7 +2,8 @@
 import { posix } from 'node:path';
 import { SimInode } from 'kontiki/internal/simulator';
 import { RECORD_HEADER_BYTES } from '#src/datanode/storage/pack-records.js';
-import { BLOCKS, CONTAINERS, fromBlockRow, keyOf } from '#src/datanode/storage/rows.js';
+import { BLOCKS, CONTAINERS, fromBlockRow, keyOf, MARKS } from '#src/datanode/storage/rows.js';
+import type { Batch } from '#src/db/engine/types.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import { DELETED } from '#src/scm/rows.js';
 import type { Observer, Removal } from '../observer.js';
@@ -46,9 +47,33 @@ function unreplacedIn(run: Run, { machine, path, file }: Removal, id: number): B
   });
 }
 
+/** A new mark makes the index trust a disk, so one from another time must be dealt with before. */
+function* unpreservedIn(machine: Machine, batch: Batch): Generator<number> {
+  for (const [diskId, marks] of changesOf(batch, MARKS)) {
+    const path = machine.diskPaths.find((one) => machine.diskIdAt(one) === diskId);
+    const mark = machine.textOf(`${path}/mark`) ?? '';
+    const known = durableRow(machine, ['datanode', MARKS], diskId) ?? [''];
+    if (path === undefined || marks?.[0] !== mark || known.includes(mark)) continue;
+    for (const id of machine.locate(path)[0].containerNames.map(Number).filter(Number.isInteger)) {
+      const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(id), batch);
+      const isHere = row?.diskId === diskId && machine.has(`${path}/containers/${id}`);
+      if (isHere && row.state === 'closed' && row.preservedPacks === undefined) yield id;
+    }
+  }
+}
+
 /** A folder that is not its container's goes only for an intact replica that has replaced it. */
 export function folders(run: Run): Observer {
   return {
+    onBatch(machine, database, batch) {
+      if (database !== 'datanode' || machine.isReady) return;
+      for (const id of unpreservedIn(machine, batch)) {
+        run.fail(
+          NAME,
+          `${machine.host} trusts its rows of container ${id} on a disk of another time`,
+        );
+      }
+    },
     onRemoval(removal) {
       const { machine, volume, path, keptBytes, replacement } = removal;
       const [, root, name] = /^(.*)\/containers\/(\d+)\/[^/]+$/.exec(path) ?? [];
