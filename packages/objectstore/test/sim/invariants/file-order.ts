@@ -24,10 +24,10 @@ const isStoreFile = (path: string): boolean =>
 
 /** A node fsyncs the folder into which it has renamed a file, before it creates another there. */
 export function renames(run: Run): Observer {
-  /** For each process, the last target in each folder whose fsync has not begun. */
-  const unsynced = new WeakMap<object, Map<string, string>>();
+  /** For each process, the last rename in each folder whose fsync has not begun. */
+  const unsynced = new WeakMap<object, Map<string, { readonly to: string }>>();
   const check = (machine: Machine, folder: string): void => {
-    const path = unsynced.get(machine.process ?? run)?.get(folder);
+    const path = unsynced.get(machine.process ?? run)?.get(folder)?.to;
     if (path === undefined || machine.locate(folder)[0].hasFailed) return;
     run.fail(NAME, `${machine.host} has renamed a file to ${path}, and does not fsync its folder`);
   };
@@ -36,11 +36,13 @@ export function renames(run: Run): Observer {
       const { process } = machine;
       if (process === undefined || !isStoreFile(from)) return;
       const folder = posix.dirname(to);
-      const targets = unsynced.get(process) ?? new Map<string, string>();
-      unsynced.set(process, targets.set(folder, to));
+      const targets = unsynced.get(process) ?? new Map<string, { readonly to: string }>();
+      // A later rename to the same path has its own time.
+      const rename = { to };
+      unsynced.set(process, targets.set(folder, rename));
       // The second timer gives a process that was paused meanwhile its time.
       const later = (action: () => void) => process.timers.schedule(FSYNC_WITHIN_MS, action);
-      later(() => later(() => targets.get(folder) === to && check(machine, folder)));
+      later(() => later(() => targets.get(folder) === rename && check(machine, folder)));
     },
     onDirectorySync: ({ process }, path) => unsynced.get(process ?? run)?.delete(path),
     onCreate: (machine, path) => check(machine, posix.dirname(path)),
