@@ -112,9 +112,8 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
   }
   printLost(report.lostKeys);
   printLine(
-    `Checked ${counted(blocks, 'block')} (${sizeText(bytes)}) in ` +
-      `${counted(containers, 'container')}; ` +
-      `${pendingBlocks} more ${pendingBlocks === 1 ? 'is' : 'are'} being written or deleted.`,
+    `Checked ${blocks} blocks (${sizeText(bytes)}) in ${containers} containers; ` +
+      `${pendingBlocks} more are being written or deleted.`,
   );
   if (report.isHealthy) {
     const copies =

@@ -7,7 +7,6 @@ import { parseBucket, parseKeyPath } from '../client/paths.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import type { BucketInfo, BucketLayout } from '../model/namespace.js';
 import { parseRedundancy } from '../model/redundancy.js';
-import { counted } from '../model/text.js';
 import { pairs } from './arguments.js';
 import { type ClientFlags, clientCommand, withStore } from './client-command.js';
 import {
@@ -214,7 +213,7 @@ async function listBuckets(
 }
 
 function bucketRow({ name, keyCount, usedBytes, link }: BucketInfo): string[] {
-  const usage = [counted(keyCount, 'key'), sizeText(usedBytes)];
+  const usage = [`${keyCount} keys`, sizeText(usedBytes)];
   if (link === undefined) return [name, ...usage, ''];
   const what = `link to /${link.source.volume}/${link.source.bucket}`;
   return link.real === undefined ? [name, '', '', `broken ${what}`] : [name, ...usage, what];
