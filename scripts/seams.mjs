@@ -26,7 +26,7 @@ const FORBIDDEN = [
 /** The code that chooses or implements the real thing, and that which is not simulated. */
 const EXEMPT = [
   /^(cli|testing|ozone|console)\//,
-  /^node\/(platform|embedded|monitoring|ports|post-json)\.ts$/,
+  /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json)\.ts$/,
   /^rpc\/(file-system|transport)\.ts$/,
   /^s3\/(http\/server|body\/hash-pool|body\/hash-worker)\.ts$/,
   /^db\/(storage|engine\/(?!types).*)\.ts$/,

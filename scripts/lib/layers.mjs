@@ -41,6 +41,7 @@ export const SERVER_FOLDERS = [
 export const STORE_SOURCE = 'packages/objectstore/src';
 export const STORE_TIERS = [
   ['model'],
+  ['common'],
   ['proto'],
   ['rpc'],
   ['db'],

@@ -4,16 +4,23 @@
  *
  * @module kontiki-objectstore
  */
-export type { Credentials } from './client/access-keys.js';
-export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './client/admin.js';
-export type { DiskBackupReport } from './client/backup.js';
-export type { ByteSource } from './client/data-access.js';
-export type { Declarations, DeclaredBucket, DeclaredKey } from './client/declarations.js';
-export type { AccessExplanation, AccessQuestion } from './client/explain.js';
-export type { FsckOptions, FsckProblem, FsckReport } from './client/fsck.js';
-export type { LossOutcome } from './client/losses.js';
-export type { LostKey } from './client/lost-keys.js';
-export { MultipartUpload } from './client/multipart-upload.js';
+export type { Credentials } from './client/access/access-keys.js';
+export type { Declarations, DeclaredBucket, DeclaredKey } from './client/access/declarations.js';
+export type { AccessExplanation, AccessQuestion } from './client/access/explain.js';
+export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './client/admin/admin.js';
+export type { DiskBackupReport } from './client/admin/backup.js';
+export type { NodeScrub, ScrubOptions, ScrubReport } from './client/admin/scrub.js';
+export type { ByteSource } from './client/data/data-access.js';
+export type { FsckOptions, FsckProblem, FsckReport } from './client/fsck/fsck.js';
+export type { LostKey } from './client/fsck/lost-keys.js';
+export type { RepairOptions, RepairPlan, RepairReport } from './client/fsck/repair.js';
+export { MultipartUpload } from './client/keys/multipart-upload.js';
+export {
+  BucketSnapshots,
+  type CreateSnapshotOptions,
+  type DiffSnapshotOptions,
+  type RestoreSnapshotOptions,
+} from './client/keys/snapshots.js';
 export type {
   Abortable,
   ConnectOptions,
@@ -29,17 +36,10 @@ export type {
   WatchOptions,
 } from './client/object-options.js';
 export { type Download, type ListEntry, ObjectStore } from './client/object-store.js';
-export type { RepairOptions, RepairPlan, RepairReport } from './client/repair.js';
-export type { NodeScrub, ScrubOptions, ScrubReport } from './client/scrub.js';
 export type { TransferSettings } from './client/settings.js';
-export {
-  BucketSnapshots,
-  type CreateSnapshotOptions,
-  type DiffSnapshotOptions,
-  type RestoreSnapshotOptions,
-} from './client/snapshots.js';
-export type { ClusterStatus, Finding, NodeSummary } from './client/status.js';
-export type { StopCheck } from './client/stop-check.js';
+export type { LossOutcome } from './client/status/losses.js';
+export type { ClusterStatus, Finding, NodeSummary } from './client/status/status.js';
+export type { StopCheck } from './client/status/stop-check.js';
 export type { DatanodeSettings } from './datanode/index.js';
 export type { BlockId, BlockRef, NodeRef, Pipeline } from './model/blocks.js';
 export { type ErrorDetails, isStoreError, type Reason, StoreError } from './model/errors.js';
@@ -78,12 +78,6 @@ export type {
   SnapshotInfo,
   SnapshotSchedule,
 } from './model/snapshots.js';
-export {
-  type EmbeddedStore,
-  type ObjectStoreOptions,
-  type S3ClientConfig,
-  startObjectStore,
-} from './node/embedded.js';
 export type {
   ConsoleOptions,
   HttpsOptions,
@@ -92,24 +86,30 @@ export type {
   OzoneOptions,
   RoleOptions,
   S3Options,
-} from './node/options.js';
-export type { OzoneAddress } from './node/ozone.js';
+} from './node/config/options.js';
+export {
+  type EmbeddedStore,
+  type ObjectStoreOptions,
+  type S3ClientConfig,
+  startObjectStore,
+} from './node/embedded.js';
+export type { OzoneAddress } from './node/front-ends/ozone.js';
 export { type PortRange, reservePorts } from './node/ports.js';
-export type { FirstKey } from './node/set-up.js';
+export type { FirstKey } from './node/startup/set-up.js';
 export { type StoreNode, startNode } from './node/store-node.js';
 export type { OmSettings } from './om/index.js';
 export type { OzoneSettings } from './ozone/settings.js';
-export type { RedundancyStatus, Tolerance } from './rpc/coding-api.js';
-export type { GroupMembers, MemberState } from './rpc/group-api.js';
-export type { RoleName, ScrubResult, ScrubStatus } from './rpc/node-api.js';
-export type { OmStatistics, Written } from './rpc/om-api.js';
-export type { Webhook, WebhookStatus } from './rpc/protection-api.js';
+export type { RedundancyStatus, Tolerance } from './rpc/api/coding-api.js';
+export type { GroupMembers, MemberState } from './rpc/api/group-api.js';
+export type { RoleName, ScrubResult, ScrubStatus } from './rpc/api/node-api.js';
+export type { OmStatistics, Written } from './rpc/api/om-api.js';
+export type { Webhook, WebhookStatus } from './rpc/api/protection-api.js';
 export type {
   BalancerStatus,
   DiskReport,
   NodeStatus,
   PipelineStatus,
   StorageStatus,
-} from './rpc/scm-api.js';
+} from './rpc/api/scm-api.js';
 export type { S3Settings } from './s3/index.js';
 export type { ScmSettings } from './scm/index.js';

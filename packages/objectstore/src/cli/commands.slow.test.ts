@@ -10,7 +10,7 @@ import { after, before, test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
 import { reservePorts } from '../node/ports.js';
-import { Connections } from '../rpc/connections.js';
+import { Connections } from '../rpc/control/connections.js';
 import { COMMAND_PATH } from '../testing/node-process.js';
 
 let folder: string;

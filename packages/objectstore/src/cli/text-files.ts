@@ -2,7 +2,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { badArgument, lineOf } from 'kontiki/cli';
-import type { Declarations } from '../client/declarations.js';
+import type { Declarations } from '../client/access/declarations.js';
 
 const MAX_FILE_BYTES = 1024 * 1024;
 

@@ -1,20 +1,20 @@
 import type { Logger, RaftProperties, Timer, TlsOptions } from 'kontiki';
 import { formatAddress, parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
-import type { Connections } from '../rpc/connections.js';
+import type { GroupApi } from '../rpc/api/group-api.js';
+import { type ClusterDescription, describeNode } from '../rpc/api/node-api.js';
+import type { OmApi, OmClock } from '../rpc/api/om-api.js';
+import type { OmKeys } from '../rpc/api/protection-api.js';
+import type { ScmApi } from '../rpc/api/scm-api.js';
+import type { Connections } from '../rpc/control/connections.js';
+import { LeaderClient } from '../rpc/control/leader-client.js';
 import { type BlockClientOptions, createBlockClient } from '../rpc/datanode/index.js';
-import type { GroupApi } from '../rpc/group-api.js';
-import { LeaderClient } from '../rpc/leader-client.js';
-import { type ClusterDescription, describeNode } from '../rpc/node-api.js';
-import type { OmApi, OmClock } from '../rpc/om-api.js';
-import type { OmKeys } from '../rpc/protection-api.js';
-import type { ScmApi } from '../rpc/scm-api.js';
 import type { StoreRuntime } from '../rpc/transport.js';
-import { BucketDefaults } from './bucket-defaults.js';
-import type { DataAccess } from './data-access.js';
-import { DataReader } from './data-reader.js';
-import { DataWriter } from './data-writer.js';
-import { UploadCiphers } from './protection.js';
+import type { DataAccess } from './data/data-access.js';
+import { DataReader } from './data/data-reader.js';
+import { DataWriter } from './data/data-writer.js';
+import { BucketDefaults } from './keys/bucket-defaults.js';
+import { UploadCiphers } from './keys/protection.js';
 import type { TransferSettings } from './settings.js';
 
 export interface ClusterClientOptions {

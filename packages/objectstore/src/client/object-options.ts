@@ -2,8 +2,6 @@
 
 import type { Logger, RaftOptions, TlsOptions } from 'kontiki';
 import * as v from 'valibot';
-import type { BucketLayout, BucketSettings } from '../model/namespace.js';
-import type { Redundancy } from '../model/redundancy.js';
 import {
   anyObject,
   callback,
@@ -13,8 +11,10 @@ import {
   text,
   texts,
   whole,
-} from '../rpc/options.js';
-import { isEventPattern } from './listening.js';
+} from '../common/options.js';
+import type { BucketLayout, BucketSettings } from '../model/namespace.js';
+import type { Redundancy } from '../model/redundancy.js';
+import { isEventPattern } from './keys/listening.js';
 import type { TransferSettings } from './settings.js';
 
 export interface Abortable {

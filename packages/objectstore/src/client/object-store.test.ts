@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { PassThrough, Readable } from 'node:stream';
 import { after, before, test } from 'node:test';
 import { eventually } from 'kontiki/testing';
-import { QUICK, untilHealthy, WAIT_MS } from '../node/cluster.test-support.js';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
 import { reservePorts } from '../node/ports.js';
+import { QUICK, untilHealthy, WAIT_MS } from '../node/test/cluster.test-support.js';
 import { overwriteReturnedBuffers } from '../rpc/loans.test-support.js';
 import { ObjectStore } from './object-store.js';
 

@@ -1,17 +1,17 @@
 import { NULL_LOGGER, nodeRuntime, RaftProperties } from 'kontiki';
 import { loanOf } from 'kontiki/internal';
+import { checkOptions } from '../common/options.js';
 import { DEFAULT_PORT } from '../model/address.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
 import type { BucketEvent } from '../model/events.js';
 import { type BucketInfo, type KeyInfo, S3_VOLUME, type VolumeInfo } from '../model/namespace.js';
-import { Connections } from '../rpc/connections.js';
-import type { OmClient, Written } from '../rpc/om-api.js';
-import { checkOptions } from '../rpc/options.js';
+import type { OmClient, Written } from '../rpc/api/om-api.js';
+import { Connections } from '../rpc/control/connections.js';
 import type { StoreRuntime } from '../rpc/transport.js';
-import { ClusterAdmin } from './admin.js';
-import { createBucket, updateBucket } from './buckets.js';
+import { ClusterAdmin } from './admin/admin.js';
 import { ClusterClient, discoverCluster } from './cluster-client.js';
-import type { ByteSource } from './data-access.js';
+import type { ByteSource } from './data/data-access.js';
+import { createBucket, updateBucket } from './keys/buckets.js';
 import {
   type Download,
   describeKey,
@@ -19,10 +19,11 @@ import {
   type ListEntry,
   listKeys,
   streamKey,
-} from './key-reads.js';
-import { putKey, startMultipartUpload } from './key-writes.js';
-import { ALL_EVENTS, listen } from './listening.js';
-import type { MultipartUpload } from './multipart-upload.js';
+} from './keys/key-reads.js';
+import { putKey, startMultipartUpload } from './keys/key-writes.js';
+import { ALL_EVENTS, listen } from './keys/listening.js';
+import type { MultipartUpload } from './keys/multipart-upload.js';
+import { BucketSnapshots } from './keys/snapshots.js';
 import {
   ABORTABLE,
   type Abortable,
@@ -50,7 +51,6 @@ import {
 import { allPages, PAGE_SIZE } from './pages.js';
 import { parseBucket } from './paths.js';
 import { transferSettingsOf } from './settings.js';
-import { BucketSnapshots } from './snapshots.js';
 
 export type { Download, ListEntry };
 

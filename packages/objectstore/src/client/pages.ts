@@ -1,4 +1,4 @@
-import type { Page } from '../rpc/om-api.js';
+import type { Page } from '../rpc/api/om-api.js';
 
 export const PAGE_SIZE = 1000;
 

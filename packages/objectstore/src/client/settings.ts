@@ -1,6 +1,6 @@
+import { withDefaults } from '../common/options.js';
 import { MAX_BLOCK_BYTES, MAX_PACKED_BYTES } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
-import { withDefaults } from '../rpc/options.js';
 
 /** How a client moves bytes. Its memory is bounded by these, whatever the size of a key. */
 export interface TransferSettings {

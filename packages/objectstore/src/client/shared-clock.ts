@@ -1,7 +1,7 @@
 import type { Logger, Runtime } from 'kontiki';
 import { messageOf } from '../model/errors.js';
-import type { OmClock } from '../rpc/om-api.js';
-import type { ServiceClient } from '../rpc/service.js';
+import type { OmClock } from '../rpc/api/om-api.js';
+import type { ServiceClient } from '../rpc/control/service.js';
 
 const REFRESH_MS = 10_000;
 /** While the machine's clock disagrees. It may be that all clocks have moved. */

@@ -5,7 +5,13 @@ import { type AccessRequest, decideAccess } from '../model/access/decide.js';
 import { decideRead } from '../model/access/rights.js';
 import { StoreError } from '../model/errors.js';
 import { type AccessKey, type BucketInfo, S3_VOLUME } from '../model/namespace.js';
-import { type BucketRef, type Caller, CURRENT, callerOf, type FoundKey } from '../rpc/om-api.js';
+import {
+  type BucketRef,
+  type Caller,
+  CURRENT,
+  callerOf,
+  type FoundKey,
+} from '../rpc/api/om-api.js';
 
 /** The browser's connection, for the conditions of policies. */
 export interface Client {

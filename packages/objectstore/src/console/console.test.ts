@@ -6,9 +6,9 @@ import { after, before, test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { eventually } from 'kontiki/testing';
 import type { ObjectListing } from 'kontiki-console';
-import type { AccessKeyOptions } from '../client/admin.js';
+import type { AccessKeyOptions } from '../client/admin/admin.js';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
-import { Connections } from '../rpc/connections.js';
+import { Connections } from '../rpc/control/connections.js';
 import { HttpClient } from '../s3/test/http-client.test-support.js';
 import { type ConsoleUser, logIn, send } from './session.test-support.js';
 

@@ -1,13 +1,13 @@
 /** Gives the web console its data. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { AccessKeySummary, Page, StoreAccount, StoreSource } from 'kontiki-console';
-import { generateCredentials } from '../client/access-keys.js';
-import { ClusterAdmin } from '../client/admin.js';
+import { generateCredentials } from '../client/access/access-keys.js';
+import { ClusterAdmin } from '../client/admin/admin.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { isUnlimited } from '../model/access/rights.js';
 import { withoutStraySpace } from '../model/credentials.js';
 import { type AccessKey, S3_VOLUME } from '../model/namespace.js';
-import { CURRENT, callerOf } from '../rpc/om-api.js';
+import { CURRENT, callerOf } from '../rpc/api/om-api.js';
 import { Authorizer, type Client } from './authorizer.js';
 import { shown } from './errors.js';
 import { Objects, type Presign } from './objects.js';

@@ -14,11 +14,11 @@ import type {
   UploadRequest,
   VisibleBucket,
 } from 'kontiki-console';
+import { checkedBucketPolicy } from '../client/admin/redundancy.js';
 import type { ClusterClient } from '../client/cluster-client.js';
-import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/encryption.js';
+import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/data/encryption.js';
+import { attributesOf } from '../client/keys/put.js';
 import { compareNames } from '../client/pages.js';
-import { attributesOf } from '../client/put.js';
-import { checkedBucketPolicy } from '../client/redundancy.js';
 import type { Action } from '../model/access/actions.js';
 import { isBucketShown } from '../model/access/rights.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
@@ -30,7 +30,7 @@ import {
   S3_VOLUME,
 } from '../model/namespace.js';
 import { isSnapshotPath } from '../model/snapshots.js';
-import type { FoundKey, Listing } from '../rpc/om-api.js';
+import type { FoundKey, Listing } from '../rpc/api/om-api.js';
 import type { Authorizer } from './authorizer.js';
 import { isPublic } from './setting-changes.js';
 import { requireAdministrator } from './settings.js';

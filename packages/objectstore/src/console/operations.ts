@@ -1,8 +1,8 @@
 /** The safe actions on the cluster. Each resolves to a sentence that says what happened. */
 import type { StoreOperation } from 'kontiki-console';
-import type { ClusterAdmin } from '../client/admin.js';
-import type { DiskBackupReport } from '../client/backup.js';
-import type { ScrubReport } from '../client/scrub.js';
+import type { ClusterAdmin } from '../client/admin/admin.js';
+import type { DiskBackupReport } from '../client/admin/backup.js';
+import type { ScrubReport } from '../client/admin/scrub.js';
 import { StoreError } from '../model/errors.js';
 import { counted } from '../model/text.js';
 

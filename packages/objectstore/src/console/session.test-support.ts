@@ -1,4 +1,4 @@
-import type { AccessKeyOptions } from '../client/admin.js';
+import type { AccessKeyOptions } from '../client/admin/admin.js';
 import type { EmbeddedStore } from '../node/embedded.js';
 
 /** Sends `fields` as JSON with POST, and otherwise as the query. */

@@ -8,9 +8,9 @@ import {
   type SettingRequest,
   type BucketSettings as SettingsView,
 } from 'kontiki-console';
+import { checkedBucketPolicy } from '../client/admin/redundancy.js';
 import type { ClusterClient } from '../client/cluster-client.js';
-import { requireCurrentOm } from '../client/protection.js';
-import { checkedBucketPolicy } from '../client/redundancy.js';
+import { requireCurrentOm } from '../client/keys/protection.js';
 import { aclOf, isPublicGrant } from '../model/access/acl.js';
 import type { Action } from '../model/access/actions.js';
 import { isUnlimited } from '../model/access/rights.js';

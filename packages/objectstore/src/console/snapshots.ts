@@ -1,8 +1,8 @@
 /** The snapshots of a bucket, within the limits of one access key. */
 import type { SnapshotAction, SnapshotListing, SnapshotSource } from 'kontiki-console';
 import type { ClusterClient } from '../client/cluster-client.js';
+import { scheduleChange } from '../client/keys/snapshots.js';
 import { allPages, PAGE_SIZE } from '../client/pages.js';
-import { scheduleChange } from '../client/snapshots.js';
 import { isUnlimited } from '../model/access/rights.js';
 import { type SnapshotInfo, snapshotPrefix } from '../model/snapshots.js';
 import type { Authorizer } from './authorizer.js';

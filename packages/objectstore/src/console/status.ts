@@ -9,12 +9,12 @@ import type {
   StoreStatus,
 } from 'kontiki-console';
 import type { ClusterClient } from '../client/cluster-client.js';
-import { type ClusterStatus, type NodeSummary, readStatus } from '../client/status.js';
+import { type ClusterStatus, type NodeSummary, readStatus } from '../client/status/status.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
 import { policyOf } from '../model/redundancy.js';
-import type { GroupMembers } from '../rpc/group-api.js';
-import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/scm-api.js';
+import type { GroupMembers } from '../rpc/api/group-api.js';
+import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/api/scm-api.js';
 
 const MAX_UNHEALTHY = 50;
 const TIMEOUT_MS = 6000;

@@ -1,5 +1,5 @@
 /** Chooses the absent replicas that a heartbeat names. */
-import type { AbsentReplica } from '../rpc/scm-api.js';
+import type { AbsentReplica } from '../rpc/api/scm-api.js';
 import { originOf } from './storage/rows.js';
 import type { Store } from './storage/store.js';
 

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
 import { NotLeaderException } from 'kontiki';
+import { sleep } from '../common/time.js';
 import { messageOf, StoreError } from '../model/errors.js';
-import type { Holding } from '../rpc/coding-api.js';
-import type { DatanodeCommand, Heartbeat } from '../rpc/scm-api.js';
-import { sleep } from '../rpc/time.js';
+import type { Holding } from '../rpc/api/coding-api.js';
+import type { DatanodeCommand, Heartbeat } from '../rpc/api/scm-api.js';
 import {
   type BuildDependencies,
   type BuildOrder,

@@ -18,11 +18,11 @@ import { loanOf } from 'kontiki/internal';
 import { eventually } from 'kontiki/testing';
 import { PORTS_PER_NODE } from '../model/address.js';
 import type { BlockRef, NodeRef, Pipeline } from '../model/blocks.js';
-import type { BlockClient, WritePath } from '../rpc/block-client.js';
+import type { DatanodeCommand, Heartbeat, ReplicaReport, ScmClient } from '../rpc/api/scm-api.js';
+import type { BlockClient, WritePath } from '../rpc/datanode/block-client.js';
 import { type BlockClientSettings, createBlockClient } from '../rpc/datanode/index.js';
 import { machineFileSystem } from '../rpc/file-system.js';
 import type { DatanodeRole } from '../rpc/role.js';
-import type { DatanodeCommand, Heartbeat, ReplicaReport, ScmClient } from '../rpc/scm-api.js';
 import { DATANODE_METRICS, type DatanodeSettings, startDatanode } from './index.js';
 import { LossyFileSystem } from './lossy-file-system.test-support.js';
 

@@ -1,9 +1,9 @@
 import type { Timer } from 'kontiki';
+import { backoffMs } from '../common/time.js';
 import { RELEASE_LEVEL } from '../db/levels.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
-import type { Heartbeat, HeartbeatReply, ScmClient } from '../rpc/scm-api.js';
-import { backoffMs } from '../rpc/time.js';
+import type { Heartbeat, HeartbeatReply, ScmClient } from '../rpc/api/scm-api.js';
 import { takeAbsent } from './absent-replicas.js';
 import type { Commands } from './commands.js';
 import { randomUuid } from './disk/disk-identity.js';

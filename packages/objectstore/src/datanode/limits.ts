@@ -1,5 +1,5 @@
 import type { Runtime } from 'kontiki';
-import { sleep } from '../rpc/time.js';
+import { sleep } from '../common/time.js';
 
 /** Runs at most a number of tasks at a time, in the order in which they came. */
 export class Semaphore {

@@ -1,5 +1,5 @@
-import { packReplicas } from '../rpc/packed-replicas.js';
-import type { Heartbeat, HeartbeatReply, ReplicaReport } from '../rpc/scm-api.js';
+import { packReplicas } from '../rpc/api/packed-replicas.js';
+import type { Heartbeat, HeartbeatReply, ReplicaReport } from '../rpc/api/scm-api.js';
 
 export interface ReportedContainer {
   readonly report: ReplicaReport | undefined;

@@ -9,7 +9,7 @@ import { crc32c } from '@node-rs/crc32';
 import type { VirtualFile, VirtualFileSystem } from 'kontiki';
 import * as v from 'valibot';
 import { messageOf, StoreError } from '../model/errors.js';
-import { CLUSTER_SCHEMA, type ClusterDescription, NODE_SCHEMA } from '../rpc/node-api.js';
+import { CLUSTER_SCHEMA, type ClusterDescription, NODE_SCHEMA } from '../rpc/api/node-api.js';
 import type { CopyPage } from './copy.js';
 import { verifyRecord } from './records.js';
 

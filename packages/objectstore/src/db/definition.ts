@@ -1,4 +1,4 @@
-import type { ArgsOf, ResultOf } from '../rpc/service.js';
+import type { ArgsOf, ResultOf } from '../rpc/control/service.js';
 import type { Reader, Transaction } from './types.js';
 
 export interface CommandContext<Prepared> {

@@ -10,9 +10,9 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime, Timer } from 'kontiki';
+import { backoffMs, sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';
 import { isStoreError, messageOf } from '../model/errors.js';
-import { backoffMs, sleep } from '../rpc/time.js';
 import type { Database } from './database.js';
 import { APPLIED } from './executor.js';
 import { digestOf } from './state-digest.js';

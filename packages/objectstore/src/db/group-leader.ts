@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
 import type { Division } from 'kontiki';
+import { sleep } from '../common/time.js';
 import { isStoreError, StoreError } from '../model/errors.js';
-import type { Connections } from '../rpc/connections.js';
+import type { Connections } from '../rpc/control/connections.js';
 import type { RoleContext } from '../rpc/role.js';
-import { sleep } from '../rpc/time.js';
 import { RELEASE_LEVEL } from './levels.js';
 import { MemberProbes, type Probe, type Witnesses } from './member-probes.js';
 import { Membership } from './membership.js';

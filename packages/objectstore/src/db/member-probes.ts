@@ -1,8 +1,8 @@
 import type { Division, Runtime } from 'kontiki';
+import { sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';
 import { isStoreError, messageOf } from '../model/errors.js';
-import type { MemberState } from '../rpc/group-api.js';
-import { sleep } from '../rpc/time.js';
+import type { MemberState } from '../rpc/api/group-api.js';
 import { RELEASE_LEVEL } from './levels.js';
 import type { Roster } from './roster.js';
 

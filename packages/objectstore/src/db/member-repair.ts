@@ -3,8 +3,8 @@ import type { RaftStorage } from 'kontiki';
 import * as v from 'valibot';
 import { nodeAddressOf } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';
-import type { Connections } from '../rpc/connections.js';
-import { parser } from '../rpc/parse.js';
+import type { Connections } from '../rpc/control/connections.js';
+import { parser } from '../rpc/control/parse.js';
 import type { RoleContext } from '../rpc/role.js';
 import type { CopyPage } from './copy.js';
 import {

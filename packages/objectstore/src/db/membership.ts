@@ -1,7 +1,7 @@
 import type { Logger, Runtime } from 'kontiki';
+import { backoffMs, sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';
 import { isStoreError, StoreError } from '../model/errors.js';
-import { backoffMs, sleep } from '../rpc/time.js';
 import type { MemberProbes, Probe } from './member-probes.js';
 import { hasRunningMajority, type Roster, without, withPromotions } from './roster.js';
 

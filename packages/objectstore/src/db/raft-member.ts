@@ -17,7 +17,7 @@ import {
 import { addressOf, nodeAddressOf } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf, type StoreError } from '../model/errors.js';
-import { redirect } from '../rpc/control-protocol.js';
+import { redirect } from '../rpc/control/control-protocol.js';
 import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { RoleContext } from '../rpc/role.js';
 import type { Roster } from './roster.js';

@@ -1,9 +1,9 @@
 /** Replaces a member's corrupt database with a copy of another member's, and keeps the old one. */
 import { basename, dirname } from 'node:path';
 import type { Logger, Runtime, VirtualFileSystem } from 'kontiki';
+import { backoffMs, sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf, StoreError } from '../model/errors.js';
-import { backoffMs, sleep } from '../rpc/time.js';
 import { type CopyPage, installCopy, receiveCopy, recoverCopy } from './copy.js';
 import type { DatabaseStorage } from './engine/types.js';
 import type { LogStart } from './log-start.js';

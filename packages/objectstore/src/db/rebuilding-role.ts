@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { RaftServer, TlsOptions } from 'kontiki';
 import { nodeAddressOf } from '../model/address.js';
 import { messageOf } from '../model/errors.js';
-import { type ControlHandler, redirect } from '../rpc/control-protocol.js';
+import { type ControlHandler, redirect } from '../rpc/control/control-protocol.js';
 import type { ServiceRole } from '../rpc/role.js';
 import { RELEASE_LEVEL } from './levels.js';
 import type { Probe } from './member-probes.js';

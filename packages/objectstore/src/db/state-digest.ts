@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Runtime } from 'kontiki';
-import { sleep } from '../rpc/time.js';
+import { sleep } from '../common/time.js';
 import type { Database } from './database.js';
 import { APPLIED, OUTCOMES } from './executor.js';
 import { endOfPrefix } from './keys.js';

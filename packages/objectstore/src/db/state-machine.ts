@@ -10,7 +10,7 @@ import {
   type TransactionContext,
 } from 'kontiki';
 import { StoreError } from '../model/errors.js';
-import { decodeJson, encodeJson } from '../rpc/control-protocol.js';
+import { decodeJson, encodeJson } from '../rpc/control/control-protocol.js';
 import { type CopyPage, installCopy, receiveCopy, recoverCopy } from './copy.js';
 import { Database } from './database.js';
 import type { ServiceDefinition } from './definition.js';

@@ -1,11 +1,10 @@
 import { resolve } from 'node:path';
 import * as v from 'valibot';
-import { metadataBackup } from '../client/backup.js';
-import type { StatusSource } from '../client/status.js';
+import { metadataBackup } from '../client/admin/backup.js';
+import type { StatusSource } from '../client/status/status.js';
 import { unknownMethod } from '../db/executor.js';
 import { StoreError } from '../model/errors.js';
 import type { Finding } from '../model/findings.js';
-import type { ControlRequest } from '../rpc/control-protocol.js';
 import type {
   BackupOrder,
   DiskOrder,
@@ -13,11 +12,12 @@ import type {
   NodeInspection,
   ScrubAction,
   ScrubStatus,
-} from '../rpc/node-api.js';
-import { parser } from '../rpc/parse.js';
+} from '../rpc/api/node-api.js';
+import type { DiskReport } from '../rpc/api/scm-api.js';
+import type { ControlRequest } from '../rpc/control/control-protocol.js';
+import { parser } from '../rpc/control/parse.js';
 import type { DatanodeRole } from '../rpc/role.js';
-import type { DiskReport } from '../rpc/scm-api.js';
-import { formerFolders, type Inspected, inspect } from './inspection.js';
+import { formerFolders, type Inspected, inspect } from './health/inspection.js';
 import type { Platform } from './platform.js';
 
 export interface NodeServiceDependencies extends Pick<Inspected, 'directory' | 'roles'> {
@@ -54,7 +54,7 @@ const parseScrub = parser<{ action: ScrubAction }>(
   v.object({ action: v.picklist(['start', 'cancel', 'show']) }),
 );
 
-/** Answers the calls to a node itself; see `rpc/node-api.ts`. */
+/** Answers the calls to a node itself; see `rpc/api/node-api.ts`. */
 export class NodeService {
   readonly #deps: NodeServiceDependencies;
 

@@ -1,28 +1,28 @@
 import { join, resolve } from 'node:path';
 import { type Logger, withPrefix } from 'kontiki';
+import { checkDeclarations } from '../client/access/declarations.js';
 import type { ClusterClient } from '../client/cluster-client.js';
-import { checkDeclarations } from '../client/declarations.js';
+import { withDefaults } from '../common/options.js';
 import { DEFAULT_DATANODE_SETTINGS, startDatanode } from '../datanode/index.js';
 import { RebuildingRole } from '../db/rebuilding-role.js';
 import type { ServiceContext } from '../db/replicated-service.js';
 import { parseMasterKeys } from '../model/master-keys.js';
 import { DEFAULT_OM_SETTINGS, startOm } from '../om/index.js';
 import { omSettings } from '../om/settings.js';
-import type { Connections } from '../rpc/connections.js';
-import type { ControlHandler } from '../rpc/control-protocol.js';
+import type { ClusterDescription } from '../rpc/api/node-api.js';
+import type { Connections } from '../rpc/control/connections.js';
+import type { ControlHandler } from '../rpc/control/control-protocol.js';
 import { createDirectory } from '../rpc/file-system.js';
-import type { ClusterDescription } from '../rpc/node-api.js';
-import { withDefaults } from '../rpc/options.js';
 import type { DatanodeRole, ServiceRole } from '../rpc/role.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import { checkS3Options } from '../s3/index.js';
 import { DEFAULT_SCM_SETTINGS, startScm } from '../scm/index.js';
 import { resolveSettings as scmSettings } from '../scm/settings.js';
-import { masterKeysOf } from './master-keys.js';
-import type { NodeRecord } from './node-file.js';
-import type { NodeOptions } from './options.js';
+import { masterKeysOf } from './config/master-keys.js';
+import type { NodeOptions } from './config/options.js';
+import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.js';
 import type { Platform } from './platform.js';
-import { type RaftRoleName, raftPropertiesFor } from './raft-properties.js';
+import type { NodeRecord } from './startup/node-file.js';
 
 /** What the roles of one node are started from. */
 export interface RoleEnvironment {

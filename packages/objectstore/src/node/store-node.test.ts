@@ -4,10 +4,10 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Logger } from 'kontiki';
-import { inProcessCluster } from './cluster.test-support.js';
+import type { NodeOptions } from './config/options.js';
 import { startObjectStore } from './embedded.js';
-import type { NodeOptions } from './options.js';
 import type { StoreNode } from './store-node.js';
+import { inProcessCluster } from './test/cluster.test-support.js';
 
 const COMPOSE = 'raft.server.log.append-entries.compose.enabled';
 const settingOf = ({ raftServers: { scm, om, datanode } }: StoreNode, key: string) =>

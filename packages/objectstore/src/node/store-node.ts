@@ -10,27 +10,32 @@ import { DEFAULT_USER, ObjectStore } from '../client/object-store.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { PORTS_PER_NODE, parseAddress } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
-import type { RoleName } from '../rpc/node-api.js';
-import { watchDirectory } from './directory-watch.js';
-import { checkDisksHoldPolicy } from './first-policy.js';
-import { DEFAULT_HOST, localUrl, startFrontEnds, startWebConsole } from './front-ends.js';
-import { recordFor, withStoreAdvice } from './identity.js';
-import { checkListeners } from './listeners.js';
-import { MustRejoin } from './membership.js';
+import type { RoleName } from '../rpc/api/node-api.js';
+import { checkDisksHoldPolicy } from './config/first-policy.js';
+import { checkListeners } from './config/listeners.js';
+import { checkNodeOptions, type HttpsOptions, type NodeOptions } from './config/options.js';
+import { resolveAddresses } from './config/own-address.js';
+import { applyOzoneProperties } from './config/ozone-properties.js';
+import {
+  DEFAULT_HOST,
+  localUrl,
+  startFrontEnds,
+  startWebConsole,
+} from './front-ends/front-ends.js';
+import { checkOzoneOptions, type OzoneAddress } from './front-ends/ozone.js';
+import { watchDirectory } from './health/directory-watch.js';
+import { NodeLog } from './health/node-log.js';
+import { namesOf } from './health/node-names.js';
 import { NodeCore } from './node-core.js';
-import { NodeDirectory } from './node-file.js';
-import { NodeLog } from './node-log.js';
-import { namesOf } from './node-names.js';
-import { checkNodeOptions, type HttpsOptions, type NodeOptions } from './options.js';
-import { resolveAddresses } from './own-address.js';
-import { checkOzoneOptions, type OzoneAddress } from './ozone.js';
-import { applyOzoneProperties } from './ozone-properties.js';
 import { machinePlatform, type Platform } from './platform.js';
-import { checkDisksAreUnused, checkFrontEndPorts } from './preflight.js';
 import { followingMoves } from './recovery/moves.js';
 import { Resources } from './resources.js';
 import { checkRoleOptions } from './roles.js';
-import { type FirstKey, setUpContent, untilWritable } from './set-up.js';
+import { recordFor, withStoreAdvice } from './startup/identity.js';
+import { MustRejoin } from './startup/membership.js';
+import { NodeDirectory } from './startup/node-file.js';
+import { checkDisksAreUnused, checkFrontEndPorts } from './startup/preflight.js';
+import { type FirstKey, setUpContent, untilWritable } from './startup/set-up.js';
 
 /** A running node. */
 export interface StoreNode extends AsyncDisposable {
@@ -261,7 +266,7 @@ async function monitor(
   if (options.monitoring === undefined) return undefined;
   const { host = DEFAULT_HOST, port = parseAddress(address).port + PORTS_PER_NODE } =
     options.monitoring;
-  const { startMonitoring } = await import('./monitoring.js');
+  const { startMonitoring } = await import('./front-ends/monitoring.js');
   core.observeCluster(metrics);
   const registries = (): (readonly [string, MetricRegistry[]])[] => [
     ['gateway', metrics.list()],

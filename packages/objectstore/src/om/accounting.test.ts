@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import type { BlockRef } from '../model/blocks.js';
 import { isStoreError } from '../model/errors.js';
-import type { BlockLease, UploadRef, WrittenData } from '../rpc/om-api.js';
+import type { BlockLease, UploadRef, WrittenData } from '../rpc/api/om-api.js';
 import {
   allBlocks,
   localIds,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AclEntry } from '../model/namespace.js';
-import type { AclHolder } from '../rpc/ozone-api.js';
+import type { AclHolder } from '../rpc/api/ozone-api.js';
 import { newBucket, refused, stillOm } from './fixture.test-support.js';
 import type { LocalOm } from './local-om.test-support.js';
 import { MAX_ACL_ENTRIES, MAX_PREFIX_ACLS } from './state/limits.js';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { View } from '../db/view.js';
 import type { BlockRef } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
-import type { BlockLease } from '../rpc/om-api.js';
+import type { BlockLease } from '../rpc/api/om-api.js';
 import {
   allBlocks,
   localIds,

@@ -1,7 +1,7 @@
 import { nodeRuntime, type Runtime } from 'kontiki';
 import type { ServiceDefinition } from '../db/definition.js';
-import type { OmCommands, OmQueries } from '../rpc/om-api.js';
-import type { ScmClient } from '../rpc/scm-api.js';
+import type { OmCommands, OmQueries } from '../rpc/api/om-api.js';
+import type { ScmClient } from '../rpc/api/scm-api.js';
 import { BlockAllocator } from './leader/block-allocator.js';
 import {
   accessKeyCommands,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { isStoreError, type Reason, type StoreError } from '../model/errors.js';
 import { type BucketLayout, type BucketSettings, S3_VOLUME } from '../model/namespace.js';
-import type { OmCommands, WrittenData } from '../rpc/om-api.js';
-import type { ArgsOf } from '../rpc/service.js';
+import type { OmCommands, WrittenData } from '../rpc/api/om-api.js';
+import type { ArgsOf } from '../rpc/control/service.js';
 import { type LocalOm, localOm } from './local-om.test-support.js';
 import type { OmSettings } from './settings.js';
 

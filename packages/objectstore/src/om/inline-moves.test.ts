@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BlockRef } from '../model/blocks.js';
 import { inlineOf, inlineRef } from '../model/inline.js';
-import type { OmClient } from '../rpc/om-api.js';
+import type { OmClient } from '../rpc/api/om-api.js';
 import { type BlockAccess, readWithBlocks } from './inline-moves.js';
 
 const BLOCK: BlockRef = { containerId: 3, localId: 4, length: 2, commitSequenceId: 5 };

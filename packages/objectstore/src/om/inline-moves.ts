@@ -3,8 +3,8 @@ import type { BlockRef } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
 import { bytesOfInline, type InlineBytes } from '../model/inline.js';
 import type { KeyInfo } from '../model/namespace.js';
-import type { BlockClient } from '../rpc/block-client.js';
-import type { OmClient, WrittenData } from '../rpc/om-api.js';
+import type { OmClient, WrittenData } from '../rpc/api/om-api.js';
+import type { BlockClient } from '../rpc/datanode/block-client.js';
 
 /** The node's client of the cluster. */
 export interface BlockAccess {

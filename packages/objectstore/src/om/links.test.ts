@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CURRENT } from '../rpc/om-api.js';
+import { CURRENT } from '../rpc/api/om-api.js';
 import { newBucket, refused, stillOm, written } from './fixture.test-support.js';
 import type { LocalOm } from './local-om.test-support.js';
 import { MAX_LINKS_IN_CHAIN } from './state/limits.js';

@@ -4,7 +4,7 @@ import { MetricRegistries } from 'kontiki';
 import { localService } from '../db/local-service.test-support.js';
 import type { BlockId, Exclusions, Pipeline } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
-import type { ScmClient } from '../rpc/scm-api.js';
+import type { ScmClient } from '../rpc/api/scm-api.js';
 import { omDefinition } from './definition.js';
 import { sweepLifecycle } from './leader/lifecycle-sweep.js';
 import {

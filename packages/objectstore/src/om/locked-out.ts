@@ -4,7 +4,7 @@ import type { Database } from '../db/database.js';
 import { textOfKey } from '../db/keys.js';
 import type { Entry, Table } from '../db/types.js';
 import { messageOf } from '../model/errors.js';
-import type { Cipher, LockedOut } from '../rpc/protection-api.js';
+import type { Cipher, LockedOut } from '../rpc/api/protection-api.js';
 import { type Keyring, storeKeysOf } from './state/keyring.js';
 import { SAVED } from './state/snapshot-tables.js';
 import { ACCESS_KEYS, HISTORY, ID_LENGTH, KEYS, nameInGroup, WEBHOOKS } from './state/tables.js';

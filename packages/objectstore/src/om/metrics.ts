@@ -1,5 +1,5 @@
 import { defineMetrics, type MetricRegistry } from 'kontiki';
-import type { OmStatistics } from '../rpc/om-api.js';
+import type { OmStatistics } from '../rpc/api/om-api.js';
 
 export const OM_METRICS = defineMetrics({
   application: 'objectstore',

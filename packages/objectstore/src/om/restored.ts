@@ -1,5 +1,5 @@
 import type { Transaction } from '../db/types.js';
-import type { OmStatistics } from '../rpc/om-api.js';
+import type { OmStatistics } from '../rpc/api/om-api.js';
 import { statisticsOf } from './methods/accounting.js';
 import { addCount } from './state/counters.js';
 import { FROZEN } from './state/tables.js';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { BlockRef } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
 import type { BucketLayout, BucketSettings } from '../model/namespace.js';
-import type { FoundKey } from '../rpc/om-api.js';
+import type { FoundKey } from '../rpc/api/om-api.js';
 import { FileSettler } from './file-settler.js';
 import { allBlocks, localIds, newBucket, refused, stillOm } from './fixture.test-support.js';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ReplicationFactor, ReplicationType } from '../proto/gen/hdds_pb.js';
 import { Status } from '../proto/gen/om_pb.js';
-import { CURRENT } from '../rpc/om-api.js';
+import { CURRENT } from '../rpc/api/om-api.js';
 import { clientIdOf, openIdOf, policyOfClientId } from './coding.js';
 import { type FrontEnd, frontEnd } from './fixture.test-support.js';
 

@@ -13,8 +13,8 @@ import {
   RpcResponseHeaderProtoSchema,
 } from '../proto/gen/hadoop_rpc_pb.js';
 import { OMRequestSchema, OMResponseSchema, Type } from '../proto/gen/om_pb.js';
-import type { OmClient } from '../rpc/om-api.js';
-import type { ScmClient } from '../rpc/scm-api.js';
+import type { OmClient } from '../rpc/api/om-api.js';
+import type { ScmClient } from '../rpc/api/scm-api.js';
 import { startOzoneFrontEnd } from './index.js';
 import { DEFAULT_OZONE_SETTINGS, type OzoneSettings } from './settings.js';
 

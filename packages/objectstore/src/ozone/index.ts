@@ -14,8 +14,8 @@ import {
 } from 'kontiki';
 import { formatAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
-import type { OmClient } from '../rpc/om-api.js';
-import type { ScmClient } from '../rpc/scm-api.js';
+import type { OmClient } from '../rpc/api/om-api.js';
+import type { ScmClient } from '../rpc/api/scm-api.js';
 import { CONTROL_LIMITS } from '../rpc/transport.js';
 import { HadoopServer, type HadoopServerOptions } from './hadoop-server.js';
 import { OZONE_METRICS, OzoneService } from './service.js';

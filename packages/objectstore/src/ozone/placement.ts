@@ -14,8 +14,8 @@ import {
   ReplicationFactor,
   ReplicationType,
 } from '../proto/gen/hdds_pb.js';
-import { Locations } from '../rpc/locations.js';
-import type { ScmClient } from '../rpc/scm-api.js';
+import type { ScmClient } from '../rpc/api/scm-api.js';
+import { Locations } from '../rpc/datanode/locations.js';
 import { type AskedReplication, policyAskedFor } from './coding.js';
 
 const PORTS = {

@@ -2,7 +2,7 @@
 
 import { isStoreError, type Reason, StoreError } from '../model/errors.js';
 import { Status } from '../proto/gen/om_pb.js';
-import type { LeaseRefusal } from '../rpc/ozone-api.js';
+import type { LeaseRefusal } from '../rpc/api/ozone-api.js';
 
 /** Some commands have their own status for a reason, and their clients depend on it. */
 export type Statuses = Readonly<Partial<Record<Reason, Status>>>;

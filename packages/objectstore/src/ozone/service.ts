@@ -17,9 +17,9 @@ import {
   Type,
   TypeSchema,
 } from '../proto/gen/om_pb.js';
-import type { OmClient } from '../rpc/om-api.js';
-import type { ScmClient } from '../rpc/scm-api.js';
-import type { ServiceClient } from '../rpc/service.js';
+import type { OmClient } from '../rpc/api/om-api.js';
+import type { ScmClient } from '../rpc/api/scm-api.js';
+import type { ServiceClient } from '../rpc/control/service.js';
 import { aclCommands } from './commands/acls.js';
 import { administrationCommands } from './commands/administration.js';
 import type { Commands, Reply } from './commands/command.js';

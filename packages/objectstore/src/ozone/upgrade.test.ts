@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { StoreError } from '../model/errors.js';
 import { Status } from '../proto/gen/om_pb.js';
-import { upgradeNeeded } from '../rpc/upgrade.js';
+import { upgradeNeeded } from '../rpc/api/upgrade.js';
 import { type FrontEnd, frontEnd } from './fixture.test-support.js';
 
 function refuse(front: FrontEnd, refused: string, error = upgradeNeeded('om', refused)): void {

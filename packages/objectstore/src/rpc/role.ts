@@ -1,12 +1,12 @@
 import type { Logger, RaftProperties, RaftServer, TlsOptions } from 'kontiki';
 import type { NodeRef } from '../model/blocks.js';
 import type { Finding } from '../model/findings.js';
-import type { ControlHandler } from './control-protocol.js';
+import type { ClusterDescription, ScrubStatus } from './api/node-api.js';
+import type { DiskReport } from './api/scm-api.js';
+import type { ControlHandler } from './control/control-protocol.js';
 import type { ReadSource } from './datanode/read-connections.js';
 import type { WriteTarget } from './datanode/write-target.js';
 import type { StoreFileSystem } from './file-system.js';
-import type { ClusterDescription, ScrubStatus } from './node-api.js';
-import type { DiskReport } from './scm-api.js';
 import type { StoreRuntime } from './transport.js';
 
 /** What a node gives each of its roles. */

@@ -5,7 +5,7 @@ import {
   type Runtime,
   type TransportLimits,
 } from 'kontiki';
-import type { ControlRequest } from './control-protocol.js';
+import type { ControlRequest } from './control/control-protocol.js';
 
 /** The clock, timers and randomness of a process, and its network if that is not the machine's. */
 export interface StoreRuntime extends Runtime {

@@ -1,6 +1,6 @@
 import type { Runtime } from 'kontiki';
 import type { MessagePool } from 'kontiki/internal';
-import type { DataAccess } from '../client/data-access.js';
+import type { DataAccess } from '../client/data/data-access.js';
 import { NEEDS_CREDENTIALS } from '../model/access/decide.js';
 import {
   type AccessKey,
@@ -15,7 +15,7 @@ import {
   type FoundKey,
   type FoundUpload,
   type OmClient,
-} from '../rpc/om-api.js';
+} from '../rpc/api/om-api.js';
 import type { ChunkVerifier, Signing } from './auth/credentials.js';
 import type { HashPool } from './body/hash-pool.js';
 import type { IntakeServices } from './body/intake.js';

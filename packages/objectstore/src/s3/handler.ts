@@ -3,7 +3,7 @@ import { ACTIONS, forVersion } from '../model/access/actions.js';
 import { messageOf } from '../model/errors.js';
 import type { IpRange } from '../model/ip-ranges.js';
 import { S3_VOLUME } from '../model/namespace.js';
-import { CURRENT } from '../rpc/om-api.js';
+import { CURRENT } from '../rpc/api/om-api.js';
 import { authorize, authorizeRead } from './access.js';
 import { type RequestCredentials, verifyWith } from './auth/credentials.js';
 import { readCredentials } from './auth/index.js';

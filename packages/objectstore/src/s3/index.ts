@@ -1,10 +1,10 @@
 /** The S3 gateway. It keeps no state, so any number of gateways can serve one store. */
 import type { Logger, MetricRegistries, Runtime } from 'kontiki';
 import { MessagePool } from 'kontiki/internal';
-import type { DataAccess } from '../client/data-access.js';
-import type { OmClient } from '../rpc/om-api.js';
-import type { OmKeys } from '../rpc/protection-api.js';
-import type { ServiceClient } from '../rpc/service.js';
+import type { DataAccess } from '../client/data/data-access.js';
+import type { OmClient } from '../rpc/api/om-api.js';
+import type { OmKeys } from '../rpc/api/protection-api.js';
+import type { ServiceClient } from '../rpc/control/service.js';
 import { HashPool, type HashThread } from './body/hash-pool.js';
 import { Spool, type SpoolOptions } from './body/spool.js';
 import type { Services } from './call.js';

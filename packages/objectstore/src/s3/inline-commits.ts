@@ -1,9 +1,9 @@
 import type { Runtime } from 'kontiki';
-import type { ByteSource, DataAccess } from '../client/data-access.js';
+import type { ByteSource, DataAccess } from '../client/data/data-access.js';
 import { isStoreError } from '../model/errors.js';
 import { bytesOfInline, inlineOf } from '../model/inline.js';
-import type { OmClient, OmCommands, Written, WrittenData } from '../rpc/om-api.js';
-import type { ArgsOf } from '../rpc/service.js';
+import type { OmClient, OmCommands, Written, WrittenData } from '../rpc/api/om-api.js';
+import type { ArgsOf } from '../rpc/control/service.js';
 
 /** After the OM has declined inline bytes, it is offered none for this long. */
 const PAUSE_MS = 1000;

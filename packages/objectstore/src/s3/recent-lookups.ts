@@ -3,8 +3,8 @@
  * that an earlier one has found, and its commit confirms that neither has changed (spec: O-36). No
  * refusal is ever based on them: the request then begins again, with a lookup.
  */
-import type { OmQueries } from '../rpc/om-api.js';
-import type { ResultOf } from '../rpc/service.js';
+import type { OmQueries } from '../rpc/api/om-api.js';
+import type { ResultOf } from '../rpc/control/service.js';
 import { TINY_BODY_BYTES } from './call.js';
 import type { S3Request } from './http/request.js';
 import type { Route } from './routes.js';

@@ -3,12 +3,12 @@ import * as v from 'valibot';
 import { parseAddress } from '../model/address.js';
 import { MAX_DATA_PIECES, MAX_PARITY_PIECES } from '../model/redundancy.js';
 import { ZONE_PATTERN } from '../model/zones.js';
-import { MAX_CONTAINER_ID } from '../rpc/packed-replicas.js';
-import { count, parser, redundancy, writeWish } from '../rpc/parse.js';
-import type { ScmApi } from '../rpc/scm-api.js';
-import type { ArgsOf } from '../rpc/service.js';
-import { MAX_MAINTENANCE_MS } from './maintenance.js';
-import { MAX_REPLICAS } from './state.js';
+import { MAX_CONTAINER_ID } from '../rpc/api/packed-replicas.js';
+import type { ScmApi } from '../rpc/api/scm-api.js';
+import { count, parser, redundancy, writeWish } from '../rpc/control/parse.js';
+import type { ArgsOf } from '../rpc/control/service.js';
+import { MAX_MAINTENANCE_MS } from './placement/maintenance.js';
+import { MAX_REPLICAS } from './state/state.js';
 
 const between = (min: number, max: number) => v.pipe(count, v.minValue(min), v.maxValue(max));
 const list = (item: v.GenericSchema, max: number) => v.pipe(v.array(item), v.maxLength(max));

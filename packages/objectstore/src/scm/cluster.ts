@@ -6,17 +6,19 @@ import { StoreError } from '../model/errors.js';
 import { shardIdsOf } from '../model/pieces.js';
 import { type Code, type Redundancy, widthOf } from '../model/redundancy.js';
 import { assertRule } from '../model/rules.js';
-import type { PipelineReport } from '../rpc/scm-api.js';
-import { type Census, takeCensus } from './census.js';
+import type { PipelineReport } from '../rpc/api/scm-api.js';
 import { ShardIndex } from './coding/shard-index.js';
-import { ContainerTable, isPlain, NOBODY, newContainer } from './container-table.js';
-import { Copies } from './copies.js';
-import { assertDeletable } from './deletion-rule.js';
-import { IdMap } from './id-map.js';
-import type { Condition } from './repair.js';
-import { ReplicaIndex } from './replica-index.js';
-import { shardsOf } from './replicas.js';
-import { Reviews } from './reviews.js';
+import { isMisplaced, soleZoneOf } from './placement/zones.js';
+import { assertDeletable } from './review/deletion-rule.js';
+import type { Condition } from './review/repair.js';
+import { shardsOf } from './review/replicas.js';
+import { Reviews } from './review/reviews.js';
+import type { ScmSettings } from './settings.js';
+import { type Census, takeCensus } from './state/census.js';
+import { ContainerTable, isPlain, NOBODY, newContainer } from './state/container-table.js';
+import { Copies } from './state/copies.js';
+import { IdMap } from './state/id-map.js';
+import { ReplicaIndex } from './state/replica-index.js';
 import {
   CLUSTER,
   type ClusterRow,
@@ -33,8 +35,7 @@ import {
   type StoredRows,
   TOMBSTONES,
   type Tombstone,
-} from './rows.js';
-import type { ScmSettings } from './settings.js';
+} from './state/rows.js';
 import {
   type ClusterView,
   type ContainerState,
@@ -42,8 +43,7 @@ import {
   type NodeState,
   newNode,
   type PipelineState,
-} from './state.js';
-import { isMisplaced, soleZoneOf } from './zones.js';
+} from './state/state.js';
 
 export type ScmEvent =
   | 'heartbeats'

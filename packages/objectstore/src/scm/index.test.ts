@@ -7,11 +7,11 @@ import { type TestContext, test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime, prometheusText, RaftProperties } from 'kontiki';
 import { findFreePorts } from 'kontiki/testing';
 import { nodeAddressOf } from '../model/address.js';
+import type { GroupApi } from '../rpc/api/group-api.js';
+import type { Heartbeat, ScmApi } from '../rpc/api/scm-api.js';
+import { LeaderClient } from '../rpc/control/leader-client.js';
 import { machineFileSystem } from '../rpc/file-system.js';
-import type { GroupApi } from '../rpc/group-api.js';
-import { LeaderClient } from '../rpc/leader-client.js';
 import type { ServiceRole } from '../rpc/role.js';
-import type { Heartbeat, ScmApi } from '../rpc/scm-api.js';
 import { startScm } from './index.js';
 
 const clusterId = randomUUID();

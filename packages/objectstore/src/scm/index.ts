@@ -1,17 +1,18 @@
 /** The storage container manager (SCM): datanodes, pipelines, containers and block deletion. */
 import type { Instruments, MetricRegistry, RaftServer, TlsOptions } from 'kontiki';
+import { backoffMs, sleep } from '../common/time.js';
 import { findMethod, unknownMethod } from '../db/executor.js';
 import type { Leadership } from '../db/group-leader.js';
 import { ReplicatedService, type ServiceContext } from '../db/replicated-service.js';
 import { isStoreError } from '../model/errors.js';
-import type { ControlRequest } from '../rpc/control-protocol.js';
+import type { ScmApi } from '../rpc/api/scm-api.js';
+import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import type { ServiceRole } from '../rpc/role.js';
-import type { ScmApi } from '../rpc/scm-api.js';
-import { backoffMs, sleep } from '../rpc/time.js';
 import { PARSERS } from './arguments.js';
-import { Journal } from './journal.js';
 import { Manager, type ManagerOptions } from './manager.js';
 import { SCM_GAUGES, SCM_METRICS } from './metrics.js';
+import { resolveSettings, type ScmSettings } from './settings.js';
+import { Journal } from './state/journal.js';
 import {
   DELETIONS,
   loadContainers,
@@ -19,12 +20,11 @@ import {
   SCM_DEFINITION,
   type ScmLog,
   type Update,
-} from './rows.js';
-import { resolveSettings, type ScmSettings } from './settings.js';
+} from './state/rows.js';
 
-export { prepareRestoredScm } from './restored.js';
-export { SCM_DEFINITION } from './rows.js';
 export { DEFAULT_SCM_SETTINGS, type ScmSettings } from './settings.js';
+export { prepareRestoredScm } from './state/restored.js';
+export { SCM_DEFINITION } from './state/rows.js';
 
 export type ScmContext = ServiceContext & { readonly settings?: Partial<ScmSettings> | undefined };
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ModelCluster } from './model-cluster.test-support.js';
 import { ModelDatanode } from './model-datanode.test-support.js';
-import { conditionOf } from './repair.js';
-import { classifyReplicas } from './replicas.js';
+import { conditionOf } from './review/repair.js';
+import { classifyReplicas } from './review/replicas.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
 
 /** A running cluster with some closed containers and some open ones. */

@@ -1,16 +1,12 @@
 import { StoreError } from '../model/errors.js';
-import type { Heartbeat, HeartbeatReply, ScmApi, StorageStatus } from '../rpc/scm-api.js';
-import type { ArgsOf, Empty, ResultOf } from '../rpc/service.js';
-import { adopt, listUnknown } from './adoption.js';
-import { finishAudit, takeAudits } from './audits.js';
-import { Balancer } from './balancer.js';
+import type { Heartbeat, HeartbeatReply, ScmApi, StorageStatus } from '../rpc/api/scm-api.js';
+import type { ArgsOf, Empty, ResultOf } from '../rpc/control/service.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import { CodedWrites } from './coding/coded-writes.js';
 import { Converter } from './coding/converter.js';
 import { checkPolicy } from './coding/domains.js';
-import { listDeleting, logDeletions } from './deletion-log.js';
-import { beginMaintenance, endMaintenance, expireMaintenance } from './maintenance.js';
-import { NodeRegistry } from './node-registry.js';
+import { Balancer } from './placement/balancer.js';
+import { beginMaintenance, endMaintenance, expireMaintenance } from './placement/maintenance.js';
 import {
   advancePipelinesOf,
   awaitsPipeline,
@@ -18,14 +14,18 @@ import {
   openContainers,
   openContainersFor,
   pipelineCommands,
-} from './pipelines.js';
-import { ReplicationManager } from './replication-manager.js';
-import { chooseWritable, locate, notWritable } from './routing.js';
-import type { StoredRows } from './rows.js';
-import { isCatchingUp, reasonsToKeep } from './safety.js';
-import { hasYetToReport, isInService, isLive, majorityOf, type NodeState } from './state.js';
-import { listContainers, statusOf } from './status.js';
-import { writeOffsOf } from './write-offs.js';
+} from './placement/pipelines.js';
+import { chooseWritable, locate, notWritable } from './placement/routing.js';
+import { adopt, listUnknown } from './review/adoption.js';
+import { finishAudit, takeAudits } from './review/audits.js';
+import { ReplicationManager } from './review/replication-manager.js';
+import { writeOffsOf } from './review/write-offs.js';
+import { listDeleting, logDeletions } from './state/deletion-log.js';
+import { NodeRegistry } from './state/node-registry.js';
+import type { StoredRows } from './state/rows.js';
+import { hasYetToReport, isInService, isLive, majorityOf, type NodeState } from './state/state.js';
+import { isCatchingUp, reasonsToKeep } from './status/safety.js';
+import { listContainers, statusOf } from './status/status.js';
 
 type Args<Name extends keyof ScmApi> = ArgsOf<ScmApi, Name>;
 type Result<Name extends keyof ScmApi> = ResultOf<ScmApi, Name>;

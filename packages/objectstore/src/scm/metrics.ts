@@ -1,7 +1,7 @@
 import { counter, defineMetrics, gauge, type Readers } from 'kontiki';
-import { outstanding } from './audits.js';
 import type { Cluster } from './cluster.js';
-import { healthOfNode } from './status.js';
+import { outstanding } from './review/audits.js';
+import { healthOfNode } from './status/status.js';
 
 export const SCM_METRICS = defineMetrics({
   application: 'objectstore',

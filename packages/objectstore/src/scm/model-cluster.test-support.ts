@@ -5,14 +5,14 @@ import { SeededRandom } from 'kontiki/testing';
 import type { Table } from '../db/types.js';
 import type { BlockId } from '../model/blocks.js';
 import { isStoreError } from '../model/errors.js';
-import type { DatanodeCommand } from '../rpc/scm-api.js';
-import { deletionBacklog, isEmpty } from './lifecycle.js';
+import type { DatanodeCommand } from '../rpc/api/scm-api.js';
 import { Manager } from './manager.js';
 import { BLOCK_BYTES, type Member, ModelDatanode } from './model-datanode.test-support.js';
-import { chooseTargets, conditionOf } from './repair.js';
-import { classifyReplicas, holdersAtRest } from './replicas.js';
-import * as rows from './rows.js';
+import { deletionBacklog, isEmpty } from './review/lifecycle.js';
+import { chooseTargets, conditionOf } from './review/repair.js';
+import { classifyReplicas, holdersAtRest } from './review/replicas.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
+import * as rows from './state/rows.js';
 
 const STEP_MS = 500;
 

@@ -1,6 +1,11 @@
 /** A datanode in memory that follows the command contract, with a small model of Raft. */
 import type { NodeRef } from '../model/blocks.js';
-import type { DatanodeCommand, Heartbeat, HeartbeatReply, ReplicaReport } from '../rpc/scm-api.js';
+import type {
+  DatanodeCommand,
+  Heartbeat,
+  HeartbeatReply,
+  ReplicaReport,
+} from '../rpc/api/scm-api.js';
 
 export const BLOCK_BYTES = 100;
 

@@ -119,7 +119,7 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: a frozen store retires',
-    'scm/container-review.ts',
+    'scm/review/container-review.ts',
     "kind !== 'retireContainer'",
     'true',
   ],

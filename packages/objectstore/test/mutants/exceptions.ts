@@ -48,9 +48,9 @@ const SAVINGS: readonly Exception[] = [
   })),
   ...['live.length', 'replicating'].map(
     (condition): Exception => ({
-      mutant: `guard scm/repair.ts chooseReplicasToKeep: ${condition}`,
+      mutant: `guard scm/review/repair.ts chooseReplicasToKeep: ${condition}`,
       reason: 'It only delays a deletion that the check of the replicas that stay makes safe.',
-      test: ['scm/deletion-guards.test.ts', 'no replicas are chosen'],
+      test: ['scm/review/deletion-guards.test.ts', 'no replicas are chosen'],
     }),
   ),
 ];
@@ -100,7 +100,7 @@ const SECOND_DEFENCES: readonly Exception[] = [
   {
     mutant: 'rule a repair trusts the SCM',
     reason: 'The examination waits for a new leader, and the proof is repeated before a deletion.',
-    test: ['client/repair.test.ts', 'the SCM does not know'],
+    test: ['client/fsck/repair.test.ts', 'the SCM does not know'],
   },
 ];
 
@@ -134,7 +134,7 @@ const OUT_OF_REACH: readonly Exception[] = [
   {
     mutant: 'rule a tombstone covers',
     reason: 'It needs a restored SCM that deletes a container while a later replica is away.',
-    test: ['scm/deletion-guards.test.ts', 'a tombstone covers'],
+    test: ['scm/review/deletion-guards.test.ts', 'a tombstone covers'],
   },
 ];
 

@@ -64,31 +64,31 @@ const ROWS: readonly Row[] = [
   ],
   [
     'the third datanode does not raise the replica count',
-    'scm/node-registry.ts',
+    'scm/state/node-registry.ts',
     'isThird && raisesReplicas === true',
     'false',
   ],
   [
     'a replica of another origin counts',
-    'scm/replica-reports.ts',
+    'scm/state/replica-reports.ts',
     'origin !== undefined && own !== undefined && origin !== own',
     'false',
   ],
   [
     'a clone starts beside its original',
-    'node/bootstrap.ts',
+    'node/startup/bootstrap.ts',
     'id === self.id && startId !== self.startId',
     'false',
   ],
   [
     'a start lowers the replica count',
-    'node/set-up.ts',
+    'node/startup/set-up.ts',
     'replicas > status.replicas',
     'replicas !== status.replicas',
   ],
   [
     'a removed member does not join again',
-    'node/membership.ts',
+    'node/startup/membership.ts',
     'own === undefined && isSetUp && startedRoles.includes(service)',
     'false',
   ],
@@ -100,19 +100,19 @@ const ROWS: readonly Row[] = [
   ],
   [
     'status does not look at members, clocks and directories',
-    'client/status.ts',
+    'client/status/status.ts',
     'memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies })',
     '[]',
   ],
   [
     'a tombstone covers blocks that were committed after it',
-    'scm/lifecycle.ts',
+    'scm/review/lifecycle.ts',
     'report.commitSequenceId <= commitSequenceId',
     'true',
   ],
   [
     'an absent replica is written off without a tombstone',
-    'scm/write-offs.ts',
+    'scm/review/write-offs.ts',
     '!isDeletable(tombstone, replica)',
     'false',
   ],
@@ -128,7 +128,7 @@ const ROWS: readonly Row[] = [
     '[old, next]',
     '[old]',
   ],
-  ['a frozen SCM deletes', 'scm/container-review.ts', 'withoutDeletions(wanted)', 'wanted'],
+  ['a frozen SCM deletes', 'scm/review/container-review.ts', 'withoutDeletions(wanted)', 'wanted'],
   [
     'a frozen OM frees blocks',
     'om/leader/maintenance.ts',
@@ -138,19 +138,19 @@ const ROWS: readonly Row[] = [
   ['a restored OM is not frozen', 'om/restored.ts', "tx.put(FROZEN, '', true)", 'undefined'],
   [
     'a repair trusts the SCM to know all replicas',
-    'client/repair.ts',
+    'client/fsck/repair.ts',
     'await provenLost(cluster, suspects, options)',
     'suspects',
   ],
   [
     'a repair removes the former backups before there is a new one',
-    'client/repair.ts',
+    'client/fsck/repair.ts',
     '(await backUpToDisks(cluster, signal)).failures',
     '[]',
   ],
   [
     'a repair does not wait for the log of a pipeline',
-    'client/open-logs.ts',
+    'client/fsck/open-logs.ts',
     '!(await this.#isApplied(containerId))',
     'false',
   ],
@@ -233,16 +233,16 @@ const ROWS: readonly Row[] = [
     'placed.some(({ index }) => index > 0)',
     'placed.some(({ index }) => index > 0) && active.sizeBytes - start < 256 * 1024',
   ],
-  ['safe-to-stop ignores the containers', 'scm/safety.ts', 'endangered > 0', 'false'],
+  ['safe-to-stop ignores the containers', 'scm/status/safety.ts', 'endangered > 0', 'false'],
   [
     'a key that has returned is dismissed',
-    'client/repair.ts',
+    'client/fsck/repair.ts',
     'await provenLost(cluster, lost, options)',
     'lost',
   ],
   [
     'a pending deletion hides all leaks',
-    'client/fsck-container.ts',
+    'client/fsck/fsck-container.ts',
     'localIds.has(localId)',
     'localIds.size > 0',
   ],
@@ -332,7 +332,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a removal ends when a new leader repeats its first step',
-    'client/admin.ts',
+    'client/admin/admin.ts',
     "!isStoreError(error, 'NoSuchNode')",
     'true',
   ],
@@ -356,7 +356,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a member that was away counts for a container that it lacks',
-    'scm/repair.ts',
+    'scm/review/repair.ts',
     'isBehind && (wasAway || isOverdue)',
     'false',
   ],
@@ -403,7 +403,12 @@ const ROWS: readonly Row[] = [
     'known.row.isUnsynced',
     'false',
   ],
-  ['fsck names no lost key', 'client/fsck.ts', 'lostKeys(cluster.om, lost, options.signal)', '[]'],
+  [
+    'fsck names no lost key',
+    'client/fsck/fsck.ts',
+    'lostKeys(cluster.om, lost, options.signal)',
+    '[]',
+  ],
 ];
 
 export function fixMutants(): Mutant[] {

@@ -18,11 +18,16 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
   ],
   [
     'a quick repair deletes kept files unread',
-    'client/repair.ts',
+    'client/fsck/repair.ts',
     'paths.some(mayHaveBlocks)',
     'false',
   ],
-  ['a repair deletes bytes of lost keys', 'client/kept-blocks.ts', 'folders.size === 0', 'true'],
+  [
+    'a repair deletes bytes of lost keys',
+    'client/fsck/kept-blocks.ts',
+    'folders.size === 0',
+    'true',
+  ],
   [
     'a repair ignores the bytes behind a broken header',
     'datanode/repair/set-aside-blocks.ts',
@@ -93,7 +98,7 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'rule a folder that is put back',
     reason: 'The operator of a run puts nothing back while its node runs.',
-    test: ['client/spare-folders.test.ts', 'away at the start'],
+    test: ['client/fsck/spare-folders.test.ts', 'away at the start'],
   },
   {
     mutant: 'rule a spare folder keeps',
@@ -138,7 +143,7 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'rule a quick repair deletes',
     reason: 'The operator of a run lets a repair verify.',
-    test: ['client/repair.test.ts', 'a quick repair'],
+    test: ['client/fsck/repair.test.ts', 'a quick repair'],
   },
   {
     mutant: 'sync datanode/repair/block-restore.ts restoreBlocks:',

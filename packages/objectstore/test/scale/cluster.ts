@@ -7,8 +7,8 @@ import { NULL_LOGGER } from 'kontiki';
 import { SeededRandom } from 'kontiki/testing';
 import { PARSERS } from '#src/scm/arguments.js';
 import { Manager } from '#src/scm/manager.js';
-import type { PipelineRow } from '#src/scm/rows.js';
 import { resolveSettings } from '#src/scm/settings.js';
+import type { PipelineRow } from '#src/scm/state/rows.js';
 import { CONTAINER_BYTES, SimulatedDatanode, uuidOf, type World } from './datanode.js';
 
 /** Beyond 32 bits, as in a cluster that has had many leaders. */

@@ -2,7 +2,7 @@ import type { LogLevel } from 'kontiki';
 import type { SimInode } from 'kontiki/internal/simulator';
 import type { Batch } from '#src/db/engine/types.js';
 import type { ClusterStatus } from '#src/index.js';
-import type { ControlRequest } from '#src/rpc/control-protocol.js';
+import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
 import type { Block } from './workload/ledger.js';
 import type { Machine } from './world/machine.js';
 import type { Volume } from './world/volume.js';

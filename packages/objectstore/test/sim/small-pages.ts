@@ -11,9 +11,9 @@ import { BUNDLING, HOME, rewriting } from '../mutants/program.js';
 
 /** By the file below `src/`. */
 const SMALL: Readonly<Record<string, Readonly<Record<string, number>>>> = {
-  'client/fsck-container.ts': { VERIFIED_PAGE: 3 },
+  'client/fsck/fsck-container.ts': { VERIFIED_PAGE: 3 },
   'client/pages.ts': { PAGE_SIZE: 4 },
-  'client/repair.ts': { IDS_PER_CALL: 2 },
+  'client/fsck/repair.ts': { IDS_PER_CALL: 2 },
   'datanode/coding/source-lists.ts': { PAGE_BLOCKS: 2 },
   'datanode/disk/disk-backups.ts': { PAGE_ROWS: 7 },
   'datanode/read/read-requests.ts': { PAGE_ROWS: 2 },
@@ -35,13 +35,13 @@ const SMALL: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'om/methods/events.ts': { EVENTS_PER_READ: 2 },
   'om/snapshots/difference.ts': { MAX_ROWS_PER_PAGE: 3 },
   'om/state/content.ts': { BLOCKS_PER_ROW: 1, PARTS_PER_ROW: 1 },
-  'scm/audits.ts': { MAX_AUDITS_PER_CALL: 2 },
-  'scm/deletion-log.ts': { MAX_DELETIONS: 2, MAX_LISTED_BLOCKS: 2 },
-  'scm/journal.ts': { MAX_CALLS: 2, MAX_CHANGES: 4 },
+  'scm/review/audits.ts': { MAX_AUDITS_PER_CALL: 2 },
+  'scm/state/deletion-log.ts': { MAX_DELETIONS: 2, MAX_LISTED_BLOCKS: 2 },
+  'scm/state/journal.ts': { MAX_CALLS: 2, MAX_CHANGES: 4 },
   'scm/manager.ts': { REVIEWS_PER_CALL: 6, REVIEWS_PER_TICK: 8 },
-  'scm/replication-manager.ts': { MAX_CHANGES: 8 },
-  'scm/restored.ts': { PAGE_ROWS: 2 },
-  'scm/rows.ts': { LOAD_PAGE_ROWS: 2 },
+  'scm/review/replication-manager.ts': { MAX_CHANGES: 8 },
+  'scm/state/restored.ts': { PAGE_ROWS: 2 },
+  'scm/state/rows.ts': { LOAD_PAGE_ROWS: 2 },
 };
 
 function withSmallPages(source: string): string {

@@ -3,7 +3,7 @@ import { type NodeRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { keepsChunks, pieceAt, pieceBytesOf, sameLayout } from '../../model/pieces.js';
-import type { CodingCommand } from '../../rpc/coding-api.js';
+import type { CodingCommand } from '../../rpc/api/coding-api.js';
 import type { PieceAccess } from '../../rpc/datanode/coded-reads.js';
 import type { ReadSource } from '../../rpc/datanode/read-connections.js';
 import { nameOf } from '../../rpc/datanode/reads.js';

@@ -9,8 +9,8 @@ import { indexesOf, keepsChunks, type LocatedLayout, shardIndexOf } from '../../
 import { Command, createRequest, type DatanodeRequest } from '../../proto/datanode-types.js';
 import type { PieceAccess } from '../../rpc/datanode/coded-reads.js';
 import { matchesWriter, readFromForms } from '../../rpc/datanode/form-reads.js';
+import type { Locations } from '../../rpc/datanode/locations.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
-import type { Locations } from '../../rpc/locations.js';
 import type { ReadableBlock } from '../read/read-requests.js';
 import { createBlock } from '../storage/rows.js';
 

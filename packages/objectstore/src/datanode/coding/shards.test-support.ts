@@ -2,7 +2,7 @@
 import type { BlockRef, Pipeline } from '../../model/blocks.js';
 import { indexesOf, type LocatedLayout, type ShardOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
-import type { Sources } from '../../rpc/coding-api.js';
+import type { Sources } from '../../rpc/api/coding-api.js';
 import { gather, readCoded } from '../../rpc/datanode/coded-reads.js';
 import type { Datanodes, TestNode } from '../datanodes.test-support.js';
 

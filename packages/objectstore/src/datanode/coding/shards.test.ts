@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { appendFileSync, cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { GrowingBlock } from '../../client/growing-block.js';
+import { GrowingBlock } from '../../client/data/growing-block.js';
 import type { BlockRef, Pipeline } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { shardIndexOf } from '../../model/pieces.js';

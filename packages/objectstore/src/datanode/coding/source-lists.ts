@@ -4,7 +4,7 @@ import type { Chunk } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { isDecodable, type LocatedLayout } from '../../model/pieces.js';
 import type { BlockData, BlockPage } from '../../proto/datanode-types.js';
-import type { Sources } from '../../rpc/coding-api.js';
+import type { Sources } from '../../rpc/api/coding-api.js';
 import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
 import { listPage } from '../../rpc/datanode/reads.js';
 import { wholeOf } from '../storage/rows.js';

@@ -1,6 +1,6 @@
 /** The backups in the folder `backups` of a disk. A node numbers them across all its disks. */
 import type { VirtualFileSystem } from 'kontiki';
-import type { BackupKind } from '../../rpc/node-api.js';
+import type { BackupKind } from '../../rpc/api/node-api.js';
 import { codeOf } from '../environment.js';
 
 export interface StoredBackup {

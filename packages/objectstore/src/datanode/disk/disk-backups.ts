@@ -7,7 +7,7 @@ import {
 } from '../../db/backup-file.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { type Finding, warning } from '../../model/findings.js';
-import type { BackupKind } from '../../rpc/node-api.js';
+import type { BackupKind } from '../../rpc/api/node-api.js';
 import type { BackupKeeper } from '../../rpc/role.js';
 import { codeOf, type Environment, removeFile } from '../environment.js';
 import { Semaphore, type Tasks } from '../limits.js';

@@ -3,7 +3,7 @@ import { RaftGroupId, type Runtime, type VirtualFileSystem } from 'kontiki';
 import { syncAncestors } from 'kontiki/internal';
 import * as v from 'valibot';
 import { StoreError } from '../../model/errors.js';
-import { decodeJson, encodeJson } from '../../rpc/control-protocol.js';
+import { decodeJson, encodeJson } from '../../rpc/control/control-protocol.js';
 import { codeOf, type Environment, replaceFile } from '../environment.js';
 
 const FORMAT_VERSION = 1;

@@ -1,5 +1,5 @@
 import type { FileLock } from 'kontiki';
-import type { DiskReport } from '../../rpc/scm-api.js';
+import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { Environment } from '../environment.js';
 
 /** A data directory. Once it has failed it stays so; a repaired one is a new object. */

@@ -1,4 +1,5 @@
 import type { Runtime } from 'kontiki';
+import { unlessAborted } from '../../common/time.js';
 import { StoreError } from '../../model/errors.js';
 import {
   Command,
@@ -7,7 +8,6 @@ import {
 } from '../../proto/datanode-types.js';
 import { type ReadSource, refusalOf } from '../../rpc/datanode/read-connections.js';
 import { Watchdog } from '../../rpc/datanode/watchdog.js';
-import { unlessAborted } from '../../rpc/time.js';
 import type { Environment } from '../environment.js';
 import { failureOf } from './read-requests.js';
 import type { ReadServiceDependencies } from './read-service.js';

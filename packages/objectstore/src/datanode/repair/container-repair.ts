@@ -7,9 +7,9 @@ import {
   Command,
   createRequest,
 } from '../../proto/datanode-types.js';
+import type { ContainerHistory } from '../../rpc/api/scm-api.js';
 import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
 import { listPage, nameOf } from '../../rpc/datanode/reads.js';
-import type { ContainerHistory } from '../../rpc/scm-api.js';
 import { setAside } from '../disk/set-aside.js';
 import { type Environment, makeDirectory } from '../environment.js';
 import { allFinished, Semaphore, type Throttle } from '../limits.js';

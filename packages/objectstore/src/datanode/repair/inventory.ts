@@ -2,10 +2,11 @@
  * Checks that the file of every block exists and is long enough. The scrubber takes a week to read
  * all bytes, and the work of a careless `rm` must be known before the next node is wiped.
  */
+
+import { sleep } from '../../common/time.js';
 import { isStoreError } from '../../model/errors.js';
 import { type NodeFinding, warning } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
-import { sleep } from '../../rpc/time.js';
 import { codeOf, type Environment } from '../environment.js';
 import type { Tasks } from '../limits.js';
 import { piecesOf, readPiece } from '../storage/block-reader.js';

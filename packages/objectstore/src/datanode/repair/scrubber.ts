@@ -1,7 +1,7 @@
 /** Reads and verifies every block: each container once per interval, and all of them on demand. */
 import { loanOf } from 'kontiki/internal';
 import { isStoreError } from '../../model/errors.js';
-import type { ScrubStatus } from '../../rpc/node-api.js';
+import type { ScrubStatus } from '../../rpc/api/node-api.js';
 import type { Environment } from '../environment.js';
 import { type Tasks, Throttle } from '../limits.js';
 import { piecesOf, readPiece } from '../storage/block-reader.js';

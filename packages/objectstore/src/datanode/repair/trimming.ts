@@ -7,7 +7,7 @@
 import { chunksAgree, lengthOf } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import type { BlockData } from '../../proto/datanode-types.js';
-import type { Holding } from '../../rpc/coding-api.js';
+import type { Holding } from '../../rpc/api/coding-api.js';
 import { listPage } from '../../rpc/datanode/reads.js';
 import type { Container } from '../storage/container.js';
 import { wholeOf } from '../storage/rows.js';

@@ -2,7 +2,7 @@ import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
 import type { Chunk } from '../../model/checksums.js';
 import { assertRule } from '../../model/rules.js';
-import type { ReplicaReport } from '../../rpc/scm-api.js';
+import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import { Semaphore } from '../limits.js';

@@ -6,8 +6,8 @@ import type { Pipeline } from '../../model/blocks.js';
 import { type ChecksumType, type Chunk, digestOf, lengthOf } from '../../model/checksums.js';
 import type { ShardOf, WholeBlock } from '../../model/pieces.js';
 import type { BlockData } from '../../proto/datanode-types.js';
-import type { ScrubResult } from '../../rpc/node-api.js';
-import type { ReplicaState } from '../../rpc/scm-api.js';
+import type { ScrubResult } from '../../rpc/api/node-api.js';
+import type { ReplicaState } from '../../rpc/api/scm-api.js';
 
 export const INDEX_FORMAT = { name: 'datanode', version: 1 } as const;
 

@@ -3,7 +3,7 @@ import { numberKey, numberOfKey } from '../../db/keys.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import type { ShardOf } from '../../model/pieces.js';
 import { assertRule } from '../../model/rules.js';
-import type { DiskReport } from '../../rpc/scm-api.js';
+import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { Disk } from '../disk/disk.js';
 import { type DiskOwner, type DiskPaths, Disks } from '../disk/disks.js';
 import { isDoubtful, setAside } from '../disk/set-aside.js';

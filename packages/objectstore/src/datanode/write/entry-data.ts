@@ -1,11 +1,11 @@
 import { type LogEntry, NoSpaceError } from 'kontiki';
+import { backoffMs, sleep } from '../../common/time.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { ChecksumType, type Chunk, matchesChunk } from '../../model/checksums.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { Command, createRequest, type DatanodeRequest } from '../../proto/datanode-types.js';
 import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
-import { backoffMs, sleep } from '../../rpc/time.js';
 import { codeOf, type Environment } from '../environment.js';
 import type { Semaphore } from '../limits.js';
 import { readLogged } from '../storage/block-reader.js';

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime } from 'kontiki';
-import { backUpToDisks } from '../../client/backup.js';
-import type { StatusSource } from '../../client/status.js';
+import { backUpToDisks } from '../../client/admin/backup.js';
+import type { StatusSource } from '../../client/status/status.js';
+import { sleep } from '../../common/time.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
-import { sleep } from '../../rpc/time.js';
 
 export interface BackupRoundsDependencies {
   readonly client: StatusSource;

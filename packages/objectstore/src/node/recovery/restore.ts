@@ -13,12 +13,12 @@ import { BackupReader, type DatabaseName, pagesOf } from '../../db/backup-file.j
 import { isCorrupt } from '../../db/records.js';
 import { formatAddress, parseAddress } from '../../model/address.js';
 import { StoreError } from '../../model/errors.js';
-import { Connections } from '../../rpc/connections.js';
+import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/node-api.js';
+import { Connections } from '../../rpc/control/connections.js';
 import { createDirectory } from '../../rpc/file-system.js';
-import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/node-api.js';
-import { newId } from '../identity.js';
-import { NodeDirectory, type NodeRecord } from '../node-file.js';
 import type { Platform } from '../platform.js';
+import { newId } from '../startup/identity.js';
+import { NodeDirectory, type NodeRecord } from '../startup/node-file.js';
 import { createFrom, openDatabase, type Pages, type Seeded, seed, seedFromMember } from './seed.js';
 import { checkSameStore, namedBackup, newestBackup, ownerOf, type Source } from './sources.js';
 import { checkFormerIsDown } from './succession.js';

@@ -5,8 +5,8 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
-import type { ClusterStatus } from '../../client/status.js';
-import { WAIT_MS } from '../cluster.test-support.js';
+import type { ClusterStatus } from '../../client/status/status.js';
+import { WAIT_MS } from '../test/cluster.test-support.js';
 import { runbook } from './runbook.test-support.js';
 
 type Runbook = Awaited<ReturnType<typeof runbook>>;

@@ -9,8 +9,8 @@ import { eventually } from 'kontiki/testing';
 import { parseAddress } from '../../model/address.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { COMMAND_PATH } from '../../testing/index.js';
-import { untilHealthy, WAIT_MS } from '../cluster.test-support.js';
-import { clientOf } from '../upgrade-members.test-support.js';
+import { untilHealthy, WAIT_MS } from '../test/cluster.test-support.js';
+import { clientOf } from '../test/upgrade-members.test-support.js';
 import { command, runbook } from './runbook.test-support.js';
 
 type Runbook = Awaited<ReturnType<typeof runbook>>;

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '../../client/object-store.js';
 import { COMMAND_PATH, NodeProcess, StoreCluster } from '../../testing/index.js';
-import { untilHealthy, WAIT_MS } from '../cluster.test-support.js';
 import { type PortRange, reservePorts } from '../ports.js';
+import { untilHealthy, WAIT_MS } from '../test/cluster.test-support.js';
 
 const SETTINGS = [
   ...['om.deletionGraceMs=0', 'om.maintenanceIntervalMs=100', 'om.leaseMs=5000'],

@@ -17,11 +17,11 @@ import { refuseIfMarked } from '../../db/rebuild.js';
 import { storageOf } from '../../db/storage.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { omDefinition, prepareRestoredOm } from '../../om/index.js';
-import { decodeJson } from '../../rpc/control-protocol.js';
-import type { OmStatistics } from '../../rpc/om-api.js';
+import type { OmStatistics } from '../../rpc/api/om-api.js';
+import { decodeJson } from '../../rpc/control/control-protocol.js';
 import { prepareRestoredScm, SCM_DEFINITION } from '../../scm/index.js';
-import type { ServiceName } from '../membership.js';
 import type { Platform } from '../platform.js';
+import type { ServiceName } from '../startup/membership.js';
 
 export type Pages = () => Promise<CopyPage>;
 

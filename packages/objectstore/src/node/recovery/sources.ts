@@ -2,9 +2,9 @@
 import { listBackups, readDiskIdentity } from '../../datanode/index.js';
 import { type BackupHeader, verifyBackup } from '../../db/backup-file.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
+import { type BackupKind, lineageOf } from '../../rpc/api/node-api.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
-import { type BackupKind, lineageOf } from '../../rpc/node-api.js';
-import type { NodeRecord } from '../node-file.js';
+import type { NodeRecord } from '../startup/node-file.js';
 
 export interface Source extends BackupHeader {
   readonly path: string;

@@ -9,17 +9,17 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime } from 'kontiki';
+import { backoffMs, sleep } from '../../common/time.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
-import type { Connections } from '../../rpc/connections.js';
 import {
   type ClusterDescription,
   describeNode,
   lineageOf,
   type NodeDescription,
-} from '../../rpc/node-api.js';
-import { backoffMs, sleep } from '../../rpc/time.js';
-import { MustRejoin } from '../membership.js';
-import type { NodeRecord } from '../node-file.js';
+} from '../../rpc/api/node-api.js';
+import type { Connections } from '../../rpc/control/connections.js';
+import { MustRejoin } from '../startup/membership.js';
+import type { NodeRecord } from '../startup/node-file.js';
 
 interface Caller {
   readonly connections: Pick<Connections, 'send'>;

@@ -1,8 +1,8 @@
 import type { Runtime } from 'kontiki';
 import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
-import type { WriteWish } from '../../rpc/coding-api.js';
-import type { ScmClient } from '../../rpc/scm-api.js';
+import type { WriteWish } from '../../rpc/api/coding-api.js';
+import type { ScmClient } from '../../rpc/api/scm-api.js';
 import type { BlockSupply } from '../methods/allocation.js';
 import type { OmSettings } from '../settings.js';
 

@@ -12,7 +12,7 @@
  */
 import type { Runtime } from 'kontiki';
 import type { Witnesses } from '../../db/member-probes.js';
-import type { ClockDoubt } from '../../rpc/om-api.js';
+import type { ClockDoubt } from '../../rpc/api/om-api.js';
 import type { OmSettings } from '../settings.js';
 
 export interface ClusterTimeDependencies {

@@ -1,9 +1,9 @@
 /** Sends the queued events to their webhooks: at least once, and in order for each key. */
 import type { Logger, Runtime } from 'kontiki';
+import { sleep } from '../../common/time.js';
 import { numberKey } from '../../db/keys.js';
 import { messageOf } from '../../model/errors.js';
 import { eventMessage } from '../../model/events.js';
-import { sleep } from '../../rpc/time.js';
 import { queueOf } from '../state/events.js';
 import type { Keyring } from '../state/keyring.js';
 import { MAX_WEBHOOKS } from '../state/limits.js';

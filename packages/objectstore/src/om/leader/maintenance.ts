@@ -1,12 +1,12 @@
 /** The leader's background work. Each function does all that is due, in bounded log entries. */
 import type { Logger, Runtime } from 'kontiki';
+import { sleep } from '../../common/time.js';
 import { numberKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { isStoreError } from '../../model/errors.js';
-import type { ClockDoubt } from '../../rpc/om-api.js';
-import type { ScmClient } from '../../rpc/scm-api.js';
-import type { ServiceClient } from '../../rpc/service.js';
-import { sleep } from '../../rpc/time.js';
+import type { ClockDoubt } from '../../rpc/api/om-api.js';
+import type { ScmClient } from '../../rpc/api/scm-api.js';
+import type { ServiceClient } from '../../rpc/control/service.js';
 import type { InternalCommands } from '../methods/internal.js';
 import type { OmCounters } from '../metrics.js';
 import type { OmSettings } from '../settings.js';

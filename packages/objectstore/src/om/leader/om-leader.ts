@@ -1,11 +1,11 @@
 import type { Leadership } from '../../db/group-leader.js';
 import type { ReplicatedService, ServiceContext } from '../../db/replicated-service.js';
 import type { NodeRef } from '../../model/blocks.js';
-import { describeDoubt } from '../../rpc/clock-doubt.js';
-import type { ClockDoubt, OmCommands, OmQueries } from '../../rpc/om-api.js';
-import type { OmKeys } from '../../rpc/protection-api.js';
-import type { ScmClient } from '../../rpc/scm-api.js';
-import type { ResultOf } from '../../rpc/service.js';
+import { describeDoubt } from '../../rpc/api/clock-doubt.js';
+import type { ClockDoubt, OmCommands, OmQueries } from '../../rpc/api/om-api.js';
+import type { OmKeys } from '../../rpc/api/protection-api.js';
+import type { ScmClient } from '../../rpc/api/scm-api.js';
+import type { ResultOf } from '../../rpc/control/service.js';
 import type { FileSettler } from '../file-settler.js';
 import type { BlockAccess } from '../inline-moves.js';
 import type { InternalCommands } from '../methods/internal.js';

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { type AclEntry, aclEntriesOf } from '../../model/namespace.js';
-import type { AclHolder } from '../../rpc/ozone-api.js';
+import type { AclHolder } from '../../rpc/api/ozone-api.js';
 import { targetOf } from '../snapshots/paths.js';
 import { checkAclLength, hasDefaults, withoutRights, withRights } from '../state/acls.js';
 import { requireBucket, requireVolume } from '../state/buckets.js';

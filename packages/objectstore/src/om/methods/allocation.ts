@@ -2,10 +2,10 @@
 import * as v from 'valibot';
 import type { Reader, Transaction } from '../../db/types.js';
 import type { AllocatedBlock, Exclusions } from '../../model/blocks.js';
-import type { WriteWish } from '../../rpc/coding-api.js';
-import type { BlockLease, Conditions, OmCommands } from '../../rpc/om-api.js';
-import { count, writeWish as wish } from '../../rpc/parse.js';
-import type { ArgsOf } from '../../rpc/service.js';
+import type { WriteWish } from '../../rpc/api/coding-api.js';
+import type { BlockLease, Conditions, OmCommands } from '../../rpc/api/om-api.js';
+import { count, writeWish as wish } from '../../rpc/control/parse.js';
+import type { ArgsOf } from '../../rpc/control/service.js';
 import type { OmSettings } from '../settings.js';
 import { closeOpenKey, createLease, createOpenKey, extendOpenKey } from '../state/allocations.js';
 import { requireBucket } from '../state/buckets.js';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import type { Transaction } from '../../db/types.js';
 import { StoreError, toErrorRecord } from '../../model/errors.js';
-import type { Caller, Deleted, KeyToDelete } from '../../rpc/om-api.js';
+import type { Caller, Deleted, KeyToDelete } from '../../rpc/api/om-api.js';
 import { requireBucket } from '../state/buckets.js';
 import { findSlot, hasChildren, isReadOnly, readOnlySnapshot } from '../state/entries.js';
 import { noteChange } from '../state/events.js';

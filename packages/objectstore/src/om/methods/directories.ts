@@ -5,7 +5,7 @@ import { numberKey, textKey, textOfKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import type { KeyInfo } from '../../model/namespace.js';
-import type { Caller } from '../../rpc/om-api.js';
+import type { Caller } from '../../rpc/api/om-api.js';
 import { listDirectoryThrough } from '../snapshots/paths.js';
 import { requireBucket } from '../state/buckets.js';
 import {

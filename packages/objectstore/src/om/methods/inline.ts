@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { numberKey } from '../../db/keys.js';
 import { assertRule } from '../../model/rules.js';
-import { count } from '../../rpc/parse.js';
+import { count } from '../../rpc/control/parse.js';
 import { useLeased } from '../state/allocations.js';
 import { freeBlocks } from '../state/content.js';
 import { replaceInline } from '../state/inline.js';

@@ -13,8 +13,8 @@ import {
   uploadExpirationOf,
 } from '../../model/lifecycle.js';
 import type { Pairs } from '../../model/namespace.js';
-import type { BucketRef } from '../../rpc/om-api.js';
-import type { Empty } from '../../rpc/service.js';
+import type { BucketRef } from '../../rpc/api/om-api.js';
+import type { Empty } from '../../rpc/control/service.js';
 import { expireOverdue } from '../state/allocations.js';
 import { requireBucket } from '../state/buckets.js';
 import { addCount } from '../state/counters.js';

@@ -1,8 +1,8 @@
 /** Lists the blocks of a bucket by what uses them, so that `fsck` can name what is lost. */
 import { numberKey, textOfKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
-import type { OmQueries } from '../../rpc/om-api.js';
-import type { ArgsOf, ResultOf } from '../../rpc/service.js';
+import type { OmQueries } from '../../rpc/api/om-api.js';
+import type { ArgsOf, ResultOf } from '../../rpc/control/service.js';
 import { heldRows } from '../snapshots/held-keys.js';
 import { requireBucket } from '../state/buckets.js';
 import { blocksOf } from '../state/content.js';

@@ -3,8 +3,8 @@
 import * as v from 'valibot';
 import { StoreError } from '../../model/errors.js';
 import type { KeyAttributes } from '../../model/namespace.js';
-import type { Protection, WriteIntent, WrittenData } from '../../rpc/om-api.js';
-import { count } from '../../rpc/parse.js';
+import type { Protection, WriteIntent, WrittenData } from '../../rpc/api/om-api.js';
+import { count } from '../../rpc/control/parse.js';
 import { targetOf } from '../snapshots/paths.js';
 import { commitData, discardData, openKeyOf } from '../state/allocations.js';
 import { requireBucket, requireRevision, withinQuota } from '../state/buckets.js';

@@ -4,7 +4,7 @@ import { endOfPrefix, numberKey, textKey, textOfKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { NULL_VERSION } from '../../model/namespace.js';
-import type { ListArgs, Listing } from '../../rpc/om-api.js';
+import type { ListArgs, Listing } from '../../rpc/api/om-api.js';
 import { listThrough } from '../snapshots/paths.js';
 import { requireBucket } from '../state/buckets.js';
 import { findSlot } from '../state/entries.js';

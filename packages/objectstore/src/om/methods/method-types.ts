@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import type { Command, Commands, Queries } from '../../db/definition.js';
 import type { Cursor } from '../../db/types.js';
-import type { OmCommands, OmQueries, Page } from '../../rpc/om-api.js';
-import { parser } from '../../rpc/parse.js';
-import type { ArgsOf, ResultOf } from '../../rpc/service.js';
+import type { OmCommands, OmQueries, Page } from '../../rpc/api/om-api.js';
+import { parser } from '../../rpc/control/parse.js';
+import type { ArgsOf, ResultOf } from '../../rpc/control/service.js';
 
 export type SomeCommands<Name extends keyof OmCommands> = Commands<Pick<OmCommands, Name>>;
 export type SomeQueries<Name extends keyof OmQueries> = Queries<Pick<OmQueries, Name>>;

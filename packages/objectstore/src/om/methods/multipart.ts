@@ -4,7 +4,7 @@ import { numberKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { ChecksumAlgorithm, ChecksumType } from '../../model/namespace.js';
-import { count, redundancy } from '../../rpc/parse.js';
+import { count, redundancy } from '../../rpc/control/parse.js';
 import { commitData, discardData } from '../state/allocations.js';
 import { addUsage, requireBucket, withinQuota } from '../state/buckets.js';
 import { cannotDecrypt, checkDefaultEncryption, concealCipher, sizeOf } from '../state/ciphers.js';

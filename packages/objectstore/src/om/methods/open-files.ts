@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { numberKey, numberOfKey } from '../../db/keys.js';
-import type { OpenFile } from '../../rpc/ozone-api.js';
-import { count } from '../../rpc/parse.js';
+import type { OpenFile } from '../../rpc/api/ozone-api.js';
+import { count } from '../../rpc/control/parse.js';
 import { requireBucket } from '../state/buckets.js';
 import { countersOf } from '../state/counters.js';
 import { syncedRowOf } from '../state/synced-rows.js';

@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { StoreError } from '../../model/errors.js';
 import { aclEntriesOf, type Quota } from '../../model/namespace.js';
-import { count } from '../../rpc/parse.js';
+import { count } from '../../rpc/control/parse.js';
 import { changeBucket, requireBucketOrLink, requireVolume } from '../state/buckets.js';
 import { VOLUMES } from '../state/tables.js';
 import { fields, type SomeCommands } from './method-types.js';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { StoreError } from '../../model/errors.js';
-import { count } from '../../rpc/parse.js';
+import { count } from '../../rpc/control/parse.js';
 import { requireBucket } from '../state/buckets.js';
 import { blocksOf } from '../state/content.js';
 import { findSlot, isReadOnly } from '../state/entries.js';

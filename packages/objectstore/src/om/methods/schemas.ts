@@ -6,8 +6,8 @@ import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
 import { EVENT_NAMES, namesEvent } from '../../model/events.js';
 import { decodeInline, MAX_INLINE_BYTES } from '../../model/inline.js';
 import { MAX_SCHEDULED_SNAPSHOTS, MIN_SNAPSHOT_INTERVAL_MS } from '../../model/snapshots.js';
-import type { WrittenData } from '../../rpc/om-api.js';
-import { count, redundancy } from '../../rpc/parse.js';
+import type { WrittenData } from '../../rpc/api/om-api.js';
+import { count, redundancy } from '../../rpc/control/parse.js';
 import {
   MAX_BLOCKS_PER_KEY,
   MAX_GRANTS,

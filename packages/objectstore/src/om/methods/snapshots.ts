@@ -4,9 +4,9 @@ import type { Commands, Queries } from '../../db/definition.js';
 import { numberKey } from '../../db/keys.js';
 import { StoreError } from '../../model/errors.js';
 import { SNAPSHOT_ROOT } from '../../model/snapshots.js';
-import type { BucketRef } from '../../rpc/om-api.js';
-import type { Empty } from '../../rpc/service.js';
-import type { SnapshotCommands, SnapshotQueries } from '../../rpc/snapshot-api.js';
+import type { BucketRef } from '../../rpc/api/om-api.js';
+import type { SnapshotCommands, SnapshotQueries } from '../../rpc/api/snapshot-api.js';
+import type { Empty } from '../../rpc/control/service.js';
 import {
   removeSnapshot,
   renameSnapshot,

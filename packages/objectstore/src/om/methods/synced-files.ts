@@ -5,8 +5,8 @@ import { numberKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import type { BlockRef } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
-import type { Caller, WrittenData } from '../../rpc/om-api.js';
-import type { Empty } from '../../rpc/service.js';
+import type { Caller, WrittenData } from '../../rpc/api/om-api.js';
+import type { Empty } from '../../rpc/control/service.js';
 import { DEFAULT_OM_SETTINGS, type OmSettings } from '../settings.js';
 import {
   beginRecovery,

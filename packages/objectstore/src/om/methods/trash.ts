@@ -10,7 +10,7 @@
 
 import type { Command } from '../../db/definition.js';
 import type { Reader, Transaction } from '../../db/types.js';
-import type { BucketRef } from '../../rpc/om-api.js';
+import type { BucketRef } from '../../rpc/api/om-api.js';
 import { requireBucket } from '../state/buckets.js';
 import { findSlot, type Slot } from '../state/entries.js';
 import type { ClockNote } from '../state/locks.js';

@@ -3,7 +3,7 @@ import { numberKey, textKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { S3_VOLUME, type VolumeInfo } from '../../model/namespace.js';
-import type { CountedVolume } from '../../rpc/om-api.js';
+import type { CountedVolume } from '../../rpc/api/om-api.js';
 import { countBuckets, findVolume, requireVolume, S3_VOLUME_INFO } from '../state/buckets.js';
 import { addCount, admit, nextId } from '../state/counters.js';
 import { checkName } from '../state/limits.js';

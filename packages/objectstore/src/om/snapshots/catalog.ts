@@ -9,7 +9,7 @@ import {
   SNAPSHOT_ROOT,
   type SnapshotInfo,
 } from '../../model/snapshots.js';
-import type { Caller } from '../../rpc/om-api.js';
+import type { Caller } from '../../rpc/api/om-api.js';
 import { noteRevision, requireCaller, usageOf } from '../state/buckets.js';
 import { addGarbage } from '../state/content.js';
 import { countersOf, nextId } from '../state/counters.js';

@@ -10,7 +10,7 @@ import {
   type SnapshotInfo,
   snapshotPrefix,
 } from '../../model/snapshots.js';
-import type { ListArgs, Listing, Page } from '../../rpc/om-api.js';
+import type { ListArgs, Listing, Page } from '../../rpc/api/om-api.js';
 import { keyInfoOf } from '../state/key-rows.js';
 import type { Bucket, KeyRow } from '../state/tables.js';
 import { allSnapshots, findSnapshot, requireSnapshot } from './catalog.js';

@@ -2,7 +2,7 @@
 import { numberKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import type { SnapshotSchedule } from '../../model/snapshots.js';
-import type { BucketRef, Caller } from '../../rpc/om-api.js';
+import type { BucketRef, Caller } from '../../rpc/api/om-api.js';
 import { requireBucket } from '../state/buckets.js';
 import { SCHEDULES } from '../state/snapshot-tables.js';
 import { type Bucket, FROZEN } from '../state/tables.js';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type AccessRequest, decideAccess } from '../../model/access/decide.js';
 import { MAX_SNAPSHOTS_PER_BUCKET } from '../../model/snapshots.js';
-import { CURRENT } from '../../rpc/om-api.js';
+import { CURRENT } from '../../rpc/api/om-api.js';
 import { newBucket, refused, stillOm } from '../fixture.test-support.js';
 import { localOm } from '../local-om.test-support.js';
 

@@ -5,7 +5,7 @@ import type { Transaction } from '../../db/types.js';
 import type { BlockId } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
-import type { WrittenData } from '../../rpc/om-api.js';
+import type { WrittenData } from '../../rpc/api/om-api.js';
 import { freeBlocks, NEVER_COMMITTED, storeContent } from './content.js';
 import { addCount, admit, nextId } from './counters.js';
 import { MAX_BLOCKS_PER_OPEN_KEY } from './limits.js';

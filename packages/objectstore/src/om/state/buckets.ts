@@ -4,7 +4,7 @@ import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { type BucketInfo, type Quota, S3_VOLUME, type VolumeInfo } from '../../model/namespace.js';
-import type { BucketRef, Caller } from '../../rpc/om-api.js';
+import type { BucketRef, Caller } from '../../rpc/api/om-api.js';
 import { MAX_COUNTS, quoted } from './limits.js';
 import { brokenLink, followLinks, type LinkEnd } from './links.js';
 import {

@@ -2,7 +2,7 @@
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { plainSizeOf, storedSizeOf } from '../../model/segments.js';
-import type { Cipher } from '../../rpc/protection-api.js';
+import type { Cipher } from '../../rpc/api/protection-api.js';
 import type { Keyring } from './keyring.js';
 import type { Bucket } from './tables.js';
 

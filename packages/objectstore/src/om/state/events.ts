@@ -3,7 +3,7 @@ import { numberKey, textKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { type BucketEvent, type EventName, isWanted } from '../../model/events.js';
-import type { Caller } from '../../rpc/om-api.js';
+import type { Caller } from '../../rpc/api/om-api.js';
 import { STORE_ID } from './buckets.js';
 import { nextId } from './counters.js';
 import { etagOf } from './key-rows.js';

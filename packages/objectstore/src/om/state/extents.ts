@@ -3,7 +3,7 @@ import { numberKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import type { PartInfo } from '../../model/namespace.js';
 import { type PartRun, storedRangeOf, storedSizeOf } from '../../model/segments.js';
-import type { FoundKey, Selection } from '../../rpc/om-api.js';
+import type { FoundKey, Selection } from '../../rpc/api/om-api.js';
 import { blocksOf, PARTS_PER_ROW, pageOfBlocks, pageOfParts, partsOf } from './content.js';
 import { inlineRefOf } from './inline.js';
 import { blockRefOf } from './key-rows.js';

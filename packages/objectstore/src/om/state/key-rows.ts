@@ -7,7 +7,7 @@ import {
   type ObjectChecksum,
   STORAGE_CLASS,
 } from '../../model/namespace.js';
-import type { Written } from '../../rpc/om-api.js';
+import type { Written } from '../../rpc/api/om-api.js';
 import { blocksOf, partsOf } from './content.js';
 import { inlineRefOf } from './inline.js';
 import { openIdOf } from './synced-rows.js';

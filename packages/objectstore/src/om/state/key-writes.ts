@@ -2,7 +2,7 @@
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { EventName } from '../../model/events.js';
-import type { Caller, Conditions, Written } from '../../rpc/om-api.js';
+import type { Caller, Conditions, Written } from '../../rpc/api/om-api.js';
 import { aclOfNewKey, checkWritable, findSlot, makeSlot, notAFile, type Slot } from './entries.js';
 import { noteChange } from './events.js';
 import { etagOf, writtenOf } from './key-rows.js';

@@ -2,7 +2,7 @@
 import type { Transaction } from '../../db/types.js';
 import type { BlockId, BlockRef } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
-import type { WrittenData } from '../../rpc/om-api.js';
+import type { WrittenData } from '../../rpc/api/om-api.js';
 import { claimBlocks } from './allocations.js';
 import { addUsage } from './buckets.js';
 import { blocksOf, releaseContent, retainGrown, storeContent } from './content.js';

@@ -2,7 +2,7 @@
 import { numberKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
-import type { LeaseRefusal } from '../../rpc/ozone-api.js';
+import type { LeaseRefusal } from '../../rpc/api/ozone-api.js';
 import { HISTORY, historyKey, KEYS, type KeyRow, OPEN_KEYS, RECOVERING } from './tables.js';
 
 /** Undefined unless the open key is synced, and its version exists and is still open. */

@@ -20,8 +20,8 @@ import type {
   PartInfo,
   VolumeInfo,
 } from '../../model/namespace.js';
-import type { WriteIntent } from '../../rpc/om-api.js';
-import type { Cipher, Webhook } from '../../rpc/protection-api.js';
+import type { WriteIntent } from '../../rpc/api/om-api.js';
+import type { Cipher, Webhook } from '../../rpc/api/protection-api.js';
 
 export const FORMAT_VERSION = 1;
 

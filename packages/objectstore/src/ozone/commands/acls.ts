@@ -6,8 +6,8 @@ import {
   type OzoneAclInfo,
   type OzoneObj,
 } from '../../proto/gen/om_types_pb.js';
-import type { AclHolder } from '../../rpc/ozone-api.js';
-import { isUpgradeNeeded } from '../../rpc/upgrade.js';
+import type { AclHolder } from '../../rpc/api/ozone-api.js';
+import { isUpgradeNeeded } from '../../rpc/api/upgrade.js';
 import { nameOf, required } from '../refusals.js';
 import { aclEntryOf, aclMessage } from './acl-messages.js';
 import type { Call, Commands } from './command.js';

@@ -4,7 +4,7 @@ import type { Pairs } from '../../model/namespace.js';
 import type { KeyValue } from '../../proto/gen/hdds_pb.js';
 import type { OMRequest, OMResponseSchema, Type } from '../../proto/gen/om_pb.js';
 import type { KeyArgs } from '../../proto/gen/om_types_pb.js';
-import type { KeyRef, OmClient } from '../../rpc/om-api.js';
+import type { KeyRef, OmClient } from '../../rpc/api/om-api.js';
 import type { Placement } from '../placement.js';
 import { required, type Statuses } from '../refusals.js';
 import type { OzoneSettings } from '../settings.js';

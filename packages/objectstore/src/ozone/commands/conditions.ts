@@ -1,6 +1,6 @@
 import { isFieldSet } from '@bufbuild/protobuf';
 import { type KeyArgs, KeyArgsSchema } from '../../proto/gen/om_types_pb.js';
-import type { Conditions } from '../../rpc/om-api.js';
+import type { Conditions } from '../../rpc/api/om-api.js';
 import { withoutQuotes } from './key-messages.js';
 
 export const IF_ABSENT: Conditions = { ifNoneMatch: ['*'] };

@@ -3,7 +3,7 @@ import { isStoreError, StoreError } from '../../model/errors.js';
 import type { KeyInfo } from '../../model/namespace.js';
 import type { ListStatusRequest } from '../../proto/gen/om_commands_pb.js';
 import { Status } from '../../proto/gen/om_pb.js';
-import type { KeyRef } from '../../rpc/om-api.js';
+import type { KeyRef } from '../../rpc/api/om-api.js';
 import { required, unsupported } from '../refusals.js';
 import { type Call, type Commands, keyArgsOf, pageLimit } from './command.js';
 import { basicMessage, describerOf } from './key-messages.js';

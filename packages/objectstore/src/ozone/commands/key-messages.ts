@@ -5,7 +5,7 @@ import { StoreError } from '../../model/errors.js';
 import type { KeyAttributes, KeyInfo, KeySummary } from '../../model/namespace.js';
 import type { Pipeline } from '../../proto/gen/hdds_pb.js';
 import type { KeyArgs } from '../../proto/gen/om_types_pb.js';
-import type { BucketRef, WrittenData } from '../../rpc/om-api.js';
+import type { BucketRef, WrittenData } from '../../rpc/api/om-api.js';
 import { openIdOf } from '../coding.js';
 import type { Replication } from '../placement.js';
 import { type Call, keyValuesOf, pairsOf } from './command.js';

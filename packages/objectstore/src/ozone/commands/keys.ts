@@ -4,7 +4,7 @@ import { type KeyInfo, type Pairs, S3_VOLUME } from '../../model/namespace.js';
 import type { ListKeysRequest } from '../../proto/gen/om_commands_pb.js';
 import { Status } from '../../proto/gen/om_pb.js';
 import type { KeyArgs } from '../../proto/gen/om_types_pb.js';
-import type { Deleted, KeyRef } from '../../rpc/om-api.js';
+import type { Deleted, KeyRef } from '../../rpc/api/om-api.js';
 import { nameOf, required, statusOf, unsupported } from '../refusals.js';
 import { type Call, type Commands, keyArgsOf, keyValuesOf, pageLimit, pairsOf } from './command.js';
 import { conditionsOf } from './conditions.js';

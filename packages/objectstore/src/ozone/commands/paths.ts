@@ -2,8 +2,8 @@
 
 import type { OMRequest } from '../../proto/gen/om_pb.js';
 import type { KeyArgs } from '../../proto/gen/om_types_pb.js';
-import type { OmClient } from '../../rpc/om-api.js';
-import { CURRENT } from '../../rpc/om-api.js';
+import type { OmClient } from '../../rpc/api/om-api.js';
+import { CURRENT } from '../../rpc/api/om-api.js';
 
 const SURPLUS_SLASHES = /^\/+|(?<=\/)\/+/g;
 

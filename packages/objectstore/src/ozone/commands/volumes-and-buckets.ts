@@ -16,7 +16,7 @@ import {
   BucketLayoutProto,
   type BucketInfo as BucketMessage,
 } from '../../proto/gen/om_types_pb.js';
-import type { CountedVolume } from '../../rpc/om-api.js';
+import type { CountedVolume } from '../../rpc/api/om-api.js';
 import { defaultReplicationOf } from '../coding.js';
 import { nameOf, required, unsupported } from '../refusals.js';
 import { aclMessage } from './acl-messages.js';

@@ -1,12 +1,12 @@
 /** Asks the datanodes how long a block is that its writer may have extended (spec: O-61, O-63). */
 import type { Runtime } from 'kontiki';
+import { backoffMs, sleep } from '../../common/time.js';
 import type { BlockRef, NodeRef } from '../../model/blocks.js';
 import { lengthOf } from '../../model/checksums.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
-import type { BlockClient } from '../block-client.js';
-import type { Locations } from '../locations.js';
-import { backoffMs, sleep } from '../time.js';
+import type { BlockClient } from './block-client.js';
+import type { Locations } from './locations.js';
 import { nameOf } from './reads.js';
 
 export interface BlockLengthDependencies {

@@ -2,7 +2,7 @@
 import type { BlockRef } from '../../model/blocks.js';
 import { type Chunk, matchesChunk, sliceChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import type { Sources } from '../coding-api.js';
+import type { Sources } from '../api/coding-api.js';
 import { gather, type PieceAccess, type Range, readCoded } from './coded-reads.js';
 import { nameOf, readBlock } from './reads.js';
 

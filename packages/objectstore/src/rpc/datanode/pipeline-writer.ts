@@ -9,6 +9,7 @@ import {
   StateMachineException,
 } from 'kontiki';
 import { loanOf, type MessagePool } from 'kontiki/internal';
+import { unlessAborted } from '../../common/time.js';
 import { type BlockId, type BlockRef, CHUNK_BYTES, type Pipeline } from '../../model/blocks.js';
 import { type Chunk, digestOf, lengthOf, RunningChecksums } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
@@ -20,8 +21,7 @@ import {
   createRequest,
   Result,
 } from '../../proto/datanode-types.js';
-import type { WritePath } from '../block-client.js';
-import { unlessAborted } from '../time.js';
+import type { WritePath } from './block-client.js';
 import { Watchdog } from './watchdog.js';
 import type { LocalStream, WriteTarget } from './write-target.js';
 

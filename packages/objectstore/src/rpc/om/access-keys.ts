@@ -1,6 +1,6 @@
 /** The methods of the OM for access keys. */
 import type { AccessKey } from '../../model/namespace.js';
-import type { Empty } from '../service.js';
+import type { Empty } from '../control/service.js';
 import type { Caller, Page } from './arguments.js';
 
 export interface AccessKeyCommands {

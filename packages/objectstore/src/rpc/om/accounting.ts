@@ -1,6 +1,6 @@
 /** The methods of the OM that say what it accounts for, to `fsck` and `status`. */
 import type { BlockId } from '../../model/blocks.js';
-import type { Empty } from '../service.js';
+import type { Empty } from '../control/service.js';
 import type { BucketRef, Page } from './arguments.js';
 
 /** One part of an unfinished multipart upload of a key. */

@@ -7,7 +7,7 @@ import type {
   Quota,
   VolumeInfo,
 } from '../../model/namespace.js';
-import type { Empty } from '../service.js';
+import type { Empty } from '../control/service.js';
 import type { BucketRef, Caller, Page } from './arguments.js';
 
 export interface BucketCommands {

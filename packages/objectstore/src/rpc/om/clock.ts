@@ -1,5 +1,5 @@
 /** The methods of the OM for the cluster's time. */
-import type { Empty } from '../service.js';
+import type { Empty } from '../control/service.js';
 
 /** Why the OM holds back deletion by time. */
 export interface ClockDoubt {

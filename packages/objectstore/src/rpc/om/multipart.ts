@@ -10,7 +10,7 @@ import type {
   PartInfo,
 } from '../../model/namespace.js';
 import type { Redundancy } from '../../model/redundancy.js';
-import type { Empty } from '../service.js';
+import type { Empty } from '../control/service.js';
 import type { KeyRef, ListArgs, Listing, Page, UploadRef } from './arguments.js';
 import type { Conditions, Protection, Written, WrittenData } from './writes.js';
 

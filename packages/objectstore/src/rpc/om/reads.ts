@@ -7,7 +7,7 @@ import type {
   MultipartUploadInfo,
   Pairs,
 } from '../../model/namespace.js';
-import type { Cipher } from '../protection-api.js';
+import type { Cipher } from '../api/protection-api.js';
 import type { KeyRef, ListArgs, Listing, Page, VersionRef } from './arguments.js';
 
 /** The bytes of a key that a reader wants. Default: all. */

@@ -9,9 +9,9 @@ import type {
   ObjectLock,
   Pairs,
 } from '../../model/namespace.js';
-import type { WriteWish } from '../coding-api.js';
-import type { Cipher } from '../protection-api.js';
-import type { Empty } from '../service.js';
+import type { WriteWish } from '../api/coding-api.js';
+import type { Cipher } from '../api/protection-api.js';
+import type { Empty } from '../control/service.js';
 import type { BucketRef, KeyRef, VersionRef } from './arguments.js';
 
 /** Entity tags without quotes, or `*`. Decided in the state machine, with the write. */

@@ -4,7 +4,7 @@
  * it waits.
  */
 import { loanOf } from 'kontiki/internal';
-import type { ReadRange } from '../../client/encryption.js';
+import type { ReadRange } from '../../client/data/encryption.js';
 import { StoreError } from '../../model/errors.js';
 import { type Call, type Services, TINY_BODY_BYTES } from '../call.js';
 

@@ -1,12 +1,12 @@
 /** Moves payloads into the store and into memory, verifying them on the way. */
 import { createHmac } from 'node:crypto';
 import { loanOf } from 'kontiki/internal';
-import type { ByteSource, WriteDataOptions } from '../../client/data-access.js';
-import { encrypt } from '../../client/encryption.js';
+import type { ByteSource, WriteDataOptions } from '../../client/data/data-access.js';
+import { encrypt } from '../../client/data/encryption.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
 import { storedSizeOf } from '../../model/segments.js';
-import type { WrittenData } from '../../rpc/om-api.js';
+import type { WrittenData } from '../../rpc/api/om-api.js';
 import { type BucketCall, type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
 import { S3Error } from '../errors.js';
 import { countOf } from '../http/request.js';

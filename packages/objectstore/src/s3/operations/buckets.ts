@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isBucketShown } from '../../model/access/rights.js';
 import { isStoreError } from '../../model/errors.js';
 import { type BucketInfo, type BucketSettings, S3_VOLUME } from '../../model/namespace.js';
-import { CURRENT, callerOf } from '../../rpc/om-api.js';
+import { CURRENT, callerOf } from '../../rpc/api/om-api.js';
 import { authorize, may } from '../access.js';
 import { readBody, readXml } from '../body/transfer.js';
 import {

@@ -1,8 +1,8 @@
 /** CompleteMultipartUpload. */
 import type { BlockRef } from '../../model/blocks.js';
 import { isStoreError } from '../../model/errors.js';
-import type { OmCommands, Written } from '../../rpc/om-api.js';
-import type { ArgsOf } from '../../rpc/service.js';
+import type { OmCommands, Written } from '../../rpc/api/om-api.js';
+import type { ArgsOf } from '../../rpc/control/service.js';
 import { ALGORITHMS, checksumXml, claimedChecksum, requestedType } from '../body/checksums.js';
 import { readBody } from '../body/transfer.js';
 import type { BucketCall } from '../call.js';

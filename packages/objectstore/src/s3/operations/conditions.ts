@@ -1,5 +1,5 @@
 import type { KeyInfo } from '../../model/namespace.js';
-import type { Conditions } from '../../rpc/om-api.js';
+import type { Conditions } from '../../rpc/api/om-api.js';
 import { compact } from '../compact.js';
 import { invalidArgument, notImplemented, S3Error } from '../errors.js';
 import { parseHttpDate, wholeSeconds } from '../http/encoding.js';

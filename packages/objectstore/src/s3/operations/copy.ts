@@ -8,7 +8,7 @@ import {
   S3_VOLUME,
   STORAGE_CLASS,
 } from '../../model/namespace.js';
-import { CURRENT, type FoundKey, type ReadOptions, type Written } from '../../rpc/om-api.js';
+import { CURRENT, type FoundKey, type ReadOptions, type Written } from '../../rpc/api/om-api.js';
 import { authorizeRead, may, type Subject } from '../access.js';
 import { checksumValueXml, checksumXml, requestedAlgorithm } from '../body/checksums.js';
 import { type BucketCall, bucketRef, checkExpectedOwner, noSuchBucket } from '../call.js';

@@ -1,7 +1,7 @@
 import { forVersion } from '../../model/access/actions.js';
 import { fromErrorRecord } from '../../model/errors.js';
 import { isVersionId } from '../../model/namespace.js';
-import type { Deleted, KeyToDelete } from '../../rpc/om-api.js';
+import type { Deleted, KeyToDelete } from '../../rpc/api/om-api.js';
 import { authorizeEarly, decide, may } from '../access.js';
 import { readXml } from '../body/transfer.js';
 import { type BucketCall, refOf } from '../call.js';

@@ -1,9 +1,9 @@
 /** Encryption at rest: with the store's key (SSE-S3), or with one that the client sends (SSE-C). */
 import { hash } from 'node:crypto';
-import { newStoreCipher } from '../../client/encryption.js';
+import { newStoreCipher } from '../../client/data/encryption.js';
 import { isLoopback } from '../../model/address.js';
 import { KEY_BYTES, seal, unseal } from '../../model/sealing.js';
-import type { Cipher } from '../../rpc/protection-api.js';
+import type { Cipher } from '../../rpc/api/protection-api.js';
 import { readXml } from '../body/transfer.js';
 import { type BucketCall, type Call, changeBucket, requireCurrent } from '../call.js';
 import { invalidArgument, notImplemented, S3Error } from '../errors.js';

@@ -1,4 +1,4 @@
-import { readContent } from '../../client/encryption.js';
+import { readContent } from '../../client/data/encryption.js';
 import { forVersion } from '../../model/access/actions.js';
 import { isStoreError } from '../../model/errors.js';
 import { isWanted } from '../../model/events.js';

@@ -1,6 +1,6 @@
 /** The listings of objects, versions and multipart uploads. */
 import { isVersionId, type KeySummary } from '../../model/namespace.js';
-import type { ListArgs, Listing } from '../../rpc/om-api.js';
+import type { ListArgs, Listing } from '../../rpc/api/om-api.js';
 import { type BucketCall, hold, refOf } from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument } from '../errors.js';

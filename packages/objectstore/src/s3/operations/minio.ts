@@ -2,7 +2,7 @@
  * The paths below `/minio/` that set-ups bring from MinIO. A bucket of that name takes precedence.
  */
 import { S3_VOLUME } from '../../model/namespace.js';
-import { CURRENT } from '../../rpc/om-api.js';
+import { CURRENT } from '../../rpc/api/om-api.js';
 import type { Services } from '../call.js';
 import type { Reply } from '../http/reply.js';
 import type { S3Request } from '../http/request.js';

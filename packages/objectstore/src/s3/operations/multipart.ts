@@ -1,6 +1,6 @@
 import { uploadExpirationOf } from '../../model/lifecycle.js';
 import type { BucketInfo, MultipartUploadInfo, PartInfo } from '../../model/namespace.js';
-import type { FoundUpload, UploadRef } from '../../rpc/om-api.js';
+import type { FoundUpload, UploadRef } from '../../rpc/api/om-api.js';
 import { uploadValuesOf } from '../access.js';
 import {
   checksumHeaderName,

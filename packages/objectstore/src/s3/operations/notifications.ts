@@ -1,8 +1,8 @@
 /** The rules that send a bucket's events to webhooks, and MinIO's call that listens to them. */
-import { isEventPattern, listen } from '../../client/listening.js';
+import { isEventPattern, listen } from '../../client/keys/listening.js';
 import { eventRecord } from '../../model/events.js';
 import { type NotificationRule, S3_VOLUME } from '../../model/namespace.js';
-import { callerOf } from '../../rpc/om-api.js';
+import { callerOf } from '../../rpc/api/om-api.js';
 import { authorize } from '../access.js';
 import { readXml } from '../body/transfer.js';
 import {

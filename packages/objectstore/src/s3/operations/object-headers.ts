@@ -7,7 +7,7 @@ import {
   NULL_VERSION,
   STORAGE_CLASS,
 } from '../../model/namespace.js';
-import type { FoundKey, Written } from '../../rpc/om-api.js';
+import type { FoundKey, Written } from '../../rpc/api/om-api.js';
 import type { BucketCall } from '../call.js';
 import { S3Error } from '../errors.js';
 import { httpDate, isHeaderName, isHeaderValue, toHeaderBytes } from '../http/encoding.js';

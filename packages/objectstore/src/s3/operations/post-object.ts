@@ -1,6 +1,6 @@
 /** Uploads from an HTML form. */
 import { type KeyAttributes, S3_VOLUME } from '../../model/namespace.js';
-import { CURRENT } from '../../rpc/om-api.js';
+import { CURRENT } from '../../rpc/api/om-api.js';
 import { authorize } from '../access.js';
 import { verifyWith } from '../auth/credentials.js';
 import { checkPolicy, readFormCredentials, type SizeRange } from '../auth/post-policy.js';

@@ -1,6 +1,6 @@
 import { MAX_INLINE_BYTES } from '../../model/inline.js';
 import type { KeyAttributes, ObjectLock, Pairs } from '../../model/namespace.js';
-import type { Conditions, Written } from '../../rpc/om-api.js';
+import type { Conditions, Written } from '../../rpc/api/om-api.js';
 import { authorize, type Subject } from '../access.js';
 import { checksumHeaders, requestedAlgorithm, requestedType } from '../body/checksums.js';
 import type { Payload } from '../body/payload.js';

@@ -1,6 +1,6 @@
 /** Which bytes of an object a request asks for. */
 import type { ObjectChecksum } from '../../model/namespace.js';
-import type { FoundKey, Selection } from '../../rpc/om-api.js';
+import type { FoundKey, Selection } from '../../rpc/api/om-api.js';
 import { S3Error } from '../errors.js';
 import { httpDate, parseHttpDate } from '../http/encoding.js';
 import { partNumberOf, type S3Request } from '../http/request.js';

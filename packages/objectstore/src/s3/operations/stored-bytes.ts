@@ -1,5 +1,5 @@
 /** For operations that read stored bytes without sending them, and so may be silent for long. */
-import { type Content, readContent } from '../../client/encryption.js';
+import { type Content, readContent } from '../../client/data/encryption.js';
 import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
 import { checksumOf } from '../body/checksums.js';
 import type { Payload } from '../body/payload.js';

@@ -4,7 +4,7 @@ import { NEEDS_CREDENTIALS } from '../../model/access/decide.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { isStoreError } from '../../model/errors.js';
 import { S3_VOLUME } from '../../model/namespace.js';
-import { CURRENT } from '../../rpc/om-api.js';
+import { CURRENT } from '../../rpc/api/om-api.js';
 import { verifyWith } from '../auth/credentials.js';
 import { readCredentials } from '../auth/index.js';
 import {

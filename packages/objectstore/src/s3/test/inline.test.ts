@@ -4,7 +4,7 @@ import { after, test } from 'node:test';
 import { StoreError } from '../../model/errors.js';
 import { inlineOf } from '../../model/inline.js';
 import { S3_VOLUME } from '../../model/namespace.js';
-import { CURRENT, type OmClient, type WrittenData } from '../../rpc/om-api.js';
+import { CURRENT, type OmClient, type WrittenData } from '../../rpc/api/om-api.js';
 import { type HttpClient, outcome } from './http-client.test-support.js';
 import { eventually, startTestStore, type TestStore, versioning } from './store.test-support.js';
 

@@ -10,7 +10,7 @@ import { transferSettingsOf } from '../../client/settings.js';
 import type { AccessKey } from '../../model/namespace.js';
 import { startObjectStore } from '../../node/embedded.js';
 import type { OmSettings } from '../../om/index.js';
-import { Connections } from '../../rpc/connections.js';
+import { Connections } from '../../rpc/control/connections.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
 import { type S3GatewayOptions, startS3Gateway } from '../index.js';
 import { type Credentials, HttpClient } from './http-client.test-support.js';

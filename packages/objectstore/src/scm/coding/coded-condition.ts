@@ -1,9 +1,15 @@
 /** How healthy a coded container is, and which losses it would survive. Pure. */
 import type { Layout } from '../../model/pieces.js';
 import { widthOf } from '../../model/redundancy.js';
-import type { Condition } from '../repair.js';
-import type { Replica } from '../replicas.js';
-import { type CodedCondition, isHealthy, isInService, isLive, type NodeState } from '../state.js';
+import type { Condition } from '../review/repair.js';
+import type { Replica } from '../review/replicas.js';
+import {
+  type CodedCondition,
+  isHealthy,
+  isInService,
+  isLive,
+  type NodeState,
+} from '../state/state.js';
 import {
   anySuffices,
   closedAmong,

@@ -1,11 +1,11 @@
 /** The review of a container that has shards, or is planned to have some. */
 import { type Layout, layoutOf } from '../../model/pieces.js';
 import { widthOf } from '../../model/redundancy.js';
-import type { DatanodeCommand } from '../../rpc/scm-api.js';
+import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
-import { forgetDeletions, settleDeletions, skipDeletions } from '../deletion-log.js';
-import { canCatchUp, type Replica } from '../replicas.js';
-import { keptAfterOf } from '../rows.js';
+import { canCatchUp, type Replica } from '../review/replicas.js';
+import { forgetDeletions, settleDeletions, skipDeletions } from '../state/deletion-log.js';
+import { keptAfterOf } from '../state/rows.js';
 import {
   type ContainerState,
   codingOf,
@@ -15,7 +15,7 @@ import {
   MAX_REPLICAS,
   MOVE_URGENCY,
   type NodeState,
-} from '../state.js';
+} from '../state/state.js';
 import { codedConditionOf, hasNoBlocks } from './coded-condition.js';
 import { advanceOpen, openingCommands } from './coded-writes.js';
 import { plannedLayoutOf } from './form-changes.js';

@@ -5,12 +5,12 @@ import type { Exclusions } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import { layoutOf, shardIdsOf } from '../../model/pieces.js';
 import { type Code, codeOf, type Redundancy, sameCode, widthOf } from '../../model/redundancy.js';
-import type { WriteWish } from '../../rpc/coding-api.js';
-import type { DatanodeCommand } from '../../rpc/scm-api.js';
+import type { WriteWish } from '../../rpc/api/coding-api.js';
+import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
-import { randomUuid } from '../pipelines.js';
-import { preferring, type Replica, shardsOf } from '../replicas.js';
-import type { WritableContainer } from '../routing.js';
+import { randomUuid } from '../placement/pipelines.js';
+import type { WritableContainer } from '../placement/routing.js';
+import { preferring, type Replica, shardsOf } from '../review/replicas.js';
 import {
   type ClusterView,
   type ContainerState,
@@ -21,7 +21,7 @@ import {
   isLive,
   type NodeState,
   refOf,
-} from '../state.js';
+} from '../state/state.js';
 import { countDisks, domainOf, writeCodeOf } from './domains.js';
 import { countShards, inForm, withId } from './forms.js';
 import { Spread } from './shard-placement.js';

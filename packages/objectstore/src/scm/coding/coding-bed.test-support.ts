@@ -1,10 +1,10 @@
 /** A real SCM leader with datanodes that obey at once, and hold only the ids of blocks. */
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import type { ShardOf } from '../../model/pieces.js';
-import type { DatanodeCommand, ReplicaReport } from '../../rpc/scm-api.js';
+import type { DatanodeCommand, ReplicaReport } from '../../rpc/api/scm-api.js';
 import { Manager } from '../manager.js';
-import { CONTAINERS, type ContainerRow, type RowChange } from '../rows.js';
 import { resolveSettings, type ScmSettings } from '../settings.js';
+import { CONTAINERS, type ContainerRow, type RowChange } from '../state/rows.js';
 
 export const BLOCK_BYTES = 1_000_000;
 const SETTINGS = { heartbeatMs: 100, silentAfterMs: 400, deadAfterMs: 2000, trimDelayMs: 300 };

@@ -2,11 +2,11 @@
 import { END_OF_LOSS, error, type Finding, warning } from '../../model/findings.js';
 import { codeOf, policyOf, sameCode } from '../../model/redundancy.js';
 import { counted } from '../../model/text.js';
-import type { ContainerCoding, RedundancyStatus, Tolerance } from '../../rpc/coding-api.js';
-import { isMissed } from '../audits.js';
+import type { ContainerCoding, RedundancyStatus, Tolerance } from '../../rpc/api/coding-api.js';
 import type { Cluster } from '../cluster.js';
-import type { ContainerRow } from '../rows.js';
-import type { CodedCondition } from '../state.js';
+import { isMissed } from '../review/audits.js';
+import type { ContainerRow } from '../state/rows.js';
+import type { CodedCondition } from '../state/state.js';
 import { usedToCode } from './converter.js';
 import { domainOf, lackOf, writeCodeOf } from './domains.js';
 import { plannedLayoutOf } from './form-changes.js';

@@ -3,8 +3,8 @@
  */
 import { type Code, sameCode, widthOf } from '../../model/redundancy.js';
 import type { Cluster } from '../cluster.js';
-import { classifyReplicas } from '../replicas.js';
-import { type ClusterView, type ContainerState, isInService, isLive } from '../state.js';
+import { classifyReplicas } from '../review/replicas.js';
+import { type ClusterView, type ContainerState, isInService, isLive } from '../state/state.js';
 import { canPlace, countDisks, wantedCodeOf } from './domains.js';
 import { plannedLayoutOf } from './form-changes.js';
 import { disagree, type Forms, formsOf, suffices, wholeBytesOf } from './forms.js';

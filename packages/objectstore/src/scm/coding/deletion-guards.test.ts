@@ -1,6 +1,6 @@
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { DELETIONS } from '../rows.js';
+import { DELETIONS } from '../state/rows.js';
 import { isEmpty } from './coded-review.js';
 import { CodingBed } from './coding-bed.test-support.js';
 import { formsOf } from './forms.js';

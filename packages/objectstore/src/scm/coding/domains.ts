@@ -11,14 +11,14 @@ import {
   widthOf,
 } from '../../model/redundancy.js';
 import { counted } from '../../model/text.js';
-import type { ContainerRow } from '../rows.js';
+import type { ContainerRow } from '../state/rows.js';
 import {
   type ClusterView,
   hasYetToReport,
   isHealthy,
   isInService,
   type NodeState,
-} from '../state.js';
+} from '../state/state.js';
 
 export const wantedCodeOf = (view: ClusterView, { policy }: ContainerRow): Code | undefined =>
   codeOf(policy ?? view.policy);

@@ -3,8 +3,8 @@ import { type Layout, sameLayout, shardIdsOf } from '../../model/pieces.js';
 import { policyOf, sameCode, widthOf } from '../../model/redundancy.js';
 import { assertRule } from '../../model/rules.js';
 import type { Cluster } from '../cluster.js';
-import type { ContainerRow } from '../rows.js';
-import type { ContainerState } from '../state.js';
+import type { ContainerRow } from '../state/rows.js';
+import type { ContainerState } from '../state/state.js';
 import { domainOf, wantedCodeOf } from './domains.js';
 import {
   closedAmong,

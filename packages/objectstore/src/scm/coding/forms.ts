@@ -11,12 +11,12 @@ import {
   sameLayout,
   shardIdsOf,
 } from '../../model/pieces.js';
-import type { Sources } from '../../rpc/coding-api.js';
-import type { ReplicaReport } from '../../rpc/scm-api.js';
-import { mix } from '../census.js';
-import { canCatchUp, type Replica, replicasOf, shardsOf } from '../replicas.js';
-import type { ContainerRow } from '../rows.js';
-import { type ClusterView, isLive, type NodeState, refOf } from '../state.js';
+import type { Sources } from '../../rpc/api/coding-api.js';
+import type { ReplicaReport } from '../../rpc/api/scm-api.js';
+import { canCatchUp, type Replica, replicasOf, shardsOf } from '../review/replicas.js';
+import { mix } from '../state/census.js';
+import type { ContainerRow } from '../state/rows.js';
+import { type ClusterView, isLive, type NodeState, refOf } from '../state/state.js';
 
 export interface Forms {
   readonly view: ClusterView;

@@ -1,5 +1,5 @@
 /** Repairs the replicas of a container from shards that are left of it (spec: O-55). Pure. */
-import type { NodeState } from '../state.js';
+import type { NodeState } from '../state/state.js';
 import { closedAmong, type Forms, inForm, layoutsAmong, mayHaveMore, suffices } from './forms.js';
 import { type Build, buildersOf, mayBuild } from './shard-placement.js';
 

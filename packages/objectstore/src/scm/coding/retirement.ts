@@ -1,9 +1,9 @@
 /** Decides when leftovers and second holders of a shard are deleted (spec: O-56). */
 import { widthOf } from '../../model/redundancy.js';
 import { assertRule } from '../../model/rules.js';
-import type { DatanodeCommand } from '../../rpc/scm-api.js';
-import type { Replica } from '../replicas.js';
-import { type CodingState, isLive, type NodeState, refOf } from '../state.js';
+import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
+import type { Replica } from '../review/replicas.js';
+import { type CodingState, isLive, type NodeState, refOf } from '../state/state.js';
 import { plannedLayoutOf } from './form-changes.js';
 import { countShards, type Forms, inForm } from './forms.js';
 

@@ -1,10 +1,10 @@
 /** Decides where each shard of a layout stays, is repaired, or goes (spec: O-53). Pure. */
 import { type Layout, shardIdsOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
-import { sampleOf } from '../census.js';
-import { type Replica, scatter } from '../replicas.js';
-import { type ClusterView, isInService, isLive, isPaused, type NodeState } from '../state.js';
-import { zoneOf } from '../zones.js';
+import { zoneOf } from '../placement/zones.js';
+import { type Replica, scatter } from '../review/replicas.js';
+import { sampleOf } from '../state/census.js';
+import { type ClusterView, isInService, isLive, isPaused, type NodeState } from '../state/state.js';
 import { capacityOf, domainOf } from './domains.js';
 import { type Forms, inForm, wholeBytesOf, withId } from './forms.js';
 

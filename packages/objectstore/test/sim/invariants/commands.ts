@@ -1,9 +1,9 @@
 /** The SCM commands nothing that its rules forbid, whether or not the datanode would obey. */
 import { CONTAINERS, originOf } from '#src/datanode/storage/rows.js';
 import { numberKey } from '#src/db/keys.js';
-import type { Holding } from '#src/rpc/coding-api.js';
-import type { DatanodeCommand, Heartbeat, HeartbeatReply } from '#src/rpc/scm-api.js';
-import { CONTAINERS as SCM_CONTAINERS } from '#src/scm/rows.js';
+import type { Holding } from '#src/rpc/api/coding-api.js';
+import type { DatanodeCommand, Heartbeat, HeartbeatReply } from '#src/rpc/api/scm-api.js';
+import { CONTAINERS as SCM_CONTAINERS } from '#src/scm/state/rows.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { TRIM_DELAY_MS } from '../settings.js';

@@ -5,7 +5,7 @@ import { RECORD_HEADER_BYTES } from '#src/datanode/storage/pack-records.js';
 import { BLOCKS, CONTAINERS, fromBlockRow, keyOf, MARKS } from '#src/datanode/storage/rows.js';
 import type { Batch } from '#src/db/engine/types.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
-import { DELETED } from '#src/scm/rows.js';
+import { DELETED } from '#src/scm/state/rows.js';
 import type { Observer, Removal } from '../observer.js';
 import type { Run } from '../run.js';
 import { copiesOf, describeBlock, holds, partIn } from '../workload/copies.js';

@@ -1,7 +1,7 @@
 /** The rules of a freeze, a repair and the backups (O-28 to O-30). */
 import { posix } from 'node:path';
 import type { BlockId } from '#src/index.js';
-import type { HeartbeatReply } from '#src/rpc/scm-api.js';
+import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { describeBlock } from '../workload/copies.js';

@@ -1,6 +1,6 @@
 /** Bytes that are committed with their key are as safe as a block, and do not stay (O-34). */
 import { INLINE, INLINE_TOTAL } from '#src/om/state/tables.js';
-import type { WrittenData } from '#src/rpc/om-api.js';
+import type { WrittenData } from '#src/rpc/api/om-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Machine } from '../world/machine.js';

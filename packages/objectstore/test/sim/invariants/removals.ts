@@ -2,8 +2,8 @@
 import type { SimInode } from 'kontiki/internal/simulator';
 import { BLOCKS, CONTAINERS, keyOf } from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
-import type { OmCommands, WrittenData } from '#src/rpc/om-api.js';
-import type { HeartbeatReply, ScmApi } from '#src/rpc/scm-api.js';
+import type { OmCommands, WrittenData } from '#src/rpc/api/om-api.js';
+import type { HeartbeatReply, ScmApi } from '#src/rpc/api/scm-api.js';
 import type { Observer, Removal } from '../observer.js';
 import type { Run } from '../run.js';
 import { copiesOf, describeBlock, holdersOf, holds, partIn } from '../workload/copies.js';

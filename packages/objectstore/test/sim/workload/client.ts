@@ -4,7 +4,7 @@ import { ClusterClient, discoverCluster } from '#src/client/cluster-client.js';
 import { DEFAULT_USER, ObjectStore } from '#src/client/object-store.js';
 import { transferSettingsOf } from '#src/client/settings.js';
 import { isStoreError } from '#src/model/errors.js';
-import { Connections } from '#src/rpc/connections.js';
+import { Connections } from '#src/rpc/control/connections.js';
 import type { Run } from '../run.js';
 import { CALL_TIMEOUT_MS, transferSettings } from '../settings.js';
 import { runtimeOf } from '../world/platform.js';

@@ -1,6 +1,6 @@
 import type { BlockId, BlockRef } from '#src/index.js';
 import type { ShardOf } from '#src/model/pieces.js';
-import type { WrittenData } from '#src/rpc/om-api.js';
+import type { WrittenData } from '#src/rpc/api/om-api.js';
 import { bytesOf, type Value, valueFor } from '../../chaos/contents.js';
 import type { Run } from '../run.js';
 import type { Machine } from '../world/machine.js';

@@ -3,9 +3,9 @@
  * without holding space.
  */
 import type { SimProcess } from 'kontiki/internal/simulator';
+import { sleep } from '#src/common/time.js';
 import { S3_VOLUME } from '#src/model/namespace.js';
 import type { PostJson } from '#src/om/index.js';
-import { sleep } from '#src/rpc/time.js';
 import type { Run } from '../run.js';
 import { DAY_MS } from '../settings.js';
 import type { Client } from './client.js';

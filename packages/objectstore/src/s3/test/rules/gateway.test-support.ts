@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { describe, it } from 'node:test';
 import { connect } from 'node:tls';
 import { createCertificateAuthority } from 'kontiki/testing';
-import type { DataAccess } from '../../../client/data-access.js';
+import type { DataAccess } from '../../../client/data/data-access.js';
 import { type Reason, StoreError } from '../../../model/errors.js';
+import type { OmClient } from '../../../rpc/api/om-api.js';
 import { overwriteReturnedBuffers } from '../../../rpc/loans.test-support.js';
-import type { OmClient } from '../../../rpc/om-api.js';
 import { collect, digest } from '../http-client.test-support.js';
 import { eventually, type TestStore } from '../store.test-support.js';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { DataAccess } from '../../../client/data-access.js';
+import type { DataAccess } from '../../../client/data/data-access.js';
 import { StoreError } from '../../../model/errors.js';
 import { digest, texts } from '../http-client.test-support.js';
 import { eventually, type TestStore, x } from '../store.test-support.js';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { describe, it } from 'node:test';
-import { CURRENT } from '../../../rpc/om-api.js';
+import { CURRENT } from '../../../rpc/api/om-api.js';
 import { digest, texts } from '../http-client.test-support.js';
 import { eventually, type TestStore, versioning, x } from '../store.test-support.js';
 import { policyOf } from './access.test-support.js';

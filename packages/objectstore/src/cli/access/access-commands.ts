@@ -1,0 +1,151 @@
+/** `policy`, `explain`, `declare` and `webhook`. */
+import type { Command } from 'commander';
+import { badArgument, ExitCode } from 'kontiki/cli';
+import { parseKeyPath } from '../../client/paths.js';
+import { bucketPolicyText } from '../../model/access/named-policies.js';
+import { counted } from '../../model/text.js';
+import { integer, pairs } from '../arguments.js';
+import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
+import { printJson, printLine, printTable } from '../output.js';
+import { readDeclarations, readTextFile } from '../text-files.js';
+
+export function addAccessCommands(program: Command): void {
+  addPolicyCommands(program.command('policy').description("show and change a bucket's policy"));
+  addWebhookCommands(program.command('webhook').description('manage where events can be sent'));
+  clientCommand(
+    program,
+    'explain',
+    'say why a request is allowed or denied; exits with 1 if denied',
+  )
+    .argument('<key>', 'the id of an access key, or "anonymous"')
+    .argument('<action>', 'such as s3:GetObject')
+    .argument('[path]', 'BUCKET or BUCKET/KEY')
+    .option('--context <name=value>', 'a condition key, such as aws:SourceIp; repeatable', pairs)
+    .action(explain);
+  clientCommand(program, 'declare', 'create or update the keys, buckets and webhooks of a file')
+    .argument('<file>', 'YAML or JSON')
+    .action(async (file: string, flags: ClientFlags) => {
+      const declared = await readDeclarations(file);
+      await withStore(flags, async ({ admin }) => {
+        const changed = await admin.declare(declared);
+        report(
+          flags,
+          { changed },
+          `Applied ${file}. Changed: ${changed.join(', ') || 'no key or bucket'}.`,
+        );
+      });
+    });
+}
+
+function report(flags: ClientFlags, value: object, text: string): void {
+  if (flags.json) printJson(value);
+  else printLine(text);
+}
+
+function explain(
+  id: string,
+  action: string,
+  path: string | undefined,
+  flags: ClientFlags & { readonly context?: readonly (readonly [string, string])[] },
+) {
+  return withStore(flags, async ({ admin }) => {
+    const question = {
+      action,
+      ...(path !== undefined && parseKeyPath(path)),
+      context: Object.fromEntries(flags.context ?? []),
+    };
+    const answer = await admin.explain(
+      id === 'anonymous' ? question : { ...question, accessKeyId: id },
+    );
+    if (!answer.isAllowed) process.exitCode = ExitCode.FAILURE;
+    report(flags, answer, `${answer.isAllowed ? 'Allowed' : 'Denied'}. ${answer.reason}`);
+    if (!flags.json) for (const line of answer.statements) printLine(`  ${line}`);
+  });
+}
+
+function addPolicyCommands(policy: Command): void {
+  clientCommand(policy, 'show', "print a bucket's policy")
+    .argument('<bucket>')
+    .action((bucket: string, flags: ClientFlags) =>
+      withStore(flags, async (store, signal) => {
+        const { policy: text } = await store.getBucket(bucket, { signal });
+        if (text === undefined) return report(flags, {}, `${bucket} has no policy`);
+        if (flags.json) return printJson(JSON.parse(text));
+        for (const line of JSON.stringify(JSON.parse(text), null, 2).split('\n')) printLine(line);
+      }),
+    );
+  clientCommand(policy, 'set', "replace a bucket's policy")
+    .argument('<bucket>')
+    .argument('<policy>', 'a file of JSON, or "download", which lets anyone read the objects')
+    .action((bucket: string, given: string, flags: ClientFlags) =>
+      withStore(flags, async (store, signal) => {
+        const text =
+          given === 'download'
+            ? bucketPolicyText(given, bucket)
+            : readTextFile('the policy', given);
+        await store.updateBucket(bucket, { set: { policy: text }, signal });
+        report(flags, { bucket }, `set the policy of ${bucket}`);
+      }),
+    );
+  clientCommand(policy, 'remove', "remove a bucket's policy")
+    .argument('<bucket>')
+    .action((bucket: string, flags: ClientFlags) =>
+      withStore(flags, async (store, signal) => {
+        await store.updateBucket(bucket, { unset: ['policy'], signal });
+        report(flags, { bucket }, `${bucket} has no policy`);
+      }),
+    );
+}
+
+interface WebhookFlags extends ClientFlags {
+  readonly tokenFile?: string;
+  readonly maxBacklog?: number;
+  readonly dropWhenFull?: boolean;
+  readonly yes?: boolean;
+}
+
+function addWebhookCommands(webhook: Command): void {
+  clientCommand(webhook, 'add', 'add a webhook, or change the one of this name')
+    .argument('<name>')
+    .argument('<url>')
+    .option('--token-file <file>', 'holds the bearer token that is sent with each event')
+    .option('--max-backlog <events>', 'the most that may wait (default: 1000000)', integer(1, 1e8))
+    .option('--drop-when-full', 'with a full backlog, drop events instead of refusing changes')
+    .action((name: string, url: string, flags: WebhookFlags) =>
+      withStore(flags, async ({ admin }) => {
+        const { tokenFile, maxBacklog, dropWhenFull: dropsWhenFull } = flags;
+        const token = tokenFile && readTextFile('--token-file', tokenFile).trim();
+        if (token === '') throw badArgument(`${tokenFile} is empty: write the token into it`);
+        await admin.putWebhook({ name, url, token, maxBacklog, dropsWhenFull });
+        const arn = `arn:minio:sqs::${name}:webhook`;
+        report(flags, { name, arn }, `Buckets can now send their events to ${arn}`);
+      }),
+    );
+  clientCommand(webhook, 'list', 'list the webhooks and their backlogs').action(
+    (flags: ClientFlags) =>
+      withStore(flags, async ({ admin }) => {
+        const all = await admin.listWebhooks();
+        const rows = all.map(({ name, url, backlog, dropped }) => [
+          name,
+          url,
+          `${backlog}`,
+          `${dropped}`,
+        ]);
+        if (flags.json) for (const one of all) printJson(one);
+        else printTable([['NAME', 'URL', 'BACKLOG', 'DROPPED'], ...rows]);
+      }),
+  );
+  clientCommand(webhook, 'remove', 'remove a webhook; the rules that name it send nothing')
+    .argument('<name>')
+    .option('--yes', 'drop the events that still wait for it')
+    .action((name: string, flags: WebhookFlags) =>
+      withStore(flags, async ({ admin }) => {
+        const dropped = await admin.removeWebhook(name, { dropsBacklog: flags.yes });
+        report(
+          flags,
+          { name, dropped },
+          `removed ${name}, and dropped ${counted(dropped, 'event')}`,
+        );
+      }),
+    );
+}

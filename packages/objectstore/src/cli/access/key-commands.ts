@@ -1,0 +1,83 @@
+import type { Command } from 'commander';
+import type { AccessKeyInfo } from '../../client/admin/admin.js';
+import { KEY_POLICY_NAMES } from '../../model/access/named-policies.js';
+import { withoutStraySpace } from '../../model/credentials.js';
+import { list } from '../arguments.js';
+import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
+import { printJson, printLine, printTable } from '../output.js';
+import { readTextFile } from '../text-files.js';
+
+interface CreateFlags extends ClientFlags {
+  readonly bucket?: readonly string[];
+  readonly readOnly?: boolean;
+  readonly admin?: boolean;
+  readonly id?: string;
+  readonly secretFile?: string;
+  readonly policy?: string;
+  readonly replace?: boolean;
+}
+
+export function addKeyCommands(program: Command): void {
+  const key = program.command('key').description('manage the access keys for S3 and the console');
+  clientCommand(key, 'create', 'create an access key, and print its secret')
+    .argument('[user]', 'the user, whose buckets the key may use', 'admin')
+    .option('--bucket <names>', 'limit the key to these buckets', list)
+    .option('--read-only', 'limit the key to reading')
+    .option('--admin', "allow every user's buckets, and administration in the console")
+    .option(
+      '--policy <policy>',
+      `exactly what it may do: a file, or ${KEY_POLICY_NAMES.join(', ')}`,
+    )
+    .option('--id <id>', 'its id (default: generated)')
+    .option('--secret-file <file>', 'holds its secret (default: generated)')
+    .option('--replace', 'take the place of the key with that id')
+    .action((user: string, flags: CreateFlags) =>
+      withStore(flags, async ({ admin }) => {
+        const limits = { buckets: flags.bucket, isReadOnly: flags.readOnly, isAdmin: flags.admin };
+        const { id, secretFile, policy: name, replace } = flags;
+        const policy =
+          name && (KEY_POLICY_NAMES.includes(name) ? name : readTextFile('--policy', name));
+        const secret = secretFile && readTextFile('--secret-file', secretFile);
+        printKey(
+          flags,
+          await admin.createAccessKey({ user, ...limits, id, secret, policy, replace }),
+        );
+      }),
+    );
+  clientCommand(key, 'list', 'list the access keys, without secrets').action((flags: ClientFlags) =>
+    withStore(flags, async ({ admin }) => {
+      const keys = await admin.listAccessKeys();
+      if (flags.json) for (const one of keys) printJson(one);
+      else printTable([['ID', 'USER', 'ACCESS', 'BUCKETS'], ...keys.map(rowOf)]);
+    }),
+  );
+  clientCommand(key, 'show', 'print an access key with its secret')
+    .argument('<id>', 'the access key', withoutStraySpace)
+    .action((id: string, flags: ClientFlags) =>
+      withStore(flags, async ({ admin }) => printKey(flags, await admin.getAccessKey(id))),
+    );
+  clientCommand(key, 'revoke', 'revoke an access key, at once on every gateway')
+    .argument('<id>', 'the access key', withoutStraySpace)
+    .action((id: string, flags: ClientFlags) =>
+      withStore(flags, async ({ admin }) => {
+        await admin.revokeAccessKey(id);
+        if (flags.json) printJson({ id });
+        else printLine(`revoked ${id}`);
+      }),
+    );
+}
+
+function rowOf({ id, user, isAdmin, isReadOnly, buckets, policy }: AccessKeyInfo): string[] {
+  const rights = policy ? 'by policy' : isReadOnly ? 'read' : 'read, write';
+  const access = `${rights}${isAdmin ? ', admin' : ''}`;
+  return [id, user, access, buckets?.join(',') ?? (policy ? 'by policy' : isAdmin ? 'all' : 'own')];
+}
+
+function printKey(flags: ClientFlags, key: { readonly id: string; readonly secret: string }): void {
+  if (flags.json) {
+    printJson(key);
+    return;
+  }
+  printLine(`AWS_ACCESS_KEY_ID=${key.id}`);
+  printLine(`AWS_SECRET_ACCESS_KEY=${key.secret}`);
+}

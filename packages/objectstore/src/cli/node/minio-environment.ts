@@ -1,0 +1,79 @@
+/** What a Compose file for MinIO sets, so that it works with this store. */
+import { badArgument } from 'kontiki/cli';
+import type { Credentials } from '../../client/access/access-keys.js';
+import type { Declarations } from '../../client/access/declarations.js';
+import { readTextFile } from '../text-files.js';
+
+const WEBHOOK =
+  /^MINIO_NOTIFY_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN|QUEUE_DIR|QUEUE_LIMIT)(?:_(.+))?$/;
+const SECRET = /^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|(KMS_)?SECRET_KEY)(_FILE)?$/;
+const OTHER = /^MINIO_(DOMAIN|API_CORS_ALLOW_ORIGIN|DEFAULT_BUCKETS)$/;
+
+/** The value of a variable, or the content of the file that `NAME_FILE` names. */
+export function variable(name: string): string | undefined {
+  const { [name]: value, [`${name}_FILE`]: file } = process.env;
+  return value || (file ? readTextFile(`${name}_FILE`, file).trim() : undefined);
+}
+
+export const listVariable = (name: string): string[] | undefined =>
+  process.env[name]?.match(/[^\s,]+/g) ?? undefined;
+
+export function minioRoot(): Credentials | undefined {
+  for (const names of [
+    ['ROOT_USER', 'ROOT_PASSWORD'],
+    ['ACCESS_KEY', 'SECRET_KEY'],
+  ]) {
+    const [id, secret] = names.map((name) => variable(`MINIO_${name}`));
+    if (id && secret) return { id, secret };
+    if (id || secret) throw badArgument(`set both MINIO_${names.join(' and MINIO_')}, or neither`);
+  }
+  return undefined;
+}
+
+const UPLOADS = ['PutObject', 'DeleteObject', 'AbortMultipartUpload', 'ListMultipartUploadParts'];
+/** The actions of `mc anonymous set upload` and `public`, on objects and on the bucket. */
+const ANONYMOUS_ACTIONS = new Map([
+  ['upload', [...UPLOADS, 'GetBucketLocation', 'ListBucketMultipartUploads']],
+  [
+    'public',
+    [...UPLOADS, 'GetObject', 'GetBucketLocation', 'ListBucketMultipartUploads', 'ListBucket'],
+  ],
+]);
+
+function anonymousPolicy(bucket: string, name: string): string | object {
+  if (name === 'download') return name;
+  const Action = ANONYMOUS_ACTIONS.get(name)?.map((action) => `s3:${action}`);
+  if (Action === undefined) {
+    const choices = 'none, download, upload or public';
+    throw badArgument(
+      `MINIO_DEFAULT_BUCKETS: after "${bucket}:" write ${choices}, and not ${name}`,
+    );
+  }
+  const Resource = [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`];
+  const Statement = [{ Effect: 'Allow', Principal: { AWS: ['*'] }, Action, Resource }];
+  return { Version: '2012-10-17', Statement };
+}
+
+/** The webhooks and buckets of the variables. */
+export function minioDeclarations(): Declarations {
+  const webhooks = Object.entries(process.env).flatMap(([key, value = '']) => {
+    const [, field, name] = WEBHOOK.exec(key) ?? [];
+    if (field !== 'ENABLE' || !/^(on|true|yes|1)$/i.test(value)) return [];
+    const named = (part: string): string => `MINIO_NOTIFY_WEBHOOK_${part}${name ? `_${name}` : ''}`;
+    const [url, token] = [variable(named('ENDPOINT')), variable(named('AUTH_TOKEN'))];
+    if (url === undefined) throw badArgument(`${key} needs ${named('ENDPOINT')}`);
+    return [{ name: name ?? '_', url, token }];
+  });
+  const buckets = (listVariable('MINIO_DEFAULT_BUCKETS') ?? []).map((text) => {
+    const [name = '', policy = 'none'] = text.split(':');
+    return policy === 'none' ? { name } : { name, policy: anonymousPolicy(name, policy) };
+  });
+  return { webhooks, buckets };
+}
+
+/** The names of the variables that are set and have no effect. */
+export function ignoredVariables(): string[] {
+  return Object.keys(process.env).filter(
+    (name) => name.startsWith('MINIO_') && ![SECRET, OTHER, WEBHOOK].some((one) => one.test(name)),
+  );
+}

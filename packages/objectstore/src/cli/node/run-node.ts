@@ -1,0 +1,126 @@
+import { resolve } from 'node:path';
+import { createConsoleLogger, type Logger } from 'kontiki';
+import {
+  onStopSignal,
+  renewCertificates,
+  tuneServerProcess,
+  watchCertificates,
+  watchNpx,
+} from 'kontiki/cli';
+import { formatAddress } from '../../model/address.js';
+import type { NodeOptions } from '../../node/config/options.js';
+import { type StoreNode, startNode } from '../../node/store-node.js';
+import { printJson, printLine, printTable } from '../output.js';
+import { openAccessLog } from './access-log.js';
+import { declarationsOf, httpsOf, nodeOptionsOf, type StartFlags } from './start-options.js';
+
+/** Runs a node until a signal stops it, or it fails. */
+export async function runNode(flags: StartFlags, defaultDirectory: string): Promise<void> {
+  const logger = createConsoleLogger({ level: flags.logLevel, stream: process.stderr });
+  const declarations = await declarationsOf(flags, logger);
+  const options = { ...nodeOptionsOf(flags, defaultDirectory, logger), declarations };
+  const controller = new AbortController();
+  const { signal } = controller;
+  const isStopped = new Promise<undefined>((done) => {
+    signal.addEventListener('abort', () => done(undefined));
+  });
+  onStopSignal(() => controller.abort());
+  watchNpx(() => {
+    logger.log('warn', 'stopping, because the npx that started this node has ended');
+    controller.abort();
+  });
+  // A parent that started this process with an IPC channel takes it along when it dies.
+  process.on('disconnect', () => controller.abort());
+  const accessLog =
+    flags.accessLog === undefined ? undefined : openAccessLog(flags.accessLog, logger);
+  try {
+    const s3 = { ...options.s3, accessLog: accessLog?.write };
+    await using node = await startNode({ ...options, s3, signal });
+    watchFiles(node, flags, logger);
+    tuneServerProcess();
+    if (flags.json) printJson(readyLine(node, options));
+    else printWelcome(node, options);
+    const failure = await Promise.race([isStopped, node.stopped]);
+    if (failure !== undefined) throw failure;
+  } catch (error) {
+    if (!signal.aborted || error !== signal.reason) throw error;
+  } finally {
+    await accessLog?.close();
+  }
+}
+
+function watchFiles(node: StoreNode, flags: StartFlags, logger: Logger): void {
+  const cluster: Parameters<typeof renewCertificates>[0] = {
+    updateTls: (slots) => node.updateTls({ cluster: slots.default }),
+  };
+  renewCertificates(cluster, flags, logger);
+  const paths = [flags.httpsCert, flags.httpsKey].filter((path) => path !== undefined);
+  watchCertificates(paths, () => node.updateTls({ https: httpsOf(flags) }), logger);
+}
+
+/** Output may end up in a log: a secret is printed when it is new, later only to a terminal. */
+function secretToShow({ accessKey }: StoreNode, options: NodeOptions): string | undefined {
+  if (options.accessKey !== undefined) return undefined;
+  return accessKey?.isNew || process.stdout.isTTY ? accessKey?.secret : undefined;
+}
+
+function readyLine(node: StoreNode, options: NodeOptions): object {
+  const { id, address, clusterId, roles, s3Endpoint, ozone, monitoringUrl, consoleUrl } = node;
+  const credentials = { accessKeyId: node.accessKey?.id, secretKey: secretToShow(node, options) };
+  return {
+    id,
+    address,
+    clusterId,
+    roles,
+    s3Endpoint,
+    ozone,
+    monitoringUrl,
+    consoleUrl,
+    ...credentials,
+  };
+}
+
+function printWelcome(node: StoreNode, options: NodeOptions): void {
+  const { s3Endpoint, accessKey, address, ozone } = node;
+  const secret = secretToShow(node, options);
+  const hint =
+    options.accessKey === undefined
+      ? `run: kontiki-objectstore key show ${accessKey?.id} --node ${address}`
+      : `that of ${secretVariable()}`;
+  const rows = [
+    ['  S3 endpoint', s3Endpoint],
+    ['  Console', node.consoleUrl],
+    ['  Access key', accessKey?.id],
+    ['  Secret key', accessKey && (secret ?? hint)],
+    ['  Ozone OM', ozone && formatAddress({ ...ozone, port: ozone.rpcPort })],
+    ['  Ozone gRPC', ozone && formatAddress({ ...ozone, port: ozone.grpcPort })],
+    ['  Node', `${address} (${node.roles.join(', ')})`],
+    ['  Metrics', node.monitoringUrl && `${node.monitoringUrl}/metrics`],
+    ['  Data', resolve(options.directory)],
+  ];
+  printLine('The object store is ready.');
+  printLine();
+  printTable(rows.flatMap(([name = '', value]) => (value === undefined ? [] : [[name, value]])));
+  if (s3Endpoint === undefined || accessKey === undefined) return;
+  const words = ['kontiki-objectstore', 'key', 'show', accessKey.id, '--node', address];
+  const show = words.map(shellWord).join(' ');
+  const secretWord = secret === undefined ? `"$${secretVariable()}"` : shellWord(secret);
+  const variables =
+    secret === undefined && options.accessKey === undefined
+      ? `$(${show})`
+      : `AWS_ACCESS_KEY_ID=${shellWord(accessKey.id)} AWS_SECRET_ACCESS_KEY=${secretWord}`;
+  const command = options.buckets?.length ? 's3 ls' : 's3 mb s3://my-bucket';
+  printLine();
+  printLine('Try it:');
+  printLine(`  export ${variables} AWS_DEFAULT_REGION=us-east-1`);
+  printLine(`  aws --endpoint-url ${shellWord(s3Endpoint)} ${command}`);
+}
+
+function secretVariable(): string {
+  const names = ['KONTIKI_SECRET_KEY', 'MINIO_ROOT_PASSWORD', 'MINIO_SECRET_KEY'];
+  return names.find((name) => process.env[name]) ?? 'MINIO_ROOT_PASSWORD';
+}
+
+function shellWord(text: string): string {
+  return /^[\w./:=+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+}

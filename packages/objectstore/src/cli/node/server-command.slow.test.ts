@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { createCertificateAuthority } from 'kontiki/testing';
+import { reservePorts } from '../../node/ports.js';
+import { shellIn } from '../../s3/test/clients/programs.test-support.js';
+import { COMMAND_PATH } from '../../testing/node-process.js';
+
+test("`server` takes MinIO's addresses, certificates and default buckets", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'kontiki-server-'));
+  const { port, release } = await reservePorts();
+  const authority = createCertificateAuthority('server');
+  const issued = authority.issue({ commonName: 'server', ipAddresses: ['127.0.0.1'] });
+  writeFileSync(join(folder, 'ca.crt'), authority.certificatePem);
+  writeFileSync(join(folder, 'public.crt'), issued.certificatePem);
+  writeFileSync(join(folder, 'private.key'), issued.keyPem);
+  const { sh, start } = shellIn(folder, {
+    COMMAND_PATH,
+    NODE_EXTRA_CA_CERTS: join(folder, 'ca.crt'),
+    MINIO_ADDRESS: `127.0.0.1:${port + 8}`,
+    MINIO_CONSOLE_ADDRESS: '127.0.0.1:0',
+    MINIO_BROWSER: 'off',
+    MINIO_DEFAULT_BUCKETS: 'closed,down:download,drop:upload,open:public',
+  });
+  const server = `node "$COMMAND_PATH" server data --port ${port}`;
+  await assert.rejects(sh(server, { MINIO_DEFAULT_BUCKETS: 'a:all' }), /or public, and not all/);
+  const node = start(`${server} --certs-dir . --anonymous --allow-anonymous-writes`);
+  t.after(async () => {
+    await node.stop();
+    await release();
+    rmSync(folder, { recursive: true });
+  });
+  await node.until(() => node.output().includes('The object store is ready.'));
+  assert.match(node.output(), /have no effect: MINIO_BROWSER$/m);
+  const SCRIPT = `for (const bucket of ['closed', 'down', 'drop', 'open']) {
+    const status = async (key, method) =>
+      (await fetch('https://127.0.0.1:${port + 8}/' + bucket + key, { method })).status;
+    console.log(bucket, await status('/a', 'PUT'), await status('/a'), await status(''));
+  }`;
+  assert.equal(
+    await sh('node --input-type=module --eval "$SCRIPT"', { SCRIPT }),
+    'closed 403 403 403\ndown 403 403 403\ndrop 200 403 403\nopen 200 200 200\n',
+  );
+});
+
+test('`server` refuses to run without the encryption that a variable asks for', () => {
+  const args = [COMMAND_PATH, 'server', join(tmpdir(), 'unused'), '--address', 'no port'];
+  const env = { ...process.env, MINIO_KMS_AUTO_ENCRYPTION: 'on' };
+  const { status, stderr } = spawnSync(process.execPath, [...args, '--master-key-lost'], { env });
+  assert.equal(status, 2);
+  assert.match(`${stderr}`, /MINIO_KMS_AUTO_ENCRYPTION is not supported.*mc encrypt set/);
+});

@@ -1,0 +1,90 @@
+/** `server`: MinIO's command line for one node. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Command, Option } from 'commander';
+import { badArgument } from 'kontiki/cli';
+import { list, repeated } from '../arguments.js';
+import { listVariable } from './minio-environment.js';
+import type { StartFlags } from './start-options.js';
+
+function listenerOf(flag: string, text: string): [host: string, port: number] {
+  const [, host, port] = /^\[?([^\]]*?)\]?:(\d{1,5})$/.exec(text) ?? [];
+  if (port !== undefined && Number(port) <= 65_535) return [host || '0.0.0.0', Number(port)];
+  throw badArgument(`${flag}: write :PORT or HOST:PORT, and not ${text}`);
+}
+
+type SharedFlag =
+  | 'json'
+  | 'disk'
+  | 'redundancy'
+  | 'declare'
+  | 'port'
+  | 'trustedProxies'
+  | 'allowAnonymousWrites';
+
+interface ServerFlags extends Pick<StartFlags, SharedFlag | 'masterKeyFile' | 'masterKeyLost'> {
+  readonly address: string;
+  readonly consoleAddress?: string;
+  readonly certsDir?: string;
+}
+
+export function addServerCommand(program: Command, port: (text: string) => number): void {
+  program
+    .command('server')
+    .description("run one node with MinIO's command line; S3 listens on all interfaces")
+    .argument('<directory...>', 'where the node keeps its data')
+    .addOption(
+      new Option('--address <host:port>', 'the interface and port for S3')
+        .env('MINIO_ADDRESS')
+        .default(':9000'),
+    )
+    .addOption(
+      new Option(
+        '--console-address <host:port>',
+        'the same for the console (default: loopback)',
+      ).env('MINIO_CONSOLE_ADDRESS'),
+    )
+    .option('-S, --certs-dir <directory>', 'serve HTTPS with its public.crt and private.key')
+    .option('--port <port>', "the first of the node's six cluster ports, on loopback", port)
+    .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
+    .option('--redundancy <policy>', 'rs-K-M or mirror-N, if the store has no policy yet')
+    .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')
+    .option('--trusted-proxies <networks>', 'believe X-Forwarded-For and -Proto from these', list)
+    .option('--allow-anonymous-writes', 'let policies and ACLs allow writes without credentials')
+    .option('--master-key-file <file>', 'the keys for encryption at rest, the current one first')
+    .option('--master-key-lost', 'start without the master key, and without what it protects')
+    .option('--quiet', 'has no effect')
+    .option('--anonymous', 'has no effect')
+    .option('--json', 'print one line of JSON when the node is ready')
+    .action(async ([dir = '', another]: string[], flags: ServerFlags) => {
+      if (another !== undefined || /\{\d+\.\.\.\d+\}|^https?:/.test(dir)) {
+        const next =
+          'For several disks add --disk and --redundancy, and for several nodes use `start`';
+        throw badArgument(`\`server\` takes one directory. ${next}`);
+      }
+      if (existsSync(join(dir, '.minio.sys'))) {
+        const next = 'Use an empty directory, and copy the objects with `mc mirror`';
+        throw badArgument(`${dir} holds the data of MinIO, which this store cannot read. ${next}`);
+      }
+      if (/^(on|true|yes|1)$/i.test(process.env['MINIO_KMS_AUTO_ENCRYPTION'] ?? '')) {
+        const next = 'Remove it, and give each bucket a default with `mc encrypt set sse-s3`';
+        throw badArgument(`MINIO_KMS_AUTO_ENCRYPTION is not supported. ${next}`);
+      }
+      const { address, consoleAddress, certsDir, ...rest } = flags;
+      const [s3Host, s3Port] = listenerOf('--address', address);
+      const web = consoleAddress && listenerOf('--console-address', consoleAddress);
+      const { runNode } = await import('./run-node.js');
+      const allowedOrigins = listVariable('MINIO_API_CORS_ALLOW_ORIGIN') ?? ['*'];
+      const listeners = {
+        s3Host,
+        s3Port,
+        ...(web && { consoleHost: web[0], consolePort: web[1] }),
+        ...(certsDir && {
+          httpsCert: join(certsDir, 'public.crt'),
+          httpsKey: join(certsDir, 'private.key'),
+        }),
+        usedVariables: ['MINIO_ADDRESS', 'MINIO_CONSOLE_ADDRESS'],
+      };
+      await runNode({ ...rest, ...listeners, dir, allowedOrigins, logLevel: 'warn' }, dir);
+    });
+}

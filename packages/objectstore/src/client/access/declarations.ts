@@ -1,0 +1,263 @@
+/** Makes the store have what is declared. It creates and changes, and never deletes. */
+import { isDeepStrictEqual } from 'node:util';
+import * as v from 'valibot';
+import { checkOptions, filledText, flag, texts, whole } from '../../common/options.js';
+import {
+  bucketPolicyText,
+  KEY_POLICY_NAMES,
+  keyPolicyText,
+} from '../../model/access/named-policies.js';
+import { parseNewPolicy } from '../../model/access/new-policies.js';
+import { cleanCredential } from '../../model/credentials.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
+import { type BucketSettings, S3_VOLUME } from '../../model/namespace.js';
+import { CURRENT } from '../../rpc/api/om-api.js';
+import type { Webhook } from '../../rpc/api/protection-api.js';
+import type { ClusterClient } from '../cluster-client.js';
+import { requireCurrentOm } from '../keys/protection.js';
+import { checkKeyCanWork } from './explain.js';
+
+/** A policy is a document, or the name of one in `policies` or of one that the store has. */
+export interface Declarations {
+  readonly policies?: Readonly<Record<string, object>> | undefined;
+  readonly webhooks?: readonly Webhook[] | undefined;
+  readonly buckets?: readonly DeclaredBucket[] | undefined;
+  readonly keys?: readonly DeclaredKey[] | undefined;
+}
+
+export interface DeclaredKey {
+  readonly id: string;
+  readonly secret: string;
+  /** Default: the id. */
+  readonly user?: string | undefined;
+  readonly admin?: boolean | undefined;
+  readonly readOnly?: boolean | undefined;
+  readonly buckets?: readonly string[] | undefined;
+  readonly policy?: string | object | undefined;
+}
+
+/** A setting that is left out stays as it is. */
+export interface DeclaredBucket extends Pick<BucketSettings, 'objectLock' | 'quota'> {
+  readonly name: string;
+  /** Default: `admin`. */
+  readonly owner?: string | undefined;
+  readonly versioning?: boolean | undefined;
+  readonly encrypted?: boolean | undefined;
+  readonly policy?: string | object | undefined;
+  readonly notifications?:
+    | readonly { webhook: string; events: readonly string[]; prefix?: string; suffix?: string }[]
+    | undefined;
+}
+
+const required = v.pipe(v.string(), v.regex(/\S/, 'not be empty'));
+const policy = v.optional(v.union([required, v.looseObject({})]));
+const listOf = (entries: v.ObjectEntries) =>
+  v.optional(v.pipe(v.array(v.strictObject(entries)), v.maxLength(10_000)));
+const retention = v.strictObject({
+  mode: v.picklist(['GOVERNANCE', 'COMPLIANCE']),
+  days: whole,
+  years: whole,
+});
+
+const SHAPE = {
+  policies: v.optional(v.record(v.string(), v.looseObject({}))),
+  webhooks: listOf({
+    name: required,
+    url: required,
+    token: filledText,
+    maxBacklog: whole,
+    dropsWhenFull: flag,
+  }),
+  buckets: listOf({
+    ...{ name: required, owner: filledText, versioning: flag, encrypted: flag, policy },
+    objectLock: v.optional(v.strictObject({ defaultRetention: v.optional(retention) })),
+    quota: v.optional(v.strictObject({ bytes: whole, keys: whole })),
+    notifications: listOf({
+      webhook: required,
+      events: v.array(required),
+      prefix: filledText,
+      suffix: filledText,
+    }),
+  }),
+  keys: listOf({
+    id: required,
+    secret: required,
+    user: filledText,
+    admin: flag,
+    readOnly: flag,
+    buckets: texts,
+    policy,
+  }),
+};
+
+/** Throws `InvalidArgument` for what is wrong whatever the store holds. */
+export function checkDeclarations(declared: Declarations): void {
+  checkOptions('the declarations', declared, SHAPE);
+  const { keys = [], buckets = [], webhooks = [] } = declared;
+  const lists = [
+    keys.map(({ id }) => id),
+    ...[buckets, webhooks].map((list) => list.map(({ name }) => name)),
+  ];
+  const [twice] = lists.flatMap((names) => names.filter((name, at) => names.indexOf(name) < at));
+  if (twice !== undefined)
+    throw new StoreError('InvalidArgument', `${twice} is declared twice: merge the two`);
+  for (const key of keys) about(`the key ${key.id}`, () => keyOf(declared, key));
+  for (const bucket of buckets)
+    about(`the bucket ${bucket.name}`, () => settingsOf(declared, bucket));
+}
+
+function named(subject: string, error: unknown): unknown {
+  return isStoreError(error)
+    ? new StoreError(error.reason, `${subject}: ${error.message}`, { cause: error })
+    : error;
+}
+
+function about(subject: string, check: () => unknown): void {
+  try {
+    check();
+  } catch (error) {
+    throw named(subject, error);
+  }
+}
+
+function resolve(
+  { policies = {} }: Declarations,
+  given: string | object,
+  builtIn: readonly string[],
+) {
+  if (typeof given !== 'string' || given.trimStart().startsWith('{')) return given;
+  if (Object.hasOwn(policies, given)) return policies[given] as object;
+  if (builtIn.includes(given)) return given;
+  const known = [...Object.keys(policies), ...builtIn].join(', ');
+  throw new StoreError('InvalidArgument', `there is no policy ${given}; there are: ${known}`);
+}
+
+function keyOf(
+  declared: Declarations,
+  { id, secret, user = id, admin, readOnly, buckets, policy }: DeclaredKey,
+) {
+  const text = policy && keyPolicyText(resolve(declared, policy, KEY_POLICY_NAMES));
+  if (text) parseNewPolicy(text);
+  return {
+    ...{ id: cleanCredential('its id', id), secret: cleanCredential('its secret', secret), user },
+    ...(admin && { isAdmin: true }),
+    ...(readOnly && { isReadOnly: true }),
+    ...(buckets && { buckets }),
+    ...(text && { policy: text }),
+  };
+}
+
+function settingsOf(declared: Declarations, bucket: DeclaredBucket): BucketSettings {
+  const {
+    name,
+    objectLock,
+    versioning = objectLock && true,
+    encrypted,
+    quota,
+    notifications,
+  } = bucket;
+  const policy =
+    bucket.policy && bucketPolicyText(resolve(declared, bucket.policy, ['download']), name);
+  if (policy) parseNewPolicy(policy, name);
+  return {
+    ...(versioning !== undefined && { versioning: versioning ? 'enabled' : 'suspended' }),
+    ...(encrypted !== undefined && { isEncrypted: encrypted }),
+    ...(objectLock && { objectLock }),
+    ...(quota && { quota }),
+    ...(policy && { policy }),
+    ...(notifications && {
+      notifications: notifications.map((rule, at) => ({ id: `rule-${at + 1}`, ...rule })),
+    }),
+  };
+}
+
+type Om = ClusterClient['om'];
+
+/**
+ * Resolves to what it has created or changed, except for a webhook's token, which cannot be read
+ * back. Several nodes may run it at once.
+ */
+export async function applyDeclarations(om: Om, declared: Declarations): Promise<string[]> {
+  checkDeclarations(declared);
+  await requireCurrentOm(om, 'a declaration');
+  const changed: string[] = [];
+  const step = async (subject: string, change: Promise<unknown>): Promise<void> => {
+    const isChanged = await change.catch((error) => Promise.reject(named(subject, error)));
+    if (isChanged === true) changed.push(subject);
+  };
+  for (const webhook of declared.webhooks ?? []) {
+    await step(`the webhook ${webhook.name}`, applyWebhook(om, webhook));
+  }
+  for (const bucket of declared.buckets ?? []) {
+    await step(`the bucket ${bucket.name}`, applyBucket(om, bucket, settingsOf(declared, bucket)));
+  }
+  for (const key of declared.keys ?? [])
+    await step(`the key ${key.id}`, applyKey(om, keyOf(declared, key)));
+  return changed;
+}
+
+async function applyWebhook(om: Om, webhook: Webhook): Promise<boolean> {
+  const stored = async (): Promise<unknown[]> => {
+    const { items } = await om.call('listWebhooks', {});
+    const found = items.find(({ name }) => name === webhook.name);
+    return [found?.url, found?.maxBacklog, found?.dropsWhenFull === true];
+  };
+  const before = await stored();
+  await om.call('putWebhook', { webhook });
+  return !isDeepStrictEqual(before, await stored());
+}
+
+async function applyBucket(
+  om: Om,
+  { name, owner }: DeclaredBucket,
+  wanted: BucketSettings,
+): Promise<boolean> {
+  const ref = { volume: S3_VOLUME, bucket: name };
+  if (wanted.isEncrypted) await om.call('prepareEncryption', {});
+  const { bucket } = await om.call('lookup', { ...ref, ...CURRENT });
+  const { versioning, ...rest } = wanted;
+  // A bucket that never had versions keeps none.
+  const set = versioning === 'suspended' && !bucket?.versioning ? rest : wanted;
+  if (bucket === undefined) {
+    try {
+      await om.call('createBucket', {
+        ...ref,
+        owner: owner ?? 'admin',
+        layout: 'flat',
+        settings: set,
+      });
+      return true;
+    } catch (error) {
+      // A link that leads nowhere is not found, and keeps its name.
+      if (!isStoreError(error, 'BucketExists') || error.details['isLink'] === true) throw error;
+      return await applyBucket(om, { name, owner }, wanted);
+    }
+  }
+  if ((owner ?? bucket.owner) !== bucket.owner) {
+    throw new StoreError(
+      'BucketExists',
+      `it belongs to ${bucket.owner}, which cannot change: name that owner`,
+    );
+  }
+  if (isDeepStrictEqual({ ...bucket, ...set }, bucket)) return false;
+  await om.call('updateBucket', { ...ref, bucketId: bucket.id, set });
+  return true;
+}
+
+async function applyKey(om: Om, key: ReturnType<typeof keyOf>): Promise<boolean> {
+  const args = { volume: S3_VOLUME, accessKeyId: key.id, ...CURRENT };
+  const found = await om.call('lookup', args).catch((error) => {
+    if (!isStoreError(error) || !error.details['lacksMasterKey']) throw error;
+    return undefined;
+  });
+  const { createdMs: _ms, serial: _serial, ...stored } = found?.accessKey ?? {};
+  if (isDeepStrictEqual(stored, key)) return false;
+  if (found?.accessKey?.isAdmin && !key.isAdmin && key.user !== found.accessKey.user) {
+    const next = 'Declare it with `admin: true`, choose another id, or revoke the key first';
+    const what = `it is an administrator's key of the user ${found.accessKey.user}`;
+    throw new StoreError('AccessKeyExists', `${what}. ${next}`);
+  }
+  await checkKeyCanWork(om, key);
+  await om.call('createAccessKey', { key, replaces: true });
+  return true;
+}

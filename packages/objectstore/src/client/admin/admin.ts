@@ -1,0 +1,388 @@
+import * as v from 'valibot';
+import { callback, checkOptions, flag, signal, text, texts } from '../../common/options.js';
+import { keyPolicyText } from '../../model/access/named-policies.js';
+import type { NodeRef } from '../../model/blocks.js';
+import { cleanCredential } from '../../model/credentials.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
+import type { AccessKey } from '../../model/namespace.js';
+import { parseRedundancy, type Redundancy } from '../../model/redundancy.js';
+import { describeDoubt } from '../../rpc/api/clock-doubt.js';
+import type { GroupApi } from '../../rpc/api/group-api.js';
+import {
+  type DiskOrder,
+  manageDisk,
+  type ScrubAction,
+  writeOffDisk,
+} from '../../rpc/api/node-api.js';
+import { CURRENT } from '../../rpc/api/om-api.js';
+import type { Webhook, WebhookStatus } from '../../rpc/api/protection-api.js';
+import type { DiskReport } from '../../rpc/api/scm-api.js';
+import type { LeaderClient } from '../../rpc/control/leader-client.js';
+import { generateCredentials } from '../access/access-keys.js';
+import { applyDeclarations, type Declarations } from '../access/declarations.js';
+import {
+  type AccessExplanation,
+  type AccessQuestion,
+  checkKeyCanWork,
+  explainAccess,
+} from '../access/explain.js';
+import type { ClusterClient } from '../cluster-client.js';
+import { type FsckOptions, type FsckReport, fsck } from '../fsck/fsck.js';
+import { type RepairOptions, type RepairReport, repair } from '../fsck/repair.js';
+import { requireCurrentOm } from '../keys/protection.js';
+import { ABORTABLE, type Abortable } from '../object-options.js';
+import { allPages, PAGE_SIZE } from '../pages.js';
+import { type ClusterStatus, readStatus } from '../status/status.js';
+import { checkStop, type StopCheck } from '../status/stop-check.js';
+import { backUpToDisks, type DiskBackupReport, metadataBackup } from './backup.js';
+import { shortfallOf } from './redundancy.js';
+import { type ScrubOptions, type ScrubReport, scrub } from './scrub.js';
+
+export interface AccessKeyOptions {
+  /** Owns the buckets that the key creates. */
+  readonly user: string;
+  /** Default: generated. */
+  readonly id?: string | undefined;
+  readonly secret?: string | undefined;
+  readonly isAdmin?: boolean | undefined;
+  readonly isReadOnly?: boolean | undefined;
+  /** The only buckets that the key may use. */
+  readonly buckets?: readonly string[] | undefined;
+  /**
+   * With it, the key may do exactly what this allows, in any user's bucket. It is a document in
+   * Amazon's language, or `readonly`, `writeonly` or `readwrite`.
+   */
+  readonly policy?: string | object | undefined;
+  /** Takes the place of a key with the same id. */
+  readonly replace?: boolean | undefined;
+}
+
+export type AccessKeyInfo = Omit<AccessKey, 'secret'>;
+
+const FSCK_OPTIONS = { verify: flag, onProgress: callback, signal };
+
+/** Operates a cluster. A node is named by its address, or by its id or the start of it. */
+export class ClusterAdmin {
+  readonly #cluster: ClusterClient;
+
+  /** @internal */
+  constructor(cluster: ClusterClient) {
+    this.#cluster = cluster;
+  }
+
+  /** Answers within seconds, also when the OM or the SCM has no majority. */
+  async status(options: Abortable = {}): Promise<ClusterStatus> {
+    checkOptions('status', options, ABORTABLE);
+    return await readStatus(this.#cluster, options.signal);
+  }
+
+  /** Checks that every block of every key has its replicas or pieces, and that none has leaked. */
+  async fsck(options: FsckOptions = {}): Promise<FsckReport> {
+    checkOptions('fsck', options, FSCK_OPTIONS);
+    return await fsck(this.#cluster, options);
+  }
+
+  /**
+   * Examines the store as `fsck` does. If `confirm` agrees, it then frees the space that no key
+   * needs, and deletes the keys that are lost. It is refused while a node or a disk is away.
+   */
+  async repair(options: RepairOptions): Promise<RepairReport> {
+    checkOptions('repair', options, { ...FSCK_OPTIONS, confirm: v.function() });
+    return await repair(this.#cluster, options);
+  }
+
+  /**
+   * The bytes of a backup of the OM and the SCM, for `kontiki-objectstore restore --from`. It has
+   * the secrets of the access keys. Do not pause for more than 30 seconds between two reads.
+   */
+  backup(options: Abortable = {}): AsyncGenerator<Uint8Array, void> {
+    checkOptions('backup', options, ABORTABLE);
+    return metadataBackup(this.#cluster, options.signal);
+  }
+
+  /** Makes now the backup that the store keeps on its own disks. */
+  async backUpToDisks(options: Abortable = {}): Promise<DiskBackupReport> {
+    checkOptions('backUpToDisks', options, ABORTABLE);
+    return await backUpToDisks(this.#cluster, options.signal);
+  }
+
+  /**
+   * Stops lifecycle rules and the freeing of space in the whole store. Clients can still delete and
+   * overwrite keys, but the bytes stay, so that the restore of a backup finds them.
+   */
+  async freeze(): Promise<void> {
+    await this.#cluster.om.call('setFrozen', { isFrozen: true });
+    await this.#cluster.scm.call('setFrozen', { isFrozen: true });
+  }
+
+  async unfreeze(): Promise<void> {
+    await this.#cluster.scm.call('setFrozen', { isFrozen: false });
+    await this.#cluster.om.call('setFrozen', { isFrozen: false });
+  }
+
+  async createAccessKey(options: AccessKeyOptions): Promise<Omit<AccessKey, 'createdMs'>> {
+    const entries = { user: text, id: text, secret: text, isAdmin: flag, isReadOnly: flag };
+    checkOptions('createAccessKey', options, {
+      ...entries,
+      buckets: texts,
+      policy: v.optional(v.union([v.string(), v.looseObject({})])),
+      replace: flag,
+    });
+    const generated = generateCredentials(this.#cluster.runtime.random);
+    const { user, buckets, policy, replace } = options;
+    const id = cleanCredential('the id of the access key', options.id ?? generated.id);
+    const secret = cleanCredential('the secret key', options.secret ?? generated.secret);
+    const key = {
+      id,
+      secret,
+      user,
+      ...(options.isAdmin && { isAdmin: true }),
+      ...(options.isReadOnly && { isReadOnly: true }),
+      ...(buckets && { buckets }),
+      ...(policy !== undefined && { policy: keyPolicyText(policy) }),
+    };
+    const { om } = this.#cluster;
+    await checkKeyCanWork(om, key);
+    if (policy !== undefined || replace) await requireCurrentOm(om, 'this access key');
+    await om.call('createAccessKey', { key, ...(replace && { replaces: true }) });
+    return key;
+  }
+
+  listAccessKeys(): Promise<AccessKeyInfo[]> {
+    return allPages((last: AccessKeyInfo | undefined) =>
+      this.#cluster.om.call('listAccessKeys', {
+        limit: PAGE_SIZE,
+        ...(last && { after: last.id }),
+      }),
+    );
+  }
+
+  /** With its secret. */
+  async getAccessKey(id: string): Promise<AccessKey> {
+    const { accessKey } = await this.#cluster.om.call('lookup', {
+      accessKeyId: id,
+      volume: 's3v',
+      ...CURRENT,
+    });
+    if (accessKey !== undefined) return accessKey;
+    throw new StoreError('NoSuchAccessKey', `there is no access key ${id}: list the keys`);
+  }
+
+  async revokeAccessKey(id: string): Promise<void> {
+    await this.#cluster.om.call('revokeAccessKey', { id });
+  }
+
+  /** Asks the function that decides for S3 and the console. */
+  async explain(question: AccessQuestion): Promise<AccessExplanation> {
+    const context = v.optional(v.record(v.string(), v.string()));
+    checkOptions('explain', question, {
+      accessKeyId: text,
+      action: v.string(),
+      bucket: text,
+      key: text,
+      context,
+    });
+    return await explainAccess(
+      this.#cluster.om,
+      question,
+      this.#cluster.runtime.clock.wallTimeMs(),
+    );
+  }
+
+  /** Creates and updates what is declared, and returns the keys and buckets that have changed. */
+  async declare(declarations: Declarations): Promise<string[]> {
+    return await applyDeclarations(this.#cluster.om, declarations);
+  }
+
+  /** Adds a webhook, or changes the one of this name, which keeps its backlog. */
+  async putWebhook(webhook: Webhook): Promise<void> {
+    await this.declare({ webhooks: [webhook] });
+  }
+
+  async listWebhooks(): Promise<readonly WebhookStatus[]> {
+    return (await this.#cluster.om.call('listWebhooks', {})).items;
+  }
+
+  /** Is refused while events wait, unless they are to be dropped. Returns their number. */
+  async removeWebhook(
+    name: string,
+    options: { readonly dropsBacklog?: boolean | undefined } = {},
+  ): Promise<number> {
+    checkOptions('removeWebhook', options, { dropsBacklog: flag });
+    const args = { name, dropsBacklog: options.dropsBacklog ?? false };
+    return (await this.#cluster.om.call('removeWebhook', args)).dropped;
+  }
+
+  /** From 1 to 3. Existing data is copied in the background; `status` warns until that is done. */
+  async setReplicas(replicas: number): Promise<void> {
+    await this.#cluster.scm.call('setReplicas', { replicas });
+  }
+
+  /**
+   * Sets the policy of all buckets that have none of their own. It is refused if the nodes and
+   * disks cannot hold it. Existing data is converted in the background; `status` shows how far.
+   */
+  async setRedundancy(policy: Redundancy, options: Abortable = {}): Promise<void> {
+    checkOptions('setRedundancy', options, ABORTABLE);
+    await this.#cluster.scm.call('setRedundancy', { policy: parseRedundancy(policy) }, options);
+  }
+
+  /**
+   * Whether a node may be stopped or wiped now, without an outage and without a loss. With no
+   * `node`, whether any one may. Ask before each step of a rolling restart.
+   */
+  async checkStop(
+    options: Abortable & { readonly node?: string | undefined } = {},
+  ): Promise<StopCheck> {
+    checkOptions('checkStop', options, { ...ABORTABLE, node: text });
+    const node = options.node === undefined ? undefined : await this.#find(options.node);
+    return await checkStop(this.#cluster, node, options.signal);
+  }
+
+  /**
+   * Stops waiting for a disk of a running node that is permanently lost, and returns the number of
+   * containers that it held. Those that were open are closed from their other replicas.
+   */
+  async writeOffDisk(node: string, path: string): Promise<number> {
+    const { connections, clusterId } = this.#cluster;
+    const { address } = await this.#find(node);
+    return await writeOffDisk(connections, { address, path }, { clusterId, timeoutMs: 30_000 });
+  }
+
+  /**
+   * Starts to move the containers of a disk to the node's other disks, or with `cancel` puts the
+   * disk back into use. The disk is empty when its `containersLeft` is 0, without `keepsData`.
+   */
+  async emptyDisk(
+    node: string,
+    path: string,
+    options: Abortable & { readonly cancel?: boolean | undefined } = {},
+  ): Promise<DiskReport> {
+    checkOptions('emptyDisk', options, { ...ABORTABLE, cancel: flag });
+    return await this.#manageDisk(node, { path, isEmptying: !options.cancel }, options);
+  }
+
+  /** The present state of a disk of a running node. */
+  async getDisk(node: string, path: string, options: Abortable = {}): Promise<DiskReport> {
+    checkOptions('getDisk', options, ABORTABLE);
+    return await this.#manageDisk(node, { path }, options);
+  }
+
+  /**
+   * Has datanodes read and verify all their blocks, in the background. One that does so goes on.
+   */
+  scrub(options: ScrubOptions = {}): Promise<ScrubReport> {
+    return this.#scrub('scrub', 'start', options);
+  }
+
+  /** The progress of each datanode's scrub, and the result of its last one. */
+  getScrub(options: ScrubOptions = {}): Promise<ScrubReport> {
+    return this.#scrub('getScrub', 'show', options);
+  }
+
+  cancelScrub(options: ScrubOptions = {}): Promise<ScrubReport> {
+    return this.#scrub('cancelScrub', 'cancel', options);
+  }
+
+  /**
+   * Begins a maintenance of one second to seven days, or sets a new end. Until then the node gets
+   * no new data if the others suffice, and its replicas are not replaced while it is down. Ask
+   * `checkStop` before you stop it.
+   */
+  async pauseNode(
+    node: string,
+    options: { readonly durationMs: number },
+  ): Promise<{ untilMs: number }> {
+    checkOptions('pauseNode', options, { durationMs: v.number() });
+    const { id: nodeId } = await this.#find(node);
+    return await this.#cluster.scm.call('pauseNode', { nodeId, durationMs: options.durationMs });
+  }
+
+  /** Ends a maintenance before its time. */
+  async resumeNode(node: string): Promise<void> {
+    await this.#cluster.scm.call('resumeNode', { nodeId: (await this.#find(node)).id });
+  }
+
+  /** Confirms that the clock of a single node is right after a jump, so that deletion resumes. */
+  async acceptClock(): Promise<void> {
+    const { doubt } = await this.#cluster.om.call('acceptClock', {});
+    if (doubt === undefined) return;
+    const { what, next } = describeDoubt(doubt);
+    throw new StoreError('PreconditionFailed', `${what}. ${next}`);
+  }
+
+  /** Starts to move a node's data away. `status` shows it as decommissioned when that is done. */
+  async decommissionNode(node: string): Promise<void> {
+    const { scm } = this.#cluster;
+    const { id: nodeId, address } = await this.#find(node);
+    const storage = await scm.call('getStatus', {});
+    const isInService = storage.nodes.some(
+      (one) => one.id === nodeId && one.service === 'inService',
+    );
+    const short = isInService && shortfallOf(storage.redundancy?.policy, storage, nodeId);
+    if (short) {
+      const next = `Add a node first, or run \`kontiki-objectstore redundancy ${short.narrower}\``;
+      throw new StoreError(
+        'InvalidArgument',
+        `${address} cannot be emptied: ${short.what}. ${next}`,
+      );
+    }
+    await scm.call('decommissionNode', { nodeId });
+  }
+
+  async recommissionNode(node: string): Promise<void> {
+    await this.#cluster.scm.call('recommissionNode', { nodeId: (await this.#find(node)).id });
+  }
+
+  /** Takes a decommissioned or lost node out of the cluster, with its OM and SCM memberships. */
+  async removeNode(node: string): Promise<void> {
+    const { om, scm } = this.#cluster;
+    const { id: nodeId, isDatanode } = await this.#find(node);
+    // Nothing changes unless every step is allowed. The first release cannot say so in advance.
+    for (const group of [om, scm] as LeaderClient<GroupApi>[]) {
+      await group.call('checkRemoval', { nodeId }).catch((error) => {
+        if (!isStoreError(error, 'NotSupported')) throw error;
+      });
+    }
+    if (isDatanode) {
+      await scm.call('removeNode', { nodeId }).catch((error) => {
+        // The attempt that a former leader did not answer has taken effect.
+        if (!isStoreError(error, 'NoSuchNode')) throw error;
+      });
+    }
+    await om.call('removeMember', { nodeId });
+    await scm.call('removeMember', { nodeId });
+  }
+
+  async #manageDisk(node: string, order: DiskOrder, { signal }: Abortable): Promise<DiskReport> {
+    const { connections, clusterId } = this.#cluster;
+    const { address } = await this.#find(node);
+    const options = { clusterId, timeoutMs: 30_000, signal };
+    return await manageDisk(connections, { address, ...order }, options);
+  }
+
+  async #scrub(caller: string, action: ScrubAction, options: ScrubOptions): Promise<ScrubReport> {
+    checkOptions(caller, options, { ...ABORTABLE, node: text });
+    const node = options.node === undefined ? undefined : await this.#find(options.node);
+    return await scrub(this.#cluster, action, node, options.signal);
+  }
+
+  async #find(name: string): Promise<NodeRef & { isDatanode: boolean }> {
+    const { om, scm } = this.#cluster;
+    const [{ nodes }, ...groups] = await Promise.all([
+      scm.call('getStatus', {}),
+      scm.call('getMembers', {}),
+      om.call('getMembers', {}),
+    ]);
+    const all = [...nodes, ...groups.flatMap(({ members }) => members)];
+    const matches = all.filter(({ id, address }) => address === name || id.startsWith(name));
+    const [id, ...others] = new Set(matches.map((node) => node.id));
+    if (id !== undefined && others.length === 0 && name !== '') {
+      const address = matches[0]?.address ?? name;
+      return { id, address, isDatanode: nodes.some((node) => node.id === id) };
+    }
+    const known = [...new Set(all.map((node) => `${node.address} (${node.id})`))].join(', ');
+    const what = id === undefined ? 'no node' : 'more than one node';
+    throw new StoreError('NoSuchNode', `${name} names ${what}; there are ${known}`);
+  }
+}

@@ -1,0 +1,43 @@
+import type { NodeRef } from '../../model/blocks.js';
+import { isStoreError, messageOf } from '../../model/errors.js';
+import { type ScrubAction, type ScrubStatus, scrubNode } from '../../rpc/api/node-api.js';
+import type { Abortable } from '../object-options.js';
+import type { StatusSource } from '../status/status.js';
+
+export interface ScrubOptions extends Abortable {
+  /** Default: every datanode. */
+  readonly node?: string | undefined;
+}
+
+export interface NodeScrub extends NodeRef, ScrubStatus {
+  /** Why the node did not answer. */
+  readonly failure?: string;
+}
+
+export interface ScrubReport {
+  readonly schema: 'kontiki.objectstore.scrub/1';
+  readonly nodes: readonly NodeScrub[];
+}
+
+const TIMEOUT_MS = 10_000;
+
+/** A node that does not answer holds up no other. */
+export async function scrub(
+  { scm, connections, clusterId }: StatusSource,
+  action: ScrubAction,
+  only: NodeRef | undefined,
+  signal: AbortSignal | undefined,
+): Promise<ScrubReport> {
+  const all = only === undefined ? (await scm.call('getStatus', {}, { signal })).nodes : [only];
+  const ask = async ({ id, address }: NodeRef): Promise<NodeScrub> => {
+    try {
+      const options = { clusterId, timeoutMs: TIMEOUT_MS, signal };
+      return { id, address, ...(await scrubNode(connections, { address, action }, options)) };
+    } catch (error) {
+      signal?.throwIfAborted();
+      const isOutdated = isStoreError(error, 'NotSupported');
+      return { id, address, failure: isOutdated ? 'it runs an earlier release' : messageOf(error) };
+    }
+  };
+  return { schema: 'kontiki.objectstore.scrub/1', nodes: await Promise.all(all.map(ask)) };
+}

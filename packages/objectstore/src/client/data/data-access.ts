@@ -1,0 +1,45 @@
+import type { BlockRef } from '../../model/blocks.js';
+import type { Redundancy } from '../../model/redundancy.js';
+import type { WrittenData } from '../../rpc/api/om-api.js';
+
+export type ByteSource = Uint8Array | AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+export interface WriteDataOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Cuts blocks of this size, and writes each before it takes more from the source. */
+  readonly blockBytes?: number | undefined;
+  /**
+   * The source has no more than this. With it, a single block is written while it still arrives.
+   */
+  readonly expectedBytes?: number | undefined;
+  /** The policy of the bucket, if it has its own. */
+  readonly redundancy?: Redundancy | undefined;
+  /** Called with the number of bytes that are durable so far. */
+  readonly onProgress?: ((bytes: number) => void) | undefined;
+}
+
+export interface ReadDataOptions {
+  /** Default: 0. */
+  readonly start?: number | undefined;
+  /** Exclusive. Default: the end of the last block. */
+  readonly end?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The bytes of keys, without their names. It moves on from failed pipelines and replicas. */
+export interface DataAccess {
+  /**
+   * Stores the bytes, with back-pressure and bounded memory. The chunks of `source` must not be
+   * modified afterwards; lent ones are retained for as long as they are needed.
+   * If `source` throws, so does this, and the blocks are freed. Pass the
+   * result to `commitKey` or `commitPart` at once, or to `discard`.
+   */
+  write(source: ByteSource, options?: WriteDataOptions): Promise<WrittenData>;
+  /** Frees the blocks in the background, unless they were committed. */
+  discard(data: WrittenData): void;
+  /**
+   * Yields exactly the bytes of the range, verified, or throws. It reads ahead. A caller that is
+   * done with a chunk may release its `loanOf`, so that the buffer is reused.
+   */
+  read(blocks: readonly BlockRef[], options?: ReadDataOptions): AsyncIterable<Uint8Array>;
+}

@@ -1,0 +1,186 @@
+/** Encrypts and decrypts the bytes of objects, in the segments of `model/segments.ts`. */
+import { type CipherGCM, createCipheriv } from 'node:crypto';
+import { loanOf, type MessagePool } from 'kontiki/internal';
+import { StoreError } from '../../model/errors.js';
+import { CIPHER, KEY_BYTES, openSealed, type Random } from '../../model/sealing.js';
+import { NONCE_BYTES, SEGMENT_BYTES, segmentsOf, storedRangeOf } from '../../model/segments.js';
+import type { FoundKey } from '../../rpc/api/om-api.js';
+import type { Cipher } from '../../rpc/api/protection-api.js';
+import type { ByteSource, DataAccess } from './data-access.js';
+
+/** What is encrypted at a time. It is the size of the buffers of an S3 upload. */
+const STEP_BYTES = 8 * SEGMENT_BYTES;
+
+export interface Encryption {
+  readonly dataKey: Uint8Array;
+  /** 0 for an object without parts. */
+  readonly partNumber: number;
+}
+
+/** A new key for an object that the store encrypts. */
+export function newStoreCipher(random: Random): { cipher: Cipher; dataKey: Buffer } {
+  const dataKey = Buffer.from(random.bytes(KEY_BYTES));
+  return { cipher: { kind: 'store', key: dataKey.toString('base64') }, dataKey };
+}
+
+/** The key of an object's bytes, for a client that has no key of its own. */
+export function dataKeyOf({ cipher, key }: Pick<FoundKey, 'cipher' | 'key'>): Buffer | undefined {
+  if (cipher?.kind !== 'customer') return cipher && Buffer.from(cipher.key, 'base64');
+  const what = `${JSON.stringify(key)} is encrypted with a client's key (SSE-C)`;
+  throw new StoreError('NotSupported', `${what}: read it with an S3 client that has that key`);
+}
+
+/** A segment opens only at its own place. */
+function placeOf(partNumber: number, index: number): Buffer {
+  const place = Buffer.alloc(8);
+  place.writeUInt32BE(partNumber);
+  place.writeUInt32BE(index, 4);
+  return place;
+}
+
+/** Turns the plaintext of one part into its stored segments, piece by piece. */
+class SegmentWriter {
+  readonly #encryption: Encryption;
+  /** A part can be uploaded again under the same key, so its nonces begin at random. */
+  readonly #prefix: Uint8Array;
+  #cipher: CipherGCM | undefined;
+  #index = 0;
+  #filled = 0;
+
+  constructor(encryption: Encryption, random: Random) {
+    this.#encryption = encryption;
+    this.#prefix = random.bytes(NONCE_BYTES - 4);
+  }
+
+  /** The nonces, ciphertexts and tags that these bytes add, in one buffer if `pool` lends one. */
+  add(plain: Uint8Array, pool: Pick<MessagePool, 'lend'> | undefined): Uint8Array[] {
+    const { dataKey, partNumber } = this.#encryption;
+    const stored: Uint8Array[] = [];
+    for (let offset = 0; offset < plain.length; ) {
+      if (this.#cipher === undefined) {
+        const place = placeOf(partNumber, this.#index++);
+        const nonce = Buffer.concat([this.#prefix, place.subarray(4)]);
+        this.#cipher = createCipheriv(CIPHER, dataKey, nonce).setAAD(place);
+        stored.push(nonce);
+      }
+      const piece = plain.subarray(offset, offset + SEGMENT_BYTES - this.#filled);
+      offset += piece.length;
+      this.#filled += piece.length;
+      stored.push(this.#cipher.update(piece));
+      if (this.#filled === SEGMENT_BYTES) stored.push(...this.endSegment());
+    }
+    return joined(stored, pool);
+  }
+
+  /** The tag of the current segment, if one is open. */
+  endSegment(): Uint8Array[] {
+    const cipher = this.#cipher;
+    [this.#cipher, this.#filled] = [undefined, 0];
+    cipher?.final();
+    return cipher === undefined ? [] : [cipher.getAuthTag()];
+  }
+}
+
+/**
+ * It holds nothing back while `source` waits at the end of a segment. With `buffers`, large chunks
+ * are yielded in buffers that are lent until the next is asked for, so that the cipher's own
+ * buffers die young.
+ */
+export async function* encrypt(
+  source: ByteSource,
+  encryption: Encryption,
+  random: Random,
+  buffers?: Pick<MessagePool, 'lend'>,
+): AsyncGenerator<Uint8Array> {
+  const segments = new SegmentWriter(encryption, random);
+  for await (const chunk of source instanceof Uint8Array ? [source] : source) {
+    if (!(chunk instanceof Uint8Array)) {
+      throw new StoreError('InvalidArgument', `the body yielded a ${typeof chunk}: expected bytes`);
+    }
+    for (let offset = 0; offset < chunk.length; offset += STEP_BYTES) {
+      const plain = chunk.subarray(offset, offset + STEP_BYTES);
+      const pool = plain.length === STEP_BYTES ? buffers : undefined;
+      for (const stored of segments.add(plain, pool)) {
+        yield stored;
+        loanOf(stored)?.release();
+      }
+    }
+  }
+  yield* segments.endSegment();
+}
+
+/** The pieces in one lent buffer, or as they are if there is none. */
+function joined(pieces: Uint8Array[], pool: Pick<MessagePool, 'lend'> | undefined): Uint8Array[] {
+  const all = pool?.lend(pieces.reduce((sum, piece) => sum + piece.length, 0));
+  if (all === undefined) return pieces;
+  let offset = 0;
+  for (const piece of pieces) {
+    all.set(piece, offset);
+    offset += piece.length;
+  }
+  return [all];
+}
+
+export type Content = Pick<FoundKey, 'blocks' | 'size' | 'extent'> & {
+  readonly parts?: readonly { readonly partNumber: number; readonly size: number }[] | undefined;
+};
+
+export interface ReadRange {
+  readonly start: number;
+  /** Exclusive. */
+  readonly end: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Yields a range of an object, which must lie in what was selected. With a key, it decrypts. */
+export function readContent(
+  data: Pick<DataAccess, 'read'>,
+  content: Content,
+  dataKey: Uint8Array | undefined,
+  range: ReadRange,
+): AsyncIterable<Uint8Array> {
+  const { start, end, signal } = range;
+  if (start === end) return data.read([], { signal });
+  if (dataKey !== undefined) return decrypt(data, content, dataKey, range);
+  const offset = content.extent?.blocksOffset ?? 0;
+  return data.read(content.blocks, { start: start - offset, end: end - offset, signal });
+}
+
+async function* decrypt(
+  data: Pick<DataAccess, 'read'>,
+  { blocks, size, parts = [{ partNumber: 0, size }], extent }: Content,
+  dataKey: Uint8Array,
+  { start, end, signal }: ReadRange,
+): AsyncGenerator<Uint8Array> {
+  const { blocksOffset = 0, partsOffset: offset = 0, partsStoredOffset = 0 } = extent ?? {};
+  const run = { parts, offset, storedOffset: partsStoredOffset };
+  const [from, to] = storedRangeOf(run, start, end);
+  const segments = segmentsOf(run, start, end);
+  let { value: segment } = segments.next();
+  let [gathered, filled] = [undefined as Buffer | undefined, 0];
+  const stored = data.read(blocks, { start: from - blocksOffset, end: to - blocksOffset, signal });
+  for await (const chunk of stored) {
+    for (let at = 0; segment && at < chunk.length; ) {
+      let bytes = chunk.subarray(at, at + segment.storedSize - filled);
+      at += bytes.length;
+      if (bytes.length < segment.storedSize) {
+        gathered ??= Buffer.allocUnsafe(segment.storedSize);
+        gathered.set(bytes, filled);
+        filled += bytes.length;
+        if (filled < segment.storedSize) break;
+        [bytes, gathered, filled] = [gathered, undefined, 0];
+      }
+      const plain = openSealed(dataKey, placeOf(segment.partNumber, segment.index), bytes);
+      if (plain === undefined) throw notAuthentic(segment.offset);
+      yield plain.subarray(Math.max(0, start - segment.offset), end - segment.offset);
+      segment = segments.next().value;
+    }
+    loanOf(chunk)?.release();
+  }
+  if (segment) throw notAuthentic(segment.offset);
+}
+
+function notAuthentic(offset: number): StoreError {
+  const what = `the encrypted object fails its authentication at byte ${offset}`;
+  return new StoreError('Corrupt', `${what}: upload it again, and find out who changed its blocks`);
+}

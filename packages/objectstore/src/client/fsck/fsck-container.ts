@@ -1,0 +1,254 @@
+/** Examines the blocks of one container, for `fsck` and for audits. */
+import type { BlockId, NodeRef } from '../../model/blocks.js';
+import { isStoreError, messageOf } from '../../model/errors.js';
+import { sameLayout } from '../../model/pieces.js';
+import { widthOf } from '../../model/redundancy.js';
+import type { OmQueries } from '../../rpc/api/om-api.js';
+import type { ContainerStatus } from '../../rpc/api/scm-api.js';
+import type { StoredBlock } from '../../rpc/datanode/block-client.js';
+import type { ClusterClient } from '../cluster-client.js';
+import { itemsOf, PAGE_SIZE } from '../pages.js';
+import { disagreementOf, type Listing, piecesIn } from './fsck-shards.js';
+
+export interface FsckOptions {
+  /** Reads every replica of every block, and verifies its checksums. Default: true. */
+  readonly verify?: boolean | undefined;
+  /** Is called after each container, with the number of those that the SCM knows. */
+  readonly onProgress?: ((checked: number, total: number) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface FsckProblem {
+  /**
+   * `lost`: the running nodes have no intact replica of a block of a key, and too few pieces to
+   * decode it. `underReplicated`: it lacks replicas or pieces. `corrupt`: one of them is bad.
+   * `leaked`: a node holds a block that nothing accounts for. `unreachable`: a replica could not be
+   * examined.
+   */
+  readonly kind: 'lost' | 'underReplicated' | 'corrupt' | 'leaked' | 'unreachable';
+  readonly containerId: number;
+  readonly localId?: number;
+  /** The address of the replica. */
+  readonly node?: string;
+  readonly detail: string;
+}
+
+export type Cluster = Pick<ClusterClient, 'om' | 'scm' | 'blocks' | 'runtime'>;
+type Accounted = ReturnType<OmQueries['listBlocks']>['items'][number];
+
+export interface Examination {
+  blocks: number;
+  bytes: number;
+  pendingBlocks: number;
+  readonly problems: FsckProblem[];
+  /** The lengths of the leaked blocks, by local id. */
+  readonly lengths: Map<number, number>;
+}
+
+interface Scope extends FsckOptions {
+  /** The nodes that hold each container that the SCM does not know. */
+  readonly unknown?: ReadonlyMap<number, readonly NodeRef[]>;
+  /** Are asked instead of the nodes that the SCM names. Not all of them have the container. */
+  readonly nodes?: readonly NodeRef[];
+  /** Is awaited before a container with problems is examined again. */
+  beforeRepeat?(containerId: number, first: Examination): Promise<void>;
+}
+
+/** A verified page is read whole within one call. */
+const VERIFIED_PAGE = 256;
+
+/**
+ * A block is first with the OM, then on the datanodes, and its deletion passes from the OM to the
+ * SCM to the datanodes. The order of the reads below follows from that.
+ */
+export async function examine(
+  cluster: Cluster,
+  containerId: number,
+  wanted: number,
+  options: Scope,
+): Promise<Examination> {
+  const totals = { blocks: 0, bytes: 0, pendingBlocks: 0 };
+  const found: Examination = { ...totals, problems: [], lengths: new Map() };
+  const add = (kind: FsckProblem['kind'], detail: string, more: object = {}): void => {
+    found.problems.push({ kind, containerId, ...more, detail });
+  };
+  const before = await accountedBlocks(cluster, containerId);
+  const { listings, layout } = await listHolders(cluster, containerId, options, add);
+  const after = await accountedBlocks(cluster, containerId);
+  const isDeleting = await pendingDeletions(cluster, containerId, options.signal);
+
+  for (const { localId, state, length = 0 } of before.values()) {
+    if (state !== 'used' || after.get(localId)?.state !== 'used') continue;
+    found.blocks++;
+    found.bytes += length;
+    await judgeBlock(
+      cluster,
+      { containerId, localId, length },
+      { listings, layout, wanted, options },
+      add,
+    );
+  }
+  const pending = new Set<number>();
+  for (const {
+    node: { address: node },
+    blocks,
+  } of listings) {
+    for (const { localId, length: stored, whole } of blocks.values()) {
+      const length = whole?.length ?? stored;
+      const state = (after.get(localId) ?? before.get(localId))?.state;
+      if (state === undefined && !isDeleting(localId)) {
+        add('leaked', `${length} bytes`, { localId, node });
+        found.lengths.set(localId, length);
+      } else if (state !== 'used') pending.add(localId);
+    }
+  }
+  found.pendingBlocks = pending.size;
+  return found;
+}
+
+type AddProblem = (kind: FsckProblem['kind'], detail: string, more?: object) => void;
+type Holder = Omit<Listing, 'blocks'> & { readonly isCorrupt?: boolean | undefined };
+
+/** Lists the replicas and shards of a container. `layout` is its present form. */
+async function listHolders(cluster: Cluster, containerId: number, options: Scope, add: AddProblem) {
+  const status = options.nodes ? undefined : await containerStatus(cluster, containerId);
+  const reported = status && [...status.replicas, ...(status.shards ?? [])];
+  const holders: Holder[] =
+    reported
+      ?.filter(({ isAlive }) => isAlive)
+      .map(({ node, containerId: id, shard, isCorrupt }) => ({
+        node,
+        id,
+        layout: shard,
+        isCorrupt,
+      })) ?? [];
+  const listings: Listing[] = [];
+  const attempt = async ({ address }: NodeRef, list: () => Promise<unknown>): Promise<void> => {
+    try {
+      await list();
+    } catch (error) {
+      if (status === undefined && isStoreError(error, 'NoSuchBlock')) return;
+      if (options.nodes !== undefined || !isStoreError(error)) throw error;
+      add('unreachable', messageOf(error), { node: address });
+    }
+  };
+  for (const node of options.nodes ?? (status ? [] : (options.unknown?.get(containerId) ?? []))) {
+    holders.push({ node, id: containerId, layout: undefined });
+    await attempt(node, async () => {
+      const shards = await cluster.blocks.listShards(node, containerId);
+      holders.push(...shards.map(({ id, ...layout }) => ({ node, id, layout })));
+    });
+  }
+  for (const { isCorrupt, ...holder } of holders) {
+    const { node, id } = holder;
+    if (isCorrupt === true && options.verify === false) {
+      add('corrupt', 'its node has found a block that it cannot read', { node: node.address });
+    }
+    await attempt(node, async () =>
+      listings.push({ ...holder, blocks: await storedBlocks(cluster, node, id, options) }),
+    );
+  }
+  return { listings, layout: status?.coding?.layout };
+}
+
+interface Evidence extends Awaited<ReturnType<typeof listHolders>> {
+  readonly wanted: number;
+  readonly options: Scope;
+}
+
+/** A block is lost only if no form of its container gives it back. */
+async function judgeBlock(
+  { blocks }: Cluster,
+  { length, ...id }: BlockId & { readonly length: number },
+  { listings, layout, wanted, options }: Evidence,
+  add: AddProblem,
+): Promise<void> {
+  const { localId } = id;
+  let intact = 0;
+  for (const { node, id: storedId, blocks: listed, layout: own } of listings) {
+    const { corruption, length: stored = -1 } = listed.get(localId) ?? {};
+    const where = own === undefined ? '' : `in its shard ${storedId}, `;
+    if (corruption !== undefined)
+      add('corrupt', where + corruption, { localId, node: node.address });
+    else if (own === undefined && stored >= length) intact++;
+  }
+  const coded = piecesIn(listings, localId, length);
+  const isLost = intact === 0 && coded.every(({ whole }) => whole === undefined);
+  const present = coded.find((one) => sameLayout(one.layout, layout));
+  const [count, needed] = layout ? [present?.count ?? 0, widthOf(layout)] : [intact, wanted];
+  if (isLost || count < needed) {
+    const detail = `${count} of ${needed} ${layout ? 'pieces' : 'replicas'} are intact`;
+    add(isLost ? 'lost' : 'underReplicated', detail, { localId });
+  } else if (present?.whole !== undefined && options.verify !== false) {
+    const why = await disagreementOf(
+      blocks,
+      id,
+      { ...present, whole: present.whole },
+      options.signal,
+    );
+    if (why !== undefined) add('corrupt', why, { localId });
+  }
+}
+
+/** Tells which blocks the SCM is deleting from a container. Others in it may still be leaked. */
+async function pendingDeletions(
+  cluster: Cluster,
+  containerId: number,
+  signal: AbortSignal | undefined,
+): Promise<(localId: number) => boolean> {
+  const localIds = new Set<number>();
+  const count = (await containerStatus(cluster, containerId))?.pendingDeletions ?? 0;
+  try {
+    // Deletions that come later are of blocks that the OM has just accounted for.
+    for (let after: number | undefined = 0; after !== undefined && localIds.size < count; ) {
+      const args: { containerId: number; after: number } = { containerId, after };
+      const page = await cluster.scm.call('listDeleting', args, { signal });
+      for (const localId of page.localIds) localIds.add(localId);
+      after = page.last;
+    }
+  } catch (error) {
+    // An earlier release cannot list them, so any block may be among them.
+    if (isStoreError(error, 'NotSupported')) return () => true;
+    throw error;
+  }
+  return (localId) => localIds.has(localId);
+}
+
+export async function containerStatus(
+  { scm }: Cluster,
+  id: number,
+): Promise<ContainerStatus | undefined> {
+  const { items } = await scm.call('listContainers', { after: id - 1, limit: 1 });
+  return items.find(({ containerId }) => containerId === id);
+}
+
+async function accountedBlocks(
+  { om }: Cluster,
+  containerId: number,
+): Promise<Map<number, Accounted>> {
+  const blocks = new Map<number, Accounted>();
+  const all = itemsOf((last: Accounted | undefined) => {
+    const after = last && { after: { containerId, localId: last.localId } };
+    return om.call('listBlocks', { containerId, limit: PAGE_SIZE, ...after });
+  });
+  for await (const block of all) blocks.set(block.localId, block);
+  return blocks;
+}
+
+async function storedBlocks(
+  { blocks }: Cluster,
+  node: NodeRef,
+  containerId: number,
+  { verify = true, signal }: FsckOptions,
+): Promise<Map<number, StoredBlock>> {
+  const stored = new Map<number, StoredBlock>();
+  const limit = verify ? VERIFIED_PAGE : PAGE_SIZE;
+  for (let localId = 0; ; ) {
+    signal?.throwIfAborted();
+    const page = await blocks.listBlocks(node, { containerId, localId }, { limit, verify });
+    const last = page.at(-1);
+    if (last === undefined) return stored;
+    for (const block of page) stored.set(block.localId, block);
+    localId = last.localId + 1;
+  }
+}

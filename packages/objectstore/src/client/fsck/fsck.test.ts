@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nodeRuntime } from 'kontiki';
+import { StoreError } from '../../model/errors.js';
+import { fsck } from './fsck.js';
+
+/** One block on one node, which the SCM hears of at its fourth `getStatus`. */
+function storeWithNewLeader() {
+  let statusCalls = 0;
+  const hasReport = () => statusCalls >= 4;
+  const replica = { node: { id: 'a', address: '127.0.0.1:1' }, isAlive: true };
+  const block = { containerId: 1, localId: 7, length: 5, state: 'used' };
+  const answers: Record<string, (args: { after?: unknown }) => unknown> = {
+    getStatus() {
+      statusCalls++;
+      const status = { replicas: 1, containers: { total: 1 }, nodes: [], pendingAudits: 0 };
+      return hasReport() ? { ...status, fewestReplicas: 1 } : status;
+    },
+    listContainers: ({ after }) => ({
+      items: after === 0 ? [{ containerId: 1, replicas: hasReport() ? [replica] : [] }] : [],
+    }),
+    listBlocks: ({ after }) => ({ items: after === undefined ? [block] : [], isTruncated: false }),
+  };
+  const call = async (method: string, args: object) => answers[method]?.(args) ?? { items: [] };
+  const listBlocks = async (_node: unknown, from: { localId: number }) =>
+    from.localId <= block.localId ? [block] : [];
+  return { om: { call }, scm: { call }, blocks: { listBlocks }, runtime: nodeRuntime() };
+}
+
+/** One node with the blocks 7 to 9, which no key names, and of which two are being deleted. */
+function storeWithDeletions(listDeleting: (args: { after: number }) => unknown) {
+  const replicas = [{ node: { id: 'a', address: '127.0.0.1:1' }, isAlive: true }];
+  const answers: Record<string, (args: { after: number }) => unknown> = {
+    getStatus: () => ({ replicas: 1, containers: { total: 1 }, nodes: [] }),
+    listContainers: ({ after }) => ({
+      items: after === 0 ? [{ containerId: 1, replicas, pendingDeletions: 2 }] : [],
+    }),
+    listDeleting,
+  };
+  const call = async (method: string, args: never) => answers[method]?.(args) ?? { items: [] };
+  const listBlocks = async (_node: unknown, from: { localId: number }) =>
+    [7, 8, 9].filter((id) => id >= from.localId).map((localId) => ({ localId, length: 5 }));
+  return { om: { call }, scm: { call }, blocks: { listBlocks }, runtime: nodeRuntime() } as never;
+}
+
+test('a leaked block is found beside blocks that are being deleted', async () => {
+  const pages = [{ localIds: [7], last: 1 }, { localIds: [9], last: 2 }, { localIds: [] }];
+  const store = storeWithDeletions(({ after }) => pages[after]);
+  const { problems, pendingBlocks } = await fsck(store, {});
+  const found = problems.map(({ kind, localId }) => `${kind} ${localId}`);
+  assert.deepEqual([found, pendingBlocks], [['leaked 8'], 2]);
+});
+
+test('no block counts as leaked if the SCM cannot list its pending deletions', async () => {
+  const store = storeWithDeletions(() => {
+    throw new StoreError('NotSupported', 'there is no such method');
+  });
+  const { problems, pendingBlocks } = await fsck(store, {});
+  assert.deepEqual([problems, pendingBlocks], [[], 3]);
+});
+
+test('blocks do not count as lost while a new leader of the SCM waits for reports', async () => {
+  const report = await fsck(storeWithNewLeader() as never, {});
+  assert.deepEqual([report.problems, report.blocks], [[], 1]);
+});
+
+/** A restarted node, which applies the log with the only block once its pipeline has a leader. */
+function storeWithUnappliedLog(leaderAtMs: number) {
+  let nowMs = 0;
+  const real = nodeRuntime();
+  const clock = { ...real.clock, nowMs: () => nowMs };
+  const hasLeader = () => nowMs >= leaderAtMs;
+  const replicas = [{ node: { id: 'a', address: '127.0.0.1:1' }, isAlive: true, state: 'open' }];
+  const block = { containerId: 1, localId: 7, length: 5, state: 'used' };
+  const answers: Record<string, (args: { after?: unknown }) => unknown> = {
+    getStatus() {
+      nowMs += 4000;
+      const pipelines = [{ id: 'p', leaderId: hasLeader() ? 'a' : undefined }];
+      return { replicas: 1, containers: { total: 1 }, nodes: [], pipelines };
+    },
+    listContainers: ({ after }) => ({
+      items: after === 0 ? [{ containerId: 1, state: 'open', pipelineId: 'p', replicas }] : [],
+    }),
+    listBlocks: ({ after }) => ({ items: after === undefined ? [block] : [], isTruncated: false }),
+  };
+  const call = async (method: string, args: object) => answers[method]?.(args) ?? { items: [] };
+  const listBlocks = async (_node: unknown, from: { localId: number }) =>
+    hasLeader() && from.localId <= block.localId ? [block] : [];
+  const runtime = { ...real, clock };
+  return { om: { call }, scm: { call }, blocks: { listBlocks }, runtime } as never;
+}
+
+test('a block that is only in the log of a restarted pipeline does not count as lost', async () => {
+  const report = await fsck(storeWithUnappliedLog(28_000), {});
+  assert.deepEqual([report.problems, report.blocks], [[], 1]);
+});
+
+test('the wait for the leader of a pipeline ends', async () => {
+  const { counts } = await fsck(storeWithUnappliedLog(Number.POSITIVE_INFINITY), {});
+  assert.equal(counts.lost, 1);
+});

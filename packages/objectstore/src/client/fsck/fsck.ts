@@ -1,0 +1,200 @@
+/** Compares the blocks that the OM accounts for with those that the datanodes hold. */
+
+import { sleep } from '../../common/time.js';
+import type { BlockId, NodeRef } from '../../model/blocks.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
+import {
+  type Cluster,
+  type Examination,
+  examine,
+  type FsckOptions,
+  type FsckProblem,
+} from './fsck-container.js';
+import { type LostKey, lostKeys } from './lost-keys.js';
+import { OpenLogs } from './open-logs.js';
+
+export type { FsckOptions, FsckProblem } from './fsck-container.js';
+
+export interface FsckReport {
+  readonly schema: 'kontiki.objectstore.fsck/1';
+  readonly isHealthy: boolean;
+  /** The wanted number. */
+  readonly replicas: number;
+  readonly containers: number;
+  /** The blocks that keys and parts use, and their bytes. */
+  readonly blocks: number;
+  readonly bytes: number;
+  /** Blocks on datanodes whose upload or deletion is in progress. They are no problem. */
+  readonly pendingBlocks: number;
+  readonly counts: Readonly<Record<FsckProblem['kind'], number>>;
+  /** The first 1,000. */
+  readonly problems: readonly FsckProblem[];
+  /** The versions of keys that have a lost block, and the first 100,000 of them. */
+  readonly lostKeyCount: number;
+  readonly lostKeys: readonly LostKey[];
+}
+
+const MAX_PROBLEMS = 1000;
+const MAX_LOST_KEYS = 100_000;
+const MAX_LEAKED_BLOCKS = 1_000_000;
+const REVIEW_POLL_MS = 250;
+const REVIEW_TIMEOUT_MS = 300_000;
+
+/** The cluster may be in use. Memory grows with the blocks of one container, and the bad ones. */
+export async function fsck(cluster: Cluster, options: FsckOptions): Promise<FsckReport> {
+  const { report, lost } = await examineStore(cluster, options);
+  const keys = { lostKeyCount: 0, lostKeys: [] as LostKey[] };
+  for await (const [key] of lost.size === 0 ? [] : lostKeys(cluster.om, lost, options.signal)) {
+    if (keys.lostKeyCount++ < MAX_LOST_KEYS) keys.lostKeys.push(key);
+  }
+  return { ...report, ...keys };
+}
+
+export interface StoreExamination {
+  readonly report: Omit<FsckReport, 'lostKeyCount' | 'lostKeys'>;
+  /** The local ids of the lost blocks, by container. */
+  readonly lost: ReadonlyMap<number, ReadonlySet<number>>;
+  /** The first million, and their size in one replica. */
+  readonly leaked: readonly BlockId[];
+  readonly leakedBytes: number;
+}
+
+export async function examineStore(
+  cluster: Cluster,
+  options: FsckOptions,
+): Promise<StoreExamination> {
+  const { signal, onProgress } = options;
+  const { replicas, containers } = await cluster.scm.call('getStatus', {}, { signal });
+  const unknown = await unknownContainers(cluster, signal);
+  const counts = { lost: 0, underReplicated: 0, corrupt: 0, leaked: 0, unreachable: 0 };
+  const totals = { containers: 0, blocks: 0, bytes: 0, pendingBlocks: 0 };
+  const problems: FsckProblem[] = [];
+  const lost = new Map<number, Set<number>>();
+  const leaked: BlockId[] = [];
+  let leakedBytes = 0;
+  const logs = new OpenLogs(cluster, signal);
+  const beforeRepeat = async (containerId: number, first: Examination): Promise<void> => {
+    await untilReviewed(cluster, signal);
+    if (first.problems.some(({ kind }) => kind === 'lost')) await logs.untilApplied(containerId);
+  };
+  const scope = { ...options, unknown, beforeRepeat };
+  for await (const containerId of allContainers(cluster, unknown.keys())) {
+    const found = await examineTwice(cluster, containerId, replicas, scope);
+    for (const { kind } of found.problems) counts[kind]++;
+    problems.push(...found.problems.slice(0, MAX_PROBLEMS - problems.length));
+    const idsOf = (wanted: FsckProblem['kind']): Set<number> =>
+      new Set(found.problems.flatMap(({ kind, localId = 0 }) => (kind === wanted ? localId : [])));
+    if (idsOf('lost').size > 0) lost.set(containerId, idsOf('lost'));
+    for (const localId of leaked.length < MAX_LEAKED_BLOCKS ? idsOf('leaked') : []) {
+      leaked.push({ containerId, localId });
+      leakedBytes += found.lengths.get(localId) ?? 0;
+    }
+    totals.containers++;
+    totals.blocks += found.blocks;
+    totals.bytes += found.bytes;
+    totals.pendingBlocks += found.pendingBlocks;
+    onProgress?.(totals.containers, Math.max(totals.containers, containers.total + unknown.size));
+  }
+  const [schema, isHealthy] = ['kontiki.objectstore.fsck/1' as const, problems.length === 0];
+  const report = { schema, isHealthy, replicas, ...totals, counts, problems };
+  return { report, lost, leaked, leakedBytes };
+}
+
+/** A new leader of the SCM knows no replica until the nodes have reported, so all seem lost. */
+async function untilReviewed(
+  { scm, runtime }: Cluster,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const deadlineMs = runtime.clock.nowMs() + REVIEW_TIMEOUT_MS;
+  for (;;) {
+    const { fewestReplicas, pendingAudits } = await scm.call('getStatus', {}, { signal });
+    // The first release reports neither.
+    if (fewestReplicas !== undefined || pendingAudits === undefined) return;
+    if (runtime.clock.nowMs() > deadlineMs) {
+      const what = 'the SCM is still collecting the reports of its datanodes';
+      throw new StoreError('Unavailable', `${what}. Run \`fsck\` again when \`status\` shows them`);
+    }
+    await sleep(runtime, REVIEW_POLL_MS, signal);
+  }
+}
+
+/** The containers that the SCM has no record of, with the running nodes that hold them. */
+export async function unknownContainers(
+  { scm }: Cluster,
+  signal: AbortSignal | undefined,
+): Promise<Map<number, NodeRef[]>> {
+  const unknown = new Map<number, NodeRef[]>();
+  const { nodes } = await scm.call('getStatus', {}, { signal });
+  try {
+    for (const { id: nodeId } of nodes.filter(({ health }) => health === 'healthy')) {
+      const { node, containerIds } = await scm.call('listUnknown', { nodeId }, { signal });
+      for (const id of containerIds) unknown.set(id, [...(unknown.get(id) ?? []), node]);
+    }
+  } catch (error) {
+    // The first release cannot list them, and `status` names the nodes that run it.
+    if (!isStoreError(error, 'NotSupported')) throw error;
+  }
+  return unknown;
+}
+
+/** Those that the SCM or the OM knows, and then the `others`. */
+async function* allContainers(cluster: Cluster, others: Iterable<number>): AsyncGenerator<number> {
+  const left = new Set(others);
+  for (let id = await nextContainer(cluster, 0); id !== undefined; ) {
+    left.delete(id);
+    yield id;
+    id = await nextContainer(cluster, id);
+  }
+  yield* left;
+}
+
+/** The blocks of keys that are in the index of no running replica of a container. */
+export async function countLostBlocks(
+  cluster: Cluster,
+  containerId: number,
+  signal: AbortSignal,
+): Promise<number> {
+  const { problems } = await examineTwice(cluster, containerId, 1, { verify: false, signal });
+  const lostBlocks = problems.filter(({ kind }) => kind === 'lost').length;
+  const unreachable = problems.find(({ kind }) => kind === 'unreachable');
+  if (lostBlocks > 0 && unreachable) throw new StoreError('Unavailable', unreachable.detail);
+  return lostBlocks;
+}
+
+/**
+ * The local ids of the blocks that none of these nodes has intact. A new leader of the SCM knows no
+ * replica until the nodes have reported, so only their own replies prove that a block is lost.
+ */
+export async function lostOnAll(
+  cluster: Cluster,
+  containerId: number,
+  options: FsckOptions & { readonly nodes: readonly NodeRef[] },
+): Promise<Set<number>> {
+  const { problems } = await examineTwice(cluster, containerId, 1, options);
+  const lost = problems.flatMap(({ kind, localId = 0 }) => (kind === 'lost' ? localId : []));
+  return new Set(lost);
+}
+
+/** What a write or a deletion in flight explains does not show twice. */
+async function examineTwice(...args: Parameters<typeof examine>): Promise<Examination> {
+  const first = await examine(...args);
+  if (first.problems.length === 0) return first;
+  await args[3].beforeRepeat?.(args[1], first);
+  const earlier = new Set(first.problems.map(identityOf));
+  const found = await examine(...args);
+  const problems = found.problems.filter((problem) => earlier.has(identityOf(problem)));
+  return { ...found, problems };
+}
+
+const identityOf = ({ kind, localId, node }: FsckProblem): string => `${kind} ${localId} ${node}`;
+
+/** The next container that the SCM or the OM knows. */
+async function nextContainer({ om, scm }: Cluster, previous: number): Promise<number | undefined> {
+  const after = { containerId: previous, localId: Number.MAX_SAFE_INTEGER };
+  const pages = await Promise.all([
+    scm.call('listContainers', { after: previous, limit: 1 }),
+    om.call('listBlocks', { ...(previous > 0 && { after }), limit: 1 }),
+  ]);
+  const ids = pages.flatMap(({ items }) => items.map(({ containerId }) => containerId));
+  return ids.length === 0 ? undefined : Math.min(...ids);
+}

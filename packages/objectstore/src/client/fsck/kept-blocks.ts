@@ -1,0 +1,45 @@
+/** Keeps a repair from the files that may have the last bytes of a key (spec: O-29). */
+import type { NodeRef } from '../../model/blocks.js';
+import { StoreError } from '../../model/errors.js';
+import { findKeptFolders } from '../../rpc/api/node-api.js';
+import type { ClusterClient } from '../cluster-client.js';
+
+/** A path that its node does not account for. */
+export type NodePath = readonly [node: NodeRef, path: string];
+
+/** A node may have to read or remove whole containers. */
+export const NODE_TIMEOUT_MS = 600_000;
+const IDS_PER_CALL = 20_000;
+const NAMED_FOLDERS = 20;
+
+export const mayHaveBlocks = ([, path]: NodePath): boolean =>
+  /\/(set-aside|containers\/[^/]+)$/.test(path);
+
+/** Throws if one of the paths has bytes of a lost block, which only an operator may give up. */
+export async function checkNoneKept(
+  { connections, clusterId }: Pick<ClusterClient, 'connections' | 'clusterId'>,
+  paths: readonly NodePath[],
+  lost: ReadonlyMap<number, ReadonlySet<number>>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const all = [...lost.values()].flatMap((localIds) => [...localIds]);
+  const call = { clusterId, timeoutMs: NODE_TIMEOUT_MS, signal };
+  const folders = new Set<string>();
+  for (const address of new Set(paths.filter(mayHaveBlocks).map(([node]) => node.address))) {
+    for (let at = 0; at < all.length; at += IDS_PER_CALL) {
+      const localIds = all.slice(at, at + IDS_PER_CALL);
+      const found = await findKeptFolders(connections, { address, localIds }, call);
+      for (const path of found) folders.add(`${path} on ${address}`);
+    }
+  }
+  if (folders.size === 0) return;
+  const more = folders.size > NAMED_FOLDERS ? ` and ${folders.size - NAMED_FOLDERS} more` : '';
+  const what =
+    'a repair would delete bytes of lost keys, which the store cannot use by itself, in ' +
+    `${[...folders].slice(0, NAMED_FOLDERS).join(', ')}${more}`;
+  const next =
+    'If they were put there while their node ran, restart it. If you still have a disk that you ' +
+    'have written off, start its node with it as a further --disk. Otherwise move those folders ' +
+    'elsewhere, and repeat the repair';
+  throw new StoreError('PreconditionFailed', `${what}. ${next}. Nothing was deleted`);
+}

@@ -1,0 +1,69 @@
+/** Finds the keys that lost blocks belong to. */
+import type { BlockId } from '../../model/blocks.js';
+import { isStoreError } from '../../model/errors.js';
+import type { BucketInfo, VolumeInfo } from '../../model/namespace.js';
+import type { OmClient } from '../../rpc/api/om-api.js';
+import { itemsOf, PAGE_SIZE } from '../pages.js';
+
+/** A version of a key, or a part of an unfinished upload, that cannot be read whole. */
+export interface LostKey {
+  readonly volume: string;
+  readonly bucket: string;
+  readonly key: string;
+  /** `null` in a bucket without versioning. */
+  readonly versionId: string;
+  /** Present if only this part of a multipart upload is lost. The key itself is not meant then. */
+  readonly part?: { readonly uploadId: string; readonly partNumber: number };
+}
+
+/** With more containers than this, the OM sends the blocks of every key. */
+const MAX_FILTERED_CONTAINERS = 10_000;
+
+/**
+ * Reads the metadata of every key in the store, and yields each lost one with a block that it
+ * lacks. `lost` has the local ids by container.
+ */
+export async function* lostKeys(
+  om: OmClient,
+  lost: ReadonlyMap<number, ReadonlySet<number>>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<readonly [LostKey, BlockId]> {
+  const isLost = ({ containerId, localId }: BlockId) => lost.get(containerId)?.has(localId);
+  const filter = lost.size <= MAX_FILTERED_CONTAINERS && { containerIds: [...lost.keys()] };
+  for await (const ref of allBuckets(om, signal)) {
+    try {
+      for (let position = {}; ; ) {
+        const args = { ...ref, ...filter, ...position, limit: PAGE_SIZE };
+        const { items, next } = await om.call('listKeyBlocks', args, { signal });
+        for (const { blocks, ...name } of items) {
+          const block = blocks.find(isLost);
+          if (block !== undefined) yield [{ ...ref, ...name }, block];
+        }
+        if (next === undefined) break;
+        position = { after: next };
+      }
+    } catch (error) {
+      // It was deleted meanwhile.
+      if (!isStoreError(error, 'NoSuchBucket', 'NoSuchVolume')) throw error;
+    }
+  }
+}
+
+async function* allBuckets(
+  om: OmClient,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<{ volume: string; bucket: string }> {
+  const pageAfter = (last: { name: string } | undefined) => ({
+    limit: PAGE_SIZE,
+    ...(last && { after: last.name }),
+  });
+  const volumes = itemsOf<VolumeInfo>((last) =>
+    om.call('listVolumes', pageAfter(last), { signal }),
+  );
+  for await (const { name: volume } of volumes) {
+    const buckets = itemsOf<BucketInfo>((last) =>
+      om.call('listBuckets', { volume, ...pageAfter(last) }, { signal }),
+    );
+    for await (const { name, link } of buckets) if (!link) yield { volume, bucket: name };
+  }
+}

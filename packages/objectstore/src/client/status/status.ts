@@ -1,0 +1,224 @@
+import { sleep } from '../../common/time.js';
+import type { NodeRef } from '../../model/blocks.js';
+import { isStoreError, messageOf } from '../../model/errors.js';
+import type { Finding } from '../../model/findings.js';
+import { counted } from '../../model/text.js';
+import type { GroupMembers } from '../../rpc/api/group-api.js';
+import { inspectNode, type ScrubStatus } from '../../rpc/api/node-api.js';
+import type { OmStatistics } from '../../rpc/api/om-api.js';
+import type { WebhookStatus } from '../../rpc/api/protection-api.js';
+import type { StorageStatus } from '../../rpc/api/scm-api.js';
+import type { CallOptions } from '../../rpc/control/service.js';
+import type { ClusterClient } from '../cluster-client.js';
+import { type LossOutcome, lossesOf } from './losses.js';
+import { type Clock, memberFindings, type NodeReply } from './member-findings.js';
+
+export type { Finding } from '../../model/findings.js';
+
+/** A part is absent if its service did not answer; `findings` then says why. */
+export interface ClusterStatus {
+  readonly schema: 'kontiki.objectstore.status/1';
+  readonly clusterId: string;
+  readonly om?: GroupMembers & OmStatistics;
+  readonly scm?: GroupMembers;
+  readonly storage?: StorageStatus;
+  /** What each node that answers says of itself. */
+  readonly nodes?: readonly NodeSummary[];
+  /** When the latest backup of the metadata on the disks of a running node was made. */
+  readonly backupMs?: number;
+  /** What the loss of any one node would mean now, and that of each zone. */
+  readonly losses?: readonly LossOutcome[];
+  /** Absent if there are none. */
+  readonly webhooks?: readonly WebhookStatus[];
+  /** All of them, errors first. Empty if all is well. */
+  readonly findings: readonly Finding[];
+}
+
+export interface NodeSummary extends NodeRef {
+  /** Absent if it runs the first release. */
+  readonly release?: string;
+  /** How far its clock is ahead of the OM's time. */
+  readonly clockOffsetMs?: number;
+  /** That of its options. */
+  readonly zone?: string;
+  /** Of its datanode. */
+  readonly scrub?: ScrubStatus;
+}
+
+export type StatusSource = Pick<
+  ClusterClient,
+  'om' | 'scm' | 'clusterId' | 'connections' | 'runtime'
+>;
+
+const STATUS_TIMEOUT_MS = 6000;
+const LATE_EVENT_MS = 60_000;
+const INSPECT_TIMEOUT_MS = 3000;
+/** The audits after a restart usually take less, and are then not worth a warning. */
+const AUDIT_WAIT_MS = 2000;
+
+const FROZEN: Finding = {
+  severity: 'warning',
+  what: 'Deletion and expiry are frozen, so no space is freed',
+  next:
+    'After a restore, `kontiki-objectstore fsck` names the lost keys and the leaked blocks. When ' +
+    'the incident is over, run `kontiki-objectstore unfreeze`',
+};
+
+export async function readStatus(
+  cluster: StatusSource,
+  signal: AbortSignal | undefined,
+): Promise<ClusterStatus> {
+  return (await examineCluster(cluster, signal)).status;
+}
+
+/** The status, and the replies of the single nodes that it rests on. */
+export async function examineCluster(
+  cluster: StatusSource,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly status: ClusterStatus; readonly replies: readonly NodeReply[] }> {
+  const { om, scm, clusterId } = cluster;
+  const options = { timeoutMs: STATUS_TIMEOUT_MS, signal };
+  const fresh = { isFresh: true };
+  const [names, blocks] = await Promise.allSettled([
+    Promise.all([
+      om.call('getMembers', fresh, options),
+      om.call('getStatistics', {}, options),
+      readClock(cluster, options),
+      readWebhooks(cluster, options),
+    ]),
+    Promise.all([scm.call('getMembers', fresh, options), readStorage(cluster, options)]),
+  ]);
+  signal?.throwIfAborted();
+  const [omGroup, statistics, clock, webhooks = []] =
+    names.status === 'fulfilled' ? names.value : [];
+  const [scmGroup, storage] = blocks.status === 'fulfilled' ? blocks.value : [];
+  const all = [
+    ...(omGroup?.members ?? []),
+    ...(scmGroup?.members ?? []),
+    ...(storage?.nodes ?? []),
+  ];
+  const nodes = new Map(all.map(({ id, address }) => [id, { id, address }]));
+  const replies = await Promise.all([...nodes.values()].map((node) => ask(cluster, node, signal)));
+  signal?.throwIfAborted();
+  const findings = [
+    ...(names.status === 'rejected' ? [silent('OM', names.reason)] : []),
+    ...(blocks.status === 'rejected' ? [silent('SCM', blocks.reason)] : []),
+    ...memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies }),
+    ...(storage?.findings ?? []),
+    ...webhooks.flatMap((one) =>
+      webhookFindings(one, cluster.runtime.clock.nowMs() + (clock?.offsetMs ?? 0)),
+    ),
+    ...(statistics?.isFrozen || storage?.isFrozen ? [FROZEN] : []),
+  ];
+  const losses =
+    omGroup && scmGroup && storage && lossesOf({ om: omGroup, scm: scmGroup, storage, replies });
+  const status: ClusterStatus = {
+    schema: 'kontiki.objectstore.status/1',
+    clusterId,
+    ...(omGroup && statistics && { om: { ...omGroup, ...statistics } }),
+    ...(scmGroup && storage && { scm: scmGroup, storage }),
+    ...summaryOf(replies, clock),
+    ...(webhooks.length > 0 && { webhooks }),
+    ...(losses && { losses }),
+    findings: findings.sort((a, b) => a.severity.localeCompare(b.severity)),
+  };
+  return { status, replies };
+}
+
+function summaryOf(replies: readonly NodeReply[], clock: Clock | undefined) {
+  const answered = replies.filter(({ failure }) => failure === undefined);
+  const nodes = answered.map(({ node, release, offsetMs, zone, scrub }): NodeSummary => {
+    const isKnown = offsetMs !== undefined && clock !== undefined;
+    const offset = isKnown && { clockOffsetMs: Math.round(offsetMs - clock.offsetMs) };
+    return {
+      ...node,
+      ...(release && { release }),
+      ...offset,
+      ...(zone && { zone }),
+      ...(scrub && { scrub }),
+    };
+  });
+  const times = answered.flatMap(({ backupMs }) => backupMs ?? []);
+  return { nodes, ...(times.length > 0 && { backupMs: Math.max(...times) }) };
+}
+
+async function readStorage(
+  { scm, runtime }: StatusSource,
+  options: CallOptions,
+): Promise<StorageStatus> {
+  const deadlineMs = runtime.clock.nowMs() + AUDIT_WAIT_MS;
+  for (;;) {
+    const storage = await scm.call('getStatus', {}, options);
+    const isAllThatLacks = (storage.pendingAudits ?? 0) > 0 && storage.findings.length === 1;
+    if (!isAllThatLacks || runtime.clock.nowMs() >= deadlineMs) return storage;
+    await sleep(runtime, 100, options.signal);
+  }
+}
+
+async function readWebhooks(
+  { om }: StatusSource,
+  options: CallOptions,
+): Promise<readonly WebhookStatus[]> {
+  try {
+    return (await om.call('listWebhooks', {}, options)).items;
+  } catch (error) {
+    // The first release has none.
+    if (isStoreError(error, 'NotSupported')) return [];
+    throw error;
+  }
+}
+
+function webhookFindings(webhook: WebhookStatus, nowMs: number): Finding[] {
+  const { name, backlog, maxBacklog, dropsWhenFull, oldestMs = nowMs } = webhook;
+  const isFull = backlog >= maxBacklog;
+  if (!isFull && nowMs - oldestMs < LATE_EVENT_MS) return [];
+  const effect = dropsWhenFull
+    ? 'further events are dropped'
+    : 'changes to its buckets are refused';
+  const behind = `The webhook ${name} is ${counted(backlog, 'event')} behind`;
+  const what = isFull ? `${behind}, so ${effect}` : behind;
+  const next =
+    "The log of the OM's leader says why. Start the receiver, or correct it with `webhook add`";
+  return [{ severity: isFull ? 'error' : 'warning', what, next }];
+}
+
+/** Undefined if the leader runs the first release. */
+async function readClock(
+  { om, runtime }: StatusSource,
+  options: CallOptions,
+): Promise<Clock | undefined> {
+  try {
+    const time = await om.call('getTime', {}, options);
+    return { ...time, offsetMs: time.timeMs - runtime.clock.nowMs() };
+  } catch (error) {
+    if (isStoreError(error, 'NotSupported')) return undefined;
+    throw error;
+  }
+}
+
+async function ask(
+  { connections, clusterId, runtime }: StatusSource,
+  node: NodeRef,
+  signal: AbortSignal | undefined,
+): Promise<NodeReply> {
+  try {
+    const options = { clusterId, timeoutMs: INSPECT_TIMEOUT_MS, signal };
+    const { id, wallTimeMs, ...rest } = await inspectNode(connections, node.address, options);
+    if (id !== node.id) return { node, failure: `another node, ${id}, answers at its address` };
+    return { node, offsetMs: wallTimeMs - runtime.clock.nowMs(), ...rest };
+  } catch (error) {
+    if (isStoreError(error, 'NotSupported')) return { node, isOutdated: true };
+    const why = messageOf(error).replace('cannot reach ', '');
+    return { node, failure: why.replaceAll(`${node.address}: `, '') };
+  }
+}
+
+function silent(service: string, error: unknown): Finding {
+  return {
+    severity: 'error',
+    what: messageOf(error).replace(/\. Run .*$/, ''),
+    next:
+      `start the nodes that are down: the ${service} needs a majority of its members. ` +
+      'If they are gone for good, run `kontiki-objectstore recover` on one that is left',
+  };
+}

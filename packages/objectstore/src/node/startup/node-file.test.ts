@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { LossyFileSystem } from '../../datanode/lossy-file-system.test-support.js';
+import { NodeDirectory } from './node-file.js';
+
+test('the record that a start reads survives a power failure', async (t) => {
+  const path = mkdtempSync(join(tmpdir(), 'kontiki-node-file-'));
+  t.after(() => rmSync(path, { recursive: true }));
+  const lossy = new LossyFileSystem();
+  const reopen = async (): Promise<NodeDirectory> => {
+    const directory = await NodeDirectory.open(path, { fileSystem: lossy.fs, processId: 1 });
+    await directory.close();
+    return directory;
+  };
+  const id = '0b7f6a52-3c1d-4e8a-9f20-5d6c7b8a9e01';
+  const record = { id, address: '127.0.0.1:9854', roles: ['s3'], startedRoles: [] } as const;
+  const first = await reopen();
+  await first.save({ ...record, isSetUp: false });
+  lossy.intercept = (_operation, synced) => {
+    if (synced === path) throw new Error('killed');
+  };
+  await assert.rejects(first.save({ ...record, isSetUp: true }), /killed/);
+  lossy.intercept = () => undefined;
+  assert.equal((await reopen()).record?.isSetUp, true);
+  lossy.capture([path])();
+  assert.equal((await reopen()).record?.isSetUp, true);
+});
+
+test('a first start fsyncs the folders that a killed one has made', async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'kontiki-node-file-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  const lossy = new LossyFileSystem();
+  const open = () =>
+    NodeDirectory.open(join(root, 'a', 'b'), { fileSystem: lossy.fs, processId: 1 });
+  lossy.intercept = () => {
+    throw new Error('killed');
+  };
+  await assert.rejects(open(), /killed/);
+  const unsynced = new Set([root, join(root, 'a')]);
+  lossy.intercept = (_operation, path) => void unsynced.delete(path);
+  await (await open()).close();
+  assert.deepEqual([...unsynced], []);
+});

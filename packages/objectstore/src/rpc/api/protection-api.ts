@@ -1,0 +1,94 @@
+/** The methods of the OM for object lock, encryption and events. They all need level 2. */
+import type { BucketEvent } from '../../model/events.js';
+import type { ObjectLock } from '../../model/namespace.js';
+import type { Empty } from '../control/service.js';
+import type { BucketRef, VersionRef } from './om-api.js';
+
+/** The key of an object's bytes. */
+export interface Cipher {
+  readonly kind: 'store' | 'customer';
+  /**
+   * In base64. A `customer` key is sealed with the client's key. A `store` key travels as it is,
+   * and the OM seals it before it is logged.
+   */
+  readonly key: string;
+}
+
+/** Where events go. Only an administrator can define one. */
+export interface Webhook {
+  /** Buckets name it as `arn:minio:sqs::NAME:webhook`. */
+  readonly name: string;
+  readonly url: string;
+  /** The header `Authorization`. A single word is sent after `Bearer`. */
+  readonly token?: string | undefined;
+  /** The most events that wait for it. Default: 1,000,000. */
+  readonly maxBacklog?: number | undefined;
+  /** With a full backlog, events are dropped. By default the changes are refused instead. */
+  readonly dropsWhenFull?: boolean | undefined;
+}
+
+export interface WebhookStatus extends Omit<Webhook, 'token' | 'maxBacklog'> {
+  readonly maxBacklog: number;
+  readonly backlog: number;
+  readonly dropped: number;
+  /** When the oldest event of the backlog happened. */
+  readonly oldestMs?: number;
+}
+
+export interface ProtectionCommands {
+  /** With `null`, the retention is removed. To weaken one needs `bypassesGovernance`. */
+  setLock(
+    args: VersionRef & {
+      retention?: NonNullable<ObjectLock['retention']> | null;
+      hasLegalHold?: boolean;
+      bypassesGovernance?: boolean;
+    },
+  ): Empty;
+  /** One of the same name is changed, and keeps its backlog. */
+  putWebhook(args: { webhook: Webhook }): Empty;
+  /** Fails with `PreconditionFailed` while events wait, unless they are to be dropped. */
+  removeWebhook(args: { name: string; dropsBacklog?: boolean }): { dropped: number };
+  /** Queues the event of a read. */
+  noteAccess(args: VersionRef & { method: 'Get' | 'Head' }): Empty;
+  /**
+   * Has the events of a bucket, or of all, kept in the feed for `validMs`. `end` is its end now.
+   */
+  watchEvents(args: Partial<BucketRef>): { bucketId: number; end: number; validMs: number };
+}
+
+export interface ProtectionQueries {
+  listWebhooks(args: Empty): { items: readonly WebhookStatus[] };
+  /** The feed from `from` on. Fails with `LimitExceeded` if that part is gone. */
+  readEvents(args: { bucketId: number; from: number }): {
+    events: readonly BucketEvent[];
+    next: number;
+    hasMore: boolean;
+  };
+  /** The id of the master key that the store's latest key is sealed with. */
+  getKeyring(args: Empty): { masterKeyId?: string };
+  /** Those of the users who have no access key. */
+  findUnknownUsers(args: { users: readonly string[] }): { users: readonly string[] };
+}
+
+/** The objects and secrets that are sealed under master keys which a member lacks. */
+export interface LockedOut {
+  readonly masterKeyIds: readonly string[];
+  /** Absent until they have been counted. */
+  readonly count?: number;
+  readonly examples: readonly string[];
+}
+
+/** What a member answers without the log. */
+export interface OmKeys {
+  /** The ids of its own master keys, and what `getKeyring` would say. */
+  describeMasterKeys(args: Empty): {
+    ids: readonly string[];
+    masterKeyId?: string;
+    isOnDemand?: boolean;
+    /** Earlier ones of `ids` that some of the store's keys are still sealed with. */
+    neededIds?: readonly string[];
+    lockedOut?: LockedOut | undefined;
+  };
+  /** Fails, with the next step, unless the store can encrypt. Only the leader answers. */
+  prepareEncryption(args: Empty): Empty;
+}

@@ -1,0 +1,361 @@
+/**
+ * The methods of the storage container manager (SCM). Its leader answers all of them, since the
+ * state of nodes and replicas comes from heartbeats and is not in the log.
+ */
+import type { TermIndex } from 'kontiki';
+import type {
+  BlockId,
+  ContainerLocation,
+  Exclusions,
+  NodeRef,
+  Pipeline,
+} from '../../model/blocks.js';
+import type { ShardOf } from '../../model/pieces.js';
+import type { Redundancy } from '../../model/redundancy.js';
+import type { Empty, ServiceClient } from '../control/service.js';
+import type {
+  CodingCommand,
+  ContainerCoding,
+  Holding,
+  RedundancyStatus,
+  WriteWish,
+} from './coding-api.js';
+import type { ScmRecovery } from './recovery-api.js';
+
+/**
+ * - `open`: its pipeline still writes to it.
+ * - `closed`: it has every acknowledged block. It was closed by a committed log entry, or
+ *   finalized, or copied from a closed replica.
+ * - `sealed`: its pipeline was stopped before that. Acknowledged blocks may be missing.
+ */
+export type ReplicaState = 'open' | 'sealed' | 'closed';
+
+export interface ReplicaReport {
+  readonly containerId: number;
+  /**
+   * The pipeline on which the container was first written. Two containers with one id, as after a
+   * restore, differ in it. Absent in a copy that the first release made.
+   */
+  readonly origin?: string;
+  readonly state: ReplicaState;
+  /** A block is unreadable. The others are still served. */
+  readonly isCorrupt?: boolean;
+  readonly usedBytes: number;
+  readonly blockCount: number;
+  /** A sum over the ids of its blocks, which tells apart two sets of one size. */
+  readonly idSum?: number;
+  /** The index of the last applied block commit. */
+  readonly commitSequenceId: number;
+  /** The last applied deletion; see `deleteBlocks`. */
+  readonly deletionSequence: number;
+  /**
+   * Of a sealed replica that has applied its pipeline's whole log, committed or not: the end of
+   * that log. Among enough members to meet every majority (2 of 3, 1 of 2, 1 of 1), the one with
+   * the highest term and index has every acknowledged block. Absent if the log was lost.
+   */
+  readonly logEnd?: TermIndex;
+  /** Only on a node with several disks. */
+  readonly diskId?: string;
+  /** Present in a shard, whose `origin` is that of its owner. */
+  readonly shard?: ShardOf;
+  /** Of a shard: the size of the whole blocks that it has pieces of. */
+  readonly wholeBytes?: number;
+  /** That of the last `buildContainer` that succeeded. */
+  readonly stamp?: number;
+}
+
+/** What a node's block index says of a replica whose disk or folder is missing. */
+export type AbsentReplica = Pick<
+  ReplicaReport,
+  'containerId' | 'origin' | 'shard' | 'blockCount' | 'commitSequenceId'
+>;
+
+export interface DiskReport {
+  readonly id: string;
+  readonly path: string;
+  readonly capacityBytes: number;
+  /** What the store may still use, after the reserve. */
+  readonly freeBytes: number;
+  readonly usedBytes: number;
+  readonly failure?: string;
+  /** It gets no new containers, and those that it has are moved away. */
+  readonly isEmptying?: boolean;
+  /** Of a disk that is being emptied. */
+  readonly containersLeft?: number;
+  /** Of such a disk: it has data that its node does not account for, and that does not move. */
+  readonly keepsData?: boolean;
+}
+
+export interface PipelineReport {
+  readonly id: string;
+  /** This member is the leader, and ready. */
+  readonly isLeader: boolean;
+  /** Why the pipeline must be closed: a failed log, a follower that cannot catch up, no leader. */
+  readonly failure?: string;
+  /** Of the leader: the members that have lacked a committed entry for some seconds. */
+  readonly laggingIds?: readonly string[];
+}
+
+/**
+ * A full report of many replicas is sent in pages, one per heartbeat, to a leader that
+ * `takesPages`. Each page also has the changes since the one before. `isFullReport` is false in all
+ * of them, so a leader of the first release takes them for changes, and asks for the report in one
+ * message.
+ */
+export interface ReportPage {
+  /** Counts the full reports of the node's process. */
+  readonly reportId: number;
+  /** From 0. */
+  readonly index: number;
+  readonly isLast: boolean;
+}
+
+/** See `packed-replicas.ts`. */
+export interface PackedReplicas {
+  readonly names: readonly string[];
+  readonly numbers: readonly number[];
+}
+
+export interface Heartbeat {
+  readonly node: NodeRef;
+  /** From 2 on, it verifies the other replicas before it deletes an excess one. Default: 1. */
+  readonly level?: number;
+  /** It knows erasure coding. */
+  readonly knowsShards?: boolean;
+  /** If it is the cluster's third datanode, the replica count becomes three. */
+  readonly raisesReplicas?: boolean;
+  /** Without one, the node stays in the zone that it last named. */
+  readonly zone?: string;
+  /** Changes with each start of the datanode. */
+  readonly startId: string;
+  readonly disks: readonly DiskReport[];
+  /** All of them, each time. */
+  readonly pipelines: readonly PipelineReport[];
+  /** All if `isFullReport`; otherwise those that changed since the last answered heartbeat. */
+  readonly replicas: readonly ReplicaReport[];
+  readonly isFullReport: boolean;
+  readonly page?: ReportPage;
+  /** Of a page: more replicas. */
+  readonly packed?: PackedReplicas;
+  /** Replicas that were deleted or lost since then. */
+  readonly removedContainerIds: readonly number[];
+  /** Some of the replicas that it waits for. They take turns. */
+  readonly absent?: readonly AbsentReplica[];
+  /** Open containers that must be closed, since their disk is full or they are corrupt. */
+  readonly closeContainerIds: readonly number[];
+  /** The `syncContainer` commands that are queued or running. */
+  readonly syncs: readonly { containerId: number; copiedBytes: number }[];
+  /** Those that failed since the last answered heartbeat. */
+  readonly failedSyncs: readonly { containerId: number; message: string }[];
+  /** Totals since the start. */
+  readonly bytesWritten: number;
+  readonly bytesRead: number;
+}
+
+/** What a datanode must know of a container to merge its replica with others. */
+export interface ContainerHistory {
+  readonly origin?: string;
+  /** The SCM has every deletion after this one. Absent if it keeps only the pending ones. */
+  readonly keptAfter?: number;
+  /** It was closed by force, so that no replica is known to have every acknowledged block. */
+  readonly isForced?: boolean;
+}
+
+/** Every command is idempotent. The SCM repeats it until reports show its effect. */
+export type DatanodeCommand =
+  | CodingCommand
+  /** Never sent once the pipeline has opened: a member that lost its log must not rejoin. */
+  | { kind: 'createPipeline'; pipeline: Pipeline }
+  /** The pipeline's leader logs the close. A member without the container creates it, empty. */
+  | { kind: 'closeContainer'; containerId: number; pipelineId: string }
+  /**
+   * Stops the group, applies the rest of its log, seals the replicas that are still open, and
+   * removes the group. Those of `containerIds` that were never written here are created, empty, if
+   * the log is intact. The log stays, and the pipeline is reported, while a disk is missing that
+   * has open replicas of it.
+   */
+  | { kind: 'closePipeline'; pipelineId: string; containerIds: readonly number[] }
+  /** Declares a sealed replica closed. */
+  | { kind: 'finalizeContainer'; containerId: number }
+  /**
+   * Gives the local replica, be it missing, sealed, stale or corrupt, every block of the closed one
+   * of the first source that answers. Any source may supply a block, and local blocks are kept. The
+   * first source may be this node itself, to repair its corrupt blocks.
+   */
+  | ({ kind: 'syncContainer'; containerId: number; sources: readonly NodeRef[] } & ContainerHistory)
+  /**
+   * The deletions of a container are numbered from 1, and applied in order, also while it is open.
+   * A deleted block is never stored again. `pipelineId` is present while the container is open.
+   */
+  | {
+      kind: 'deleteBlocks';
+      containerId: number;
+      pipelineId?: string;
+      deletions: readonly { sequence: number; localIds: readonly number[] }[];
+    }
+  /**
+   * Without `keptOn`, the container itself was deleted. With them, this replica is one too many:
+   * the node first reads its blocks from each of them, and deletes it when the command comes again.
+   */
+  | ({
+      kind: 'deleteContainer';
+      containerId: number;
+      keptOn?: readonly NodeRef[];
+    } & ContainerHistory)
+  /** The container of an absent replica was deleted, so the node stops waiting for its disk. */
+  | { kind: 'writeOffContainer'; containerId: number; origin?: string }
+  /** Like the deletion of an excess replica, where shards are deleted or stay. */
+  | { kind: 'retireContainer'; containerId: number; origin: string; kept: readonly Holding[] };
+
+export interface HeartbeatReply {
+  /** The SCM leader's term. Commands of an older term than the highest seen are ignored. */
+  readonly term: number;
+  /** The next heartbeat must be a full report. */
+  readonly needsFullReport: boolean;
+  /** A full report may come in pages. */
+  readonly takesPages?: boolean;
+  /** The heartbeat's page was taken. Otherwise the rest of that report is of no use. */
+  readonly isPageTaken?: boolean;
+  readonly commands: readonly DatanodeCommand[];
+  /** The time until the next heartbeat. A datanode sends one sooner when something changed. */
+  readonly intervalMs: number;
+  /** The node has yet to get data that it should hold, so no other node should stop. */
+  readonly isCatchingUp?: boolean;
+  /** The node moves no container between its disks. */
+  readonly isFrozen?: boolean;
+}
+
+export interface NodeStatus extends NodeRef {
+  readonly health: 'healthy' | 'stale' | 'dead';
+  readonly service: 'inService' | 'decommissioning' | 'decommissioned';
+  readonly zone?: string;
+  /** When its maintenance ends, if it is in maintenance. */
+  readonly maintenanceUntilMs?: number;
+  /** It runs, is in service, and has free space. */
+  readonly takesWrites?: boolean;
+  /** Absent if this leader has not heard from the node. */
+  readonly lastHeartbeatAgoMs?: number;
+  readonly disks: readonly DiskReport[];
+  readonly containerCount: number;
+  readonly bytesWritten: number;
+  readonly bytesRead: number;
+}
+
+export interface PipelineStatus extends Pipeline {
+  readonly state: 'allocated' | 'open' | 'closing';
+  readonly openContainers: number;
+}
+
+export interface ContainerStatus {
+  readonly containerId: number;
+  readonly state: 'open' | 'closing' | 'closed' | 'deleted';
+  readonly pipelineId?: string;
+  readonly usedBytes: number;
+  readonly health: 'healthy' | 'underReplicated' | 'overReplicated' | 'missing';
+  /** Blocks whose deletion not every replica has applied. */
+  readonly pendingDeletions: number;
+  readonly replicas: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
+  readonly coding?: ContainerCoding;
+  /** Of all its coded forms. */
+  readonly shards?: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
+}
+
+export interface BalancerStatus {
+  /** It is `paused` while the store is frozen, and while replicas are repaired. */
+  readonly state: 'idle' | 'moving' | 'paused' | 'off';
+  /** The replicas that are on their way to another node, and their size. */
+  readonly moves: number;
+  readonly movingBytes: number;
+  /** The share of used space on the fullest node, less that on the emptiest. */
+  readonly spreadPercent: number;
+}
+
+export interface StorageStatus {
+  readonly replicas: number;
+  readonly nodes: readonly NodeStatus[];
+  readonly pipelines: readonly PipelineStatus[];
+  readonly containers: {
+    readonly total: number;
+    readonly open: number;
+    readonly underReplicated: number;
+    readonly overReplicated: number;
+    readonly missing: number;
+    /** Their replicas could be in more zones. */
+    readonly misplaced?: number;
+  };
+  /** The intact replicas of the container that has the fewest. Absent until all are reviewed. */
+  readonly fewestReplicas?: number;
+  /** `soleContainers` have no intact replica in another zone. Absent until all are reviewed. */
+  readonly zones?: readonly { readonly name: string; readonly soleContainers: number }[];
+  readonly balancer?: BalancerStatus;
+  /** Absent in the first release. */
+  readonly redundancy?: RedundancyStatus;
+  readonly repairs: readonly {
+    containerId: number;
+    nodeId: string;
+    copiedBytes: number;
+    totalBytes: number;
+  }[];
+  readonly pendingDeletions: number;
+  /** No block or replica is deleted until `unfreeze`. */
+  readonly isFrozen?: boolean;
+  /** Containers that have yet to be compared with the keys, after a restart or a repair. */
+  readonly pendingAudits?: number;
+  readonly findings: readonly { severity: 'error' | 'warning'; what: string; next: string }[];
+}
+
+export interface ScmApi extends ScmRecovery {
+  heartbeat(args: Heartbeat): HeartbeatReply;
+
+  /** Reserves `count` consecutive local ids. */
+  reserveBlockIds(args: { count: number }): { firstLocalId: number };
+  /**
+   * Open containers on open pipelines, at least one, to spread writes over. Fails with
+   * `ClusterFull`, or with `Unavailable` while there is none yet.
+   */
+  writableContainers(args: { exclude?: Exclusions; wish?: WriteWish }): {
+    containers: readonly { containerId: number; pipeline: Pipeline }[];
+  };
+  /** Up to 1,000. Fails with `Unavailable` while a new leader still waits for reports. */
+  locateContainers(args: { containerIds: readonly number[] }): {
+    locations: readonly ContainerLocation[];
+  };
+  /** Logs the deletion of up to 10,000 blocks that no key refers to. Idempotent. */
+  deleteBlocks(args: { blocks: readonly BlockId[] }): Empty;
+
+  getStatus(args: Empty): StorageStatus;
+  listContainers(args: { after?: number; limit: number; onlyUnhealthy?: boolean }): {
+    items: readonly ContainerStatus[];
+    isTruncated: boolean;
+  };
+  /** The number of replicas of every container, 1 to 3. With `ifLower`, it never lowers it. */
+  setReplicas(args: { replicas: number; ifLower?: boolean }): Empty;
+  /**
+   * The policy of the cluster. It is refused if the nodes and disks cannot hold it. With `isCheck`,
+   * nothing else happens. With `ifUnset`, a policy that was ever set stays. Returns the one in
+   * force.
+   */
+  setRedundancy(args: { policy: Redundancy; isCheck?: boolean; ifUnset?: boolean }): {
+    policy: Redundancy;
+  };
+  /** Why the node must not be stopped or wiped now; empty if it may. Without an id, any node. */
+  checkStop(args: { nodeId?: string }): { reasons: readonly string[] };
+  /** The containers that should be compared with the OM's blocks now. */
+  takeAudits(args: Empty): {
+    audits: readonly { containerId: number; auditId: number; isMissing: boolean }[];
+  };
+  /** `lostBlocks` are used by keys, and held by no running node. */
+  finishAudit(args: { containerId: number; auditId: number; lostBlocks: number }): Empty;
+  /** Those of up to 10,000 containers that the SCM has no record of, or has deleted. */
+  findUnknown(args: { containerIds: readonly number[] }): { containerIds: readonly number[] };
+  /** Moves the node's data away. Refused if too few nodes would remain. */
+  decommissionNode(args: { nodeId: string }): Empty;
+  recommissionNode(args: { nodeId: string }): Empty;
+  /** Begins a maintenance of one second to seven days, or sets a new end. */
+  pauseNode(args: { nodeId: string; durationMs: number }): { untilMs: number };
+  resumeNode(args: { nodeId: string }): Empty;
+  /** Forgets a node that is decommissioned or not running, and writes its replicas off. */
+  removeNode(args: { nodeId: string }): Empty;
+}
+
+export type ScmClient = ServiceClient<ScmApi>;

@@ -1,0 +1,129 @@
+/** Tells clients where to write and where to read. Pure. */
+import type { ContainerLocation, Exclusions, Pipeline } from '../../model/blocks.js';
+import { StoreError } from '../../model/errors.js';
+import type { Redundancy } from '../../model/redundancy.js';
+import { closedAmong, locateLayouts, suffices } from '../coding/forms.js';
+import { rankForReading, sortForReading } from '../review/repair.js';
+import { preferring, type Replica, replicasOf, shardsOf } from '../review/replicas.js';
+import type { ContainerRow } from '../state/rows.js';
+import {
+  type ClusterView,
+  isHealthy,
+  isLive,
+  leaderOf,
+  majorityOf,
+  membersOf,
+  type NodeState,
+  type PipelineState,
+  refOf,
+} from '../state/state.js';
+import { openContainersOf } from './pipelines.js';
+import {
+  defectOf,
+  eligibleNodes,
+  isClusterFull,
+  isWritable,
+  nodeWithoutDisks,
+} from './placement.js';
+
+/** A pipeline is avoided when another has this many times its free space. */
+const FREE_SPACE_RATIO = 10;
+
+export interface WritableContainer {
+  readonly containerId: number;
+  readonly pipeline: Pipeline;
+}
+
+export function describePipeline(view: ClusterView, pipeline: PipelineState): Pipeline {
+  const { id, members } = pipeline.row;
+  const leader = leaderOf(view, pipeline);
+  const level = Math.min(...members.map((member) => view.nodes.get(member.id)?.level ?? 1));
+  return { id, members, ...(leader && { leaderId: leader.row.id }), ...(level > 1 && { level }) };
+}
+
+/** Excluded pipelines and nodes are avoided only while there are others. */
+export function chooseWritable(
+  view: ClusterView,
+  exclude: Exclusions,
+  policy?: Redundancy,
+): WritableContainer[] {
+  const { containerIds = [], pipelineIds = [], nodeIds = [] } = exclude;
+  const offered = (pipeline: PipelineState): number[] =>
+    openContainersOf(view, pipeline, policy).filter((id) => !containerIds.includes(id));
+  let pipelines: readonly PipelineState[] = [...view.pipelines.values()].filter(
+    (pipeline) => isWritable(view, pipeline) && offered(pipeline).length > 0,
+  );
+  const preferences: ((pipeline: PipelineState) => boolean)[] = [
+    ({ row }) => !pipelineIds.includes(row.id),
+    (pipeline) => defectOf(view, pipeline) === undefined,
+    ({ row }) => !row.members.some(({ id }) => nodeIds.includes(id)),
+    (pipeline) => membersOf(view, pipeline).every(isLive),
+    (pipeline) => leaderOf(view, pipeline) !== undefined,
+  ];
+  for (const test of preferences) pipelines = preferring(pipelines, test);
+  const freeBytesOf = (pipeline: PipelineState): number =>
+    Math.min(...membersOf(view, pipeline).map(({ freeBytes }) => freeBytes));
+  const most = Math.max(...pipelines.map(freeBytesOf));
+  return pipelines
+    .filter((pipeline) => freeBytesOf(pipeline) * FREE_SPACE_RATIO >= most)
+    .flatMap((state) => {
+      const pipeline = describePipeline(view, state);
+      return offered(state).map((containerId, turn) => ({ turn, containerId, pipeline }));
+    })
+    .sort((a, b) => a.turn - b.turn)
+    .map(({ containerId, pipeline }) => ({ containerId, pipeline }));
+}
+
+/** Why there is no container to write to. */
+export function notWritable(view: ClusterView): StoreError {
+  if (isClusterFull(view) && view.reservedBytes > 0) {
+    return new StoreError('Unavailable', 'uploads wait while a conversion frees space');
+  }
+  if (isClusterFull(view)) {
+    const diskless = nodeWithoutDisks(view);
+    if (diskless !== undefined) {
+      const what = 'too few datanodes have a working disk with free space';
+      const why = `each disk of ${diskless.row.address} has failed`;
+      const next = '`kontiki-objectstore status` says what to do';
+      return new StoreError('ClusterFull', `${what}: ${why}. ${next}`);
+    }
+    const next = 'Delete objects, free disk space, or add nodes';
+    return new StoreError('ClusterFull', `too few datanodes have free space. ${next}`);
+  }
+  const available = eligibleNodes(view).length;
+  const needed = majorityOf(view.replicas);
+  const why =
+    available < needed
+      ? `writes need ${needed} running datanodes, and the cluster has ${available}`
+      : 'no pipeline is open yet';
+  return new StoreError('Unavailable', why);
+}
+
+function isLocated(row: ContainerRow, replicas: Replica[], shards: Replica[]): boolean {
+  return row.layout ? suffices(shards, row.layout) : closedAmong(replicas).length > 0;
+}
+
+export function locate(view: ClusterView, containerId: number): ContainerLocation {
+  const row = view.containers.get(containerId)?.row;
+  const replicas = replicasOf(view, containerId);
+  const pipeline = row === undefined ? undefined : view.pipelines.get(row.pipelineId);
+  const shards = shardsOf(view, containerId);
+  // Where shards are the present form, a leftover replica is not worth a timeout.
+  let nodes = rankForReading(row?.layout ? replicas.filter(({ node }) => isLive(node)) : replicas);
+  if (pipeline !== undefined && row?.state !== 'closed') {
+    // Members may have blocks that they have not reported yet, and the leader has them first.
+    const leader = leaderOf(view, pipeline);
+    const order = (node: NodeState): number => (node === leader ? 0 : isLive(node) ? 1 : 2);
+    const members = membersOf(view, pipeline).sort((a, b) => order(a) - order(b));
+    nodes = [...new Set([...members, ...nodes])];
+  } else if (row !== undefined && !isLocated(row, replicas, shards)) {
+    if (view.census.unreported.some(isHealthy)) {
+      throw new StoreError('Unavailable', 'the SCM is waiting for the reports of datanodes');
+    }
+  }
+  if (shards.length === 0) return { containerId, replicas: nodes.map(refOf) };
+  const holders = sortForReading(preferring(shards, ({ node }) => node.liveness !== 'dead'));
+  const coded = { wholeCount: nodes.length, layouts: locateLayouts(holders, row?.layout) };
+  const all = new Set([...nodes, ...holders.map(({ node }) => node)]);
+  return { containerId, replicas: [...all].map(refOf), coded };
+}

@@ -1,0 +1,115 @@
+/** What decisions need to know of all nodes together, so that none has to walk over them. Pure. */
+
+import { zoneOf } from '../placement/zones.js';
+import {
+  type ClusterView,
+  hasYetToReport,
+  isFull,
+  isHealthy,
+  isInService,
+  isLive,
+  isPaused,
+  type NodeState,
+} from './state.js';
+
+/** It is taken again when a node changes, and once per heartbeat interval for the free space. */
+export interface Census {
+  /**
+   * The nodes that can take new pipelines and new replicas. Those in maintenance are among them
+   * only if they cannot be spared.
+   */
+  readonly eligible: readonly NodeState[];
+  readonly eligibleByZone: ReadonlyMap<string, readonly NodeState[]>;
+  /** The zones of the nodes in service. 0 if none of them has one. */
+  readonly zoneCount: number;
+  readonly isEveryNodeZoned: boolean;
+  /** The nodes in maintenance. */
+  readonly paused: readonly NodeState[];
+  /** Enough others can take new data. */
+  readonly canSparePaused: boolean;
+  /** The few of them with the most free space. */
+  readonly roomiest: readonly NodeState[];
+  /** Those in service come first, and among equals those that were heard from lately. */
+  readonly unreported: readonly NodeState[];
+  readonly inServiceCount: number;
+  readonly isEveryNodeLive: boolean;
+  /** A node that seems to run has not finished its full report. */
+  readonly awaitsReports: boolean;
+}
+
+const ROOMIEST_NODES = 8;
+/** A copy goes to the best of this many nodes. */
+const SAMPLED_NODES = 16;
+
+export function takeCensus(view: ClusterView): Census {
+  const [usable, paused, unreported]: [NodeState[], NodeState[], NodeState[]] = [[], [], []];
+  const zones = new Set<string>();
+  let [inServiceCount, zonedCount, liveCount] = [0, 0, 0];
+  for (const node of view.nodes.values()) {
+    if (isLive(node)) liveCount++;
+    else if (hasYetToReport(node)) unreported.push(node);
+    if (isPaused(node)) paused.push(node);
+    if (!isInService(node)) continue;
+    inServiceCount++;
+    if (isLive(node) && !isFull(view, node)) usable.push(node);
+    if (node.row.zone === undefined) continue;
+    zonedCount++;
+    zones.add(node.row.zone);
+  }
+  const unpaused = paused.length === 0 ? usable : usable.filter((node) => !isPaused(node));
+  const canSparePaused = unpaused.length >= view.replicas;
+  const eligible = canSparePaused ? unpaused : usable;
+  const weightOf = (node: NodeState): number =>
+    2 * Number(isInService(node)) + Number(isHealthy(node));
+  unreported.sort((a, b) => weightOf(b) - weightOf(a));
+  let byZone: Map<string, NodeState[]> | undefined;
+  let roomiest: NodeState[] | undefined;
+  return {
+    eligible,
+    get eligibleByZone() {
+      byZone ??= groupByZone(eligible);
+      return byZone;
+    },
+    zoneCount: zones.size,
+    isEveryNodeZoned: zonedCount === inServiceCount,
+    canSparePaused,
+    paused,
+    get roomiest() {
+      roomiest ??= eligible.toSorted((a, b) => b.freeBytes - a.freeBytes).slice(0, ROOMIEST_NODES);
+      return roomiest;
+    },
+    unreported,
+    inServiceCount,
+    isEveryNodeLive: liveCount === view.nodes.size,
+    awaitsReports: unreported.some(({ liveness }) => liveness === 'responsive'),
+  };
+}
+
+function groupByZone(nodes: readonly NodeState[]): Map<string, NodeState[]> {
+  const groups = new Map<string, NodeState[]>();
+  for (const node of nodes) {
+    const group = groups.get(zoneOf(node)) ?? [];
+    group.push(node);
+    groups.set(zoneOf(node), group);
+  }
+  return groups;
+}
+
+export function mix(a: number, b: number): number {
+  let hash = Math.imul(a, 0x9e3779b1) ^ b;
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return (hash ^ (hash >>> 16)) >>> 0;
+}
+
+/**
+ * Some of the nodes, and the same ones each time for one container. All of them if they are few.
+ */
+export function sampleOf(nodes: readonly NodeState[], containerId: number): readonly NodeState[] {
+  if (nodes.length <= SAMPLED_NODES) return nodes;
+  const sample = new Set<NodeState>();
+  for (let draw = 0; draw < SAMPLED_NODES; draw++) {
+    sample.add(nodes[mix(containerId, draw) % nodes.length] as NodeState);
+  }
+  return [...sample];
+}

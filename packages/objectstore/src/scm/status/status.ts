@@ -1,0 +1,151 @@
+/** Describes the cluster to its operator. Pure. */
+import type { ContainerStatus, NodeStatus, StorageStatus } from '../../rpc/api/scm-api.js';
+import type { Cluster } from '../cluster.js';
+import { codedConditions, describeCoding, redundancyStatusOf } from '../coding/coding-status.js';
+import { formsOf, wholeBytesOf } from '../coding/forms.js';
+import { shardBytesOf } from '../coding/shard-placement.js';
+import { openContainersOf } from '../placement/pipelines.js';
+import { describePipeline } from '../placement/routing.js';
+import { isMissed, outstanding } from '../review/audits.js';
+import { conditionOf } from '../review/repair.js';
+import { classifyReplicas, type Replica } from '../review/replicas.js';
+import {
+  type ClusterView,
+  isFull,
+  isHealthy,
+  isInService,
+  isLive,
+  type NodeState,
+  refOf,
+} from '../state/state.js';
+import { findingsOf, pendingAudits } from './findings.js';
+
+export function healthOfNode(node: NodeState): NodeStatus['health'] {
+  if (node.liveness === 'dead') return 'dead';
+  return node.hasReported && isHealthy(node) ? 'healthy' : 'stale';
+}
+
+/** Of a replica or a shard, once it is whole. */
+function sizeOf(view: ClusterView, id: number): number {
+  const row = view.containers.get(view.shards.ownerOf(id) ?? id)?.row;
+  if (row === undefined) return 0;
+  const layout = [row.plan, row.layout].find((one) => typeof one === 'object' && id >= one.firstId);
+  const forms = formsOf(view, row);
+  return typeof layout === 'object' && id !== row.id
+    ? shardBytesOf(forms, layout)
+    : wholeBytesOf(forms);
+}
+
+/** Puts `host9` before `host10`. */
+const byAddress = (a: string, b: string): number => a.length - b.length || (a < b ? -1 : 1);
+
+export function statusOf(cluster: Cluster): StorageStatus {
+  const nodes = [...cluster.nodes.values()].sort((a, b) => byAddress(a.row.address, b.row.address));
+  const pipelines = [...cluster.pipelines.values()].map((pipeline) => ({
+    ...describePipeline(cluster, pipeline),
+    state: pipeline.row.state,
+    openContainers: openContainersOf(cluster, pipeline).length,
+  }));
+  const { underReplicated, overReplicated } = cluster.totals;
+  const { missing, pendingDeletions } = outstanding(cluster);
+  const open = pipelines.reduce((sum, one) => sum + one.openContainers, cluster.openCoded.size);
+  const isReviewed = !cluster.reviews.isAllDue && !cluster.reviews.isSweeping;
+  const findings = findingsOf(cluster, nodes);
+  return {
+    replicas: cluster.replicas,
+    nodes: nodes.map((node) => describeNode(cluster, node)),
+    pipelines,
+    containers: {
+      ...{ total: cluster.containers.size, open, underReplicated, overReplicated, missing },
+      misplaced: cluster.misplaced.size,
+    },
+    ...(isReviewed && redundancyOf(cluster)),
+    redundancy: redundancyStatusOf(cluster, isReviewed ? fewestOfReplicated(cluster) : undefined),
+    repairs: nodes.filter(isHealthy).flatMap((node) =>
+      [...node.replications].map(([containerId, copiedBytes]) => ({
+        containerId,
+        nodeId: node.row.id,
+        copiedBytes,
+        totalBytes: sizeOf(cluster, containerId),
+      })),
+    ),
+    pendingDeletions,
+    ...(cluster.row.isFrozen && { isFrozen: true }),
+    pendingAudits: pendingAudits(cluster),
+    findings: findings.sort(
+      (a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'),
+    ),
+  };
+}
+
+function fewestOfReplicated(cluster: Cluster): number {
+  let fewest = [...cluster.suspects].some(isMissed) ? 0 : cluster.replicas;
+  for (const { row, holders } of cluster.lacking) {
+    if (row.layout === undefined) fewest = Math.min(fewest, holders.length);
+  }
+  return fewest;
+}
+
+/** A coded container counts as the number of replicas that would survive as many nodes. */
+function redundancyOf(cluster: Cluster): Pick<StorageStatus, 'fewestReplicas' | 'zones'> {
+  let fewestReplicas = fewestOfReplicated(cluster);
+  const confined = new Map(cluster.confined);
+  if (cluster.coded.size > 0) {
+    fewestReplicas = (redundancyStatusOf(cluster, fewestReplicas).survives?.nodes ?? -1) + 1;
+  }
+  for (const { neededZones } of codedConditions(cluster)) {
+    for (const zone of neededZones) confined.set(zone, (confined.get(zone) ?? 0) + 1);
+  }
+  const names = new Set([...cluster.nodes.values()].flatMap(({ row }) => row.zone ?? []));
+  const zones = [...names]
+    .sort()
+    .map((name) => ({ name, soleContainers: confined.get(name) ?? 0 }));
+  return { fewestReplicas, zones };
+}
+
+function describeNode(view: ClusterView, node: NodeState): NodeStatus {
+  const agoMs = Math.round(view.nowMs - node.heardAtMs);
+  return {
+    ...refOf(node),
+    health: healthOfNode(node),
+    service: node.row.service,
+    ...(node.row.zone !== undefined && { zone: node.row.zone }),
+    ...(node.row.maintenance && { maintenanceUntilMs: node.row.maintenance.untilMs }),
+    takesWrites: isLive(node) && isInService(node) && !isFull(view, node),
+    ...(node.startId === undefined ? {} : { lastHeartbeatAgoMs: agoMs }),
+    disks: node.disks,
+    containerCount: node.replicas.size,
+    bytesWritten: node.bytesWritten,
+    bytesRead: node.bytesRead,
+  };
+}
+
+export function listContainers(
+  cluster: Cluster,
+  args: { after?: number; limit: number; onlyUnhealthy?: boolean },
+): { items: ContainerStatus[]; isTruncated: boolean } {
+  const items: ContainerStatus[] = [];
+  const containers = args.onlyUnhealthy === true ? cluster.reviews.unsettled : cluster.containers;
+  for (const container of containers.values(args.after ?? 0)) {
+    if (args.onlyUnhealthy === true && container.health === 'healthy') continue;
+    if (items.length === args.limit) return { items, isTruncated: true };
+    const { id: containerId, state, pipelineId, pendingBlocks } = container.row;
+    const replicaSet = classifyReplicas(cluster, container);
+    const { all, shards } = replicaSet;
+    const coding = describeCoding(container.row);
+    const describe = ({ node, report }: Replica) =>
+      Object.assign({ node: refOf(node), isAlive: healthOfNode(node) === 'healthy' }, report);
+    items.push({
+      containerId,
+      state,
+      ...(state === 'closed' || coding?.layout ? {} : { pipelineId }),
+      usedBytes: wholeBytesOf({ all: [...all, ...shards] }),
+      health: coding?.layout ? container.health : conditionOf(replicaSet).health,
+      pendingDeletions: pendingBlocks,
+      replicas: all.map(describe),
+      ...(coding && { coding }),
+      ...(shards.length > 0 && { shards: shards.map(describe) }),
+    });
+  }
+  return { items, isTruncated: false };
+}
