@@ -4,7 +4,7 @@
 const REFERENCE = /\bspec:\s(?=[\w.-]+[\s,;)])([^)]*?)(?:\)|\.\s(?=[A-Z/])|$)/g;
 /** What continues a comment on its next line. */
 const LINE_BREAK = /\n[ \t]*(\*(?!\/)|\/\/|#)?[ \t]*/g;
-const RULE = /^[A-Z]-\d+$/;
+const RULE = /^[A-Z]-\d+[a-z]?$/;
 const SECTION = /^[AB]?\d+(\.\d+)*$/;
 /** After these words numbers count within a section, as in "3.5 checks 4 and 5". */
 const WITHIN_SECTION = /^(steps?|checks?|rules?|figure)$/;
@@ -17,7 +17,7 @@ export function anchorsOf(text) {
     const heading = /^(?:#+ |\*\*)((?:Appendix |Part )[A-Z]|[AB]?\d+(?:\.\d+)*)\.? /.exec(line);
     if (heading !== null) section = heading[1];
     const item = /^(?:\| (\d+) \||(\d+)\. )/.exec(line);
-    const rule = /^[-|] (?:\*\*)?([A-Z]-\d+|[AB]\d+)(?:\*\*)? /.exec(line);
+    const rule = /^[-|] (?:\*\*)?([A-Z]-\d+[a-z]?|[AB]\d+)(?:\*\*)? /.exec(line);
     if (heading !== null) anchors.add(section);
     if (item !== null) anchors.add(`${section}.${item[1] ?? item[2]}`);
     if (rule !== null) anchors.add(rule[1]);
