@@ -10,7 +10,7 @@ import type {
   NodeRef,
   Pipeline,
 } from '../../model/blocks.js';
-import type { ShardOf } from '../../model/pieces.js';
+import type { LocatedLayout, ShardOf } from '../../model/pieces.js';
 import type { Redundancy } from '../../model/redundancy.js';
 import type { Empty, ServiceClient } from '../control/service.js';
 import type {
@@ -182,7 +182,13 @@ export type DatanodeCommand =
    * of the first source that answers. Any source may supply a block, and local blocks are kept. The
    * first source may be this node itself, to repair its corrupt blocks.
    */
-  | ({ kind: 'syncContainer'; containerId: number; sources: readonly NodeRef[] } & ContainerHistory)
+  | ({
+      kind: 'syncContainer';
+      containerId: number;
+      sources: readonly NodeRef[];
+      /** The container's shard sets. They supply the bytes that no replica has intact. */
+      layouts?: readonly LocatedLayout[];
+    } & ContainerHistory)
   /**
    * The deletions of a container are numbered from 1, and applied in order, also while it is open.
    * A deleted block is never stored again. `pipelineId` is present while the container is open.
