@@ -1,0 +1,132 @@
+/** Each of these takes out one rule of the OM. */
+import type { Row } from '../fixes.js';
+
+export const OM_ROWS: readonly Row[] = [
+  ['a retention protects nothing', 'om/state/locks.ts', 'retention.untilMs <= nowMs', 'true'],
+  [
+    'an event is forgotten although its webhook has failed',
+    'om/leader/event-delivery.ts',
+    'this.#deps.postJson({ url, body, ...authorization }, signal)',
+    'this.#deps.postJson({ url, body, ...authorization }, signal).catch(() => undefined)',
+  ],
+  [
+    'the leader trusts its own clock alone',
+    'om/leader/cluster-time.ts',
+    'this.#shared([wallMs, ...timesMs], size, monotonicMs)',
+    'this.#trust(wallMs, monotonicMs)',
+  ],
+  [
+    'a single node believes a clock that jumps',
+    'om/leader/cluster-time.ts',
+    'jumpMs >= -clockJumpMs && jumpMs <= aheadLimitMs',
+    'true',
+  ],
+  [
+    'a frozen OM frees blocks',
+    'om/leader/maintenance.ts',
+    "work.read((reader) => reader.get(FROZEN, '')) === true",
+    'false',
+  ],
+  ['a restored OM is not frozen', 'om/restored.ts', "tx.put(FROZEN, '', true)", 'undefined'],
+  [
+    'inline bytes are taken by fewer voters than a pipeline has members',
+    'om/leader/inline-queue.ts',
+    'this.#deps.voters() < this.#pipelineSize',
+    'false',
+  ],
+  [
+    'inline bytes are dropped for a block that no datanode has',
+    'om/inline-moves.ts',
+    '{ id, leaseId, block }',
+    '({ id, leaseId, block: { ...block, localId: block.localId + 1 } })',
+  ],
+  [
+    'inline bytes that a copy shares go to one key',
+    'om/state/inline.ts',
+    'references === 1',
+    'true',
+  ],
+  [
+    'inline bytes go to the former place of their key',
+    'om/state/inline.ts',
+    'row?.data === id',
+    'true',
+  ],
+  [
+    'the inline bytes of a deleted key stay',
+    'om/state/content.ts',
+    'dropInline(tx, content)',
+    'undefined',
+  ],
+  [
+    'a reader that knows only blocks gets inline bytes',
+    'om/index.ts',
+    'needsBlocks(request)',
+    'false',
+  ],
+  [
+    'a commit does not confirm the bucket that allowed it',
+    'om/state/buckets.ts',
+    'revision === revisionOf(reader)',
+    'true',
+  ],
+  ['a commit does not confirm its access key', 'om/state/buckets.ts', 'id === undefined', 'true'],
+  [
+    'the trash is emptied at once',
+    'om/methods/trash.ts',
+    'nowMs - row.stampedMs >= intervalMs',
+    'true',
+  ],
+  ['the trash loses any directory', 'om/methods/trash.ts', '!CHECKPOINT.test(name)', 'false'],
+  ['the trash ignores a freeze', 'om/methods/trash.ts', "reader.get(FROZEN, '') === true", 'false'],
+  ['the trash ignores a clock that jumps', 'om/methods/trash.ts', 'time.isInDoubt', 'false'],
+  [
+    'hsync: a reader gets the length of the OM',
+    'om/file-settler.ts',
+    'found?.openId === undefined',
+    'true',
+  ],
+  ['hsync: a list frees the blocks that it shares', 'om/state/content.ts', 'row[1] > 1', 'false'],
+  [
+    'hsync: a recovery ignores the datanodes',
+    'om/methods/synced-files.ts',
+    'growFile(tx, file, block, timeMs)',
+    '(isFinal ? row : growFile(tx, file, block, timeMs))',
+  ],
+  [
+    'snapshots: a saved row has no reference',
+    'om/state/saved-rows.ts',
+    'retainContent(tx, row?.data)',
+    'undefined',
+  ],
+  [
+    'snapshots: a deletion drops what another snapshot sees',
+    'om/state/saved-rows.ts',
+    'ids.some((one) => one > previous && one <= epoch)',
+    'false',
+  ],
+  [
+    'snapshots: a deletion misses the rows of later epochs',
+    'om/state/saved-rows.ts',
+    'pairKey(bucketId, end)',
+    'pairKey(bucketId, id + 1)',
+  ],
+  [
+    'snapshots: the keys of a deleted directory are not saved',
+    'om/state/garbage.ts',
+    'saveKeyRow(tx, epoch, key, () => row, true)',
+    'undefined',
+  ],
+  [
+    'snapshots: a restored key has no reference',
+    'om/snapshots/restore.ts',
+    'retainContent(tx, data)',
+    'undefined',
+  ],
+  [
+    'fsck names no lost part',
+    'om/methods/key-blocks.ts',
+    'partsOf(reader, bucket, upload === undefined ? undefined : after)',
+    '[]',
+  ],
+];
