@@ -1,29 +1,4 @@
-interface Listeners {
-  readonly callbacks: Set<() => void>;
-  readonly onAbort: () => void;
-}
-
-/** One listener per signal, however many calls share the signal: Node warns about more than ten. */
-const listeners = new WeakMap<AbortSignal, Listeners>();
-
-export function listen(signal: AbortSignal, callback: () => void): void {
-  let known = listeners.get(signal);
-  if (known === undefined) {
-    const callbacks = new Set<() => void>();
-    known = { callbacks, onAbort: () => callbacks.forEach((one) => void one()) };
-    listeners.set(signal, known);
-    signal.addEventListener('abort', known.onAbort, { once: true });
-  }
-  known.callbacks.add(callback);
-}
-
-export function unlisten(signal: AbortSignal, callback: () => void): void {
-  const known = listeners.get(signal);
-  known?.callbacks.delete(callback);
-  if (known === undefined || known.callbacks.size > 0) return;
-  listeners.delete(signal);
-  signal.removeEventListener('abort', known.onAbort);
-}
+import { listen, unlisten } from '../runtime/abort.js';
 
 /** A promise that is settled once, from outside or by the caller's AbortSignal. */
 export class AbortableDeferred<T> {

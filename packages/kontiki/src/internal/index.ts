@@ -21,7 +21,10 @@ export {
   type RpcStream,
   type TransportLimits,
 } from '../rpc/transport.js';
+export { unlessAborted } from '../runtime/abort.js';
+export { Semaphore } from '../runtime/semaphore.js';
 export { readDiskSpace } from '../runtime/vfs/disk-space.js';
+export { NEVER, Watchdog } from '../runtime/watchdog.js';
 export { crc32c } from '../storage/crc32c.js';
 export { openLog, openStorage } from '../storage/index.js';
 export { syncAncestors } from '../storage/sync-ancestors.js';

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '../common/errors.js';
+import { unlessAborted } from '../runtime/abort.js';
 import { LeaseLostError } from './errors.js';
-import { unlessAborted } from './signals.js';
 import { MAX_TTL_MS, MIN_TTL_MS } from './store/check-command.js';
 import type { StoreClient } from './store-client.js';
 

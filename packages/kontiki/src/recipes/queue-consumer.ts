@@ -1,10 +1,11 @@
 import { AlreadyClosedException } from '../protocol/exceptions.js';
+import { unlessAborted } from '../runtime/abort.js';
 import { warnAboutOptions } from '../runtime/option-warnings.js';
 import { Delivery } from './delivery.js';
 import { DeliveryLostError, LeaseLostError, StoreFullError } from './errors.js';
 import type { StoreLease } from './lease.js';
 import { CALL_OPTIONS } from './option-types.js';
-import { unlessAborted, withSignals } from './signals.js';
+import { withSignals } from './signals.js';
 import { isUnknownToServer } from './store-channel.js';
 import type { StoreClient } from './store-client.js';
 import { ClaimOperation, type StoreTransaction } from './transaction.js';

@@ -3,11 +3,11 @@ import { type OptionTypesOf, requireOptions, typeText } from '../common/option-c
 import { printable } from '../common/printable.js';
 import type { Timers } from '../common/runtime.js';
 import { AlreadyClosedException } from '../protocol/exceptions.js';
+import { unlessAborted } from '../runtime/abort.js';
 import type { Delivery } from './delivery.js';
 import { DeliveryLostError } from './errors.js';
 import { requireDuration } from './expiries.js';
 import type { ConsumerOptions, QueueConsumer } from './queue-consumer.js';
-import { unlessAborted } from './signals.js';
 import { MIN_TTL_MS } from './store/check-command.js';
 import { prefixOf } from './wait-queue.js';
 

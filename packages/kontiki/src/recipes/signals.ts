@@ -1,4 +1,4 @@
-import { listen, unlisten } from '../client/abortable-deferred.js';
+import { listen, unlisten } from '../runtime/abort.js';
 
 /** Only the signal of a caller's options, for the calls made on its behalf. */
 export function signalOf(options: { readonly signal?: AbortSignal | undefined } | undefined): {
@@ -24,32 +24,5 @@ export async function withSignals<T>(
     return await action(controller);
   } finally {
     for (const signal of given) unlisten(signal, abort);
-  }
-}
-
-/**
- * Resolves with the action's result, or rejects as soon as the signal is aborted. An action that
- * succeeds after the abort is undone in the background.
- */
-export async function unlessAborted<T>(
-  action: Promise<T>,
-  signal: AbortSignal | undefined,
-  undo?: (late: T) => Promise<unknown> | undefined,
-): Promise<T> {
-  if (signal === undefined) return action;
-  let abort: () => void = () => undefined;
-  const aborted = new Promise<never>((_, reject) => {
-    abort = () => reject(signal.reason);
-  });
-  listen(signal, abort);
-  if (signal.aborted) abort();
-  try {
-    return await Promise.race([action, aborted]);
-  } catch (error) {
-    // The caller has its error already, and `undo` deals with its own.
-    if (signal.aborted) void action.then(undo).catch(() => undefined);
-    throw error;
-  } finally {
-    unlisten(signal, abort);
   }
 }

@@ -1,5 +1,6 @@
+import { unlessAborted } from '../runtime/abort.js';
 import { HistoryCompactedError } from './errors.js';
-import { signalOf, unlessAborted } from './signals.js';
+import { signalOf } from './signals.js';
 import { keyProblem } from './store/check-command.js';
 import type { WatchTarget } from './store/target-map.js';
 import type { StoreChange } from './store-item.js';

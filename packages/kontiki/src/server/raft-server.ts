@@ -24,6 +24,7 @@ import { type TransportInUse, transportInUse } from '../rpc/transport-in-use.js'
 import { nodeFileSystem, nodeRuntime, type VirtualFileSystem } from '../runtime/index.js';
 import { tracingOf } from '../runtime/open-telemetry.js';
 import { warnAboutOptions } from '../runtime/option-warnings.js';
+import { Semaphore } from '../runtime/semaphore.js';
 import { discoverGroups } from '../storage/index.js';
 import type { StartupOption } from '../storage/types.js';
 import { AccessControl, certifiedRoles } from './access/access-control.js';
@@ -54,7 +55,7 @@ import {
 import { RequestRouter } from './request-router.js';
 import { ServerReconfiguration } from './server-reconfiguration.js';
 import type { AccessRole } from './shared/access-rules.js';
-import { inParallel, Semaphore } from './shared/in-parallel.js';
+import { inParallel } from './shared/in-parallel.js';
 import { Scheduler } from './shared/scheduler.js';
 import { readServerConfig, type ServerConfig } from './shared/server-config.js';
 import { settled, settledWithin } from './shared/settled.js';

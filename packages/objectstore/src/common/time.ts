@@ -20,17 +20,3 @@ export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): 
 export function backoffMs(attempt: number, maxMs = 250): number {
   return Math.min(maxMs, 10 * 2 ** attempt);
 }
-
-/** Stops waiting for `promise`, which goes on, when the signal aborts. */
-export function unlessAborted<Value>(
-  promise: Promise<Value>,
-  signal?: AbortSignal,
-): Promise<Value> {
-  if (signal === undefined) return promise;
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    if (signal.aborted) abort();
-    signal.addEventListener('abort', abort);
-    void promise.then(resolve, reject).then(() => signal.removeEventListener('abort', abort));
-  });
-}

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { NotLeaderException } from 'kontiki';
+import { Semaphore } from 'kontiki/internal';
 import { sleep } from '../common/time.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { Holding } from '../rpc/api/coding-api.js';
@@ -10,7 +11,7 @@ import {
   ContainerBuild,
 } from './coding/container-build.js';
 import type { ShardWrites } from './coding/shard-writes.js';
-import { Semaphore, type Tasks } from './limits.js';
+import type { Tasks } from './limits.js';
 import { ContainerRepair, type RepairOrder } from './repair/container-repair.js';
 import type { Maintenance } from './repair/maintenance.js';
 import { compareWithKept, judge, type Proof } from './repair/trimming.js';

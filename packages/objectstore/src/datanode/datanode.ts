@@ -9,7 +9,7 @@ import {
   type TlsOptions,
   type VirtualFileSystem,
 } from 'kontiki';
-import { MessagePool } from 'kontiki/internal';
+import { MessagePool, Semaphore } from 'kontiki/internal';
 import { Database } from '../db/database.js';
 import { type EngineChoice, storageOf } from '../db/storage.js';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';
@@ -35,7 +35,7 @@ import { OpenFiles } from './disk/open-files.js';
 import type { Environment } from './environment.js';
 import { findingsOf, unaccountedIn } from './findings.js';
 import { Heartbeats } from './heartbeats.js';
-import { Semaphore, Tasks, Throttle } from './limits.js';
+import { Tasks, Throttle } from './limits.js';
 import { DATANODE_METRICS } from './metrics.js';
 import { LargeReads } from './read/large-reads.js';
 import { LocalReads } from './read/local-reads.js';

@@ -1,28 +1,6 @@
 import type { Runtime } from 'kontiki';
 import { sleep } from '../common/time.js';
 
-/** Runs at most a number of tasks at a time, in the order in which they came. */
-export class Semaphore {
-  readonly #waiting: (() => void)[] = [];
-  #free: number;
-
-  constructor(permits: number) {
-    this.#free = permits;
-  }
-
-  async run<Result>(task: () => Promise<Result>): Promise<Result> {
-    if (this.#free > 0) this.#free--;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
-      return await task();
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#free++;
-      else next();
-    }
-  }
-}
-
 /** A small block costs a seek, whatever its size. */
 const MIN_COST_BYTES = 16 * 1024;
 /** Shorter pauses add up. */

@@ -1,5 +1,5 @@
 import type { Runtime } from 'kontiki';
-import type { MessagePool } from 'kontiki/internal';
+import type { MessagePool, Semaphore } from 'kontiki/internal';
 import type { DataAccess } from '../client/data/data-access.js';
 import { NEEDS_CREDENTIALS } from '../model/access/decide.js';
 import {
@@ -22,14 +22,13 @@ import type { IntakeServices } from './body/intake.js';
 import { notImplemented, S3Error } from './errors.js';
 import type { Client } from './http/client-address.js';
 import type { Exchange } from './http/exchange.js';
-import type { Limiter } from './http/limiter.js';
 import type { S3Request } from './http/request.js';
 import type { Turnstile } from './http/turnstile.js';
 import type { InlineCommits } from './inline-commits.js';
 import type { S3Settings } from './settings.js';
 
-type Slots = Pick<Limiter, 'acquire' | 'release'>;
-type Places = Pick<Limiter, 'tryAcquire' | 'release'>;
+type Slots = Pick<Semaphore, 'acquire' | 'release'>;
+type Places = Pick<Semaphore, 'tryAcquire' | 'release'>;
 
 /** So little memory that the limit on requests bounds it. */
 export const TINY_BODY_BYTES = 16 * 1024;
@@ -45,9 +44,9 @@ export interface Services extends IntakeServices {
   /** The other uploads, while they write a block. */
   readonly bursts: Slots;
   /** The other downloads, while they read a piece. */
-  readonly pieces: Pick<Limiter, 'run'>;
+  readonly pieces: Pick<Semaphore, 'run'>;
   /** The same for `slowDownloads`, which so wait only for each other. */
-  readonly slowPieces: Pick<Limiter, 'run'>;
+  readonly slowPieces: Pick<Semaphore, 'run'>;
   /** They pass it before each piece. */
   readonly slowWrites: Pick<Turnstile, 'pass'>;
   readonly slowDownloads: Set<Call>;
@@ -56,7 +55,7 @@ export interface Services extends IntakeServices {
   /** Lends the buffers in which encrypted bodies wait for their write. */
   readonly ciphertexts: Pick<MessagePool, 'lend'>;
   /** The operations that read stored bytes without sending them. */
-  readonly copies: Pick<Limiter, 'run'>;
+  readonly copies: Pick<Semaphore, 'run'>;
   readonly listeners: Places;
   /** Limits the number of small bodies and of pages of listings in memory. */
   readonly buffers: Slots;

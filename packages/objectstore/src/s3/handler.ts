@@ -1,4 +1,5 @@
 import type { Logger } from 'kontiki';
+import type { Semaphore } from 'kontiki/internal';
 import { ACTIONS, forVersion } from '../model/access/actions.js';
 import { messageOf } from '../model/errors.js';
 import type { IpRange } from '../model/ip-ranges.js';
@@ -19,7 +20,6 @@ import { compact } from './compact.js';
 import { toS3Error } from './errors.js';
 import { clientOf } from './http/client-address.js';
 import type { Exchange } from './http/exchange.js';
-import type { Limiter } from './http/limiter.js';
 import { errorReply, type Reply, sendReply } from './http/reply.js';
 import { isBucketName, parseRequest, type S3Request, versionIdOf } from './http/request.js';
 import { corsHeaders } from './operations/cors.js';
@@ -36,7 +36,7 @@ export interface HandlerOptions {
   readonly services: Services;
   /** In lower case, longest first. */
   readonly domains: readonly string[];
-  readonly requests: Pick<Limiter, 'acquire' | 'release'>;
+  readonly requests: Pick<Semaphore, 'acquire' | 'release'>;
   readonly proxies: readonly IpRange[];
   readonly meter: Pick<RequestMeter, 'record'>;
   readonly accessLog: ((line: string) => void) | undefined;

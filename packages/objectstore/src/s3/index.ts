@@ -1,6 +1,7 @@
 /** The S3 gateway. It keeps no state, so any number of gateways can serve one store. */
-import type { Logger, MetricRegistries, Runtime } from 'kontiki';
-import { MessagePool } from 'kontiki/internal';
+
+import type { Logger, MetricRegistries, Runtime, Timers } from 'kontiki';
+import { MessagePool, Semaphore } from 'kontiki/internal';
 import type { DataAccess } from '../client/data/data-access.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { OmKeys } from '../rpc/api/protection-api.js';
@@ -8,9 +9,9 @@ import type { ServiceClient } from '../rpc/control/service.js';
 import { HashPool, type HashThread } from './body/hash-pool.js';
 import { Spool, type SpoolOptions } from './body/spool.js';
 import type { Services } from './call.js';
+import { S3Error } from './errors.js';
 import { Handler } from './handler.js';
 import { parseProxies } from './http/client-address.js';
-import { Limiter } from './http/limiter.js';
 import { HttpServer, type HttpServerOptions, type S3Tls } from './http/server.js';
 import { Turnstile } from './http/turnstile.js';
 import { InlineCommits } from './inline-commits.js';
@@ -85,12 +86,19 @@ function domainsOf({ domains = [] }: S3GatewayOptions): string[] {
     .sort((left, right) => right.length - left.length);
 }
 
+/** Makes semaphores whose waiters get SlowDown after `timeoutMs`. */
+function limiterFactory(timeoutMs: number, timers: Timers): (permits: number) => Semaphore {
+  const error = (): S3Error =>
+    new S3Error('SlowDown', 'The gateway is busy. Reduce the request rate.');
+  return (permits) => new Semaphore(permits, { timers, timeoutMs, error });
+}
+
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
   const { om, data, host, tls, accessLog, metrics, runtime, logger } = options;
   const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
   const domains = domainsOf(options);
   const hashes = new HashPool(settings, runtime.timers, options.platform?.startHashThread);
-  const limiter = (most: number) => new Limiter(most, settings.queueTimeoutMs, runtime.timers);
+  const limiter = limiterFactory(settings.queueTimeoutMs, runtime.timers);
   const requests = limiter(settings.maxRequests);
   const transfers = limiter(settings.maxTransfers);
   const spool = new Spool(options.spool, settings.maxSpoolBytes, runtime.random);

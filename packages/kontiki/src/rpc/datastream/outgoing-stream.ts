@@ -4,12 +4,12 @@ import {
   IllegalStateException,
   TimeoutIOException,
 } from '../../protocol/exceptions.js';
+import { NEVER, Watchdog } from '../../runtime/watchdog.js';
 import { ABORT_REQUEST } from './extensions.js';
 import { failureOfReply, streamFailure } from './failures.js';
 import { createHead, type StreamIds, streamKey } from './packet-codec.js';
 import type { ReplyReceiver, StreamChannel } from './stream-channel.js';
 import type { Packet, PacketHead } from './types.js';
-import { NEVER, Watchdog } from './watchdog.js';
 
 export interface OutgoingListener {
   /** The oldest packet without a reply was written by the server and all its successors. */

@@ -1,11 +1,11 @@
 import { Deque } from '../../common/deque.js';
 import { IllegalStateException, TimeoutIOException } from '../../protocol/exceptions.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
+import { NEVER, Watchdog } from '../../runtime/watchdog.js';
 import { failureOfReply, streamFailure } from './failures.js';
 import { createHead, type StreamIds, streamKey } from './packet-codec.js';
 import { type ChannelEnvironment, type ReplyReceiver, StreamChannel } from './stream-channel.js';
 import type { Packet } from './types.js';
-import { NEVER, Watchdog } from './watchdog.js';
 
 export interface ReadStreamOptions {
   readonly serverId: RaftPeerId;

@@ -2,10 +2,10 @@ import type { OnReadOpts, Socket } from 'node:net';
 import { toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { RaftIOException, TimeoutIOException } from '../../protocol/exceptions.js';
+import { NEVER, Watchdog } from '../../runtime/watchdog.js';
 import { type Direction, encodeHead } from './packet-codec.js';
 import { PacketReader, type ReceiveMemory } from './packet-reader.js';
 import type { PacketConnection, PacketHead, PacketListener } from './types.js';
-import { NEVER, Watchdog } from './watchdog.js';
 
 /** How long a closing connection may take to send what is queued. */
 const LINGER_MS = 1_000;

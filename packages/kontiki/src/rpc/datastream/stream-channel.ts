@@ -6,10 +6,10 @@ import {
   TimeoutIOException,
 } from '../../protocol/exceptions.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
+import { NEVER, Watchdog } from '../../runtime/watchdog.js';
 import { streamKey } from './packet-codec.js';
 import type { SenderSettings } from './settings.js';
 import type { DataStreamTransport, Packet, PacketConnection, PacketHead } from './types.js';
-import { NEVER, Watchdog } from './watchdog.js';
 
 /** What channels of one client or server have in common. */
 export interface ChannelEnvironment {

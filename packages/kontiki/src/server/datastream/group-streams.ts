@@ -12,7 +12,7 @@ import {
   TimeoutIOException,
 } from '../../protocol/exceptions.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
-import { NEVER, Watchdog } from '../../rpc/datastream/watchdog.js';
+import { NEVER, Watchdog } from '../../runtime/watchdog.js';
 import type { DataStreamSink, StateMachineStreamApi } from '../../statemachine/stream-api.js';
 import { LocalStream, type RunCall } from './local-stream.js';
 

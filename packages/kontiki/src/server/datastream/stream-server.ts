@@ -13,7 +13,7 @@ import type {
 } from '../../rpc/datastream/types.js';
 import type { TlsOptions } from '../../rpc/transport.js';
 import { openFilesMax } from '../../runtime/index.js';
-import { Semaphore } from '../shared/in-parallel.js';
+import { Semaphore } from '../../runtime/semaphore.js';
 import { StreamFetcher } from './stream-fetcher.js';
 import { StreamService, type StreamServiceDependencies } from './stream-service.js';
 import { SuccessorChannels } from './successor-channels.js';
@@ -39,7 +39,7 @@ export interface StreamServerOptions
 /** 0 is no limit. */
 function limiterOf(permits: number): Limiter {
   const semaphore = new Semaphore(permits === 0 ? Number.POSITIVE_INFINITY : permits);
-  return (job) => semaphore.take(job);
+  return (job) => semaphore.run(job);
 }
 
 /** The data stream port of a server, and its connections to successors. */

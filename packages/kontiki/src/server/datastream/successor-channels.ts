@@ -1,6 +1,6 @@
 import type { RaftPeer } from '../../protocol/peer.js';
 import { type ChannelEnvironment, StreamChannel } from '../../rpc/datastream/stream-channel.js';
-import { NEVER, Watchdog } from '../../rpc/datastream/watchdog.js';
+import { NEVER, Watchdog } from '../../runtime/watchdog.js';
 
 /** A connection that no stream has used for so long is closed. */
 const IDLE_MS = 60_000;

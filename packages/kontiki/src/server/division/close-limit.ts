@@ -1,8 +1,8 @@
 import type { Runtime, Timer } from '../../common/runtime.js';
+import type { Semaphore } from '../../runtime/semaphore.js';
 import { StorageUnavailableError } from '../../storage/index.js';
 import type { StateMachineCalls } from '../apply/state-machine-calls.js';
 import type { Updater } from '../apply/updater.js';
-import type { Semaphore } from '../shared/in-parallel.js';
 import type { ServerConfig } from '../shared/server-config.js';
 
 /** What `CloseLimit` uses of its division. */
@@ -47,7 +47,7 @@ export class CloseLimit {
     if (this.#hooks.calls.isAbandoned) return take();
     this.#timer?.cancel();
     let taken: Promise<void> | undefined;
-    await this.#hooks.lastSnapshots.take(() => {
+    await this.#hooks.lastSnapshots.run(() => {
       this.#begin();
       taken = take();
       // Release the permit if the disk hangs: queued divisions may use another disk.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inParallel, Semaphore } from './in-parallel.js';
+import { inParallel } from './in-parallel.js';
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
@@ -30,26 +30,4 @@ test('after a failure no action is started, and those in flight continue', async
   await turn();
   await turn();
   assert.deepEqual(begun, [1, 2]);
-});
-
-test('jobs queue for permits, and a failed job releases its permit', async () => {
-  const turns = new Semaphore(2);
-  let running = 0;
-  let most = 0;
-  const jobs = Array.from({ length: 7 }, (_, i) =>
-    turns.take(async () => {
-      most = Math.max(most, ++running);
-      await turn();
-      running--;
-      if (i % 2 === 0) throw new Error(`job ${i}`);
-      return i;
-    }),
-  );
-  const outcomes = await Promise.allSettled(jobs);
-  assert.deepEqual(
-    outcomes.map(({ status }) => status === 'fulfilled'),
-    [false, true, false, true, false, true, false],
-  );
-  assert.equal(most, 2);
-  assert.equal(await turns.take(async () => 'more'), 'more');
 });

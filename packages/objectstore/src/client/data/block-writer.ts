@@ -1,5 +1,6 @@
 import type { Logger, Runtime } from 'kontiki';
-import { backoffMs, sleep, unlessAborted } from '../../common/time.js';
+import { unlessAborted } from 'kontiki/internal';
+import { backoffMs, sleep } from '../../common/time.js';
 import type { AllocatedBlock, BlockRef, Exclusions } from '../../model/blocks.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { MIN_CODED_WRITE_BYTES } from '../../model/pieces.js';

@@ -1,5 +1,5 @@
 import type { Runtime } from 'kontiki';
-import { unlessAborted } from '../../common/time.js';
+import { unlessAborted } from 'kontiki/internal';
 import type { BucketSettings } from '../../model/namespace.js';
 import type { BucketRef, OmClient } from '../../rpc/api/om-api.js';
 

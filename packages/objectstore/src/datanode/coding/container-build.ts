@@ -1,4 +1,4 @@
-import { loanOf } from 'kontiki/internal';
+import { loanOf, Semaphore } from 'kontiki/internal';
 import { type NodeRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
@@ -8,7 +8,7 @@ import type { PieceAccess } from '../../rpc/datanode/coded-reads.js';
 import type { ReadSource } from '../../rpc/datanode/read-connections.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import { makeDirectory } from '../environment.js';
-import { allFinished, Semaphore } from '../limits.js';
+import { allFinished } from '../limits.js';
 import { replaceBlockFile, takeSpace } from '../repair/block-copy.js';
 import type { RepairDependencies } from '../repair/container-repair.js';
 import { SetAsideBlocks } from '../repair/set-aside-blocks.js';

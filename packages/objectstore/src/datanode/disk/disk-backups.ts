@@ -1,3 +1,4 @@
+import { Semaphore } from 'kontiki/internal';
 import {
   type BackupHeader,
   type BackupPage,
@@ -10,7 +11,7 @@ import { type Finding, warning } from '../../model/findings.js';
 import type { BackupKind } from '../../rpc/api/node-api.js';
 import type { BackupKeeper } from '../../rpc/role.js';
 import { codeOf, type Environment, removeFile } from '../environment.js';
-import { Semaphore, type Tasks } from '../limits.js';
+import type { Tasks } from '../limits.js';
 import { backupFolderOf, backupNameOf, listBackups, type StoredBackup } from './backup-names.js';
 import type { Disk } from './disk.js';
 import { readDiskIdentity } from './disk-identity.js';

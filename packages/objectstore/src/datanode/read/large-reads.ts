@@ -1,5 +1,5 @@
+import { Semaphore } from 'kontiki/internal';
 import type { DatanodeRequest } from '../../proto/datanode-types.js';
-import { Semaphore } from '../limits.js';
 import type { Store } from '../storage/store.js';
 
 /**

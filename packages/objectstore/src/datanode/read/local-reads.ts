@@ -1,5 +1,6 @@
 import type { Runtime } from 'kontiki';
-import { unlessAborted } from '../../common/time.js';
+import { unlessAborted } from 'kontiki/internal';
+import { StallWatch } from '../../common/stall-watch.js';
 import { StoreError } from '../../model/errors.js';
 import {
   Command,
@@ -7,7 +8,6 @@ import {
   type DatanodeResponse,
 } from '../../proto/datanode-types.js';
 import { type ReadSource, refusalOf } from '../../rpc/datanode/read-connections.js';
-import { Watchdog } from '../../rpc/datanode/watchdog.js';
 import type { Environment } from '../environment.js';
 import { failureOf } from './read-requests.js';
 import type { ReadServiceDependencies } from './read-service.js';
@@ -72,17 +72,17 @@ export class LocalReads implements ReadSource {
   #watch<Result>(read: () => Promise<Result>, timeoutMs = this.#timeoutMs): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#signal.aborted) throw this.#unavailable('it is closed');
-      const watchdog = new Watchdog(this.#runtime, timeoutMs, () =>
+      const stallWatch = new StallWatch(this.#runtime, timeoutMs, () =>
         reject(this.#unavailable(`no bytes within ${timeoutMs} ms`)),
       );
-      watchdog.begin();
+      stallWatch.begin();
       read().then(
         (result) => {
-          watchdog.cancel();
+          stallWatch.cancel();
           resolve(result);
         },
         (error) => {
-          watchdog.cancel();
+          stallWatch.cancel();
           this.#deps.metrics.failedReads.increment();
           reject(refusalOf(this.#address, failureOf(error)));
         },

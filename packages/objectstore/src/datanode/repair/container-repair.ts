@@ -1,3 +1,4 @@
+import { Semaphore } from 'kontiki/internal';
 import type { NodeRef } from '../../model/blocks.js';
 import { type Chunk, chunksAgree, lengthOf, matchesChunk } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
@@ -12,7 +13,7 @@ import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
 import { listPage, nameOf } from '../../rpc/datanode/reads.js';
 import { setAside } from '../disk/set-aside.js';
 import { type Environment, makeDirectory } from '../environment.js';
-import { allFinished, Semaphore, type Throttle } from '../limits.js';
+import { allFinished, type Throttle } from '../limits.js';
 import { hasChunks, piecesOf, tryPiece } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import { removeBlockFiles } from '../storage/deletion.js';

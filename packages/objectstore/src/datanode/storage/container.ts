@@ -1,3 +1,4 @@
+import { Semaphore } from 'kontiki/internal';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
 import type { Chunk } from '../../model/checksums.js';
@@ -5,7 +6,6 @@ import { assertRule } from '../../model/rules.js';
 import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
-import { Semaphore } from '../limits.js';
 import { OpenBlock } from './open-block.js';
 import { RECORD_HEADER_BYTES } from './pack-records.js';
 import { Packs } from './packs.js';

@@ -1,3 +1,4 @@
+import { Semaphore } from 'kontiki/internal';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import {
   ChecksumType,
@@ -9,7 +10,6 @@ import {
 import { StoreError } from '../../model/errors.js';
 import { asBuffer } from '../../proto/wire.js';
 import { codeOf, type Environment, removeFile } from '../environment.js';
-import { Semaphore } from '../limits.js';
 
 /** What a block uses of its container. */
 export interface BlockOwner {

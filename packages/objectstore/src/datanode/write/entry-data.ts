@@ -1,4 +1,5 @@
 import { type LogEntry, NoSpaceError } from 'kontiki';
+import type { Semaphore } from 'kontiki/internal';
 import { backoffMs, sleep } from '../../common/time.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { ChecksumType, type Chunk, matchesChunk } from '../../model/checksums.js';
@@ -7,7 +8,6 @@ import { Command, createRequest, type DatanodeRequest } from '../../proto/datano
 import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import { codeOf, type Environment } from '../environment.js';
-import type { Semaphore } from '../limits.js';
 import { readLogged } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { Store } from '../storage/store.js';

@@ -7,6 +7,7 @@ import {
   type StoredEntry,
   type TermIndex,
 } from 'kontiki';
+import { Semaphore } from 'kontiki/internal';
 import type { BlockId, NodeRef, Pipeline } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
@@ -15,7 +16,6 @@ import { Command } from '../../proto/datanode-types.js';
 import type { PipelineReport } from '../../rpc/api/scm-api.js';
 import { groupOf } from '../../rpc/datanode/pipeline-group.js';
 import { codeOf } from '../environment.js';
-import { Semaphore } from '../limits.js';
 import type { Container } from '../storage/container.js';
 import { APPLIED, PIPELINES, type PipelineRow } from '../storage/rows.js';
 import { Applier } from './apply.js';

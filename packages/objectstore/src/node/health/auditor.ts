@@ -1,8 +1,9 @@
 import type { Logger, Runtime } from 'kontiki';
+import { unlessAborted } from 'kontiki/internal';
 import type { ClusterClient } from '../../client/cluster-client.js';
 import { countLostBlocks } from '../../client/fsck/fsck.js';
 import { PAGE_SIZE } from '../../client/pages.js';
-import { sleep, unlessAborted } from '../../common/time.js';
+import { sleep } from '../../common/time.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import { error, type Finding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';

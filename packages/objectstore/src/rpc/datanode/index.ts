@@ -260,7 +260,7 @@ class DatanodeClient implements BlockClient {
 
   #releaseIdle(idleMs: number): void {
     for (const [id, writer] of this.#writers) {
-      if (writer.watchdog.isIdle && writer.watchdog.idleMs >= idleMs) this.#release(id, writer);
+      if (writer.stallWatch.isIdle && writer.stallWatch.idleMs >= idleMs) this.#release(id, writer);
     }
     const nowMs = this.#options.runtime.clock.nowMs();
     for (const [id, { untilMs }] of this.#stalled) if (untilMs <= nowMs) this.#stalled.delete(id);

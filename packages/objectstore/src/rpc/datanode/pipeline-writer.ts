@@ -8,8 +8,8 @@ import {
   type Runtime,
   StateMachineException,
 } from 'kontiki';
-import { loanOf, type MessagePool } from 'kontiki/internal';
-import { unlessAborted } from '../../common/time.js';
+import { loanOf, type MessagePool, unlessAborted } from 'kontiki/internal';
+import { StallWatch } from '../../common/stall-watch.js';
 import { type BlockId, type BlockRef, CHUNK_BYTES, type Pipeline } from '../../model/blocks.js';
 import { type Chunk, digestOf, lengthOf, RunningChecksums } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
@@ -22,7 +22,6 @@ import {
   Result,
 } from '../../proto/datanode-types.js';
 import type { WritePath } from './block-client.js';
-import { Watchdog } from './watchdog.js';
 import type { LocalStream, WriteTarget } from './write-target.js';
 
 export interface PipelineWriterOptions {
@@ -99,7 +98,7 @@ const closed = (): Error => new Error('its client is closed');
 /** Writes blocks to one pipeline. */
 export class PipelineWriter {
   readonly client: RaftClient;
-  readonly watchdog: Watchdog;
+  readonly stallWatch: StallWatch;
   readonly #options: PipelineWriterOptions;
   readonly #groupId: RaftGroupId;
   /** Each ends a wait for this process's datanode. */
@@ -116,7 +115,7 @@ export class PipelineWriter {
     this.#options = options;
     this.client = options.client;
     this.#groupId = RaftGroupId.parse(options.pipeline.id);
-    this.watchdog = new Watchdog(options.runtime, options.timeoutMs, () => {
+    this.stallWatch = new StallWatch(options.runtime, options.timeoutMs, () => {
       this.#stall = this.#unavailable(`no reply within ${options.timeoutMs} ms`);
       options.onBroken(this.#stall);
     });
@@ -136,21 +135,21 @@ export class PipelineWriter {
   }
 
   close(): Promise<void> {
-    this.watchdog.cancel();
+    this.stallWatch.cancel();
     this.#isClosed = true;
     for (const end of this.#localWaits) end(closed());
     return this.client.close();
   }
 
   async #watched<Result>({ signal }: BlockStream, work: () => Promise<Result>): Promise<Result> {
-    this.watchdog.begin();
+    this.stallWatch.begin();
     try {
       return await work();
     } catch (error) {
       signal?.throwIfAborted();
       throw this.#translate(error);
     } finally {
-      this.watchdog.end();
+      this.stallWatch.end();
     }
   }
 
@@ -238,7 +237,7 @@ export class PipelineWriter {
         if (this.#isClosed) throw closed();
         if (running) for (const part of piece) running.add(part);
         await stream.write(piece);
-        this.watchdog.progress();
+        this.stallWatch.progress();
       }
     } catch (error) {
       stream.abandon();
@@ -276,12 +275,12 @@ export class PipelineWriter {
         });
         for (const part of piece) running.add(part);
         await written;
-        if (!output.destroyed) this.watchdog.progress();
+        if (!output.destroyed) this.stallWatch.progress();
       }
     } finally {
       await output.close();
     }
-    this.watchdog.progress();
+    this.stallWatch.progress();
   }
 
   #putBlock({ id, signal }: BlockStream, chunks: Chunk[], order: Order): Promise<BlockRef> {
@@ -304,7 +303,7 @@ export class PipelineWriter {
     // A connection may still hold a message whose request was answered, so it keeps the buffer.
     if (reply === undefined) reply = await this.client.async().send(message, signal && { signal });
     else loanOf(message)?.release();
-    this.watchdog.progress();
+    this.stallWatch.progress();
     if (this.#streamPause !== undefined) this.#resumeStreams(this.#streamPause, reply);
     const response = decodeResponse(reply.message ?? new Uint8Array(0));
     if (response.result !== Result.SUCCESS) {
@@ -355,7 +354,7 @@ export class PipelineWriter {
   #translate(error: unknown): StoreError {
     if (isStoreError(error, 'ContainerClosed')) return error;
     if (error instanceof StateMachineException) {
-      this.watchdog.progress();
+      this.stallWatch.progress();
       return isNotOpen(error)
         ? new StoreError('ContainerClosed', error.causeMessage)
         : this.#unavailable(error.causeMessage, error);

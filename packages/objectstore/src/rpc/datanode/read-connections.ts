@@ -7,6 +7,7 @@ import type {
   TransportLimits,
 } from 'kontiki';
 import { MessagePool } from 'kontiki/internal';
+import { StallWatch } from '../../common/stall-watch.js';
 import { addressOf } from '../../model/address.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { messageOf, type Reason, StoreError } from '../../model/errors.js';
@@ -20,7 +21,6 @@ import {
   Result,
 } from '../../proto/datanode-types.js';
 import { CONTROL_LIMITS, type StoreRuntime, transportOf } from '../transport.js';
-import { Watchdog } from './watchdog.js';
 
 /** The limits of the read port. */
 export const READ_LIMITS: TransportLimits = {
@@ -80,7 +80,7 @@ class ReadConnection {
   readonly #options: ReadConnectionsOptions;
   readonly #pool: MessagePool;
   readonly #pending = new Map<string, Settle>();
-  readonly #watchdog: Watchdog;
+  readonly #stallWatch: StallWatch;
   #shared: ClientStream | undefined;
   #ownStreams = 0;
   #lastId = 0;
@@ -89,7 +89,7 @@ class ReadConnection {
     this.#pool = pool;
     this.channel = channel;
     this.#options = options;
-    this.#watchdog = new Watchdog(options.runtime, options.timeoutMs, () =>
+    this.#stallWatch = new StallWatch(options.runtime, options.timeoutMs, () =>
       this.#reset(`no reply within ${options.timeoutMs} ms`),
     );
   }
@@ -105,14 +105,14 @@ class ReadConnection {
       const abort = (): void => reject(signal?.reason);
       this.#pending.set(traceId, (outcome) => {
         this.#pending.delete(traceId);
-        this.#watchdog.end();
+        this.#stallWatch.end();
         signal?.removeEventListener('abort', abort);
         if (outcome instanceof StoreError) reject(outcome);
         else if (outcome.result === Result.SUCCESS) resolve(outcome);
         else reject(refusalOf(this.channel.target, outcome));
       });
       signal?.addEventListener('abort', abort);
-      this.#watchdog.begin();
+      this.#stallWatch.begin();
       request.traceId = traceId;
       this.#shared ??= this.#openShared();
       const head = encodeRequest(request);
@@ -135,7 +135,7 @@ class ReadConnection {
       wake();
     };
     const silent = (): void => end(`no reply within ${timeoutMs} ms`);
-    const watchdog = new Watchdog(this.#options.runtime, timeoutMs, silent);
+    const stallWatch = new StallWatch(this.#options.runtime, timeoutMs, silent);
     const listener: StreamListener = {
       onMessage(message) {
         if (queue.push(message) >= MAX_QUEUED_RESPONSES) stream.pause();
@@ -156,24 +156,24 @@ class ReadConnection {
           if (queue.length === 0) stream.resume();
           yield this.#decodeSuccess(message);
         } else if (ending === undefined) {
-          watchdog.begin();
+          stallWatch.begin();
           await new Promise<void>((resolve) => {
             onInput = resolve;
           });
-          watchdog.end();
+          stallWatch.end();
         } else if (ending.failure === undefined) return;
         else throw this.#unreachable(ending.failure);
       }
     } finally {
       this.#ownStreams--;
       signal?.removeEventListener('abort', wake);
-      watchdog.cancel();
+      stallWatch.cancel();
       stream.cancel();
     }
   }
 
   close(): Promise<void> {
-    this.#watchdog.cancel();
+    this.#stallWatch.cancel();
     this.#reset('the client is closed');
     return new Promise((done) => this.channel.close(0, done));
   }
@@ -181,7 +181,7 @@ class ReadConnection {
   #openShared(): ClientStream {
     const stream = this.channel.openStream(READ_SERVICE_PATH, {
       onMessage: (message) => {
-        this.#watchdog.progress();
+        this.#stallWatch.progress();
         let response: DatanodeResponse;
         try {
           response = decodeResponse(message);

@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { nodeRuntime } from 'kontiki';
+import { Semaphore } from 'kontiki/internal';
 import type { Call } from '../call.js';
-import { Limiter } from '../http/limiter.js';
 import { sendContent } from './download.js';
 
 const SIZE = 300_000;
 
 test('a download does not wait behind those whose clients are slow', async () => {
   let nowMs = 0;
-  const limiter = (most: number) => new Limiter(most, 60_000, nodeRuntime().timers);
+  const limiter = (most: number) => new Semaphore(most);
   const turns: (() => void)[] = [];
   const services = {
     ...{ transfers: limiter(0), pieces: limiter(1), slowPieces: limiter(1) },
