@@ -10,8 +10,8 @@ import type { PipelineReport } from '../rpc/api/scm-api.js';
 import { ShardIndex } from './coding/shard-index.js';
 import { isMisplaced, soleZoneOf } from './placement/zones.js';
 import { assertDeletable } from './review/deletion-rule.js';
-import type { Condition } from './review/repair.js';
-import { shardsOf } from './review/replicas.js';
+import type { Condition } from './review/health.js';
+import { reportedOf } from './review/holders.js';
 import { Reviews } from './review/reviews.js';
 import type { ScmSettings } from './settings.js';
 import { type Census, takeCensus } from './state/census.js';
@@ -280,7 +280,7 @@ export class Cluster implements ClusterView {
     this.#changes.push([rows.prefix, key, row]);
   }
 
-  log(level: 'info' | 'warn', message: string): void {
+  log(level: 'debug' | 'info' | 'warn', message: string): void {
     this.options.logger.log(level, message);
   }
 
@@ -413,6 +413,7 @@ export class Cluster implements ClusterView {
     this.totals.pending += row.pendingBlocks - container.row.pendingBlocks;
     container.row = row;
     this.#noteForms(container);
+    if (row.layout === undefined) container.coding = undefined;
     if ((row.policy ?? row.layout ?? row.plan) !== undefined) this.#markCoded();
     this.#noteSuspicion(container);
     this.write(CONTAINERS, numberKey(row.id), row);
@@ -437,7 +438,7 @@ export class Cluster implements ClusterView {
   deleteContainer(container: ContainerState, commitSequenceId: number): void {
     assertDeletable(this, container.row);
     const { id, pipelineId: origin } = container.row;
-    const replicas = [...this.index.of(id), ...shardsOf(this, id)];
+    const replicas = reportedOf(this, id);
     const tombstone = { id, origin, commitSequenceId };
     this.containers.delete(container);
     this.reviews.unsettled.delete(id);

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ModelCluster } from './model-cluster.test-support.js';
 import { ModelDatanode } from './model-datanode.test-support.js';
-import { conditionOf } from './review/repair.js';
-import { classifyReplicas } from './review/replicas.js';
+import { conditionOf } from './review/health.js';
+import { holdersOf } from './review/holders.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
 
 /** A running cluster with some closed containers and some open ones. */
@@ -119,7 +119,7 @@ test('a member that has moved, and is behind an open container, is no holder', (
   const heartbeat = { ...node.heartbeat(), node: { ...node.ref, address: 'elsewhere:1' } };
   cluster.scm.heartbeat(heartbeat);
   const state = cluster.scm.cluster;
-  const { holders } = conditionOf(classifyReplicas(state, state.containers.get(id)!));
+  const { holders } = conditionOf(holdersOf(state, state.containers.get(id)!));
   assert.deepEqual([replica.state, holders.length], ['open', 2]);
 });
 

@@ -19,7 +19,7 @@ import { chooseWritable, locate, notWritable } from './placement/routing.js';
 import { adopt, listUnknown } from './review/adoption.js';
 import { finishAudit, takeAudits } from './review/audits.js';
 import { ReplicationManager } from './review/replication-manager.js';
-import { writeOffsOf } from './review/write-offs.js';
+import { writeOffsOf } from './review/tombstones.js';
 import { listDeleting, logDeletions } from './state/deletion-log.js';
 import { NodeRegistry } from './state/node-registry.js';
 import type { StoredRows } from './state/rows.js';

@@ -8,9 +8,10 @@ import { isStoreError } from '../model/errors.js';
 import type { DatanodeCommand } from '../rpc/api/scm-api.js';
 import { Manager } from './manager.js';
 import { BLOCK_BYTES, type Member, ModelDatanode } from './model-datanode.test-support.js';
-import { deletionBacklog, isEmpty } from './review/lifecycle.js';
-import { chooseTargets, conditionOf } from './review/repair.js';
-import { classifyReplicas, holdersAtRest } from './review/replicas.js';
+import { planCopies } from './review/copy-plan.js';
+import { deletionBacklog, obstacleToDeletion } from './review/deletions.js';
+import { conditionOf } from './review/health.js';
+import { holdersAtRest, holdersOf } from './review/holders.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
 import * as rows from './state/rows.js';
 
@@ -199,11 +200,12 @@ export class ModelCluster {
     for (const container of cluster.containers.values()) {
       const { id } = container.row;
       if (cluster.reviews.unsettled.has(id) || cluster.reviews.changed.has(id)) continue;
-      const replicaSet = classifyReplicas(cluster, container);
+      const holders = holdersOf(cluster, container);
       assert.ok(holdersAtRest(cluster, container), `container ${id} is no longer at rest`);
-      assert.deepEqual([container.health, conditionOf(replicaSet).health], ['healthy', 'healthy']);
-      assert.deepEqual([chooseTargets(replicaSet), deletionBacklog(replicaSet).size], [[], 0]);
-      assert.ok(!isEmpty(replicaSet) && replicaSet.intact.length === replicaSet.all.length);
+      assert.deepEqual([container.health, conditionOf(holders).health], ['healthy', 'healthy']);
+      assert.deepEqual([planCopies(holders, false), deletionBacklog(holders)], [[], []]);
+      assert.equal(obstacleToDeletion(holders), 'has-blocks');
+      assert.equal(holders.intact.length, holders.all.length);
     }
   }
 

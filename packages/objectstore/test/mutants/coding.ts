@@ -9,16 +9,11 @@ export const CODING_ROWS: readonly Row[] = [
     "result.status === 'rejected'",
     'false',
   ],
-  [
-    'coding: former shards repair no replica',
-    'scm/coding/leftover-shards.ts',
-    'isNeeded && isItsTurn',
-    'false',
-  ],
+  ['coding: former shards repair no replica', 'scm/review/copy-plan.ts', '!needsShards', 'true'],
   [
     'coding: replicas fetch nothing from former shards',
-    'scm/coding/coded-review.ts',
-    'fetchesFromShards(forms)',
+    'scm/review/copy-plan.ts',
+    'fetchesOf(holders)',
     '[]',
   ],
   [
@@ -29,8 +24,8 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: layouts share the holders of an id',
-    'scm/coding/forms.ts',
-    'withId(inForm(holders, layout), id)',
+    'scm/review/encodings.ts',
+    'withId(inEncoding(holders, set), id)',
     'withId(holders, id)',
   ],
   [
@@ -53,14 +48,14 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: a plan counts before all its shards exist',
-    'scm/coding/form-changes.ts',
-    'keepers.length >= (layout ? widthOf(layout) : forms.view.replicas)',
-    'keepers.length > 0',
+    'scm/coding/encoding-changes.ts',
+    'isWhole(view, serving, planned)',
+    'serving.length > 0',
   ],
   [
     'coding: leftovers go without a delay',
-    'scm/coding/retirement.ts',
-    'kept.some(({ node }) => node.heardAtMs < notBeforeMs)',
+    'scm/review/survivors.ts',
+    'survivors.holders.some(({ node }) => node.heardAtMs < notBeforeMs)',
     'false',
   ],
   [
@@ -71,7 +66,7 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: a node takes any number of shards',
-    'scm/coding/shard-placement.ts',
+    'scm/placement/shard-placement.ts',
     'this.#countOn(node) < capacityOf(this.#view, this.#code, node)',
     'true',
   ],
@@ -107,8 +102,8 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: shards are never compared',
-    'scm/coding/forms.ts',
-    '!sources.some(({ report }) => mayHaveMore(report, one.report))',
+    'scm/review/holders.ts',
+    '!sources.some((other) => mayHaveMore(other.report, report))',
     'true',
   ],
   [
@@ -125,8 +120,8 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: a restored SCM ignores shards',
-    'scm/coding/form-changes.ts',
-    'betterLayout(forms)',
+    'scm/coding/encoding-changes.ts',
+    'betterShardSet(holders)',
     'undefined',
   ],
 ];
@@ -138,7 +133,7 @@ const TWO_HISTORIES = 'It needs two histories that give one id to shards of diff
 
 export const CODING_EXCEPTIONS: readonly Exception[] = [
   {
-    mutant: 'guard scm/coding/coded-review.ts advanceCoded: keptAfterOf',
+    mutant: 'guard scm/review/container-review.ts advance: keptAfterOf',
     reason: 'Only with --small-pages does a container have so many deletions.',
     test: [GUARDS, 'its whole log of deletions'],
   },

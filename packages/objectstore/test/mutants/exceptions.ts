@@ -46,9 +46,14 @@ const SAVINGS: readonly Exception[] = [
     mutant: `guard datanode/disk/container-move.ts moveContainer: ${condition}`,
     reason: 'It only saves a copy: the same is checked again before anything changes.',
   })),
-  ...['live.length', 'replicating'].map(
+  {
+    mutant: 'guard scm/review/deletions.ts obstacleToDeletion: row.state',
+    reason: 'An intact holder is closed, and then its container is closed too.',
+    test: ['scm/review/deletion-guards.test.ts', 'an empty container stays'],
+  },
+  ...['withoutPlanned', 'copying'].map(
     (condition): Exception => ({
-      mutant: `guard scm/review/repair.ts chooseReplicasToKeep: ${condition}`,
+      mutant: `guard scm/review/survivors.ts chooseSurvivors: ${condition}`,
       reason: 'It only delays a deletion that the check of the replicas that stay makes safe.',
       test: ['scm/review/deletion-guards.test.ts', 'no replicas are chosen'],
     }),

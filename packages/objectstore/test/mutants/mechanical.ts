@@ -7,7 +7,7 @@ const SYNCS =
 const DELETIONS =
   /^(unlink|removeTree|removeFile|removeBlockFiles|purge|deleteContainer|forgetDeletions)$/;
 /** The decisions of the SCM that do nothing but permit a deletion. */
-const PERMITS = /^(chooseReplicasToKeep|chooseExcess|isEmpty)$/;
+const PERMITS = /^(chooseSurvivors|chooseExcess|obstacleToDeletion)$/;
 
 function calleeOf(node: ts.Node): string {
   if (!ts.isCallExpression(node)) return '';
@@ -54,13 +54,6 @@ function unguarded(guard: ts.IfStatement, source: string): string | undefined {
   return isPermit || later.some(deletes) ? 'false' : undefined;
 }
 
-/** The last condition of a check for emptiness, which it returns. */
-function verdictOf(node: ts.Node, source: string): ts.Expression | undefined {
-  if (!ts.isReturnStatement(node) || !ts.isFunctionDeclaration(node.parent.parent))
-    return undefined;
-  return source.startsWith('scm/') && functionOf(node) === 'isEmpty' ? node.expression : undefined;
-}
-
 /** The parts of a guard's condition of which each prevents the deletion by itself. */
 function reasonsIn(condition: ts.Expression, unguardedValue: string): ts.Expression[] {
   const { BarBarToken, AmpersandAmpersandToken } = ts.SyntaxKind;
@@ -86,8 +79,6 @@ function* mutantsOf(source: string): Generator<Mutant> {
       const unsynced = node.getText().replace('writeThrough', 'writev');
       yield mutant('sync', node, callee === 'writeThrough' ? unsynced : 'Promise.resolve()');
     }
-    const verdict = verdictOf(node, source);
-    if (verdict !== undefined) yield mutant('guard', verdict, 'true');
     const value = ts.isIfStatement(node) ? unguarded(node, source) : undefined;
     if (value === undefined) continue;
     for (const reason of reasonsIn((node as ts.IfStatement).expression, value)) {

@@ -160,29 +160,22 @@ const OCCASIONS: readonly Occasion[] = [
     },
   },
   {
-    title: /coded-review.* isEmpty: (row\.needs|!view|isBuilding)/,
+    title: /obstacleToDeletion: row\.needs|counts as empty/,
     faults: ['crash', 'replaced disk', 'crash'],
     shape: { ...CODED, ...CHURN, largePercent: 50 },
   },
-  { title: /coded-review/, faults: [], shape: { ...CODED, ...CHURN, largePercent: 50 } },
   {
-    title: /isEmpty: view\.shards/,
-    faults: [],
-    afterMs: 8000,
-    shape: { ...CODED, ...CHURN, largePercent: 0 },
-  },
-  {
-    title: /lifecycle.* isEmpty: !intact/,
+    title: /obstacleToDeletion: !intact/,
     faults: ['flipped bit in a block', 'replaced disk'],
     shape: { ...ONE, ...CHURN, containerBlocks: 30, scrubIntervalMs: 4000 },
   },
   {
-    title: /lifecycle.* isEmpty: (row|writing|view)/,
+    title: /obstacleToDeletion: (all|writing|!view)/,
     faults: thrice('crash'),
     shape: { ...THREE, ...CHURN },
   },
   {
-    title: /chooseReplicasToKeep/,
+    title: /chooseSurvivors/,
     faults: ['lower replica count after flipped bits'],
     shape: THREE,
   },

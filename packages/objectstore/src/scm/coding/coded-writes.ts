@@ -1,86 +1,46 @@
-/**
- * Containers that are opened as shards, without a pipeline, for writers who encode (spec: O-52).
- */
+/** Opens containers as shards, without a pipeline, for writers who encode (spec: O-52). */
 import type { Exclusions } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import { layoutOf, shardIdsOf } from '../../model/pieces.js';
 import { type Code, codeOf, type Redundancy, sameCode, widthOf } from '../../model/redundancy.js';
 import type { WriteWish } from '../../rpc/api/coding-api.js';
-import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
 import { randomUuid } from '../placement/pipelines.js';
 import type { WritableContainer } from '../placement/routing.js';
-import { preferring, type Replica, shardsOf } from '../review/replicas.js';
+import { Spread } from '../placement/shard-placement.js';
+import { mustClose } from '../review/closing.js';
+import { inEncoding, isWhole, withId } from '../review/encodings.js';
+import { preferring, reportedOf } from '../review/holders.js';
 import {
   type ClusterView,
   type ContainerState,
   codingOf,
+  type Holder,
   isFull,
-  isHealthy,
   isInService,
   isLive,
   type NodeState,
+  type Order,
   refOf,
 } from '../state/state.js';
-import { countDisks, domainOf, writeCodeOf } from './domains.js';
-import { countShards, inForm, withId } from './forms.js';
-import { Spread } from './shard-placement.js';
+import { countDisks, writeCodeOf } from './domains.js';
 
 /** The most open containers of one policy. */
 const MAX_OPEN = 32;
 
-const holdersOf = (view: ClusterView, { row }: ContainerState): Replica[] =>
-  inForm(shardsOf(view, row.id), row.layout);
-
-/** Takes a coded container from open to closed. */
-export function advanceOpen(cluster: Cluster, container: ContainerState): void {
-  const { row } = container;
-  if (row.state === 'closed' || row.layout === undefined) return;
-  const holders = holdersOf(cluster, container);
-  const { unopened } = codingOf(container);
-  for (const { report } of holders) unopened?.delete(report.containerId);
-  const isKnown = !cluster.census.unreported.some(isHealthy);
-  const isLate = cluster.nowMs - container.sinceMs > cluster.settings.closeTimeoutMs;
-  const awaited = isLate ? 0 : (unopened?.size ?? 0);
-  const lacksShard = isKnown && countShards(holders) + awaited < widthOf(row.layout);
-  if (
-    row.state === 'open' &&
-    (lacksShard || holders.some((one) => mustClose(cluster, one, holders)))
-  ) {
-    cluster.closeContainer(row.id);
-  }
-  if (container.row.state !== 'closing') return;
-  const isAnyClosed = holders.some(({ report }) => report.state === 'closed');
-  if (isAnyClosed || (isKnown && holders.length === 0)) {
-    cluster.updateContainer(container, { state: 'closed' });
-    if (countShards(holders) < widthOf(row.layout)) cluster.requestAudit(row.id);
-  }
-}
-
-function mustClose(view: ClusterView, { node, report }: Replica, all: readonly Replica[]): boolean {
-  const { containerBytes, containerBlocks } = view.settings;
-  if (!isHealthy(node) || !isInService(node) || isFull(view, node)) return true;
-  // It was opened on the disks of one node, and the cluster has grown since.
-  const { shard } = report;
-  const isCrowded = shard && all.filter((one) => one.node === node).length > shard.m;
-  if (isCrowded && (domainOf(view, shard) === 'node' || view.replicas > 1)) return true;
-  if (report.state !== 'open' || report.isCorrupt === true) return true;
-  // Only a closed container is deleted, with the tombstones and the folders of its shards.
-  if (report.blockCount === 0 && report.commitSequenceId > 0 && report.deletionSequence > 0)
-    return true;
-  return (report.wholeBytes ?? 0) >= containerBytes || report.blockCount >= containerBlocks;
-}
+const shardsOf = (view: ClusterView, { row }: ContainerState): Holder[] =>
+  inEncoding(reportedOf(view, row.id), row.layout);
 
 /** A shard that was reported once is never created again: it would lack acknowledged pieces. */
-export function openingCommands(container: ContainerState) {
+export function openingOrders(container: ContainerState): Order[] {
   const { id: ownerId, state, layout, pipelineId: origin } = container.row;
   const unopened = state === 'open' ? container.coding?.unopened : undefined;
   if (layout === undefined || unopened === undefined) return [];
   const shard = { ...layout, ownerId };
-  return [...unopened].map(([containerId, node]): readonly [NodeState, DatanodeCommand] => [
+  return [...unopened].map(([containerId, node]) => ({
     node,
-    { kind: 'openShard', containerId, origin, shard },
-  ]);
+    command: { kind: 'openShard', containerId, origin, shard },
+  }));
 }
 
 export class CodedWrites {
@@ -147,12 +107,12 @@ export class CodedWrites {
 
   #offerOf(container: ContainerState): WritableContainer | undefined {
     const { id: containerId, pipelineId: id, layout } = container.row;
-    const holders = holdersOf(this.#cluster, container).filter(
+    const holders = shardsOf(this.#cluster, container).filter(
       (one, _, all) => isLive(one.node) && !mustClose(this.#cluster, one, all),
     );
-    if (layout === undefined || countShards(holders) < widthOf(layout)) return undefined;
+    if (layout === undefined || !isWhole(this.#cluster, holders, layout)) return undefined;
     const members = shardIdsOf(layout).map((shardId) =>
-      refOf((withId(holders, shardId)[0] as Replica).node),
+      refOf((withId(holders, shardId)[0] as Holder).node),
     );
     return { containerId, pipeline: { id, members, layout: layoutOf(layout) } };
   }
@@ -167,7 +127,7 @@ export class CodedWrites {
     const groups = Math.max(1, Math.floor(census.eligible.length / widthOf(code)));
     const wanted = Math.min(MAX_OPEN, groups * settings.containersPerPipeline);
     const isUsable = (one: ContainerState): boolean =>
-      holdersOf(cluster, one).every(({ node }) => isLive(node));
+      shardsOf(cluster, one).every(({ node }) => isLive(node));
     for (let count = this.#openWith(policy).filter(isUsable).length; count < wanted; count++) {
       if (this.#open(policy, code)) last.openedAtMs = nowMs;
     }

@@ -5,11 +5,11 @@ import { counted } from '../../model/text.js';
 import type { ContainerCoding, RedundancyStatus, Tolerance } from '../../rpc/api/coding-api.js';
 import type { Cluster } from '../cluster.js';
 import { isMissed } from '../review/audits.js';
+import { plannedSetOf } from '../review/encodings.js';
 import type { ContainerRow } from '../state/rows.js';
 import type { CodedCondition } from '../state/state.js';
 import { usedToCode } from './converter.js';
 import { domainOf, lackOf, writeCodeOf } from './domains.js';
-import { plannedLayoutOf } from './form-changes.js';
 
 /** Those of the coded containers, apart from missing ones that no key needs. */
 export function* codedConditions({ coded }: Cluster): Generator<CodedCondition> {
@@ -132,6 +132,6 @@ function hasUncoded(cluster: Cluster): boolean {
 export function describeCoding(row: ContainerRow): ContainerCoding | undefined {
   const { policy, layout, plan } = row;
   if (policy === undefined && layout === undefined && plan === undefined) return undefined;
-  const becoming = plan && policyOf(plannedLayoutOf(row));
+  const becoming = plan && policyOf(plannedSetOf(row));
   return { ...(policy && { policy }), ...(layout && { layout }), ...(becoming && { becoming }) };
 }

@@ -1,14 +1,11 @@
-/**
- * Starts conversions, a few at a time, and closes the containers that wait for one (spec: O-55).
- */
+/** Starts conversions, a few at a time, and closes containers that wait for one (spec: O-55). */
 import { type Code, sameCode, widthOf } from '../../model/redundancy.js';
 import type { Cluster } from '../cluster.js';
-import { classifyReplicas } from '../review/replicas.js';
-import { type ClusterView, type ContainerState, isInService, isLive } from '../state/state.js';
+import { candidatesFor, placeShards, shardBytesOf } from '../placement/shard-placement.js';
+import { isWhole, plannedSetOf, suffices, wholeBytesOf } from '../review/encodings.js';
+import { disagree, type Holders, holdersOf, reportedOf } from '../review/holders.js';
+import { type ClusterView, type ContainerState, isInService } from '../state/state.js';
 import { canPlace, countDisks, wantedCodeOf } from './domains.js';
-import { plannedLayoutOf } from './form-changes.js';
-import { disagree, type Forms, formsOf, suffices, wholeBytesOf } from './forms.js';
-import { candidatesFor, placeShards, shardBytesOf } from './shard-placement.js';
 
 /** The waiting containers that one round looks at. */
 const MAX_CANDIDATES = 64;
@@ -34,7 +31,7 @@ export class Converter {
     for (const id of unconverted) {
       if (converting.size >= (settings.conversionsInAll ?? 1)) return;
       if (looked++ >= Math.min(MAX_CANDIDATES, unconverted.size)) return;
-      // It goes to the end, so that all get their turn.
+      // It goes to the end, so that the others are looked at next.
       unconverted.delete(id);
       unconverted.add(id);
       const container = cluster.containers.get(id);
@@ -51,9 +48,8 @@ export class Converter {
     const cluster = this.#cluster;
     const { row } = container;
     const code = wantedCodeOf(cluster, row);
-    const forms = formsOf(cluster, row);
-    if (sameCode(code, row.layout) || !isSettled(container, forms) || !hasSpace(forms, code))
-      return;
+    const holders = holdersOf(cluster, container);
+    if (sameCode(code, row.layout) || !isSettled(holders) || !hasSpace(holders, code)) return;
     const plan = code && { ...code, firstId: cluster.takeIds('nextContainerId', widthOf(code)) };
     cluster.updateContainer(container, { plan: plan ?? 'replicas' });
   }
@@ -91,51 +87,48 @@ export class Converter {
   #reserve(): void {
     const cluster = this.#cluster;
     let bytes = 0;
-    for (const { row } of cluster.converting) {
-      const [forms, layout] = [formsOf(cluster, row), plannedLayoutOf(row)];
-      const builds = layout === undefined ? [] : placeShards(forms, layout).builds;
-      if (layout !== undefined && builds.length > 0)
-        bytes = Math.max(bytes, shardBytesOf(forms, layout));
+    for (const container of cluster.converting) {
+      const holders = holdersOf(cluster, container);
+      const set = plannedSetOf(container.row);
+      if (set === undefined || placeShards(holders, set).targets.length === 0) continue;
+      bytes = Math.max(bytes, shardBytesOf(holders.all, set));
     }
     cluster.reserve(bytes);
   }
 }
 
 /**
- * Its present form must be as good as it can be made, and all its holders must have the same
- * blocks. Shards need not all be there: a narrower code is the cure for a node that is gone.
+ * The present encoding must be as good as it can be made, and all holders must have the same
+ * blocks. Shards need not all be there, since a narrower code is the cure for a node that is gone.
  */
-function isSettled(container: ContainerState, forms: Forms): boolean {
-  const { view, row, all, intact } = forms;
-  const live = all.filter(({ node }) => isLive(node));
-  const isEqual = live.every(
-    ({ report }) => report.deletionSequence === live[0]?.report.deletionSequence,
-  );
+function isSettled(holders: Holders): boolean {
+  const { view, row, live, sources, intact, writing, copying } = holders;
   if (row.state !== 'closed' || row.needsAudit || view.moves.has(row.id)) return false;
-  if (live.length !== intact.length || !isEqual || disagree(forms)) return false;
+  const sequences = new Set(live.map(({ report }) => report.deletionSequence));
+  const isEachIntact = intact.length === live.length && sources.length === live.length;
+  if (!isEachIntact || sequences.size > 1 || disagree(holders)) return false;
+  if (writing.length + copying.length > 0) return false;
   if (row.layout !== undefined) {
-    const { builds, isBusy } = placeShards(forms, row.layout);
-    return suffices(intact, row.layout) && builds.length === 0 && !isBusy;
+    const { targets, isWaiting } = placeShards(holders, row.layout);
+    return suffices(intact, row.layout) && targets.length === 0 && !isWaiting;
   }
-  const { intact: latest, writing, replicating } = classifyReplicas(view, container);
   // After a forced close, a better replica may be on a node that is away.
   if (row.forced !== undefined && !view.census.isEveryNodeLive) return false;
-  return latest.length >= view.replicas && writing.length + replicating.length === 0;
+  return isWhole(view, intact, undefined);
 }
 
-function hasSpace(forms: Forms, code: Code | undefined): boolean {
-  const { view, row } = forms;
-  const bytes = code === undefined ? wholeBytesOf(forms) : shardBytesOf(forms, code);
-  const roomy = candidatesFor(view, row.id).filter(
+function hasSpace({ view, row, all }: Holders, code: Code | undefined): boolean {
+  const bytes = code === undefined ? wholeBytesOf(all) : shardBytesOf(all, code);
+  const nodes = candidatesFor(view, row.id).filter(
     (node) => isInService(node) && node.freeBytes >= bytes + view.settings.minFreeBytes,
   );
-  return code === undefined ? roomy.length >= view.replicas : canPlace(view, code, roomy);
+  return code === undefined ? nodes.length >= view.replicas : canPlace(view, code, nodes);
 }
 
-/** Whether a container has data, and another form than its policy asks for. */
+/** Whether a container has data, and another encoding than its policy asks for. */
 export function isUnconverted(view: ClusterView, { row }: ContainerState): boolean {
   if (row.state !== 'closed' || sameCode(wantedCodeOf(view, row), row.layout)) return false;
-  return wholeBytesOf(formsOf(view, row)) > 0;
+  return wholeBytesOf(reportedOf(view, row.id)) > 0;
 }
 
 /** The unclosed replicated containers that have data and are to be coded, with their sizes. */

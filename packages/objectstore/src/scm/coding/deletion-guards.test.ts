@@ -1,9 +1,9 @@
-import { equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { DELETIONS } from '../state/rows.js';
-import { isEmpty } from './coded-review.js';
+import { obstacleToDeletion } from '../review/deletions.js';
+import { holdersOf, reportedOf } from '../review/holders.js';
+import { type ContainerRow, DELETIONS } from '../state/rows.js';
 import { CodingBed } from './coding-bed.test-support.js';
-import { formsOf } from './forms.js';
 
 function converted(): CodingBed {
   const bed = new CodingBed(3);
@@ -30,25 +30,24 @@ test('an empty coded container stays while one of its shards is open', () => {
   ok(!exists(bed));
 });
 
-/** The SCM has the reports of the emptied shards, and has not reviewed the container since. */
-function emptied() {
-  const bed = converted();
-  const { cluster } = bed.manager;
-  const { row } = cluster.containers.get(1)!;
-  for (const { node, report } of formsOf(cluster, row).all) {
-    node.replicas.set({ ...report, blockCount: 0, usedBytes: 0, idSum: 0 });
-  }
-  ok(isEmpty(formsOf(cluster, row)));
-  return { cluster, row };
-}
-
 test('a coded container is not empty while its shards may not show all blocks (O-11)', () => {
-  const { cluster, row } = emptied();
-  ok(!isEmpty(formsOf(cluster, { ...row, state: 'closing' })));
-  ok(!isEmpty(formsOf(cluster, { ...row, needsAudit: true })));
-  const { node, report } = formsOf(cluster, row).all[0]!;
-  cluster.copies.set(node, report.containerId, 0);
-  ok(!isEmpty(formsOf(cluster, row)));
+  const { cluster } = converted().manager;
+  const container = cluster.containers.get(1)!;
+  const shards = reportedOf(cluster, 1);
+  const obstacleOf = (change: Partial<ContainerRow>, isCorrupt = false) => {
+    for (const { node, report } of shards) {
+      node.replicas.set({ ...report, blockCount: 0, usedBytes: 0, idSum: 0, isCorrupt });
+    }
+    const row = { ...container.row, ...change };
+    return obstacleToDeletion(holdersOf(cluster, { ...container, row }));
+  };
+  equal(obstacleOf({}), undefined);
+  equal(obstacleOf({ state: 'closing' }), 'open');
+  equal(obstacleOf({ needsAudit: true }), 'unproven');
+  equal(obstacleOf({ forced: { commitSequenceIds: [1] } }), 'unproven');
+  equal(obstacleOf({}, true), 'unproven');
+  cluster.copies.set(shards[0]!.node, shards[0]!.report.containerId, 0);
+  equal(obstacleOf({}), 'changing');
 });
 
 test('an empty coded container stays while a node is dead (O-11)', () => {
@@ -78,16 +77,20 @@ test('an empty coded container goes only after its whole log of deletions', () =
   equal(removed.length, count);
 });
 
-test('a container with empty replicas stays until its former shards are retired', () => {
+test('a container with empty replicas stays while a former shard has a block', () => {
   const bed = converted();
   bed.manager.setRedundancy({ policy: 'replicas' });
   for (let step = 0; step < 100 && bed.rowOf(1).layout !== undefined; step++) bed.run(100);
-  equal(shardsOf(bed).length, 3);
-  for (const { blocks } of bed.nodes.flatMap(({ held }) => [...held.values()])) blocks.clear();
+  bed.manager.setFrozen({ isFrozen: true });
+  const [shard, ...others] = shardsOf(bed);
+  equal(others.length, 2);
+  for (const one of bed.nodes.flatMap(({ held }) => [...held.values()])) {
+    if (one !== shard) one.blocks.clear();
+  }
   bed.run();
-  ok(!exists(bed));
-  const shardIds = bed.commands.flatMap((one) =>
-    one.kind === 'retireContainer' && one.containerId !== 1 ? [one.containerId] : [],
-  );
-  equal(new Set(shardIds).size, 3);
+  ok(exists(bed));
+  shard!.blocks.clear();
+  bed.manager.setFrozen({ isFrozen: false });
+  bed.run();
+  deepEqual([exists(bed), shardsOf(bed)], [false, []]);
 });

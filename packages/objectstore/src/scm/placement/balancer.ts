@@ -8,16 +8,19 @@ import { BALANCER_OFF_PERCENT, isWorthMoving, shareOf, type Usage } from '../../
 import type { BalancerStatus } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
 import { domainOf } from '../coding/domains.js';
-import { spreadWithout } from '../coding/shard-placement.js';
-import { type ContainerReplicas, holdersAtRest, shardsOf } from '../review/replicas.js';
+import { inEncoding, isWhole, wantedParts, withId } from '../review/encodings.js';
+import { type Holders, holdersAtRest, reportedOf } from '../review/holders.js';
 import {
   type ContainerState,
   isInService,
-  isLive,
   isPaused,
+  isServing,
   type Move,
+  mayCopy,
   type NodeState,
+  nodeOf,
 } from '../state/state.js';
+import { Spread } from './shard-placement.js';
 import { countZones, zoneOf } from './zones.js';
 
 const MAX_MOVES_PER_NODE = 4;
@@ -42,24 +45,33 @@ interface Movable {
   readonly id: number;
   readonly bytes: number;
   readonly holders: readonly NodeState[];
-  /** Of a shard: whether its layout would be spread as well with it on this node. */
+  /** Of a shard: whether its shard set would be spread as well with it on this node. */
   suits?(node: NodeState): boolean;
 }
 
-const takesPart = (node: NodeState): boolean =>
-  isLive(node) && isInService(node) && !isPaused(node);
+const takesPart = (node: NodeState): boolean => isServing(node) && !isPaused(node);
 
-/** Whether the move is done, or should be given up. */
-export function isOver({ from, to, sinceMs }: Move, replicaSet: ContainerReplicas): boolean {
-  const { view, row, intact } = replicaSet;
-  if (!takesPart(from) || !takesPart(to) || !from.replicas.has(row.id)) return true;
-  if (view.nodes.get(to.row.id) !== to || view.nowMs - sinceMs > MOVE_TIMEOUT_MS) return true;
-  const hasFailed = (to.replicationFailures.get(row.id)?.retryAtMs ?? 0) > sinceMs;
-  const holders = intact.map(({ node }) => node).filter((node) => node !== to && isInService(node));
-  // Otherwise a repair or a trim is due, which knows better where the replicas belong.
-  const isAsPlanned = holders.length === view.replicas && holders.includes(from);
-  const isCopyBad = to.replicas.has(row.id) && !intact.some(({ node }) => node === to);
-  return hasFailed || !isAsPlanned || (isCopyBad && !to.replications.has(row.id));
+/** Why the move of the replica or shard `id` is over, or undefined if it goes on. */
+export function endOfMove(
+  { view, container, row, intact }: Holders,
+  id: number,
+  { from, to, sinceMs }: Move,
+): 'done' | 'node-left' | 'timed-out' | 'failed' | 'superseded' | 'refused' | undefined {
+  if (!from.replicas.has(id)) return 'done';
+  if (!takesPart(from) || !takesPart(to) || view.nodes.get(to.row.id) !== to) return 'node-left';
+  if (view.nowMs - sinceMs > MOVE_TIMEOUT_MS) return 'timed-out';
+  if ((to.replicationFailures.get(id)?.retryAtMs ?? 0) > sinceMs) return 'failed';
+  // A repair or the deletion of another excess holder knows better where the parts belong.
+  const others = inEncoding(intact, row.layout).filter(
+    ({ node, report }) => isInService(node) && (node !== to || report.containerId !== id),
+  );
+  const isAsPlanned =
+    others.length === wantedParts(view, row.layout) && isWhole(view, others, row.layout);
+  if (!isAsPlanned || !withId(others, id).map(nodeOf).includes(from)) return 'superseded';
+  // The new copy is bad, or is itself the one that goes.
+  const staying = withId(container.survivors?.holders ?? intact, id).map(nodeOf);
+  const hasArrived = to.replicas.has(id) && !to.replications.has(id);
+  return hasArrived && !staying.includes(to) ? 'refused' : undefined;
 }
 
 export class Balancer {
@@ -68,7 +80,7 @@ export class Balancer {
   readonly #readyAtMs = new WeakMap<NodeState, number>();
   /** When a node may next be searched for containers to move. */
   readonly #searchAtMs = new WeakMap<NodeState, number>();
-  /** Where the next searches begin, so that all containers get their turn. */
+  /** Where the next searches begin, so that every container is looked at. */
   readonly #offsets = new WeakMap<NodeState, number>();
   #lastMisplacedId = 0;
 
@@ -128,7 +140,7 @@ export class Balancer {
     return moves < MAX_MOVES_PER_NODE && (this.#readyAtMs.get(node) ?? 0) <= this.#cluster.nowMs;
   }
 
-  /** A node of the first release cannot verify the other replicas, and so deletes none. */
+  /** A node of 0.1.0 cannot verify the other replicas, and so deletes none. */
   #mayGive(load: Load): boolean {
     return load.node.level >= 2 && this.#isReady(load);
   }
@@ -204,12 +216,9 @@ export class Balancer {
     this.#searchAtMs.set(source.node, cluster.nowMs + IDLE_HEARTBEATS * heartbeatMs);
   }
 
-  #takes(load: Load, { id, bytes, holders }: Movable): boolean {
-    const { settings, nowMs } = this.#cluster;
-    const { node } = load;
-    if (holders.includes(node) || node.foreign.has(id)) return false;
-    if ((node.replicationFailures.get(id)?.retryAtMs ?? 0) > nowMs) return false;
-    return load.freeBytes >= bytes + settings.minFreeBytes;
+  #takes({ node, freeBytes }: Load, { id, bytes, holders }: Movable): boolean {
+    const hasSpace = freeBytes >= bytes + this.#cluster.settings.minFreeBytes;
+    return hasSpace && !holders.includes(node) && mayCopy(this.#cluster, node, id, 0);
   }
 
   #start({ id, bytes }: Movable, source: Load, target: Load): void {
@@ -254,11 +263,11 @@ function movableShard(cluster: Cluster, id: number): Movable | undefined {
   const row = containers.get(shards.ownerOf(id) ?? 0)?.row;
   if (row?.layout === undefined || row.needsAudit || reviews.unsettled.has(row.id))
     return undefined;
-  const all = shardsOf(cluster, row.id);
+  const all = reportedOf(cluster, row.id);
   const own = all.find(({ report }) => report.containerId === id);
   const isBusy = all.some(({ node, report }) => isPaused(node) || moves.has(report.containerId));
   if (own === undefined || isBusy || domainOf(cluster, row.layout) === 'disk') return undefined;
-  const spread = spreadWithout(cluster, row.layout, all, own);
+  const spread = new Spread(cluster, row.layout, all.filter((one) => one !== own).map(nodeOf));
   const suits = (node: NodeState): boolean =>
     spread.fits(node) && spread.costOf(node) <= spread.costOf(own.node);
   return { id, bytes: own.report.usedBytes, holders: [own.node], suits };

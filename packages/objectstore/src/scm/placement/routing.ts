@@ -2,18 +2,19 @@
 import type { ContainerLocation, Exclusions, Pipeline } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { Redundancy } from '../../model/redundancy.js';
-import { closedAmong, locateLayouts, suffices } from '../coding/forms.js';
-import { rankForReading, sortForReading } from '../review/repair.js';
-import { preferring, type Replica, replicasOf, shardsOf } from '../review/replicas.js';
-import type { ContainerRow } from '../state/rows.js';
+import { closedAmong, inEncoding, locateShardSets, suffices } from '../review/encodings.js';
+import { preferring, reportedOf } from '../review/holders.js';
+import { scatter } from '../state/census.js';
 import {
   type ClusterView,
+  type Holder,
   isHealthy,
   isLive,
   leaderOf,
   majorityOf,
   membersOf,
   type NodeState,
+  nodeOf,
   type PipelineState,
   refOf,
 } from '../state/state.js';
@@ -99,31 +100,40 @@ export function notWritable(view: ClusterView): StoreError {
   return new StoreError('Unavailable', why);
 }
 
-function isLocated(row: ContainerRow, replicas: Replica[], shards: Replica[]): boolean {
-  return row.layout ? suffices(shards, row.layout) : closedAmong(replicas).length > 0;
+/** Where to read, in order of preference. Dead nodes are listed only if there is no other. */
+function rankForReading(holders: readonly Holder[]): Holder[] {
+  const penalty = ({ node, report }: Holder): number =>
+    (isLive(node) ? 0 : 8) +
+    (report.state === 'closed' ? 0 : 4) +
+    (report.isCorrupt === true ? 2 : 0) +
+    scatter(report.containerId, node);
+  const candidates = preferring(holders, ({ node }) => node.liveness !== 'dead');
+  return candidates.toSorted((a, b) => penalty(a) - penalty(b));
 }
 
 export function locate(view: ClusterView, containerId: number): ContainerLocation {
   const row = view.containers.get(containerId)?.row;
-  const replicas = replicasOf(view, containerId);
+  const reported = reportedOf(view, containerId);
   const pipeline = row === undefined ? undefined : view.pipelines.get(row.pipelineId);
-  const shards = shardsOf(view, containerId);
-  // Where shards are the present form, a leftover replica is not worth a timeout.
-  let nodes = rankForReading(row?.layout ? replicas.filter(({ node }) => isLive(node)) : replicas);
+  // Where shards are the present encoding, a former replica is not worth a timeout.
+  const replicas = inEncoding(reported, undefined).filter(
+    (one) => !row?.layout || isLive(one.node),
+  );
+  let nodes = rankForReading(replicas).map(nodeOf);
   if (pipeline !== undefined && row?.state !== 'closed') {
     // Members may have blocks that they have not reported yet, and the leader has them first.
     const leader = leaderOf(view, pipeline);
     const order = (node: NodeState): number => (node === leader ? 0 : isLive(node) ? 1 : 2);
     const members = membersOf(view, pipeline).sort((a, b) => order(a) - order(b));
     nodes = [...new Set([...members, ...nodes])];
-  } else if (row !== undefined && !isLocated(row, replicas, shards)) {
-    if (view.census.unreported.some(isHealthy)) {
+  } else if (row !== undefined && view.census.unreported.some(isHealthy)) {
+    if (!suffices(row.layout ? reported : closedAmong(reported), row.layout)) {
       throw new StoreError('Unavailable', 'the SCM is waiting for the reports of datanodes');
     }
   }
+  const shards = rankForReading(reported.filter(({ report }) => report.shard !== undefined));
   if (shards.length === 0) return { containerId, replicas: nodes.map(refOf) };
-  const holders = sortForReading(preferring(shards, ({ node }) => node.liveness !== 'dead'));
-  const coded = { wholeCount: nodes.length, layouts: locateLayouts(holders, row?.layout) };
-  const all = new Set([...nodes, ...holders.map(({ node }) => node)]);
+  const coded = { wholeCount: nodes.length, layouts: locateShardSets(shards, row?.layout) };
+  const all = new Set([...nodes, ...shards.map(nodeOf)]);
   return { containerId, replicas: [...all].map(refOf), coded };
 }

@@ -4,8 +4,8 @@ import type { ScmRecovery } from '../../rpc/api/recovery-api.js';
 import type { ResultOf } from '../../rpc/control/service.js';
 import type { Cluster } from '../cluster.js';
 import { MAX_REPLICAS, refOf } from '../state/state.js';
-import { isDeletable } from './lifecycle.js';
-import { ownerIdOf, replicasOf, shardsOf } from './replicas.js';
+import { ownerIdOf, reportedOf } from './holders.js';
+import { isDeletable } from './tombstones.js';
 
 export function listUnknown(
   cluster: Cluster,
@@ -22,14 +22,12 @@ export function listUnknown(
 }
 
 /**
- * The size of the pipeline is not known, so the largest is assumed: a sealed replica then counts as
- * complete only with the most witnesses. The deletions that the replicas have applied are not known
- * either, and new ones are numbered after them.
+ * The size of the pipeline is not known, so the largest is assumed: a finalization then needs the
+ * most complete replicas. The deletions that the replicas have applied are not known either, and
+ * new ones are numbered after them.
  */
 export function adopt(cluster: Cluster, id: number): boolean {
-  const reports = [...replicasOf(cluster, id), ...shardsOf(cluster, id)].map(
-    ({ report }) => report,
-  );
+  const reports = reportedOf(cluster, id).map(({ report }) => report);
   const origins = new Set(reports.flatMap(({ origin }) => origin ?? []));
   const applied = Math.max(0, ...reports.map(({ deletionSequence }) => deletionSequence));
   const [pipelineId] = origins;

@@ -9,20 +9,19 @@ import type { ScmApi } from '../../rpc/api/scm-api.js';
 import type { ArgsOf, ResultOf } from '../../rpc/control/service.js';
 import type { Cluster } from '../cluster.js';
 import { type ContainerState, isHealthy, leaderOf } from '../state/state.js';
-import { type ContainerReplicas, classifyReplicas } from './replicas.js';
+import { suffices } from './encodings.js';
+import { type Holders, holdersOf } from './holders.js';
 
 const MAX_AUDITS_PER_CALL = 16;
-/**
- * A container with lost blocks is audited again after this long: they or their keys may be gone.
- */
+/** A container with lost blocks is audited again after this long, as their keys may be gone. */
 const REPEAT_MS = 10_000;
 
 /** Whether its replicas have applied all that they will, so that a lacking block is lost. */
-function isSettled({ view, row, latest, shards, unreported }: ContainerReplicas): boolean {
-  if (unreported.some(isHealthy)) return false;
+function isSettled({ view, row, all, latest }: Holders): boolean {
+  if (view.census.unreported.some(isHealthy)) return false;
   // Every shard has applied a write before it is acknowledged.
-  if (row.layout !== undefined) return shards.length > 0;
-  if (row.state === 'closed') return latest.length > 0;
+  if (row.layout !== undefined) return all.some(({ report }) => report.shard !== undefined);
+  if (row.state === 'closed') return suffices(latest, undefined);
   const pipeline = view.pipelines.get(row.pipelineId);
   return pipeline !== undefined && leaderOf(view, pipeline) !== undefined;
 }
@@ -33,7 +32,7 @@ export function takeAudits(cluster: Cluster): ResultOf<ScmApi, 'takeAudits'> {
     const { audit, health, row } = container;
     if (audit !== undefined && cluster.nowMs - audit.atMs < REPEAT_MS) continue;
     const isMissing = health === 'missing';
-    if (!isMissing && !isSettled(classifyReplicas(cluster, container))) continue;
+    if (!isMissing && !isSettled(holdersOf(cluster, container))) continue;
     audits.push({ containerId: row.id, auditId: container.auditId, isMissing });
     if (audits.length >= MAX_AUDITS_PER_CALL) break;
   }
@@ -49,7 +48,7 @@ export function finishAudit(cluster: Cluster, result: ArgsOf<ScmApi, 'finishAudi
   if (lostBlocks === 0 && container.row.needsAudit === true) {
     cluster.updateContainer(container, { needsAudit: undefined });
   }
-  // The others get their turn first.
+  // The others are audited first.
   if (cluster.suspects.delete(container)) cluster.suspects.add(container);
 }
 

@@ -7,10 +7,10 @@ import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import { Cluster } from '../cluster.js';
 import { DEFAULT_SCM_SETTINGS } from '../settings.js';
 import type { ContainerRow } from '../state/rows.js';
-import { isDeletable, isEmpty } from './lifecycle.js';
-import { chooseReplicasToKeep } from './repair.js';
-import { type ContainerReplicas, classifyReplicas } from './replicas.js';
-import { writeOffsOf } from './write-offs.js';
+import { obstacleToDeletion } from './deletions.js';
+import { type Holders, holdersOf } from './holders.js';
+import { chooseSurvivors } from './survivors.js';
+import { isDeletable, writeOffsOf } from './tombstones.js';
 
 const EMPTY: ReplicaReport = {
   ...{ containerId: 1, state: 'closed', commitSequenceId: 10 },
@@ -21,7 +21,7 @@ const EMPTY: ReplicaReport = {
 function replicasWith(
   reports: readonly (Partial<ReplicaReport> & { isReplicating?: true; isDead?: true })[],
   change: Partial<ContainerRow> = {},
-): ContainerReplicas {
+): Holders {
   const row: ContainerRow = {
     ...{ id: 1, state: 'closed', pipelineId: 'p', memberCount: 2 },
     ...{ droppedDeletion: 0, lastDeletion: 0, pendingBlocks: 0, ...change },
@@ -43,27 +43,35 @@ function replicasWith(
     node.replicas.set({ ...EMPTY, ...report });
     if (isReplicating) cluster.copies.set(node, 1, 0);
   }
-  return classifyReplicas(cluster, cluster.containers.get(1)!);
+  return holdersOf(cluster, cluster.containers.get(1)!);
 }
 
 test('an empty container stays while its replicas may not show all its blocks (O-11)', () => {
-  assert.equal(isEmpty(replicasWith([{}, {}])), true);
-  assert.equal(isEmpty(replicasWith([{ state: 'sealed' }], { state: 'closing' })), false);
-  assert.equal(isEmpty(replicasWith([{}, {}, { isDead: true }])), false);
-  assert.equal(isEmpty(replicasWith([{}, {}], { needsAudit: true })), false);
-  assert.equal(isEmpty(replicasWith([{}, { isReplicating: true }])), false);
-  assert.equal(isEmpty(replicasWith([{}, {}], { forced: { commitSequenceIds: [10] } })), false);
-  assert.equal(isEmpty(replicasWith([{ isCorrupt: true }])), false);
+  const obstacleOf = (...args: Parameters<typeof replicasWith>) =>
+    obstacleToDeletion(replicasWith(...args));
+  assert.equal(obstacleOf([{}, {}]), undefined);
+  assert.equal(obstacleOf([{}, { blockCount: 1 }]), 'has-blocks');
+  assert.equal(obstacleOf([{ state: 'sealed' }], { state: 'closing' }), 'open');
+  assert.equal(obstacleOf([{}, { state: 'open' }]), 'open');
+  assert.equal(obstacleOf([{}, {}, { isDead: true }]), 'node-away');
+  assert.equal(obstacleOf([{}, {}], { needsAudit: true }), 'unproven');
+  assert.equal(obstacleOf([{}, { isReplicating: true }]), 'changing');
+  assert.equal(obstacleOf([{}, {}], { forced: { commitSequenceIds: [10] } }), 'unproven');
+  assert.equal(obstacleOf([{ isCorrupt: true }]), 'unproven');
 });
 
 test('no replicas are chosen to stay during a repair, or if too few are intact (O-10)', () => {
   const corrupt = { isCorrupt: true };
-  assert.deepEqual(chooseReplicasToKeep(replicasWith([{}, corrupt, {}]))?.nodeIds, ['0', '2']);
-  assert.equal(chooseReplicasToKeep(replicasWith([{}, {}, { isReplicating: true }])), undefined);
-  assert.equal(chooseReplicasToKeep(replicasWith([{}, corrupt, corrupt])), undefined);
+  const { holders = [] } = chooseSurvivors(replicasWith([{}, corrupt, {}])) ?? {};
+  assert.deepEqual(
+    holders.map(({ node }) => node.row.id),
+    ['0', '2'],
+  );
+  assert.equal(chooseSurvivors(replicasWith([{}, {}, { isReplicating: true }])), undefined);
+  assert.equal(chooseSurvivors(replicasWith([{}, corrupt, corrupt])), undefined);
   const closing = replicasWith(Array(3).fill({ state: 'sealed' }), { state: 'closing' });
-  assert.equal(chooseReplicasToKeep(closing), undefined);
-  assert.equal(chooseReplicasToKeep(replicasWith([{}, {}])), undefined);
+  assert.equal(chooseSurvivors(closing), undefined);
+  assert.equal(chooseSurvivors(replicasWith([{}, {}])), undefined);
 });
 
 test('a tombstone covers no replica with blocks that were committed after it (O-11)', () => {

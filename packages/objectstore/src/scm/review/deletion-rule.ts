@@ -1,12 +1,12 @@
-/** A second check of O-11, at the one step by which containers of all forms are deleted. */
+/** A second check of O-11, at the one step by which containers of all encodings are deleted. */
 import { assertRule } from '../../model/rules.js';
 import { type ContainerRow, keptAfterOf } from '../state/rows.js';
 import type { ClusterView } from '../state/state.js';
-import { rankOf, replicasOf, shardsOf } from './replicas.js';
+import { idsOf, rankOf, reportedOf } from './holders.js';
 
 function objectionTo(view: ClusterView, row: ContainerRow): string | undefined {
-  const reports = [...replicasOf(view, row.id), ...shardsOf(view, row.id)].map((one) => one.report);
-  const ids = [row.id, ...view.shards.idsOf(row.id)];
+  const reports = reportedOf(view, row.id).map(({ report }) => report);
+  const ids = idsOf(view, row.id);
   if (row.state !== 'closed') return `it is ${row.state}`;
   if (reports.some(({ state }) => state === 'open')) return 'a part of it is open';
   if (reports.some(({ blockCount }) => blockCount > 0)) return 'it has blocks';
@@ -14,12 +14,10 @@ function objectionTo(view: ClusterView, row: ContainerRow): string | undefined {
   if (row.needsAudit) return 'it awaits an audit';
   if (ids.some((id) => view.copies.targetsOf(id).length > 0)) return 'it is being copied';
   if (keptAfterOf(row) < row.lastDeletion) return 'its log still has deletions';
-  if (row.layout !== undefined) return undefined;
-  if (ids.length > 1) return 'it still has shards';
   const isProven = reports.some(
     (report) => report.state === 'closed' && !report.isCorrupt && rankOf(row, report) >= 0,
   );
-  return isProven ? undefined : 'no intact replica is known to have had every block';
+  return isProven ? undefined : 'no intact holder is known to have had every block';
 }
 
 export function assertDeletable(view: ClusterView, row: ContainerRow): void {

@@ -1,17 +1,9 @@
 import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
-import { buildCommand } from '../coding/coded-review.js';
-import { repairFromShards } from '../coding/leftover-shards.js';
 import { readDeletions } from '../state/deletion-log.js';
-import { type NodeState, refOf } from '../state/state.js';
-import {
-  ContainerReviewer,
-  historyOf,
-  type Needs,
-  NO_NEEDS,
-  urgencyOf,
-} from './container-review.js';
-import { chooseSources } from './repair.js';
+import type { NodeState } from '../state/state.js';
+import { type Needs, NO_NEEDS, review } from './container-review.js';
+import { copyCommand } from './copy-plan.js';
 
 /** Limits of one reply. */
 const MAX_CONTAINERS = 256;
@@ -28,17 +20,15 @@ const AT_REST_COST = 1 / 8;
  */
 export class ReplicationManager {
   readonly #cluster: Cluster;
-  readonly #reviewer: ContainerReviewer;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#reviewer = new ContainerReviewer(cluster);
   }
 
   /** Schedules the reviews that are due by time. */
   wake(): void {
     const { reviews, nowMs, settings, totals } = this.#cluster;
-    if (reviews.changed.size === 0) this.#reviewer.requeueWaiting();
+    if (reviews.changed.size === 0) reviews.noteWaiting();
     // Free space may have appeared for a copy.
     const isDue = reviews.isCurrent && nowMs - reviews.unsettledAtMs > settings.staleAfterMs;
     if (isDue && totals.underReplicated > 0) reviews.noteUnsettled();
@@ -52,91 +42,57 @@ export class ReplicationManager {
     for (let cost = 0; cost < limit && cluster.changeCount < MAX_CHANGES; ) {
       const id = reviews.next();
       if (id === undefined) break;
-      cost += costOf(this.#reviewer.review(id));
+      cost += costOf(review(cluster, id));
     }
     let cost = 0;
     for (const id of reviews.changed) {
       if (cost >= limit || cluster.changeCount >= MAX_CHANGES) break;
-      cost += costOf(this.#reviewer.review(id));
+      cost += costOf(review(cluster, id));
     }
   }
 
   commandsFor(node: NodeState): DatanodeCommand[] {
     const cluster = this.#cluster;
-    const commands = this.#replicationsFor(node);
+    const commands = this.#copiesFor(node);
     let blocksLeft = MAX_DELETED_BLOCKS;
-    for (const containerId of firstOf(node.work, MAX_CONTAINERS)) {
+    for (const id of firstOf(node.work, MAX_CONTAINERS)) {
       if (blocksLeft <= 0) break;
-      node.work.delete(containerId);
-      const { replicaSet, commands: wanted, backlog, coding } = this.#reviewer.review(containerId);
-      if (coding !== undefined) blocksLeft -= this.#addCodingCommands(node, coding, commands);
-      const command = wanted.get(node);
-      const applied = backlog.get(node);
-      if (command !== undefined) commands.push(command);
-      // A write proves that this member still leads, before an excess replica is deleted.
-      if (command?.kind === 'deleteContainer' && replicaSet !== undefined) cluster.update({});
-      if (replicaSet !== undefined && applied !== undefined) {
-        const { row } = replicaSet;
+      node.work.delete(id);
+      const { holders, orders, backlog } = review(cluster, id);
+      const own = orders.filter((one) => one.node === node).map(({ command }) => command);
+      commands.push(...own);
+      if (holders === undefined) continue;
+      const { row, container } = holders;
+      // A write proves that this member still leads, before an excess holder is deleted.
+      if (own.length > 0 && container.survivors !== undefined) cluster.update({});
+      for (const { id: containerId, applied } of backlog.filter((one) => one.node === node)) {
         const deletions = readDeletions(cluster, row, applied, blocksLeft);
         if (deletions.length === 0) continue;
         for (const { localIds } of deletions) blocksLeft -= localIds.length + 1;
-        const pipeline = row.state === 'open' ? { pipelineId: row.pipelineId } : {};
+        const isOpenReplica = row.state === 'open' && containerId === row.id;
+        const pipeline = isOpenReplica && { pipelineId: row.pipelineId };
         commands.push({ kind: 'deleteBlocks', containerId, ...pipeline, deletions });
       }
     }
     return commands;
   }
 
-  /** Returns the number of blocks that they delete. */
-  #addCodingCommands(
-    node: NodeState,
-    { forms, commands: wanted, backlog }: NonNullable<Needs['coding']>,
-    commands: DatanodeCommand[],
-  ): number {
+  #copiesFor(node: NodeState): DatanodeCommand[] {
     const cluster = this.#cluster;
-    const own = wanted.flatMap(([target, command]) => (target === node ? [command] : []));
-    // A write proves that this member still leads, before anything is retired.
-    if (own.some(({ kind }) => kind === 'retireContainer')) cluster.update({});
-    commands.push(...own);
-    let blocks = 0;
-    for (const { report } of backlog.filter((one) => one.node === node)) {
-      const { containerId, deletionSequence } = report;
-      const deletions = forms
-        ? readDeletions(cluster, forms.row, deletionSequence, MAX_DELETED_BLOCKS)
-        : [];
-      for (const { localIds } of deletions) blocks += localIds.length + 1;
-      if (deletions.length > 0) commands.push({ kind: 'deleteBlocks', containerId, deletions });
-    }
-    return blocks;
-  }
-
-  #replicationsFor(node: NodeState): DatanodeCommand[] {
     const commands: DatanodeCommand[] = [];
-    const { copies } = this.#cluster;
     let reviews = 0;
     for (const [urgency, queue] of node.repairs.entries()) {
-      for (const containerId of firstOf(queue, MAX_CONTAINERS)) {
-        if (reviews++ >= MAX_CONTAINERS || !copies.mayStart(node, urgency)) return commands;
-        queue.delete(containerId);
-        const { replicaSet, targets, coding } = this.#reviewer.review(containerId);
-        const build = coding?.builds.find((one) => one.node === node && one.urgency <= urgency);
-        if (build !== undefined && coding?.forms !== undefined) {
-          copies.set(node, build.id, 0);
-          this.#cluster.options.count('syncsStarted', 1);
-          commands.push(buildCommand(coding.forms, build));
-          this.#cluster.reviews.changed.add(containerId);
-          continue;
-        }
-        if (replicaSet === undefined || !targets.includes(node)) continue;
-        if (urgencyOf(replicaSet) > urgency) continue;
-        queue.delete(containerId);
-        copies.set(node, containerId, 0);
-        this.#cluster.options.count('syncsStarted', 1);
-        const sources = chooseSources(replicaSet, node).map(refOf);
-        const sync = { containerId, sources, ...historyOf(replicaSet.row) };
-        const forms = coding?.forms;
-        const rebuild = forms && repairFromShards(forms, node);
-        commands.push(rebuild ? buildCommand(forms, rebuild) : { kind: 'syncContainer', ...sync });
+      for (const id of firstOf(queue, MAX_CONTAINERS)) {
+        if (reviews++ >= MAX_CONTAINERS || !cluster.copies.mayStart(node, urgency)) return commands;
+        queue.delete(id);
+        const { holders, copies } = review(cluster, id);
+        const [copy, next] = copies.filter((one) => one.node === node && one.urgency <= urgency);
+        if (holders === undefined || copy === undefined) continue;
+        // The review has queued the container again, which only a further shard needs.
+        if (next === undefined) queue.delete(id);
+        cluster.copies.set(node, copy.id, 0);
+        cluster.options.count('syncsStarted', 1);
+        commands.push(copyCommand(holders, copy));
       }
     }
     return commands;

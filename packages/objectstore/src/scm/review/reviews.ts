@@ -16,6 +16,8 @@ export class Reviews {
   /** Containers whose own row or replicas have changed. */
   readonly changed = new Set<number>();
   readonly unsettled = new IdMap<ContainerState>();
+  /** Containers whose needs may change with time alone. */
+  readonly waiting = new Set<number>();
   readonly #view: ClusterView;
   /** A new leader reviews its containers once, when the nodes have reported, and not per report. */
   #isCollecting = true;
@@ -25,7 +27,7 @@ export class Reviews {
   #isUnsettledDue = false;
   readonly #nodes = new Set<NodeState>();
   /** The replicas of nodes that were removed. */
-  readonly #orphans: number[][] = [];
+  readonly #removed: number[][] = [];
   #pass: { readonly kind: 'all' | 'unsettled' | 'node'; ids: Iterator<number> } | undefined;
   #unsettledAtMs = Number.NEGATIVE_INFINITY;
 
@@ -46,14 +48,14 @@ export class Reviews {
   /** Every container that a change of a node or a setting may concern was reviewed since. */
   get isCurrent(): boolean {
     const isDue = this.#isAllDue || this.#isUnsettledDue;
-    return !isDue && this.#pass === undefined && this.#nodes.size + this.#orphans.length === 0;
+    return !isDue && this.#pass === undefined && this.#nodes.size + this.#removed.length === 0;
   }
 
   /** Some reviews could be done now. */
   get isBehind(): boolean {
     if (this.changed.size > 0) return true;
     const isDue = this.#isAllDue || (this.#isUnsettledDue && this.#mayRepeat);
-    const hasPass = this.#pass !== undefined || this.#nodes.size + this.#orphans.length > 0;
+    const hasPass = this.#pass !== undefined || this.#nodes.size + this.#removed.length > 0;
     return (isDue || hasPass) && !this.#isCollecting;
   }
 
@@ -72,6 +74,11 @@ export class Reviews {
     this.#isAllDue = true;
   }
 
+  noteWaiting(): void {
+    for (const id of this.waiting) this.changed.add(id);
+    this.waiting.clear();
+  }
+
   noteUnsettled(): void {
     this.#isUnsettledDue = true;
   }
@@ -83,7 +90,7 @@ export class Reviews {
 
   /** Before its replicas are dropped. */
   noteRemoval(node: NodeState): void {
-    if (!this.#isAllDue) this.#orphans.push(node.replicas.keys());
+    if (!this.#isAllDue) this.#removed.push(node.replicas.keys());
     this.#isUnsettledDue = true;
   }
 
@@ -114,7 +121,7 @@ export class Reviews {
       this.#isAllDue = false;
       this.#isUnsettledDue = false;
       this.#nodes.clear();
-      this.#orphans.length = 0;
+      this.#removed.length = 0;
       return { kind: 'all', ids: containers.ids() };
     }
     if (this.#isUnsettledDue && this.#mayRepeat) {
@@ -123,7 +130,7 @@ export class Reviews {
     }
     const [node] = this.#nodes;
     if (node !== undefined) this.#nodes.delete(node);
-    const ids = node?.replicas.keys() ?? this.#orphans.pop();
+    const ids = node?.replicas.keys() ?? this.#removed.pop();
     return ids === undefined ? undefined : { kind: 'node', ids: ids.values() };
   }
 }

@@ -28,7 +28,7 @@ export interface Census {
   /** Enough others can take new data. */
   readonly canSparePaused: boolean;
   /** The few of them with the most free space. */
-  readonly roomiest: readonly NodeState[];
+  readonly emptiest: readonly NodeState[];
   /** Those in service come first, and among equals those that were heard from lately. */
   readonly unreported: readonly NodeState[];
   readonly inServiceCount: number;
@@ -37,7 +37,7 @@ export interface Census {
   readonly awaitsReports: boolean;
 }
 
-const ROOMIEST_NODES = 8;
+const EMPTIEST_NODES = 8;
 /** A copy goes to the best of this many nodes. */
 const SAMPLED_NODES = 16;
 
@@ -63,7 +63,7 @@ export function takeCensus(view: ClusterView): Census {
     2 * Number(isInService(node)) + Number(isHealthy(node));
   unreported.sort((a, b) => weightOf(b) - weightOf(a));
   let byZone: Map<string, NodeState[]> | undefined;
-  let roomiest: NodeState[] | undefined;
+  let emptiest: NodeState[] | undefined;
   return {
     eligible,
     get eligibleByZone() {
@@ -74,9 +74,9 @@ export function takeCensus(view: ClusterView): Census {
     isEveryNodeZoned: zonedCount === inServiceCount,
     canSparePaused,
     paused,
-    get roomiest() {
-      roomiest ??= eligible.toSorted((a, b) => b.freeBytes - a.freeBytes).slice(0, ROOMIEST_NODES);
-      return roomiest;
+    get emptiest() {
+      emptiest ??= eligible.toSorted((a, b) => b.freeBytes - a.freeBytes).slice(0, EMPTIEST_NODES);
+      return emptiest;
     },
     unreported,
     inServiceCount,
@@ -102,9 +102,14 @@ export function mix(a: number, b: number): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/**
- * Some of the nodes, and the same ones each time for one container. All of them if they are few.
- */
+/** A fixed number in (0, 1] for each pair, which spreads containers over nodes. */
+export const scatter = (id: number, node: NodeState): number => (mix(id, node.seed) + 1) / 2 ** 32;
+
+/** The lowest draw wins, which gives each node a chance in proportion to its free space. */
+export const drawOf = (id: number, node: NodeState): number =>
+  -Math.log(scatter(id, node)) / node.freeBytes;
+
+/** Some of the nodes, and the same ones each time for one container. All, if they are few. */
 export function sampleOf(nodes: readonly NodeState[], containerId: number): readonly NodeState[] {
   if (nodes.length <= SAMPLED_NODES) return nodes;
   const sample = new Set<NodeState>();

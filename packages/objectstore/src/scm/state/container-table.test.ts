@@ -44,7 +44,7 @@ test('a container with more to remember stays an object', () => {
     ...[6, 7, 8].map((id) => rowOf(id)),
   ]);
   containers[5]!.health = 'underReplicated';
-  containers[6]!.toKeep = { nodeIds: [], sinceMs: 0 };
+  containers[6]!.survivors = { holders: [], sinceMs: 0 };
   table.pack(0, (id) => id === 8);
   assert.ok(!isPacked().includes(true));
 });

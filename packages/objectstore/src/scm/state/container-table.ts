@@ -30,7 +30,7 @@ export function newContainer(row: ContainerRow, sinceMs: number, auditId: number
     holders: NOBODY,
     isCorrupt: false,
     soleZone: undefined,
-    toKeep: undefined,
+    survivors: undefined,
     coding: undefined,
     auditId,
     audit: undefined,
@@ -124,9 +124,9 @@ export class ContainerTable {
   pack(notAfterMs: number, isHeld: (id: number) => boolean): void {
     const recent = new Set<ContainerState>();
     for (const container of this.#candidates) {
-      const { row, health, toKeep, sinceMs } = container;
+      const { row, health, survivors, sinceMs } = container;
       if (this.#entries.get(row.id) !== container || isHeld(row.id)) continue;
-      if (health !== 'healthy' || toKeep !== undefined || !isPlain(row)) continue;
+      if (health !== 'healthy' || survivors !== undefined || !isPlain(row)) continue;
       if (sinceMs > Math.max(0, notAfterMs)) recent.add(container);
       else this.addPacked(row, container.soleZone);
     }

@@ -3,7 +3,7 @@ import { StoreError } from '../../model/errors.js';
 import type { DiskReport, Heartbeat } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
 import { checkShardsFit } from '../coding/domains.js';
-import { ownerIdOf } from '../review/replicas.js';
+import { ownerIdOf } from '../review/holders.js';
 import { ReplicaReports } from './replica-reports.js';
 import { REMOVED, type RemovedRow } from './rows.js';
 import {

@@ -3,7 +3,7 @@ import { widthOf } from '../../model/redundancy.js';
 import { unpackReplicas } from '../../rpc/api/packed-replicas.js';
 import type { Heartbeat, ReplicaReport, ReportPage } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
-import { ownerIdOf } from '../review/replicas.js';
+import { ownerIdOf } from '../review/holders.js';
 import { isOrdinary } from './replica-index.js';
 import type { NodeState } from './state.js';
 

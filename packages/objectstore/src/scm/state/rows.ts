@@ -10,7 +10,7 @@ import type { NodeRef } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { Layout } from '../../model/pieces.js';
 import type { Redundancy } from '../../model/redundancy.js';
-import type { NodeStatus, PipelineStatus } from '../../rpc/api/scm-api.js';
+import type { ContainerHistory, NodeStatus, PipelineStatus } from '../../rpc/api/scm-api.js';
 import type { Empty } from '../../rpc/control/service.js';
 
 export interface ClusterRow {
@@ -78,18 +78,24 @@ export interface ContainerRow {
   readonly needsAudit?: true | undefined;
   /** That of the buckets for which it was opened. Without one, it follows the cluster's. */
   readonly policy?: Redundancy | undefined;
-  /** Its present form, unless that is replicas; see `coding/forms.ts`. */
+  /** Its present encoding, unless that is replicas; see `review/holders.ts`. */
   readonly layout?: Layout | undefined;
-  /** The form that it is being converted to. */
+  /** The encoding that it is being converted to. */
   readonly plan?: Layout | 'replicas' | undefined;
 }
 
 export const keptAfterOf = (row: ContainerRow): number => row.keptAfter ?? row.droppedDeletion;
 
+export const historyOf = (row: ContainerRow): ContainerHistory => ({
+  origin: row.pipelineId,
+  keptAfter: keptAfterOf(row),
+  isForced: row.forced !== undefined,
+});
+
 /** A container that was deleted when its last block was. */
 export interface Tombstone {
   readonly id: number;
-  /** Both are absent if the first release deleted it. */
+  /** Both are absent if 0.1.0 deleted it. */
   readonly origin?: string;
   readonly commitSequenceId?: number;
 }
@@ -100,7 +106,7 @@ export const NODES = table<NodeRow>('node');
 export const REMOVED = table<RemovedRow>('removed');
 export const PIPELINES = table<PipelineRow>('pipeline');
 export const CONTAINERS = table<ContainerRow>('container');
-/** The ids of the containers that the first release deleted. */
+/** The ids of the containers that 0.1.0 deleted. */
 export const TOMBSTONES = table<number>('tombstone');
 export const DELETED = table<Tombstone>('deleted');
 /** Local ids, by container and sequence number. They are read on demand. */

@@ -5,8 +5,10 @@ import type { Redundancy } from '../../model/redundancy.js';
 import type { Tolerance } from '../../rpc/api/coding-api.js';
 import type {
   ContainerStatus,
+  DatanodeCommand,
   DiskReport,
   PipelineReport,
+  ReplicaReport,
   ReportPage,
 } from '../../rpc/api/scm-api.js';
 import type { ShardIndex } from '../coding/shard-index.js';
@@ -79,9 +81,20 @@ export interface PipelineState {
   drainingIds: readonly number[];
 }
 
-/** The replicas that stay when the others are deleted, and since when they have been intact. */
-export interface ReplicasToKeep {
-  readonly nodeIds: readonly string[];
+/** A replica or a shard on a node. */
+export interface Holder {
+  readonly node: NodeState;
+  readonly report: ReplicaReport;
+}
+
+export interface Order {
+  readonly node: NodeState;
+  readonly command: DatanodeCommand;
+}
+
+/** The holders that stay when the others are deleted, and since when they have been intact. */
+export interface Survivors {
+  readonly holders: readonly Holder[];
   readonly sinceMs: number;
 }
 
@@ -105,16 +118,13 @@ export interface CodedCondition {
   readonly storedBytes: number;
 }
 
-/** What the leader remembers of a container that has shards. */
+/** What the leader remembers of a container whose present encoding is a shard set. */
 export interface CodingState {
-  /** Present if its present form is shards. */
   condition?: CodedCondition | undefined;
-  /** The holders that stay when the others are retired, and since when they have been intact. */
-  kept?: { readonly name: string; readonly sinceMs: number } | undefined;
   /** Of a container that this leader has opened: the shards that are not reported yet. */
   unopened?: Map<number, NodeState>;
   /** What its shards held when they last gave a reason for an audit. */
-  auditedStamp?: number;
+  auditedFingerprint?: number;
 }
 
 export function codingOf(container: ContainerState): CodingState {
@@ -129,11 +139,11 @@ export interface ContainerState {
   health: ContainerStatus['health'];
   /** While it is under-replicated: the running nodes that have it intact. */
   holders: readonly NodeState[];
-  /** It has replicas, and each is corrupt. */
+  /** See `Condition`. */
   isCorrupt: boolean;
   /** The zone of all its holders, if they share one. */
   soleZone: string | undefined;
-  toKeep: ReplicasToKeep | undefined;
+  survivors: Survivors | undefined;
   coding: CodingState | undefined;
   /** Changes with each reason for an audit. */
   auditId: number;
@@ -204,6 +214,8 @@ export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
 
 export const refOf = ({ row }: NodeState): NodeRef => ({ id: row.id, address: row.address });
 
+export const nodeOf = ({ node }: { readonly node: NodeState }): NodeState => node;
+
 /** Its reports are current, and it will receive commands. */
 export const isLive = (node: NodeState): boolean =>
   node.hasReported && node.liveness === 'responsive';
@@ -218,11 +230,19 @@ export const hasYetToReport = (node: NodeState): boolean =>
 
 export const isInService = (node: NodeState): boolean => node.row.service === 'inService';
 
+export const isServing = (node: NodeState): boolean => isLive(node) && isInService(node);
+
 /** It is in maintenance. */
 export const isPaused = (node: NodeState): boolean => node.row.maintenance !== undefined;
 
 export const isFull = (view: ClusterView, node: NodeState): boolean =>
   node.hasReported && node.freeBytes < view.settings.minFreeBytes + view.reservedBytes;
+
+/** Whether a node can start a copy of the replica or shard `id` that takes this much space. */
+export function mayCopy(view: ClusterView, node: NodeState, id: number, bytes: number): boolean {
+  if (!isServing(node) || node.foreign.has(id) || node.freeBytes < bytes) return false;
+  return (node.replicationFailures.get(id)?.retryAtMs ?? 0) <= view.nowMs;
+}
 
 /** The members that have not been removed from the cluster. */
 export function membersOf(view: ClusterView, pipeline: PipelineState): NodeState[] {

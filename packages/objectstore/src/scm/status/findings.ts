@@ -7,8 +7,8 @@ import type { Cluster } from '../cluster.js';
 import { codingFindings } from '../coding/coding-status.js';
 import { eligibleNodes, isClusterFull, nodeWithoutDisks } from '../placement/placement.js';
 import { isMissed } from '../review/audits.js';
-import { isDeletable } from '../review/lifecycle.js';
-import { ownerIdOf } from '../review/replicas.js';
+import { ownerIdOf } from '../review/holders.js';
+import { isDeletable } from '../review/tombstones.js';
 import {
   isFull,
   isInService,

@@ -2,19 +2,19 @@
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
 import { codedConditions, describeCoding, redundancyStatusOf } from '../coding/coding-status.js';
-import { formsOf, wholeBytesOf } from '../coding/forms.js';
-import { shardBytesOf } from '../coding/shard-placement.js';
 import { openContainersOf } from '../placement/pipelines.js';
 import { describePipeline } from '../placement/routing.js';
+import { shardBytesOf } from '../placement/shard-placement.js';
 import { isMissed, outstanding } from '../review/audits.js';
-import { conditionOf } from '../review/repair.js';
-import { classifyReplicas, type Replica } from '../review/replicas.js';
+import { inEncoding, wholeBytesOf } from '../review/encodings.js';
+import { conditionOf } from '../review/health.js';
+import { holdersOf, reportedOf } from '../review/holders.js';
 import {
   type ClusterView,
+  type Holder,
   isFull,
   isHealthy,
-  isInService,
-  isLive,
+  isServing,
   type NodeState,
   refOf,
 } from '../state/state.js';
@@ -29,11 +29,9 @@ export function healthOfNode(node: NodeState): NodeStatus['health'] {
 function sizeOf(view: ClusterView, id: number): number {
   const row = view.containers.get(view.shards.ownerOf(id) ?? id)?.row;
   if (row === undefined) return 0;
-  const layout = [row.plan, row.layout].find((one) => typeof one === 'object' && id >= one.firstId);
-  const forms = formsOf(view, row);
-  return typeof layout === 'object' && id !== row.id
-    ? shardBytesOf(forms, layout)
-    : wholeBytesOf(forms);
+  const set = [row.plan, row.layout].find((one) => typeof one === 'object' && id >= one.firstId);
+  const all = reportedOf(view, row.id);
+  return typeof set === 'object' && id !== row.id ? shardBytesOf(all, set) : wholeBytesOf(all);
 }
 
 /** Puts `host9` before `host10`. */
@@ -111,7 +109,7 @@ function describeNode(view: ClusterView, node: NodeState): NodeStatus {
     service: node.row.service,
     ...(node.row.zone !== undefined && { zone: node.row.zone }),
     ...(node.row.maintenance && { maintenanceUntilMs: node.row.maintenance.untilMs }),
-    takesWrites: isLive(node) && isInService(node) && !isFull(view, node),
+    takesWrites: isServing(node) && !isFull(view, node),
     ...(node.startId === undefined ? {} : { lastHeartbeatAgoMs: agoMs }),
     disks: node.disks,
     containerCount: node.replicas.size,
@@ -130,19 +128,19 @@ export function listContainers(
     if (args.onlyUnhealthy === true && container.health === 'healthy') continue;
     if (items.length === args.limit) return { items, isTruncated: true };
     const { id: containerId, state, pipelineId, pendingBlocks } = container.row;
-    const replicaSet = classifyReplicas(cluster, container);
-    const { all, shards } = replicaSet;
+    const holders = holdersOf(cluster, container);
+    const shards = holders.all.filter(({ report }) => report.shard !== undefined);
     const coding = describeCoding(container.row);
-    const describe = ({ node, report }: Replica) =>
+    const describe = ({ node, report }: Holder) =>
       Object.assign({ node: refOf(node), isAlive: healthOfNode(node) === 'healthy' }, report);
     items.push({
       containerId,
       state,
       ...(state === 'closed' || coding?.layout ? {} : { pipelineId }),
-      usedBytes: wholeBytesOf({ all: [...all, ...shards] }),
-      health: coding?.layout ? container.health : conditionOf(replicaSet).health,
+      usedBytes: wholeBytesOf(holders.all),
+      health: conditionOf(holders).health,
       pendingDeletions: pendingBlocks,
-      replicas: all.map(describe),
+      replicas: inEncoding(holders.all, undefined).map(describe),
       ...(coding && { coding }),
       ...(shards.length > 0 && { shards: shards.map(describe) }),
     });

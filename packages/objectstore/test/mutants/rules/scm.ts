@@ -16,13 +16,13 @@ export const SCM_ROWS: readonly Row[] = [
   ],
   [
     'a tombstone covers blocks that were committed after it',
-    'scm/review/lifecycle.ts',
+    'scm/review/tombstones.ts',
     'report.commitSequenceId <= commitSequenceId',
     'true',
   ],
   [
     'an absent replica is written off without a tombstone',
-    'scm/review/write-offs.ts',
+    'scm/review/tombstones.ts',
     '!isDeletable(tombstone, replica)',
     'false',
   ],
@@ -36,15 +36,15 @@ export const SCM_ROWS: readonly Row[] = [
   ],
   [
     'a member that was away counts for a container that it lacks',
-    'scm/review/repair.ts',
+    'scm/review/health.ts',
     'isBehind && (wasAway || isOverdue)',
     'false',
   ],
   // Seeds find the following guards as a whole. Their single conditions need tests.
   [
-    'coding: a container counts as empty in any state',
-    'scm/coding/coded-review.ts',
-    "row.state !== 'closed' || row.needsAudit || !view.census.isEveryNodeLive",
+    'a container counts as empty without proof',
+    'scm/review/deletions.ts',
+    'row.needsAudit || !intact.some(({ report }) => rankOf(row, report) >= 0)',
     'false',
   ],
 ];
