@@ -121,14 +121,15 @@ export class Manager implements ScmApi {
     const { cluster } = this;
     const isPageTaken = heartbeat.page !== undefined && node.lastPage === heartbeat.page;
     const always = {
-      ...{ term, takesPages: true },
+      term,
+      takesPages: true,
       ...(isPageTaken && { isPageTaken }),
       ...(cluster.row.isFrozen && { isFrozen: true }),
     };
     if (!node.hasReported) {
-      const isItsTurn = isPageTaken || this.#registry.reports.admit(node);
-      const needsFullReport = isItsTurn && !isPageTaken;
-      const intervalMs = isItsTurn ? 1 : settings.heartbeatMs;
+      const isAdmitted = isPageTaken || this.#registry.reports.admit(node);
+      const needsFullReport = isAdmitted && !isPageTaken;
+      const intervalMs = isAdmitted ? 1 : settings.heartbeatMs;
       return { ...always, needsFullReport, commands: [], intervalMs, isCatchingUp: true };
     }
     const share = Math.ceil(REVIEWS_PER_ROUND / cluster.nodes.size);

@@ -50,7 +50,7 @@ test('a coded container is not empty while its shards may not show all blocks (O
   equal(obstacleOf({}), 'changing');
 });
 
-test('an empty coded container stays while a node is dead (O-11)', () => {
+test('an empty coded container stays while a node is dead (O-11a)', () => {
   const bed = converted();
   const absent = bed.add();
   bed.run(500);

@@ -33,7 +33,7 @@ export function countDisks({ disks }: NodeState, freeBytes = 0): number {
     .length;
 }
 
-/** The most shards of one layout that a node may hold. */
+/** The most shards of one shard set that a node may hold. */
 export function capacityOf(view: ClusterView, code: Code, node: NodeState): number {
   if (!node.knowsShards) return 0;
   if (domainOf(view, code) === 'node') return code.m;
@@ -42,7 +42,7 @@ export function capacityOf(view: ClusterView, code: Code, node: NodeState): numb
 
 /**
  * Whether new data may get this code now. A code that only spreads over disks would give up the
- * loss of a node, so it is used only where replicas do not survive that either.
+ * loss of a node, so it is used only where replicas do not survive that either (spec: O-53a).
  */
 export function canPlace(view: ClusterView, code: Code, nodes = view.census.eligible): boolean {
   if (domainOf(view, code) === 'disk' && view.replicas > 1) return false;

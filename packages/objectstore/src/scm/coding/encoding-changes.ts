@@ -29,7 +29,7 @@ export function changeEncoding(cluster: Cluster, container: ContainerState): voi
   } else if (row.plan !== undefined && isFulfilled(holders)) {
     const layout = plannedSetOf(row);
     const violation = `container ${row.id} would get an encoding that is not whole`;
-    assertRule(isWhole(cluster, holders.intact, layout), 'O-55', violation);
+    assertRule(isWhole(cluster, holders.intact, layout), 'O-55a', violation);
     cluster.updateContainer(container, { layout, plan: undefined });
     cluster.options.count('conversions', 1);
   }
@@ -52,7 +52,8 @@ export function forgetShards(cluster: Cluster, ownerId: number): void {
 /**
  * Shards that the row does not name may be all that is left: the SCM may be a copy from before a
  * conversion, or the present encoding may have been lost before they were deleted. They become the
- * present encoding if that one cannot be read, or if it is replicas that lack their blocks.
+ * present encoding if that one cannot be read, or if it is replicas that lack their blocks
+ * (spec: O-55c).
  */
 function betterShardSet({ view, row, all, sources }: Holders): Layout | undefined {
   if (view.census.unreported.length > 0) return undefined;

@@ -125,7 +125,7 @@ export class Balancer {
     }
   }
 
-  /** Repairs go first, and a frozen store deletes no replica. */
+  /** Repairs go first, and a frozen store deletes no replica (spec: O-41c). */
   #mustPause(): boolean {
     const { row, reviews, census, copies, moves } = this.#cluster;
     if (row.isFrozen === true || reviews.isAllDue || reviews.isSweeping) return true;
@@ -246,7 +246,7 @@ function book(load: Load | undefined, bytes: number): void {
   load.moves++;
 }
 
-/** Only a container at rest is moved, and none that may have lost blocks. */
+/** Only a container at rest is moved, and none that may have lost blocks (spec: O-41a). */
 function movableOf(view: Cluster, container: ContainerState): Movable | undefined {
   const { id, needsAudit } = container.row;
   // Its conversion is coming, and places it anew.

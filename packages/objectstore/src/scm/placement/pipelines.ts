@@ -47,7 +47,7 @@ function advance(cluster: Cluster, pipeline: PipelineState): void {
   const members = membersOf(cluster, pipeline);
   const joined = members.filter((node) => isLive(node) && node.pipelines.has(id));
   const hasLeader = leaderOf(cluster, pipeline) !== undefined;
-  // A member that waits for its turn to report may be the leader.
+  // A member that waits for its permit to report may be the leader.
   const isUnknown = members.some((node) => !node.hasReported && node.liveness === 'responsive');
   if (hasLeader || isUnknown || !hasQuorum(cluster, pipeline)) {
     pipeline.leaderSeenAtMs = cluster.nowMs;

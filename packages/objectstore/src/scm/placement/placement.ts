@@ -57,7 +57,7 @@ function weaknessOf(view: ClusterView, pipeline: PipelineState): string | undefi
     if (!isHealthy(node)) return `${node.row.address} is down`;
     if (!isInService(node)) return `${node.row.address} is being decommissioned`;
     if (isFull(view, node)) return `${node.row.address} is full`;
-    if (isPaused(node) && view.census.canSparePaused) {
+    if (isPaused(node) && view.census.hasEnoughUnpaused) {
       return `${node.row.address} is in maintenance`;
     }
   }

@@ -53,8 +53,8 @@ export function placeReplicas(holders: Holders): NodeState[] {
 
 /**
  * The node in maintenance that counts as a holder although it is dead. There is at most one, so
- * that all other parts are kept up (spec: O-44). One that this leader has never heard from may hold
- * any container.
+ * that all other parts are kept up (spec: O-44a). One that this leader has never heard from may
+ * hold any container.
  */
 export function excused({ view, all }: Holders): NodeState[] {
   const mayHold = (node: NodeState): boolean =>

@@ -69,9 +69,9 @@ export function chooseWritable(
     .filter((pipeline) => freeBytesOf(pipeline) * FREE_SPACE_RATIO >= most)
     .flatMap((state) => {
       const pipeline = describePipeline(view, state);
-      return offered(state).map((containerId, turn) => ({ turn, containerId, pipeline }));
+      return offered(state).map((containerId, rank) => ({ rank, containerId, pipeline }));
     })
-    .sort((a, b) => a.turn - b.turn)
+    .sort((a, b) => a.rank - b.rank)
     .map(({ containerId, pipeline }) => ({ containerId, pipeline }));
 }
 

@@ -33,8 +33,15 @@ export function adopt(cluster: Cluster, id: number): boolean {
   const [pipelineId] = origins;
   if (cluster.containers.has(id) || pipelineId === undefined || origins.size > 1) return false;
   cluster.adoptContainer({
-    ...{ id, pipelineId, state: 'closing', memberCount: MAX_REPLICAS, needsAudit: true },
-    ...{ keptAfter: 0, droppedDeletion: applied, lastDeletion: applied, pendingBlocks: 0 },
+    id,
+    pipelineId,
+    state: 'closing',
+    memberCount: MAX_REPLICAS,
+    needsAudit: true,
+    keptAfter: 0,
+    droppedDeletion: applied,
+    lastDeletion: applied,
+    pendingBlocks: 0,
   });
   return true;
 }

@@ -45,7 +45,7 @@ export interface Copy extends Target {
   readonly urgency: number;
 }
 
-/** Repairs go first. A frozen store deletes nothing, so any other copy would only take space. */
+/** Repairs go first. In a frozen store, any other copy would only take space (spec: O-55d). */
 export function planCopies(holders: Holders, isFrozen: boolean): Copy[] {
   const { view, row, intact, copying } = holders;
   if (row.state !== 'closed') return [];
@@ -103,7 +103,7 @@ function repairsOf(holders: Holders): Copy[] {
   return copiesTo(holders, needed, 'repair');
 }
 
-/** One replica at a time fetches what it can, so that the sources stand still meanwhile. */
+/** One replica at a time fetches what it can, so that the sources stand still (spec: O-55b). */
 function fetchesOf(holders: Holders): Copy[] {
   const { view, row } = holders;
   if (row.layout !== undefined || !view.shards.has(row.id) || !canBuild(holders)) return [];

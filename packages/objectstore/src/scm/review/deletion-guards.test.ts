@@ -74,7 +74,7 @@ test('no replicas are chosen to stay during a repair, or if too few are intact (
   assert.equal(chooseSurvivors(replicasWith([{}, {}])), undefined);
 });
 
-test('a tombstone covers no replica with blocks that were committed after it (O-11)', () => {
+test('a tombstone covers no replica with blocks that were committed after it (O-11c)', () => {
   const tombstone = { id: 1, commitSequenceId: 10 };
   assert.equal(isDeletable(tombstone, { ...EMPTY, blockCount: 1 }), true);
   assert.equal(isDeletable(tombstone, { ...EMPTY, commitSequenceId: 11 }), true);

@@ -11,8 +11,8 @@ export interface Backlog extends Target {
 /**
  * Why a container cannot be deleted with its log of deletions, or undefined if it can (spec: O-11).
  * Empty reports prove little by themselves: a corrupt holder may have lost rows, and one that was
- * closed by force may lack the last writes. A node that is away may hold a block that was never
- * committed, and needs the deletion that names it.
+ * closed by force may lack the last writes (spec: O-11b). A node that is away may hold a block that
+ * was never committed, and needs the deletion that names it (spec: O-11a).
  */
 export function obstacleToDeletion(
   holders: Holders,

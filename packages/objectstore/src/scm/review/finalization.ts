@@ -56,7 +56,7 @@ export function chooseFinalization(replicas: Holders): Finalization | undefined 
   const latestSealed = latestOf(sealed);
   if (latestSealed === undefined) return undefined;
   if (latest[0] !== undefined) {
-    // A replica that returns after a forced close may have blocks that the closed ones lack.
+    // A replica that returns after a forced close may have more blocks (spec: O-6a).
     const rank = rankOf(row, latest[0].report);
     if (rank >= 0) return undefined;
     const chosen = force(row, latestSealed);

@@ -25,7 +25,8 @@ const isAmong = ({ holders }: Survivors, { node, report }: Holder): boolean =>
 
 /**
  * Undefined if no holder is in excess, or if none may go yet. A choice stands for as long as all of
- * it stays intact, since two different choices could delete each other's survivors.
+ * it stays intact, since two different choices could delete each other's survivors
+ * (spec: O-10a, O-10b).
  */
 export function chooseSurvivors(holders: Holders): Survivors | undefined {
   const { view, row, container, live, intact, copying } = holders;
@@ -63,8 +64,8 @@ function chooseReplicas({ view, row }: Holders, candidates: readonly Holder[]): 
 
 /**
  * The holders that should be deleted now. The node of each survivor must have confirmed it just
- * now, and so long after the choice that any earlier command to delete it has taken effect. A node
- * of 0.1.0 would not read the survivors first, and so deletes nothing.
+ * now, and so long after the choice that any earlier command to delete it has taken effect
+ * (spec: O-10a). A node of 0.1.0 would not read the survivors first, and so deletes nothing.
  */
 function chooseExcess({ view, row, live }: Holders, survivors: Survivors): Holder[] {
   const { trimDelayMs, heartbeatMs } = view.settings;

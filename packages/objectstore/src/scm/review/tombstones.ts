@@ -6,7 +6,7 @@ import type { Order } from '../state/state.js';
 import { ownerIdOf, reportedOf } from './holders.js';
 
 /**
- * Whether the deletion of a container covers a holder that turns up later (spec: O-11). Each block
+ * Whether the deletion of a container covers a holder that turns up later (spec: O-11c). Each block
  * up to the tombstone's sequence id was deleted by name. Later ones are from a history that the SCM
  * does not know, so they stay.
  */

@@ -16,7 +16,7 @@ import {
 export interface Census {
   /**
    * The nodes that can take new pipelines and new replicas. Those in maintenance are among them
-   * only if they cannot be spared.
+   * only if the others are too few.
    */
   readonly eligible: readonly NodeState[];
   readonly eligibleByZone: ReadonlyMap<string, readonly NodeState[]>;
@@ -26,8 +26,8 @@ export interface Census {
   /** The nodes in maintenance. */
   readonly paused: readonly NodeState[];
   /** Enough others can take new data. */
-  readonly canSparePaused: boolean;
-  /** The few of them with the most free space. */
+  readonly hasEnoughUnpaused: boolean;
+  /** The few eligible nodes with the most free space. */
   readonly emptiest: readonly NodeState[];
   /** Those in service come first, and among equals those that were heard from lately. */
   readonly unreported: readonly NodeState[];
@@ -42,9 +42,13 @@ const EMPTIEST_NODES = 8;
 const SAMPLED_NODES = 16;
 
 export function takeCensus(view: ClusterView): Census {
-  const [usable, paused, unreported]: [NodeState[], NodeState[], NodeState[]] = [[], [], []];
+  const usable: NodeState[] = [];
+  const paused: NodeState[] = [];
+  const unreported: NodeState[] = [];
   const zones = new Set<string>();
-  let [inServiceCount, zonedCount, liveCount] = [0, 0, 0];
+  let inServiceCount = 0;
+  let zonedCount = 0;
+  let liveCount = 0;
   for (const node of view.nodes.values()) {
     if (isLive(node)) liveCount++;
     else if (hasYetToReport(node)) unreported.push(node);
@@ -57,8 +61,8 @@ export function takeCensus(view: ClusterView): Census {
     zones.add(node.row.zone);
   }
   const unpaused = paused.length === 0 ? usable : usable.filter((node) => !isPaused(node));
-  const canSparePaused = unpaused.length >= view.replicas;
-  const eligible = canSparePaused ? unpaused : usable;
+  const hasEnoughUnpaused = unpaused.length >= view.replicas;
+  const eligible = hasEnoughUnpaused ? unpaused : usable;
   const weightOf = (node: NodeState): number =>
     2 * Number(isInService(node)) + Number(isHealthy(node));
   unreported.sort((a, b) => weightOf(b) - weightOf(a));
@@ -72,7 +76,7 @@ export function takeCensus(view: ClusterView): Census {
     },
     zoneCount: zones.size,
     isEveryNodeZoned: zonedCount === inServiceCount,
-    canSparePaused,
+    hasEnoughUnpaused,
     paused,
     get emptiest() {
       emptiest ??= eligible.toSorted((a, b) => b.freeBytes - a.freeBytes).slice(0, EMPTIEST_NODES);

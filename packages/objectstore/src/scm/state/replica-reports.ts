@@ -7,9 +7,7 @@ import { ownerIdOf } from '../review/holders.js';
 import { isOrdinary } from './replica-index.js';
 import type { NodeState } from './state.js';
 
-/**
- * So many nodes are asked for a full report at a time. More would wait until their calls expire.
- */
+/** So many nodes send a full report at a time. More would wait until their calls expire. */
 const MAX_REPORTERS = 8;
 
 export class ReplicaReports {
@@ -21,7 +19,7 @@ export class ReplicaReports {
     this.#cluster = cluster;
   }
 
-  /** Whether it is the turn of a node that has not reported. */
+  /** Whether a node that has not reported may send its full report now. */
   admit(node: NodeState): boolean {
     const { nowMs, settings } = this.#cluster;
     for (const [other, atMs] of this.#reporters) {

@@ -54,7 +54,11 @@ export function statusOf(cluster: Cluster): StorageStatus {
     nodes: nodes.map((node) => describeNode(cluster, node)),
     pipelines,
     containers: {
-      ...{ total: cluster.containers.size, open, underReplicated, overReplicated, missing },
+      total: cluster.containers.size,
+      open,
+      underReplicated,
+      overReplicated,
+      missing,
       misplaced: cluster.misplaced.size,
     },
     ...(isReviewed && redundancyOf(cluster)),

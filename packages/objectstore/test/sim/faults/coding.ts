@@ -99,7 +99,7 @@ async function crashInBuild(context: FaultContext): Promise<void> {
   );
 }
 
-/** The new replicas rot before the shards are retired, which then have the only copies (O-55). */
+/** The new replicas rot before the shards are retired, which then have the only copies (O-55b). */
 async function rotNewReplicas(context: FaultContext): Promise<void> {
   context.tell('the policy returns to replicas');
   if (await setRedundancy(context.run, 'replicas')) await rotNew(context, 'replica');
