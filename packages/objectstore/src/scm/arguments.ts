@@ -7,7 +7,7 @@ import { MAX_CONTAINER_ID } from '../rpc/api/packed-replicas.js';
 import type { ScmApi } from '../rpc/api/scm-api.js';
 import { count, parser, redundancy, writeWish } from '../rpc/control/parse.js';
 import type { ArgsOf } from '../rpc/control/service.js';
-import { MAX_MAINTENANCE_MS } from './placement/maintenance.js';
+import { MAX_MAINTENANCE_MS } from './nodes/maintenance.js';
 import { MAX_REPLICAS } from './state/state.js';
 
 const between = (min: number, max: number) => v.pipe(count, v.minValue(min), v.maxValue(max));

@@ -17,7 +17,7 @@ test('the SCM refuses a change that breaks a rule, and logs nothing of it', () =
     assert.deepEqual(cluster.takeChanges(), []);
   };
   refused('O-1', () => cluster.updateContainer(closed, { state: 'open' }));
-  refused('O-1', () => cluster.updateContainer(closed, { pipelineId: 'another' }));
+  refused('O-1a', () => cluster.updateContainer(closed, { pipelineId: 'another' }));
   refused('O-11', () => cluster.deleteContainer(closed, 0));
   cluster.updateContainer(open, { lastDeletion: 2, droppedDeletion: 1, keptAfter: 0 });
   refused('O-9', () => cluster.updateContainer(open, { keptAfter: 1 }));

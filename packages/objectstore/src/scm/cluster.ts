@@ -2,30 +2,29 @@ import type { Logger, Random } from 'kontiki';
 import { CODED_VERSION, FORMAT } from '../db/format.js';
 import { numberKey } from '../db/keys.js';
 import type { Table } from '../db/types.js';
-import { StoreError } from '../model/errors.js';
 import { shardIdsOf } from '../model/pieces.js';
 import { type Code, type Redundancy, widthOf } from '../model/redundancy.js';
 import { assertRule } from '../model/rules.js';
-import type { PipelineReport } from '../rpc/api/scm-api.js';
-import { ShardIndex } from './coding/shard-index.js';
-import { isMisplaced, soleZoneOf } from './placement/zones.js';
-import { assertDeletable } from './review/deletion-rule.js';
+import { type Census, takeCensus } from './nodes/census.js';
+import { Copies } from './nodes/copies.js';
+import { ReplicaIndex } from './nodes/replica-index.js';
+import { ShardIndex } from './nodes/shard-index.js';
+import { PipelineTable } from './pipelines/pipeline-table.js';
 import type { Condition } from './review/health.js';
 import { reportedOf } from './review/holders.js';
 import { Reviews } from './review/reviews.js';
 import type { ScmSettings } from './settings.js';
-import { type Census, takeCensus } from './state/census.js';
-import { ContainerTable, isPlain, NOBODY, newContainer } from './state/container-table.js';
-import { Copies } from './state/copies.js';
+import { assertDeletable, assertSuccessor } from './state/container-rules.js';
+import { ContainerSets } from './state/container-sets.js';
+import { ContainerTable, isPlain, newContainer } from './state/container-table.js';
 import { IdMap } from './state/id-map.js';
-import { ReplicaIndex } from './state/replica-index.js';
+import { type Counter, firstIdOf } from './state/ids.js';
 import {
   CLUSTER,
   type ClusterRow,
   CONTAINERS,
   type ContainerRow,
   DELETED,
-  keptAfterOf,
   NODES,
   type NodeRow,
   PIPELINES,
@@ -59,7 +58,7 @@ export type ScmEvent =
 export interface ClusterOptions {
   readonly settings: ScmSettings;
   readonly random: Random;
-  /** Draws the leaps of ids instead of `random`. */
+  /** Draws the offsets of ids instead of `random`. */
   readonly idRandom?: Pick<Random, 'nextUint32'> | undefined;
   readonly logger: Logger;
   /** Only for the end of a maintenance. */
@@ -69,92 +68,45 @@ export interface ClusterOptions {
   count(event: ScmEvent, amount: number): void;
 }
 
-type Counter = 'nextContainerId' | 'nextLocalId';
-
-/** The highest id, and the longest leap, of each counter. */
-const ID_SPACES = {
-  nextContainerId: { maxId: 2 ** 48, maxLeap: 2 ** 28 },
-  nextLocalId: { maxId: Number.MAX_SAFE_INTEGER, maxLeap: 2 ** 32 },
-} as const;
-
-const STATE_ORDER = { open: 0, closing: 1, closed: 2 } as const;
-
-function assertSuccessor(before: ContainerRow, row: ContainerRow): void {
-  const isForward = STATE_ORDER[row.state] >= STATE_ORDER[before.state];
-  assertRule(isForward, 'O-1', `container ${row.id} would be ${row.state} again`);
-  assertRule(row.pipelineId === before.pipelineId, 'O-1', `container ${row.id} changes its origin`);
-  const [keptAfter, keptBefore] = [keptAfterOf(row), keptAfterOf(before)];
-  const isKept = keptAfter === keptBefore || (keptAfter > keptBefore && row.state === 'closed');
-  const isOrdered = keptAfter <= row.droppedDeletion && row.droppedDeletion <= row.lastDeletion;
-  assertRule(
-    isKept && isOrdered && row.lastDeletion >= before.lastDeletion,
-    'O-9',
-    `container ${row.id} would lose some of its deletions`,
-  );
-}
-
 /** The leader's state. Rows change through its methods, which record the changes for the log. */
 export class Cluster implements ClusterView {
   readonly options: ClusterOptions;
   readonly settings: ScmSettings;
   readonly nodes = new Map<string, NodeState>();
-  readonly pipelines = new Map<string, PipelineState>();
+  readonly pipelines = new PipelineTable();
   readonly containers = new ContainerTable();
   readonly tombstones = new IdMap<Tombstone>();
   readonly index = new ReplicaIndex<NodeState>();
   readonly shards = new ShardIndex();
-  /** The containers whose present form is shards, and those of them that are open. */
-  readonly coded = new Set<ContainerState>();
-  readonly openCoded = new Set<ContainerState>();
-  /** The closed containers with another form than their policy's, and those that have a plan. */
-  readonly unconverted = new Set<number>();
-  readonly converting = new Set<ContainerState>();
+  readonly sets: ContainerSets = new ContainerSets(this);
   reservedBytes = 0;
   readonly copies: Copies;
   readonly reviews: Reviews = new Reviews(this);
-  /** The containers that are under-replicated. */
-  readonly lacking = new Set<ContainerState>();
-  /** The closed ones whose replicas could be in more zones. */
-  readonly misplaced = new IdMap<ContainerState>();
-  /** The number of containers that have all their holders in each zone. */
-  readonly confined = new Map<string, number>();
-  /** By container; see `balancer.ts`. */
+  /** By the id of a container or a shard; see `balancer.ts`. */
   readonly moves = new Map<number, Move>();
-  /** Those that need an audit, or are missing. */
-  readonly suspects = new Set<ContainerState>();
-  /** The containers of each health, and the blocks in the deleted-block log. */
-  readonly totals = { healthy: 0, underReplicated: 0, overReplicated: 0, missing: 0, pending: 0 };
-  /** The pipelines in each state. */
-  readonly pipelineCounts = { allocated: 0, open: 0, closing: 0 };
-  /** Pipelines that may have too few open containers. */
-  readonly depleted = new Set<PipelineState>();
   /** A node or a pipeline has changed since the pipelines were last placed. */
   needsPlacement = true;
   nowMs = 0;
   #row: ClusterRow;
   #changes: RowChange[] = [];
-  /** The counters that have yet to leap in this leadership. */
-  readonly #unleapt = new Set<Counter>();
+  /** The counters that have yet to get their random offset in this leadership. */
+  readonly #offsetsDue = new Set<Counter>();
   #lastAuditId: number;
   #lastOrdinal = 0;
   #isMarkedCoded = false;
   #census: Census | undefined;
   #zoneCount: number;
-  /** By the id of each member. */
-  readonly #memberships = new Map<string, Set<PipelineState>>();
-  /** The number of nodes that report each pipeline. */
-  readonly #reporters = new Map<string, number>();
 
   constructor(rows: StoredRows, options: ClusterOptions) {
     this.options = options;
     this.settings = options.settings;
     this.#row = rows.cluster ?? { replicas: 1, nextContainerId: 1, nextLocalId: 1 };
-    if (rows.cluster !== undefined) this.#unleapt.add('nextContainerId').add('nextLocalId');
+    if (rows.cluster !== undefined) this.#offsetsDue.add('nextContainerId').add('nextLocalId');
     // A small integer needs no memory of its own in each container.
     this.#lastAuditId = Buffer.from(options.random.bytes(4)).readUInt32BE() >>> 2;
     this.copies = new Copies(options.settings);
     for (const row of rows.nodes) this.#addNode(row);
-    for (const row of rows.pipelines) this.#addPipeline(row);
+    for (const row of rows.pipelines) this.pipelines.add(row, this.nowMs);
     this.#zoneCount = this.census.zoneCount;
     this.load(rows);
   }
@@ -171,7 +123,7 @@ export class Cluster implements ClusterView {
     for (const row of containers) {
       if (isPlain(row)) {
         this.containers.addPacked(row);
-        this.totals.healthy++;
+        this.sets.totals.healthy++;
         continue;
       }
       this.#addContainer({ ...row, pipelineId: index.share(row.pipelineId) });
@@ -191,7 +143,7 @@ export class Cluster implements ClusterView {
   /** Only between two calls, when no container is in a local variable. */
   packContainers(): void {
     const isHeld = (id: number): boolean =>
-      this.reviews.unsettled.has(id) || this.misplaced.has(id) || this.shards.has(id);
+      this.reviews.unsettled.has(id) || this.sets.misplaced.has(id) || this.shards.has(id);
     this.containers.pack(this.nowMs - this.settings.closeTimeoutMs, isHeld);
   }
 
@@ -209,7 +161,8 @@ export class Cluster implements ClusterView {
 
   /** Where replicas belong depends on the number of zones, up to that of the replicas. */
   checkZones(): void {
-    const [before, now] = [this.#zoneCount, this.census.zoneCount];
+    const before = this.#zoneCount;
+    const now = this.census.zoneCount;
     this.#zoneCount = now;
     if (now !== before && Math.min(now, before) < this.replicas) this.noteSetting();
   }
@@ -219,26 +172,6 @@ export class Cluster implements ClusterView {
     this.forgetCensus();
     this.needsPlacement = true;
     this.reviews.noteAll();
-  }
-
-  isInUse(pipelineId: string): boolean {
-    return this.#reporters.has(pipelineId);
-  }
-
-  setReports(node: NodeState, reports: readonly PipelineReport[]): void {
-    const before = node.pipelines;
-    node.pipelines = new Map(reports.map((report) => [report.id, report]));
-    const count = (id: string, amount: number): void => {
-      const reporters = (this.#reporters.get(id) ?? 0) + amount;
-      if (reporters > 0) this.#reporters.set(id, reporters);
-      else this.#reporters.delete(id);
-    };
-    for (const id of node.pipelines.keys()) if (!before.has(id)) count(id, 1);
-    for (const id of before.keys()) if (!node.pipelines.has(id)) count(id, -1);
-  }
-
-  pipelinesOf({ row }: NodeState): Iterable<PipelineState> {
-    return this.#memberships.get(row.id) ?? [];
   }
 
   get row(): ClusterRow {
@@ -289,22 +222,11 @@ export class Cluster implements ClusterView {
     this.write(CLUSTER, '', this.#row);
   }
 
-  /**
-   * Returns the first of `count` new ids. An SCM that was restored from a copy cannot know which
-   * ids were given out after the copy was made, and it cannot know that it was restored. So the
-   * first id of each leadership lies a random distance ahead, and two histories use different ids.
-   */
+  /** Returns the first of `count` new ids. */
   takeIds(counter: Counter, count: number): number {
-    const { maxId, maxLeap } = ID_SPACES[counter];
-    let first = this.#row[counter];
-    if (this.#unleapt.delete(counter)) {
-      const span = Math.min(maxLeap, Math.floor((maxId - first) / 1024));
-      const { random, idRandom = random } = this.options;
-      first += span > 0 ? idRandom.nextUint32() % span : 0;
-    }
-    if (first + count > maxId) {
-      throw new StoreError('LimitExceeded', 'the cluster has used all its ids');
-    }
+    const { random, idRandom = random } = this.options;
+    const offsets = this.#offsetsDue.delete(counter) ? idRandom : undefined;
+    const first = firstIdOf(counter, this.#row[counter], count, offsets);
     this.update({ [counter]: first + count });
     return first;
   }
@@ -325,70 +247,51 @@ export class Cluster implements ClusterView {
     this.reviews.noteRemoval(node);
     node.replicas.clear();
     this.copies.forget(node);
-    this.setReports(node, []);
+    this.pipelines.setReports(node, []);
     this.nodes.delete(node.row.id);
     this.write(NODES, node.row.id, null);
     this.noteNode(node);
   }
 
   createPipeline(row: PipelineRow): void {
-    this.#addPipeline(row);
+    this.pipelines.add(row, this.nowMs);
     this.write(PIPELINES, row.id, row);
   }
 
   setPipelineState(pipeline: PipelineState, state: PipelineRow['state']): void {
-    this.pipelineCounts[pipeline.row.state]--;
-    this.pipelineCounts[state]++;
+    this.pipelines.setState(pipeline, state, this.nowMs);
     this.needsPlacement = true;
-    pipeline.row = { ...pipeline.row, state };
-    pipeline.sinceMs = this.nowMs;
     this.write(PIPELINES, pipeline.row.id, pipeline.row);
   }
 
   deletePipeline(pipeline: PipelineState): void {
-    const { row } = pipeline;
-    for (const { id } of row.members) {
-      const pipelines = this.#memberships.get(id);
-      if (pipelines?.delete(pipeline) && pipelines.size === 0) this.#memberships.delete(id);
-    }
-    this.pipelineCounts[row.state]--;
+    this.pipelines.delete(pipeline);
     this.reviews.noteUnsettled();
-    this.pipelines.delete(row.id);
-    this.write(PIPELINES, row.id, null);
+    this.write(PIPELINES, pipeline.row.id, null);
   }
 
   createContainer({ row }: PipelineState, policy?: Redundancy): void {
     const id = this.takeIds('nextContainerId', 1);
-    this.#create({
-      id,
-      pipelineId: row.id,
-      memberCount: row.members.length,
-      ...(policy && { policy }),
-    });
+    this.#create({ id, pipelineId: row.id, memberCount: row.members.length }, policy);
   }
 
   /** Opens a container as shards. `origin` stands where a pipeline's id would. */
   createCoded(origin: string, code: Code, policy: Redundancy | undefined): ContainerState {
     const id = this.takeIds('nextContainerId', 1 + widthOf(code));
     const layout = { ...code, firstId: id + 1 };
-    return this.#create({
-      id,
-      pipelineId: origin,
-      memberCount: 1,
-      layout,
-      ...(policy && { policy }),
-    });
+    return this.#create({ id, pipelineId: origin, memberCount: 1, layout }, policy);
   }
 
   #create(
-    row: Pick<ContainerRow, 'id' | 'pipelineId' | 'memberCount' | 'layout' | 'policy'>,
+    row: Pick<ContainerRow, 'id' | 'pipelineId' | 'memberCount' | 'layout'>,
+    policy: Redundancy | undefined,
   ): ContainerState {
     const { id } = row;
     const isNew = !this.containers.has(id) && !this.tombstones.has(id);
     assertRule(isNew, 'O-17', `the container id ${id} would be used twice`);
     const deletions = { droppedDeletion: 0, lastDeletion: 0, pendingBlocks: 0 };
     const container = this.#addContainer({ ...row, state: 'open', ...deletions });
-    this.updateContainer(container, {});
+    this.updateContainer(container, policy ? { policy } : {});
     return container;
   }
 
@@ -407,15 +310,14 @@ export class Cluster implements ClusterView {
     if (row.state !== container.row.state) {
       container.sinceMs = Math.floor(this.nowMs);
       const pipeline = this.pipelines.get(row.pipelineId);
-      if (pipeline !== undefined) this.depleted.add(pipeline);
+      if (pipeline !== undefined) this.pipelines.depleted.add(pipeline);
       if (row.state === 'closed') pipeline?.containerIds.delete(row.id);
     }
-    this.totals.pending += row.pendingBlocks - container.row.pendingBlocks;
+    const { pendingBlocks } = container.row;
     container.row = row;
-    this.#noteForms(container);
+    this.#noteRow(container, pendingBlocks);
     if (row.layout === undefined) container.coding = undefined;
     if ((row.policy ?? row.layout ?? row.plan) !== undefined) this.#markCoded();
-    this.#noteSuspicion(container);
     this.write(CONTAINERS, numberKey(row.id), row);
     this.reviews.changed.add(row.id);
   }
@@ -442,61 +344,31 @@ export class Cluster implements ClusterView {
     const tombstone = { id, origin, commitSequenceId };
     this.containers.delete(container);
     this.reviews.unsettled.delete(id);
-    for (const { node, report } of replicas) node.unlisted.add(report.containerId);
-    for (const containers of [this.coded, this.converting]) containers.delete(container);
-    this.unconverted.delete(id);
-    this.lacking.delete(container);
-    this.suspects.delete(container);
+    for (const { node, report } of replicas) node.unknown.add(report.containerId);
+    this.sets.delete(container);
     this.moves.delete(id);
-    this.#noteZones(container, NOBODY);
     this.tombstones.set(id, tombstone);
-    this.totals[container.health]--;
     this.write(CONTAINERS, numberKey(id), null);
     this.write(DELETED, numberKey(id), tombstone);
     this.reviews.changed.add(id);
   }
 
-  setHealth(container: ContainerState, { health, holders, isCorrupt }: Condition): void {
-    if ((health === 'missing') !== (container.health === 'missing')) this.#forgetAudit(container);
-    this.totals[container.health]--;
-    this.totals[health]++;
-    container.health = health;
-    container.holders = health === 'underReplicated' ? holders : NOBODY;
-    container.isCorrupt = isCorrupt;
-    if (health === 'underReplicated') this.lacking.add(container);
-    else this.lacking.delete(container);
-    this.#noteSuspicion(container);
-    this.#noteZones(container, holders);
+  setHealth(container: ContainerState, condition: Condition): void {
+    const isMissing = condition.health === 'missing';
+    if (isMissing !== (container.health === 'missing')) this.#forgetAudit(container);
+    this.sets.setHealth(container, condition);
   }
 
-  #noteZones(container: ContainerState, holders: readonly NodeState[]): void {
-    const { row, health, soleZone: before } = container;
-    const isJudged = row.state === 'closed' && health !== 'underReplicated';
-    if (isJudged && isMisplaced(this, holders)) {
-      this.misplaced.set(row.id, container);
-    } else if (this.misplaced.size > 0) this.misplaced.delete(row.id);
-    const zone = soleZoneOf(holders);
-    if (zone === before) return;
-    container.soleZone = zone;
-    if (before !== undefined) this.confined.set(before, (this.confined.get(before) ?? 0) - 1);
-    if (zone !== undefined) this.confined.set(zone, (this.confined.get(zone) ?? 0) + 1);
-  }
-
-  #noteForms(container: ContainerState): void {
-    const { id, state, layout, plan } = container.row;
-    const keep = (containers: Set<ContainerState>, isMember: boolean): void => {
-      if (isMember) containers.add(container);
-      else containers.delete(container);
-    };
-    keep(this.coded, layout !== undefined);
-    keep(this.openCoded, layout !== undefined && state === 'open');
-    keep(this.converting, plan !== undefined);
-    for (const form of [layout, plan]) {
-      if (typeof form === 'object')
-        for (const shardId of shardIdsOf(form)) this.shards.add(id, shardId);
+  #noteRow(container: ContainerState, pendingBefore: number): void {
+    const { id, layout, plan } = container.row;
+    this.sets.noteRow(container, pendingBefore);
+    for (const set of [layout, plan]) {
+      if (typeof set !== 'object') continue;
+      for (const shardId of shardIdsOf(set)) this.shards.add(id, shardId);
     }
   }
 
+  /** Raises the format of the database, so that a release without erasure coding refuses it. */
   #markCoded(): void {
     if (!this.#isMarkedCoded)
       this.write(FORMAT, '', { name: SCM_DEFINITION.name, version: CODED_VERSION });
@@ -508,11 +380,6 @@ export class Cluster implements ClusterView {
     container.auditId = ++this.#lastAuditId;
   }
 
-  #noteSuspicion(container: ContainerState): void {
-    if (container.row.needsAudit || container.health === 'missing') this.suspects.add(container);
-    else this.suspects.delete(container);
-  }
-
   #addNode(row: NodeRow): NodeState {
     const { nowMs, index } = this;
     const node = newNode(row, { nowMs, index, ordinal: ++this.#lastOrdinal });
@@ -520,28 +387,11 @@ export class Cluster implements ClusterView {
     return node;
   }
 
-  #addPipeline(row: PipelineRow): void {
-    const pipeline: PipelineState = {
-      row,
-      sinceMs: this.nowMs,
-      leaderSeenAtMs: this.nowMs,
-      containerIds: new Set(),
-      drainingIds: [],
-    };
-    this.pipelines.set(row.id, pipeline);
-    this.pipelineCounts[row.state]++;
-    for (const { id } of row.members) {
-      this.#memberships.set(id, (this.#memberships.get(id) ?? new Set()).add(pipeline));
-    }
-  }
-
   #addContainer(row: ContainerRow): ContainerState {
     const container = newContainer(row, Math.floor(this.nowMs), this.#lastAuditId);
-    this.#noteSuspicion(container);
-    this.#noteForms(container);
+    this.#noteRow(container, 0);
     this.containers.add(container);
-    this.totals.healthy++;
-    this.totals.pending += row.pendingBlocks;
+    this.sets.totals.healthy++;
     if (row.state !== 'closed') this.pipelines.get(row.pipelineId)?.containerIds.add(row.id);
     return container;
   }

@@ -5,8 +5,8 @@ import { Cluster, type ClusterOptions } from './cluster.js';
 import { CodedWrites } from './coding/coded-writes.js';
 import { Converter } from './coding/converter.js';
 import { checkPolicy } from './coding/domains.js';
-import { Balancer } from './placement/balancer.js';
-import { beginMaintenance, endMaintenance, expireMaintenance } from './placement/maintenance.js';
+import { beginMaintenance, endMaintenance, expireMaintenance } from './nodes/maintenance.js';
+import { NodeRegistry } from './nodes/node-registry.js';
 import {
   advancePipelinesOf,
   awaitsPipeline,
@@ -14,14 +14,14 @@ import {
   openContainers,
   openContainersFor,
   pipelineCommands,
-} from './placement/pipelines.js';
-import { chooseWritable, locate, notWritable } from './placement/routing.js';
+} from './pipelines/pipelines.js';
+import { chooseWritable, locate, notWritable } from './pipelines/routing.js';
+import { Balancer } from './placement/balancer.js';
 import { adopt, listUnknown } from './review/adoption.js';
 import { finishAudit, takeAudits } from './review/audits.js';
 import { ReplicationManager } from './review/replication-manager.js';
 import { writeOffsOf } from './review/tombstones.js';
 import { listDeleting, logDeletions } from './state/deletion-log.js';
-import { NodeRegistry } from './state/node-registry.js';
 import type { StoredRows } from './state/rows.js';
 import { hasYetToReport, isInService, isLive, majorityOf, type NodeState } from './state/state.js';
 import { isCatchingUp, reasonsToKeep } from './status/safety.js';
@@ -140,7 +140,7 @@ export class Manager implements ScmApi {
       ...writeOffsOf(cluster, heartbeat.absent),
     ];
     const isStarting =
-      cluster.pipelineCounts.open === 0 && cluster.nowMs < 2 * settings.silentAfterMs;
+      cluster.pipelines.counts.open === 0 && cluster.nowMs < 2 * settings.silentAfterMs;
     const isAwaited = awaitsPipeline(cluster, node) || this.#codedWrites.awaits(node);
     const intervalMs = isStarting || isAwaited ? hurriedMs : settings.heartbeatMs;
     const reply = { ...always, needsFullReport: false, commands, intervalMs };
@@ -258,8 +258,8 @@ export class Manager implements ScmApi {
   setFrozen({ isFrozen }: Args<'setFrozen'>): Empty {
     this.cluster.update({ isFrozen: isFrozen || undefined });
     // A review of all containers leaves out the deleted ones, whose replicas the freeze has kept.
-    for (const { unlisted } of isFrozen ? [] : this.cluster.nodes.values()) {
-      for (const id of unlisted) this.cluster.reviews.changed.add(id);
+    for (const { unknown } of isFrozen ? [] : this.cluster.nodes.values()) {
+      for (const id of unknown) this.cluster.reviews.changed.add(id);
     }
     this.cluster.noteSetting();
     return {};

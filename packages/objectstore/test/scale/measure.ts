@@ -56,7 +56,7 @@ export function measureScale(
     world.runUntil(() => world.nowMs >= endMs, HOUR_MS);
   };
   const isHealthy = (): boolean =>
-    cluster.reviews.isCurrent && cluster.totals.healthy === cluster.containers.size;
+    cluster.reviews.isCurrent && cluster.sets.totals.healthy === cluster.containers.size;
 
   const newLeader = phase('new leader', () => {
     world.load();

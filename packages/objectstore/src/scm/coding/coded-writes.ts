@@ -5,8 +5,8 @@ import { layoutOf, shardIdsOf } from '../../model/pieces.js';
 import { type Code, codeOf, type Redundancy, sameCode, widthOf } from '../../model/redundancy.js';
 import type { WriteWish } from '../../rpc/api/coding-api.js';
 import type { Cluster } from '../cluster.js';
-import { randomUuid } from '../placement/pipelines.js';
-import type { WritableContainer } from '../placement/routing.js';
+import { randomUuid } from '../pipelines/pipelines.js';
+import type { WritableContainer } from '../pipelines/routing.js';
 import { Spread } from '../placement/shard-placement.js';
 import { mustClose } from '../review/closing.js';
 import { inEncoding, isWhole, withId } from '../review/encodings.js';
@@ -55,7 +55,7 @@ export class CodedWrites {
 
   /** Whether heartbeats should hurry, since writers may wait for a shard on this node. */
   awaits(node: NodeState): boolean {
-    return [...this.#cluster.openCoded].some(({ coding }) =>
+    return [...this.#cluster.sets.openCoded].some(({ coding }) =>
       [...(coding?.unopened?.values() ?? [])].includes(node),
     );
   }
@@ -64,7 +64,7 @@ export class CodedWrites {
   maintain(): void {
     const cluster = this.#cluster;
     if (cluster.census.awaitsReports) return;
-    for (const { row } of cluster.openCoded) {
+    for (const { row } of cluster.sets.openCoded) {
       const code = writeCodeOf(cluster, row.policy);
       const isWaiting = code === undefined && codeOf(row.policy ?? cluster.policy) !== undefined;
       if (!isWaiting && !sameCode(code, row.layout)) cluster.closeContainer(row.id);
@@ -102,7 +102,7 @@ export class CodedWrites {
   }
 
   #openWith(policy: Redundancy | undefined): ContainerState[] {
-    return [...this.#cluster.openCoded].filter(({ row }) => row.policy === policy);
+    return [...this.#cluster.sets.openCoded].filter(({ row }) => row.policy === policy);
   }
 
   #offerOf(container: ContainerState): WritableContainer | undefined {
@@ -120,7 +120,8 @@ export class CodedWrites {
   #replenish(policy: Redundancy | undefined): void {
     const cluster = this.#cluster;
     const { settings, census, nowMs } = cluster;
-    const [code, last] = [writeCodeOf(cluster, policy), this.#policies.get(policy)];
+    const code = writeCodeOf(cluster, policy);
+    const last = this.#policies.get(policy);
     if (code === undefined || last === undefined || census.awaitsReports) return;
     // If new shards fail at once, as on a disk that is filling up, this bounds their number.
     if (nowMs - last.openedAtMs < settings.heartbeatMs / 2) return;

@@ -22,7 +22,8 @@ export class Converter {
 
   plan(): void {
     const cluster = this.#cluster;
-    const { unconverted, converting, settings, row, census } = cluster;
+    const { settings, row, census } = cluster;
+    const { unconverted, converting } = cluster.sets;
     this.#closeIdle();
     this.#noteShape();
     this.#reserve();
@@ -73,8 +74,8 @@ export class Converter {
 
   /** A new node, zone or disk may be a better place for a shard of a container at rest. */
   #noteShape(): void {
-    const { coded, census, reviews } = this.#cluster;
-    if (coded.size === 0) return;
+    const { sets, census, reviews } = this.#cluster;
+    if (sets.coded.size === 0) return;
     const disks = census.eligible.reduce((sum, node) => sum + countDisks(node), 0);
     // Beyond this, one more node is no better a place for any shard.
     const nodes = census.eligible.length > MAX_CANDIDATES ? '' : [census.eligible.length, disks];
@@ -87,7 +88,7 @@ export class Converter {
   #reserve(): void {
     const cluster = this.#cluster;
     let bytes = 0;
-    for (const container of cluster.converting) {
+    for (const container of cluster.sets.converting) {
       const holders = holdersOf(cluster, container);
       const set = plannedSetOf(container.row);
       if (set === undefined || placeShards(holders, set).targets.length === 0) continue;

@@ -77,7 +77,8 @@ export function lackOf(
   const isSingle = only !== undefined && nodes.length === 1 && view.replicas === 1;
   const count = isSingle ? countDisks(only) : nodes.length;
   if (count >= needed) return undefined;
-  const [name, unit] = [policyOf(code), isSingle ? 'working disk' : 'datanode'];
+  const name = policyOf(code);
+  const unit = isSingle ? 'working disk' : 'datanode';
   const why =
     needed > domainsFor(code)
       ? 'one for each copy'

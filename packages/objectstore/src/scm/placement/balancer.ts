@@ -105,7 +105,7 @@ export class Balancer {
   /** Starts the moves that are due. */
   plan(): void {
     const { census, replicas } = this.#cluster;
-    const hasChoice = census.inServiceCount > (this.#cluster.coded.size > 0 ? 1 : replicas);
+    const hasChoice = census.inServiceCount > (this.#cluster.sets.coded.size > 0 ? 1 : replicas);
     if (!hasChoice || !this.#hasCapacity() || this.#mustPause()) return;
     const loads = this.#loads().sort((a, b) => shareOf(a) - shareOf(b));
     if (census.isEveryNodeZoned) this.#spreadOverZones(loads);
@@ -161,7 +161,7 @@ export class Balancer {
   }
 
   #spreadOverZones(loads: readonly Load[]): void {
-    const { misplaced } = this.#cluster;
+    const { misplaced } = this.#cluster.sets;
     const after = this.#lastMisplacedId;
     this.#lastMisplacedId = 0;
     let looked = 0;
@@ -227,8 +227,8 @@ export class Balancer {
     cluster.moves.set(id, { from: source.node, to: target.node, bytes, sinceMs: nowMs });
     cluster.reviews.changed.add(id);
     cluster.options.count('movesStarted', 1);
-    const [from, to] = [source.node.row.address, target.node.row.address];
-    cluster.log('info', `the balancer moves container ${id} from ${from} to ${to}`);
+    const route = `from ${source.node.row.address} to ${target.node.row.address}`;
+    cluster.log('info', `the balancer moves container ${id} ${route}`);
     book(source, -bytes);
     book(target, bytes);
     for (const { node } of [source, target]) {
@@ -250,7 +250,7 @@ function book(load: Load | undefined, bytes: number): void {
 function movableOf(view: Cluster, container: ContainerState): Movable | undefined {
   const { id, needsAudit } = container.row;
   // Its conversion is coming, and places it anew.
-  if (view.converting.size > 0 && view.unconverted.has(id)) return undefined;
+  if (view.sets.converting.size > 0 && view.sets.unconverted.has(id)) return undefined;
   const holders = needsAudit ? undefined : holdersAtRest(view, container);
   const bytes = holders?.[0]?.replicas.get(id)?.usedBytes;
   if (holders === undefined || bytes === undefined || holders.some(isPaused)) return undefined;

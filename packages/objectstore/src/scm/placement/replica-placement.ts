@@ -1,7 +1,8 @@
 /** Decides which nodes get a replica of a closed container (spec: O-43, O-44). Pure. */
+
+import { drawOf, sampleOf } from '../nodes/census.js';
 import { wholeBytesOf } from '../review/encodings.js';
 import { type Holders, narrow } from '../review/holders.js';
-import { drawOf, sampleOf } from '../state/census.js';
 import {
   isHealthy,
   isInService,

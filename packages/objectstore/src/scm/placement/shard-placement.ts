@@ -2,9 +2,9 @@
 import { type Layout, shardIdsOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
 import { capacityOf, domainOf } from '../coding/domains.js';
+import { drawOf, sampleOf } from '../nodes/census.js';
 import { wholeBytesOf, withId } from '../review/encodings.js';
 import { type Holders, narrow, type Target } from '../review/holders.js';
-import { drawOf, sampleOf } from '../state/census.js';
 import {
   type ClusterView,
   type Holder,

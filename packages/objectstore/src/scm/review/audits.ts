@@ -28,7 +28,7 @@ function isSettled({ view, row, all, latest }: Holders): boolean {
 
 export function takeAudits(cluster: Cluster): ResultOf<ScmApi, 'takeAudits'> {
   const audits: ResultOf<ScmApi, 'takeAudits'>['audits'][number][] = [];
-  for (const container of cluster.suspects) {
+  for (const container of cluster.sets.suspects) {
     const { audit, health, row } = container;
     if (audit !== undefined && cluster.nowMs - audit.atMs < REPEAT_MS) continue;
     const isMissing = health === 'missing';
@@ -49,7 +49,7 @@ export function finishAudit(cluster: Cluster, result: ArgsOf<ScmApi, 'finishAudi
     cluster.updateContainer(container, { needsAudit: undefined });
   }
   // The others are audited first.
-  if (cluster.suspects.delete(container)) cluster.suspects.add(container);
+  if (cluster.sets.suspects.delete(container)) cluster.sets.suspects.add(container);
 }
 
 /** It has no replica on a running node, and a key may need it. */
@@ -62,12 +62,12 @@ export function isMissed({ health, audit }: ContainerState): boolean {
  * container that no key needs is only remembered, with its deletions, in case a replica returns.
  */
 export function outstanding(cluster: Cluster): { missing: number; pendingDeletions: number } {
-  const unneeded = [...cluster.suspects].filter(
+  const unneeded = [...cluster.sets.suspects].filter(
     (one) => one.health === 'missing' && !isMissed(one),
   );
   const moot = unneeded.reduce((sum, { row }) => sum + row.pendingBlocks, 0);
   return {
-    missing: cluster.totals.missing - unneeded.length,
-    pendingDeletions: cluster.totals.pending - (cluster.census.isEveryNodeLive ? moot : 0),
+    missing: cluster.sets.totals.missing - unneeded.length,
+    pendingDeletions: cluster.sets.totals.pending - (cluster.census.isEveryNodeLive ? moot : 0),
   };
 }

@@ -62,8 +62,8 @@ export function review(cluster: Cluster, id: number): Needs {
   const container = cluster.containers.get(containerId);
   if (container !== undefined) {
     if (cluster.shards.has(containerId)) changeEncoding(cluster, container);
-    if (isUnconverted(cluster, container)) cluster.unconverted.add(containerId);
-    else cluster.unconverted.delete(containerId);
+    if (isUnconverted(cluster, container)) cluster.sets.unconverted.add(containerId);
+    else cluster.sets.unconverted.delete(containerId);
     const holders = holdersAtRest(cluster, container);
     if (holders !== undefined) {
       if (unsettled.delete(containerId)) cluster.containers.offer(container);

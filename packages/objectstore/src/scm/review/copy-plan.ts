@@ -1,9 +1,9 @@
 /** Decides which replicas and shards are copied now, and from where. Pure. */
 import { layoutOf } from '../../model/pieces.js';
 import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
+import { scatter } from '../nodes/census.js';
 import { placeReplicas } from '../placement/replica-placement.js';
 import { chooseImprovement, placeShards } from '../placement/shard-placement.js';
-import { scatter } from '../state/census.js';
 import { historyOf } from '../state/rows.js';
 import {
   type Holder,

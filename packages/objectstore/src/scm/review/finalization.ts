@@ -20,7 +20,7 @@ export function isFinal({ view, row, all }: Holders): boolean {
   }
   return (
     view.census.isEveryNodeLive &&
-    !view.isInUse(row.pipelineId) &&
+    !view.pipelines.isReported(row.pipelineId) &&
     all.every(({ node }) => isDone(node))
   );
 }

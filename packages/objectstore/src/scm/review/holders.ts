@@ -6,7 +6,7 @@
  */
 import { shardIdsOf } from '../../model/pieces.js';
 import type { AbsentReplica, ReplicaReport } from '../../rpc/api/scm-api.js';
-import { mix } from '../state/census.js';
+import { mix } from '../nodes/census.js';
 import { type ContainerRow, keptAfterOf } from '../state/rows.js';
 import {
   type ClusterView,

@@ -27,11 +27,11 @@ export class ReplicationManager {
 
   /** Schedules the reviews that are due by time. */
   wake(): void {
-    const { reviews, nowMs, settings, totals } = this.#cluster;
+    const { reviews, nowMs, settings, sets } = this.#cluster;
     if (reviews.changed.size === 0) reviews.noteWaiting();
     // Free space may have appeared for a copy.
     const isDue = reviews.isCurrent && nowMs - reviews.unsettledAtMs > settings.staleAfterMs;
-    if (isDue && totals.underReplicated > 0) reviews.noteUnsettled();
+    if (isDue && sets.totals.underReplicated > 0) reviews.noteUnsettled();
   }
 
   /** Reviews up to `limit` changed containers, and as many for changes of nodes and settings. */

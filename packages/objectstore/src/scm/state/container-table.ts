@@ -98,7 +98,8 @@ export class ContainerTable {
       page = new Page();
       this.#pages.set(number, page);
     }
-    const [{ words }, at] = [page, offsetOf(row.id)];
+    const { words } = page;
+    const at = offsetOf(row.id);
     words[at + ORIGIN] = this.#names.numberOf(row.pipelineId);
     words[at + MEMBER_COUNT] = row.memberCount;
     words[at + LAST_DELETION] = row.lastDeletion;

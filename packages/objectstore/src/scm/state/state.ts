@@ -11,11 +11,12 @@ import type {
   ReplicaReport,
   ReportPage,
 } from '../../rpc/api/scm-api.js';
-import type { ShardIndex } from '../coding/shard-index.js';
+import type { Census } from '../nodes/census.js';
+import type { NodeReplicas, ReplicaIndex } from '../nodes/replica-index.js';
+import type { ShardIndex } from '../nodes/shard-index.js';
+import type { PipelineTable } from '../pipelines/pipeline-table.js';
 import type { ScmSettings } from '../settings.js';
-import type { Census } from './census.js';
 import type { ContainerTable } from './container-table.js';
-import type { NodeReplicas, ReplicaIndex } from './replica-index.js';
 import type { ContainerRow, NodeRow, PipelineRow } from './rows.js';
 
 export type Liveness = 'responsive' | 'silent' | 'stale' | 'dead';
@@ -44,11 +45,11 @@ export interface NodeState {
   maintenanceEndsAtMs: number | undefined;
   bytesWritten: number;
   bytesRead: number;
-  /** It changes through `Cluster.setReports`. */
+  /** It changes through `PipelineTable.setReports`. */
   pipelines: ReadonlyMap<string, PipelineReport>;
   readonly replicas: NodeReplicas<NodeState>;
   /** Includes each of its replicas whose container the SCM does not have. */
-  readonly unlisted: Set<number>;
+  readonly unknown: Set<number>;
   /** The ids under which it holds other containers than the SCM's. Nothing touches those. */
   readonly foreign: Set<number>;
   /** Those of them that the full report in progress has not named yet. */
@@ -161,14 +162,12 @@ export interface ClusterView {
   readonly reservedBytes: number;
   readonly shards: Pick<ShardIndex, 'has' | 'idsOf' | 'ownerOf'>;
   readonly nodes: ReadonlyMap<string, Readonly<NodeState>>;
-  readonly pipelines: ReadonlyMap<string, Readonly<PipelineState>>;
+  readonly pipelines: Pick<PipelineTable, 'get' | 'values' | 'isReported'>;
   readonly containers: Pick<ContainerTable, 'size' | 'get' | 'has' | 'ids' | 'values'>;
   readonly census: Census;
   readonly index: Pick<ReplicaIndex<NodeState>, 'of' | 'holdersIfEqual'>;
   readonly copies: { targetsOf(containerId: number): readonly NodeState[] };
   readonly moves: ReadonlyMap<number, Move>;
-  /** Whether any node reports the pipeline, which the SCM may have forgotten. */
-  isInUse(pipelineId: string): boolean;
 }
 
 export const MAX_REPLICAS = 3;
@@ -195,7 +194,7 @@ export function newNode(
     bytesRead: 0,
     pipelines: new Map(),
     replicas: index.createList(() => node),
-    unlisted: new Set(),
+    unknown: new Set(),
     foreign: new Set(),
     unconfirmedForeign: new Set(),
     lastPage: undefined,

@@ -4,8 +4,7 @@ import { END_OF_LOSS, error, type Finding, warning } from '../../model/findings.
 import { counted } from '../../model/text.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
-import { codingFindings } from '../coding/coding-status.js';
-import { eligibleNodes, isClusterFull, nodeWithoutDisks } from '../placement/placement.js';
+import { eligibleNodes, isClusterFull, nodeWithoutDisks } from '../pipelines/pipeline-placement.js';
 import { isMissed } from '../review/audits.js';
 import { ownerIdOf } from '../review/holders.js';
 import { isDeletable } from '../review/tombstones.js';
@@ -17,6 +16,7 @@ import {
   majorityOf,
   type NodeState,
 } from '../state/state.js';
+import { codingFindings } from './coding-status.js';
 
 const FIND_KEYS = '`kontiki-objectstore fsck` names the keys';
 
@@ -31,13 +31,13 @@ export function findingsOf(cluster: Cluster, nodes: readonly NodeState[]): Findi
 }
 
 /** The containers that wait for their first audit. */
-export function pendingAudits({ suspects }: Cluster): number {
-  return [...suspects].filter(({ audit, health }) => !audit && health !== 'missing').length;
+export function pendingAudits({ sets }: Cluster): number {
+  return [...sets.suspects].filter(({ audit, health }) => !audit && health !== 'missing').length;
 }
 
 function lossFindings(cluster: Cluster): Finding[] {
   const findings: Finding[] = [];
-  const suspects = [...cluster.suspects];
+  const suspects = [...cluster.sets.suspects];
   const missing = suspects.filter(isMissed);
   const coded = missing.filter(({ row }) => row.layout !== undefined).length;
   for (const [count, what] of [
@@ -55,7 +55,7 @@ function lossFindings(cluster: Cluster): Finding[] {
     const next = 'Start the nodes that are down, with their current directories and disks';
     findings.push(error(what, `${next}. ${FIND_KEYS}: upload them again, or delete them`));
   }
-  const replicated = [...cluster.lacking].filter(({ row }) => row.layout === undefined);
+  const replicated = [...cluster.sets.lacking].filter(({ row }) => row.layout === undefined);
   const corrupt = replicated.filter(({ isCorrupt }) => isCorrupt).length;
   if (corrupt > 0) {
     const which = counted(corrupt, 'container');
@@ -131,13 +131,14 @@ function adviceWhenFull(cluster: Cluster): string {
   return `Delete objects, free disk space, or add ${count > 1 ? `${count} nodes` : 'a node'}`;
 }
 
-function zoneFindings({ census, misplaced }: Cluster, nodes: readonly NodeState[]): Finding[] {
+function zoneFindings({ census, sets }: Cluster, nodes: readonly NodeState[]): Finding[] {
   const unzoned = nodes.filter((node) => isInService(node) && node.row.zone === undefined);
   if (census.zoneCount > 0 && unzoned[0] !== undefined) {
     const more = unzoned.length > 1 ? ` and ${counted(unzoned.length - 1, 'other node')}` : '';
     const what = `No zone is set for ${unzoned[0].row.address}${more}, unlike the rest`;
     return [warning(what, 'Restart each with --zone. Until then, no data moves between zones')];
   }
+  const { misplaced } = sets;
   if (misplaced.size === 0) return [];
   const what = `The replicas of ${counted(misplaced.size, 'container')} could be in more zones`;
   return [
@@ -213,7 +214,7 @@ function stateFindings(cluster: Cluster, node: NodeState): Finding[] {
     findings.push(warning(what, 'Check its disks and its network. The copy is retried'));
     break;
   }
-  const unknown = [...node.unlisted].filter((id) => {
+  const unknown = [...node.unknown].filter((id) => {
     const report = node.replicas.get(id);
     if (report === undefined || cluster.containers.has(ownerIdOf(report))) return false;
     return !isDeletable(cluster.tombstones.get(ownerIdOf(report)), report);

@@ -2,10 +2,10 @@
 import { counted } from '../../model/text.js';
 import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
-import { codedConditions } from '../coding/coding-status.js';
-import { eligibleNodes } from '../placement/placement.js';
+import { eligibleNodes } from '../pipelines/pipeline-placement.js';
 import { isMissed } from '../review/audits.js';
 import { isFull, isInService, majorityOf, type NodeState } from '../state/state.js';
+import { codedConditions } from './coding-status.js';
 
 /**
  * Whether a node lacks data that it should hold. In a cluster with more nodes than replicas, that
@@ -19,7 +19,7 @@ export function isCatchingUp(cluster: Cluster, node: NodeState): boolean {
   if (takesNoData && !isReplacement) return false;
   if (!cluster.reviews.isCurrent || cluster.census.awaitsReports) return true;
   const needsAll = isReplacement || cluster.census.inServiceCount <= cluster.replicas;
-  for (const { row, holders, coding } of cluster.lacking) {
+  for (const { row, holders, coding } of cluster.sets.lacking) {
     if (row.layout !== undefined) {
       const { builders = [] } = coding?.condition ?? {};
       if (isReplacement ? builders.length > 0 : builders.includes(node)) return true;
@@ -39,14 +39,14 @@ export function reasonsToKeep(cluster: Cluster, nodes: readonly NodeState[]): st
   const needed = Math.max(1, replicas - 1);
   let shortAlready = 0;
   const needing = new Map<NodeState, number>();
-  for (const { row, holders } of cluster.lacking) {
+  for (const { row, holders } of cluster.sets.lacking) {
     if (row.layout !== undefined) continue;
     if (holders.length < needed) shortAlready++;
     if (holders.length !== needed) continue;
     for (const node of holders) needing.set(node, (needing.get(node) ?? 0) + 1);
   }
   const coded = [...codedConditions(cluster)].filter(({ survives }) => survives.nodes < 1);
-  const missing = [...cluster.suspects].filter(isMissed).length;
+  const missing = [...cluster.sets.suspects].filter(isMissed).length;
   const eligible = eligibleNodes(cluster);
   return nodes.flatMap((node) => {
     const { address } = node.row;
@@ -72,8 +72,8 @@ export function reasonsToKeep(cluster: Cluster, nodes: readonly NodeState[]): st
 }
 
 /** Its replicas that have blocks, apart from those whose container is coded by now. */
-function countReplicated({ coded, containers }: Cluster, { replicas }: NodeState): number {
-  if (coded.size === 0) return replicas.usedCount;
+function countReplicated({ sets, containers }: Cluster, { replicas }: NodeState): number {
+  if (sets.coded.size === 0) return replicas.usedCount;
   const isReplicated = ({ shard, blockCount, containerId }: ReplicaReport): boolean =>
     !shard && blockCount > 0 && containers.get(containerId)?.row.layout === undefined;
   return [...replicas.values()].filter(isReplicated).length;

@@ -1,9 +1,8 @@
 /** Describes the cluster to its operator. Pure. */
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
-import { codedConditions, describeCoding, redundancyStatusOf } from '../coding/coding-status.js';
-import { openContainersOf } from '../placement/pipelines.js';
-import { describePipeline } from '../placement/routing.js';
+import { openContainersOf } from '../pipelines/pipelines.js';
+import { describePipeline } from '../pipelines/routing.js';
 import { shardBytesOf } from '../placement/shard-placement.js';
 import { isMissed, outstanding } from '../review/audits.js';
 import { inEncoding, wholeBytesOf } from '../review/encodings.js';
@@ -18,6 +17,7 @@ import {
   type NodeState,
   refOf,
 } from '../state/state.js';
+import { codedConditions, describeCoding, redundancyStatusOf } from './coding-status.js';
 import { findingsOf, pendingAudits } from './findings.js';
 
 export function healthOfNode(node: NodeState): NodeStatus['health'] {
@@ -44,9 +44,12 @@ export function statusOf(cluster: Cluster): StorageStatus {
     state: pipeline.row.state,
     openContainers: openContainersOf(cluster, pipeline).length,
   }));
-  const { underReplicated, overReplicated } = cluster.totals;
+  const { underReplicated, overReplicated } = cluster.sets.totals;
   const { missing, pendingDeletions } = outstanding(cluster);
-  const open = pipelines.reduce((sum, one) => sum + one.openContainers, cluster.openCoded.size);
+  const open = pipelines.reduce(
+    (sum, one) => sum + one.openContainers,
+    cluster.sets.openCoded.size,
+  );
   const isReviewed = !cluster.reviews.isAllDue && !cluster.reviews.isSweeping;
   const findings = findingsOf(cluster, nodes);
   return {
@@ -59,7 +62,7 @@ export function statusOf(cluster: Cluster): StorageStatus {
       underReplicated,
       overReplicated,
       missing,
-      misplaced: cluster.misplaced.size,
+      misplaced: cluster.sets.misplaced.size,
     },
     ...(isReviewed && redundancyOf(cluster)),
     redundancy: redundancyStatusOf(cluster, isReviewed ? fewestOfReplicated(cluster) : undefined),
@@ -81,8 +84,8 @@ export function statusOf(cluster: Cluster): StorageStatus {
 }
 
 function fewestOfReplicated(cluster: Cluster): number {
-  let fewest = [...cluster.suspects].some(isMissed) ? 0 : cluster.replicas;
-  for (const { row, holders } of cluster.lacking) {
+  let fewest = [...cluster.sets.suspects].some(isMissed) ? 0 : cluster.replicas;
+  for (const { row, holders } of cluster.sets.lacking) {
     if (row.layout === undefined) fewest = Math.min(fewest, holders.length);
   }
   return fewest;
@@ -91,8 +94,8 @@ function fewestOfReplicated(cluster: Cluster): number {
 /** A coded container counts as the number of replicas that would survive as many nodes. */
 function redundancyOf(cluster: Cluster): Pick<StorageStatus, 'fewestReplicas' | 'zones'> {
   let fewestReplicas = fewestOfReplicated(cluster);
-  const confined = new Map(cluster.confined);
-  if (cluster.coded.size > 0) {
+  const confined = new Map(cluster.sets.confined);
+  if (cluster.sets.coded.size > 0) {
     fewestReplicas = (redundancyStatusOf(cluster, fewestReplicas).survives?.nodes ?? -1) + 1;
   }
   for (const { neededZones } of codedConditions(cluster)) {

@@ -4,13 +4,13 @@ import type { Row } from '../fixes.js';
 export const SCM_ROWS: readonly Row[] = [
   [
     'the third datanode does not raise the replica count',
-    'scm/state/node-registry.ts',
+    'scm/nodes/node-registry.ts',
     'isThird && raisesReplicas === true',
     'false',
   ],
   [
     'a replica of another origin counts',
-    'scm/state/replica-reports.ts',
+    'scm/nodes/replica-reports.ts',
     'origin !== undefined && own !== undefined && origin !== own',
     'false',
   ],

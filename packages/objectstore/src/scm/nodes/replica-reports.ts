@@ -4,8 +4,8 @@ import { unpackReplicas } from '../../rpc/api/packed-replicas.js';
 import type { Heartbeat, ReplicaReport, ReportPage } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
 import { ownerIdOf } from '../review/holders.js';
+import type { NodeState } from '../state/state.js';
 import { isOrdinary } from './replica-index.js';
-import type { NodeState } from './state.js';
 
 /** So many nodes send a full report at a time. More would wait until their calls expire. */
 const MAX_REPORTERS = 8;
@@ -78,14 +78,14 @@ export class ReplicaReports {
           ? cluster.shards.ownerOf(id) !== undefined
           : containers.has(id) || !cluster.shards.add(shard.ownerId, id));
       if (isOther) {
-        node.unlisted.delete(id);
+        node.unknown.delete(id);
         node.replicas.delete(id);
         node.foreign.add(id);
         node.unconfirmedForeign.delete(id);
         reviews.changed.add(id);
         continue;
       }
-      if (origin === undefined) node.unlisted.add(id);
+      if (origin === undefined) node.unknown.add(id);
       const isNews = node.replicas.set(report);
       const canWait = reviews.isAllDue && containers.isClosed(id) && isOrdinary(report);
       if (isNews && !canWait) reviews.changed.add(id);
@@ -98,7 +98,7 @@ export class ReplicaReports {
 
   #remove(node: NodeState, containerId: number): void {
     node.replicas.delete(containerId);
-    node.unlisted.delete(containerId);
+    node.unknown.delete(containerId);
     this.#cluster.closeContainer(containerId);
     this.#cluster.reviews.changed.add(containerId);
   }

@@ -1,9 +1,24 @@
-/** A second check of O-11, at the one step by which containers of all encodings are deleted. */
+/** Asserts the rules of a container's row at the steps that change or delete it. */
 import { assertRule } from '../../model/rules.js';
-import { type ContainerRow, keptAfterOf } from '../state/rows.js';
-import type { ClusterView } from '../state/state.js';
-import { idsOf, rankOf, reportedOf } from './holders.js';
+import { idsOf, rankOf, reportedOf } from '../review/holders.js';
+import { type ContainerRow, keptAfterOf } from './rows.js';
+import type { ClusterView } from './state.js';
 
+const STATE_ORDER = { open: 0, closing: 1, closed: 2 } as const;
+
+export function assertSuccessor(before: ContainerRow, row: ContainerRow): void {
+  const { id, state, pipelineId, droppedDeletion, lastDeletion } = row;
+  const isForward = STATE_ORDER[state] >= STATE_ORDER[before.state];
+  assertRule(isForward, 'O-1', `container ${id} would be ${state} again`);
+  assertRule(pipelineId === before.pipelineId, 'O-1a', `container ${id} changes its origin`);
+  const forgotten = keptAfterOf(row) - keptAfterOf(before);
+  const isKept = forgotten === 0 || (forgotten > 0 && state === 'closed');
+  const isOrdered = keptAfterOf(row) <= droppedDeletion && droppedDeletion <= lastDeletion;
+  const isLogWhole = isKept && isOrdered && lastDeletion >= before.lastDeletion;
+  assertRule(isLogWhole, 'O-9', `container ${id} would lose some of its deletions`);
+}
+
+/** It reads the reports themselves, so that a mistake in the review's view does not pass twice. */
 function objectionTo(view: ClusterView, row: ContainerRow): string | undefined {
   const reports = reportedOf(view, row.id).map(({ report }) => report);
   const ids = idsOf(view, row.id);

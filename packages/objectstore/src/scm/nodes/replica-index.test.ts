@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SeededRandom } from 'kontiki/testing';
 import { packReplicas, unpackReplicas } from '../../rpc/api/packed-replicas.js';
 import type { ReplicaReport } from '../../rpc/api/scm-api.js';
-import { IdMap } from './id-map.js';
+import { IdMap } from '../state/id-map.js';
 import { ReplicaIndex } from './replica-index.js';
 
 const ascending = (ids: Iterable<number>): number[] => [...ids].sort((a, b) => a - b);

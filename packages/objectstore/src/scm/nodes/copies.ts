@@ -1,6 +1,6 @@
 /** The container copies that run or wait, across all nodes. */
 import type { ScmSettings } from '../settings.js';
-import { isLive, MOVE_URGENCY, type NodeState } from './state.js';
+import { isLive, MOVE_URGENCY, type NodeState } from '../state/state.js';
 
 const NOBODY: readonly NodeState[] = [];
 

@@ -2,9 +2,9 @@
 import type { ContainerLocation, Exclusions, Pipeline } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { Redundancy } from '../../model/redundancy.js';
+import { scatter } from '../nodes/census.js';
 import { closedAmong, inEncoding, locateShardSets, suffices } from '../review/encodings.js';
 import { preferring, reportedOf } from '../review/holders.js';
-import { scatter } from '../state/census.js';
 import {
   type ClusterView,
   type Holder,
@@ -18,14 +18,14 @@ import {
   type PipelineState,
   refOf,
 } from '../state/state.js';
-import { openContainersOf } from './pipelines.js';
 import {
   defectOf,
   eligibleNodes,
   isClusterFull,
   isWritable,
   nodeWithoutDisks,
-} from './placement.js';
+} from './pipeline-placement.js';
+import { openContainersOf } from './pipelines.js';
 
 /** A pipeline is avoided when another has this many times its free space. */
 const FREE_SPACE_RATIO = 10;

@@ -1,6 +1,6 @@
 /** The reported replicas, by container and by node. */
 import type { ReplicaReport } from '../../rpc/api/scm-api.js';
-import { Names } from './names.js';
+import { Names } from '../state/names.js';
 import {
   BLOCK_COUNT,
   COMMIT_SEQUENCE_ID,

@@ -4,16 +4,16 @@ import { codeOf, policyOf, sameCode } from '../../model/redundancy.js';
 import { counted } from '../../model/text.js';
 import type { ContainerCoding, RedundancyStatus, Tolerance } from '../../rpc/api/coding-api.js';
 import type { Cluster } from '../cluster.js';
+import { usedToCode } from '../coding/converter.js';
+import { domainOf, lackOf, writeCodeOf } from '../coding/domains.js';
 import { isMissed } from '../review/audits.js';
 import { plannedSetOf } from '../review/encodings.js';
 import type { ContainerRow } from '../state/rows.js';
 import type { CodedCondition } from '../state/state.js';
-import { usedToCode } from './converter.js';
-import { domainOf, lackOf, writeCodeOf } from './domains.js';
 
 /** Those of the coded containers, apart from missing ones that no key needs. */
-export function* codedConditions({ coded }: Cluster): Generator<CodedCondition> {
-  for (const container of coded) {
+export function* codedConditions({ sets }: Cluster): Generator<CodedCondition> {
+  for (const container of sets.coded) {
     const condition = container.coding?.condition;
     if (condition && (container.health !== 'missing' || isMissed(container))) yield condition;
   }
@@ -21,7 +21,8 @@ export function* codedConditions({ coded }: Cluster): Generator<CodedCondition> 
 
 /** The replicated containers that may have data. */
 function countReplicated(cluster: Cluster): number {
-  const { containers, coded, pipelines, index, suspects } = cluster;
+  const { containers, pipelines, index } = cluster;
+  const { coded, suspects } = cluster.sets;
   const unclosed = [...pipelines.values()].flatMap(({ containerIds }) => [...containerIds]);
   const empty = unclosed.filter((id) =>
     index.of(id).every(({ report }) => report.blockCount === 0),
@@ -38,8 +39,8 @@ export function redundancyStatusOf(cluster: Cluster, fewestReplicas?: number): R
   const policy = cluster.policy ?? 'replicas';
   const code = codeOf(policy);
   const isAllCoded = code !== undefined && countReplicated(cluster) === 0;
-  const spare = isAllCoded ? Number.POSITIVE_INFINITY : (fewestReplicas ?? 0) - 1;
-  const least = { nodes: spare, disks: spare };
+  const margin = isAllCoded ? Number.POSITIVE_INFINITY : (fewestReplicas ?? 0) - 1;
+  const least = { nodes: margin, disks: margin };
   const totals = { codedContainers: 0, codedBytes: 0, storedBytes: 0 };
   for (const { survives, wholeBytes, storedBytes } of codedConditions(cluster)) {
     least.nodes = Math.min(least.nodes, survives.nodes);
@@ -53,8 +54,8 @@ export function redundancyStatusOf(cluster: Cluster, fewestReplicas?: number): R
     policy,
     domain: code === undefined ? 'node' : domainOf(cluster, code),
     ...totals,
-    unconverted: cluster.unconverted.size,
-    converting: cluster.converting.size,
+    unconverted: cluster.sets.unconverted.size,
+    converting: cluster.sets.converting.size,
     savedBytes: totals.codedBytes * cluster.replicas - totals.storedBytes,
     ...(fewestReplicas !== undefined && survives.nodes >= 0 && { survives }),
   };
@@ -69,7 +70,7 @@ function toleranceOfNewData(cluster: Cluster): Tolerance {
 
 export function codingFindings(cluster: Cluster): Finding[] {
   const findings: Finding[] = [];
-  const lacking = [...cluster.lacking].filter(({ row }) => row.layout !== undefined);
+  const lacking = [...cluster.sets.lacking].filter(({ row }) => row.layout !== undefined);
   const corrupt = lacking.filter(({ isCorrupt }) => isCorrupt).length;
   if (corrupt > 0) {
     const containers = counted(corrupt, 'container');
@@ -91,7 +92,7 @@ export function codingFindings(cluster: Cluster): Finding[] {
 }
 
 function policyFindings(cluster: Cluster): Finding[] {
-  const { census, replicas, unconverted } = cluster;
+  const { census, replicas } = cluster;
   const code = codeOf(cluster.policy);
   if (census.unreported.length > 0) return [];
   const lack = code && lackOf(cluster, code);
@@ -106,13 +107,13 @@ function policyFindings(cluster: Cluster): Finding[] {
   const findings: Finding[] = [];
   const conditions = replicas > 1 ? [...codedConditions(cluster)] : [];
   const crowded = conditions.filter(({ survives }) => survives.nodes === 0 && survives.disks > 0);
-  if (crowded.length > 0 && cluster.lacking.size === 0) {
+  if (crowded.length > 0 && cluster.sets.lacking.size === 0) {
     const what = `One node has too many shards of ${counted(crowded.length, 'container')}`;
     findings.push(warning(what, 'Wait while they are moved. If the number stays, add a node'));
   }
   if (replicas === 1 && hasUncoded(cluster)) {
     const what = 'Some data has a single copy until it is coded';
-    const isStuck = unconverted.size > 0 && cluster.row.isFrozen === true;
+    const isStuck = cluster.sets.unconverted.size > 0 && cluster.row.isFrozen === true;
     const next = isStuck
       ? 'Run `kontiki-objectstore unfreeze`'
       : 'Wait. It needs free space on each disk';
@@ -123,7 +124,7 @@ function policyFindings(cluster: Cluster): Finding[] {
 
 function hasUncoded(cluster: Cluster): boolean {
   if (!usedToCode(cluster).next().done) return true;
-  for (const id of cluster.unconverted) {
+  for (const id of cluster.sets.unconverted) {
     if (cluster.containers.get(id)?.row.layout === undefined) return true;
   }
   return false;

@@ -1,4 +1,6 @@
 /** Decides which pipelines to create and which to close. Pure. */
+
+import { countZones, spread } from '../placement/zones.js';
 import { MAX_PIPELINES_PER_NODE } from '../settings.js';
 import {
   type ClusterView,
@@ -14,7 +16,6 @@ import {
   type NodeState,
   type PipelineState,
 } from '../state/state.js';
-import { countZones, spread } from './zones.js';
 
 /** The pipelines that are created at a time. */
 const MAX_PLACED = 32;

@@ -10,7 +10,7 @@ import {
   isLive,
   isPaused,
   type NodeState,
-} from './state.js';
+} from '../state/state.js';
 
 /** It is taken again when a node changes, and once per heartbeat interval for the free space. */
 export interface Census {

@@ -14,7 +14,13 @@ import {
   type PipelineState,
   refOf,
 } from '../state/state.js';
-import { defectOf, isDrained, isWritable, placePipelines, retirePipelines } from './placement.js';
+import {
+  defectOf,
+  isDrained,
+  isWritable,
+  placePipelines,
+  retirePipelines,
+} from './pipeline-placement.js';
 
 const PIPELINES_PER_POLICY = 16;
 
@@ -39,7 +45,7 @@ export function maintainPipelines(cluster: Cluster): void {
 
 /** Looks only at the pipelines of a node that has just reported. */
 export function advancePipelinesOf(cluster: Cluster, node: NodeState): void {
-  for (const pipeline of cluster.pipelinesOf(node)) advance(cluster, pipeline);
+  for (const pipeline of cluster.pipelines.of(node)) advance(cluster, pipeline);
 }
 
 function advance(cluster: Cluster, pipeline: PipelineState): void {
@@ -59,13 +65,13 @@ function advance(cluster: Cluster, pipeline: PipelineState): void {
   } else if (members.some((node) => isLive(node) && isFull(cluster, node))) {
     for (const containerId of pipeline.containerIds) cluster.closeContainer(containerId);
   }
-  cluster.depleted.add(pipeline);
+  cluster.pipelines.depleted.add(pipeline);
 }
 
 /** Gives each writable pipeline its number of open containers. */
 export function openContainers(cluster: Cluster): void {
-  for (const pipeline of cluster.depleted) {
-    cluster.depleted.delete(pipeline);
+  for (const pipeline of cluster.pipelines.depleted) {
+    cluster.pipelines.depleted.delete(pipeline);
     if (!isWritable(cluster, pipeline)) continue;
     const open = openContainersOf(cluster, pipeline).length;
     for (let count = open; count < cluster.settings.containersPerPipeline; count++) {
@@ -98,8 +104,8 @@ export function openContainersOf(
 
 /** Whether its heartbeats should hurry, since a pipeline waits for it or for another member. */
 export function awaitsPipeline(cluster: Cluster, node: NodeState): boolean {
-  if (cluster.pipelineCounts.allocated === 0) return false;
-  return [...cluster.pipelinesOf(node)].some(({ row }) => row.state === 'allocated');
+  if (cluster.pipelines.counts.allocated === 0) return false;
+  return [...cluster.pipelines.of(node)].some(({ row }) => row.state === 'allocated');
 }
 
 /** The commands that bring a node's Raft groups in line with the pipelines. */
@@ -112,7 +118,7 @@ export function pipelineCommands(view: Cluster, node: NodeState): DatanodeComman
       commands.push({ kind: 'closePipeline', pipelineId, containerIds });
     }
   }
-  for (const { row } of view.pipelinesOf(node)) {
+  for (const { row } of view.pipelines.of(node)) {
     const { id, members, state } = row;
     const [leader] = members;
     if (state !== 'allocated' || node.pipelines.has(id) || leader === undefined) continue;

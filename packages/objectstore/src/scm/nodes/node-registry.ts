@@ -4,8 +4,7 @@ import type { DiskReport, Heartbeat } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
 import { checkShardsFit } from '../coding/domains.js';
 import { ownerIdOf } from '../review/holders.js';
-import { ReplicaReports } from './replica-reports.js';
-import { REMOVED, type RemovedRow } from './rows.js';
+import { REMOVED, type RemovedRow } from '../state/rows.js';
 import {
   isFull,
   isInService,
@@ -14,7 +13,8 @@ import {
   type Liveness,
   MAX_REPLICAS,
   type NodeState,
-} from './state.js';
+} from '../state/state.js';
+import { ReplicaReports } from './replica-reports.js';
 
 const MAX_RETRY_DOUBLINGS = 6;
 
@@ -169,7 +169,7 @@ export class NodeRegistry {
   #noteStart(node: NodeState, startId: string): void {
     const cluster = this.#cluster;
     for (const { containerId } of node.replicas.unclosed()) cluster.requestAudit(containerId);
-    for (const { containerIds } of cluster.pipelinesOf(node)) {
+    for (const { containerIds } of cluster.pipelines.of(node)) {
       for (const containerId of containerIds) cluster.requestAudit(containerId);
     }
     cluster.updateNode(node, { startId });
@@ -200,9 +200,10 @@ export class NodeRegistry {
     const cluster = this.#cluster;
     const { reviews } = cluster;
     const before = node.pipelines;
-    cluster.setReports(node, pipelines);
+    cluster.pipelines.setReports(node, pipelines);
     for (const id of new Set([...before.keys(), ...node.pipelines.keys()])) {
-      const [then, now] = [before.get(id), node.pipelines.get(id)];
+      const then = before.get(id);
+      const now = node.pipelines.get(id);
       if (then === undefined || now === undefined) reviews.noteUnsettled();
       else if (now.failure !== then.failure || `${now.laggingIds}` !== `${then.laggingIds}`) {
         for (const containerId of node.replicas.idsFrom(id)) reviews.changed.add(containerId);
@@ -243,7 +244,7 @@ export class NodeRegistry {
     const cluster = this.#cluster;
     if (node.row.service !== 'decommissioning') return;
     if (node.pipelines.size > 0 || node.replications.size > 0) return;
-    if (node.replicas.size > node.unlisted.size) return;
+    if (node.replicas.size > node.unknown.size) return;
     for (const report of node.replicas.values())
       if (cluster.containers.has(ownerIdOf(report))) return;
     cluster.log('info', `the datanode ${node.row.address} is decommissioned, and can be removed`);
