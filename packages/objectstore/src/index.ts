@@ -38,7 +38,7 @@ export type {
 export { type Download, type ListEntry, ObjectStore } from './client/object-store.js';
 export type { TransferSettings } from './client/settings.js';
 export type { LossOutcome } from './client/status/losses.js';
-export type { ClusterStatus, Finding, NodeSummary } from './client/status/status.js';
+export type { ClusterStatus, Finding, FindingFields, NodeSummary } from './client/status/status.js';
 export type { StopCheck } from './client/status/stop-check.js';
 export type { DatanodeSettings } from './datanode/index.js';
 export type { BlockId, BlockRef, NodeRef, Pipeline } from './model/blocks.js';

@@ -5,6 +5,10 @@ export interface Finding {
   readonly severity: 'error' | 'warning';
   readonly what: string;
   readonly next: string;
+  /** The stable code of an object store's finding, as in `kontiki-objectstore status --json`. */
+  readonly code?: string;
+  /** The facts that belong to that code. */
+  readonly fields?: object;
 }
 
 /** The reply to `GET /api/info`, which needs no login. */

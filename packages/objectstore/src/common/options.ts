@@ -13,7 +13,8 @@ export const anyObject = v.optional(v.looseObject({}));
 
 /** Throws `InvalidArgument` for an unknown option or a value of the wrong type. */
 export function checkOptions(caller: string, options: unknown, entries: v.ObjectEntries): void {
-  const parsed = v.safeParse(v.strictObject(entries), options, { abortEarly: true });
+  // Only a check with a message of its own, such as 'not be empty', leaves one in its issue.
+  const parsed = v.safeParse(v.strictObject(entries), options, { abortEarly: true, message: '' });
   if (parsed.success) return;
   const [issue] = parsed.issues;
   const name = v.getDotPath(issue);
@@ -21,7 +22,7 @@ export function checkOptions(caller: string, options: unknown, entries: v.Object
   let problem = `option "${name}" must be ${issue.expected ?? `a valid ${issue.type}`}`;
   if (name === null) problem = 'the options must be an object';
   else if (issue.expected === 'never') problem = `unknown option "${name}"${known}`;
-  else if (/^not |^be /.test(issue.message)) problem = `option "${name}" must ${issue.message}`;
+  else if (issue.message !== '') problem = `option "${name}" must ${issue.message}`;
   else if (issue.input === undefined) problem = `option "${name}" is required`;
   throw new StoreError('InvalidArgument', `${caller}: ${problem}`);
 }

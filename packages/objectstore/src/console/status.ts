@@ -12,6 +12,7 @@ import type { ClusterClient } from '../client/cluster-client.js';
 import { type ClusterStatus, type NodeSummary, readStatus } from '../client/status/status.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
+import { finding } from '../model/findings.js';
 import { policyOf } from '../model/redundancy.js';
 import type { GroupMembers } from '../rpc/api/group-api.js';
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/api/scm-api.js';
@@ -32,7 +33,8 @@ export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
   const isFrozen = Boolean(om?.isFrozen || storage?.isFrozen);
   const findings = [...status.findings];
   if (storage !== undefined && listed.status === 'rejected') {
-    findings.unshift({ severity: 'error', what: messageOf(listed.reason), next: 'check the SCM' });
+    const what = messageOf(listed.reason);
+    findings.unshift(finding('ServiceUnavailable', { service: 'scm' }, what, 'check the SCM'));
   }
   return {
     clusterId,

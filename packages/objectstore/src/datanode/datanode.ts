@@ -15,7 +15,7 @@ import { type EngineChoice, storageOf } from '../db/storage.js';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';
 import { isStoreError, messageOf, StoreError } from '../model/errors.js';
-import { error as errorFinding, type Finding } from '../model/findings.js';
+import { type Finding, finding } from '../model/findings.js';
 import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
 import type { DiskReport, ScmClient } from '../rpc/api/scm-api.js';
 import { Locations } from '../rpc/datanode/locations.js';
@@ -244,7 +244,7 @@ export class Datanode implements DatanodeRole {
     if (!this.#heartbeats.isScmOutdated) return findings;
     const what = `${address} ignores the SCM, which is at an earlier term than it has been`;
     const next = 'If the SCM was restored from a copy on purpose, restart that datanode';
-    return [errorFinding(what, next), ...findings];
+    return [finding('ScmOutdated', { node: address }, what, next), ...findings];
   }
 
   async unaccounted(): Promise<string[]> {

@@ -1,6 +1,7 @@
 /** What a datanode tells `status` about its disks, beyond its heartbeats. */
+
 import type { NodeFinding } from '../model/findings.js';
-import { error, warning } from '../model/findings.js';
+import { finding } from '../model/findings.js';
 import { counted } from '../model/text.js';
 import { hasSetAside, setAsideDirectoryOf } from './disk/set-aside.js';
 import type { Environment } from './environment.js';
@@ -51,22 +52,31 @@ export function findingsOf(
   if (unverified.length > 0) {
     const what = `${address} is verifying ${counted(unverified.length, 'container')}`;
     const why = 'because a disk was away, or is from another time than the block index';
-    findings.push({ ...warning(`${what}, ${why}`, 'Wait until that is done'), blocksStop: true });
+    const fields = { node: address, containers: unverified.length };
+    findings.push({
+      ...finding('ContainersUnverified', fields, `${what}, ${why}`, 'Wait until that is done'),
+      blocksStop: true,
+    });
   }
   if (replaced.size > 0) {
     const what = `${address} keeps the former ${replaced.size === 1 ? 'folder' : 'folders'} of`;
     const next = 'Wait: each is removed when its copy has been read and found intact';
-    findings.push(warning(`${what} ${counted(replaced.size, 'container')}`, next));
+    const fields = { node: address, containers: replaced.size };
+    findings.push(
+      finding('FormerFolders', fields, `${what} ${counted(replaced.size, 'container')}`, next),
+    );
   }
   const paths = unaccounted.filter((path) => !replaced.has(path));
-  if (paths.length > 0) {
+  if (paths[0] !== undefined) {
     const more = paths.length > NAMED_PATHS ? ` and ${paths.length - NAMED_PATHS} more` : '';
     const what = `${address} keeps data that its block index does not account for`;
     const next =
       'If its --dir is an old copy, put the current one back. Otherwise, as after a restore or ' +
       'the return of a disk, run `kontiki-objectstore fsck --repair`, which lists what it would ' +
       'delete';
-    findings.push(warning(`${what}: ${paths.slice(0, NAMED_PATHS).join(', ')}${more}`, next));
+    const named = paths.slice(0, NAMED_PATHS).join(', ');
+    const fields = { node: address, path: paths[0], paths: paths.length };
+    findings.push(finding('Orphans', fields, `${what}: ${named}${more}`, next));
   }
   return findings;
 }
@@ -80,13 +90,16 @@ function absentFindings(store: Store, address: string): NodeFinding[] {
     counts.set(row.diskId, (counts.get(row.diskId) ?? 0) + 1);
   }
   return [...counts].map(([diskId, count]) => {
-    const { path, failure = 'their folders are gone' } = store.disks.describe(diskId);
+    const { path, failure } = store.disks.describe(diskId);
     const what = `${address} lacks ${counted(count, 'container')} of its disk ${path}`;
     const stays = store.disks.isReplaced(diskId) ? '. The disk now at that path stays in use' : '';
     const next =
       'Mount or restore the missing disk, at that path or as a further --disk, and restart the ' +
       'node. If it is permanently lost, run ' +
       `\`kontiki-objectstore disk write-off ${address} ${path}\`${stays}`;
-    return { ...error(`${what}: ${failure.replace(/\. .*$/, '')}`, next), blocksRepair: true };
+    const why = failure?.problem ?? 'their folders are gone';
+    const diskState = failure?.state ?? 'working';
+    const fields = { node: address, path, containers: count, diskState } as const;
+    return { ...finding('ContainersAbsent', fields, `${what}: ${why}`, next), blocksRepair: true };
   });
 }

@@ -4,11 +4,12 @@
  * header. Pages of stored rows follow, database by database. The last frame marks the end, so that
  * a truncated file never passes for a smaller store.
  */
+
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { crc32c } from '@node-rs/crc32';
 import type { VirtualFile, VirtualFileSystem } from 'kontiki';
 import * as v from 'valibot';
-import { messageOf, StoreError } from '../model/errors.js';
+import { messageOf, StoreError, withNextStep } from '../model/errors.js';
 import { CLUSTER_SCHEMA, type ClusterDescription, NODE_SCHEMA } from '../rpc/api/node-api.js';
 import type { CopyPage } from './copy.js';
 import { verifyRecord } from './records.js';
@@ -151,7 +152,7 @@ export class BackupReader implements AsyncDisposable {
 
   #corrupt(why: string): StoreError {
     const what = `the backup ${this.#path} is corrupt near byte ${this.#position}: ${why}`;
-    return new StoreError('Corrupt', `${what}. Use another copy, or an earlier backup`);
+    return withNextStep('Corrupt', what, 'Use another copy, or an earlier backup');
   }
 }
 
@@ -162,7 +163,7 @@ export async function verifyBackup(fs: VirtualFileSystem, path: string): Promise
   const missing = new Set(header.databases);
   for await (const page of reader.pages()) missing.delete(page.database);
   if (missing.size === 0) return header;
-  throw new StoreError('Corrupt', `the backup ${path} lacks the ${[...missing]}. Use another one`);
+  throw withNextStep('Corrupt', `the backup ${path} lacks the ${[...missing]}`, 'Use another one');
 }
 
 /** The pages of one database, as `receiveCopy` takes them. It reads the file to its end. */

@@ -75,7 +75,8 @@ export function findMethod<Method>(methods: object, name: string): Method | unde
 
 export function unknownMethod(service: string, method: string): StoreError {
   const text = `the ${service} service has no method ${JSON.stringify(method.slice(0, 64))}`;
-  return new StoreError('NotSupported', `${text}: use the same release on clients and servers`);
+  const next = 'use the same release on clients and servers';
+  return new StoreError('NotSupported', `${text}: ${next}`, { details: { isUnknownMethod: true } });
 }
 
 function outcomeOf(reader: Reader, requestId: string): Outcome | undefined {

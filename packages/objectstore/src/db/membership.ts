@@ -156,6 +156,7 @@ export class Membership {
       'PreconditionFailed',
       `without ${leaving.address} the ${name} would have no running majority, and the store ` +
         `would stop, because ${down} does not serve. Start that node, or remove it first`,
+      { details: { lacksMajority: true } },
     );
   }
 }

@@ -1,13 +1,14 @@
 /** Replaces a member's corrupt database with a copy of another member's, and keeps the old one. */
+
 import { basename, dirname } from 'node:path';
 import type { Logger, Runtime, VirtualFileSystem } from 'kontiki';
 import { backoffMs, sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';
-import { messageOf, StoreError } from '../model/errors.js';
+import { messageOf, problemOf, StoreError } from '../model/errors.js';
 import { type CopyPage, installCopy, receiveCopy, recoverCopy } from './copy.js';
 import type { DatabaseStorage } from './engine/types.js';
 import type { LogStart } from './log-start.js';
-import { corruption, type DatabaseError, findingOf } from './records.js';
+import { corruption, type DatabaseError } from './records.js';
 
 export interface RebuildDependencies {
   readonly directory: string;
@@ -72,7 +73,7 @@ export async function rebuild(deps: RebuildDependencies, request: RebuildRequest
     const next = `Replace the disk, or remove ${directory}.corrupt-*, and start the node again`;
     throw refusal(cause, `It has been rebuilt ${MAX_KEPT} times already. ${next}`);
   }
-  logger.log('error', `${findingOf(cause)}. It is being rebuilt from the other members`);
+  logger.log('error', `${problemOf(cause)}. It is being rebuilt from the other members`);
   const source = await fetchCopy(deps, request);
   await request.beforeInstall();
   const exists = await fileSystem.exists(directory);
@@ -124,5 +125,5 @@ async function fetchCopy(deps: RebuildDependencies, request: RebuildRequest): Pr
 }
 
 function refusal(cause: DatabaseError, rest: string): StoreError {
-  return new StoreError('Corrupt', `${findingOf(cause)}. ${rest}`, { cause });
+  return new StoreError('Corrupt', `${problemOf(cause)}. ${rest}`, { cause });
 }

@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import type { RaftServer, TlsOptions } from 'kontiki';
 import { nodeAddressOf } from '../model/address.js';
-import { messageOf } from '../model/errors.js';
+import { messageOf, problemOf } from '../model/errors.js';
 import { type ControlHandler, redirect } from '../rpc/control/control-protocol.js';
 import type { ServiceRole } from '../rpc/role.js';
 import { RELEASE_LEVEL } from './levels.js';
 import type { Probe } from './member-probes.js';
 import { markCorrupt } from './rebuild.js';
-import { type DatabaseError, findingOf, isCorrupt } from './records.js';
+import { type DatabaseError, isCorrupt } from './records.js';
 import type { ServiceContext } from './replicated-service.js';
 
 export interface RebuildingRoleOptions {
@@ -64,7 +64,7 @@ export class RebuildingRole implements ServiceRole {
       level: RELEASE_LEVEL,
       wallTimeMs: runtime.clock.wallTimeMs(),
       appliedIndex: -1,
-      problem: problemOf(this.#rebuild.cause),
+      problem: describeRebuild(this.#rebuild.cause),
     } satisfies Probe);
   };
 
@@ -87,7 +87,7 @@ export class RebuildingRole implements ServiceRole {
   #refusal(cause: DatabaseError): Error {
     const { name, context } = this.#options;
     const member = `the ${name.toUpperCase()} member on ${context.node.address} does not serve`;
-    return redirect(`${member}: ${problemOf(cause)}`, this.#rebuild?.members ?? []);
+    return redirect(`${member}: ${describeRebuild(cause)}`, this.#rebuild?.members ?? []);
   }
 
   async #start(): Promise<void> {
@@ -153,6 +153,6 @@ export class RebuildingRole implements ServiceRole {
   }
 }
 
-function problemOf(cause: DatabaseError): string {
-  return `it is being rebuilt from the other members, because ${findingOf(cause)}`;
+function describeRebuild(cause: DatabaseError): string {
+  return `it is being rebuilt from the other members, because ${problemOf(cause)}`;
 }

@@ -31,23 +31,20 @@ export function corruption(where: string, what: string, cause?: unknown): Databa
   const next =
     "Nothing was deleted. Check the disk. If other nodes have all data, move this node's " +
     'directory and disks aside and start it empty; otherwise restore its directory from a backup';
-  const finding = `the database ${where} is corrupt: ${what}`;
-  return new DatabaseError('Corrupt', `${finding}. ${next}`, { cause, details: { finding, what } });
+  const problem = `the database ${where} is corrupt: ${what}`;
+  const details = { problem, next, what };
+  return new DatabaseError('Corrupt', `${problem}. ${next}`, { cause, details });
 }
 
 export function isCorrupt(error: unknown): error is DatabaseError {
   return error instanceof DatabaseError && error.reason === 'Corrupt';
 }
 
-/** The message of a `corruption` without its next step, for a caller that knows a better one. */
-export function findingOf(error: DatabaseError): string {
-  return `${error.details['finding']}`;
-}
-
 /** Any failure of a database's engine or files, as a DatabaseError. */
 export function unavailable(where: string, cause: unknown): DatabaseError {
   if (cause instanceof DatabaseError) return cause;
   const next = 'Check that its disk works and has free space, then restart the node';
-  const message = `the database ${where} failed: ${messageOf(cause)}. ${next}`;
-  return new DatabaseError('Unavailable', message, { cause });
+  const problem = `the database ${where} failed: ${messageOf(cause)}`;
+  const details = { problem, next };
+  return new DatabaseError('Unavailable', `${problem}. ${next}`, { cause, details });
 }

@@ -112,3 +112,24 @@ export function fromErrorRecord({ reason, message, details = {} }: ErrorRecord):
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
+
+/** An error whose problem and next step stay apart, for callers that need only one of them. */
+export function withNextStep(
+  reason: Reason,
+  problem: string,
+  next: string,
+  options: { readonly cause?: unknown; readonly details?: ErrorDetails } = {},
+): StoreError {
+  const details = { ...options.details, problem, next };
+  return new StoreError(reason, `${problem}. ${next}`, { ...options, details });
+}
+
+/** The message of an error, without the next step if it keeps one apart. */
+export function problemOf(thrown: unknown): string {
+  return textDetailOf(thrown, 'problem') ?? messageOf(thrown);
+}
+
+export function textDetailOf(thrown: unknown, name: string): string | undefined {
+  const value = isStoreError(thrown) ? thrown.details[name] : undefined;
+  return typeof value === 'string' ? value : undefined;
+}

@@ -1,8 +1,27 @@
-/** A problem that `status` reports. */
+import { DATA_FINDINGS } from './finding-codes/data.js';
+import type { FindingFields } from './finding-codes/entry.js';
+import { NODE_FINDINGS } from './finding-codes/node.js';
+import { SERVICE_FINDINGS } from './finding-codes/service.js';
+
+export type { FindingFields };
+
+/** The catalogue of all findings. A released code keeps its meaning and its fields. */
+export const FINDINGS = { ...DATA_FINDINGS, ...NODE_FINDINGS, ...SERVICE_FINDINGS };
+
+export type FindingCode = keyof typeof FINDINGS;
+
+/** A problem that `status` reports. Programs check `code` and `fields`, never the text. */
 export interface Finding {
   readonly severity: 'error' | 'warning';
   readonly what: string;
   readonly next: string;
+  /**
+   * The kind of problem, such as `DiskFailed`. Later releases may add codes. It is absent if the
+   * node that found the problem runs a release without codes.
+   */
+  readonly code?: string;
+  /** Present whenever `code` is. */
+  readonly fields?: FindingFields;
 }
 
 /** A problem that a node finds with itself. */
@@ -15,10 +34,30 @@ export interface NodeFinding extends Finding {
   readonly blocksRepair?: true;
 }
 
-export const error = (what: string, next: string): Finding => ({ severity: 'error', what, next });
+/** The fields that a finding with this code has. */
+export type FieldsOf<Code extends FindingCode> = Required<
+  Pick<FindingFields, (typeof FINDINGS)[Code]['fields'][number]>
+> &
+  ((typeof FINDINGS)[Code] extends {
+    optionalFields: readonly (infer Name extends keyof FindingFields)[];
+  }
+    ? Pick<FindingFields, Name>
+    : unknown);
 
-export function warning(what: string, next: string): Finding {
-  return { severity: 'warning', what, next };
+export function finding<Code extends FindingCode>(
+  code: Code,
+  fields: FieldsOf<Code> & FindingFields,
+  what: string,
+  next: string,
+): Finding {
+  return { severity: FINDINGS[code].severity, what, next, code, fields };
+}
+
+export function hasCode<Code extends FindingCode>(
+  one: Finding,
+  ...codes: readonly Code[]
+): one is Finding & { readonly fields: FieldsOf<Code> } {
+  return codes.some((code) => code === one.code);
 }
 
 /** For an error about corrupt blocks, which outlasts the deletion of their keys. */

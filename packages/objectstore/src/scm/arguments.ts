@@ -39,6 +39,9 @@ const disk = v.object({
   freeBytes: amount,
   usedBytes: amount,
   failure: v.optional(text),
+  failureParts: v.optional(
+    v.object({ problem: text, next: v.optional(text), ownerId: v.optional(text) }),
+  ),
   isEmptying: flag,
   containersLeft: v.optional(count),
   keepsData: flag,

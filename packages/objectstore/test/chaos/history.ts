@@ -6,6 +6,7 @@ import {
   type KeyValueOutput,
   keyValueModel,
 } from 'kontiki/testing';
+import { isStoreError } from 'kontiki-objectstore';
 import { bytesOf, identify, type Value } from './contents.js';
 import type { Condition, Endpoint } from './endpoints.js';
 import { EXPIRY_MS, GRACE_MS } from './settings.js';
@@ -133,7 +134,9 @@ export class History {
   /** On a slow machine a request may outlast the short lease or grace period of this test. */
   #hasOutlasted({ kind, key }: KeyValueInput, startMs: number, error: unknown): boolean {
     const nowMs = performance.now();
-    if (kind !== 'get') return nowMs - startMs > EXPIRY_MS / 2 && /expired/i.test(`${error}`);
+    const isExpired =
+      isStoreError(error, 'UploadExpired') || (error as Error).name === 'RequestTimeout';
+    if (kind !== 'get') return nowMs - startMs > EXPIRY_MS / 2 && isExpired;
     return this.#recorder.history.some(
       (other) =>
         other.input.key === key &&

@@ -25,7 +25,7 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
   [
     'a repair deletes bytes of lost keys',
     'client/fsck/kept-blocks.ts',
-    'folders.size === 0',
+    'folders.length === 0',
     'true',
   ],
   [

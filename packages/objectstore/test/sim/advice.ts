@@ -1,6 +1,8 @@
 /** Follows the advice of `status`, so that advice which does not work fails the recovery. */
+
 import type { Finding } from '#src/index.js';
-import { messageOf } from '#src/model/errors.js';
+import { isStoreError } from '#src/model/errors.js';
+import type { FieldsOf, FindingCode } from '#src/model/findings.js';
 import { parseRedundancy } from '#src/model/redundancy.js';
 import { giveZone } from './faults/planned-work.js';
 import type { Observer } from './observer.js';
@@ -9,106 +11,81 @@ import type { Run } from './run.js';
 import { command } from './workload/client.js';
 import type { Machine } from './world/machine.js';
 
-interface Advice {
-  /** Matches the finding and its next step. */
-  readonly text: RegExp;
-  /** `machine` is the one that the finding begins with. Resolves to whether anything was done. */
-  follow(
-    run: Run,
-    machine: Machine | undefined,
-    found: readonly string[],
-  ): Promise<boolean | 'repair'>;
-}
+/**
+ * Resolves to whether the operator did anything, or to `repair` if `fsck --repair` must follow.
+ * `machine` is the node that the finding is about.
+ */
+type Advice<Code extends FindingCode> = (
+  run: Run,
+  fields: FieldsOf<Code>,
+  machine: Machine | undefined,
+) => Promise<boolean | 'repair'>;
 
 /** Only a fault may have left a node with data that it cannot account for, or without its own. */
 const isExplained = (machine: Machine): boolean => machine.volumes.some(({ isHarmed }) => isHarmed);
 
-const ADVICE: readonly Advice[] = [
-  {
-    text: /(?:another disk is at|folders are gone|it is missing).* disk write-off (\S+) ([^`]+)`/,
-    async follow(run, machine, [, address = '', path = '']) {
-      if (machine === undefined || !isExplained(machine)) return false;
-      await writeOff(run, address, path);
-      return true;
-    },
+const mayHaveOrphans = (machine: Machine | undefined): boolean =>
+  machine !== undefined && (machine.hasLackedDisk || isExplained(machine));
+
+const repairIfRestored = async (run: Run) => run.tolerance.wasRestored && 'repair';
+
+async function cancelEmptying(run: Run, { node, path }: FieldsOf<'DiskEmptied'>) {
+  await command(run, ({ store }) => store.admin.emptyDisk(node, path, { cancel: true }));
+  return true;
+}
+
+const ADVICE: { readonly [Code in FindingCode]?: Advice<Code> } = {
+  async ContainersAbsent(run, { node, path, diskState }, machine) {
+    if (diskState === 'failed' || machine === undefined || !isExplained(machine)) return false;
+    await writeOff(run, node, path);
+    return true;
   },
-  {
-    text: /later metadata than the cluster started from: (\S+)/,
-    async follow(_run, machine, [, path = '']) {
-      machine?.delete(path);
-      return true;
-    },
+  async LaterMetadata(_run, { path }, machine) {
+    machine?.delete(path);
+    return true;
   },
-  {
-    text: /its former membership: (\S+)/,
-    async follow(run, machine, [, path = '']) {
-      if (run.tolerance.wasRestored) return 'repair';
-      machine?.delete(path);
-      return true;
-    },
+  async FormerMetadata(run, { path }, machine) {
+    if (run.tolerance.wasRestored) return 'repair';
+    machine?.delete(path);
+    return true;
   },
-  {
-    text: /does not account for: .*fsck --repair/,
-    async follow(_run, machine) {
-      // The folder of a container that was deleted while its disk was away is kept (O-13).
-      if (machine === undefined || !(machine.hasLackedDisk || isExplained(machine))) return false;
-      return 'repair';
-    },
-  },
-  {
-    text: /unknown to the SCM .*fsck --repair|No running node has /,
-    follow: async (run) => run.tolerance.wasRestored && 'repair',
-  },
-  {
-    text: /unknown to the SCM .*fsck --repair/,
+  // The folder of a container that was deleted while its disk was away is an orphan (O-13).
+  Orphans: async (_run, _fields, machine) => mayHaveOrphans(machine) && 'repair',
+  NoReplica: repairIfRestored,
+  BlocksLost: repairIfRestored,
+  async UnknownContainers(run, { foreignContainers }, machine) {
+    if (foreignContainers > 0) return false;
     // A disk that was away may have unacknowledged blocks of a container that is deleted (O-11).
-    follow: async (_run, machine) =>
-      machine !== undefined && (machine.hasLackedDisk || isExplained(machine)) && 'repair',
+    return (run.tolerance.wasRestored || mayHaveOrphans(machine)) && 'repair';
   },
-  {
-    text: /^The policy .* Add \d+ \w+(?:, or choose ([\w-]+))?\. /,
-    follow: (run, _machine, [, policy = 'replicas']) => setRedundancy(run, parseRedundancy(policy)),
+  PolicyUnmet: (run, { suggestedPolicy = 'replicas' }) =>
+    setRedundancy(run, parseRedundancy(suggestedPolicy)),
+  Frozen: unfreeze,
+  async BackupFailed(run, _fields, machine) {
+    // With a schedule, the finding must end by itself.
+    if (machine === undefined || run.scenario.backupIntervalMs !== undefined) return false;
+    await command(run, ({ store }) => store.admin.backUpToDisks());
+    return true;
   },
-  { text: /run `kontiki-objectstore unfreeze`/, follow: unfreeze },
-  {
-    text: /could not store the last backup .* run `kontiki-objectstore backup`/,
-    async follow(run, machine) {
-      // With a schedule, the finding must end by itself.
-      if (machine === undefined || run.scenario.backupIntervalMs !== undefined) return false;
-      await command(run, ({ store }) => store.admin.backUpToDisks());
-      return true;
-    },
+  DiskEmptying: cancelEmptying,
+  DiskEmptyingHasOrphans: cancelEmptying,
+  DiskEmptied: cancelEmptying,
+  async ZoneMissing(run, _fields, machine) {
+    if (machine !== undefined) await giveZone(run, machine);
+    return machine !== undefined;
   },
-  {
-    text: /^The disk (\S+) of (\S+) is (?:empty|being emptied)/,
-    async follow(run, _machine, [, path = '', address = '']) {
-      await command(run, ({ store }) => store.admin.emptyDisk(address, path, { cancel: true }));
-      return true;
-    },
+  async SingleReplica(run) {
+    if (!run.tolerance.hasSetReplicas) return false;
+    await command(run, ({ store }) => store.admin.setReplicas(3));
+    return true;
   },
-  {
-    text: /^No zone is set for ([^ ,]+)/,
-    async follow(run, _machine, [, address]) {
-      const machine = run.nodes.find((one) => one.address === address);
-      if (machine !== undefined) await giveZone(run, machine);
-      return machine !== undefined;
-    },
-  },
-  {
-    text: /Run `kontiki-objectstore replicas 3`/,
-    async follow(run) {
-      if (!run.tolerance.hasSetReplicas) return false;
-      await command(run, ({ store }) => store.admin.setReplicas(3));
-      return true;
-    },
-  },
-];
+};
 
 /** A datanode on which the store was restored does not start with its former flags. */
 export function startAdvice(run: Run): Observer {
   return {
     onFailure(machine, error) {
-      if (!/Start it without --roles.* start them with --join/.test(messageOf(error))) return;
+      if (!isStoreError(error) || !error.details['needsRestoredRoles']) return;
       machine.flags = { ...machine.flags, roles: undefined };
       for (const other of run.nodes) if (other !== machine) other.flags = joinFlags(run, other);
     },
@@ -118,15 +95,13 @@ export function startAdvice(run: Run): Observer {
 /** One repair deals with all the findings that advise it. */
 export async function followAdvice(run: Run, findings: readonly Finding[]): Promise<void> {
   let needsRepair = false;
-  for (const { what, next } of findings) {
-    const machine = run.nodes.find(({ address }) => what.startsWith(`${address} `));
-    for (const { text, follow } of ADVICE) {
-      const found = text.exec(`${what} ${next}`);
-      const outcome = found !== null && (await follow(run, machine, found));
-      if (outcome === false) continue;
-      needsRepair ||= outcome === 'repair';
-      run.note('fault', `the operator follows the advice for: ${what}`);
-    }
+  for (const { code, fields = {}, what } of findings) {
+    const machine = run.nodes.find(({ address }) => address === fields.node);
+    const follow = ADVICE[code as FindingCode] as Advice<never> | undefined;
+    const result = await follow?.(run, fields as never, machine);
+    if (result === undefined || result === false) continue;
+    needsRepair ||= result === 'repair';
+    run.note('fault', `the operator follows the advice for: ${what}`);
   }
   if (needsRepair) await repair(run);
 }

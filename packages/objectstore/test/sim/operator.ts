@@ -1,6 +1,6 @@
 /** What an operator does by the manual. The mistakes and the recovery are made of these steps. */
 import type { ClusterStatus, LostKey, NodeOptions } from '#src/index.js';
-import { isStoreError } from '#src/model/errors.js';
+import { isStoreError, textDetailOf } from '#src/model/errors.js';
 import type { Redundancy } from '#src/model/redundancy.js';
 import type { Run } from './run.js';
 import { VERSIONED } from './workload/buckets.js';
@@ -105,16 +105,16 @@ export async function repair(run: Run, meanwhile?: () => Promise<boolean>): Prom
   if (victim !== undefined) run.fail('safe repairs', `${victim} is readable, and is dismissed`);
   const done = `${leakedBlocks} blocks, ${lostKeys.length} keys and ${paths.length} paths are gone`;
   run.note('fault', `the operator runs fsck --repair: ${error?.message ?? done}`);
-  if (error !== undefined && run.isHealing) moveKeptFolders(run, error.message);
+  if (error !== undefined && run.isHealing) moveKeptFolders(run, error);
   if (leakedBlocks > 0) run.reach('leaked block freed');
   if (lostKeys.length > 0) run.reach('lost key dismissed');
   if (paths.length > 0) run.reach('unaccounted path removed');
 }
 
 /** The store cannot use them, so the operator takes the folders that a refusal names away. */
-function moveKeptFolders(run: Run, refusal: string): void {
-  if (!refusal.includes('bytes of lost keys')) return;
-  for (const [, path = '', address] of refusal.matchAll(/ (\/\S+) on (\w+:\d+)/g)) {
+function moveKeptFolders(run: Run, refusal: Error): void {
+  const orphans = JSON.parse(textDetailOf(refusal, 'orphans') ?? '[]');
+  for (const { address, path } of orphans as { address: string; path: string }[]) {
     const machine = run.nodes.find((one) => one.address === address);
     if (machine === undefined) continue;
     run.note('fault', `the operator moves ${path} of ${machine.host} elsewhere`);

@@ -56,7 +56,9 @@ export class Repairs {
     const isLast = !nodes.some((other) => other !== machine && other.isMember && !other.isDoomed);
     if (!machine.isDoomed || isLast || tolerance.isRolledBack) return false;
     const isLate = nowMs - this.#sinceMs > PATIENCE_MS;
-    const isNamed = status?.findings.some(({ what }) => what.includes(machine.address)) === true;
+    const isNamed = (status?.findings ?? []).some(({ fields }) =>
+      [fields?.node, fields?.peer].includes(machine.address),
+    );
     return machine.failures >= 2 || (isLate && (isNamed || !machine.isReady));
   }
 

@@ -24,22 +24,27 @@ export async function checkNoneKept(
 ): Promise<void> {
   const all = [...lost.values()].flatMap((localIds) => [...localIds]);
   const call = { clusterId, timeoutMs: NODE_TIMEOUT_MS, signal };
-  const folders = new Set<string>();
+  const folders: { address: string; path: string }[] = [];
   for (const address of new Set(paths.filter(mayHaveBlocks).map(([node]) => node.address))) {
     for (let at = 0; at < all.length; at += IDS_PER_CALL) {
       const localIds = all.slice(at, at + IDS_PER_CALL);
       const found = await findKeptFolders(connections, { address, localIds }, call);
-      for (const path of found) folders.add(`${path} on ${address}`);
+      for (const path of found) {
+        const isKnown = folders.some((one) => one.address === address && one.path === path);
+        if (!isKnown) folders.push({ address, path });
+      }
     }
   }
-  if (folders.size === 0) return;
-  const more = folders.size > NAMED_FOLDERS ? ` and ${folders.size - NAMED_FOLDERS} more` : '';
+  if (folders.length === 0) return;
+  const more = folders.length > NAMED_FOLDERS ? ` and ${folders.length - NAMED_FOLDERS} more` : '';
+  const named = folders.slice(0, NAMED_FOLDERS);
   const what =
     'a repair would delete bytes of lost keys, which the store cannot use by itself, in ' +
-    `${[...folders].slice(0, NAMED_FOLDERS).join(', ')}${more}`;
+    `${named.map(({ path, address }) => `${path} on ${address}`).join(', ')}${more}`;
   const next =
     'If they were put there while their node ran, restart it. If you still have a disk that you ' +
     'have written off, start its node with it as a further --disk. Otherwise move those folders ' +
     'elsewhere, and repeat the repair';
-  throw new StoreError('PreconditionFailed', `${what}. ${next}. Nothing was deleted`);
+  const details = { orphans: JSON.stringify(named) };
+  throw new StoreError('PreconditionFailed', `${what}. ${next}. Nothing was deleted`, { details });
 }

@@ -1,13 +1,16 @@
 /** The problems of nodes, of their clocks, and of the groups of the OM and the SCM. Pure. */
+
 import type { NodeRef } from '../../model/blocks.js';
-import { type Finding, warning } from '../../model/findings.js';
+import { type Finding, finding, hasCode } from '../../model/findings.js';
 import { durationText } from '../../model/text.js';
 import { describeDoubt } from '../../rpc/api/clock-doubt.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
 import type { NodeInspection, ScrubStatus } from '../../rpc/api/node-api.js';
-import type { OmClock } from '../../rpc/api/om-api.js';
+import type { ClockDoubt, OmClock } from '../../rpc/api/om-api.js';
 import type { StorageStatus } from '../../rpc/api/scm-api.js';
 import type { ResultOf } from '../../rpc/control/service.js';
+
+type Service = 'om' | 'scm';
 
 /** An offset is a wall clock less the monotonic clock of this process. */
 export type Clock = ResultOf<OmClock, 'getTime'> & { readonly offsetMs: number };
@@ -38,20 +41,35 @@ export interface Observations {
 export function memberFindings(observed: Observations): Finding[] {
   const { clock, replies } = observed;
   const down = new Set(replies.filter(({ failure }) => failure).map(({ node }) => node.address));
-  const doubt = clock?.doubt && describeDoubt(clock.doubt);
   return [
     ...replies.flatMap((reply) => nodeFindings(observed, reply, down)),
     ...sizeFindings(observed),
-    ...(doubt ? [warning(doubt.what, doubt.next)] : []),
+    ...(clock?.doubt ? [doubtFinding(clock.doubt)] : []),
   ];
+}
+
+function doubtFinding(doubt: ClockDoubt): Finding {
+  const { what, next } = describeDoubt(doubt);
+  return doubt.kind === 'noMajority'
+    ? finding('ClocksDisagree', {}, what, next)
+    : finding('ClockJumped', { offsetMs: doubt.jumpMs ?? 0 }, what, next);
 }
 
 export function votersOf({ members, states }: GroupMembers): readonly NodeRef[] {
   return states?.filter(({ isVoter }) => isVoter) ?? members;
 }
 
-function groupsOf({ om, scm }: Observations): (readonly [name: string, group: GroupMembers])[] {
-  return [...(om ? [['OM', om] as const] : []), ...(scm ? [['SCM', scm] as const] : [])];
+function groupsOf({ om, scm }: Observations): (readonly [Service, GroupMembers])[] {
+  return [...(om ? [['om', om] as const] : []), ...(scm ? [['scm', scm] as const] : [])];
+}
+
+/** Whether a finding of the SCM explains why the datanode does not reply. */
+function isReportedAway(storage: StorageStatus | undefined, address: string): boolean {
+  return (storage?.findings ?? []).some(
+    (one) =>
+      hasCode(one, 'NodeSilent', 'NodeNotReported', 'NodeInMaintenance', 'NodeDecommissioned') &&
+      one.fields.node === address,
+  );
 }
 
 function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string>): Finding[] {
@@ -60,24 +78,22 @@ function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string
     members.some((one) => one.id === id),
   );
   if (reply.failure !== undefined) {
-    const isReported = observed.storage?.findings.some(({ what }) =>
-      what.startsWith(`${address} `),
-    );
-    if (groups.length === 0 && isReported === true) return [];
-    const names = groups.map(([name]) => name).join(' and the ');
+    if (groups.length === 0 && isReportedAway(observed.storage, address)) return [];
+    const names = groups.map(([service]) => service.toUpperCase()).join(' and the ');
     const who = groups.length === 0 ? address : `${address}, a member of the ${names},`;
     const remove = `kontiki-objectstore node remove ${address}`;
     const next = `Start it. If it is permanently lost, run \`${remove}\``;
-    return [warning(`${who} does not answer: ${reply.failure}`, next)];
+    const what = `${who} does not answer: ${reply.failure}`;
+    return [finding('NodeUnreachable', { node: address }, what, next)];
   }
-  const findings = (reply.findings ?? [])
+  const findings: Finding[] = (reply.findings ?? [])
     .filter(({ peer }) => peer === undefined || !down.has(peer))
-    .map(({ severity, what, next }) => ({ severity, what, next }));
+    .map(({ peer: _peer, blocksStop: _stop, blocksRepair: _repair, ...shown }) => shown);
   if (reply.isOutdated === true) {
     const what = `${address} runs an earlier release, which cannot check its disks and clock`;
-    findings.push(warning(what, 'Upgrade it'));
+    findings.push(finding('NodeOutdated', { node: address }, what, 'Upgrade it'));
   }
-  for (const [name, { states }] of groups) {
+  for (const [service, { states }] of groups) {
     const { health = 'healthy', detail } = states?.find((state) => state.id === id) ?? {};
     if (health === 'healthy') continue;
     const how = {
@@ -87,7 +103,8 @@ function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string
     };
     const next =
       'Wait if it has just started. Otherwise read its log, and check its ports and disk';
-    findings.push(warning(`${address} ${how[health]} the ${name}: ${detail}`, next));
+    const what = `${address} ${how[health]} the ${service.toUpperCase()}: ${detail}`;
+    findings.push(finding('MemberUnhealthy', { node: address, service, health }, what, next));
   }
   return [...findings, ...clockFindings(observed.clock, reply)];
 }
@@ -98,13 +115,14 @@ function clockFindings(clock: Clock | undefined, { node, offsetMs }: NodeReply):
   if (Math.abs(errorMs) <= clock.toleranceMs) return [];
   const how = `${durationText(Math.abs(errorMs))} ${errorMs > 0 ? 'ahead of' : 'behind'}`;
   const what = `The clock of ${node.address} is ${how} the OM's time`;
-  return [warning(what, 'Correct the clock that is wrong, for example with NTP')];
+  const next = 'Correct the clock that is wrong, for example with NTP';
+  return [finding('ClockOff', { node: node.address, offsetMs: Math.round(errorMs) }, what, next)];
 }
 
 /** A store of several nodes should survive the loss of any one. */
 function sizeFindings(observed: Observations): Finding[] {
-  const texts = new Map<string, string[]>();
-  for (const [name, group] of groupsOf(observed)) {
+  const texts = new Map<string, { services: Service[]; voters: number }>();
+  for (const [service, group] of groupsOf(observed)) {
     const voters = votersOf(group);
     const isMeantToGrow = group.members.length > 1 || observed.replies.length > 2;
     if (voters.length > 2 || !isMeantToGrow) continue;
@@ -112,10 +130,13 @@ function sizeFindings(observed: Observations): Finding[] {
       voters.length === 2
         ? 'has two members, and stops when either is down'
         : `has one voter, and stops when ${voters[0]?.address} is down`;
-    texts.set(text, [...(texts.get(text) ?? []), name]);
+    const services = [...(texts.get(text)?.services ?? []), service];
+    texts.set(text, { services, voters: voters.length });
   }
   const next = 'Join nodes with the roles om and scm until three of them run';
-  return [...texts].map(([text, [first, second]]) =>
-    warning(`the ${first} ${text}${second ? `, as does the ${second}` : ''}`, next),
-  );
+  return [...texts].map(([text, fields]) => {
+    const [first, second] = fields.services.map((service) => service.toUpperCase());
+    const what = `the ${first} ${text}${second ? `, as does the ${second}` : ''}`;
+    return finding('TooFewVoters', fields, what, next);
+  });
 }

@@ -1,7 +1,8 @@
 import { sleep } from '../../common/time.js';
 import type { NodeRef } from '../../model/blocks.js';
-import { isStoreError, messageOf } from '../../model/errors.js';
+import { isStoreError, messageOf, problemOf, textDetailOf } from '../../model/errors.js';
 import type { Finding } from '../../model/findings.js';
+import { finding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
 import { inspectNode, type ScrubStatus } from '../../rpc/api/node-api.js';
@@ -13,7 +14,7 @@ import type { ClusterClient } from '../cluster-client.js';
 import { type LossOutcome, lossesOf } from './losses.js';
 import { type Clock, memberFindings, type NodeReply } from './member-findings.js';
 
-export type { Finding } from '../../model/findings.js';
+export type { Finding, FindingFields } from '../../model/findings.js';
 
 /** A part is absent if its service did not answer; `findings` then says why. */
 export interface ClusterStatus {
@@ -56,13 +57,13 @@ const INSPECT_TIMEOUT_MS = 3000;
 /** The audits after a restart usually take less, and are then not worth a warning. */
 const AUDIT_WAIT_MS = 2000;
 
-const FROZEN: Finding = {
-  severity: 'warning',
-  what: 'Deletion and expiry are frozen, so no space is freed',
-  next:
-    'After a restore, `kontiki-objectstore fsck` names the lost keys and the leaked blocks. When ' +
+const FROZEN = finding(
+  'Frozen',
+  {},
+  'Deletion and expiry are frozen, so no space is freed',
+  'After a restore, `kontiki-objectstore fsck` names the lost keys and the leaked blocks. When ' +
     'the incident is over, run `kontiki-objectstore unfreeze`',
-};
+);
 
 export async function readStatus(
   cluster: StatusSource,
@@ -101,8 +102,8 @@ export async function examineCluster(
   const replies = await Promise.all([...nodes.values()].map((node) => ask(cluster, node, signal)));
   signal?.throwIfAborted();
   const findings = [
-    ...(names.status === 'rejected' ? [silent('OM', names.reason)] : []),
-    ...(blocks.status === 'rejected' ? [silent('SCM', blocks.reason)] : []),
+    ...(names.status === 'rejected' ? [silent('om', names.reason)] : []),
+    ...(blocks.status === 'rejected' ? [silent('scm', blocks.reason)] : []),
     ...memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies }),
     ...(storage?.findings ?? []),
     ...webhooks.flatMap((one) =>
@@ -179,7 +180,8 @@ function webhookFindings(webhook: WebhookStatus, nowMs: number): Finding[] {
   const what = isFull ? `${behind}, so ${effect}` : behind;
   const next =
     "The log of the OM's leader says why. Start the receiver, or correct it with `webhook add`";
-  return [{ severity: isFull ? 'error' : 'warning', what, next }];
+  const code = isFull ? 'WebhookFull' : 'WebhookBehind';
+  return [finding(code, { webhook: name, events: backlog }, what, next)];
 }
 
 /** Undefined if the leader runs the first release. */
@@ -208,17 +210,15 @@ async function ask(
     return { node, offsetMs: wallTimeMs - runtime.clock.nowMs(), ...rest };
   } catch (error) {
     if (isStoreError(error, 'NotSupported')) return { node, isOutdated: true };
-    const why = messageOf(error).replace('cannot reach ', '');
+    // The finding names the node, so the transport's words need not repeat its address.
+    const why = textDetailOf(error, 'why') ?? messageOf(error);
     return { node, failure: why.replaceAll(`${node.address}: `, '') };
   }
 }
 
-function silent(service: string, error: unknown): Finding {
-  return {
-    severity: 'error',
-    what: messageOf(error).replace(/\. Run .*$/, ''),
-    next:
-      `start the nodes that are down: the ${service} needs a majority of its members. ` +
-      'If they are gone for good, run `kontiki-objectstore recover` on one that is left',
-  };
+function silent(service: 'om' | 'scm', error: unknown): Finding {
+  const next =
+    `start the nodes that are down: the ${service.toUpperCase()} needs a majority of its ` +
+    'members. If they are gone for good, run `kontiki-objectstore recover` on one that is left';
+  return finding('ServiceUnavailable', { service }, problemOf(error), next);
 }

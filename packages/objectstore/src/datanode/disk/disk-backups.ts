@@ -7,7 +7,7 @@ import {
   verifyBackup,
 } from '../../db/backup-file.js';
 import { messageOf, StoreError } from '../../model/errors.js';
-import { type Finding, warning } from '../../model/findings.js';
+import { type Finding, finding } from '../../model/findings.js';
 import type { BackupKind } from '../../rpc/api/node-api.js';
 import type { BackupKeeper } from '../../rpc/role.js';
 import { codeOf, type Environment, removeFile } from '../environment.js';
@@ -70,9 +70,10 @@ export class DiskBackups implements BackupKeeper {
 
   findings(address: string): Finding[] {
     const next = 'Free space on its disks or repair them, and run `kontiki-objectstore backup`';
-    return [...this.#failures].map(([kind, why]) =>
-      warning(`${address} could not store the last backup of its ${kind}: ${why}`, next),
-    );
+    return [...this.#failures].map(([backup, why]) => {
+      const what = `${address} could not store the last backup of its ${backup}: ${why}`;
+      return finding('BackupFailed', { node: address, backup }, what, next);
+    });
   }
 
   #list(): Promise<StoredBackup[]> {

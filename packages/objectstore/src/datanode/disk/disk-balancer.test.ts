@@ -94,10 +94,13 @@ test('a corrupt container stays where it is, and is reported', async () => {
   await untilCounts(node, [1, 1]);
   await until('the report', () => node.replicas.get(1)?.isCorrupt);
   equal(node.role!.describeDisk(first).containersLeft, 1);
-  match(
-    (await node.role!.findings()).at(-1)!.what,
-    /cannot move container 1 .* fails its checksum/,
-  );
+  // The move fails only after it has removed its copy, which may be later than the report.
+  const failure = async () =>
+    (await node.role!.findings()).find(({ code }) => code === 'DiskMoveFailed');
+  await until('the failure', failure);
+  const { what, fields } = (await failure())!;
+  match(what, /cannot move container 1 .* fails its checksum/);
+  equal(fields?.containerId, 1);
   await rejects(node.role!.setDiskEmptying(node.disks[1]!, true), /no working disk besides/);
   await rejects(node.role!.setDiskEmptying('/none', true), /has no disk at \/none/);
 });

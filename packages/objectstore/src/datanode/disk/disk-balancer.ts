@@ -1,9 +1,10 @@
 /**
  * Empties the disks that an operator has named, and evens out the others, one container at a time.
  */
+
 import { isWorthMoving, shareOf, type Usage } from '../../model/balance.js';
 import { messageOf } from '../../model/errors.js';
-import { type Finding, warning } from '../../model/findings.js';
+import { type Finding, finding } from '../../model/findings.js';
 import type { Environment } from '../environment.js';
 import { Throttle } from '../limits.js';
 import type { Container } from '../storage/container.js';
@@ -62,9 +63,11 @@ export class DiskBalancer {
 
   /** Only a failure that holds up an operator is worth a finding. */
   findings(address: string): Finding[] {
-    const [, failure] = [...this.#failures].find(([{ disk }]) => disk?.isEmptying) ?? [];
+    const failed = [...this.#failures].find(([{ disk }]) => disk?.isEmptying);
+    if (failed === undefined) return [];
+    const [{ id: containerId }, { why }] = failed;
     const next = 'Check both disks. The move is retried';
-    return failure === undefined ? [] : [warning(`${address} ${failure.why}`, next)];
+    return [finding('DiskMoveFailed', { node: address, containerId }, `${address} ${why}`, next)];
   }
 
   #next(): MoveOrder | undefined {

@@ -2,7 +2,7 @@
 import { RaftGroupId, type Runtime, type VirtualFileSystem } from 'kontiki';
 import { syncAncestors } from 'kontiki/internal';
 import * as v from 'valibot';
-import { StoreError } from '../../model/errors.js';
+import { type ErrorDetails, withNextStep } from '../../model/errors.js';
 import { decodeJson, encodeJson } from '../../rpc/control/control-protocol.js';
 import { codeOf, type Environment, replaceFile } from '../environment.js';
 
@@ -26,6 +26,11 @@ export function randomUuid(runtime: Runtime): string {
   return RaftGroupId.of(runtime.random.bytes(16)).uuid;
 }
 
+/** The error that keeps a disk out of use. `status` shows its problem and its next step. */
+export function unusable(problem: string, next: string, details: ErrorDetails = {}): Error {
+  return withNextStep('InvalidConfiguration', problem, next, { details });
+}
+
 /** Undefined if there is none. */
 export async function readDiskIdentity(
   fs: VirtualFileSystem,
@@ -40,16 +45,16 @@ export async function readDiskIdentity(
     if (!(error instanceof SyntaxError)) throw error;
   }
   if (v.is(VERSIONED, json) && json.version !== FORMAT_VERSION) {
-    throw new StoreError(
+    throw withNextStep(
       'UnsupportedFormat',
-      `it has format version ${json.version}, and this release reads version ` +
-        `${FORMAT_VERSION}. Start the release that wrote it`,
+      `it has format version ${json.version}, and this release reads version ${FORMAT_VERSION}`,
+      'Start the release that wrote it',
     );
   }
   if (v.is(VERSIONED, json) && v.is(IDENTITY, json)) return json;
   const next =
     'Restore that file, or empty the disk if `kontiki-objectstore fsck` finds no lost key';
-  throw new StoreError('Corrupt', `${file} is corrupt. ${next}`);
+  throw withNextStep('Corrupt', `${file} is corrupt`, next);
 }
 
 /** Throws if the disk is not this owner's. */
@@ -58,21 +63,20 @@ export function checkOwner(
   owner: Omit<DiskIdentity, 'id'>,
   formerClusterIds: readonly string[],
 ): void {
-  const foreign = (whose: string, next: string): Error =>
-    new Error(`it belongs to ${whose}. ${next}`);
   const unless = 'It may have the only copy of some objects, so empty it only if';
   if (found.clusterId !== owner.clusterId && !formerClusterIds.includes(found.clusterId)) {
     const next = `Check the path. ${unless} that cluster is given up`;
-    throw foreign(`the cluster ${found.clusterId}`, next);
+    throw unusable(`it belongs to the cluster ${found.clusterId}`, next);
   }
   const isSafe = '`kontiki-objectstore fsck` finds no lost key';
   if (found.nodeId !== owner.nodeId) {
     const next = `Give it back to that node, and restart both. ${unless} that node is gone and`;
-    throw foreign(`the node ${found.nodeId}`, `${next} ${isSafe}`);
+    const ownerId = found.nodeId;
+    throw unusable(`it belongs to the node ${ownerId}`, `${next} ${isSafe}`, { ownerId });
   }
   if (found.indexId !== owner.indexId) {
     const next = `Restore the directory of this node. ${unless} ${isSafe}`;
-    throw foreign('a block index that this node has lost', next);
+    throw unusable('it belongs to a block index that this node has lost', next);
   }
 }
 
@@ -88,7 +92,7 @@ export async function formatDisk(
 ): Promise<void> {
   if (!(await isEmptyDisk(fs, path))) {
     const next = 'If it was a disk of the store, restore that file. Otherwise name an empty one';
-    throw new Error(`it has no ${IDENTITY_FILE} and is not empty. ${next}`);
+    throw unusable(`it has no ${IDENTITY_FILE} and is not empty`, next);
   }
   // An earlier process may have made some of these folders, and ended before their fsync. This
   // comes first, because a start that finds the identity relies on the path.

@@ -1,6 +1,23 @@
 import type { FileLock } from 'kontiki';
+import { isStoreError, problemOf, textDetailOf } from '../../model/errors.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { Environment } from '../environment.js';
+
+/** Why a disk is not in use. */
+export type DiskFailure = NonNullable<DiskReport['failureParts']> & {
+  readonly state: 'failed' | 'missing' | 'replaced';
+};
+
+export function diskFailureOf(error: unknown): DiskFailure {
+  const next = textDetailOf(error, 'next');
+  const ownerId = textDetailOf(error, 'ownerId');
+  return {
+    state: isStoreError(error) && error.details['isMissing'] === true ? 'missing' : 'failed',
+    problem: problemOf(error),
+    ...(next && { next }),
+    ...(ownerId && { ownerId }),
+  };
+}
 
 /** A data directory. Once it has failed it stays so; a repaired one is a new object. */
 export class Disk {
@@ -8,7 +25,7 @@ export class Disk {
   readonly path: string;
   /** The size of its blocks. */
   usedBytes = 0;
-  failure: string | undefined;
+  failure: DiskFailure | undefined;
   /** False for one that holds containers and that the node's options leave out. */
   isNamed = true;
   /** An operator wants its containers moved to other disks. */
@@ -46,7 +63,11 @@ export class Disk {
   get report(): DiskReport {
     const { id, path, freeBytes, usedBytes, failure } = this;
     const capacityBytes = Math.min(this.#totalBytes, this.#settings.diskCapacityBytes);
-    return { id, path, capacityBytes, freeBytes, usedBytes, ...(failure && { failure }) };
+    const report = { id, path, capacityBytes, freeBytes, usedBytes };
+    if (failure === undefined) return report;
+    const { state: _state, ...failureParts } = failure;
+    const { problem, next } = failure;
+    return { ...report, failure: next ? `${problem}. ${next}` : problem, failureParts };
   }
 
   get #reserveBytes(): number {

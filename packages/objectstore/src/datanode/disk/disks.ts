@@ -3,7 +3,7 @@ import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { createDirectory } from '../../rpc/file-system.js';
 import { codeOf, type Environment } from '../environment.js';
 import { DISKS, EMPTYING, INDEX_ID } from '../storage/rows.js';
-import { Disk } from './disk.js';
+import { Disk, type DiskFailure, diskFailureOf } from './disk.js';
 import {
   checkOwner,
   type DiskIdentity,
@@ -12,6 +12,7 @@ import {
   LOCK_FILE,
   randomUuid,
   readDiskIdentity,
+  unusable,
   writeDiskIdentity,
 } from './disk-identity.js';
 import { diskIdByMark, renewMark } from './disk-marks.js';
@@ -21,6 +22,9 @@ export interface DiskOwner {
   readonly nodeId: string;
   readonly formerClusterIds: readonly string[];
 }
+
+const MISSING: DiskFailure = { state: 'missing', problem: 'it is missing' };
+const REPLACED: DiskFailure = { state: 'replaced', problem: 'another disk is at its path' };
 
 /** Where a node looks for its disks. */
 export interface DiskPaths {
@@ -38,7 +42,7 @@ export class Disks {
   readonly #formerClusterIds: readonly string[];
   readonly #onChange: (disk: Disk) => void;
   /** Why each disk that holds containers and is not named could not be opened, by its id. */
-  readonly #unnamedFailures = new Map<string, string>();
+  readonly #unnamedFailures = new Map<string, DiskFailure>();
 
   /** `onChange` is called when a disk has failed, or has replaced one that had. */
   constructor(environment: Environment, owner: DiskOwner, onChange: (disk: Disk) => void) {
@@ -95,15 +99,14 @@ export class Disks {
   }
 
   /** Where a disk was last seen, and why it is not in use if it is not. */
-  describe(id: string): { readonly path: string; readonly failure: string | undefined } {
+  describe(id: string): { readonly path: string; readonly failure: DiskFailure | undefined } {
     const disk = this.find(id) ?? this.all.find((one) => one.id === id);
     const path = disk?.path ?? this.#environment.index.get(DISKS, id) ?? id;
     if (disk !== undefined) return { path, failure: disk.failure };
     const other = this.all.find((one) => one.path === path);
     // A path that cannot be opened has the id of any one of the disks that it has had.
-    if (other !== undefined)
-      return { path, failure: other.failure ?? 'another disk is at its path' };
-    return { path, failure: this.#unnamedFailures.get(id) ?? 'it is missing' };
+    if (other !== undefined) return { path, failure: other.failure ?? REPLACED };
+    return { path, failure: this.#unnamedFailures.get(id) ?? MISSING };
   }
 
   /** Whether another disk works at the path that this one had. */
@@ -178,7 +181,7 @@ export class Disks {
         if (identity !== undefined) checkOwner(identity, this.#owner, this.#formerClusterIds);
         if (identity?.id !== disk.id) {
           const next = 'Put it back and restart the node, or create an empty directory there';
-          throw new Error(`it was removed, wiped or swapped. ${next}`);
+          throw unusable('it was removed, wiped or swapped', next);
         }
         await disk.measure(fs);
       } catch (error) {
@@ -225,8 +228,8 @@ export class Disks {
   }
 
   #markFailed(disk: Disk, cause: unknown): void {
-    disk.failure = messageOf(cause);
-    this.#environment.logger.log('error', `the disk ${disk.path} is not used: ${disk.failure}`);
+    disk.failure = diskFailureOf(cause);
+    this.#environment.logger.log('error', `the disk ${disk.path} is not used: ${messageOf(cause)}`);
   }
 
   async #openUnnamed(id: string, paths: readonly string[]): Promise<void> {
@@ -241,7 +244,7 @@ export class Disks {
         logger.log('warn', `the disk ${path} holds containers, and is used: name it with --disk`);
         return;
       } catch (error) {
-        this.#unnamedFailures.set(id, messageOf(error));
+        this.#unnamedFailures.set(id, diskFailureOf(error));
       }
     }
   }
@@ -254,13 +257,13 @@ export class Disks {
     if (twin !== undefined) {
       const next =
         'Remove one of the two --disk flags, keep the current disk, and restart the node';
-      throw new Error(`it is the same disk as ${twin.path}, or a copy of it. ${next}`);
+      throw unusable(`it is the same disk as ${twin.path}, or a copy of it`, next);
     }
     const disk = new Disk(identity.id, path, settings);
     disk.isEmptying = index.get(EMPTYING, disk.id) === true;
     disk.lock = await fs.tryLock(`${path}/${LOCK_FILE}`, '');
     if (disk.lock === undefined) {
-      throw new Error('a running copy of this node uses it. Stop one of the two');
+      throw unusable('a running copy of this node uses it', 'Stop one of the two');
     }
     try {
       if (!(await fs.exists(disk.containersDirectory))) {
@@ -296,7 +299,8 @@ export class Disks {
     const { fs, runtime, logger } = this.#environment;
     if (!(await fs.exists(path))) {
       if (wasUsed) {
-        throw new Error('it is missing. Mount it and restart, or create an empty directory there');
+        const next = 'Mount it and restart, or create an empty directory there';
+        throw unusable('it is missing', next, { isMissing: true });
       }
       await createDirectory(fs, path, 0o777);
     }

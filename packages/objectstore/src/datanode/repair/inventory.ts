@@ -5,7 +5,7 @@
 
 import { sleep } from '../../common/time.js';
 import { isStoreError } from '../../model/errors.js';
-import { type NodeFinding, warning } from '../../model/findings.js';
+import { finding, type NodeFinding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import { codeOf, type Environment } from '../environment.js';
 import type { Tasks } from '../limits.js';
@@ -61,12 +61,14 @@ export class Inventory {
     }
     if (this.#last === undefined) {
       const what = `${address} has not yet checked that the files of its blocks exist`;
-      return [{ ...warning(what, 'Wait, or read its log if this lasts'), blocksStop: true }];
+      const next = 'Wait, or read its log if this lasts';
+      return [{ ...finding('FilesUnchecked', { node: address }, what, next), blocksStop: true }];
     }
     if (this.#last.lacking === 0) return [];
     const what = `${address} has lost files of ${counted(this.#last.lacking, 'container')}`;
     const next = 'Find out what removed them. They are copied back if another node has them';
-    return [{ ...warning(what, next), blocksStop: true }];
+    const fields = { node: address, containers: this.#last.lacking };
+    return [{ ...finding('FilesLost', fields, what, next), blocksStop: true }];
   }
 
   #startIfDue({ minPauseMs, pauseRatio }: typeof WHEN_ASKED): void {

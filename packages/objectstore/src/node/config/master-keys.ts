@@ -1,7 +1,8 @@
 /** The master keys of a node, and whether they fit its store. */
+
 import type { VirtualFileSystem } from 'kontiki';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import { error, type Finding, warning } from '../../model/findings.js';
+import { type Finding, finding } from '../../model/findings.js';
 import { type MasterKey, parseMasterKeys } from '../../model/master-keys.js';
 import type { LockedOut, OmKeys } from '../../rpc/api/protection-api.js';
 import type { ResultOf } from '../../rpc/control/service.js';
@@ -66,20 +67,30 @@ export async function masterKeyFindings(
   if (masterKeyId === undefined || ids.includes(masterKeyId)) {
     const next =
       'Start every member of the OM with the same first key, and keep the former one until then';
-    return [warning(`The store does not use the master key ${ids[0]} of ${address} yet`, next)];
+    const what = `The store does not use the master key ${ids[0]} of ${address} yet`;
+    return [
+      finding('MasterKeyUnused', { node: address, masterKeyIds: ids.slice(0, 1) }, what, next),
+    ];
   }
   const next =
     'Restart it with that key. If the key is lost, give every member of the OM a new one';
-  return [error(`${address} lacks the store's master key ${masterKeyId}`, next)];
+  const what = `${address} lacks the store's master key ${masterKeyId}`;
+  return [finding('MasterKeyMissing', { node: address, masterKeyIds: [masterKeyId] }, what, next)];
 }
 
 function lockedOutFinding(address: string, { masterKeyIds, count, examples }: LockedOut): Finding {
   const key = `${address} lacks the former master key ${masterKeyIds.join(', ')}`;
-  if (count === undefined) return warning(key, 'Wait while it looks for what still needs that key');
+  const fields = { node: address, masterKeyIds };
+  if (count === undefined) {
+    const wait = 'Wait while it looks for what still needs that key';
+    return finding('FormerMasterKeyMissing', fields, key, wait);
+  }
   const next =
     'Add it below the present key of every member of the OM, and restart them. ' +
     'If it is lost, replace or delete them';
-  return error(
+  return finding(
+    'FormerMasterKeyNeeded',
+    { ...fields, objects: count },
     `${key}, so it cannot read ${count} objects or secrets, such as ${examples.join(', ')}`,
     next,
   );

@@ -167,9 +167,7 @@ export interface NodeOptions {
 
 const port = v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)));
 const listen = { host: text, port };
-const origin = v.optional(
-  v.pipe(v.string(), v.url(), v.regex(/^https?:\/\/[^/?#]+\/?$/, 'expected http(s)://HOST:PORT')),
-);
+const origin = v.optional(v.pipe(v.string(), v.url(), v.regex(/^https?:\/\/[^/?#]+\/?$/)));
 const role = v.optional(v.strictObject({ compose: flag, raft: anyObject, settings: anyObject }));
 
 const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {

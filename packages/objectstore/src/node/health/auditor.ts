@@ -5,7 +5,7 @@ import { countLostBlocks } from '../../client/fsck/fsck.js';
 import { PAGE_SIZE } from '../../client/pages.js';
 import { sleep } from '../../common/time.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
-import { error, type Finding } from '../../model/findings.js';
+import { type Finding, finding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 
 export interface AuditorDependencies {
@@ -43,7 +43,7 @@ export class Auditor {
     const next =
       'The SCM is older than the OM: start it from its current directories. Otherwise run ' +
       '`kontiki-objectstore fsck --repair`, which makes them known to it';
-    return [error(what, next)];
+    return [finding('KeysUseUnknownContainers', { containers: count }, what, next)];
   }
 
   async close(): Promise<void> {

@@ -1,7 +1,8 @@
 /** What a node finds wrong with itself, when `status` asks. */
+
 import { addressOf, nodeAddressOf, type PortName, parseAddress } from '../../model/address.js';
 import { messageOf } from '../../model/errors.js';
-import { error, type Finding, type NodeFinding, warning } from '../../model/findings.js';
+import { type Finding, finding, type NodeFinding } from '../../model/findings.js';
 import { sizeText } from '../../model/text.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { DatanodeRole, Role, ServiceRole } from '../../rpc/role.js';
@@ -54,7 +55,7 @@ function laterMetadata(address: string, path: string): NodeFinding {
   const next =
     'Later changes may be missing. To get them back, stop all nodes, and `restore --from` the ' +
     'later backup on that node. To give them up, delete that folder';
-  return { ...error(what, next), blocksRepair: true };
+  return { ...finding('LaterMetadata', { node: address, path }, what, next), blocksRepair: true };
 }
 
 async function directoryFindings(node: Inspected): Promise<Finding[]> {
@@ -67,17 +68,20 @@ async function directoryFindings(node: Inspected): Promise<Finding[]> {
     if (availableBytes < Math.max(32 * MIB, Math.min(384 * MIB, totalBytes / 10))) {
       const what = `${address} has only ${sizeText(availableBytes)} of space left for its metadata`;
       const next = `Free space on the file system of ${directory}: the node stops when it is full`;
-      findings.push((availableBytes < 8 * MIB ? error : warning)(what, next));
+      const code = availableBytes < 8 * MIB ? 'DirectoryFull' : 'DirectoryNearlyFull';
+      findings.push(finding(code, { node: address, path: directory, availableBytes }, what, next));
     }
     for (const path of await formerFolders(fileSystem, directory)) {
       const what = `${address} keeps the metadata of its former membership: ${path}`;
       const next = 'If no bucket or key is missing, delete that folder or run `fsck --repair`';
       const isLater = hadLaterMetadata && /\/om\.former-\d+$/.test(path);
-      findings.push(isLater ? laterMetadata(address, path) : warning(what, next));
+      if (isLater) findings.push(laterMetadata(address, path));
+      else findings.push(finding('FormerMetadata', { node: address, path }, what, next));
     }
   } catch (cause) {
     const what = `${address} cannot read its directory ${directory}: ${messageOf(cause)}`;
-    findings.push(error(what, 'Mount or repair it, and restart the node'));
+    const next = 'Mount or repair it, and restart the node';
+    findings.push(finding('DirectoryUnreadable', { node: address, path: directory }, what, next));
   }
   return findings;
 }
@@ -103,7 +107,9 @@ async function portFindings({ address, platform, roles }: Inspected): Promise<Fi
     const numbers = closed.map(({ port }) => port).sort((a, b) => a - b);
     const which = closed.length === ports.length ? 'any port' : `port ${numbers.join(', ')}`;
     const next = "Check the firewall and that node's --bind: nodes need six ports of each other";
-    return [{ ...warning(`${address} cannot reach ${which} of ${peer}`, next), peer }];
+    const what = `${address} cannot reach ${which} of ${peer}`;
+    const fields = { node: address, peer, ports: numbers };
+    return [{ ...finding('PortsUnreachable', fields, what, next), peer }];
   });
   return (await Promise.all(checks)).flat();
 }

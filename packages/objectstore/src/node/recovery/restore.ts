@@ -162,7 +162,7 @@ class Restore {
 
   #newest(disks: readonly string[], kind: 'index' | 'metadata'): Promise<Source | undefined> {
     return newestBackup(this.#platform.fileSystem, { disks, kind }, (why) => {
-      this.#warnings.push(why.replace(/\. Use .*$/, ', so it is not used'));
+      this.#warnings.push(why);
     });
   }
 

@@ -1,7 +1,8 @@
 /** Finds the backups that a stopped node is restored from, and checks that they belong together. */
+
 import { listBackups, readDiskIdentity } from '../../datanode/index.js';
 import { type BackupHeader, verifyBackup } from '../../db/backup-file.js';
-import { isStoreError, StoreError } from '../../model/errors.js';
+import { isStoreError, problemOf, StoreError } from '../../model/errors.js';
 import { type BackupKind, lineageOf } from '../../rpc/api/node-api.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { NodeRecord } from '../startup/node-file.js';
@@ -21,7 +22,8 @@ export async function newestBackup(
       return { path, ...(await verifyBackup(fs, path)) };
     } catch (error) {
       if (!isStoreError(error)) throw error;
-      onSkipped(error.message);
+      const isCorrupt = error.reason === 'Corrupt';
+      onSkipped(isCorrupt ? `${problemOf(error)}, so it is not used` : error.message);
     }
   }
   return undefined;

@@ -36,6 +36,7 @@ export function recordFor(
       'InvalidConfiguration',
       'the OM and the SCM were restored on this node, and --roles leaves them out. Start it ' +
         `without --roles. The former members do not ask it, so start them with --join ${address}`,
+      { details: { needsRestoredRoles: true } },
     );
   }
   if (dropped.length > 0) {

@@ -2,6 +2,7 @@
  * The methods of the storage container manager (SCM). Its leader answers all of them, since the
  * state of nodes and replicas comes from heartbeats and is not in the log.
  */
+
 import type { TermIndex } from 'kontiki';
 import type {
   BlockId,
@@ -10,6 +11,7 @@ import type {
   NodeRef,
   Pipeline,
 } from '../../model/blocks.js';
+import type { Finding } from '../../model/findings.js';
 import type { LocatedLayout, ShardOf } from '../../model/pieces.js';
 import type { Redundancy } from '../../model/redundancy.js';
 import type { Empty, ServiceClient } from '../control/service.js';
@@ -78,6 +80,13 @@ export interface DiskReport {
   readonly freeBytes: number;
   readonly usedBytes: number;
   readonly failure?: string;
+  /** The parts of `failure`. Earlier releases do not send them. */
+  readonly failureParts?: {
+    readonly problem: string;
+    readonly next?: string;
+    /** The node that the disk belongs to, if that is another one. */
+    readonly ownerId?: string;
+  };
   /** It gets no new containers, and those that it has are moved away. */
   readonly isEmptying?: boolean;
   /** Of a disk that is being emptied. */
@@ -307,7 +316,7 @@ export interface StorageStatus {
   readonly isFrozen?: boolean;
   /** Containers that have yet to be compared with the keys, after a restart or a repair. */
   readonly pendingAudits?: number;
-  readonly findings: readonly { severity: 'error' | 'warning'; what: string; next: string }[];
+  readonly findings: readonly Finding[];
 }
 
 export interface ScmApi extends ScmRecovery {

@@ -13,9 +13,9 @@ export function isUpgradeNeeded(error: unknown): boolean {
   return isStoreError(error, 'NotSupported') && error.details['needsUpgrade'] === true;
 }
 
-/** Whether a member does not know a method. The first release says so only in its message. */
+/** Whether a member does not know a method. Earlier releases say so only in their message. */
 export function isUnknownMethod(error: unknown): boolean {
-  return (
-    isStoreError(error, 'NotSupported') && /^the \w+ service has no method /.test(error.message)
-  );
+  if (!isStoreError(error, 'NotSupported')) return false;
+  if (error.details['isUnknownMethod'] === true) return true;
+  return /^the \w+ service has no method /.test(error.message);
 }

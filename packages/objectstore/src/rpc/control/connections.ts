@@ -149,6 +149,6 @@ export class Connections {
 }
 
 function unreachable(address: string, why: string, cause?: Error): StoreError {
-  const details = { isUnreachable: true };
+  const details = { isUnreachable: true, why };
   return new StoreError('Unavailable', `cannot reach ${address}: ${why}`, { cause, details });
 }

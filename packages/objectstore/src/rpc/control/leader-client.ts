@@ -1,6 +1,6 @@
 import type { Runtime } from 'kontiki';
 import { backoffMs, sleep } from '../../common/time.js';
-import { isStoreError, StoreError } from '../../model/errors.js';
+import { isStoreError, StoreError, withNextStep } from '../../model/errors.js';
 import { isUnknownMethod, upgradeNeeded } from '../api/upgrade.js';
 import type { Connections } from './connections.js';
 import type { ServiceName } from './control-protocol.js';
@@ -113,10 +113,11 @@ function timedOut(
   const tried = [...failures].map(([address, { message }]) =>
     message.includes(address) ? message : `${address}: ${message}`,
   );
-  return new StoreError(
+  return withNextStep(
     'Unavailable',
     `the ${service.toUpperCase()} did not complete ${method} within ${timeoutMs} ms ` +
-      `(${tried.join('; ')}). Run \`kontiki-objectstore status\` to see which nodes are down`,
+      `(${tried.join('; ')})`,
+    'Run `kontiki-objectstore status` to see which nodes are down',
     { cause: [...failures.values()].at(-1) },
   );
 }

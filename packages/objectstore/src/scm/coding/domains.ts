@@ -1,5 +1,7 @@
 /** Decides which codes the nodes and disks can hold (spec: O-53). Pure. */
+
 import { StoreError } from '../../model/errors.js';
+import type { FieldsOf } from '../../model/findings.js';
 import {
   type Code,
   codeOf,
@@ -71,7 +73,7 @@ export function lackOf(
   view: ClusterView,
   code: Code,
   needed = domainsFor(code),
-): { what: string; next: string } | undefined {
+): { what: string; next: string; fields: FieldsOf<'PolicyUnmet'> } | undefined {
   const nodes = [...view.nodes.values()].filter(isInService);
   const [only] = nodes;
   const isSingle = only !== undefined && nodes.length === 1 && view.replicas === 1;
@@ -87,7 +89,14 @@ export function lackOf(
   const what = `${name} needs ${counted(needed, unit)}, ${why}, and ${has}`;
   const add = `Add ${counted(needed - count, isSingle ? 'disk' : 'node')}`;
   const narrower = code.k === 1 ? { k: 1, m: count - 1 } : { k: (count - 1) * code.m, m: code.m };
-  return { what, next: count < 2 ? add : `${add}, or choose ${policyOf(narrower)}` };
+  const fields = { policy: name, needed, available: count };
+  if (count < 2) return { what, next: add, fields };
+  const suggestedPolicy = policyOf(narrower);
+  return {
+    what,
+    next: `${add}, or choose ${suggestedPolicy}`,
+    fields: { ...fields, suggestedPolicy },
+  };
 }
 
 /** Refuses a policy that the cluster cannot hold. */

@@ -1,5 +1,5 @@
 /** Describes erasure coding to the operator. Pure. */
-import { END_OF_LOSS, error, type Finding, warning } from '../../model/findings.js';
+import { END_OF_LOSS, type Finding, finding } from '../../model/findings.js';
 import { codeOf, policyOf, sameCode } from '../../model/redundancy.js';
 import { counted } from '../../model/text.js';
 import type { ContainerCoding, RedundancyStatus, Tolerance } from '../../rpc/api/coding-api.js';
@@ -77,7 +77,8 @@ export function codingFindings(cluster: Cluster): Finding[] {
     const what = `Too few shards of ${containers} are intact, so objects may be lost`;
     const next = '`kontiki-objectstore fsck` names the keys: upload them again, or delete them';
     const first = 'Start the nodes that are down, with their disks';
-    findings.push(error(what, `${first}. ${next}. ${END_OF_LOSS}`));
+    const steps = `${first}. ${next}. ${END_OF_LOSS}`;
+    findings.push(finding('ShardsCorrupt', { containers: corrupt }, what, steps));
   }
   const degraded = lacking.filter(({ isCorrupt }) => !isCorrupt);
   if (degraded.length > 0) {
@@ -86,7 +87,8 @@ export function codingFindings(cluster: Cluster): Finding[] {
       ? 'Wait while they are rebuilt'
       : 'Start the nodes that are down, replace failed disks, or add a node. Otherwise choose a ' +
         'code with fewer pieces with `kontiki-objectstore redundancy`';
-    findings.push(warning(`Shards are lacking for ${counted(degraded.length, 'container')}`, next));
+    const what = `Shards are lacking for ${counted(degraded.length, 'container')}`;
+    findings.push(finding('ShardsLacking', { containers: degraded.length }, what, next));
   }
   return [...findings, ...policyFindings(cluster)];
 }
@@ -102,14 +104,16 @@ function policyFindings(cluster: Cluster): Finding[] {
       ? 'It survives the loss of a disk, and not of a node'
       : `New data gets ${used ? policyOf(used) : counted(replicas, 'replica')}`;
     const how = '`kontiki-objectstore redundancy` changes the policy';
-    return [warning(`The policy ${lack.what}. ${instead}`, `${lack.next}. ${how}`)];
+    const what = `The policy ${lack.what}. ${instead}`;
+    return [finding('PolicyUnmet', lack.fields, what, `${lack.next}. ${how}`)];
   }
   const findings: Finding[] = [];
   const conditions = replicas > 1 ? [...codedConditions(cluster)] : [];
   const crowded = conditions.filter(({ survives }) => survives.nodes === 0 && survives.disks > 0);
   if (crowded.length > 0 && cluster.sets.lacking.size === 0) {
     const what = `One node has too many shards of ${counted(crowded.length, 'container')}`;
-    findings.push(warning(what, 'Wait while they are moved. If the number stays, add a node'));
+    const next = 'Wait while they are moved. If the number stays, add a node';
+    findings.push(finding('ShardsCrowded', { containers: crowded.length }, what, next));
   }
   if (replicas === 1 && hasUncoded(cluster)) {
     const what = 'Some data has a single copy until it is coded';
@@ -117,7 +121,7 @@ function policyFindings(cluster: Cluster): Finding[] {
     const next = isStuck
       ? 'Run `kontiki-objectstore unfreeze`'
       : 'Wait. It needs free space on each disk';
-    findings.push(warning(what, next));
+    findings.push(finding('NotCodedYet', { isFrozen: isStuck }, what, next));
   }
   return findings;
 }

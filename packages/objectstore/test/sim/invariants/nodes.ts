@@ -1,6 +1,6 @@
 /** A node fails only for a reason, never by a bug of its own, and no two nodes pass for one. */
 import { isProgrammingError } from 'kontiki/internal/simulator';
-import { messageOf } from '#src/model/errors.js';
+import { isStoreError, messageOf } from '#src/model/errors.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { HOME } from '../world/machine.js';
@@ -45,7 +45,7 @@ export function nodes(run: Run): Observer {
       checkError(machine.host, error);
       if (isMishandled || volumes.some(({ hasFailed }) => hasFailed)) return;
       // A node that replaces a member is refused while another is down (O-23), and starts again.
-      if (/would have no running majority/.test(messageOf(error))) return;
+      if (isStoreError(error) && error.details['lacksMajority']) return;
       run.fail('availability', `${machine.host} has failed without a cause: ${messageOf(error)}`);
     },
     onRenamed(machine, from) {

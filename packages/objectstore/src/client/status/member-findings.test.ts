@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Finding, finding, type NodeFinding } from '../../model/findings.js';
+import type { StorageStatus } from '../../rpc/api/scm-api.js';
+import { memberFindings, type NodeReply } from './member-findings.js';
+
+const node = { id: 'n1', address: 'host1:9000' };
+
+function findingsOf(reply: NodeReply, ofScm: readonly Finding[] = []): Finding[] {
+  const storage = { findings: ofScm } as StorageStatus;
+  const observed = { om: undefined, scm: undefined, clock: undefined };
+  return memberFindings({ ...observed, storage, replies: [reply] });
+}
+
+test("a node's findings keep their code and fields, and one without a code is shown too", () => {
+  const coded = finding('FilesLost', { node: node.address, containers: 2 }, 'lost', 'look');
+  const uncoded: Finding = { severity: 'error', what: 'from an earlier release', next: 'wait' };
+  const findings: NodeFinding[] = [
+    { ...coded, blocksStop: true },
+    { ...uncoded, blocksRepair: true },
+  ];
+  assert.deepEqual(findingsOf({ node, findings }), [coded, uncoded]);
+});
+
+test('a datanode that does not reply is named unless the SCM says that it is away', () => {
+  const codesBeside = (ofScm: Finding) =>
+    findingsOf({ node, failure: 'refused' }, [ofScm]).map(({ code }) => code);
+  const about = { node: node.address };
+  assert.deepEqual(codesBeside(finding('NodeSilent', about, '', '')), []);
+  assert.deepEqual(codesBeside(finding('NodeFull', about, '', '')), ['NodeUnreachable']);
+  const other = finding('NodeSilent', { node: 'host2:9000' }, '', '');
+  assert.deepEqual(codesBeside(other), ['NodeUnreachable']);
+});

@@ -1,0 +1,140 @@
+/** The findings about stored data: what is lost, what lacks copies, and where it lies. */
+import type { Catalogue } from './entry.js';
+
+export const DATA_FINDINGS = {
+  NoReplica: {
+    severity: 'error',
+    fields: ['containers'],
+    meaning: 'No running node has a replica of some containers, so their objects cannot be read.',
+    remedy: 'Start the nodes that are down, with their disks. `fsck` names the keys.',
+  },
+  TooFewShards: {
+    severity: 'error',
+    fields: ['containers'],
+    meaning: 'The running nodes and working disks have too few shards to decode some containers.',
+    remedy: 'Start the nodes that are down, with their disks. `fsck` names the keys.',
+  },
+  BlocksLost: {
+    severity: 'error',
+    fields: ['blocks'],
+    meaning: 'Keys use blocks that their containers lack on every running node.',
+    remedy:
+      'Start the nodes that are down, with their disks. `fsck` names the keys: upload them ' +
+      'again, or delete them.',
+  },
+  ReplicasCorrupt: {
+    severity: 'error',
+    fields: ['containers'],
+    meaning: 'Every replica of some containers has a corrupt block, so objects may be lost.',
+    remedy:
+      'Bring back every node and disk that is away. `fsck` names the keys: upload them again, ' +
+      'or delete them.',
+  },
+  ShardsCorrupt: {
+    severity: 'error',
+    fields: ['containers'],
+    meaning: 'Too few shards of some containers are intact, so objects may be lost.',
+    remedy:
+      'Start the nodes that are down, with their disks. `fsck` names the keys: upload them ' +
+      'again, or delete them.',
+  },
+  ReplicasLacking: {
+    severity: 'warning',
+    fields: ['containers'],
+    meaning: 'Some containers have fewer replicas than the replica count.',
+    remedy: 'Wait while they are copied. If there is nowhere to copy them, start or add a node.',
+  },
+  ShardsLacking: {
+    severity: 'warning',
+    fields: ['containers'],
+    meaning: 'Some coded containers can be read, but lack shards.',
+    remedy: 'Wait while they are rebuilt. If there is nowhere to put them, add a node or a disk.',
+  },
+  ReviewPending: {
+    severity: 'warning',
+    fields: [],
+    meaning: "The SCM's leader has not reviewed every container yet, so it may miss a problem.",
+    remedy: 'Wait a minute.',
+  },
+  AuditPending: {
+    severity: 'warning',
+    fields: ['containers'],
+    meaning: 'After a restart or a repair, some containers are not yet compared with the keys.',
+    remedy: 'Wait until that is done.',
+  },
+  KeysUseUnknownContainers: {
+    severity: 'error',
+    fields: ['containers'],
+    meaning: 'Keys use containers that the SCM does not know, because it is older than the OM.',
+    remedy: 'Start the SCM from its current directories, or run `fsck --repair`.',
+  },
+  UnknownContainers: {
+    severity: 'warning',
+    fields: ['node', 'containers', 'foreignContainers'],
+    meaning: 'A datanode has containers that the SCM does not know, and keeps them.',
+    remedy:
+      'Start the SCM from its current directories. Otherwise run `fsck --repair`; foreign ' +
+      'containers go only with their node.',
+  },
+  ClusterFull: {
+    severity: 'error',
+    fields: [],
+    meaning: 'Too few datanodes have free space, so uploads are refused.',
+    remedy: 'Delete objects, free disk space, or add nodes.',
+  },
+  TooFewWorkingDisks: {
+    severity: 'error',
+    fields: [],
+    meaning: 'Disks have failed and too few datanodes have free space, so uploads are refused.',
+    remedy: 'Repair or replace the disks that have failed.',
+  },
+  TooFewWritableNodes: {
+    severity: 'error',
+    fields: ['needed', 'available'],
+    meaning: 'Fewer datanodes take writes than an upload needs.',
+    remedy: 'Start the nodes that are down, add nodes, or lower the replica count.',
+  },
+  FewerNodesThanReplicas: {
+    severity: 'warning',
+    fields: ['needed', 'available'],
+    meaning: 'The cluster has fewer datanodes than its replica count.',
+    remedy: 'Add a node, or lower the replica count.',
+  },
+  SingleReplica: {
+    severity: 'warning',
+    fields: [],
+    meaning: 'The cluster has datanodes for three replicas, and keeps one.',
+    remedy: 'Run `replicas 3`.',
+  },
+  PolicyUnmet: {
+    severity: 'warning',
+    fields: ['policy', 'needed', 'available'],
+    optionalFields: ['suggestedPolicy'],
+    meaning: 'The cluster has too few nodes or disks for its redundancy policy.',
+    remedy: 'Add nodes or disks, or choose another policy with `redundancy`.',
+  },
+  ShardsCrowded: {
+    severity: 'warning',
+    fields: ['containers'],
+    meaning: 'One node has so many shards of some containers that they would not survive its loss.',
+    remedy: 'Wait while they are moved. If the number stays, add a node.',
+  },
+  NotCodedYet: {
+    severity: 'warning',
+    fields: ['isFrozen'],
+    meaning: 'Some data has a single copy until it is coded.',
+    remedy: 'Wait, with free space on each disk. If the store is frozen, run `unfreeze`.',
+  },
+  ZoneMissing: {
+    severity: 'warning',
+    fields: ['node', 'nodes'],
+    meaning: 'Some datanodes have no zone and others have one, so no data moves between zones.',
+    remedy: 'Restart each of them with `--zone`.',
+  },
+  ZonesUnderused: {
+    severity: 'warning',
+    fields: ['containers'],
+    meaning: 'The replicas of some containers could be in more zones.',
+    remedy: 'Wait while they are moved. Each zone needs a running node with free space.',
+  },
+} as const satisfies Catalogue;

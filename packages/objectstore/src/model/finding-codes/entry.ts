@@ -1,0 +1,58 @@
+/** The facts of a finding. Its code says which of them are present. */
+export interface FindingFields {
+  /** The address of the node that the finding is about, or of the first of several. */
+  readonly node?: string;
+  /** How many nodes it is about. */
+  readonly nodes?: number;
+  /** A disk, a folder or a file on `node`, or the first of several. */
+  readonly path?: string;
+  /** How many paths it is about. */
+  readonly paths?: number;
+  /** Whether the disk at `path` is in use, has failed, is not there, or has been replaced. */
+  readonly diskState?: 'working' | 'failed' | 'missing' | 'replaced';
+  readonly availableBytes?: number;
+  readonly backup?: 'metadata' | 'index';
+  /** The address of the node that `node` cannot reach. */
+  readonly peer?: string;
+  readonly ports?: readonly number[];
+  readonly containerId?: number;
+  readonly containers?: number;
+  /** How many of `containers` have the id of another container, which the SCM knows. */
+  readonly foreignContainers?: number;
+  readonly blocks?: number;
+  readonly objects?: number;
+  /** How many datanodes are needed, or how many disks if the store has one node. */
+  readonly needed?: number;
+  /** How many of those there are. */
+  readonly available?: number;
+  /** A redundancy policy, such as `rs-3-1`. */
+  readonly policy?: string;
+  /** A policy that the cluster can hold as it is. */
+  readonly suggestedPolicy?: string;
+  readonly service?: 'om' | 'scm';
+  readonly services?: readonly ('om' | 'scm')[];
+  readonly health?: 'behind' | 'failed' | 'unreachable';
+  readonly voters?: number;
+  /** How far a clock is ahead. It is negative for one that is behind. */
+  readonly offsetMs?: number;
+  /** The end of a maintenance, in milliseconds since 1970. */
+  readonly untilMs?: number;
+  /** Whether the work waits for `unfreeze`. */
+  readonly isFrozen?: boolean;
+  readonly masterKeyIds?: readonly string[];
+  /** The name of a webhook. */
+  readonly webhook?: string;
+  readonly events?: number;
+}
+
+/** What holds for every finding with one code. */
+export interface CatalogueEntry {
+  readonly severity: 'error' | 'warning';
+  readonly fields: readonly (keyof FindingFields)[];
+  readonly optionalFields?: readonly (keyof FindingFields)[];
+  readonly meaning: string;
+  /** What to do in general. A finding's own `next` fits its case. */
+  readonly remedy: string;
+}
+
+export type Catalogue = Readonly<Record<string, CatalogueEntry>>;
