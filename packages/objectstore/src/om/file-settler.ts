@@ -75,7 +75,8 @@ export class FileSettler {
 
   /**
    * Lets the next snapshot of a bucket hold all that was synced (spec: O-76). A snapshot is most
-   * wanted when something fails, so if the datanodes do not answer it gets the OM's lengths.
+   * wanted when something fails, so if the datanodes do not answer it gets the OM's lengths
+   * (spec: O-76a).
    */
   async settleBucket(name: BucketName): Promise<void> {
     const openIds = await this.#deps.read((reader) => syncedFilesIn(reader, name));

@@ -154,7 +154,7 @@ test('a bucket with object lock takes no synced file', async () => {
   );
 });
 
-test('a snapshot has what was synced before it, and never grows (O-76)', async () => {
+test('a snapshot has what was synced before it, and never grows (O-76, O-76b)', async () => {
   await using file = await openFile('d/log');
   const { om, bucket, files, stored } = file;
   const take = async (name: string): Promise<void> => {

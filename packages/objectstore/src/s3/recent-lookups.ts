@@ -1,7 +1,7 @@
 /**
  * Lets a tiny PutObject do without its lookup. It is authorized by the access key and the bucket
  * that an earlier one has found, and its commit confirms that neither has changed (spec: O-36). No
- * refusal is ever based on them: the request then begins again, with a lookup.
+ * refusal is ever based on them: the request then begins again, with a lookup (spec: O-36a).
  */
 import type { OmQueries } from '../rpc/api/om-api.js';
 import type { ResultOf } from '../rpc/control/service.js';

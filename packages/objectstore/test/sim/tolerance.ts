@@ -77,7 +77,7 @@ export class Tolerance {
     if (this.isAnotherDamaged(machine)) return false;
     // A join that fails must leave the cluster as it was.
     if (machine.isJoining) return true;
-    // A member is ready before it votes (O-22), and listeners cannot replace a voter.
+    // A member is ready before it votes (O-22a), and listeners cannot replace a voter.
     const members = this.#run.nodes.filter(
       ({ isMember, listensIn }) =>
         isMember && [...listensIn].every((group) => machine.listensIn.has(group)),

@@ -88,7 +88,7 @@ function commonPaths(some: readonly NodePath[], others: readonly NodePath[]): No
   return some.filter((one) => names.has(nameOf(one)));
 }
 
-/** The backups from before a restore go last, and only when there are new ones (spec: O-30). */
+/** The backups from before a restore go last, and only when there are new ones (spec: O-30a). */
 async function removePaths(
   cluster: Cluster,
   paths: readonly NodePath[],

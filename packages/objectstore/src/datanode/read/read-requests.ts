@@ -130,7 +130,7 @@ export class ReadRequests {
     }
   }
 
-  /** A block with every write that was acknowledged (spec: O-61). */
+  /** A block with every write that was acknowledged (spec: O-61a). */
   async #settled(request: DatanodeRequest, isFinal: boolean): Promise<Block> {
     if (!this.#store.decodes(request.containerId)) {
       const { state, pipelineId = '' } = this.#container(request).row;

@@ -2,7 +2,7 @@
  * A restored or recovered cluster has a new id, and lists the ids of those that it succeeds. The
  * two share no Raft group and refuse each other's calls, so their histories never mix (spec: O-31).
  * A node of the former cluster that sees the successor sets its OM and SCM aside, and joins it with
- * its blocks.
+ * its blocks (spec: O-31a).
  *
  * An operator may restore several nodes of one store. At its first start each asks the others, and
  * all follow the one that answers with the latest metadata.

@@ -39,7 +39,8 @@ export class InlineQueue {
 
   /**
    * Inline bytes must have as many durable copies as their block would have (spec: O-34). They are
-   * also refused while blocks cannot be written, so that a full cluster still refuses uploads.
+   * also refused while blocks cannot be written, so that a full cluster still refuses uploads
+   * (spec: O-34a).
    */
   admit(): Admission {
     const { maxInlineBytes = DEFAULT_OM_SETTINGS.maxInlineBytes } = this.#work.settings;

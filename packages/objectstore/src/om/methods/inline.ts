@@ -28,7 +28,7 @@ export const inlineCommands: SomeCommands<'commitInline'> = {
           return 'spare';
         }
         const isSame = length === row.length && digest === row.digest;
-        assertRule(isSame, 'O-34', `the inline bytes ${id} would be replaced by other bytes`);
+        assertRule(isSame, 'O-34b', `the inline bytes ${id} would be replaced by other bytes`);
         tx.put(BLOCKS, pairKey(containerId, localId), [length, 1]);
         replaceInline(tx, id, row, [containerId, localId, length, commitSequenceId, row.digest]);
         return 'used';

@@ -1,5 +1,5 @@
 /**
- * Empties the trash of Ozone's clients (spec: O-59). They move what they delete into
+ * Empties the trash of Ozone's clients (spec: O-59 to O-59b). They move what they delete into
  * `.Trash/USER/Current`. That directory is renamed to a checkpoint, which is deleted later.
  *
  * A checkpoint's name is a time, but a client that makes one writes it by its own clock and time

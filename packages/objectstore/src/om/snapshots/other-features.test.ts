@@ -70,7 +70,7 @@ test('emptying the trash frees nothing that a snapshot holds', async () => {
   assert.deepEqual(localIds(om.scm.deleted), blocks);
 });
 
-test('a restore keeps locked versions, and locks its own by the default (O-74)', async () => {
+test('a restore keeps locked versions, and locks its own by the default (O-74a)', async () => {
   await using om = await stillOm();
   const objectLock = { defaultRetention: { mode: 'COMPLIANCE', days: 1 } } as const;
   const bucket = await newBucket(om, 'flat', { versioning: 'enabled', objectLock });

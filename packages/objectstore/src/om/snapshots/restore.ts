@@ -6,7 +6,7 @@
  * A restore destroys nothing that cannot be had again. What it replaces or deletes is in the
  * snapshot that it took first, whose id is also the restore's. It leaves alone a key that differs
  * from that snapshot, and a file that is open, whose synced bytes may reach beyond its row. In a
- * bucket with versions it only adds versions.
+ * bucket with versions it only adds versions (spec: O-74a).
  *
  * A flat bucket is restored from its saved rows alone. A bucket of directories is compared by path,
  * depth first, since a rename changes the paths of rows that were never saved.

@@ -1,4 +1,4 @@
-/** Takes a bucket's snapshots by its schedule, and deletes the oldest of those (spec: O-75). */
+/** Takes a bucket's scheduled snapshots, and deletes the oldest of those (spec: O-75 to O-75b). */
 import { numberKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import type { SnapshotSchedule } from '../../model/snapshots.js';

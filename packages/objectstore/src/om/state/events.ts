@@ -1,4 +1,4 @@
-/** Queues an event in the log entry of its change (spec: O-33). */
+/** Queues an event in the log entry of its change (spec: O-33, O-33a). */
 import { numberKey, textKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';

@@ -46,7 +46,7 @@ export function inlineRefOf(reader: Reader, content: Content | undefined): Block
   );
 }
 
-/** Forgets the bytes of a list, if it has any. */
+/** Forgets the bytes of a list, if it has any (spec: O-34b). */
 export function dropInline(tx: Transaction, id: number): void {
   const row = tx.get(INLINE, numberKey(id));
   if (row === undefined) return;

@@ -1,4 +1,4 @@
-/** Object lock (spec: O-32). */
+/** Object lock (spec: O-32 to O-32b). */
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { DAY_MS } from '../../model/lifecycle.js';
@@ -8,7 +8,7 @@ import { type Bucket, type KeyRow, TRUSTED_TIME } from './tables.js';
 /** What the leader logs with a command that may end a retention. */
 export type ClockNote = { readonly isTimeInDoubt: true } | undefined;
 
-/** A clock that has jumped ends no retention, so the last trusted time counts instead. */
+/** A clock that has jumped ends no retention, so the last trusted time counts (spec: O-32b). */
 export function safeTimeOf(reader: Reader, timeMs: number, note: ClockNote): number {
   return note?.isTimeInDoubt ? Math.min(timeMs, reader.get(TRUSTED_TIME, '') ?? 0) : timeMs;
 }

@@ -1,4 +1,4 @@
-/** Asks the datanodes how long a block is that its writer may have extended (spec: O-61, O-63). */
+/** Asks the datanodes how long a block is that its writer may have extended (spec: O-61a, O-63). */
 import type { Runtime } from 'kontiki';
 import { backoffMs, sleep } from '../../common/time.js';
 import type { BlockRef, NodeRef } from '../../model/blocks.js';

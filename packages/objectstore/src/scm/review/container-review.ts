@@ -193,7 +193,7 @@ function isAtRest(holders: Holders, { orders, backlog, copies }: Needs): boolean
   return isDone && droppedDeletion === lastDeletion && isInPlace(holders) && !disagree(holders);
 }
 
-/** A frozen store deletes nothing (spec: O-28). */
+/** A frozen store deletes nothing (spec: O-28a). */
 function withoutDeletions(needs: Needs): Needs {
   const isHarmless = ({ command: { kind } }: Order): boolean =>
     kind !== 'deleteContainer' && kind !== 'retireContainer';

@@ -14,7 +14,7 @@ const LATE = {
   'raft.server.notification.no-leader.timeout': '10s',
 };
 
-/** A node has missed the deletion of a replica or a shard when the store is frozen (O-28). */
+/** A node has missed the deletion of a replica or a shard when the store is frozen (O-28a). */
 async function freezeAtDeletion(context: FaultContext): Promise<void> {
   const { run, tell } = context;
   const machine = await atCommand(context, ({ kind }) => /^(delete|retire)Container/.test(kind));

@@ -1,4 +1,4 @@
-/** Bytes that are committed with their key are as safe as a block, and do not stay (O-34). */
+/** Bytes that are committed with their key are as safe as a block, and do not stay (O-34b). */
 import { INLINE, INLINE_TOTAL } from '#src/om/state/tables.js';
 import type { WrittenData } from '#src/rpc/api/om-api.js';
 import type { Observer } from '../observer.js';

@@ -1,4 +1,4 @@
-/** Each batch changes the count of a block or a list by the references that it adds (O-71). */
+/** Each batch changes the count of a block or a list by the references that it adds (O-71a). */
 import type { Entry, Table } from '#src/db/types.js';
 import { uncountedReferences } from '#src/om/snapshots/references.test-support.js';
 import type { Observer } from '../observer.js';

@@ -93,7 +93,7 @@ export class Machine {
     return this.flags.disks ?? [`${HOME}/blocks`];
   }
 
-  /** Those, the ones that a mistake names, and the default, which stays in use (O-14). */
+  /** Those, the ones that a mistake names, and the default, which stays in use (O-14a). */
   get diskPaths(): string[] {
     return [...this.blockPaths, ...(this.mistakenFlags.disks ?? []), `${HOME}/blocks`];
   }

@@ -18,7 +18,7 @@ export function describeLinks(store: TestStore): void {
     store.createKey({ user: 'carol', policy: policyOf(...statements) });
 
   describe('bucket links', () => {
-    it("give the link's creator nothing, and obey the real bucket's policy (O-58)", async () => {
+    it("give the link's creator nothing, and obey the real bucket's policy (O-58a)", async () => {
       const real = (await store.bucket()).slice(1);
       await link('to-alice', { volume: 's3v', bucket: real });
       await alice.put('/to-alice/k', 'text');
