@@ -7,11 +7,11 @@ test('absent replicas take turns in heartbeats, and those that returned are drop
   const ids = Array.from({ length: 100 }, (_, n) => n + 1);
   const row = { blockCount: 2, commitSequenceId: 7, pipelineId: 'p' };
   const containers = new Map(ids.map((id) => [id, { row, isAbsent: id % 2 === 1 } as Container]));
-  const store = { containers, absent: new Set([...ids, 101]) };
-  const [first, second] = [takeAbsent(store), takeAbsent(store)];
+  const absent = new Set([...ids, 101]);
+  const [first, second] = [takeAbsent(absent, containers), takeAbsent(absent, containers)];
   assert.deepEqual(first[0], { containerId: 1, blockCount: 2, commitSequenceId: 7, origin: 'p' });
   assert.deepEqual([first.length, second.length], [32, 32]);
   const named = new Set([...first, ...second].map(({ containerId }) => containerId));
   assert.deepEqual(named, new Set(ids.filter((id) => id % 2 === 1)));
-  assert.deepEqual(store.absent, named);
+  assert.deepEqual(absent, named);
 });

@@ -1,16 +1,16 @@
 /** Chooses the absent replicas that a heartbeat names. */
 import type { AbsentReplica } from '../rpc/api/scm-api.js';
+import type { ContainerSet } from './storage/container-set.js';
 import { originOf } from './storage/rows.js';
-import type { Store } from './storage/store.js';
 
 /** A lost disk may have thousands, which would make every heartbeat large until it is replaced. */
 const ABSENT_PER_HEARTBEAT = 32;
 
 /** Those that were named go to the back of the queue. */
-export function takeAbsent({
-  absent,
-  containers,
-}: Pick<Store, 'absent' | 'containers'>): AbsentReplica[] {
+export function takeAbsent(
+  absent: Set<number>,
+  containers: Pick<ContainerSet, 'get'>,
+): AbsentReplica[] {
   const replicas: AbsentReplica[] = [];
   for (const containerId of absent) {
     if (replicas.length === ABSENT_PER_HEARTBEAT) break;
@@ -20,7 +20,9 @@ export function takeAbsent({
     const { shard, blockCount, commitSequenceId } = container.row;
     const origin = originOf(container.row);
     replicas.push({
-      ...{ containerId, blockCount, commitSequenceId },
+      containerId,
+      blockCount,
+      commitSequenceId,
       ...(origin !== undefined && { origin }),
       ...(shard !== undefined && { shard }),
     });

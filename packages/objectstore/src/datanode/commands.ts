@@ -5,21 +5,18 @@ import { sleep } from '../common/time.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { Holding } from '../rpc/api/coding-api.js';
 import type { DatanodeCommand, Heartbeat } from '../rpc/api/scm-api.js';
-import {
-  type BuildDependencies,
-  type BuildOrder,
-  ContainerBuild,
-} from './coding/container-build.js';
 import type { ShardWrites } from './coding/shard-writes.js';
 import type { Tasks } from './limits.js';
-import { ContainerRepair, type RepairOrder } from './repair/container-repair.js';
+import type { RebuildDependencies } from './rebuild/block-sources.js';
+import { Rebuild } from './rebuild/rebuild.js';
+import type { RebuildOrder } from './rebuild/terms.js';
 import type { Maintenance } from './repair/maintenance.js';
 import { compareWithKept, judge, type Proof } from './repair/trimming.js';
 import type { Container } from './storage/container.js';
 import { deleteBlocks } from './storage/deletion.js';
 import type { Pipelines } from './write/pipelines.js';
 
-export interface CommandsDependencies extends BuildDependencies {
+export interface CommandsDependencies extends RebuildDependencies {
   readonly shardWrites: Pick<ShardWrites, 'open' | 'close'>;
   readonly pipelines: Pipelines;
   readonly maintenance: Pick<Maintenance, 'resweep'>;
@@ -29,7 +26,6 @@ export interface CommandsDependencies extends BuildDependencies {
 
 type CommandOf<Kind> = Extract<DatanodeCommand, { kind: Kind }>;
 
-type Repair = ContainerRepair | ContainerBuild;
 type Trim = CommandOf<'deleteContainer' | 'retireContainer'>;
 
 /** The pause before an excess replica is compared again after a failure. */
@@ -46,7 +42,7 @@ export class Commands {
   readonly failedRepairs = new Map<number, string>();
   readonly #deps: CommandsDependencies;
   readonly #running = new Set<string>();
-  readonly #repairs = new Map<number, { repair: Repair; controller: AbortController }>();
+  readonly #repairs = new Map<number, { repair: Rebuild; controller: AbortController }>();
   readonly #repairPermits: Semaphore;
   /** Excess replicas are compared one at a time, beside the copies that repair. */
   readonly #comparisons = new Semaphore(1);
@@ -94,9 +90,8 @@ export class Commands {
       case 'finalizeContainer':
         return this.#with(command.containerId, async (container) => {
           if (container.row.state !== 'sealed' || !container.isReplica) return;
-          // Its log is lost, so a file without a row may hold an acknowledged block.
-          if (container.row.logEnd === undefined) await container.preserve();
-          container.update({ state: 'closed', logEnd: undefined, isUntidy: true });
+          if (container.hasLostLog) await container.distrustRows();
+          container.close();
         });
       case 'openShard':
         return shardWrites.open(command.containerId, command.origin, command.shard);
@@ -126,18 +121,18 @@ export class Commands {
   }
 
   async #with(id: number, task: (container: Container) => Promise<void>): Promise<void> {
-    const { store, environment } = this.#deps;
-    const container = store.containers.get(id);
+    const { containers, environment } = this.#deps;
+    const container = containers.get(id);
     await container?.exclusive(async () => {
       environment.signal.throwIfAborted();
-      if (store.containers.get(id) === container) await task(container);
+      if (containers.get(id) === container) await task(container);
     });
   }
 
   #deleteBlocks({ containerId, pipelineId, deletions }: CommandOf<'deleteBlocks'>): Promise<void> {
-    const { environment, store, pipelines, maintenance } = this.#deps;
+    const { environment, containers, pipelines, maintenance } = this.#deps;
     if (pipelineId !== undefined && pipelines.isRunning(pipelineId)) {
-      store.ofPipeline(containerId, pipelineId);
+      containers.ofPipeline(containerId, pipelineId);
     }
     return this.#with(containerId, async (container) => {
       // A container whose directory could not be made has no file to remove.
@@ -155,9 +150,9 @@ export class Commands {
    * other.
    */
   async #trim(command: Trim, kept: readonly Holding[]): Promise<void> {
-    const { store, environment, nodeId } = this.#deps;
+    const { containers, environment, nodeId } = this.#deps;
     const { runtime, signal } = environment;
-    const container = store.containers.get(command.containerId);
+    const container = containers.get(command.containerId);
     if (container?.isReplica !== true || container.row.state === 'open') return;
     if (container.isForeignTo(command.origin) || this.#repairs.has(container.id)) return;
     const ownerId = container.row.shard?.ownerId ?? container.id;
@@ -168,18 +163,19 @@ export class Commands {
     }
     const nowMs = runtime.clock.nowMs();
     const step = judge(this.#proofs.get(container), container, { kept, nowMs });
-    // The SCM has the form that stays fetch what it lacks.
+    // The SCM has the survivors fetch what they lack.
     if (step === 'wait' || (step === 'merge' && command.kind === 'retireContainer')) return;
     this.#proofs.delete(container);
     if (step === 'delete') {
-      const { state, logEnd } = container.row;
-      const isDoubtful = command.kind === 'retireContainer' || command.isForced;
-      if (isDoubtful && state === 'sealed' && !logEnd) await container.preserve();
+      // The survivors may lack an acknowledged block that only this replica's files have.
+      const mayLack = command.kind === 'retireContainer' || command.isForced;
+      if (mayLack && container.hasLostLog) await container.distrustRows();
       return await this.#deleteContainer(command);
     }
     try {
       if (step === 'merge') {
-        return await this.#repair({ ...command, sources: kept.map(({ node }) => node) });
+        const sources = kept.map(({ node }) => node);
+        return await this.#repair({ ...command, kind: 'syncContainer', sources });
       }
       const compare = () => compareWithKept(this.#deps, container, kept);
       this.#proofs.set(container, await this.#comparisons.run(compare));
@@ -194,31 +190,28 @@ export class Commands {
     this.#repairs.get(containerId)?.controller.abort(new StoreError('Closed', 'it was deleted'));
     return this.#with(containerId, async (container) => {
       if (container.row.state === 'deleted' || container.isForeignTo(origin)) return;
-      container.update({ state: 'deleted', isUntidy: true });
+      container.delete();
       for (const block of container.openBlocks.values()) block.forget();
-      await this.#deps.store.purge(container);
+      await this.#deps.containers.purge(container);
     });
   }
 
   #writeOff({ containerId, origin }: CommandOf<'writeOffContainer'>): Promise<void> {
     return this.#with(containerId, async (container) => {
       if (!container.isAbsent || container.isForeignTo(origin)) return;
-      this.#deps.store.writeOffContainer(container);
+      container.writeOff();
       const text = `container ${containerId} was deleted, so its missing replica is written off`;
       this.#deps.environment.logger.log('info', text);
     });
   }
 
-  async #repair(order: RepairOrder | BuildOrder): Promise<void> {
+  async #repair(order: RebuildOrder): Promise<void> {
     const { containerId } = order;
     if (this.#repairs.has(containerId)) return;
-    const { environment, store, maintenance, onNews } = this.#deps;
+    const { environment, containers, maintenance, onNews } = this.#deps;
     const controller = new AbortController();
     setMaxListeners(0, controller.signal);
-    const repair =
-      'stamp' in order
-        ? new ContainerBuild(this.#deps, order, controller.signal)
-        : new ContainerRepair(this.#deps, order, controller.signal);
+    const repair = new Rebuild(this.#deps, order, controller.signal);
     this.#repairs.set(containerId, { repair, controller });
     try {
       await this.#repairPermits.run(() => repair.run());
@@ -230,7 +223,7 @@ export class Commands {
       throw error;
     } finally {
       this.#repairs.delete(containerId);
-      const container = store.containers.get(containerId);
+      const container = containers.get(containerId);
       if (container !== undefined) {
         this.#proofs.delete(container);
         maintenance.resweep(container);

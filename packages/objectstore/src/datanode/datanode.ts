@@ -33,7 +33,7 @@ import { DiskBalancer } from './disk/disk-balancer.js';
 import type { DiskPaths } from './disk/disks.js';
 import { OpenFiles } from './disk/open-files.js';
 import type { Environment } from './environment.js';
-import { findingsOf, unaccountedIn } from './findings.js';
+import { findingsOf } from './findings.js';
 import { Heartbeats } from './heartbeats.js';
 import { Tasks, Throttle } from './limits.js';
 import { DATANODE_METRICS } from './metrics.js';
@@ -41,15 +41,14 @@ import { LargeReads } from './read/large-reads.js';
 import { LocalReads } from './read/local-reads.js';
 import { ReadRequests } from './read/read-requests.js';
 import { type ReadServiceDependencies, ReadStream } from './read/read-service.js';
-import { restoreBlocks } from './repair/block-restore.js';
+import type { RebuildDependencies } from './rebuild/block-sources.js';
+import { restoreBlocks } from './rebuild/restore.js';
 import { Inventory } from './repair/inventory.js';
-import { checkUnneeded, foldersWith } from './repair/kept-blocks.js';
 import { Maintenance } from './repair/maintenance.js';
-import { ReplacedFolders } from './repair/replaced-folders.js';
 import { Scrubber } from './repair/scrubber.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
+import { ContainerSet } from './storage/container-set.js';
 import { INDEX_FORMAT } from './storage/rows.js';
-import { Store } from './storage/store.js';
 import { withRoutineRefusals } from './write/block-stream.js';
 import { LocalWrites } from './write/local-writes.js';
 import { Pipelines } from './write/pipelines.js';
@@ -88,17 +87,17 @@ export class Datanode implements DatanodeRole {
   readonly backups: DiskBackups;
   readonly scrubber: Scrubber;
   readonly #balancer: DiskBalancer;
-  readonly #replaced: ReplacedFolders;
   readonly #context: DatanodeContext;
   readonly #environment: Environment;
   readonly #closer = new AbortController();
   readonly #tasks: Tasks;
-  readonly #store: Store;
+  readonly #containers: ContainerSet;
   readonly #maintenance: Maintenance;
   readonly #inventory: Inventory;
   readonly #connections: ReadConnections;
   readonly #pipelines: Pipelines;
   readonly #commands: Commands;
+  readonly #rebuilding: RebuildDependencies;
   readonly #heartbeats: Heartbeats;
   readonly #readServer: RpcServer;
   /** While it is set, the server leaves the groups that it finds on disk alone. */
@@ -123,31 +122,31 @@ export class Datanode implements DatanodeRole {
     const onNews = (): void => this.#heartbeats.hurry();
     const tasks = new Tasks((what, error) => logFailure(environment, what, error));
     const maintenance = new Maintenance(environment, tasks);
-    const store = new Store(
+    const containers = new ContainerSet(
       environment,
       { clusterId, nodeId: node.id, formerClusterIds: context.formerClusterIds ?? [] },
-      { onNews, onUntidy: (container) => maintenance.tidy(container) },
+      { onNews, onCleanupNeeded: (container) => maintenance.requestCleanup(container) },
     );
     const connections = new ReadConnections({ tls, runtime, timeoutMs: PEER_TIMEOUT_MS });
-    const shared = { environment, store, tasks, connections, nodeId: node.id, onNews };
+    const shared = { environment, containers, tasks, connections, nodeId: node.id, onNews };
     const memory: LeaderMemory = { pendingBytes: 0 };
     const fetches = new Semaphore(MAX_FETCHES);
     const pipelines = new Pipelines({ ...shared, memory, fetches }, this.raft);
     const throttle = new Throttle(runtime, settings.syncBytesPerSecond);
     const connect = (peer: NodeRef) => (peer.id === node.id ? this.reads : connections.to(peer));
-    const shardWrites = new ShardWrites(environment, store);
+    const shardWrites = new ShardWrites(environment, containers);
     const parts = { pipelines, maintenance, throttle, connect, shardWrites };
     const commands = new Commands({ ...shared, ...parts });
+    this.#rebuilding = { ...shared, throttle, connect };
     this.#environment = environment;
     this.#tasks = tasks;
-    this.#store = store;
+    this.#containers = containers;
     this.#maintenance = maintenance;
-    this.backups = new DiskBackups({ environment, disks: store.disks, tasks, clusterId });
-    this.#inventory = new Inventory(environment, store, tasks);
-    this.scrubber = new Scrubber(environment, store, tasks);
-    this.#replaced = new ReplacedFolders(environment, store, this.scrubber);
+    this.backups = new DiskBackups({ environment, disks: containers.disks, tasks, clusterId });
+    this.#inventory = new Inventory(environment, containers, tasks);
+    this.scrubber = new Scrubber(environment, containers, tasks);
     const mayMove = (): boolean => this.isRegistered && !this.#heartbeats.isFrozen;
-    this.#balancer = new DiskBalancer(environment, store, mayMove);
+    this.#balancer = new DiskBalancer(environment, containers, mayMove);
     this.#connections = connections;
     this.#pipelines = pipelines;
     this.#commands = commands;
@@ -158,7 +157,7 @@ export class Datanode implements DatanodeRole {
       zone,
       raisesReplicas: context.raisesReplicas === true,
     };
-    this.#heartbeats = new Heartbeats({ ...reporting, store, pipelines, commands });
+    this.#heartbeats = new Heartbeats({ ...reporting, containers, pipelines, commands });
     const access = {
       connect,
       suspects: new Suspects<string>(runtime.clock, AVOID_PEER_MS),
@@ -166,8 +165,8 @@ export class Datanode implements DatanodeRole {
     };
     const decoded = new DecodedReads(new Locations(context), access);
     const coding = { decoded, writes: shardWrites };
-    const requests = new ReadRequests(environment, store, coding, pipelines);
-    const service = { requests, metrics, largeReads: new LargeReads(store, MAX_LARGE_READS) };
+    const requests = new ReadRequests(environment, containers, coding, pipelines);
+    const service = { requests, metrics, largeReads: new LargeReads(containers, MAX_LARGE_READS) };
     this.#readServer = this.#createReadServer(service);
     this.reads = new LocalReads(service, environment, { ...node, timeoutMs: PEER_TIMEOUT_MS });
     this.writes = new LocalWrites(shared, this.raft);
@@ -205,7 +204,8 @@ export class Datanode implements DatanodeRole {
       storage: storageOf(context),
       mustExist: hasLogs ? 'this datanode has run before' : undefined,
       runtime: context.runtime,
-      beforeFlush: async () => (datanode === undefined ? undefined : datanode.#store.syncFiles()),
+      beforeFlush: async () =>
+        datanode === undefined ? undefined : datanode.#containers.syncFiles(),
       onFailure: (error) => context.onFailure(error),
     });
     try {
@@ -238,7 +238,12 @@ export class Datanode implements DatanodeRole {
   async findings(): Promise<Finding[]> {
     const { address } = this.#context.node;
     const paths = await this.unaccounted();
-    const findings = findingsOf(this.#store, address, paths, new Set(this.#replaced.paths));
+    const findings = findingsOf(
+      this.#containers,
+      address,
+      paths,
+      new Set(this.#containers.orphans.replacedPaths),
+    );
     findings.push(...(await this.#inventory.findings(address)));
     findings.push(...this.backups.findings(address), ...this.#balancer.findings(address));
     if (!this.#heartbeats.isScmOutdated) return findings;
@@ -248,38 +253,37 @@ export class Datanode implements DatanodeRole {
   }
 
   async unaccounted(): Promise<string[]> {
-    const onDisks = await unaccountedIn(this.#environment, this.#store);
-    return [...onDisks, ...(await this.#pipelines.keptLogs())];
+    const onDisks = await this.#containers.orphans.list();
+    return [...onDisks, ...(await this.#pipelines.orphanLogs())];
   }
 
   async removeUnaccounted(path: string): Promise<void> {
     if (!(await this.unaccounted()).includes(path)) return;
-    await checkUnneeded(this.#environment, this.#store, path);
-    await this.#store.removeUnaccounted(path);
+    await this.#containers.orphans.remove(path, { kind: 'confirmed' });
   }
 
   async restoreBlocks(containerId: number): Promise<void> {
-    await restoreBlocks(this.#environment, this.#store, containerId);
+    await restoreBlocks(this.#rebuilding, containerId);
     this.scrubber.hurry();
   }
 
   findKeptFolders(localIds: readonly number[]): Promise<string[]> {
-    return foldersWith(this.#environment, this.#store, localIds);
+    return this.#containers.orphans.foldersWith(localIds);
   }
 
   async writeOffDisk(path: string): Promise<number> {
-    const count = await this.#store.writeOff(path);
+    const count = await this.#containers.writeOff(path);
     await this.#environment.index.flush();
     this.scrubber.hurry();
     return count;
   }
 
   describeDisk(path: string): DiskReport {
-    return this.#store.reportOf(this.#store.disks.at(path));
+    return this.#containers.reportOf(this.#containers.disks.at(path));
   }
 
   async setDiskEmptying(path: string, isEmptying: boolean): Promise<void> {
-    this.#store.disks.setEmptying(path, isEmptying);
+    this.#containers.disks.setEmptying(path, isEmptying);
     await this.#environment.index.flush();
     this.#heartbeats.hurry();
   }
@@ -296,7 +300,7 @@ export class Datanode implements DatanodeRole {
   }
 
   async #open(opensGroupsLater: boolean): Promise<void> {
-    await this.#store.open(this.#context);
+    await this.#containers.open(this.#context);
     await this.#pipelines.load();
     await this.#readServer.listen();
     this.#opensGroupsLater = opensGroupsLater;
@@ -307,9 +311,8 @@ export class Datanode implements DatanodeRole {
       inventory: this.#inventory,
       scrubber: this.scrubber,
       balancer: this.#balancer,
-      replaced: this.#replaced,
     };
-    this.#maintenance.start(this.#store, chores, () => this.#heartbeats.hurry());
+    this.#maintenance.start(this.#containers, chores, () => this.#heartbeats.hurry());
     this.#isOpen = true;
     if (this.#context.registersLater !== true) this.register();
   }
@@ -322,13 +325,13 @@ export class Datanode implements DatanodeRole {
     await Promise.all([this.raft.close(), this.#readServer.close(0)]);
     await this.#connections.close();
     await this.#tasks.settled();
-    await Promise.all([...this.#store.containers.values()].map((one) => one.settled()));
+    await Promise.all([...this.#containers.values()].map((one) => one.settled()));
     try {
-      if (this.#isOpen) await this.#store.disks.renewMarks();
+      if (this.#isOpen) await this.#containers.disks.renewMarks();
       await this.#environment.index.close();
     } finally {
       await this.#environment.files.close();
-      await this.#store.disks.close();
+      await this.#containers.disks.close();
     }
   }
 
@@ -370,7 +373,8 @@ export class Datanode implements DatanodeRole {
   }
 
   #observe(registry: MetricRegistry, memory: LeaderMemory): void {
-    const { containers, disks } = this.#store;
+    const containers = this.#containers;
+    const { disks } = containers;
     const working = () => disks.working;
     registry.gauge('containers', () => [...containers.values()].filter((c) => c.isReplica).length);
     registry.gauge('pipelines', () => this.#pipelines.size);

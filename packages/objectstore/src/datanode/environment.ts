@@ -28,6 +28,16 @@ export function codeOf(error: unknown): unknown {
   return (error as { code?: unknown } | undefined)?.code;
 }
 
+/** The entries of a folder. One that does not exist has none. */
+export async function namesIn(fs: VirtualFileSystem, directory: string): Promise<string[]> {
+  try {
+    return (await fs.list(directory)).map(({ name }) => name);
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return [];
+    throw error;
+  }
+}
+
 /** Removes a file that may not exist. */
 export async function removeFile(
   { fs, files }: Pick<Environment, 'fs' | 'files'>,

@@ -3,51 +3,20 @@
 import type { NodeFinding } from '../model/findings.js';
 import { finding } from '../model/findings.js';
 import { counted } from '../model/text.js';
-import { hasSetAside, setAsideDirectoryOf } from './disk/set-aside.js';
-import type { Environment } from './environment.js';
-import { noteNewFolders } from './storage/disk-scan.js';
-import type { Store } from './storage/store.js';
+import type { ContainerSet } from './storage/container-set.js';
 
 const NAMED_PATHS = 3;
 
-/**
- * The folders of unknown containers, and those that hold files which were set aside. It looks at
- * the disks, and updates their `keepsData`.
- */
-export async function unaccountedIn(environment: Environment, store: Store): Promise<string[]> {
-  const paths: string[] = [];
-  for (const disk of store.disks.working) {
-    await noteNewFolders(environment, store, disk);
-    if (await hasSetAside(environment, disk)) paths.push(setAsideDirectoryOf(disk));
-  }
-  for (const path of [...store.unexpected.keys()]) {
-    if (await environment.fs.exists(path)) paths.push(path);
-  }
-  for (const disk of store.disks.working) {
-    disk.keepsData = paths.some(
-      (path) =>
-        path === setAsideDirectoryOf(disk) || path.startsWith(`${disk.containersDirectory}/`),
-    );
-  }
-  return paths;
-}
-
-/** Keeps heartbeats from calling a disk empty that has such folders. */
-export async function reviewEmptying(environment: Environment, store: Store): Promise<void> {
-  if (store.disks.working.some(({ isEmptying }) => isEmptying))
-    await unaccountedIn(environment, store);
-}
-
 /** `replaced` are those of the unaccounted paths that the node will remove by itself. */
 export function findingsOf(
-  store: Store,
+  containers: ContainerSet,
   address: string,
   unaccounted: readonly string[],
   replaced: ReadonlySet<string>,
 ): NodeFinding[] {
-  const findings: NodeFinding[] = absentFindings(store, address);
-  const unverified = [...store.containers.values()].filter(
-    ({ isReplica, row }) => isReplica && row.scrubbedAtMs === 0 && row.isCorrupt !== true,
+  const findings: NodeFinding[] = absentFindings(containers, address);
+  const unverified = [...containers.values()].filter(
+    ({ isReplica, integrity }) => isReplica && integrity === 'unverified',
   );
   if (unverified.length > 0) {
     const what = `${address} is verifying ${counted(unverified.length, 'container')}`;
@@ -81,18 +50,20 @@ export function findingsOf(
   return findings;
 }
 
-function absentFindings(store: Store, address: string): NodeFinding[] {
+function absentFindings(containers: ContainerSet, address: string): NodeFinding[] {
   const counts = new Map<string, number>();
-  for (const { isAbsent, row } of store.containers.values()) {
+  for (const { isAbsent, row } of containers.values()) {
     // The SCM deletes an empty layout instead of rebuilding it, so nothing would end the finding.
     const isEmptyShard = row.shard !== undefined && row.blockCount === 0;
-    if (!isAbsent || (isEmptyShard && store.disks.isReplaced(row.diskId))) continue;
+    if (!isAbsent || (isEmptyShard && containers.disks.isReplaced(row.diskId))) continue;
     counts.set(row.diskId, (counts.get(row.diskId) ?? 0) + 1);
   }
   return [...counts].map(([diskId, count]) => {
-    const { path, failure } = store.disks.describe(diskId);
+    const { path, failure } = containers.disks.describe(diskId);
     const what = `${address} lacks ${counted(count, 'container')} of its disk ${path}`;
-    const stays = store.disks.isReplaced(diskId) ? '. The disk now at that path stays in use' : '';
+    const stays = containers.disks.isReplaced(diskId)
+      ? '. The disk now at that path stays in use'
+      : '';
     const next =
       'Mount or restore the missing disk, at that path or as a further --disk, and restart the ' +
       'node. If it is permanently lost, run ' +

@@ -9,7 +9,7 @@ import type { Commands } from './commands.js';
 import { randomUuid } from './disk/disk-identity.js';
 import type { Environment } from './environment.js';
 import { ReplicaReporter } from './replica-reporter.js';
-import type { Store } from './storage/store.js';
+import type { ContainerSet } from './storage/container-set.js';
 import type { Pipelines } from './write/pipelines.js';
 
 export interface HeartbeatsDependencies {
@@ -18,7 +18,7 @@ export interface HeartbeatsDependencies {
   readonly scm: ScmClient;
   readonly raisesReplicas: boolean;
   readonly zone: string | undefined;
-  readonly store: Store;
+  readonly containers: ContainerSet;
   readonly pipelines: Pick<Pipelines, 'reports'>;
   readonly commands: Pick<Commands, 'execute' | 'repairs' | 'failedRepairs'>;
 }
@@ -57,8 +57,9 @@ export class Heartbeats {
   constructor(dependencies: HeartbeatsDependencies) {
     this.#deps = dependencies;
     this.#startId = randomUuid(dependencies.environment.runtime);
-    const { store, environment } = dependencies;
-    this.#reporter = new ReplicaReporter(store, environment.settings.reportPageReplicas);
+    const { containers, environment } = dependencies;
+    const reported = { containers, changed: containers.changed };
+    this.#reporter = new ReplicaReporter(reported, environment.settings.reportPageReplicas);
   }
 
   start(): void {
@@ -136,14 +137,14 @@ export class Heartbeats {
   }
 
   #collect(): Heartbeat {
-    const { environment, node, store, pipelines, commands } = this.#deps;
+    const { environment, node, containers, pipelines, commands } = this.#deps;
     const { zone } = this.#deps;
-    const { lasting } = store.disks;
-    const mustClose = store.unclosed().filter(({ row, disk }) => {
+    const { lasting } = containers.disks;
+    const mustClose = containers.unclosed().filter(({ row, disk }) => {
       const isDiskDone = disk !== undefined && (disk.freeBytes === 0 || !lasting.includes(disk));
       return row.state === 'open' && (row.isCorrupt || isDiskDone);
     });
-    const absent = takeAbsent(store);
+    const absent = takeAbsent(containers.absent, containers);
     return {
       node,
       level: RELEASE_LEVEL,
@@ -151,7 +152,7 @@ export class Heartbeats {
       ...(this.#deps.raisesReplicas && { raisesReplicas: true }),
       ...(zone !== undefined && { zone }),
       startId: this.#startId,
-      disks: store.disks.all.map((disk) => store.reportOf(disk)),
+      disks: containers.disks.all.map((disk) => containers.reportOf(disk)),
       pipelines: pipelines.reports,
       ...this.#reporter.take(),
       ...(absent.length > 0 && { absent }),

@@ -33,5 +33,5 @@ export async function startDatanode(context: DatanodeContext): Promise<DatanodeR
   return Datanode.start(context, settings, context.fileSystem);
 }
 export { listBackups } from './disk/backup-names.js';
-export { reconcileIndex } from './storage/index-restore.js';
+export { reconcileIndex } from './start/index-restore.js';
 export { INDEX_FORMAT } from './storage/rows.js';

@@ -6,7 +6,7 @@ export interface ReportedContainer {
   readonly row: { readonly state: string };
 }
 
-export interface ReportedStore {
+export interface Reported {
   readonly containers: {
     readonly size: number;
     keys(): Iterable<number>;
@@ -26,7 +26,7 @@ const MAX_CHANGED_PAGES = 8;
 
 /** Decides which replicas each heartbeat reports: the changed ones, all, or a page of all. */
 export class ReplicaReporter {
-  readonly #store: ReportedStore;
+  readonly #reported: Reported;
   readonly #pageSize: number;
   #isFullReportDue = true;
   /** Unknown before the first reply. */
@@ -36,8 +36,8 @@ export class ReplicaReporter {
   /** The changes in the heartbeat that is in flight. */
   #sent: readonly number[] = [];
 
-  constructor(store: ReportedStore, pageSize: number) {
-    this.#store = store;
+  constructor(reported: Reported, pageSize: number) {
+    this.#reported = reported;
     this.#pageSize = pageSize;
   }
 
@@ -48,7 +48,7 @@ export class ReplicaReporter {
 
   /** Is followed by `onReply` or `onFailure`. */
   take(): ReplicaNews {
-    const { containers, changed } = this.#store;
+    const { containers, changed } = this.#reported;
     const pageSize = this.#pageSize;
     if (changed.size > MAX_CHANGED_PAGES * pageSize) this.#isFullReportDue = true;
     const isWhole = containers.size <= pageSize || this.#takesPages === false;
@@ -91,12 +91,12 @@ export class ReplicaReporter {
    * The next heartbeat repeats this one's news, so that a busy SCM gets no further full reports.
    */
   onFailure(): void {
-    for (const id of this.#sent) this.#store.changed.add(id);
+    for (const id of this.#sent) this.#reported.changed.add(id);
     this.#sent = [];
   }
 
   #newsOf(ids: readonly number[]): ReplicaNews {
-    const { containers } = this.#store;
+    const { containers } = this.#reported;
     return {
       replicas: ids.flatMap((id) => containers.get(id)?.report ?? []),
       isFullReport: false,
@@ -105,7 +105,7 @@ export class ReplicaReporter {
   }
 
   #isRemoved(id: number): boolean {
-    const container = this.#store.containers.get(id);
+    const container = this.#reported.containers.get(id);
     return container?.report === undefined && container?.row.state !== 'copying';
   }
 }

@@ -36,7 +36,7 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: a build stores data as parity',
-    'datanode/coding/block-parts.ts',
+    'datanode/rebuild/piece-parts.ts',
     'encode(code, inputs, piece)',
     'inputs[0]',
   ],
@@ -78,26 +78,26 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: a block that a build adds misses its deletion',
-    'datanode/coding/container-build.ts',
-    'Math.min(container.row.deletionSequence, lists.deletionSequence)',
-    'container.row.deletionSequence',
+    'datanode/rebuild/rebuild.ts',
+    'found === undefined && terms.canReplay',
+    'false',
   ],
   [
     'coding: a shard is built from too few others',
-    'datanode/coding/source-lists.ts',
+    'datanode/rebuild/source-lists.ts',
     'closed.some(isEnough)',
     'true',
   ],
   [
     'coding: a shard has no manifest',
-    'datanode/coding/container-build.ts',
-    'writeManifest(environment, container, closed)',
+    'datanode/rebuild/rebuild.ts',
+    'writeManifest(this.#deps.environment, container, result)',
     'undefined',
   ],
   [
     'coding: a shard stays open across a start',
-    'datanode/storage/store.ts',
-    'container.row.shard !== undefined && this.#unclosed.has(container)',
+    'datanode/start/start-plan.ts',
+    'shard !== undefined',
     'false',
   ],
   [
@@ -108,9 +108,9 @@ export const CODING_ROWS: readonly Row[] = [
   ],
   [
     'coding: a build ignores the pieces that its node has kept',
-    'datanode/coding/container-build.ts',
-    '!isFullyVerified(supply)',
-    'true',
+    'datanode/rebuild/block-sources.ts',
+    'chunk.checksums.length === 0',
+    'row.shard !== undefined',
   ],
   [
     'coding: a frozen store retires',

@@ -1,7 +1,7 @@
 /** The mutants that drawn seeds do not find, each with the reason. */
 import { CODING_EXCEPTIONS } from './coding.js';
-import { KEPT_FILE_EXCEPTIONS } from './kept-files.js';
 import type { Mutant } from './mutant.js';
+import { ORPHAN_EXCEPTIONS } from './orphans.js';
 
 /** A file below `src/`, and a part of a test's title. */
 export type NamedTest = readonly [source: string, title: string];
@@ -78,11 +78,6 @@ const SECOND_DEFENCES: readonly Exception[] = [
     test: ['datanode/guards.test.ts', 'another origin'],
   },
   {
-    mutant: 'sync datanode/repair/container-repair.ts #copy:',
-    reason: 'Without it, the failed fsync marks the copy as corrupt in the batch that closes it.',
-    test: ['datanode/guards.test.ts', 'a copy whose fsync has failed'],
-  },
-  {
     mutant: 'sync datanode/disk/disk-backups.ts #rows:',
     reason: 'A heartbeat flushes the index while the OM and the SCM are backed up before it.',
     test: ['datanode/guards.test.ts', 'a backup of the index'],
@@ -100,7 +95,7 @@ const SECOND_DEFENCES: readonly Exception[] = [
   {
     mutant: 'rule a restored index is not compared',
     reason: 'Without it the replica is corrupt, and then repairs itself from its own packs.',
-    test: ['datanode/storage/index-restore.test.ts', 'a block has moved since'],
+    test: ['datanode/start/index-restore.test.ts', 'a block has moved since'],
   },
   {
     mutant: 'rule a repair trusts the SCM',
@@ -122,7 +117,7 @@ const OUT_OF_REACH: readonly Exception[] = [
     test: ['datanode/guards.test.ts', 'without a checksum'],
   },
   {
-    mutant: 'guard datanode/storage/store.ts removeUnaccounted: !isInUse',
+    mutant: 'guard datanode/orphans/orphans.ts #removeConfirmed: !isInUse',
     reason: 'It needs a new replica in an unknown folder, between two steps of its removal.',
     test: ['datanode/guards.test.ts', 'a repair spares'],
   },
@@ -148,7 +143,7 @@ const EXCEPTIONS = [
   ...SECOND_DEFENCES,
   ...OUT_OF_REACH,
   ...CODING_EXCEPTIONS,
-  ...KEPT_FILE_EXCEPTIONS,
+  ...ORPHAN_EXCEPTIONS,
 ];
 
 /** Throws for an exception that does not name exactly one of all mutants. */

@@ -1,7 +1,7 @@
 /** The mutants that each take out one rule of the store. Their rows are listed by subject. */
 import { CODING_ROWS } from './coding.js';
-import { KEPT_FILE_ROWS } from './kept-files.js';
 import { type Mutant, readSource } from './mutant.js';
+import { ORPHAN_ROWS } from './orphans.js';
 import { CLIENT_ROWS } from './rules/client.js';
 import { DATANODE_ROWS } from './rules/datanode.js';
 import { NODE_ROWS } from './rules/node.js';
@@ -18,7 +18,7 @@ const ROWS: readonly Row[] = [
   ...CLIENT_ROWS,
   ...NODE_ROWS,
   ...CODING_ROWS,
-  ...KEPT_FILE_ROWS,
+  ...ORPHAN_ROWS,
 ];
 
 export function fixMutants(): Mutant[] {

@@ -70,7 +70,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...BUSY },
   },
   {
-    title: /^sync .* salvage:|^rule a start trusts records/,
+    title: /^sync .* adoptRecords:|^rule a start trusts records/,
     faults: [
       'flipped bits on a node that is away',
       'flipped bits on a node that is away',
@@ -82,7 +82,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, joiners: 1, containerBlocks: 30, scrubIntervalMs: 600_000, largePercent: 2 },
   },
   {
-    title: /#noteCorrupt:/,
+    title: / recordCorruption:/,
     faults: ['flipped bits on a node that is away'],
     afterMs: 9000,
     shape: { ...THREE, ...BUSY, containerBlocks: 30, scrubIntervalMs: 600_000 },
@@ -93,12 +93,12 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...BUSY, containerBlocks: 30 },
   },
   {
-    title: /removeUnaccounted: !this|^rule (an old index|a start removes any)/,
+    title: /#removeConfirmed: !this|^rule (an old index|a start removes any)/,
     faults: ['meddling in a move'],
     shape: { ...ONE, disks: 2, containerBlocks: 4 },
   },
   {
-    title: /^rule a replaced folder goes|replaced-folders/,
+    title: /^rule a replaced folder goes|^guard .* remove(Replaced)?:/,
     faults: ['flipped bits in a replacement'],
     afterMs: 8000,
     shape: { ...CODED_ONE, redundancy: 'mirror-2', scrubIntervalMs: 600_000 },
@@ -222,7 +222,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...CODED, ...ONE, disks: 3 },
   },
   {
-    title: /^sync datanode\/coding\//,
+    title: /^sync datanode\/coding\/|^sync .* makeDurable:/,
     faults: ['crash', 'replaced disk'],
     shape: { ...CODED, redundancy: 'mirror-2', syncWrites: true },
   },
@@ -287,7 +287,7 @@ const OCCASIONS: readonly Occasion[] = [
     faults: ['failed disk in a move'],
     shape: { ...ONE, disks: 2 },
   },
-  { title: /^sync .* #placeOn:/, faults: ['failed fsync of a new folder'], shape: ONE },
+  { title: /^sync .* #list:/, faults: ['failed fsync of a new folder'], shape: ONE },
   {
     title: /^sync .* #putSmallFile:/,
     faults: thrice('kill after a write'),

@@ -3,7 +3,7 @@ import { cp, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promise
 import { basename, dirname } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
-import { ContainerRepair } from '../../datanode/repair/container-repair.js';
+import { Rebuild } from '../../datanode/rebuild/rebuild.js';
 import { inProcessCluster, WAIT_MS } from '../../node/test/cluster.test-support.js';
 import { blockFilesIn, fill } from '../../node/test/mistakes.test-support.js';
 import { clientOf } from '../../node/test/upgrade-members.test-support.js';
@@ -43,7 +43,7 @@ for (const verify of [true, false]) {
       (await containerStatus(own, containerId))?.replicas[0]?.state === 'closed';
     await eventually('the container is closed', isClosed, WAIT_MS);
     // The SCM's order to repair it waits behind others.
-    t.mock.method(ContainerRepair.prototype, 'run', async () => undefined);
+    t.mock.method(Rebuild.prototype, 'run', async () => undefined);
     await cp(file, `${disk}/set-aside/${containerId}/${basename(file)}`);
     await writeFile(file, (await readFile(file)).fill(0, 0, 100));
     const { lostKeys, paths } = await client.admin.repair({ verify, confirm: () => true });

@@ -14,22 +14,22 @@ import type { DatanodeRequest } from '../../proto/datanode-types.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
+import type { ContainerSet } from '../storage/container-set.js';
 import { createBlock, type PackPosition } from '../storage/rows.js';
-import type { Store } from '../storage/store.js';
 
 export class ShardWrites {
   readonly #environment: Environment;
-  readonly #store: Store;
+  readonly #containers: ContainerSet;
 
-  constructor(environment: Environment, store: Store) {
+  constructor(environment: Environment, containers: ContainerSet) {
     this.#environment = environment;
-    this.#store = store;
+    this.#containers = containers;
   }
 
   /** Creates a shard that takes writes, unless this node has had it. */
   async open(id: number, origin: string, shard: ShardOf): Promise<void> {
-    if (this.#store.containers.has(id)) return;
-    await this.#store.create(id, 'open', undefined, { origin, shard }).ready;
+    if (this.#containers.get(id) !== undefined) return;
+    await this.#containers.create(id, 'open', undefined, { origin, shard }).ready;
   }
 
   /** The caller holds `Container.exclusive`. */
@@ -37,12 +37,12 @@ export class ShardWrites {
     if (container.row.shard === undefined || container.row.state !== 'open') return;
     container.isClosing = true;
     await container.settled();
-    container.update({ state: 'closed', isUntidy: true });
+    container.close();
   }
 
   /** Stores a segment of a piece. If the request has `whole`, the piece is durable afterwards. */
   async write(request: DatanodeRequest, isVerified: boolean): Promise<void> {
-    const container = this.#store.containers.get(request.containerId);
+    const container = this.#containers.get(request.containerId);
     const shard = container?.row.shard;
     if (container === undefined || shard === undefined) throw notOpen(request, 'is not here');
     checkRequest(request, shard, isVerified);
@@ -55,7 +55,7 @@ export class ShardWrites {
     try {
       await written;
     } catch (error) {
-      this.#store.onWriteError(container, error);
+      this.#containers.onWriteError(container, error);
       throw error;
     } finally {
       container.pieceWrites.delete(written);
@@ -107,9 +107,10 @@ export class ShardWrites {
     const block = { ...createBlock(localId, CODED_COMMIT, chunks, record), whole };
     // Ids grow, so a tombstone with this number covers the blocks so far, and no later ones.
     const commitSequenceId = Math.max(container.row.commitSequenceId, localId);
-    this.#environment.index.write((tx) =>
-      container.replace(tx, localId, [undefined, block], { commitSequenceId }),
-    );
+    this.#environment.index.write((tx) => {
+      container.replace(tx, localId, [undefined, block]);
+      container.recordCommit(tx, commitSequenceId);
+    });
     this.#environment.metrics.blockCommits.increment();
   }
 }

@@ -13,40 +13,38 @@ import { loanOf } from 'kontiki/internal';
 import { StoreError } from '../../model/errors.js';
 import { type Environment, makeDirectory } from '../environment.js';
 import type { Throttle } from '../limits.js';
-import { PIECE_BYTES, piecesOf, readPiece } from '../storage/block-reader.js';
+import type { Orphans } from '../orphans/orphans.js';
+import { readSlice, SLICE_BYTES, slicesOf } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import { readChunkAt } from '../storage/open-block.js';
 import { RECORD_HEADER_BYTES } from '../storage/pack-records.js';
-import { MANIFEST } from '../storage/rows.js';
+import { MANIFEST, OWN_FILE } from '../storage/rows.js';
 import type { Disk } from './disk.js';
 import { readDiskIdentity } from './disk-identity.js';
-import { isDoubtful, OWN_FILE, setAside } from './set-aside.js';
 
 export const incomingDirectoryOf = (disk: Disk): string => `${disk.path}/incoming`;
 
 /** Nothing writes to it, and it is not known or suspected to be corrupt. */
-export function isMovable({ isReplica, row }: Container): boolean {
-  const { state, isCorrupt, isUntidy, scrubbedAtMs } = row;
-  return isReplica && state === 'closed' && !isCorrupt && !isUntidy && scrubbedAtMs !== 0;
+export function isMovable({ isReplica, integrity, row }: Container): boolean {
+  return isReplica && row.state === 'closed' && integrity === 'intact' && !row.isUntidy;
 }
 
 export interface MoveOrder {
   readonly container: Container;
   readonly target: Disk;
   readonly throttle: Throttle;
+  readonly orphans: Pick<Orphans, 'rescue'>;
   /** Is asked again before anything is removed. */
   isAllowed(): boolean;
 }
 
 /** The caller holds `Container.exclusive`. Resolves to whether the container was moved. */
 export async function moveContainer(environment: Environment, order: MoveOrder): Promise<boolean> {
-  const { fs, files, index, runtime, metrics } = environment;
+  const { fs, files, index, metrics } = environment;
   const { container, target } = order;
   const { disk: source, directory: from } = container;
-  const [incoming, to] = [
-    incomingDirectoryOf(target),
-    `${target.containersDirectory}/${container.id}`,
-  ];
+  const incoming = incomingDirectoryOf(target);
+  const to = `${target.containersDirectory}/${container.id}`;
   const mayGoOn = (): boolean =>
     isMovable(container) && target.failure === undefined && order.isAllowed();
   if (source === undefined || !mayGoOn()) return false;
@@ -59,9 +57,9 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
     await verifyCopy(environment, container, incoming);
     await checkMounted(environment, target);
     if (!mayGoOn()) return false;
-    container.update({ replacedDiskId: target.id });
+    container.beginMove(target);
     await index.flush();
-    // This fails if a folder with files is there, which the index then does not account for.
+    // This fails if a folder with files is there, which is then an orphan.
     await fs.rename(incoming, to);
   } finally {
     files.forgetDirectory(incoming);
@@ -71,9 +69,7 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
   await fs.syncDirectory(target.path);
   if (target.failure !== undefined) return false;
   files.forgetDirectory(to);
-  container.place(target);
-  const scrubbedAtMs = runtime.clock.wallTimeMs();
-  container.update({ diskId: target.id, replacedDiskId: source.id, scrubbedAtMs });
+  container.commitMove(target);
   await index.flush();
   metrics.moved.increment(container.row.usedBytes);
   if (!container.isReplica) return true;
@@ -81,7 +77,7 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
   await fs.removeTree(from);
   files.forgetDirectory(from);
   await fs.syncDirectory(source.containersDirectory);
-  container.update({ replacedDiskId: undefined });
+  container.endMove();
   return true;
 }
 
@@ -92,11 +88,11 @@ async function checkMounted({ fs }: Environment, disk: Disk): Promise<void> {
 
 async function copyFiles(environment: Environment, order: MoveOrder, folder: string) {
   const { fs, signal } = environment;
-  const { container, target, throttle } = order;
-  const buffer = Buffer.allocUnsafe(PIECE_BYTES);
+  const { container, target, throttle, orphans } = order;
+  const buffer = Buffer.allocUnsafe(SLICE_BYTES);
   for (const { name } of await fs.list(container.directory)) {
     if (!OWN_FILE.test(name) && name !== MANIFEST) {
-      if (isDoubtful(container, name)) await setAside(environment, container, name);
+      await orphans.rescue(container, name);
       continue;
     }
     const original = await fs.open(`${container.directory}/${name}`, 'r');
@@ -129,15 +125,15 @@ async function verifyCopy(environment: Environment, container: Container, folder
       const { localId, record } = block;
       const name = record === undefined ? `${localId}.block` : `${record[0]}.pack`;
       const base = record === undefined ? 0 : record[1] + RECORD_HEADER_BYTES;
-      for (const piece of piecesOf(block)) {
+      for (const slice of slicesOf(block)) {
         environment.signal.throwIfAborted();
         const data = await readChunkAt(
           environment,
           `${folder}/${name}`,
-          base + piece.offset,
-          piece,
+          base + slice.offset,
+          slice,
         );
-        loanOf(data ?? (await readPiece(environment, container, block, piece)))?.release();
+        loanOf(data ?? (await readSlice(environment, container, block, slice)))?.release();
         if (data === undefined) throw new StoreError('Corrupt', `the copy of ${name} is corrupt`);
       }
     }

@@ -8,7 +8,7 @@ import { type Finding, finding } from '../../model/findings.js';
 import type { Environment } from '../environment.js';
 import { Throttle } from '../limits.js';
 import type { Container } from '../storage/container.js';
-import type { Store } from '../storage/store.js';
+import type { ContainerSet } from '../storage/container-set.js';
 import { isMovable, type MoveOrder, moveContainer } from './container-move.js';
 import type { Disk } from './disk.js';
 
@@ -22,17 +22,17 @@ const usageOf = ({ usedBytes, freeBytes }: Disk): Usage => ({
 
 export class DiskBalancer {
   readonly #environment: Environment;
-  readonly #store: Store;
+  readonly #containers: ContainerSet;
   readonly #isAllowed: () => boolean;
   readonly #evening: Throttle;
   readonly #emptying: Throttle;
   readonly #failures = new Map<Container, { readonly why: string; readonly atMs: number }>();
 
   /** `isAllowed` is false while the store is frozen, or may be. */
-  constructor(environment: Environment, store: Store, isAllowed: () => boolean) {
+  constructor(environment: Environment, containers: ContainerSet, isAllowed: () => boolean) {
     const { runtime, settings } = environment;
     this.#environment = environment;
-    this.#store = store;
+    this.#containers = containers;
     this.#isAllowed = isAllowed;
     this.#evening = new Throttle(runtime, settings.balanceBytesPerSecond);
     this.#emptying = new Throttle(runtime, settings.syncBytesPerSecond);
@@ -71,7 +71,8 @@ export class DiskBalancer {
   }
 
   #next(): MoveOrder | undefined {
-    const { disks, containers } = this.#store;
+    const containers = this.#containers;
+    const { disks } = containers;
     const { balanceThresholdPercent: threshold, packBytes } = this.#environment.settings;
     if (disks.working.length < 2 || !this.#isAllowed()) return undefined;
     const rankOf = (disk: Disk): number => (disk.isEmptying ? 2 : shareOf(usageOf(disk)));
@@ -107,14 +108,14 @@ export class DiskBalancer {
   }
 
   #takes(target: Disk, container: Container): 'spreads' | 'allowed' | 'crowds' {
-    const { unexpected, shards } = this.#store;
-    const isTaken = unexpected.has(`${target.containersDirectory}/${container.id}`);
+    const { orphans, shards } = this.#containers;
+    const isTaken = orphans.disksWith(container.id).includes(target);
     return isTaken ? 'crowds' : shards.judgeMove(container, target);
   }
 
   #orderOf(container: Container, target: Disk): MoveOrder {
     const isAllowed = (): boolean => this.#isAllowed() && !target.isEmptying;
     const throttle = container.disk?.isEmptying === true ? this.#emptying : this.#evening;
-    return { container, target, throttle, isAllowed };
+    return { container, target, throttle, isAllowed, orphans: this.#containers.orphans };
   }
 }

@@ -29,7 +29,7 @@ async function readMark({ fs }: Dependencies, disk: Pick<Disk, 'path'>): Promise
   }
 }
 
-export async function isInStep(deps: Dependencies, disk: Disk): Promise<boolean> {
+export async function hasMatchingMark(deps: Dependencies, disk: Disk): Promise<boolean> {
   return (deps.index.get(MARKS, disk.id) ?? [NO_MARK]).includes(await readMark(deps, disk));
 }
 
@@ -41,7 +41,7 @@ export async function diskIdByMark(deps: Dependencies, path: string): Promise<st
   return all.find(([, marks]) => marks.includes(mark))?.[0];
 }
 
-/** From then on the disk is in step, so the consequences of a mismatch must be in the index. */
+/** From then on the marks match, so the consequences of a mismatch must be in the index. */
 export async function renewMark(deps: Dependencies, disk: Disk): Promise<void> {
   const { fs, index, runtime } = deps;
   const marks = index.get(MARKS, disk.id) ?? [];

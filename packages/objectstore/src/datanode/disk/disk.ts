@@ -30,7 +30,7 @@ export class Disk {
   isNamed = true;
   /** An operator wants its containers moved to other disks. */
   isEmptying = false;
-  /** It may have files that the block index does not account for; `unaccountedIn` finds out. */
+  /** It may have orphans. `Orphans.list` finds out. */
   keepsData = true;
   /** Keeps another process from using it. */
   lock: FileLock | undefined;

@@ -46,14 +46,14 @@ export class LocalReads implements ReadSource {
     return this.#counted(await unlessAborted(read, signal));
   }
 
-  /** For ReadBlock. The next piece is read while the last one is consumed. */
+  /** For ReadBlock. The next slice is read while the last one is consumed. */
   async *stream(
     request: DatanodeRequest,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<DatanodeResponse, void> {
-    const pieces = this.#deps.requests.pieces(request);
+    const slices = this.#deps.requests.slices(request);
     const readNext = () =>
-      this.#watch(() => this.#deps.largeReads.run(request, () => pieces.next()));
+      this.#watch(() => this.#deps.largeReads.run(request, () => slices.next()));
     for (let next = readNext(); ; ) {
       const { done, value } = await unlessAborted(next, signal);
       if (done === true) return;

@@ -18,14 +18,14 @@ import type { ShardWrites } from '../coding/shard-writes.js';
 import type { Environment } from '../environment.js';
 import {
   findCommitted,
-  PIECE_BYTES,
-  piecesOf,
   readLogged,
-  readPiece,
+  readSlice,
+  SLICE_BYTES,
+  slicesOf,
 } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
+import type { ContainerSet } from '../storage/container-set.js';
 import type { Block } from '../storage/rows.js';
-import type { Store } from '../storage/store.js';
 import type { Pipelines } from '../write/pipelines.js';
 
 /** The limits of a page of ListBlock: its blocks, their checksums, and what it verifies. */
@@ -48,7 +48,7 @@ const RESULTS: Partial<Record<Reason, number>> = {
 /** A block, and the way to its verified bytes. */
 export interface ReadableBlock {
   readonly block: Block;
-  read(piece: Chunk): Promise<Uint8Array>;
+  read(slice: Chunk): Promise<Uint8Array>;
 }
 
 export interface CodingRequests {
@@ -70,20 +70,20 @@ export function failureOf(error: unknown): DatanodeResponse {
 /** Answers the requests of the read port. Its methods throw what `failureOf` translates. */
 export class ReadRequests {
   readonly #environment: Environment;
-  readonly #store: Store;
+  readonly #containers: ContainerSet;
   readonly #coding: CodingRequests;
   readonly #pipelines: Pick<Pipelines, 'settle'>;
 
   constructor(
     environment: Environment,
-    store: Store,
+    containers: ContainerSet,
     coding: CodingRequests,
     pipelines: Pick<Pipelines, 'settle'>,
   ) {
     this.#pipelines = pipelines;
     this.#coding = coding;
     this.#environment = environment;
-    this.#store = store;
+    this.#containers = containers;
   }
 
   /** Any request but ReadBlock. The checksums of a writer in this process need no check. */
@@ -102,7 +102,7 @@ export class ReadRequests {
       case Command.ListBlock:
         return this.#list(request);
       case Command.ListContainer: {
-        const shards = this.#store.shards.of(request.containerId);
+        const shards = this.#containers.shards.of(request.containerId);
         const described = shards.flatMap(({ id, row }) => (row.shard ? { id, ...row.shard } : []));
         return { result: Result.SUCCESS, shards: described };
       }
@@ -119,20 +119,20 @@ export class ReadRequests {
   }
 
   /** The responses to ReadBlock. */
-  async *pieces(request: DatanodeRequest): AsyncGenerator<DatanodeResponse, void> {
+  async *slices(request: DatanodeRequest): AsyncGenerator<DatanodeResponse, void> {
     const { block, read } = await this.#find(request);
     const { offset, length, limit } = request;
     if (offset >= block.length) throw outOfRange(request, block);
     const end = length === 0 ? block.length : offset + length;
-    const size = limit === 0 ? PIECE_BYTES : Math.min(limit, 4 * PIECE_BYTES);
-    for (const chunk of piecesOf(block, offset, end, size)) {
+    const size = limit === 0 ? SLICE_BYTES : Math.min(limit, 4 * SLICE_BYTES);
+    for (const chunk of slicesOf(block, offset, end, size)) {
       yield { result: Result.SUCCESS, chunk, data: await read(chunk) };
     }
   }
 
   /** A block with every write that was acknowledged (spec: O-61a). */
   async #settled(request: DatanodeRequest, isFinal: boolean): Promise<Block> {
-    if (!this.#store.decodes(request.containerId)) {
+    if (!this.#containers.decodes(request.containerId)) {
       const { state, pipelineId = '' } = this.#container(request).row;
       const isCurrent =
         state === 'closed' ||
@@ -147,7 +147,7 @@ export class ReadRequests {
 
   #find(request: DatanodeRequest): ReadableBlock | Promise<ReadableBlock> {
     const { containerId, shardPlace } = request;
-    if (shardPlace === 0 && this.#store.decodes(containerId))
+    if (shardPlace === 0 && this.#containers.decodes(containerId))
       return this.#coding.decoded.find(request);
     const container = this.#container(request);
     const { shard } = container.row;
@@ -157,11 +157,11 @@ export class ReadRequests {
     }
     const block = this.#block(container, request);
     checkWholeLength(request, block);
-    return { block, read: (piece) => readPiece(this.#environment, container, block, piece) };
+    return { block, read: (slice) => readSlice(this.#environment, container, block, slice) };
   }
 
   #container({ containerId }: DatanodeRequest): Container {
-    const container = this.#store.containers.get(containerId);
+    const container = this.#containers.get(containerId);
     if (container?.isReplica === true) return container;
     const details = { result: Result.CONTAINER_NOT_FOUND };
     throw new StoreError('NoSuchBlock', `container ${containerId} is not here`, { details });
@@ -250,8 +250,8 @@ export class ReadRequests {
   /** Undefined if it was deleted meanwhile. */
   async #verified(container: Container, block: Block): Promise<BlockData | undefined> {
     try {
-      for (const piece of piecesOf(block)) {
-        loanOf(await readPiece(this.#environment, container, block, piece))?.release();
+      for (const slice of slicesOf(block)) {
+        loanOf(await readSlice(this.#environment, container, block, slice))?.release();
       }
       return block;
     } catch (error) {
@@ -264,9 +264,9 @@ export class ReadRequests {
 
 async function rangeOf({ block, read }: ReadableBlock, start: number, end: number) {
   const parts: Uint8Array[] = [];
-  for (const piece of piecesOf(block, start, end, MAX_CHUNK_BYTES)) {
-    const data = await read(piece);
-    parts.push(data.subarray(Math.max(0, start - piece.offset), end - piece.offset));
+  for (const slice of slicesOf(block, start, end, MAX_CHUNK_BYTES)) {
+    const data = await read(slice);
+    parts.push(data.subarray(Math.max(0, start - slice.offset), end - slice.offset));
   }
   return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
 }

@@ -24,7 +24,7 @@ const STREAM_CAPACITY = 32;
 const LARGE_READ_WEIGHT = 8;
 /** A stream is not read while this many of its requests wait. */
 const MAX_QUEUED = 256;
-/** Nor while they have this many bytes of pieces. */
+/** Nor while they have this many bytes of slices. */
 const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
 const PIECE_WRITE_WEIGHT = 2;
 
@@ -114,7 +114,7 @@ export class ReadStream implements StreamListener {
       if (request.command === Command.ReadBlock) await this.#sendPieces(request);
       else if (weight < LARGE_READ_WEIGHT) this.#send(request, await requests.answer(request));
       else this.#send(request, await largeReads.run(request, () => requests.answer(request)));
-      // After a failure a write may still refer to the piece, so it is left to the collector.
+      // After a failure a write may still refer to the slice, so it is left to the collector.
       loanOf(request.data)?.release();
     } catch (error) {
       metrics.failedReads.increment();
@@ -125,10 +125,10 @@ export class ReadStream implements StreamListener {
   }
 
   async #sendPieces(request: DatanodeRequest): Promise<void> {
-    const pieces = this.#deps.requests.pieces(request);
+    const slices = this.#deps.requests.slices(request);
     while (!this.#hasEnded) {
-      // The next piece is read while the last one is sent.
-      const { done, value } = await this.#deps.largeReads.run(request, () => pieces.next());
+      // The next slice is read while the last one is sent.
+      const { done, value } = await this.#deps.largeReads.run(request, () => slices.next());
       if (done === true) return;
       while (this.#isFull && !this.#hasEnded) {
         await new Promise<void>((resolve) => {

@@ -9,11 +9,11 @@ import { finding, type NodeFinding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import { codeOf, type Environment } from '../environment.js';
 import type { Tasks } from '../limits.js';
-import { piecesOf, readPiece } from '../storage/block-reader.js';
+import { readSlice, slicesOf } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
+import type { ContainerSet } from '../storage/container-set.js';
 import { RECORD_HEADER_BYTES } from '../storage/pack-records.js';
 import type { Block } from '../storage/rows.js';
-import type { Store } from '../storage/store.js';
 
 /** The pause after a pass is `pauseRatio` times its duration, and at least `minPauseMs`. */
 const WHEN_ASKED = { minPauseMs: 3000, pauseRatio: 20 };
@@ -30,14 +30,14 @@ interface Pass {
 
 export class Inventory {
   readonly #environment: Environment;
-  readonly #store: Store;
+  readonly #containers: ContainerSet;
   readonly #tasks: Tasks;
   #last: Pass | undefined;
   #running: Promise<unknown> | undefined;
 
-  constructor(environment: Environment, store: Store, tasks: Tasks) {
+  constructor(environment: Environment, containers: ContainerSet, tasks: Tasks) {
     this.#environment = environment;
-    this.#store = store;
+    this.#containers = containers;
     this.#tasks = tasks;
   }
 
@@ -87,8 +87,8 @@ export class Inventory {
     const { clock } = this.#environment.runtime;
     const startMs = clock.nowMs();
     let lacking = 0;
-    for (const container of [...this.#store.containers.values()]) {
-      if (!container.isReplica || container.row.isCorrupt === true) continue;
+    for (const container of [...this.#containers.values()]) {
+      if (!container.isReplica || container.isCorrupt) continue;
       if (!(await this.#isComplete(container))) lacking++;
     }
     const endMs = clock.nowMs();
@@ -115,11 +115,11 @@ export class Inventory {
 
   /** A deletion or a compaction may explain the size. A failed read marks the container. */
   async #isReadable(container: Container, block: Block): Promise<boolean> {
-    const last = [...piecesOf(block, Math.max(0, block.length - 1))].at(-1);
+    const last = [...slicesOf(block, Math.max(0, block.length - 1))].at(-1);
     // An open descriptor would hide that its file is gone.
     this.#environment.files.forgetDirectory(container.directory);
     try {
-      if (last !== undefined) await readPiece(this.#environment, container, block, last);
+      if (last !== undefined) await readSlice(this.#environment, container, block, last);
       return true;
     } catch (error) {
       if (!isStoreError(error, 'Corrupt', 'NoSuchBlock')) throw error;

@@ -4,14 +4,14 @@ import { isStoreError } from '../../model/errors.js';
 import type { ScrubStatus } from '../../rpc/api/node-api.js';
 import type { Environment } from '../environment.js';
 import { type Tasks, Throttle } from '../limits.js';
-import { piecesOf, readPiece } from '../storage/block-reader.js';
+import { readSlice, slicesOf } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
+import type { ContainerSet } from '../storage/container-set.js';
 import { SCRUB, type ScrubRow } from '../storage/rows.js';
-import type { Store } from '../storage/store.js';
 
 export class Scrubber {
   readonly #environment: Environment;
-  readonly #store: Store;
+  readonly #containers: ContainerSet;
   readonly #tasks: Tasks;
   readonly #throttle: Throttle;
   /** For a pass on demand, and for containers that must be verified at once. */
@@ -20,10 +20,10 @@ export class Scrubber {
   #running: AbortController | undefined;
   #isHurried = false;
 
-  constructor(environment: Environment, store: Store, tasks: Tasks) {
+  constructor(environment: Environment, containers: ContainerSet, tasks: Tasks) {
     const { runtime, settings } = environment;
     this.#environment = environment;
-    this.#store = store;
+    this.#containers = containers;
     this.#tasks = tasks;
     this.#throttle = new Throttle(runtime, settings.scrubBytesPerSecond);
     this.#urgentThrottle = new Throttle(runtime, settings.syncBytesPerSecond);
@@ -33,7 +33,7 @@ export class Scrubber {
     const { pass, last } = this.#row;
     let verifiedSinceMs = this.#environment.runtime.clock.wallTimeMs();
     const bytes = { doneBytes: 0, totalBytes: 0 };
-    for (const { id, isReplica, row } of this.#store.containers.values()) {
+    for (const { id, isReplica, row } of this.#containers.values()) {
       if (!isReplica) continue;
       verifiedSinceMs = Math.min(verifiedSinceMs, row.scrubbedAtMs);
       if (pass === undefined || id > pass.lastId) continue;
@@ -51,7 +51,7 @@ export class Scrubber {
   async request(): Promise<void> {
     const { runtime, index } = this.#environment;
     if (this.#row.pass === undefined) {
-      const lastId = [...this.#store.containers.keys()].reduce((a, b) => Math.max(a, b), 0);
+      const lastId = [...this.#containers.keys()].reduce((a, b) => Math.max(a, b), 0);
       const startedMs = Math.round(runtime.clock.wallTimeMs());
       this.#save({ pass: { startedMs, doneId: 0, lastId, corrupt: 0, absent: 0 } });
     }
@@ -77,13 +77,13 @@ export class Scrubber {
     this.#tasks.add('scrub on demand', done);
   }
 
-  /** Verifies the containers whose turn has come. */
+  /** Verifies the containers that are due. */
   async patrol(): Promise<void> {
     const { runtime, settings } = this.#environment;
     // A time far ahead comes from a clock that was wrong.
     const isDue = ({ row: { scrubbedAtMs: atMs } }: Container): boolean =>
       atMs === 0 || Math.abs(runtime.clock.wallTimeMs() - atMs) >= settings.scrubIntervalMs;
-    const due = [...this.#store.containers.values()].filter(isDue);
+    const due = [...this.#containers.values()].filter(isDue);
     for (const container of due.sort((a, b) => a.row.scrubbedAtMs - b.row.scrubbedAtMs)) {
       if (!isDue(container)) continue;
       const isUrgent = container.row.scrubbedAtMs === 0;
@@ -116,9 +116,9 @@ export class Scrubber {
   }
 
   async #verifyNew(): Promise<void> {
-    const isNew = ({ isReplica, row }: Container): boolean =>
-      isReplica && row.scrubbedAtMs === 0 && row.isCorrupt !== true;
-    const { containers } = this.#store;
+    const isNew = ({ isReplica, integrity }: Container): boolean =>
+      isReplica && integrity === 'unverified';
+    const containers = this.#containers;
     // A write-off may bring back further ones during a round.
     while ([...containers.values()].some(isNew)) {
       for (const container of containers.values()) {
@@ -131,14 +131,13 @@ export class Scrubber {
     let { pass } = this.#row;
     if (pass === undefined) return;
     const { doneId, lastId } = pass;
-    const all = [...this.#store.containers.values()].filter(
-      ({ id }) => id > doneId && id <= lastId,
-    );
+    const all = [...this.#containers.values()].filter(({ id }) => id > doneId && id <= lastId);
     for (const container of all.sort((a, b) => a.id - b.id)) {
       const isIntact = await this.#scrub(container, this.#urgentThrottle, cancelled);
       if (cancelled.aborted) return;
       pass = {
-        ...{ ...pass, doneId: container.id },
+        ...pass,
+        doneId: container.id,
         corrupt: pass.corrupt + Number(isIntact === false),
         absent: pass.absent + Number(container.isAbsent),
       };
@@ -151,14 +150,14 @@ export class Scrubber {
 
   /** Resolves to whether it is intact, and to undefined if it was not read to its end. */
   async #scrub(container: Container, throttle: Throttle, cancelled?: AbortSignal) {
-    const { files, runtime } = this.#environment;
+    const { files } = this.#environment;
     if (!container.isReplica) return undefined;
-    if (container.row.isCorrupt === true) return false;
+    if (container.isCorrupt) return false;
     // An open descriptor would hide that its file is gone.
     files.forgetDirectory(container.directory);
     const isIntact = await this.#verify(container, throttle, cancelled);
     if (isIntact !== undefined && container.isReplica) {
-      container.update({ scrubbedAtMs: runtime.clock.wallTimeMs() });
+      container.markVerified();
     }
     return isIntact;
   }
@@ -169,10 +168,10 @@ export class Scrubber {
       for (const block of page) {
         if (cancelled?.aborted === true) return undefined;
         try {
-          for (const piece of piecesOf(block)) {
-            await throttle.take(piece.length, environment.signal);
-            loanOf(await readPiece(environment, container, block, piece))?.release();
-            environment.metrics.scrubbed.increment(piece.length);
+          for (const slice of slicesOf(block)) {
+            await throttle.take(slice.length, environment.signal);
+            loanOf(await readSlice(environment, container, block, slice))?.release();
+            environment.metrics.scrubbed.increment(slice.length);
           }
         } catch (error) {
           if (!container.isReplica) return undefined;

@@ -9,9 +9,9 @@ import { StoreError } from '../../model/errors.js';
 import type { BlockData } from '../../proto/datanode-types.js';
 import type { Holding } from '../../rpc/api/coding-api.js';
 import { listPage } from '../../rpc/datanode/reads.js';
+import type { RebuildDependencies } from '../rebuild/block-sources.js';
 import type { Container } from '../storage/container.js';
 import { wholeOf } from '../storage/rows.js';
-import type { RepairDependencies } from './container-repair.js';
 
 /** The result of one comparison. */
 export interface Proof {
@@ -32,7 +32,7 @@ const idsOf = (kept: readonly Holding[]): string =>
 
 /** Rejects if a kept replica is corrupt, which its node then reports to the SCM. */
 export async function compareWithKept(
-  deps: RepairDependencies,
+  deps: RebuildDependencies,
   container: Container,
   kept: readonly Holding[],
 ): Promise<Proof> {

@@ -8,21 +8,21 @@ import { readChunkAt } from './open-block.js';
 import { RECORD_HEADER_BYTES } from './pack-records.js';
 import { type Block, createBlock } from './rows.js';
 
-export const PIECE_BYTES = 1024 * 1024;
+export const SLICE_BYTES = 1024 * 1024;
 
 /** The ranges, of about `size` bytes and with their checksums, that cover a range of a block. */
-export function* piecesOf(
+export function* slicesOf(
   { chunks }: Pick<Block, 'chunks'>,
   start = 0,
   end = Number.POSITIVE_INFINITY,
-  size = PIECE_BYTES,
+  size = SLICE_BYTES,
 ): Generator<Chunk, void> {
   for (const chunk of chunks) {
     const chunkEnd = Math.min(end, chunk.offset + chunk.length);
     for (let at = Math.max(start, chunk.offset); at < chunkEnd; ) {
-      const piece = sliceChunk(chunk, at, Math.min(chunkEnd, at + size));
-      yield piece;
-      at = piece.offset + piece.length;
+      const slice = sliceChunk(chunk, at, Math.min(chunkEnd, at + size));
+      yield slice;
+      at = slice.offset + slice.length;
     }
   }
 }
@@ -49,17 +49,17 @@ export function findCommitted(
   return createBlock(localId, commitSequenceId, logged.chunks);
 }
 
-/** One attempt to read a piece of a block; undefined if it is absent or fails its checksums. */
-export function tryPiece(
+/** One attempt to read a slice of a block; undefined if it is absent or fails its checksums. */
+export function trySlice(
   environment: Environment,
   container: Container,
   { localId, record }: Pick<Block, 'localId' | 'record'>,
-  piece: Chunk,
+  slice: Chunk,
 ): Promise<Buffer | undefined> {
   const path =
     record === undefined ? container.blockPath(localId) : container.packs.pathOf(record[0]);
   const base = record === undefined ? 0 : record[1] + RECORD_HEADER_BYTES;
-  return readChunkAt(environment, path, base + piece.offset, piece);
+  return readChunkAt(environment, path, base + slice.offset, slice);
 }
 
 /** Whether the file or record has these chunks. */
@@ -68,34 +68,34 @@ export async function hasChunks(
   container: Container,
   block: Pick<Block, 'localId' | 'record' | 'chunks'>,
 ): Promise<boolean> {
-  for (const piece of piecesOf(block)) {
-    const data = await tryPiece(environment, container, block, piece);
+  for (const slice of slicesOf(block)) {
+    const data = await trySlice(environment, container, block, slice);
     if (data === undefined) return false;
     loanOf(data)?.release();
   }
   return true;
 }
 
-/** Reads and verifies a piece. Throws `NoSuchBlock`, or `Corrupt` and marks the container so. */
-export async function readPiece(
+/** Reads and verifies a slice. Throws `NoSuchBlock`, or `Corrupt` and marks the container so. */
+export async function readSlice(
   environment: Environment,
   container: Container,
   block: Block,
-  piece: Chunk,
+  slice: Chunk,
 ): Promise<Buffer> {
   const { localId } = block;
   for (let tried = block, isRetry = false; ; isRetry = true) {
-    const data = await tryPiece(environment, container, tried, piece);
+    const data = await trySlice(environment, container, tried, slice);
     if (data !== undefined) return data;
     // It may have been compacted, repaired or deleted during the read.
     const name = nameOf({ containerId: container.id, localId });
     const current = container.isReplica ? container.find(localId) : undefined;
-    const end = piece.offset + piece.length;
+    const end = slice.offset + slice.length;
     if (typeof current !== 'object' || current.length < end) {
       throw new StoreError('NoSuchBlock', `${name} is not here`);
     }
     if (isRetry && `${current.record}` === `${tried.record}`) {
-      const why = `${name} is missing or fails its checksum between ${piece.offset} and ${end}`;
+      const why = `${name} is missing or fails its checksum between ${slice.offset} and ${end}`;
       container.markCorrupt(why);
       throw new StoreError('Corrupt', why);
     }
@@ -112,7 +112,7 @@ export async function readLogged(
   if (!container.isReplica) return undefined;
   const staged = container.packs.staged.get(index);
   if (staged?.localId === localId) {
-    const data = await tryPiece(
+    const data = await trySlice(
       environment,
       container,
       { localId, record: staged.position },
@@ -123,7 +123,7 @@ export async function readLogged(
   const found = container.find(localId);
   if (found === 'deleted') return undefined;
   if (found?.chunks.some((own) => sameChunk(own, chunk))) {
-    return readPiece(environment, container, found, chunk).catch((error) => {
+    return readSlice(environment, container, found, chunk).catch((error) => {
       if (error instanceof StoreError) return undefined;
       throw error;
     });
@@ -131,5 +131,5 @@ export async function readLogged(
   const open = container.openBlocks.get(localId);
   // A pending commit may be waiting for the very member that asks.
   if (open?.logged?.isHeld !== false) await open?.settled();
-  return tryPiece(environment, container, { localId, record: undefined }, chunk);
+  return trySlice(environment, container, { localId, record: undefined }, chunk);
 }

@@ -25,9 +25,9 @@ test('a replica refuses a change that breaks a rule', async () => {
   container.place({ usedBytes: 0, containersDirectory: '/nowhere' } as Disk);
   local.database.write((tx) => container.replace(tx, 7, [undefined, createBlock(7, 1, [])]));
   const { row } = container;
-  assert.throws(() => container.update({ state: 'open' }), /the rule O-2\./);
-  assert.throws(() => container.update({ state: 'copying' }), /the rule O-7\./);
-  assert.throws(() => container.update({ origin: 'second' }), /the rule O-18\./);
+  assert.throws(() => container.begin({ ...row, state: 'open' }), /the rule O-2\./);
+  assert.throws(() => container.beginCopy(), /the rule O-7\./);
+  assert.throws(() => container.learnOrigin('second'), /the rule O-18\./);
   await assert.rejects(removeBlockFiles(environment, container, [7]), /the rule O-8\./);
   assert.equal(container.row, row);
 });

@@ -2,21 +2,17 @@ import { Semaphore } from 'kontiki/internal';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
 import type { Chunk } from '../../model/checksums.js';
-import { assertRule } from '../../model/rules.js';
-import type { ReplicaReport } from '../../rpc/api/scm-api.js';
-import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
+import { ContainerState } from './container-state.js';
 import { OpenBlock } from './open-block.js';
 import { RECORD_HEADER_BYTES } from './pack-records.js';
 import { Packs } from './packs.js';
 import {
   BLOCKS,
   type Block,
-  CONTAINERS,
   type ContainerRow,
   fromBlockRow,
   keyOf,
-  originOf,
   PACKS,
   TOMBSTONE,
   toBlockRow,
@@ -54,18 +50,8 @@ export function countRecord(tx: Transaction, containerId: number, block: Block, 
   else tx.put(PACKS, key, [left, Math.min(min, localId), Math.max(max, localId)]);
 }
 
-/** The states that may follow each state. A replica that has stopped being open never is again. */
-const SUCCESSORS: Record<ContainerRow['state'], readonly ContainerRow['state'][]> = {
-  open: ['sealed', 'closed', 'deleted'],
-  sealed: ['closed', 'copying', 'deleted'],
-  closed: ['copying', 'deleted'],
-  copying: ['closed', 'deleted'],
-  deleted: ['copying'],
-};
-
-/** One replica of a container: its rows in the index, and the writes in flight. */
-export class Container {
-  readonly id: number;
+/** One replica or shard on this node: the rows of its blocks, and the writes in flight. */
+export class Container extends ContainerState {
   /** Resolves when its row and directory are durable. */
   ready: Promise<void> = Promise.resolve();
   /** By local id. */
@@ -80,14 +66,10 @@ export class Container {
   isClosing = false;
   /** Counts the fsyncs of `syncLater` that have failed, and the packs that vanished in use. */
   lostWrites = 0;
-  readonly #environment: Environment;
-  readonly #listener: ContainerListener;
-  readonly #maintenance = new Semaphore(1);
-  #row: ContainerRow;
-  #disk: Disk | undefined;
   /** Whether its packs may have records of unapplied log entries that are not staged. */
   needsRecovery = false;
-  #directory = '';
+  readonly #listener: ContainerListener;
+  readonly #maintenance = new Semaphore(1);
   #packs: Packs | undefined;
 
   constructor(
@@ -96,76 +78,18 @@ export class Container {
     id: number,
     row: ContainerRow,
   ) {
-    this.#environment = environment;
+    super(environment, id, row);
     this.#listener = listener;
-    this.id = id;
-    this.#row = row;
-  }
-
-  get row(): ContainerRow {
-    return this.#row;
-  }
-
-  /** Undefined if its disk has failed or its directory is gone. */
-  get disk(): Disk | undefined {
-    return this.#disk?.failure === undefined ? this.#disk : undefined;
-  }
-
-  get directory(): string {
-    return this.#directory;
   }
 
   get packs(): Packs {
-    this.#packs ??= new Packs(this.#environment, this);
+    this.#packs ??= new Packs(this.environment, this);
     return this.#packs;
   }
 
-  /** Whether it is reported and serves reads. */
-  get isReplica(): boolean {
-    const { state } = this.#row;
-    return state !== 'copying' && state !== 'deleted' && this.disk !== undefined;
-  }
-
-  /** It was a replica until its disk or its directory went missing, and may be one again. */
-  get isAbsent(): boolean {
-    const { state, isWrittenOff } = this.#row;
-    return state !== 'copying' && state !== 'deleted' && !isWrittenOff && this.disk === undefined;
-  }
-
-  /** Whether it is another container with the same id than the one that began on `origin`. */
-  isForeignTo(origin: string | undefined): boolean {
-    return origin !== undefined && (originOf(this.#row) ?? origin) !== origin;
-  }
-
-  /** From now on, files that its rows do not account for are set aside, and not removed. */
-  async preserve(): Promise<void> {
-    const lastPack = (await this.packs.list()).at(-1) ?? 0;
-    this.update({ preservedPacks: Math.max(lastPack, this.#row.preservedPacks ?? 0) });
-  }
-
-  get report(): ReplicaReport | undefined {
-    const { state, usedBytes, blockCount, commitSequenceId, deletionSequence } = this.#row;
-    const { isCorrupt, logEnd, idSum, shard, wholeBytes = 0, diskId, stamp } = this.#row;
-    const origin = originOf(this.#row);
-    if (state === 'copying' || state === 'deleted' || this.disk === undefined) return undefined;
-    return {
-      ...{ containerId: this.id, state, usedBytes, blockCount, commitSequenceId, deletionSequence },
-      ...(origin !== undefined && { origin }),
-      ...(idSum !== undefined && { idSum }),
-      ...(isCorrupt === true && { isCorrupt }),
-      ...(state === 'sealed' && logEnd !== undefined && { logEnd }),
-      ...(shard !== undefined && { shard, wholeBytes, diskId }),
-      ...(stamp !== undefined && { stamp }),
-    };
-  }
-
-  /** Gives it its directory on a disk. */
-  place(disk: Disk): void {
-    if (this.#disk !== undefined) this.#disk.usedBytes -= this.#row.usedBytes;
-    disk.usedBytes += this.#row.usedBytes;
-    this.#disk = disk;
-    this.#directory = `${disk.containersDirectory}/${this.id}`;
-    this.#packs = undefined;
+  /** Has the files that it has now, and that no row names, set aside instead of removed. */
+  async distrustRows(): Promise<void> {
+    this.markIncompleteRows((await this.packs.list()).at(-1) ?? 0);
   }
 
   /** Runs deletions, compaction and copies one at a time. */
@@ -185,17 +109,17 @@ export class Container {
   }
 
   openBlock(localId: number): OpenBlock {
-    const block = this.openBlocks.get(localId) ?? new OpenBlock(this.#environment, this, localId);
+    const block = this.openBlocks.get(localId) ?? new OpenBlock(this.environment, this, localId);
     this.openBlocks.set(localId, block);
     return block;
   }
 
   blockPath(localId: number): string {
-    return `${this.#directory}/${localId}.block`;
+    return `${this.directory}/${localId}.block`;
   }
 
   find(localId: number): Found {
-    const row = this.#environment.index.get(BLOCKS, keyOf(this.id, localId));
+    const row = this.environment.index.get(BLOCKS, keyOf(this.id, localId));
     if (row === undefined) return undefined;
     return row === TOMBSTONE ? 'deleted' : fromBlockRow(localId, row);
   }
@@ -207,37 +131,12 @@ export class Container {
     }
   }
 
-  update(change: Partial<ContainerRow>, tx?: Transaction): void {
-    const before = this.#row;
-    const row = { ...before, ...change };
-    if (row.state !== before.state || 'origin' in change) this.#assertSuccessor(row);
-    const key = numberKey(this.id);
-    if (tx === undefined) this.#environment.index.write((own) => own.put(CONTAINERS, key, row));
-    else tx.put(CONTAINERS, key, row);
-    this.#row = row;
-    if (this.#disk !== undefined) this.#disk.usedBytes += row.usedBytes - before.usedBytes;
-    this.#listener.changed(this, before);
-  }
-
-  markCorrupt(why: string): void {
-    if (this.#row.isCorrupt === true || !this.isReplica) return;
-    const { logger, metrics } = this.#environment;
-    logger.log('error', `container ${this.id} is corrupt, and is reported for repair: ${why}`);
-    metrics.corruptions.increment();
-    this.update({ isCorrupt: true });
-  }
-
   /** Replaces what `find` has just returned for a local id, and keeps the totals. */
-  replace(
-    tx: Transaction,
-    localId: number,
-    [before, after]: readonly [Found, Found],
-    change?: Partial<ContainerRow>,
-  ): void {
+  replace(tx: Transaction, localId: number, [before, after]: readonly [Found, Found]): void {
     const key = keyOf(this.id, localId);
     if (after === undefined) tx.delete(BLOCKS, key);
     else tx.put(BLOCKS, key, after === 'deleted' ? TOMBSTONE : toBlockRow(after));
-    let { usedBytes, blockCount } = this.#row;
+    let { usedBytes, blockCount } = this.row;
     if (typeof before === 'object') {
       usedBytes -= before.length;
       blockCount--;
@@ -248,20 +147,20 @@ export class Container {
       blockCount++;
       countRecord(tx, this.id, after, 1);
     }
-    const added = blockCount - this.#row.blockCount;
-    const sum = this.#row.idSum;
+    const added = blockCount - this.row.blockCount;
+    const sum = this.row.idSum;
     const idSum = sum === undefined ? undefined : (sum + added * hashOf(localId)) >>> 0;
     const totals: Partial<ContainerRow> = { usedBytes, blockCount, idSum };
-    if (this.#row.shard !== undefined) {
-      const wholeBytes = (this.#row.wholeBytes ?? 0) + wholeBytesOf(after) - wholeBytesOf(before);
+    if (this.row.shard !== undefined) {
+      const wholeBytes = (this.row.wholeBytes ?? 0) + wholeBytesOf(after) - wholeBytesOf(before);
       Object.assign(totals, { wholeBytes });
     }
-    this.update(Object.assign(totals, change), tx);
+    this.update(totals, tx);
   }
 
   /** Deletes the rows of its blocks and packs, or only the tombstones. */
   async clearRows(which: 'all' | 'tombstones'): Promise<void> {
-    const { index, signal } = this.#environment;
+    const { index, signal } = this.environment;
     const tables: Table<unknown>[] = which === 'all' ? [BLOCKS, PACKS] : [BLOCKS];
     for (const rows of tables) {
       for await (const page of this.#pages(rows, 0, PAGE_ROWS)) {
@@ -273,17 +172,17 @@ export class Container {
         await index.capacity();
       }
     }
+    if (which === 'tombstones') return;
+    this.openBlocks.clear();
+    this.update({ usedBytes: 0, blockCount: 0, idSum: 0, wholeBytes: undefined });
   }
 
-  #assertSuccessor({ state, origin }: ContainerRow): void {
-    const { state: before } = this.#row;
-    const name = `the ${before} replica of container ${this.id}`;
-    const isAllowed = state === before || SUCCESSORS[before].includes(state);
-    assertRule(isAllowed, 'O-2', `${name} would become ${state}`);
-    // A copy starts from an empty directory.
-    assertRule(state !== 'copying' || !this.isReplica, 'O-7', `${name} would be overwritten`);
-    const isSame = !this.isReplica || !this.isForeignTo(origin);
-    assertRule(isSame, 'O-18', `${name} would change its origin`);
+  protected onChange(before: ContainerRow): void {
+    this.#listener.changed(this, before);
+  }
+
+  protected onPlaced(): void {
+    this.#packs = undefined;
   }
 
   async *#pages<Row>(
@@ -294,7 +193,7 @@ export class Container {
     const prefix = numberKey(this.id);
     for (let from: string | undefined = keyOf(this.id, first); from !== undefined; ) {
       const range = { prefix, from };
-      const page: (readonly [string, Row])[] = await this.#environment.index.read((reader) =>
+      const page: (readonly [string, Row])[] = await this.environment.index.read((reader) =>
         reader.scan(rows, range).take(pageRows),
       );
       yield page.map(([key, row]) => [numberOfKey(key, LOCAL_ID_AT), row] as const);

@@ -22,7 +22,7 @@ async function removedBy(hasRow: boolean, duringFlush: (state: State) => void) {
       return state.disk;
     },
   };
-  await compact(environment as never, container as never);
+  await compact(environment as never, { rescue() {} } as never, container as never);
   return removed;
 }
 
@@ -40,14 +40,13 @@ test('a pack stays if its blocks change, or its disk fails, during the flush', a
 
 test('the former file of a block stays if its new pack may be bad', async () => {
   const removed: string[] = [];
-  const row = { isCorrupt: false };
   const environment = {
-    index: { flush: async () => Object.assign(row, { isCorrupt: true }) },
+    index: { flush: async () => Object.assign(container, { isCorrupt: true }) },
     fs: { unlink: async (path: string) => removed.push(path) },
     ...{ files: { forget() {} }, signal: new AbortController().signal },
   };
   const container = {
-    ...{ row, openBlocks: new Map(), blockPath: (id: number) => `${id}.block` },
+    ...{ openBlocks: new Map(), blockPath: (id: number) => `${id}.block` },
     find: (id: number) => (id === 1 ? { record: [3, 0] } : 'deleted'),
   };
   await removeBlockFiles(environment as never, container as never, [1, 2]);

@@ -8,20 +8,9 @@
  * it.
  */
 import { crc32c } from '@node-rs/crc32';
-import { numberKey } from '../../db/keys.js';
 import { codeOf, type Environment, replaceFile } from '../environment.js';
 import type { Container } from './container.js';
-import { reconcile } from './index-restore.js';
-import {
-  BLOCKS,
-  type BlockRow,
-  CONTAINERS,
-  type ContainerRow,
-  keyOf,
-  MANIFEST,
-  originOf,
-  toBlockRow,
-} from './rows.js';
+import { type BlockRow, type ContainerRow, MANIFEST, toBlockRow } from './rows.js';
 
 const FORMAT_VERSION = 1;
 
@@ -31,15 +20,19 @@ interface Head {
   readonly row: ContainerRow;
 }
 
-/** The files of its blocks must be durable. `change` is what its row is about to get. */
+export interface Manifest extends Head {
+  readonly blocks: readonly (readonly [localId: number, row: BlockRow])[];
+}
+
+/** Describes the container as it is about to be closed. The files of its blocks must be durable. */
 export async function writeManifest(
   { fs }: Environment,
   container: Container,
-  change: Partial<ContainerRow>,
+  result: Pick<ContainerRow, 'commitSequenceId' | 'isCorrupt'>,
 ): Promise<void> {
   const lineOf = (value: unknown): string => `${JSON.stringify(value)}\n`;
-  const { id, row } = container;
-  const head: Head = { formatVersion: FORMAT_VERSION, id, row: { ...row, ...change } };
+  const row = { ...container.row, ...result, state: 'closed', logEnd: undefined } as const;
+  const head: Head = { formatVersion: FORMAT_VERSION, id: container.id, row };
   const parts = [Buffer.from(lineOf(head))];
   for await (const page of container.blocks()) {
     parts.push(Buffer.from(page.map((one) => lineOf([one.localId, toBlockRow(one)])).join('')));
@@ -48,17 +41,14 @@ export async function writeManifest(
   await replaceFile(fs, `${container.directory}/${MANIFEST}`, Buffer.concat(parts));
 }
 
-/**
- * Gives the index the rows of a folder that it does not know, and returns the container's.
- * Undefined, with nothing changed, unless the folder has an intact manifest of this container.
- */
-export async function adoptFolder(
-  environment: Environment,
-  { id, diskId, directory }: { id: number; diskId: string; directory: string },
-): Promise<ContainerRow | undefined> {
-  const { fs, index } = environment;
+/** Undefined unless the folder has an intact manifest of the container `id`. */
+export async function readManifest(
+  fs: Environment['fs'],
+  directory: string,
+  id: number | undefined,
+): Promise<Manifest | undefined> {
   const content = await fs.readFile(`${directory}/${MANIFEST}`).catch((error) => {
-    if (codeOf(error) !== 'ENOENT' && codeOf(error) !== 'ENOTDIR') throw error;
+    if (codeOf(error) !== 'ENOENT') throw error;
     return new Uint8Array(0);
   });
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
@@ -69,20 +59,5 @@ export async function adoptFolder(
   const lines = body.toString().trimEnd().split('\n');
   const head = JSON.parse(lines[0] ?? '') as Head;
   if (head.formatVersion !== FORMAT_VERSION || head.id !== id) return undefined;
-  index.write((tx) => {
-    for (const line of lines.slice(1)) {
-      const [localId, row] = JSON.parse(line) as [number, BlockRow];
-      tx.put(BLOCKS, keyOf(id, localId), row);
-    }
-  });
-  const names = (await fs.list(directory)).map(({ name }) => name);
-  const packs = names.map((name) => Number(/^(\d+)\.pack$/.exec(name)?.[1] ?? 0));
-  const row: ContainerRow = {
-    ...{ ...head.row, origin: originOf(head.row), diskId, scrubbedAtMs: 0, isUntidy: true },
-    ...{ pipelineId: undefined, replacedDiskId: undefined, stamp: undefined },
-    // Its files may have blocks that came after the manifest.
-    preservedPacks: Math.max(0, ...packs),
-  };
-  await reconcile(environment, id, row, directory);
-  return index.get(CONTAINERS, numberKey(id));
+  return { ...head, blocks: lines.slice(1).map((line) => JSON.parse(line)) };
 }

@@ -55,6 +55,12 @@ interface Queued {
   reject(error: unknown): void;
 }
 
+/** The numbers of the packs among the files of a folder, in order. */
+export function packsAmong(names: Iterable<string>): number[] {
+  const packs = [...names].filter((name) => /^\d+\.pack$/.test(name));
+  return packs.map((name) => Number.parseInt(name, 10)).sort((a, b) => a - b);
+}
+
 /** The pack files of one container. */
 export class Packs {
   /** By log index, in the order of their positions. */
@@ -82,8 +88,7 @@ export class Packs {
   /** The numbers of the files, in order. */
   async list(): Promise<number[]> {
     const entries = await this.#environment.fs.list(this.#owner.directory);
-    const names = entries.map(({ name }) => name).filter((name) => /^\d+\.pack$/.test(name));
-    return names.map((name) => Number.parseInt(name, 10)).sort((a, b) => a - b);
+    return packsAmong(entries.map(({ name }) => name));
   }
 
   /** Records that are appended together share one write and one fsync. */

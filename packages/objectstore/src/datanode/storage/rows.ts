@@ -14,6 +14,9 @@ export const INDEX_FORMAT = { name: 'datanode', version: 1 } as const;
 /** The file in a container's folder that has a copy of its rows; see `manifest.ts`. */
 export const MANIFEST = 'manifest';
 
+/** The names of the files that hold blocks. */
+export const OWN_FILE = /^\d+\.(block|pack)$/;
+
 /** The random id that ties disks to this index, under the empty key. */
 export const INDEX_ID = table<string>('i');
 
@@ -69,7 +72,7 @@ export interface ContainerRow {
   readonly isCorrupt?: boolean | undefined;
   /** An fsync has failed, so bytes that can be read may not be on the disk. */
   readonly isUnsynced?: boolean | undefined;
-  /** It may have files, records or tombstones that nothing needs. */
+  /** It needs a cleanup: it may have files, records or tombstones that nothing needs. */
   readonly isUntidy?: boolean | undefined;
   /** No record of a log entry that is not applied yet comes before this one. */
   readonly recoverFrom?: PackPosition | undefined;
@@ -80,9 +83,7 @@ export interface ContainerRow {
    * that time. Those packs, and block files without a row, are set aside instead of being removed.
    */
   readonly preservedPacks?: number | undefined;
-  /**
-   * A disk whose folder of it is spare: a verified copy has replaced it, or a move is unfinished.
-   */
+  /** A disk with a second folder of it, which a copy has replaced or a move has left. */
   readonly replacedDiskId?: string | undefined;
   /** Its disk or directory is missing, and nothing waits for its return. */
   readonly isWrittenOff?: boolean | undefined;

@@ -19,7 +19,7 @@ import {
 } from '../../proto/datanode-types.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Container } from '../storage/container.js';
-import type { Store } from '../storage/store.js';
+import type { ContainerSet } from '../storage/container-set.js';
 
 /** Smaller ranges would let the checksums of a block outgrow a message. */
 const MIN_BYTES_PER_CHECKSUM = 1024;
@@ -88,23 +88,23 @@ export function checkWrite(request: DatanodeRequest, data: Uint8Array): void {
 
 /** The container for a new write, created if need be. Throws if it takes none. */
 export function writableContainer(
-  store: Store,
+  containers: ContainerSet,
   pipelineId: string,
   { command, containerId }: DatanodeRequest,
 ): Container {
-  const known = store.containers.get(containerId);
+  const known = containers.get(containerId);
   if (known !== undefined) {
     const { state, pipelineId: owner } = known.row;
     if (state !== 'open' || known.isClosing) throw notOpen(`container ${containerId} is closed`);
     if (owner !== pipelineId) throw notOpen(`container ${containerId} is on another pipeline`);
     if (known.row.isUnsynced) throw notOpen(`an fsync has failed in container ${containerId}`);
   }
-  const disk = known === undefined ? store.chooseDisk() : known.disk;
+  const disk = known === undefined ? containers.chooseDisk() : known.disk;
   // A commit needs no space.
   if (disk === undefined || (disk.freeBytes === 0 && command !== Command.PutBlock)) {
     throw notOpen(`the disk of container ${containerId} is full or has failed`);
   }
-  return known ?? store.ofPipeline(containerId, pipelineId);
+  return known ?? containers.ofPipeline(containerId, pipelineId);
 }
 
 /** The chunks of a block that are committed or logged to be, which nothing may change. */

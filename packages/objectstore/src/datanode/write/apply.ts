@@ -11,14 +11,14 @@ import {
 import { nameOf } from '../../rpc/datanode/reads.js';
 import { type Environment, writeAgain } from '../environment.js';
 import type { Tasks } from '../limits.js';
-import { piecesOf, tryPiece } from '../storage/block-reader.js';
+import { slicesOf, trySlice } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
+import type { ContainerSet } from '../storage/container-set.js';
 import { APPLIED, type Block, createBlock } from '../storage/rows.js';
-import type { Store } from '../storage/store.js';
 
 export interface ApplierDependencies {
   readonly environment: Environment;
-  readonly store: Store;
+  readonly containers: ContainerSet;
   readonly tasks: Tasks;
 }
 
@@ -34,8 +34,8 @@ export class Applier {
 
   /** Finds the pack records of the entries after `appliedIndex`. */
   async recover(appliedIndex: number): Promise<void> {
-    const { store } = this.#deps;
-    for (const container of store.unclosed(this.#pipelineId)) {
+    const { containers } = this.#deps;
+    for (const container of containers.unclosed(this.#pipelineId)) {
       await container.settled();
       if (container.row.state !== 'open' || container.isAbsent) continue;
       // The blocks that are not found make the container corrupt when their entries are applied.
@@ -44,7 +44,7 @@ export class Applier {
         await container.packs.recover(appliedIndex);
         container.needsRecovery = false;
       } catch (error) {
-        store.onWriteError(container, error);
+        containers.onWriteError(container, error);
       }
     }
   }
@@ -55,9 +55,9 @@ export class Applier {
    */
   async verify(request: DatanodeRequest): Promise<void> {
     if (request.command !== Command.PutBlock) return;
-    const { store } = this.#deps;
+    const { containers } = this.#deps;
     const { containerId, localId } = request;
-    const container = store.ofPipeline(containerId, this.#pipelineId);
+    const container = containers.ofPipeline(containerId, this.#pipelineId);
     const found = container.find(localId);
     if (container.row.state !== 'open' || container.isAbsent || found === 'deleted') return;
     const chunks = request.chunks.slice(found?.chunks.length ?? 0);
@@ -75,8 +75,8 @@ export class Applier {
    * disk.
    */
   apply(request: DatanodeRequest, position: TermIndex, isInOrder = true): DatanodeResponse {
-    const { environment, store } = this.#deps;
-    const container = store.ofPipeline(request.containerId, this.#pipelineId);
+    const { environment, containers } = this.#deps;
+    const container = containers.ofPipeline(request.containerId, this.#pipelineId);
     if (container.row.state === 'open' && container.isAbsent) {
       throw new StoreError('Unavailable', `the disk of container ${container.id} is missing`);
     }
@@ -97,25 +97,23 @@ export class Applier {
 
   /** Applies the finalization of a block. Applying it twice changes nothing. */
   finalize({ containerId, localId }: DatanodeRequest): void {
-    const container = this.#deps.store.containers.get(containerId);
+    const container = this.#deps.containers.get(containerId);
     if (container?.row.state !== 'open') return;
-    const { finalizedIds = [] } = container.row;
     container.finalizing.delete(localId);
-    if (!finalizedIds.includes(localId))
-      container.update({ finalizedIds: [...finalizedIds, localId] });
+    container.finalizeBlock(localId);
   }
 
   /** Whether the file has these chunks, which are then written again for the next fsync. */
   async #renew(container: Container, block: Pick<Block, 'localId' | 'chunks' | 'record'>) {
-    const { environment, store } = this.#deps;
-    for (const piece of piecesOf(block)) {
-      const data = await tryPiece(environment, container, block, piece);
+    const { environment, containers } = this.#deps;
+    for (const slice of slicesOf(block)) {
+      const data = await trySlice(environment, container, block, slice);
       if (data === undefined) return false;
       const path = container.blockPath(block.localId);
       // A full disk must not keep the entry from being applied.
-      await writeAgain(environment, path, piece.offset, data).catch((error) => {
+      await writeAgain(environment, path, slice.offset, data).catch((error) => {
         environment.logger.log('warn', `cannot write ${path} again: ${messageOf(error)}`);
-        store.onWriteError(container, error);
+        containers.onWriteError(container, error);
       });
       loanOf(data)?.release();
     }
@@ -124,9 +122,7 @@ export class Applier {
 
   #close(tx: Transaction, container: Container): DatanodeResponse {
     container.isClosing = false;
-    if (container.row.state === 'open') {
-      container.update({ state: 'closed', isUntidy: true, finalizedIds: undefined }, tx);
-    }
+    if (container.row.state === 'open') container.close(tx);
     return { result: Result.SUCCESS };
   }
 
@@ -138,13 +134,13 @@ export class Applier {
   ): DatanodeResponse {
     const { localId } = request;
     const found = container.find(localId);
+    container.recordCommit(tx, commitSequenceId);
     if (found === 'deleted') {
-      container.update({ commitSequenceId }, tx);
       return { result: Result.NO_SUCH_BLOCK, message: `${nameOf(request)} is deleted` };
     }
     const own = createBlock(localId, commitSequenceId, request.chunks);
     const block = found && found.length > own.length ? { ...found, commitSequenceId } : own;
-    container.replace(tx, localId, [found, block], { commitSequenceId });
+    container.replace(tx, localId, [found, block]);
     const open = container.openBlocks.get(localId);
     if (open?.logged?.index === commitSequenceId) {
       open.logged = undefined;
@@ -168,7 +164,8 @@ export class Applier {
     container.proposed.delete(localId);
     const found = container.find(localId);
     if (found !== undefined) {
-      container.update({ commitSequenceId, isUntidy: true }, tx);
+      container.recordCommit(tx, commitSequenceId);
+      container.markForCleanup(tx);
       if (found !== 'deleted') return { result: Result.SUCCESS, committed: found };
       return { result: Result.NO_SUCH_BLOCK, message: `${nameOf(request)} is deleted` };
     }
@@ -181,8 +178,8 @@ export class Applier {
       container.syncLater(container.packs.pathOf(record[0]));
     }
     const block = createBlock(localId, commitSequenceId, chunks, record);
-    const recoverFrom = container.packs.firstStaged ?? record ?? container.row.recoverFrom;
-    container.replace(tx, localId, [undefined, block], { commitSequenceId, recoverFrom });
+    container.replace(tx, localId, [undefined, block]);
+    container.recordCommit(tx, commitSequenceId, container.packs.firstStaged ?? record);
     return { result: Result.SUCCESS, committed: block };
   }
 }

@@ -6,8 +6,8 @@ import { Command, commandName, type DatanodeRequest } from '../../proto/datanode
 import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
+import type { ContainerSet } from '../storage/container-set.js';
 import type { OpenBlock } from '../storage/open-block.js';
-import type { Store } from '../storage/store.js';
 import { checkIds, notOpen, refusal, writableContainer } from './admission.js';
 
 /** Ozone's client ends a stream with a copy of its last PutBlock, which is cut off again. */
@@ -16,7 +16,7 @@ const MAX_TRAILER_BYTES = 1024 * 1024 + 4;
 /** Writes a data stream to a block's file. Only a PutBlock through Raft commits the bytes. */
 export class BlockSink implements DataStreamSink {
   readonly #environment: Environment;
-  readonly #store: Store;
+  readonly #containers: ContainerSet;
   readonly #container: Container;
   readonly #localId: number;
   readonly #block: OpenBlock;
@@ -24,11 +24,11 @@ export class BlockSink implements DataStreamSink {
 
   constructor(
     environment: Environment,
-    store: Store,
+    containers: ContainerSet,
     target: { container: Container; localId: number; block: OpenBlock; stream: RunningChecksums },
   ) {
     this.#environment = environment;
-    this.#store = store;
+    this.#containers = containers;
     this.#container = target.container;
     this.#localId = target.localId;
     this.#block = target.block;
@@ -55,7 +55,7 @@ export class BlockSink implements DataStreamSink {
     try {
       await this.#block.appendToStream(this.#stream, parts);
     } catch (error) {
-      this.#store.onWriteError(this.#container, error);
+      this.#containers.onWriteError(this.#container, error);
       throw error;
     }
   }
@@ -104,21 +104,21 @@ export function parseStreamHeader(message: Uint8Array): DatanodeRequest {
 /** Accepts a data stream for a block that has no bytes yet. */
 export async function openBlockStream(
   environment: Environment,
-  store: Store,
+  containers: ContainerSet,
   pipelineId: string,
   header: Uint8Array,
 ): Promise<BlockSink> {
   const request = parseStreamHeader(header);
   const { localId } = request;
-  const container = writableContainer(store, pipelineId, request);
+  const container = writableContainer(containers, pipelineId, request);
   const isUsed = container.openBlocks.has(localId) || container.proposed.has(localId);
   if (isUsed || container.find(localId) !== undefined) {
     throw notOpen(`${nameOf(request)} was written or deleted before`);
   }
   const block = container.openBlock(localId);
   const stream = await block.openStream().catch((error) => {
-    store.onWriteError(container, error);
+    containers.onWriteError(container, error);
     throw error;
   });
-  return new BlockSink(environment, store, { container, localId, block, stream });
+  return new BlockSink(environment, containers, { container, localId, block, stream });
 }

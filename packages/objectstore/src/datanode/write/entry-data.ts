@@ -10,7 +10,7 @@ import { nameOf } from '../../rpc/datanode/reads.js';
 import { codeOf, type Environment } from '../environment.js';
 import { readLogged } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
-import type { Store } from '../storage/store.js';
+import type { ContainerSet } from '../storage/container-set.js';
 
 /**
  * The state machine data of a PutBlock. With it, the log waits for `EntryData.write`, so that no
@@ -20,7 +20,7 @@ export const COMMIT_MARKER = new Uint8Array(1);
 
 export interface EntryDataDependencies {
   readonly environment: Environment;
-  readonly store: Store;
+  readonly containers: ContainerSet;
   readonly connections: ReadConnections;
   /** Bounds the chunks that all pipelines fetch at a time. */
   readonly fetches: Semaphore;
@@ -44,8 +44,8 @@ export class EntryData {
 
   /** Resolves when this member may acknowledge the entry. */
   async write(entry: LogEntry, request: DatanodeRequest, isVerified: boolean): Promise<void> {
-    const { store, pipelineId } = this.#deps;
-    const container = store.ofPipeline(request.containerId, pipelineId);
+    const { containers, pipelineId } = this.#deps;
+    const container = containers.ofPipeline(request.containerId, pipelineId);
     const { state } = container.row;
     if (state === 'sealed' || (state === 'open' && container.isAbsent)) {
       throw new StoreError('Unavailable', `container ${container.id} has missed writes here`);
@@ -57,9 +57,8 @@ export class EntryData {
       else await this.#store(container, entry, request, isVerified);
     } catch (error) {
       // After a failed fsync the bytes can still be read, and a later fsync succeeds without them.
-      const isUnsynced = codeOf(error) === 'EIO' && container.row.state === 'open';
-      if (isUnsynced) container.update({ isUnsynced, isCorrupt: true });
-      store.onWriteError(container, error);
+      if (codeOf(error) === 'EIO' && container.row.state === 'open') container.markUnsynced();
+      containers.onWriteError(container, error);
       throw error;
     }
   }
@@ -71,7 +70,7 @@ export class EntryData {
   async read({ index }: LogEntry, request: DatanodeRequest): Promise<Uint8Array> {
     const { containerId, localId, chunk } = request;
     if (chunk === undefined) return COMMIT_MARKER;
-    const container = this.#deps.store.containers.get(containerId);
+    const container = this.#deps.containers.get(containerId);
     const data =
       container && (await readLogged(this.#deps.environment, container, { localId, index, chunk }));
     if (data !== undefined) return data;
@@ -86,7 +85,7 @@ export class EntryData {
     for (const [controller, waiting] of this.#fetching) {
       if (waiting >= index) controller.abort(new StoreError('Closed', 'the entry was truncated'));
     }
-    for (const container of this.#deps.store.unclosed(this.#deps.pipelineId)) {
+    for (const container of this.#deps.containers.unclosed(this.#deps.pipelineId)) {
       for (const block of container.openBlocks.values()) {
         // Such a commit has promised bytes that it may now never fetch.
         if (block.logged === undefined || block.logged.index < index) continue;

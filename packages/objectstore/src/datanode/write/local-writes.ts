@@ -9,14 +9,14 @@ import {
 import type { LocalStream, WriteTarget } from '../../rpc/datanode/write-target.js';
 import type { Environment } from '../environment.js';
 import type { Tasks } from '../limits.js';
-import type { Store } from '../storage/store.js';
+import type { ContainerSet } from '../storage/container-set.js';
 import { type BlockSink, openBlockStream } from './block-stream.js';
 
 const WRITE: RequestType = { kind: 'write', replication: ReplicationLevel.MAJORITY };
 
 export interface LocalWritesDependencies {
   readonly environment: Environment;
-  readonly store: Store;
+  readonly containers: ContainerSet;
   readonly tasks: Tasks;
 }
 
@@ -59,11 +59,11 @@ export class LocalWrites implements WriteTarget {
   }
 
   openStream(groupId: RaftGroupId, header: Uint8Array): Promise<LocalStream> | undefined {
-    const { environment, store } = this.#deps;
+    const { environment, containers } = this.#deps;
     if (environment.signal.aborted || this.#server.findDivision(groupId) === undefined) {
       return undefined;
     }
-    const opening = openBlockStream(environment, store, groupId.uuid, header);
+    const opening = openBlockStream(environment, containers, groupId.uuid, header);
     return opening.then((sink) => this.#streamOf(sink));
   }
 

@@ -21,7 +21,7 @@ test('a log stays until a seal that was made during the last flush is durable (O
   const fs = { exists: async () => true, syncDirectory() {}, rename: drop, removeTree: drop };
   const dependencies = {
     environment: { index, fs, logger: { log() {} } },
-    store: { unclosed: () => [container], containers: new Map() },
+    containers: { unclosed: () => [container], values: () => [] },
     onNews() {},
   };
   const server = { properties: { get: () => ['/raft'] }, findDivision: () => undefined };

@@ -38,7 +38,7 @@ interface Member {
 /** A follower lags when it has lacked a committed entry for this long. */
 const LAG_MS = 3000;
 /** A log that cannot be read is renamed, and is not removed. */
-const KEPT_LOG_SUFFIX = '.unreadable';
+const UNREADABLE_SUFFIX = '.unreadable';
 
 /** This datanode's members of pipelines, from their creation to the sealing of their containers. */
 export class Pipelines {
@@ -108,13 +108,13 @@ export class Pipelines {
   }
 
   /** The paths of logs that belong to no pipeline, such as those that could not be read. */
-  async keptLogs(): Promise<string[]> {
+  async orphanLogs(): Promise<string[]> {
     const { fs } = this.#deps.environment;
     const paths: string[] = [];
     for (const root of this.#server.properties.get('raft.server.storage.dir')) {
       const before = new Set(this.#members.keys());
       for (const { name } of (await fs.exists(root)) ? await fs.list(root) : []) {
-        const isLog = /^[\da-f-]{36}$/.test(name) || name.endsWith(KEPT_LOG_SUFFIX);
+        const isLog = /^[\da-f-]{36}$/.test(name) || name.endsWith(UNREADABLE_SUFFIX);
         if (isLog && !before.has(name) && !this.#members.has(name)) paths.push(`${root}/${name}`);
       }
     }
@@ -201,7 +201,7 @@ export class Pipelines {
   #failureOf({ row, failure, machine }: Member): string | undefined {
     const known = failure ?? machine?.failure ?? this.#divisionOf(row.id)?.failure?.message;
     if (known !== undefined) return known;
-    const lost = this.#deps.store
+    const lost = this.#deps.containers
       .unclosed(row.id)
       .find((one) => one.row.state === 'sealed' || one.isAbsent);
     return lost && `container ${lost.id} cannot be written here`;
@@ -223,7 +223,8 @@ export class Pipelines {
 
   /** The open containers of a pipeline whose disk is missing. */
   #absent(id: string): Container[] {
-    return this.#deps.store.unclosed(id).filter((one) => one.row.state === 'open' && one.isAbsent);
+    const { containers } = this.#deps;
+    return containers.unclosed(id).filter((one) => one.row.state === 'open' && one.isAbsent);
   }
 
   /**
@@ -232,31 +233,30 @@ export class Pipelines {
    * kept until that container is back, is replaced by a copy, or is written off.
    */
   async #seal(member: Member): Promise<void> {
-    const { environment, store, tasks, onNews } = this.#deps;
+    const { environment, containers, tasks, onNews } = this.#deps;
     const { index, fs } = environment;
     const { id, closingWith = [] } = member.row;
     member.failure ??= 'it is closing';
     const directory = await this.#logDirectory(id);
     const logEnd = directory === undefined ? undefined : await this.#applyRest(id, directory);
     for (const containerId of logEnd === undefined ? [] : closingWith) {
-      if (!this.#isForeign(containerId, id)) store.ofPipeline(containerId, id);
+      if (!this.#isForeign(containerId, id)) containers.ofPipeline(containerId, id);
     }
-    for (const container of store.unclosed(id)) {
+    for (const container of containers.unclosed(id)) {
       if (container.row.state !== 'open' || container.isAbsent) continue;
-      // Without the log's end, other files may be all that is left of acknowledged blocks.
-      container.update({ state: 'sealed', logEnd, isUntidy: logEnd !== undefined });
+      container.seal(logEnd);
     }
     // Both are decided before the flush: what a repair changes during it is not durable after it.
     const isWaiting = this.#absent(id).length > 0;
-    const isNeeded = logEnd === undefined && store.unclosed(id).some(({ row }) => !row.logEnd);
+    const isNeeded = logEnd === undefined && containers.unclosed(id).some(({ row }) => !row.logEnd);
     await index.flush();
     member.isWaiting = isWaiting;
     if (member.isWaiting) return onNews();
-    const isSealed = store.unclosed(id).every(({ row }) => row.state === 'sealed');
+    const isSealed = containers.unclosed(id).every(({ row }) => row.state === 'sealed');
     assertRule(isSealed, 'O-12', `the log of pipeline ${id} would go before its open containers`);
     if (directory !== undefined) {
       await (isNeeded
-        ? fs.rename(directory, directory + KEPT_LOG_SUFFIX)
+        ? fs.rename(directory, directory + UNREADABLE_SUFFIX)
         : fs.removeTree(directory));
     }
     // An earlier attempt may have removed the directory, and ended before its fsync.
@@ -268,9 +268,9 @@ export class Pipelines {
       tx.delete(APPLIED, id);
     });
     this.#members.delete(id);
-    for (const container of store.containers.values()) {
+    for (const container of containers.values()) {
       if (container.row.state !== 'deleted' || container.row.pipelineId !== id) continue;
-      const purge = async () => container.row.state === 'deleted' && store.purge(container);
+      const purge = async () => container.row.state === 'deleted' && containers.purge(container);
       tasks.add(`remove container ${container.id}`, container.exclusive(purge));
     }
     onNews();
@@ -313,7 +313,7 @@ export class Pipelines {
   }
 
   #isForeign(containerId: number, pipelineId: string): boolean {
-    return this.#deps.store.containers.get(containerId)?.isForeignTo(pipelineId) === true;
+    return this.#deps.containers.get(containerId)?.isForeignTo(pipelineId) === true;
   }
 
   async #logDirectory(id: string): Promise<string | undefined> {

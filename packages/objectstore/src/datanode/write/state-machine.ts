@@ -95,9 +95,9 @@ export class PipelineMachine extends BaseStateMachine {
   }
 
   override get streamApi(): StateMachineStreamApi {
-    const { environment, store } = this.#deps;
+    const { environment, containers } = this.#deps;
     return {
-      stream: ({ message }) => openBlockStream(environment, store, this.#id, message),
+      stream: ({ message }) => openBlockStream(environment, containers, this.#id, message),
       // The entry with which Ozone's client ends a stream commits nothing.
       link: () => undefined,
     };
@@ -144,7 +144,7 @@ export class PipelineMachine extends BaseStateMachine {
   }
 
   override startTransaction(context: TransactionContext): Promise<void> | undefined {
-    const { environment, store, memory } = this.#deps;
+    const { environment, containers, memory } = this.#deps;
     const message = context.logData;
     if (this.#ownMessages.has(message)) return undefined;
     if (memory.pendingBytes > environment.settings.maxPendingBytes) {
@@ -162,7 +162,7 @@ export class PipelineMachine extends BaseStateMachine {
       context.stateMachineContext = this.#newWrite(request);
       context.stateMachineData = request.command === Command.PutBlock ? COMMIT_MARKER : data;
       if (request.command !== Command.PutBlock) return undefined;
-      const container = writableContainer(store, this.#id, request);
+      const container = writableContainer(containers, this.#id, request);
       const unknown = unknownChunks(container, request);
       if (unknown.length === 0) return undefined;
       return container.openBlock(request.localId).discover(unknown);
@@ -172,20 +172,19 @@ export class PipelineMachine extends BaseStateMachine {
   }
 
   override preAppendTransaction(context: TransactionContext): void {
-    const { store, memory } = this.#deps;
+    const { containers, memory } = this.#deps;
     const write = this.#writeOf(context);
     const { request } = write;
     if (request.command === Command.StreamInit) {
-      if (request.isLast)
-        store.containers.get(request.containerId)?.finalizing.add(request.localId);
+      if (request.isLast) containers.get(request.containerId)?.finalizing.add(request.localId);
       return;
     }
     try {
       if (request.command === Command.CloseContainer) {
-        store.ofPipeline(request.containerId, this.#id).isClosing = true;
+        containers.ofPipeline(request.containerId, this.#id).isClosing = true;
         return;
       }
-      admit(writableContainer(store, this.#id, request), request);
+      admit(writableContainer(containers, this.#id, request), request);
     } catch (error) {
       throw this.#refused(error);
     }
@@ -200,7 +199,7 @@ export class PipelineMachine extends BaseStateMachine {
     const write = context.stateMachineContext as Write | undefined;
     if (write?.leadership === undefined) return;
     this.#release(write, context);
-    const container = this.#deps.store.containers.get(write.request.containerId);
+    const container = this.#deps.containers.get(write.request.containerId);
     const block = container?.openBlocks.get(write.request.localId);
     container?.proposed.delete(write.request.localId);
     if (block?.logged?.index === Number.POSITIVE_INFINITY) block.logged = undefined;
@@ -331,7 +330,7 @@ export class PipelineMachine extends BaseStateMachine {
 
   /** What was proposed is applied or truncated before this member leads again. */
   #forgetProposals(): void {
-    for (const container of this.#deps.store.unclosed(this.#id)) {
+    for (const container of this.#deps.containers.unclosed(this.#id)) {
       container.proposed.clear();
       container.finalizing.clear();
       container.isClosing = false;

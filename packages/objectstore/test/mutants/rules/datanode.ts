@@ -5,8 +5,8 @@ export const DATANODE_ROWS: readonly Row[] = [
   [
     'a pack with the only readable copy is removed',
     'datanode/storage/deletion.ts',
-    'container.row.isCorrupt === true',
-    'false',
+    'orphans.adoptRecords(container, pack)',
+    'undefined',
   ],
   [
     'a datanode serves bytes that fail their checksums',
@@ -29,18 +29,18 @@ export const DATANODE_ROWS: readonly Row[] = [
   [
     'the log goes although its disk is absent',
     'datanode/write/pipelines.ts',
-    "this.#deps.store.unclosed(id).filter((one) => one.row.state === 'open' && one.isAbsent)",
+    "containers.unclosed(id).filter((one) => one.row.state === 'open' && one.isAbsent)",
     '[]',
   ],
   [
     'an old index is trusted with a newer disk',
-    'datanode/storage/disk-scan.ts',
-    'await isInStep(this.#environment, disk)',
+    'datanode/start/disk-scan.ts',
+    'await hasMatchingMark(this.#environment, disk)',
     'true',
   ],
   [
     'a start gives the disks no new mark',
-    'datanode/storage/store.ts',
+    'datanode/storage/container-set.ts',
     'this.disks.renewMarks()',
     'Promise.resolve()',
   ],
@@ -52,8 +52,8 @@ export const DATANODE_ROWS: readonly Row[] = [
   ],
   [
     'a restored index is not compared with the disks',
-    'datanode/storage/index-restore.ts',
-    'records.get(localId) ?? rotten',
+    'datanode/start/index-restore.ts',
+    'records.get(localId) ?? corrupt',
     'old.record',
   ],
   [
@@ -83,9 +83,9 @@ export const DATANODE_ROWS: readonly Row[] = [
   ],
   [
     'a failed fsync is forgotten on a disk that has failed',
-    'datanode/storage/store.ts',
-    "container.row.state !== 'copying' && container.row.state !== 'deleted'",
-    'container.isReplica',
+    'datanode/storage/container-state.ts',
+    "this.presence !== 'none'",
+    'this.isReplica',
   ],
   [
     'a flipped bit in a header is not corrected',
@@ -95,7 +95,7 @@ export const DATANODE_ROWS: readonly Row[] = [
   ],
   [
     'a failed fsync is recorded after the rows that it concerns',
-    'datanode/storage/store.ts',
+    'datanode/storage/container-set.ts',
     "hasMarked ? 'again' : undefined",
     'undefined',
   ],
@@ -115,13 +115,13 @@ export const DATANODE_ROWS: readonly Row[] = [
   [
     'compaction ignores a failed fsync',
     'datanode/storage/deletion.ts',
-    'container.disk === undefined || container.row.isUnsynced === true',
+    "container.disk === undefined || container.integrity === 'unsynced'",
     'false',
   ],
   [
     'a start removes any folder without a row',
-    'datanode/storage/disk-scan.ts',
-    'this.#store.unexpected.set(path, lastPackOf(files))',
+    'datanode/start/disk-scan.ts',
+    'orphans.addFolder(path, names, undefined)',
     'await fs.removeTree(path)',
   ],
 ];

@@ -9,10 +9,10 @@ import type { Database } from '../../db/database.js';
 import { markCoded } from '../../db/format.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table } from '../../db/types.js';
-import { matchesChunk } from '../../model/checksums.js';
 import { readDiskIdentity } from '../disk/disk-identity.js';
-import { countRecord, hashOf } from './container.js';
-import { RECORD_HEADER_BYTES, recordsIn } from './pack-records.js';
+import { findRecords } from '../orphans/search.js';
+import { countRecord, hashOf } from '../storage/container.js';
+import type { Manifest } from '../storage/manifest.js';
 import {
   APPLIED,
   BLOCKS,
@@ -25,12 +25,12 @@ import {
   INDEX_ID,
   keyOf,
   MARKS,
+  originOf,
   PACKS,
-  type PackPosition,
   PIPELINES,
   TOMBSTONE,
   toBlockRow,
-} from './rows.js';
+} from '../storage/rows.js';
 
 export interface IndexRestore {
   readonly index: Database;
@@ -104,13 +104,32 @@ async function clear(index: Database, rows: Table<unknown>, prefix = ''): Promis
   });
 }
 
+/** Gives the index those rows of a manifest whose bytes are in its folder (spec: O-57). */
+export async function indexManifest(
+  restore: Pick<IndexRestore, 'index' | 'fs'>,
+  { id, row, blocks }: Manifest,
+  [diskId, directory]: readonly [string, string],
+): Promise<ContainerRow> {
+  restore.index.write((tx) => {
+    for (const [localId, block] of blocks) tx.put(BLOCKS, keyOf(id, localId), block);
+  });
+  // These describe the node as it was when the manifest was written.
+  const outdated = { pipelineId: undefined, replacedDiskId: undefined, stamp: undefined };
+  return await reconcile(
+    restore,
+    id,
+    { ...row, ...outdated, origin: originOf(row), diskId },
+    directory,
+  );
+}
+
 /** Keeps those rows of a container whose bytes are in its folder, and stores `row` with totals. */
-export async function reconcile(
+async function reconcile(
   { index, fs }: Pick<IndexRestore, 'index' | 'fs'>,
   id: number,
   row: ContainerRow,
   directory: string,
-): Promise<void> {
+): Promise<ContainerRow> {
   const prefix = numberKey(id);
   const blocks = new Map<number, Block>();
   for (const [key, stored] of await allOf(index, BLOCKS, prefix)) {
@@ -122,12 +141,12 @@ export async function reconcile(
   await clear(index, PACKS, prefix);
   const totals = { usedBytes: 0, blockCount: 0, idSum: 0 };
   let wholeBytes = 0;
-  index.write((tx) => {
+  return index.write((tx) => {
     for (const [localId, old] of blocks) {
       const hasFile = old.length === 0 || names.has(`${localId}.block`);
-      // A record that is not found in a pack which still exists has rotted, and is repaired.
-      const rotten = names.has(`${old.record?.[0]}.pack`) && !hasFile ? old.record : undefined;
-      const block = { ...old, record: records.get(localId) ?? rotten };
+      // A record that is not found in a pack which still exists is corrupt, and is repaired.
+      const corrupt = names.has(`${old.record?.[0]}.pack`) && !hasFile ? old.record : undefined;
+      const block = { ...old, record: records.get(localId) ?? corrupt };
       if (block.record === undefined && !hasFile) {
         tx.delete(BLOCKS, keyOf(id, localId));
         continue;
@@ -140,29 +159,9 @@ export async function reconcile(
       totals.idSum = (totals.idSum + hashOf(localId)) >>> 0;
     }
     const idSum = row.idSum === undefined ? undefined : totals.idSum;
-    tx.put(CONTAINERS, prefix, { ...row, ...totals, idSum, ...(row.shard && { wholeBytes }) });
+    const stored = { ...row, ...totals, idSum, ...(row.shard && { wholeBytes }) };
+    tx.put(CONTAINERS, prefix, stored);
     if (row.shard !== undefined) markCoded(tx, INDEX_FORMAT.name);
+    return stored;
   });
-}
-
-/** The records that have exactly the bytes which the rows describe, by local id. */
-export async function findRecords(
-  fs: VirtualFileSystem,
-  directory: string,
-  names: ReadonlySet<string>,
-  blocks: ReadonlyMap<number, Block>,
-): Promise<Map<number, PackPosition>> {
-  const found = new Map<number, PackPosition>();
-  for (const name of [...names].filter((one) => /^\d+\.pack$/.test(one))) {
-    const content = await fs.readFile(`${directory}/${name}`);
-    const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
-    for (const { localId, position } of recordsIn(bytes, [Number.parseInt(name, 10), 0])) {
-      const [chunk, more] = blocks.get(localId)?.chunks ?? [];
-      if (chunk === undefined || more !== undefined) continue;
-      const start = position[1] + RECORD_HEADER_BYTES;
-      const data = bytes.subarray(start, start + chunk.length);
-      if (matchesChunk(chunk, data)) found.set(localId, position);
-    }
-  }
-  return found;
 }

@@ -6,7 +6,7 @@ import { Datanodes, KIB, until } from '../datanodes.test-support.js';
 import { Heartbeats } from '../heartbeats.js';
 
 /** A block has just been found corrupt, and no heartbeat follows, which would flush the index. */
-async function withKeptBlock(t: TestContext, cluster: Datanodes, state = 'closed') {
+async function withOrphan(t: TestContext, cluster: Datanodes, state = 'closed') {
   const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
   const block = await cluster.write(pipeline, 1, KIB);
   if (state === 'closed') await cluster.closeContainer(pipeline, 1);
@@ -21,7 +21,7 @@ async function withKeptBlock(t: TestContext, cluster: Datanodes, state = 'closed
 
 test('a restored block survives a power failure (O-29)', async (t) => {
   await using cluster = await Datanodes.start(1);
-  const { node, block } = await withKeptBlock(t, cluster);
+  const { node, block } = await withOrphan(t, cluster);
   await node.role?.restoreBlocks(1);
   await node.cutPower()();
   // The power failure has also undone the flip, which no fsync had seen.
@@ -32,7 +32,7 @@ test('a restored block survives a power failure (O-29)', async (t) => {
 
 test('a corruption is on record before a block is restored (O-13)', async (t) => {
   await using cluster = await Datanodes.start(1);
-  const { node } = await withKeptBlock(t, cluster);
+  const { node } = await withOrphan(t, cluster);
   let restart: (() => Promise<void>) | undefined;
   node.lossy.intercept = (operation, path) => {
     if (operation === 'write' && path.endsWith('.pack')) restart ??= node.cutPower();
@@ -45,7 +45,7 @@ test('a corruption is on record before a block is restored (O-13)', async (t) =>
 
 test('a restored block whose fsync fails is not called restored', async (t) => {
   await using cluster = await Datanodes.start(1);
-  const { node } = await withKeptBlock(t, cluster);
+  const { node } = await withOrphan(t, cluster);
   node.lossy.intercept = (operation, path) => {
     if (operation !== 'sync' || !path.endsWith('.pack')) return;
     throw Object.assign(new Error('the server of the disk does not answer'), { code: 'ETIMEDOUT' });
@@ -53,9 +53,9 @@ test('a restored block whose fsync fails is not called restored', async (t) => {
   await rejects(node.role!.restoreBlocks(1), { message: /an fsync of container 1 has failed/ });
 });
 
-test('kept files stay while a failed fsync awaits its repair (O-29)', async (t) => {
+test('orphans stay while a failed fsync awaits its repair (O-29)', async (t) => {
   await using cluster = await Datanodes.start(1);
-  const { node, block } = await withKeptBlock(t, cluster);
+  const { node, block } = await withOrphan(t, cluster);
   const folder = `${node.disks[0]}/set-aside`;
   node.lossy.intercept = (operation, path) => {
     if (operation !== 'sync' || !path.endsWith('.pack')) return;
@@ -71,9 +71,9 @@ test('kept files stay while a failed fsync awaits its repair (O-29)', async (t) 
   deepEqual(await node.role?.unaccounted(), [folder]);
 });
 
-test('kept files stay until the fsync of a block from them has ended (O-29)', async (t) => {
+test('orphans stay until the fsync of a block from them has ended (O-29)', async (t) => {
   await using cluster = await Datanodes.start(1);
-  const { node } = await withKeptBlock(t, cluster);
+  const { node } = await withOrphan(t, cluster);
   const folder = `${node.disks[0]}/set-aside`;
   let removal: Promise<unknown> | undefined;
   node.lossy.intercept = async (operation, path) => {
@@ -89,6 +89,6 @@ test('kept files stay until the fsync of a block from them has ended (O-29)', as
 
 test('a block of an open container is neither restored nor denied', async (t) => {
   await using cluster = await Datanodes.start(1);
-  const { node } = await withKeptBlock(t, cluster, 'open');
+  const { node } = await withOrphan(t, cluster, 'open');
   await rejects(node.role!.restoreBlocks(1), { message: /not closed yet/ });
 });

@@ -5,8 +5,8 @@ import { nodeRuntime } from 'kontiki';
 import { Database } from '../../db/database.js';
 import { storageOf } from '../../db/storage.js';
 import { Datanodes, KIB, until } from '../datanodes.test-support.js';
+import { BLOCKS, fromBlockRow, INDEX_FORMAT, keyOf } from '../storage/rows.js';
 import { reconcileIndex } from './index-restore.js';
-import { BLOCKS, fromBlockRow, INDEX_FORMAT, keyOf } from './rows.js';
 
 test('a restored index names the pack to which a block has moved since', async () => {
   await using cluster = await Datanodes.start(1);

@@ -1,23 +1,28 @@
-/** Each of these takes out one rule by which a node finds blocks in files that it has kept. */
+/** Each of these takes out one rule by which a node finds blocks among its orphans. */
 import type { Exception } from './exceptions.js';
 import type { Row } from './fixes.js';
 
-export const KEPT_FILE_ROWS: readonly Row[] = [
-  ['a write-off ignores a spare folder', 'datanode/storage/store.ts', 'disks.length === 0', 'true'],
+export const ORPHAN_ROWS: readonly Row[] = [
   [
-    'a start ignores a spare folder',
-    'datanode/storage/disk-scan.ts',
-    'container?.row.isWrittenOff !== true',
+    'a write-off ignores an earlier folder',
+    'datanode/storage/container-set.ts',
+    'this.orphans.disksWith(id).length > 0',
+    'false',
+  ],
+  [
+    'a start ignores an earlier folder',
+    'datanode/start/disk-scan.ts',
+    'orphans.adoptFolder(container, disk)',
+    'undefined',
+  ],
+  [
+    'a block is denied although an orphan has it',
+    'datanode/rebuild/restore.ts',
+    '!container.isReplica || !container.isCorrupt',
     'true',
   ],
   [
-    'a block is denied although a kept file has it',
-    'datanode/repair/block-restore.ts',
-    '!container.isReplica || container.row.isCorrupt !== true',
-    'true',
-  ],
-  [
-    'a quick repair deletes kept files unread',
+    'a quick repair deletes orphans unread',
     'client/fsck/repair.ts',
     'paths.some(mayHaveBlocks)',
     'false',
@@ -30,27 +35,27 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
   ],
   [
     'a repair ignores the bytes behind a broken header',
-    'datanode/repair/set-aside-blocks.ts',
+    'datanode/orphans/search.ts',
     '[localId, UNKNOWN_ID]',
     '[localId]',
   ],
   [
     'compaction drops the bytes behind a broken header',
-    'datanode/storage/deletion.ts',
+    'datanode/orphans/search.ts',
     'broken.length === 0',
     'true',
   ],
   ['a copy ignores a removed pack', 'datanode/storage/packs.ts', 'this.#owner.lostWrites++', '0'],
   [
-    'a repair ignores a spare folder',
-    'datanode/repair/block-restore.ts',
-    'container.row.isWrittenOff === true',
+    'a repair ignores an earlier folder',
+    'datanode/rebuild/restore.ts',
+    "container.presence === 'written-off'",
     'false',
   ],
   [
     'a folder that is put back is overlooked',
-    'datanode/findings.ts',
-    'noteNewFolders(environment, store, disk)',
+    'datanode/orphans/orphans.ts',
+    'this.#addNewFolders(disk)',
     'undefined',
   ],
   [
@@ -66,34 +71,34 @@ export const KEPT_FILE_ROWS: readonly Row[] = [
     'undefined',
   ],
   [
-    'a spare folder keeps a file of another history',
-    'datanode/storage/spare-folder.ts',
-    '!matchesChunk(piece, data)',
+    'an earlier folder keeps a file of another history',
+    'datanode/orphans/adoption.ts',
+    '!matchesChunk(slice, data)',
     'false',
   ],
   [
-    'kept files go after a failed fsync',
-    'datanode/repair/kept-blocks.ts',
-    'row.isUnsynced !== true',
+    'orphans go after a failed fsync',
+    'datanode/orphans/orphans.ts',
+    "integrity !== 'unsynced'",
     'true',
   ],
 ];
 
-export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
+export const ORPHAN_EXCEPTIONS: readonly Exception[] = [
   {
-    mutant: 'rule a write-off ignores a spare folder',
+    mutant: 'rule a write-off ignores an earlier folder',
     reason: 'It needs the loss of a replica, of its sources and of its copy: one run in thousands.',
-    test: ['datanode/storage/spare-folder.test.ts', 'a write-off takes'],
+    test: ['datanode/orphans/adoption.test.ts', 'a write-off takes'],
   },
   {
-    mutant: 'rule a start ignores a spare folder',
+    mutant: 'rule a start ignores an earlier folder',
     reason: 'It needs the same losses, and the write-off before the return of the first disk.',
-    test: ['datanode/storage/spare-folder.test.ts', 'a start takes'],
+    test: ['datanode/orphans/adoption.test.ts', 'a start takes'],
   },
   {
-    mutant: 'sync datanode/storage/spare-folder.ts takeSpareFolder:',
+    mutant: 'sync datanode/orphans/orphans.ts adoptFolder:',
     reason: 'It needs the same losses, of a replica whose process was killed before an fsync.',
-    test: ['datanode/storage/spare-folder.test.ts', 'is made durable'],
+    test: ['datanode/orphans/adoption.test.ts', 'is made durable'],
   },
   {
     mutant: 'rule a folder that is put back',
@@ -101,19 +106,19 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
     test: ['client/fsck/spare-folders.test.ts', 'away at the start'],
   },
   {
-    mutant: 'rule a spare folder keeps',
+    mutant: 'rule an earlier folder keeps',
     reason: 'It needs the same losses, and a block id that two histories have used.',
-    test: ['datanode/storage/spare-folder.test.ts', 'with another end'],
+    test: ['datanode/orphans/adoption.test.ts', 'with another end'],
   },
   {
-    mutant: 'rule kept files go after',
+    mutant: 'rule orphans go after',
     reason: 'It needs an fsync of a restored block to fail, and its disk to stay in use.',
-    test: ['datanode/repair/block-restore.test.ts', 'a failed fsync awaits'],
+    test: ['datanode/rebuild/restore.test.ts', 'a failed fsync awaits'],
   },
   {
-    mutant: 'sync datanode/repair/kept-blocks.ts checkUnneeded:',
+    mutant: 'sync datanode/orphans/orphans.ts #checkCopiesDurable:',
     reason: 'It needs a removal between the write of a restored block and its fsync.',
-    test: ['datanode/repair/block-restore.test.ts', 'until the fsync'],
+    test: ['datanode/rebuild/restore.test.ts', 'until the fsync'],
   },
   {
     mutant: 'rule a repair ignores the bytes behind',
@@ -136,23 +141,13 @@ export const KEPT_FILE_EXCEPTIONS: readonly Exception[] = [
     test: ['datanode/pack-damage.test.ts', 'is removed meanwhile'],
   },
   {
-    mutant: 'rule a repair ignores a spare',
+    mutant: 'rule a repair ignores an earlier',
     reason: 'It needs the same losses, and a folder that is away during the write-off alone.',
-    test: ['datanode/storage/spare-folder.test.ts', 'a repair takes a spare'],
+    test: ['datanode/orphans/adoption.test.ts', 'a repair takes an earlier'],
   },
   {
     mutant: 'rule a quick repair deletes',
     reason: 'The operator of a run lets a repair verify.',
     test: ['client/fsck/repair.test.ts', 'a quick repair'],
-  },
-  {
-    mutant: 'sync datanode/repair/block-restore.ts restoreBlocks:',
-    reason: 'The heartbeat that reports the corruption flushes the index too.',
-    test: ['datanode/repair/block-restore.test.ts', 'a corruption is on record'],
-  },
-  {
-    mutant: 'sync datanode/repair/block-restore.ts restoreIn:',
-    reason: 'It needs a power failure between such a repair and the next heartbeat.',
-    test: ['datanode/repair/block-restore.test.ts', 'survives a power failure'],
   },
 ];

@@ -46,7 +46,7 @@ test('a write-off takes the folder that the lost copy had replaced (O-13)', asyn
   equal(node.replicas.get(1)?.isCorrupt, undefined);
 });
 
-test('a spare folder is made durable, and a block that is cut short does not count', async () => {
+test('an adopted folder is made durable, and a block that is cut short is lacking', async () => {
   await using cluster = await Datanodes.start(2);
   const { node, disk, blocks, mount } = await hideCopy(cluster);
   await mount('first', 'point');
@@ -78,7 +78,7 @@ test('a start takes the folder of a container that is written off (O-13)', async
   for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
 
-test('a block that the spare folder lacks is restored when the copy returns', async () => {
+test('a block that the earlier folder lacks is restored when the copy returns', async () => {
   await using cluster = await Datanodes.start(2);
   const { node, disk, blocks, mount } = await hideCopy(cluster);
   rmSync(`${disk}.first/containers/1/1.pack`);
@@ -95,16 +95,16 @@ test('a block that the spare folder lacks is restored when the copy returns', as
   for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
 
-for (const [damage, harm] of Object.entries({
+for (const [fault, inject] of Object.entries({
   'a lost file': (node: TestNode) => rmSync(`${node.containerDirectory(1)}/1.pack`),
   'a flipped bit': (node: TestNode) => node.flipBit(1, '4.block', 500 * KIB),
 })) {
-  test(`a replaced folder stays until it has repaired ${damage} of its copy (O-13)`, async () => {
+  test(`a replaced folder stays until it has repaired ${fault} of its copy (O-13)`, async () => {
     await using cluster = await Datanodes.start(2);
     const { node, disk, blocks } = await hideCopy(cluster);
     const former = `${disk}.first/containers/1`;
     await node.stop();
-    harm(node);
+    inject(node);
     node.disks.push(`${disk}.first`);
     await node.start();
     await until('the report', () => node.replicas.get(1)?.isCorrupt);
@@ -115,7 +115,7 @@ for (const [damage, harm] of Object.entries({
   });
 }
 
-test('a repair takes a spare folder that was away during the write-off (O-29)', async () => {
+test('a repair takes an earlier folder that was away during the write-off (O-29)', async () => {
   await using cluster = await Datanodes.start(2);
   const { node, disk, blocks, mount } = await hideCopy(cluster);
   await mount('first', 'point');
@@ -140,7 +140,7 @@ test('a folder without any block of a container does not take its place', async 
   for (const block of blocks) deepEqual(await cluster.read(node, block), cluster.bytesOf(block));
 });
 
-test('a write-off does without a spare folder that was moved away', async () => {
+test('a write-off does without an earlier folder that was moved away', async () => {
   await using cluster = await Datanodes.start(2);
   const { node, disk, mount } = await hideCopy(cluster);
   await mount('first', 'point');
@@ -149,7 +149,7 @@ test('a write-off does without a spare folder that was moved away', async () => 
   equal(await node.role?.writeOffDisk(disk), 0);
 });
 
-test('a write-off names a spare folder that it cannot read, and can be repeated', async () => {
+test('a write-off names an earlier folder that it cannot read, and can be repeated', async () => {
   await using cluster = await Datanodes.start(2);
   const { node, disk, blocks, mount } = await hideCopy(cluster);
   await mount('first', 'point');
@@ -168,7 +168,7 @@ for (const [which, name, offset] of [
   ['another end', '4.block', KIB * KIB - 1],
   ['the id of a packed block', '2.block', 0],
 ] as const) {
-  test(`a spare file with ${which} is set aside, and outlives its block (O-13)`, async () => {
+  test(`an orphan with ${which} is set aside, and outlives its block (O-13)`, async () => {
     await using cluster = await Datanodes.start(2);
     const { node, disk, mount } = await hideCopy(cluster);
     const other = readFileSync(`${disk}.first/containers/1/4.block`);

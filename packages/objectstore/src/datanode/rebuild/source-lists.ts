@@ -1,4 +1,4 @@
-/** Lists the blocks of all forms of a container side by side, and says which can be read. */
+/** Lists the blocks of a rebuild's sources side by side, and says which of them can be read. */
 import type { BlockRef, NodeRef } from '../../model/blocks.js';
 import type { Chunk } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
@@ -8,6 +8,7 @@ import type { Sources } from '../../rpc/api/coding-api.js';
 import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
 import { listPage } from '../../rpc/datanode/reads.js';
 import { wholeOf } from '../storage/rows.js';
+import type { RebuildOrder } from './terms.js';
 
 /** A replica, or the shard `id` of `layout`. */
 interface Source {
@@ -21,7 +22,7 @@ export interface Supply {
   readonly block: BlockRef & { readonly digest: number };
   /** The writer's checksums. */
   readonly chunks: readonly Chunk[];
-  /** Only those that have this block. */
+  /** Where to ask for its bytes. */
   readonly sources: Sources;
 }
 
@@ -29,16 +30,15 @@ export interface Window {
   /** The last local id that it covers. Infinite in the last window. */
   readonly to: number;
   readonly supplies: ReadonlyMap<number, Supply>;
-  /** Some source has a piece of a block of which too few are listed. */
-  readonly hasFragments: boolean;
 }
 
-export interface ListsOptions {
+interface ListsOptions {
   readonly connections: ReadConnections;
   readonly ownerId: number;
-  readonly sources: Sources;
-  /** Of the layout that is being built. Its shards must agree on the version of each block. */
-  readonly firstId: number | undefined;
+  /** Of the shard set that is being built. Its shards must agree on the version of each block. */
+  readonly firstId?: number | undefined;
+  /** Present if one closed replica is listed: everything that may have the bytes of its blocks. */
+  readonly suppliers?: Sources;
   readonly signal: AbortSignal;
 }
 
@@ -53,6 +53,8 @@ export class SourceLists {
    */
   deletionSequence: number;
   readonly commitSequenceId: number;
+  /** Some source has listed a piece of a block of which too few pieces are listed. */
+  hasFragments = false;
   /** Why some sources are left out. */
   readonly failures: readonly string[];
   readonly #options: ListsOptions;
@@ -70,11 +72,41 @@ export class SourceLists {
     this.commitSequenceId = Math.max(...[...heads.values()].map((one) => one.commitSequenceId));
   }
 
-  /**
-   * Rejects unless a closed replica answers, or enough closed shards of one layout (spec: O-54).
-   */
-  static async open(options: ListsOptions): Promise<SourceLists> {
-    const { ownerId, sources, signal } = options;
+  static open(
+    { connections, nodeId }: { readonly connections: ReadConnections; readonly nodeId: string },
+    order: RebuildOrder,
+    signal: AbortSignal,
+  ): Promise<SourceLists> {
+    if (order.kind === 'syncContainer') {
+      const suppliers = { replicas: order.sources, layouts: order.layouts ?? [] };
+      const options = { connections, ownerId: order.containerId, suppliers, signal };
+      return SourceLists.#ofFirst(options, order.sources);
+    }
+    const { containerId, shard, sources } = order;
+    const ownerId = shard?.ownerId ?? containerId;
+    const isRemote = (node: NodeRef): number => Number(node.id !== nodeId);
+    const replicas = sources.replicas.toSorted((a, b) => isRemote(a) - isRemote(b));
+    const options = { connections, ownerId, firstId: shard?.firstId, signal };
+    return SourceLists.#ofAll(options, { ...sources, replicas });
+  }
+
+  static async #ofFirst(options: ListsOptions, nodes: readonly NodeRef[]): Promise<SourceLists> {
+    const failures: string[] = [];
+    for (const node of nodes) {
+      const source = { node, id: options.ownerId, layout: undefined };
+      try {
+        return new SourceLists(options, new Map([[source, await list(options, source, 0, 1)]]), []);
+      } catch (error) {
+        options.signal.throwIfAborted();
+        failures.push(messageOf(error));
+      }
+    }
+    throw new StoreError('Unavailable', `no source answers: ${failures.join('; ')}`);
+  }
+
+  /** Rejects unless a closed replica answers, or enough closed shards of one set (spec: O-54). */
+  static async #ofAll(options: ListsOptions, sources: Sources): Promise<SourceLists> {
+    const { ownerId, signal } = options;
     const all: Source[] = [
       ...sources.replicas.map((node) => ({ node, id: ownerId, layout: undefined })),
       ...sources.layouts.flatMap((layout) =>
@@ -123,12 +155,18 @@ export class SourceLists {
       const supply = this.#supplyOf(rows);
       if (supply !== undefined) supplies.set(localId, supply);
     }
-    return { to, supplies, hasFragments: supplies.size < rowsById.size };
+    this.hasFragments ||= supplies.size < rowsById.size;
+    return { to, supplies };
+  }
+
+  /** Whether the sources still list a block. */
+  async has(localId: number): Promise<boolean> {
+    return (await this.window(localId, 1)).supplies.has(localId);
   }
 
   /** A replica that was sealed early may have only the start of a block. The longest is taken. */
   #supplyOf(rows: readonly Row[]): Supply | undefined {
-    const { ownerId: containerId, firstId } = this.#options;
+    const { ownerId: containerId, firstId, suppliers } = this.#options;
     const isOwn = ([{ layout }]: Row): number =>
       Number(firstId !== undefined && layout?.firstId === firstId);
     const described = rows.map((row) => ({ row, whole: wholeOf(row[1]) }));
@@ -140,7 +178,7 @@ export class SourceLists {
       const holders = described
         .filter((one) => one.whole.length === length && one.whole.digest === digest)
         .map((one) => one.row[0]);
-      const sources = sourcesAmong(holders, { localId, length });
+      const sources = suppliers ?? sourcesAmong(holders, { localId, length });
       if (sources.replicas.length + sources.layouts.length === 0) continue;
       return { block: { containerId, localId, length, commitSequenceId, digest }, chunks, sources };
     }
@@ -160,12 +198,10 @@ function sourcesAmong(holders: readonly Source[], block: { localId: number; leng
   return { replicas, layouts };
 }
 
-function list(options: ListsOptions, { node, id }: Source, localId: number, limit: number) {
-  const { connections, signal } = options;
-  return listPage(
-    connections,
-    node,
-    { containerId: id, localId },
-    { limit, verify: false, signal },
-  );
+async function list(options: ListsOptions, { node, id }: Source, localId: number, limit: number) {
+  const { connections, suppliers, signal } = options;
+  const from = { containerId: id, localId };
+  const page = await listPage(connections, node, from, { limit, verify: false, signal });
+  if (page.isClosed || suppliers === undefined) return page;
+  throw new StoreError('Unavailable', `the replica at ${node.address} is not closed`);
 }

@@ -1,62 +1,80 @@
 import { markCoded } from '../../db/format.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import { messageOf, StoreError } from '../../model/errors.js';
-import type { ShardOf } from '../../model/pieces.js';
 import { assertRule } from '../../model/rules.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { Disk } from '../disk/disk.js';
 import { type DiskOwner, type DiskPaths, Disks } from '../disk/disks.js';
-import { isDoubtful, setAside } from '../disk/set-aside.js';
-import { codeOf, type Environment, makeDirectory } from '../environment.js';
+import { codeOf, type Environment, makeDirectory, namesIn } from '../environment.js';
 import { allFinished } from '../limits.js';
+import { Orphans } from '../orphans/orphans.js';
+import { DiskScan } from '../start/disk-scan.js';
 import { Container, type ContainerListener } from './container.js';
-import { DiskScan, namesIn } from './disk-scan.js';
 import { CONTAINERS, type ContainerRow, INDEX_FORMAT, PIPELINES } from './rows.js';
 import { Shards } from './shards.js';
-import { takeSpareFolder, unusableFolder } from './spare-folder.js';
 
-/** What a store tells its datanode. */
-export interface StoreEvents {
+/** What the containers tell their datanode. */
+export interface ContainerEvents {
   /** The SCM should hear of it at once. */
   onNews(): void;
-  onUntidy(container: Container): void;
+  onCleanupNeeded(container: Container): void;
 }
 
+const NO_BLOCKS = {
+  usedBytes: 0,
+  blockCount: 0,
+  idSum: 0,
+  commitSequenceId: 0,
+  deletionSequence: 0,
+};
+
 /** The containers of a datanode, on its disks. */
-export class Store {
-  readonly containers = new Map<number, Container>();
+export class ContainerSet {
   readonly disks: Disks;
+  readonly orphans: Orphans;
   readonly shards = new Shards();
   /** The containers whose reports have changed. The heartbeat takes them out. */
   readonly changed = new Set<number>();
   /** The containers that have been absent. The heartbeat takes out those that no longer are. */
   readonly absent = new Set<number>();
-  /** What was found among the containers and is none, by its path, with its last pack's number. */
-  readonly unexpected = new Map<string, number>();
-  /** The copies whose former folder is among the unexpected ones, with the disk of that. */
-  readonly replaced = new Map<Container, Disk>();
   /** Counts the changes of containers. */
   changeCount = 0;
+  readonly #containers = new Map<number, Container>();
   readonly #environment: Environment;
-  readonly #events: StoreEvents;
+  readonly #events: ContainerEvents;
   readonly #listener: ContainerListener;
   /** Those that are open or sealed. */
   readonly #unclosed = new Set<Container>();
   /** What must be durable before the next flush of the index. */
   #unsynced = new Map<string, Container>();
   readonly #newDirectories = new Set<Promise<unknown>>();
-  /** Settles when the folders that are being removed no longer have a container's name. */
-  #renames: Promise<unknown> | undefined;
   #grownBytes = 0;
 
-  constructor(environment: Environment, owner: DiskOwner, events: StoreEvents) {
+  constructor(environment: Environment, owner: DiskOwner, events: ContainerEvents) {
     this.#environment = environment;
     this.#events = events;
     this.disks = new Disks(environment, owner, (disk) => this.#onDiskChange(disk));
+    this.orphans = new Orphans(environment, this);
     this.#listener = {
       changed: (container, before) => this.#onChange(container, before),
       syncLater: (container, path) => this.#unsynced.set(path ?? container.directory, container),
     };
+  }
+
+  get size(): number {
+    return this.#containers.size;
+  }
+
+  get(id: number): Container | undefined {
+    return this.#containers.get(id);
+  }
+
+  keys(): IterableIterator<number> {
+    return this.#containers.keys();
+  }
+
+  values(): IterableIterator<Container> {
+    return this.#containers.values();
   }
 
   async open(paths: DiskPaths): Promise<void> {
@@ -65,18 +83,13 @@ export class Store {
       reader.scan(CONTAINERS).take(Number.MAX_SAFE_INTEGER),
     );
     for (const [key, row] of rows) {
-      this.#add(numberOfKey(key), row).needsRecovery = row.shard === undefined;
+      this.add(numberOfKey(key), row).needsRecovery = row.shard === undefined;
     }
     await this.disks.open(paths, new Set(rows.map(([, { diskId }]) => diskId)));
-    await new DiskScan(this.#environment, this, (id, row) => this.#add(id, row)).run();
-    for (const container of this.containers.values()) {
+    await new DiskScan(this.#environment, this).run();
+    for (const container of this.#containers.values()) {
       if (container.disk === undefined) this.#onUnavailable(container);
-      if (container.row.state === 'copying') container.update({ state: 'deleted', isUntidy: true });
-      // This node may be an old copy of itself. Only closed shards are compared with each other.
-      if (container.row.shard !== undefined && this.#unclosed.has(container)) {
-        container.update({ state: 'closed', isUntidy: true });
-      }
-      if (container.row.isUntidy === true) this.#events.onUntidy(container);
+      if (container.row.isUntidy === true) this.#events.onCleanupNeeded(container);
     }
     await this.disks.renewMarks();
   }
@@ -87,46 +100,28 @@ export class Store {
    * earlier folder on another disk.
    */
   async writeOff(path: string): Promise<number> {
-    const absent = [...this.containers.values()].filter(
+    const absent = [...this.#containers.values()].filter(
       ({ isAbsent, row }) => isAbsent && this.disks.describe(row.diskId).path === path,
     );
-    const spared: Container[] = [];
-    for (const container of absent) {
-      const disks = this.#disksWithSpare(container);
-      if (disks.length === 0) this.writeOffContainer(container);
-      else spared.push(container);
-    }
-    // Each stays absent until its turn, which keeps `fsck --repair` from its folders.
-    for (const container of spared) {
+    const hasFolder = ({ id }: Container): boolean => this.orphans.disksWith(id).length > 0;
+    const adopting = absent.filter(hasFolder);
+    for (const container of absent) if (!hasFolder(container)) container.writeOff();
+    // `fsck --repair` refuses to run while a container is absent. So each of these stays absent
+    // until its earlier folder was tried, which a repair could otherwise delete as an orphan.
+    for (const container of adopting) {
       await container.exclusive(async () => {
-        await this.takeSpare(container);
-        if (container.isAbsent) this.writeOffContainer(container);
+        await this.orphans.adoptAnyFolder(container);
+        if (container.isAbsent) container.writeOff();
       });
     }
     this.disks.forgetUnnamed(path);
     return absent.length;
   }
 
-  /** Serves a container that is given up from an earlier folder. The caller holds `exclusive`. */
-  async takeSpare(container: Container): Promise<void> {
-    await this.#renames;
-    for (const disk of this.#disksWithSpare(container)) {
-      await takeSpareFolder(this.#environment, this.unexpected, container, disk).catch((error) => {
-        throw unusableFolder(container, disk, error);
-      });
-    }
-  }
-
-  writeOffContainer(container: Container): void {
-    const seal =
-      container.row.state === 'open' && ({ state: 'sealed', logEnd: undefined } as const);
-    container.update({ isWrittenOff: true, ...seal });
-  }
-
   reportOf({ id, isEmptying, keepsData, report }: Disk): DiskReport {
     if (!isEmptying) return report;
     let containersLeft = 0;
-    for (const { row } of this.containers.values()) {
+    for (const { row } of this.#containers.values()) {
       const isHeld = row.diskId === id && row.state !== 'deleted' && !row.isWrittenOff;
       if (isHeld) containersLeft++;
     }
@@ -146,7 +141,7 @@ export class Store {
 
   /** Whether it serves the blocks of a container by decoding: it has a shard, and no replica. */
   decodes(containerId: number): boolean {
-    if (this.containers.get(containerId)?.isReplica === true) return false;
+    if (this.#containers.get(containerId)?.isReplica === true) return false;
     return this.shards.of(containerId).length > 0;
   }
 
@@ -161,14 +156,14 @@ export class Store {
    * member's log is intact, so that a container without a row was never written.
    */
   ofPipeline(containerId: number, pipelineId: string): Container {
-    const known = this.containers.get(containerId);
+    const known = this.#containers.get(containerId);
     if (known === undefined) return this.create(containerId, 'open', pipelineId);
     if (known.isForeignTo(pipelineId)) {
       const what = `this node has another container with the id ${containerId}`;
       throw new StoreError('ContainerClosed', `${what}, from before a restore`);
     }
     // Otherwise its row could be dropped, and the rest of the log would make a partial replica.
-    if (known.row.pipelineId === undefined) known.update({ pipelineId });
+    if (known.row.pipelineId === undefined) known.joinPipeline(pipelineId);
     return known;
   }
 
@@ -177,34 +172,35 @@ export class Store {
     id: number,
     state: 'open' | 'copying',
     pipelineId: string | undefined,
-    { origin, shard }: { readonly origin?: string; readonly shard?: ShardOf | undefined } = {},
+    { origin, shard }: Pick<ContainerRow, 'origin' | 'shard'> = {},
   ): Container {
     const { fs, index, runtime } = this.#environment;
     const disk = shard ? this.shards.chooseDisk(shard, this.disks.lasting) : this.chooseDisk();
     if (shard !== undefined) index.write((tx) => markCoded(tx, INDEX_FORMAT.name));
-    const directory = `${disk?.containersDirectory}/${id}`;
+    const { lastPack, removed } = (disk && this.orphans.claim(disk, id)) ?? {};
     const row: ContainerRow = {
-      ...{ state, pipelineId, diskId: disk?.id ?? '', scrubbedAtMs: runtime.clock.wallTimeMs() },
-      ...{ usedBytes: 0, blockCount: 0, idSum: 0, commitSequenceId: 0, deletionSequence: 0 },
-      ...{ logEnd: undefined, isCorrupt: undefined, isUntidy: undefined, recoverFrom: undefined },
-      ...{ shard, wholeBytes: undefined, stamp: undefined },
-      ...{ origin, replacedDiskId: undefined, isWrittenOff: undefined },
-      ...{ isUnsynced: undefined, preservedPacks: this.unexpected.get(directory) },
+      state,
+      pipelineId,
+      origin,
+      shard,
+      diskId: disk?.id ?? '',
+      scrubbedAtMs: runtime.clock.wallTimeMs(),
+      preservedPacks: lastPack,
+      ...NO_BLOCKS,
     };
-    this.unexpected.delete(directory);
-    const container = this.containers.get(id) ?? this.#add(id, row);
+    const container = this.#containers.get(id) ?? this.add(id, row);
     container.needsRecovery = false;
     this.shards.delete(container);
-    container.update(row);
+    container.begin(row);
     this.shards.add(container);
     this.#events.onNews();
     if (disk === undefined) {
-      this.writeOffContainer(container);
+      container.writeOff();
       return container;
     }
     container.place(disk);
-    const make = (): Promise<void> => makeDirectory(fs, directory);
-    const made = this.#renames === undefined ? make() : this.#renames.then(make);
+    const make = (): Promise<void> => makeDirectory(fs, container.directory);
+    const made = removed === undefined ? make() : removed.then(make);
     const settled = made.catch((error) => this.onWriteError(container, error));
     this.#newDirectories.add(settled);
     void settled.then(() => this.#newDirectories.delete(settled));
@@ -218,14 +214,13 @@ export class Store {
   async purge(container: Container): Promise<void> {
     const { index } = this.#environment;
     // After an earlier purge, a new replica may have its directory and its keys.
-    if (this.containers.get(container.id) !== container) return;
+    if (this.#containers.get(container.id) !== container) return;
     await this.clear(container);
     const { pipelineId } = container.row;
     if (pipelineId !== undefined && index.get(PIPELINES, pipelineId) !== undefined) return;
     index.write((tx) => tx.delete(CONTAINERS, numberKey(container.id)));
-    this.containers.delete(container.id);
+    this.#containers.delete(container.id);
     this.shards.delete(container);
-    this.replaced.delete(container);
   }
 
   /** Removes the files and the blocks of a container that is no replica any more. */
@@ -237,38 +232,12 @@ export class Store {
     assertRule(state === 'deleted' || state === 'copying', 'O-8', violation);
     const { disk, directory } = container;
     if (disk !== undefined) {
-      for (const name of await namesIn(fs, directory)) {
-        if (isDoubtful(container, name)) await setAside(this.#environment, container, name);
-      }
+      for (const name of await namesIn(fs, directory)) await this.orphans.rescue(container, name);
       await fs.removeTree(directory);
       files.forgetDirectory(directory);
       await fs.syncDirectory(disk.containersDirectory);
     }
     await container.clearRows('all');
-    container.openBlocks.clear();
-    container.update({ usedBytes: 0, blockCount: 0, idSum: 0, wholeBytes: undefined });
-  }
-
-  /**
-   * Removes what an operator has given up. The folder of an unknown container is first renamed,
-   * and the folder of a new replica is made only after that, since it could be the same.
-   */
-  async removeUnaccounted(path: string): Promise<void> {
-    const { fs } = this.#environment;
-    if (!this.unexpected.has(path)) {
-      const isInUse = [...this.containers.values()].some(({ directory }) => directory === path);
-      if (!isInUse) await fs.removeTree(path);
-      return;
-    }
-    const doomed = `${path}.removed`;
-    const renamed = fs.removeTree(doomed).then(() => fs.rename(path, doomed));
-    this.#renames = Promise.allSettled([this.#renames, renamed]);
-    await renamed.catch((error) => {
-      // Its copy was verified meanwhile, or an operator has moved it away.
-      if (codeOf(error) !== 'ENOENT') throw error;
-    });
-    this.unexpected.delete(path);
-    await fs.removeTree(doomed);
   }
 
   /** Draws the consequences of a failed write or fsync. */
@@ -285,7 +254,7 @@ export class Store {
     const { fs, files } = this.#environment;
     const unsynced = this.#unsynced;
     this.#unsynced = new Map();
-    const unmarked = [...unsynced.values()].filter(({ row }) => row.isUnsynced !== true);
+    const unmarked = [...unsynced.values()].filter((one) => one.integrity !== 'unsynced');
     const syncs = [...unsynced].map(async ([path, container]) => {
       try {
         if (path === container.directory) await fs.syncDirectory(path);
@@ -295,27 +264,20 @@ export class Store {
         if (codeOf(error) === 'ENOENT') return;
         container.lostWrites++;
         container.markCorrupt(`cannot fsync ${path}: ${messageOf(error)}`);
-        // On a disk that has already failed it is no replica now, but is one after a restart.
-        const isKept = container.row.state !== 'copying' && container.row.state !== 'deleted';
-        if (isKept) container.update({ isUnsynced: true, isCorrupt: true });
+        container.markUnsynced();
         this.onWriteError(container, error);
       }
     });
     await Promise.all([...syncs, ...this.#newDirectories]);
     // The fsync of a log entry may also have set the mark since the rows of this flush were taken.
-    const hasMarked = unmarked.some(({ row }) => row.isUnsynced === true);
+    const hasMarked = unmarked.some((one) => one.integrity === 'unsynced');
     return hasMarked ? 'again' : undefined;
   }
 
-  #disksWithSpare({ id }: Container): Disk[] {
-    return this.disks.working.filter((one) =>
-      this.unexpected.has(`${one.containersDirectory}/${id}`),
-    );
-  }
-
-  #add(id: number, row: ContainerRow): Container {
+  /** Takes in a container that has a row, and no folder yet. */
+  add(id: number, row: ContainerRow): Container {
     const container = new Container(this.#environment, this.#listener, id, row);
-    this.containers.set(id, container);
+    this.#containers.set(id, container);
     this.shards.add(container);
     if (row.state === 'open' || row.state === 'sealed') this.#unclosed.add(container);
     return container;
@@ -325,7 +287,7 @@ export class Store {
     const { row } = container;
     this.changeCount++;
     this.changed.add(container.id);
-    if (row.isUntidy === true) this.#events.onUntidy(container);
+    if (row.isUntidy === true) this.#events.onCleanupNeeded(container);
     if (row.state === 'open' || row.state === 'sealed') this.#unclosed.add(container);
     else this.#unclosed.delete(container);
     this.#grownBytes += Math.max(0, row.usedBytes - before.usedBytes);
@@ -340,7 +302,7 @@ export class Store {
   }
 
   #onDiskChange(disk: Disk): void {
-    for (const container of this.containers.values()) {
+    for (const container of this.#containers.values()) {
       if (container.row.diskId === disk.id) this.#onUnavailable(container);
     }
     this.#events.onNews();
@@ -352,11 +314,11 @@ export class Store {
    * reached the disk, so it is verified when it returns.
    */
   #onUnavailable(container: Container): void {
-    const { state, diskId, scrubbedAtMs } = container.row;
+    const { state, diskId } = container.row;
     this.changed.add(container.id);
     if (!container.isAbsent) return;
     this.absent.add(container.id);
-    if (state !== 'closed' && scrubbedAtMs !== 0) container.update({ scrubbedAtMs: 0 });
+    if (state !== 'closed') container.markForVerification();
     if (this.disks.find(diskId) === undefined) return;
     this.#environment.logger.log('error', `the directory of container ${container.id} is gone`);
   }

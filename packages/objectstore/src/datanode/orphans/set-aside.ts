@@ -1,19 +1,21 @@
 /**
- * The folder `set-aside` of a disk takes the files that a container no longer accounts for, if the
- * block index may be wrong about them. Only an operator deletes from it.
+ * The folder `set-aside` of a disk takes the orphans that lay in the folder of a container when
+ * that was cleaned up, moved or deleted. Only `Orphans` calls this.
  */
 
-import { codeOf, type Environment, makeDirectory } from '../environment.js';
+import type { Disk } from '../disk/disk.js';
+import { type Environment, makeDirectory, namesIn } from '../environment.js';
 import type { Container } from '../storage/container.js';
-import { MANIFEST } from '../storage/rows.js';
-import type { Disk } from './disk.js';
+import { MANIFEST, OWN_FILE } from '../storage/rows.js';
 
 export const setAsideDirectoryOf = (disk: Disk): string => `${disk.path}/set-aside`;
 
-export const OWN_FILE = /^\d+\.(block|pack)$/;
-
-/** Whether a file of a container may hold bytes that no committed deletion has named. */
-export function isDoubtful(container: Container, name: string): boolean {
+/**
+ * Whether a file of a container, which no row needs, may have bytes that no committed deletion has
+ * named (spec: O-13). That is any file that the store did not write. Of its own files, it is those
+ * that the folder had when its rows became incomplete.
+ */
+export function mayBeOrphan(container: Container, name: string): boolean {
   if (name === MANIFEST || name === `${MANIFEST}.new`) return false;
   if (!OWN_FILE.test(name)) return !/^\d+\.block\.new$/.test(name);
   const { preservedPacks } = container.row;
@@ -38,17 +40,13 @@ export async function setAside(
   await fs.rename(path, target);
   files.forget(path);
   await fs.syncDirectory(folder);
-  logger.log('debug', `${path} is not accounted for, and was moved to ${target}`);
+  logger.log('debug', `${path} has no row, and was moved to ${target}`);
 }
 
-/** Returns the files to their containers: the index that knows them may be back. */
+/** Returns the files to the folders of their containers, except where the name is taken. */
 export async function takeBack({ fs }: Environment, disk: Disk): Promise<void> {
   const root = setAsideDirectoryOf(disk);
-  const folders = await fs.list(root).catch((error) => {
-    if (codeOf(error) !== 'ENOENT') throw error;
-    return [];
-  });
-  for (const { name: id } of folders.filter(({ name }) => /^\d+$/.test(name))) {
+  for (const id of (await namesIn(fs, root)).filter((name) => /^\d+$/.test(name))) {
     const directory = `${disk.containersDirectory}/${id}`;
     await makeDirectory(fs, directory);
     for (const { name } of await fs.list(`${root}/${id}`)) {
@@ -62,8 +60,7 @@ export async function takeBack({ fs }: Environment, disk: Disk): Promise<void> {
 /** Whether any file is set aside on a disk. */
 export async function hasSetAside({ fs }: Environment, disk: Disk): Promise<boolean> {
   const root = setAsideDirectoryOf(disk);
-  if (!(await fs.exists(root))) return false;
-  for (const { name } of await fs.list(root)) {
+  for (const name of await namesIn(fs, root)) {
     const path = `${root}/${name}`;
     if (!(await fs.stat(path)).isDirectory || (await fs.list(path)).length > 0) return true;
   }

@@ -1,0 +1,85 @@
+/** Makes orphans the place of blocks that have lost their own. Only `Orphans` calls this. */
+import { matchesChunk } from '../../model/checksums.js';
+import { type Environment, writeAgain } from '../environment.js';
+import { hasChunks, slicesOf } from '../storage/block-reader.js';
+import type { Container } from '../storage/container.js';
+import type { Block, PackPosition } from '../storage/rows.js';
+import { findRecords, matchRecords } from './search.js';
+
+/** What a folder has of the blocks of a container. */
+export interface FolderMatch {
+  /** All rows of the container, by local id. */
+  readonly blocks: ReadonlyMap<number, Block>;
+  readonly records: ReadonlyMap<number, PackPosition>;
+  /** The path of the file or the pack of each block that was found. */
+  readonly paths: readonly string[];
+  /** The files that have the name of a block, and are not where its bytes are. */
+  readonly namesakes: readonly string[];
+  readonly isComplete: boolean;
+}
+
+export async function matchFolder(
+  { fs }: Environment,
+  container: Container,
+  directory: string,
+): Promise<FolderMatch> {
+  const blocks = new Map<number, Block>();
+  for await (const page of container.blocks()) {
+    for (const block of page) blocks.set(block.localId, block);
+  }
+  const names = new Set((await fs.list(directory)).map(({ name }) => name));
+  const records = await findRecords(fs, directory, names, blocks);
+  const filled = [...blocks.values()].filter(({ length }) => length > 0);
+  const paths: string[] = [];
+  const namesakes: string[] = [];
+  for (const block of filled) {
+    const [pack] = records.get(block.localId) ?? [];
+    const name = `${block.localId}.block`;
+    const path = `${directory}/${name}`;
+    if (pack !== undefined) paths.push(`${directory}/${pack}.pack`);
+    if (!names.has(name)) continue;
+    if (pack === undefined && (await hasEndsOf(fs, path, block))) paths.push(path);
+    else namesakes.push(name);
+  }
+  return { blocks, records, paths, namesakes, isComplete: paths.length === filled.length };
+}
+
+/**
+ * The file may be of another history, or was still being written. To read all of it would keep a
+ * start waiting for hours, so the scrubber verifies the rest.
+ */
+async function hasEndsOf(fs: Environment['fs'], path: string, block: Block): Promise<boolean> {
+  const file = await fs.open(path, 'r');
+  try {
+    for (const slice of [...slicesOf(block, 0, 1), ...slicesOf(block, block.length - 1)]) {
+      const data = Buffer.alloc(slice.length);
+      const count = await file.read(data, slice.offset);
+      if (count < data.length || !matchesChunk(slice, data)) return false;
+    }
+    return true;
+  } finally {
+    await file.close();
+  }
+}
+
+/** Gives each block that cannot be read at its place the record that it has in this pack. */
+export async function adoptRecords(
+  environment: Environment,
+  container: Container,
+  pack: number,
+): Promise<void> {
+  const { fs, files, index } = environment;
+  const { directory } = container;
+  // An open descriptor would hide that a block's present pack is gone.
+  files.forgetDirectory(directory);
+  for await (const { block, record, bytes } of matchRecords(fs, [directory, pack], container)) {
+    // Without checksums, the record could be that of a log entry which was truncated.
+    if (block.record === undefined && block.chunks[0]?.checksums.length === 0) continue;
+    if (await hasChunks(environment, container, block)) continue;
+    // A rebuild that was killed may have left the record before its fsync.
+    const path = container.packs.pathOf(pack);
+    await writeAgain(environment, path, record[1], bytes);
+    for (const one of [path, undefined]) container.syncLater(one);
+    index.write((tx) => container.replace(tx, block.localId, [block, { ...block, record }]));
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * Where a rebuild gets the bytes of a block. For each slice it tries, in this order: the
+ * container's own bytes, replicas, shard sets, and this node's orphans. It takes the first bytes
+ * that match the slice's checksums, so no source has to be trusted, and each may supply a part of a
+ * block.
+ */
+import type { NodeRef } from '../../model/blocks.js';
+import { type Chunk, matchesChunk } from '../../model/checksums.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
+import type { LocatedLayout } from '../../model/pieces.js';
+import { Command, createRequest } from '../../proto/datanode-types.js';
+import { gather, type PieceAccess, readCoded } from '../../rpc/datanode/coded-reads.js';
+import type { ReadConnections, ReadSource } from '../../rpc/datanode/read-connections.js';
+import type { Environment } from '../environment.js';
+import type { Throttle } from '../limits.js';
+import type { FileSearch } from '../orphans/search.js';
+import { trySlice } from '../storage/block-reader.js';
+import type { Container } from '../storage/container.js';
+import type { ContainerSet } from '../storage/container-set.js';
+import type { Block } from '../storage/rows.js';
+import type { Supply } from './source-lists.js';
+
+export interface RebuildDependencies {
+  readonly environment: Environment;
+  readonly containers: ContainerSet;
+  readonly connections: ReadConnections;
+  readonly throttle: Throttle;
+  readonly nodeId: string;
+  /** Reads this node's own containers without a socket. */
+  connect(node: NodeRef): ReadSource;
+}
+
+/** What is known of the places of one block. */
+export interface Wanted {
+  readonly localId: number;
+  /** The container's row, if its bytes are at the offsets that are asked for. */
+  readonly own?: Block | undefined;
+  readonly supply?: Supply | undefined;
+}
+
+/** Verified bytes, which may be lent. */
+export interface Part {
+  readonly chunk: Chunk;
+  readonly data: Uint8Array;
+  readonly isOwn?: true;
+}
+
+type Attempt = () => Promise<Uint8Array | undefined>;
+
+export class BlockSources {
+  readonly #deps: RebuildDependencies;
+  readonly #container: Container;
+  readonly #orphans: FileSearch;
+  readonly #signal: AbortSignal;
+  /** The nodes that have not answered, by id. They are asked last. */
+  readonly #suspects = new Set<string>();
+
+  constructor(deps: RebuildDependencies, container: Container, signal: AbortSignal) {
+    this.#deps = deps;
+    this.#container = container;
+    this.#orphans = deps.containers.orphans.find(container.id);
+    this.#signal = signal;
+  }
+
+  /**
+   * Rejects with `Corrupt` only if every source has answered and none has the bytes. Otherwise a
+   * block would be called lost although a node that is merely slow has it.
+   */
+  async read(wanted: Wanted, chunk: Chunk): Promise<Part> {
+    const { own } = wanted;
+    const local = own && (await trySlice(this.#deps.environment, this.#container, own, chunk));
+    if (local !== undefined) return { chunk, data: local, isOwn: true };
+    let failure = new StoreError('Corrupt', 'no source has an intact copy');
+    for await (const attempt of this.#attempts(wanted, chunk)) {
+      try {
+        const data = await attempt();
+        if (data !== undefined && matchesChunk(chunk, data)) return { chunk, data };
+      } catch (error) {
+        this.#signal.throwIfAborted();
+        if (!isStoreError(error)) throw error;
+        failure = new StoreError('Unavailable', error.message, { cause: error });
+      }
+    }
+    throw failure;
+  }
+
+  /** An attempt resolves to undefined if its source lacks the bytes, and rejects if it is away. */
+  async *#attempts({ localId, supply }: Wanted, chunk: Chunk): AsyncGenerator<Attempt, void> {
+    const { offset, length } = chunk;
+    const { id, row } = this.#container;
+    const covering = supply && offset + length <= supply.block.length ? supply : undefined;
+    if (covering !== undefined) {
+      const isSuspect = (node: NodeRef): number => Number(this.#suspects.has(node.id));
+      const replicas = covering.sources.replicas
+        .filter((node) => row.shard !== undefined || node.id !== this.#deps.nodeId)
+        .sort((a, b) => isSuspect(a) - isSuspect(b));
+      for (const node of replicas) yield () => this.#fromReplica(node, covering, chunk);
+      for (const set of covering.sources.layouts) yield () => this.#decode(set, covering, chunk);
+    }
+    // An orphan may be of another history, and only a checksum tells.
+    if (chunk.checksums.length === 0) return;
+    for (const place of await this.#orphans.placesOf(localId)) {
+      yield () => this.#orphans.readAt(place, offset, length);
+      if (row.shard === undefined || covering === undefined) continue;
+      // An orphan of a shard has its piece, which may be the one that the others lack for decoding.
+      const orphan: PieceAccess['spare'] = async (shardId, { start, end }) =>
+        shardId === id ? await this.#orphans.readAt(place, start, end - start) : undefined;
+      for (const set of covering.sources.layouts) {
+        yield () => this.#decode(set, covering, chunk, orphan);
+      }
+    }
+  }
+
+  async #fromReplica(node: NodeRef, { block }: Supply, chunk: Chunk) {
+    const request = createRequest(Command.ReadChunk, block.containerId, block.localId);
+    request.chunk = chunk;
+    try {
+      return (await this.#deps.connect(node).call(request, this.#signal)).data;
+    } catch (error) {
+      if (isStoreError(error, 'Corrupt', 'NoSuchBlock', 'InvalidRange')) return undefined;
+      this.#suspects.add(node.id);
+      throw error;
+    }
+  }
+
+  async #decode(set: LocatedLayout, { block }: Supply, chunk: Chunk, spare?: PieceAccess['spare']) {
+    const access: PieceAccess = {
+      connect: this.#deps.connect,
+      suspects: this.#suspects,
+      signal: this.#signal,
+      ...(spare && { spare }),
+    };
+    const range = { start: chunk.offset, end: chunk.offset + chunk.length };
+    try {
+      return await gather(readCoded(access, set, block, range), chunk.length);
+    } catch (error) {
+      const isLacking = isStoreError(error, 'Corrupt', 'NoSuchBlock', 'Unavailable');
+      if (isLacking && error.details['isUnreachable'] !== true) return undefined;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,64 @@
+/** Computes the piece of one block that a shard must store, from ranges of the whole block. */
+import { type Chunk, chunkOf } from '../../model/checksums.js';
+import { computePieces } from '../../model/codec/reed-solomon.js';
+import { cellBytesOf, pieceBytesOf } from '../../model/pieces.js';
+import type { Code } from '../../model/redundancy.js';
+import { assertRule } from '../../model/rules.js';
+import { SLICE_BYTES, slicesOf } from '../storage/block-reader.js';
+import type { Part } from './block-sources.js';
+import type { Supply } from './source-lists.js';
+
+type ReadSlice = (slice: Chunk) => Promise<Part>;
+
+/** A parity piece is computed from this much of the block at a time. */
+const STRIPE_BYTES = 4 * 1024 * 1024;
+const MIN_SLICE_BYTES = 256 * 1024;
+const NO_BYTES = new Uint8Array(0);
+
+/** One piece, in ranges with checksums of their own. */
+export async function* pieceParts(
+  read: ReadSlice,
+  supply: Supply,
+  [code, piece]: readonly [Code, number],
+): AsyncGenerator<Part, void> {
+  const { length } = supply.block;
+  const cell = cellBytesOf(code, length);
+  const isCopy = piece < code.k || code.k === 1;
+  const parityStep = MIN_SLICE_BYTES * Math.floor(STRIPE_BYTES / code.k / MIN_SLICE_BYTES);
+  const step = isCopy ? SLICE_BYTES : Math.min(SLICE_BYTES, parityStep);
+  for (let offset = 0; offset < pieceBytesOf(code, length, piece); offset += step) {
+    const readData = (index: number): Promise<Uint8Array> => {
+      const size = Math.min(step, pieceBytesOf(code, length, index) - offset);
+      return readRange(read, supply, index * cell + offset, size);
+    };
+    let data: Uint8Array;
+    if (isCopy) data = await readData(code.k === 1 ? 0 : piece);
+    else {
+      const inputs = await Promise.all(Array.from({ length: code.k }, (_, n) => readData(n)));
+      data = encode(code, inputs, piece);
+    }
+    yield { chunk: chunkOf(offset, data), data };
+  }
+}
+
+/** The replicas are deleted on the strength of this parity, so it must give the data back. */
+function encode(code: Code, inputs: readonly Uint8Array[], piece: number): Uint8Array {
+  const [first = NO_BYTES] = inputs;
+  const known = new Map(inputs.entries());
+  const [parity = NO_BYTES] = computePieces(code, known, [piece], first.length);
+  known.delete(0);
+  const [again = NO_BYTES] = computePieces(code, known.set(piece, parity), [0], first.length);
+  assertRule(Buffer.compare(first, again) === 0, 'O-54a', 'a parity piece would not decode');
+  return parity;
+}
+
+/** The range is widened to the writer's checksums, so that each byte is verified by one of them. */
+async function readRange(read: ReadSlice, supply: Supply, start: number, size: number) {
+  const end = start + size;
+  const parts: Uint8Array[] = [];
+  for (const slice of slicesOf(supply, start, end)) {
+    const { data } = await read(slice);
+    parts.push(data.subarray(Math.max(0, start - slice.offset), end - slice.offset));
+  }
+  return parts.length > 1 ? Buffer.concat(parts) : (parts[0] ?? NO_BYTES);
+}

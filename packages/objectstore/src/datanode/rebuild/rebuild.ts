@@ -1,0 +1,267 @@
+/**
+ * One run of `syncContainer` or `buildContainer`. It copies, repairs, converts and moves alike, and
+ * treats a replica as the shard of a code with one data piece (spec: O-7, O-54).
+ *
+ * The result is the union of the container's blocks and the listed ones. That a source lacks a
+ * block does not prove that the block was deleted, because the source may have been closed by
+ * force, or restored from an old copy. That the container lacks one does not prove the opposite
+ * either. So when it gains a block it goes back to the sources' deletion sequence, and the SCM
+ * sends the rest again.
+ *
+ * A crash leaves a new container in the state `copying`, which the next start deletes. One that was
+ * a replica before keeps its state and its mark of corruption, with some blocks added.
+ */
+import { Semaphore } from 'kontiki/internal';
+import { StoreError } from '../../model/errors.js';
+import { type ShardOf, sameLayout } from '../../model/pieces.js';
+import { nameOf } from '../../rpc/datanode/reads.js';
+import { makeDirectory } from '../environment.js';
+import { allFinished } from '../limits.js';
+import type { Container } from '../storage/container.js';
+import { removeBlockFiles } from '../storage/deletion.js';
+import { writeManifest } from '../storage/manifest.js';
+import type { Block } from '../storage/rows.js';
+import type { RebuildDependencies } from './block-sources.js';
+import { Refill } from './refill.js';
+import { SourceLists, type Supply, type Window } from './source-lists.js';
+import { compare, isListComplete, type RebuildOrder, type Terms, termsOf } from './terms.js';
+
+/** Blocks in flight. Each has one slice in memory, or `k` slices for parity. */
+const PARALLEL_BLOCKS = { replica: 8, shard: 4 };
+
+/** What the steps of a rebuild share once its container has a folder. */
+interface Work {
+  readonly container: Container;
+  readonly lists: SourceLists;
+  readonly terms: Terms;
+  readonly refill: Refill;
+}
+
+export class Rebuild {
+  readonly #deps: RebuildDependencies;
+  readonly #order: RebuildOrder;
+  readonly #shard: ShardOf | undefined;
+  readonly #signal: AbortSignal;
+  /** The blocks that neither the container nor any source has intact. */
+  readonly #lost: number[] = [];
+  #refill: Refill | undefined;
+
+  constructor(deps: RebuildDependencies, order: RebuildOrder, signal: AbortSignal) {
+    this.#deps = deps;
+    this.#order = order;
+    this.#shard = order.kind === 'buildContainer' ? order.shard : undefined;
+    this.#signal = signal;
+  }
+
+  get copiedBytes(): number {
+    return this.#refill?.copiedBytes ?? 0;
+  }
+
+  async run(): Promise<void> {
+    const { containers } = this.#deps;
+    const { containerId: id, origin } = this.#order;
+    const shard = this.#shard;
+    const lists = await SourceLists.open(this.#deps, this.#order, this.#signal);
+    const container =
+      containers.get(id) ?? containers.create(id, 'copying', undefined, { origin, shard });
+    await container.exclusive(async () => {
+      this.#signal.throwIfAborted();
+      const refusal = this.#refusalOf(container, lists);
+      if (refusal !== undefined) throw new StoreError('Unavailable', refusal);
+      try {
+        const replacedDiskId = await this.#prepare(container, lists);
+        this.#refill = new Refill(this.#deps, container, this.#signal);
+        const terms = termsOf(this.#order, container.row, lists);
+        const work = { container, lists, terms, refill: this.#refill };
+        await this.#fill(work);
+        await this.#finish(work, replacedDiskId);
+      } catch (error) {
+        containers.onWriteError(container, error);
+        if (container.row.state === 'copying') container.delete();
+        else container.markForCleanup();
+        throw error;
+      }
+    });
+    const [localId, ...others] = this.#lost;
+    if (localId !== undefined) {
+      const name = nameOf({ containerId: shard?.ownerId ?? id, localId });
+      const what = shard ? 'too few intact pieces are left of' : 'no source has an intact copy of';
+      const more = others.length > 0 ? ` and ${others.length} more` : '';
+      throw new StoreError('Corrupt', `${what} ${name}${more}`);
+    }
+    if (lists.failures.length === 0) return;
+    throw new StoreError('Unavailable', `not all sources answered: ${lists.failures.join('; ')}`);
+  }
+
+  #refusalOf(container: Container, lists: SourceLists): string | undefined {
+    const { state, shard, commitSequenceId } = container.row;
+    if (this.#deps.containers.get(container.id) !== container)
+      return 'the replica was being deleted';
+    const isOther = container.isForeignTo(this.#order.origin) || !sameLayout(shard, this.#shard);
+    if (state !== 'deleted' && isOther) return 'this node has another container with the same id';
+    if (this.#order.kind === 'buildContainer') {
+      return state === 'open' && container.isReplica ? 'it is open' : undefined;
+    }
+    const isLater = container.isAbsent && commitSequenceId > lists.commitSequenceId;
+    return isLater ? 'its missing disk has a later replica than the source' : undefined;
+  }
+
+  /**
+   * Leaves a container that has a folder, and that no log writes to. If its folder was missing and
+   * the sources have reached its last commit, the result is the disk of that folder.
+   */
+  async #prepare(container: Container, lists: SourceLists): Promise<string | undefined> {
+    const { containers, environment } = this.#deps;
+    const order = this.#order;
+    const { origin } = order;
+    if (container.row.state === 'open') container.seal(undefined);
+    await container.settled();
+    const { state, diskId, pipelineId, preservedPacks, commitSequenceId } = container.row;
+    let replacedDiskId: string | undefined;
+    if (state === 'deleted' || container.disk === undefined) {
+      if (containers.chooseDisk() === undefined)
+        throw new StoreError('Unavailable', 'no disk works');
+      const isForced = order.kind === 'syncContainer' && order.isForced === true;
+      const isCovered = preservedPacks === undefined && commitSequenceId <= lists.commitSequenceId;
+      if (state !== 'deleted' && isCovered && !isForced) replacedDiskId = diskId;
+      container.beginCopy();
+      await containers.clear(container);
+      containers.create(container.id, 'copying', pipelineId, { origin, shard: this.#shard });
+    } else if (container.hasLostLog && !isListComplete(order)) await container.distrustRows();
+    if (origin !== undefined) container.learnOrigin(origin);
+    await container.settled();
+    // Files, or the whole folder, may have been removed while they were open.
+    environment.files.forgetDirectory(container.directory);
+    container.packs.reset();
+    // If the folder could not be made before, as on a full disk, this tries again.
+    await makeDirectory(environment.fs, container.directory);
+    container.ready = Promise.resolve();
+    return replacedDiskId;
+  }
+
+  async #fill(work: Work): Promise<void> {
+    const { container, lists, terms } = work;
+    const latest = Math.max(container.row.deletionSequence, lists.deletionSequence);
+    // No deletion that the sources have applied names a block that an empty container will get.
+    if (container.row.blockCount === 0) container.resumeDeletionsAfter(latest);
+    const permits = new Semaphore(PARALLEL_BLOCKS[this.#shard ? 'shard' : 'replica']);
+    let hasFailed = false;
+    const fillOne = async (supply: Supply): Promise<void> => {
+      if (hasFailed) return;
+      await this.#fillBlock(work, supply).catch((error) => {
+        hasFailed = true;
+        throw error;
+      });
+    };
+    for (let from = 0; Number.isFinite(from); ) {
+      const window = await lists.window(from);
+      if (terms.verifies) await this.#reviewUnlisted(work, from, window);
+      await allFinished(
+        [...window.supplies.values()].map((one) => permits.run(() => fillOne(one))),
+      );
+      await this.#deps.environment.index.capacity();
+      from = window.to + 1;
+    }
+    if (!terms.canReplay) container.resumeDeletionsAfter(latest);
+  }
+
+  async #fillBlock(work: Work, supply: Supply): Promise<void> {
+    const { container, lists, terms, refill } = work;
+    const { localId, commitSequenceId } = supply.block;
+    const found = container.find(localId);
+    if (found === 'deleted' || (found === undefined && terms.isAhead)) return;
+    const relation = found && compare(found, supply);
+    // The shards of a set must agree on the version of a block, so none gives up its own.
+    if (found !== undefined && relation === 'other' && this.#shard !== undefined) {
+      if (!(await this.#keep(work, found))) this.#lost.push(localId);
+      return;
+    }
+    const own = relation === 'other' ? undefined : found;
+    if (relation === 'other') await this.#deps.containers.orphans.displace(container, localId);
+    if (own !== undefined && relation !== 'shorter') {
+      if (await this.#isSound(work, own)) {
+        if (own.commitSequenceId < commitSequenceId) refill.setRow({ ...own, commitSequenceId });
+        return;
+      }
+      await refill.recordCorruption(own);
+      if (relation === 'longer' && (await refill.restore(own, supply))) return;
+    }
+    let row = await refill.copy(supply, own);
+    if (row === undefined) {
+      if (own?.whole !== undefined && (await refill.restore(own))) return;
+      // The sources may have deleted the block since they listed it. That deletion will come here
+      // too.
+      const isHarmless = found === undefined || relation === 'shorter';
+      if (isHarmless && !(await lists.has(localId))) return;
+      this.#lost.push(localId);
+      container.markCorrupt(`no source has block ${localId}`);
+      row = refill.rowWithoutBytes(supply, own);
+    }
+    if (found === undefined && terms.canReplay) {
+      container.resumeDeletionsAfter(
+        Math.min(container.row.deletionSequence, lists.deletionSequence),
+      );
+    }
+    refill.setRow(row);
+  }
+
+  /** Goes through the container's blocks in a window that no source can supply (spec: O-8). */
+  async #reviewUnlisted(work: Work, from: number, { to, supplies }: Window): Promise<void> {
+    const { environment } = this.#deps;
+    const { container, terms } = work;
+    for await (const page of container.blocks(from)) {
+      const dropped: Block[] = [];
+      for (const block of page.filter(({ localId }) => localId <= to && !supplies.has(localId))) {
+        if (block.commitSequenceId <= terms.deletedUpTo) dropped.push(block);
+        else if (await this.#keep(work, block)) continue;
+        else if (terms.isListComplete) dropped.push(block);
+        else this.#lost.push(block.localId);
+      }
+      environment.index.write((tx) => {
+        for (const block of dropped) container.replace(tx, block.localId, [block, undefined]);
+        if (dropped.length > 0) container.markForCleanup(tx);
+      });
+      const withFiles = dropped.flatMap(({ localId, record }) => (record ? [] : localId));
+      await removeBlockFiles(environment, container, withFiles);
+      if ((page.at(-1)?.localId ?? 0) >= to) break;
+    }
+  }
+
+  /** Whether a block is sound, or could be made so from the container's own bytes and orphans. */
+  async #keep(work: Work, block: Block): Promise<boolean> {
+    return (await this.#isSound(work, block)) || (await work.refill.restore(block));
+  }
+
+  /** After a failed fsync, a block that can be read must be written again as well. */
+  async #isSound({ container, terms, refill }: Work, block: Block): Promise<boolean> {
+    if (!terms.verifies) return true;
+    return container.integrity !== 'unsynced' && (await refill.isIntact(block));
+  }
+
+  async #finish({ container, lists, terms, refill }: Work, replacedDiskId: string | undefined) {
+    const order = this.#order;
+    const { commitSequenceId } = terms;
+    const isLost = this.#lost.length > 0;
+    await refill.makeDurable();
+    let { stamp } = container.row;
+    if (order.kind === 'buildContainer') {
+      // A start adopts a folder by its manifest, so that must not name blocks which are not
+      // durable.
+      const result = { commitSequenceId, isCorrupt: isLost || undefined };
+      if (refill.hasWritten) await writeManifest(this.#deps.environment, container, result);
+      refill.assertDurable();
+      // A replica that has every listed block needs no fingerprint, and is reported more cheaply
+      // without.
+      const needsStamp = this.#shard !== undefined || lists.hasFragments;
+      stamp = needsStamp && lists.failures.length === 0 ? order.stamp : undefined;
+    }
+    this.#signal.throwIfAborted();
+    container.finishRebuild({
+      commitSequenceId,
+      integrity: isLost ? 'corrupt' : terms.verifies ? 'intact' : undefined,
+      stamp,
+      // The missing folder may have the bytes that would make a lost or skipped block readable.
+      replacedDiskId: isLost || lists.hasFragments ? undefined : replacedDiskId,
+    });
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * Stores blocks in one container, from the sources of `block-sources.ts`. Copies, repairs,
+ * conversions and `fsck --repair` all write through it. Its caller holds `Container.exclusive`.
+ *
+ * A block's former bytes stay until the new ones are complete. A small block gets a new record in a
+ * pack. A large one is written to `ID.block.new`, fsynced and renamed. Its row comes last, and
+ * `makeDurable` fsyncs the packs and the folder before the rows, so a crash leaves either version.
+ */
+import { loanOf } from 'kontiki/internal';
+import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { type Chunk, chunkOf } from '../../model/checksums.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
+import { keepsChunks, pieceAt, pieceBytesOf } from '../../model/pieces.js';
+import { removeFile } from '../environment.js';
+import { hasChunks, slicesOf } from '../storage/block-reader.js';
+import type { Container } from '../storage/container.js';
+import { type Block, createBlock } from '../storage/rows.js';
+import { BlockSources, type Part, type RebuildDependencies, type Wanted } from './block-sources.js';
+import { pieceParts } from './piece-parts.js';
+import type { Supply } from './source-lists.js';
+
+type Stored = Pick<Block, 'chunks' | 'record'>;
+
+/** What a container must store of one block: all of it, or one piece. */
+interface Content {
+  readonly sizeBytes: number;
+  readonly isOneChunk: boolean;
+  parts(): AsyncGenerator<Part, void>;
+  /** The row of the block once it is stored, or without `stored` of one whose bytes are lost. */
+  rowOf(stored?: Stored): Block;
+}
+
+export class Refill {
+  /** The bytes that did not come from the container itself. */
+  copiedBytes = 0;
+  hasWritten = false;
+  readonly #deps: RebuildDependencies;
+  readonly #container: Container;
+  readonly #signal: AbortSignal;
+  readonly #sources: BlockSources;
+  readonly #lostWrites: number;
+  #corruptionStored: Promise<void> | undefined;
+
+  constructor(deps: RebuildDependencies, container: Container, signal: AbortSignal) {
+    this.#deps = deps;
+    this.#container = container;
+    this.#signal = signal;
+    this.#sources = new BlockSources(deps, container, signal);
+    this.#lostWrites = container.lostWrites;
+  }
+
+  async isIntact(block: Block): Promise<boolean> {
+    await this.#deps.throttle.take(block.length, this.#signal);
+    return await hasChunks(this.#deps.environment, this.#container, block);
+  }
+
+  /**
+   * A crash may leave the good copy of a block without a row. Compaction looks for such copies only
+   * in a container that is known to be corrupt, so that must be durable before one is stored.
+   */
+  recordCorruption({ localId }: Block): Promise<void> {
+    this.#container.markCorrupt(`block ${localId} is missing or fails its checksum`);
+    this.#corruptionStored ??= this.#deps.environment.index.flush();
+    return this.#corruptionStored;
+  }
+
+  /**
+   * Stores the version of a block that the sources list, and returns its new row. Undefined if no
+   * source has it intact. `own` is the container's row, unless that is of another block.
+   */
+  copy(supply: Supply, own: Block | undefined): Promise<Block | undefined> {
+    return unlessLost(this.#store(supply.block.localId, this.#contentOf(supply, own)));
+  }
+
+  /** The row of a block that is lost. Without one, the block would pass for deleted. */
+  rowWithoutBytes(supply: Supply, own: Block | undefined): Block {
+    return this.#contentOf(supply, own).rowOf();
+  }
+
+  /** Stores the bytes that a row describes again. False if no source has them all. */
+  async restore(own: Block, supply?: Supply): Promise<boolean> {
+    const container = this.#container;
+    const content: Content = {
+      sizeBytes: own.length,
+      isOneChunk: own.chunks.length === 1,
+      parts: () => this.#slices({ localId: own.localId, own, supply }, own.chunks),
+      rowOf: (stored) => ({ ...own, record: stored?.record }),
+    };
+    // Reading comes first, so that a block which is lost needs neither space nor a closed
+    // container.
+    if ((await unlessLost(drain(content.parts()))) === undefined) return false;
+    if (container.row.state === 'open') {
+      throw new StoreError(
+        'Unavailable',
+        `the corrupt container ${container.id} is not closed yet`,
+      );
+    }
+    await this.recordCorruption(own);
+    this.setRow(await this.#store(own.localId, content));
+    return true;
+  }
+
+  setRow(block: Block): void {
+    const container = this.#container;
+    const before = container.find(block.localId);
+    this.#deps.environment.index.write((tx) =>
+      container.replace(tx, block.localId, [before, block]),
+    );
+    this.hasWritten = true;
+  }
+
+  /**
+   * Fsyncs the new blocks, and then their rows. After a failed fsync they can still be read from
+   * the page cache, so nothing later would show that a power failure loses them.
+   */
+  async makeDurable(): Promise<void> {
+    await this.#deps.environment.index.flush();
+    this.assertDurable();
+  }
+
+  assertDurable(): void {
+    const { id, lostWrites } = this.#container;
+    if (lostWrites === this.#lostWrites) return;
+    throw new StoreError(
+      'Unavailable',
+      `an fsync of container ${id} has failed, or a pack is gone`,
+    );
+  }
+
+  #contentOf(supply: Supply, own: Block | undefined): Content {
+    const { localId, length, digest, commitSequenceId } = supply.block;
+    const { id, row } = this.#container;
+    const { shard } = row;
+    if (shard === undefined) {
+      return {
+        sizeBytes: length,
+        isOneChunk: supply.chunks.length === 1,
+        parts: () => this.#slices({ localId, own, supply }, supply.chunks),
+        rowOf: (stored) =>
+          createBlock(localId, commitSequenceId, supply.chunks, (stored ?? own)?.record),
+      };
+    }
+    const piece = pieceAt(shard, localId, id - shard.firstId);
+    const sizeBytes = pieceBytesOf(shard, length, piece);
+    const whole = { length, digest, chunks: keepsChunks(shard, piece) ? supply.chunks : undefined };
+    const read = (chunk: Chunk): Promise<Part> => this.#sources.read({ localId, supply }, chunk);
+    // This chunk lacks its checksums, so no bytes can match it.
+    const unreadable = { ...chunkOf(0, new Uint8Array(0)), length: sizeBytes };
+    return {
+      sizeBytes,
+      isOneChunk: true,
+      parts: () => pieceParts(read, supply, [shard, piece]),
+      rowOf: (stored) => {
+        const { chunks = [unreadable], record } = stored ?? own ?? {};
+        return { ...createBlock(localId, commitSequenceId, chunks, record), whole };
+      },
+    };
+  }
+
+  async *#slices(wanted: Wanted, chunks: readonly Chunk[]): AsyncGenerator<Part, void> {
+    for (const chunk of slicesOf({ chunks })) yield await this.#sources.read(wanted, chunk);
+  }
+
+  async #store(localId: number, content: Content): Promise<Block> {
+    const { environment, throttle } = this.#deps;
+    const { id, disk, packs } = this.#container;
+    const { sizeBytes } = content;
+    if (sizeBytes === 0) return content.rowOf({ chunks: [], record: undefined });
+    if (disk === undefined || disk.freeBytes === 0) {
+      throw new StoreError('ClusterFull', `the disk of container ${id} is full or has failed`);
+    }
+    disk.consume(sizeBytes);
+    const chunks: Chunk[] = [];
+    const writeAll = async (write: (part: Part) => Promise<unknown>): Promise<void> => {
+      for await (const part of content.parts()) {
+        await write(part);
+        chunks.push(part.chunk);
+        const copied = part.isOwn ? 0 : part.chunk.length;
+        this.copiedBytes += copied;
+        environment.metrics.copied.increment(copied);
+        loanOf(part.data)?.release();
+        await throttle.take(part.chunk.length, this.#signal);
+      }
+    };
+    let record: Block['record'];
+    if (content.isOneChunk && sizeBytes <= SMALL_BLOCK_BYTES) {
+      await writeAll(async ({ chunk, data }) => {
+        record = await packs.append({ localId, chunk, data });
+      });
+    } else await this.#replaceFile(localId, writeAll);
+    return content.rowOf({ chunks, record });
+  }
+
+  async #replaceFile(
+    localId: number,
+    writeAll: (write: (part: Part) => Promise<unknown>) => Promise<void>,
+  ): Promise<void> {
+    const { environment } = this.#deps;
+    const path = this.#container.blockPath(localId);
+    const file = await environment.fs.open(`${path}.new`, 'w');
+    try {
+      await writeAll(({ chunk, data }) => file.writev([data], chunk.offset));
+      await file.datasync();
+      await environment.fs.rename(`${path}.new`, path);
+    } finally {
+      await file.close();
+      await removeFile(environment, `${path}.new`);
+    }
+    environment.files.forget(path);
+    this.#container.syncLater();
+  }
+}
+
+async function drain(parts: AsyncIterable<Part>): Promise<true> {
+  for await (const { data } of parts) loanOf(data)?.release();
+  return true;
+}
+
+async function unlessLost<Result>(work: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await work;
+  } catch (error) {
+    if (isStoreError(error, 'Corrupt')) return undefined;
+    throw error;
+  }
+}

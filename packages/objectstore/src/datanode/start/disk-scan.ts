@@ -1,0 +1,135 @@
+/**
+ * At a start, looks at the folders of all disks, and does what `start-plan.ts` decides for each.
+ */
+import { StoreError } from '../../model/errors.js';
+import { incomingDirectoryOf } from '../disk/container-move.js';
+import type { Disk } from '../disk/disk.js';
+import { hasMatchingMark } from '../disk/disk-marks.js';
+import { type Environment, namesIn } from '../environment.js';
+import type { Container } from '../storage/container.js';
+import type { ContainerSet } from '../storage/container-set.js';
+import { readManifest } from '../storage/manifest.js';
+import { packsAmong } from '../storage/packs.js';
+import { indexManifest } from './index-restore.js';
+import { type FoundFolder, judgeFolder, judgeRow } from './start-plan.js';
+
+interface Listing {
+  readonly disk: Disk;
+  readonly hasMatchingMark: boolean;
+  readonly names: readonly string[];
+}
+
+/** Folders such as `007` or `7.removed` are no container's. */
+const idOf = (name: string): number | undefined =>
+  /^[1-9]\d*$/.test(name) ? Number(name) : undefined;
+
+export class DiskScan {
+  readonly #environment: Environment;
+  readonly #containers: ContainerSet;
+
+  constructor(environment: Environment, containers: ContainerSet) {
+    this.#environment = environment;
+    this.#containers = containers;
+  }
+
+  /** The folders that rows name come first, because the fate of the others depends on them. */
+  async run(): Promise<void> {
+    const rest: Listing[] = [];
+    for (const disk of this.#containers.disks.working) {
+      await this.#on(disk, async () => {
+        const listing = await this.#list(disk);
+        const others: string[] = [];
+        for (const name of listing.names) {
+          if (this.#containerOf(name)?.row.diskId === disk.id) await this.#visit(listing, name);
+          else others.push(name);
+        }
+        rest.push({ ...listing, names: others });
+      });
+    }
+    for (const listing of rest) {
+      await this.#on(listing.disk, async () => {
+        for (const name of listing.names) await this.#visit(listing, name);
+      });
+    }
+    for (const container of this.#containers.values()) {
+      const action = judgeRow(container.row);
+      if (action === 'delete') container.delete();
+      if (action === 'close') container.close();
+    }
+  }
+
+  /** An error of the file system takes that disk out of use, and the node starts without it. */
+  async #on(disk: Disk, task: () => Promise<void>): Promise<void> {
+    await task().catch((error) => {
+      if (error instanceof StoreError) throw error;
+      this.#containers.disks.fail(disk, error);
+    });
+  }
+
+  async #list(disk: Disk): Promise<Listing> {
+    const { fs, logger } = this.#environment;
+    const isMatching = await hasMatchingMark(this.#environment, disk);
+    if (!isMatching) {
+      const what = `the disk ${disk.path} and the block index are from different times`;
+      logger.log('warn', `${what}: its containers are verified, and no unknown file is removed`);
+      await this.#containers.orphans.takeBack(disk);
+    }
+    await fs.removeTree(incomingDirectoryOf(disk));
+    // The last process may have made a container's folder, and ended or failed before this fsync.
+    await fs.syncDirectory(disk.containersDirectory);
+    const entries = await fs.list(disk.containersDirectory);
+    return { disk, hasMatchingMark: isMatching, names: entries.map(({ name }) => name) };
+  }
+
+  async #visit({ disk, hasMatchingMark }: Listing, name: string): Promise<void> {
+    const { fs, logger } = this.#environment;
+    const { orphans } = this.#containers;
+    const path = `${disk.containersDirectory}/${name}`;
+    const container = this.#containerOf(name);
+    // A start of a healthy node reads no folder: it may have a million of them.
+    const isRead = container?.row.diskId !== disk.id || !hasMatchingMark;
+    const isFolder = !isRead || (await fs.stat(path)).isDirectory;
+    const names = isRead && isFolder ? await namesIn(fs, path) : [];
+    const isUnknown = container === undefined && isFolder;
+    const manifest = isUnknown ? await readManifest(fs, path, idOf(name)) : undefined;
+    const files = names.length === 0 ? 'nothing' : manifest === undefined ? 'files' : 'manifest';
+    const action = judgeFolder({
+      diskId: disk.id,
+      hasMatchingMark,
+      row: container?.row,
+      home: this.#homeOf(container),
+      content: isFolder ? files : 'other',
+    });
+    const lastPack = packsAmong(names).at(-1) ?? 0;
+    switch (action) {
+      case 'use':
+        return container?.place(disk);
+      case 'use and verify':
+        return container?.placeUnverified(disk, lastPack);
+      case 'adopt by manifest': {
+        if (manifest === undefined) return;
+        const row = await indexManifest(this.#environment, manifest, [disk.id, path]);
+        this.#containers.add(manifest.id, row).placeUnverified(disk, lastPack);
+        return logger.log('info', `${path} is taken into the block index`);
+      }
+      case 'adopt if it has blocks':
+        orphans.addFolder(path, names);
+        return container && (await orphans.adoptFolder(container, disk));
+      case 'keep until the copy is verified':
+        return orphans.addFolder(path, names, container && { copy: container, disk });
+      case 'keep':
+        return orphans.addFolder(path, names, undefined);
+      default:
+        action satisfies 'ignore';
+    }
+  }
+
+  #containerOf(name: string): Container | undefined {
+    return this.#containers.get(idOf(name) ?? Number.NaN);
+  }
+
+  #homeOf(container: Container | undefined): FoundFolder['home'] {
+    if (container?.disk !== undefined) return 'found';
+    return this.#containers.disks.find(container?.row.diskId ?? '') ? 'missing' : 'away';
+  }
+}
