@@ -27,7 +27,7 @@ const isExplained = (machine: Machine): boolean => machine.volumes.some(({ isHar
 const mayHaveOrphans = (machine: Machine | undefined): boolean =>
   machine !== undefined && (machine.hasLackedDisk || isExplained(machine));
 
-const repairIfRestored = async (run: Run) => run.tolerance.wasRestored && 'repair';
+const repairIfRestored = async (run: Run) => run.operator.hasRestored && 'repair';
 
 async function cancelEmptying(run: Run, { node, path }: FieldsOf<'DiskEmptied'>) {
   await command(run, ({ store }) => store.admin.emptyDisk(node, path, { cancel: true }));
@@ -45,7 +45,7 @@ const ADVICE: { readonly [Code in FindingCode]?: Advice<Code> } = {
     return true;
   },
   async FormerMetadata(run, { path }, machine) {
-    if (run.tolerance.wasRestored) return 'repair';
+    if (run.operator.hasRestored) return 'repair';
     machine?.delete(path);
     return true;
   },
@@ -56,7 +56,7 @@ const ADVICE: { readonly [Code in FindingCode]?: Advice<Code> } = {
   async UnknownContainers(run, { foreignContainers }, machine) {
     if (foreignContainers > 0) return false;
     // A disk that was away may have unacknowledged blocks of a container that is deleted (O-11).
-    return (run.tolerance.wasRestored || mayHaveOrphans(machine)) && 'repair';
+    return (run.operator.hasRestored || mayHaveOrphans(machine)) && 'repair';
   },
   PolicyUnmet: (run, { suggestedPolicy = 'replicas' }) =>
     setRedundancy(run, parseRedundancy(suggestedPolicy)),
@@ -75,7 +75,7 @@ const ADVICE: { readonly [Code in FindingCode]?: Advice<Code> } = {
     return machine !== undefined;
   },
   async SingleReplica(run) {
-    if (!run.tolerance.hasSetReplicas) return false;
+    if (!run.operator.hasSetReplicas) return false;
     await command(run, ({ store }) => store.admin.setReplicas(3));
     return true;
   },

@@ -14,8 +14,7 @@ export async function readStatus(run: Run): Promise<ClusterStatus | undefined> {
   const { result: status } = await command(run, ({ store }) => store.admin.status());
   if (status === undefined) return undefined;
   run.emit((observer) => observer.onStatus?.(status, sinceMs));
-  if (status.storage !== undefined) run.tolerance.sawReplicas(status.storage.replicas, sinceMs);
-  if (status.findings.length === 0) run.tolerance.sawCleanStatus(sinceMs);
+  run.tolerance.sawStatus(status, sinceMs);
   return status;
 }
 
@@ -29,6 +28,7 @@ export async function askGate(run: Run, machine: Machine): Promise<void> {
 
 export async function setReplicas(run: Run, replicas: number): Promise<void> {
   run.note('fault', `the operator sets the replica count to ${replicas}`);
+  run.operator.hasSetReplicas = true;
   const confirm = run.tolerance.setsReplicas(replicas);
   const { error } = await command(run, ({ store }) => store.admin.setReplicas(replicas));
   if (error === undefined) confirm();
@@ -59,8 +59,9 @@ export async function unfreeze(run: Run): Promise<boolean> {
   return (await command(run, ({ store }) => store.admin.unfreeze())).error === undefined;
 }
 
-const isUnharmed = ({ machines, tolerance }: Run): boolean =>
-  !Number.isFinite(tolerance.harmedAtMs) &&
+/** A plan names keys and no blocks. What a repair then dismisses is judged block by block. */
+const isUnharmed = ({ machines, operator }: Run): boolean =>
+  !operator.hasRestored &&
   machines.every((one) => !one.hasLackedDisk && one.volumes.every(({ isHarmed }) => !isHarmed));
 
 /**

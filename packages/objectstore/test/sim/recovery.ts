@@ -2,7 +2,8 @@
  * What must hold once the faults have ended: every object can be read or is reported as lost, the
  * redundancy returns, and deleting everything frees all space.
  */
-import type { ClusterStatus } from '#src/index.js';
+import type { ClusterStatus, Finding, FsckReport } from '#src/index.js';
+import { hasCode } from '#src/model/findings.js';
 import { leftFolder } from './invariants/folders.js';
 import { leftInlineBytes } from './invariants/inline-bytes.js';
 import { hasTooFewShards } from './invariants/lost-layouts.js';
@@ -27,7 +28,16 @@ const WITHIN_MS = 70_000;
 /** A cluster whose tolerance was exceeded may never answer, so it gets less time. */
 const HOPELESS_MS = 12_000;
 
+const LOSS_CODES = ['NoReplica', 'TooFewShards', 'ReplicasCorrupt', 'ShardsCorrupt', 'ReplicasLacking', 'ShardsLacking'] as const;
+
 type Check = (status: ClusterStatus) => Promise<string | undefined>;
+
+/** Whether the loss of these containers explains a finding. Most findings only count them. */
+function isExplained(finding: Finding, lostIds: readonly number[]): boolean {
+  if (hasCode(finding, 'CopyFailed')) return lostIds.includes(finding.fields.containerId);
+  if (hasCode(finding, 'BlocksLost')) return lostIds.length > 0;
+  return hasCode(finding, ...LOSS_CODES) && finding.fields.containers <= lostIds.length;
+}
 
 export class Recovery {
   readonly #run: Run;
@@ -45,12 +55,13 @@ export class Recovery {
   async run(): Promise<void> {
     const run = this.#run;
     if (!(await this.#until('recovery', () => this.#unreadKey()))) return;
-    if (run.tolerance.isExceeded) return;
     if (!(await this.#until('events', async () => undeliveredEvent(run)))) return;
     const settled = () => this.#ask((client) => unsettledFile(run, client));
     if (run.syncedFiles.length > 0 && !(await this.#until('synced files', settled))) return;
     const cleared = () => this.#ask((client) => clearSnapshots(run, client));
     if (run.snapshotBuckets.length > 0 && !(await this.#until('snapshots', cleared))) return;
+    // The manual has no steps short of a restore that make such a cluster healthy again.
+    if (!run.tolerance.expectsRecovery()) return;
     await askGate(run, pick(run.random, run.nodes));
     if (!(await this.#until('redundancy', (status) => this.#lackOfRedundancy(status)))) return;
     run.note('fault', 'the operator deletes everything');
@@ -68,12 +79,14 @@ export class Recovery {
       let problem: string | undefined;
       if (status?.om === undefined || status.storage === undefined) {
         problem = `the store does not answer: ${status?.findings[0]?.what ?? 'no node does'}`;
-      } else if (down !== undefined && !run.tolerance.isExceeded)
+      } else if (down !== undefined && run.tolerance.expectsRecovery())
         problem = `${down.host} is not ready`;
       else problem = await check(status);
       if (problem === undefined) return true;
       const waitedMs = run.nowMs - startMs;
-      if (run.tolerance.isExceeded && waitedMs > HOPELESS_MS) return false;
+      const isOutage =
+        status?.om === undefined || status.storage === undefined || down !== undefined;
+      if (isOutage && !run.tolerance.expectsRecovery() && waitedMs > HOPELESS_MS) return false;
       if (waitedMs > WITHIN_MS) {
         run.fail(invariant, `${Math.round(waitedMs / 1000)} s after the faults, ${problem}`);
         return false;
@@ -111,7 +124,7 @@ export class Recovery {
     const isExcused = (key: string): boolean =>
       [...(run.history.written.get(key) ?? [])].some((value) => run.ledger.mayBeLost(value));
     const unexcused = keys.find((key) => !isExcused(key));
-    if (unexcused !== undefined && !run.tolerance.isExceeded) {
+    if (unexcused !== undefined) {
       return `${unexcused} cannot be read, although no fault took its last copy`;
     }
     const named = JSON.stringify(report.lostKeys);
@@ -132,12 +145,13 @@ export class Recovery {
     return what;
   }
 
-  async #lackOfRedundancy({ findings, storage }: ClusterStatus): Promise<string | undefined> {
+  async #lackOfRedundancy(status: ClusterStatus): Promise<string | undefined> {
+    const { findings, storage } = status;
     const run = this.#run;
     // This also lets the datanodes find the flipped bits that nobody has read.
     const { result: report, error } = await command(run, ({ store }) => store.admin.fsck());
     if (report === undefined) return `fsck fails: ${error.message}`;
-    const { hasLostContainers } = run.tolerance;
+    const { tolerance } = run;
     const lost = new Set(
       run.ledger.needed.filter((one) => one.mayBeLost).map((one) => one.containerId),
     );
@@ -147,7 +161,9 @@ export class Recovery {
       const copies = copiesOf(block, run.volumes);
       if (isFullyCoded(block, copies) && survivesOne(block, copies, placeOf)) continue;
       // A small block can outlast its layout, which is then reported as lost, and is not rebuilt.
-      const isReported = hasLostContainers && findings.some(({ severity }) => severity === 'error');
+      const isReported =
+        tolerance.mayBeLost(block.containerId) &&
+        findings.some(({ severity }) => severity === 'error');
       if (isReported && hasTooFewShards(block, run.volumes)) continue;
       const { size } = holdersOf(copies);
       if (size < (storage?.replicas ?? 1)) return `${describeBlock(block)} has ${size} copies`;
@@ -159,15 +175,31 @@ export class Recovery {
         run.ledger.find({ containerId, localId })?.isCommitted,
     );
     if (corrupt !== undefined) return `fsck finds: ${JSON.stringify(corrupt)}`;
-    const needsRepair = report.counts.leaked + report.counts.lost > 0 && run.tolerance.wasRestored;
+    const needsRepair = report.counts.leaked + report.counts.lost > 0 && run.operator.hasRestored;
     if (needsRepair) await repair(run);
-    if (hasLostContainers) return undefined;
-    const excess = storage?.containers.overReplicated ?? 0;
-    if (excess > 0) return `${excess} containers have too many replicas`;
+    return await this.#ask((client) => this.#unexplained(client, status, report));
+  }
+
+  /** What `status` or `fsck` finds, apart from the state of containers that a fault has destroyed. */
+  async #unexplained(
+    { cluster }: Client,
+    { findings, storage }: ClusterStatus,
+    report: FsckReport,
+  ): Promise<string | undefined> {
+    const { tolerance } = this.#run;
+    const isLost = ({ containerId }: { containerId: number }) => tolerance.mayBeLost(containerId);
+    const { items } = await cluster.scm.call('listContainers', { limit: 1000 });
+    const unhealthy = items.find((one) => one.health !== 'healthy' && !isLost(one));
+    if (unhealthy !== undefined) return `container ${unhealthy.containerId} is ${unhealthy.health}`;
+    const lostIds = items.filter(isLost).map(({ containerId }) => containerId);
     const unconverted = storage?.redundancy?.unconverted ?? 0;
-    if (unconverted > 0) return `${unconverted} containers do not have the form of their policy`;
-    if (findings[0] !== undefined) return `status finds: ${findings[0].what}`;
-    return report.isHealthy ? undefined : `fsck finds: ${JSON.stringify(report.problems[0])}`;
+    if (unconverted > lostIds.length)
+      return `${unconverted} containers do not have the encoding of their policy`;
+    const finding = findings.find((one) => !isExplained(one, lostIds));
+    if (finding !== undefined) return `status finds: ${finding.what}`;
+    const problem = report.problems.find((one) => !isLost(one));
+    if (problem !== undefined) return `fsck finds: ${JSON.stringify(problem)}`;
+    return undefined;
   }
 
   async #leak(): Promise<string | undefined> {

@@ -54,7 +54,9 @@ export class Repairs {
   #isBeyondRepair(machine: Machine, status: ClusterStatus | undefined): boolean {
     const { tolerance, nowMs, nodes } = this.#run;
     const isLast = !nodes.some((other) => other !== machine && other.isMember && !other.isDoomed);
-    if (!machine.isDoomed || isLast || tolerance.isRolledBack) return false;
+    // Its directory may be the only one with the history that the others have forgotten.
+    const mayBeAhead = tolerance.mayBeUndone({ startedMs: nowMs, endedMs: nowMs });
+    if (!machine.isDoomed || isLast || mayBeAhead) return false;
     const isLate = nowMs - this.#sinceMs > PATIENCE_MS;
     const isNamed = (status?.findings ?? []).some(({ fields }) =>
       [fields?.node, fields?.peer].includes(machine.address),

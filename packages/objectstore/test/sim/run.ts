@@ -24,8 +24,6 @@ export interface TimelineEntry {
 }
 
 const POLL_MS = 50;
-/** The other invariants rely on O-17: they take an id to mean one container or block. */
-const WITH_REPEATED_IDS = /^(right bytes|safe commands|one history|determinism|simulator)$/;
 
 /** The state of one simulation, which its faults, operations and invariants share. */
 export class Run {
@@ -46,6 +44,8 @@ export class Run {
   /** The snapshots that were acknowledged, and whose deletion has not been asked for. */
   readonly snapshots = new Set<Snapshot>();
   readonly tolerance = new Tolerance(this);
+  /** What the operator remembers having done. It decides which advice is followed. */
+  readonly operator = { hasRestored: false, hasSetReplicas: false };
   /** How often each fault and behaviour occurred. */
   readonly reached = new Map<string, number>();
   readonly timeline: TimelineEntry[] = [];
@@ -93,7 +93,6 @@ export class Run {
 
   /** Ends the run. Only the first violation counts. */
   fail(invariant: string, message: string): void {
-    if (this.repeatsIds && !WITH_REPEATED_IDS.test(invariant)) return;
     this.violation ??= { invariant, message, atMs: this.nowMs };
   }
 

@@ -125,7 +125,6 @@ export async function simulate(scenario: Scenario): Promise<SimulationResult> {
     process.off('unhandledRejection', onCrash);
     for (const listener of listeners) process.on('unhandledRejection', listener);
   }
-  if (run.tolerance.isExceeded) run.reach('tolerance exceeded');
   if (run.violation === undefined) run.emit((observer) => observer.atEnd?.());
   const { violation, reached, timeline, nowMs: virtualMs } = run;
   const operations = run.history.answered;

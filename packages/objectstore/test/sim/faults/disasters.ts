@@ -33,6 +33,7 @@ async function runCommand(
     ...{ signal: new AbortController().signal, onProgress: () => undefined, confirm: () => true },
   };
   const start = () => machine.command((platform) => restoreNode(platform, request));
+  run.operator.hasRestored = true;
   const first = start();
   const { process } = machine;
   if (random.chance(30)) {
@@ -98,7 +99,8 @@ async function stopAll({ random }: FaultContext, machines: readonly Machine[]): 
 /** Most or all directories are lost, and the store comes back from the backups on its disks. */
 async function restoreFromDisks(context: FaultContext): Promise<void> {
   const { run, random, durationMs, tell } = context;
-  if (run.scenario.disks === 0 || !(await context.alone()) || run.tolerance.isExceeded) return;
+  if (run.scenario.disks === 0 || !(await context.alone()) || !run.tolerance.expectsRecovery())
+    return;
   const [machines, formerId, sinceMs] = [run.nodes, run.clusterId, run.nowMs];
   // Blocks in the directory would be lost with it.
   if (machines.some(({ blockVolumes, home }) => blockVolumes.includes(home))) return;
@@ -152,7 +154,7 @@ async function freeOneLeak(run: Run, { store, cluster }: Client): Promise<void> 
 /** No directory is lost. One node takes the store back to a backup, and the others follow. */
 async function goBack(context: FaultContext, isOld = false): Promise<void> {
   const { run, random, durationMs, tell } = context;
-  if (!(await context.alone()) || run.tolerance.isExceeded) return;
+  if (!(await context.alone()) || !run.tolerance.expectsRecovery()) return;
   const [machines, formerId, sinceMs] = [run.nodes, run.clusterId, run.nowMs];
   const { result } = await command(run, ({ store }) =>
     isOld ? backUpInUpload(run, store) : store.admin.backUpToDisks(),
@@ -180,7 +182,12 @@ async function goBack(context: FaultContext, isOld = false): Promise<void> {
 }
 
 /** The former members cannot reach the recovered one, so they elect a leader and take writes. */
-async function returnApart(context: FaultContext, survivor: Machine, others: readonly Machine[]) {
+async function returnApart(
+  context: FaultContext,
+  survivor: Machine,
+  others: readonly Machine[],
+  sinceMs: number,
+) {
   const { run, tell } = context;
   const { network } = run.world;
   const links = others.flatMap(({ host }) => [
@@ -188,7 +195,7 @@ async function returnApart(context: FaultContext, survivor: Machine, others: rea
     network.link(survivor.host, host),
   ]);
   tell(`the former members return, and cannot reach ${survivor.host}`);
-  run.tolerance.rollBack();
+  run.tolerance.rollBack(sinceMs);
   for (const link of links) link.cut();
   for (const machine of others) machine.release();
   if (await run.until(() => others.some(({ isReady }) => isReady), 8000)) {
@@ -205,7 +212,7 @@ async function returnApart(context: FaultContext, survivor: Machine, others: rea
 /** All nodes go down, and one member is recovered. The others return later, or one is lost. */
 async function recoverFromMember(context: FaultContext): Promise<void> {
   const { run, random, tell } = context;
-  if (!(await context.alone()) || run.tolerance.isExceeded) return;
+  if (!(await context.alone()) || !run.tolerance.expectsRecovery()) return;
   const [machines, formerId] = [run.nodes, run.clusterId];
   const candidates = machines.filter(({ isMember, isDoomed }) => isMember && !isDoomed);
   const survivor = random.pick(candidates);
@@ -229,7 +236,7 @@ async function recoverFromMember(context: FaultContext): Promise<void> {
     }
     const isApart = others.length >= 2 && run.scenario.isCareless;
     if (isApart && formerId !== undefined) run.runningFormerIds.add(formerId);
-    await (isApart ? returnApart(context, survivor, others) : startEach(context, others));
+    await (isApart ? returnApart(context, survivor, others, sinceMs) : startEach(context, others));
     await untilUnited(run, others, formerId);
     run.reach('store recovered');
   });

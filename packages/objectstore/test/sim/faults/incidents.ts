@@ -1,5 +1,6 @@
 /** What an operator does in an incident, or in a move, while the store runs. */
 import { PORTS_PER_NODE } from '#src/model/address.js';
+import { frozenSinceMs } from '../invariants/incidents.js';
 import { noteFrozen, repair, unfreeze } from '../operator.js';
 import type { Run } from '../run.js';
 import { DAY_MS } from '../settings.js';
@@ -31,7 +32,8 @@ async function putExpiring(run: Run): Promise<string | undefined> {
 
 /** If `unfreeze` fails, `status` goes on advising it. */
 export async function freeze({ run, durationMs, tell }: FaultContext): Promise<void> {
-  if (freezing.has(run) || run.tolerance.wasRestored) return;
+  // A restored store stays frozen until the faults have ended.
+  if (freezing.has(run) || run.frozen !== undefined) return;
   freezing.add(run);
   if ((await command(run, ({ store }) => store.admin.freeze())).error === undefined) {
     tell('the store is frozen');
@@ -39,8 +41,9 @@ export async function freeze({ run, durationMs, tell }: FaultContext): Promise<v
     const key = await putExpiring(run);
     await run.sleep(1000 + durationMs);
     const { result: keys } = await command(run, (client) => storeEndpoint(client).list(FLAT));
-    const isExcused = run.tolerance.isExceeded || run.frozen === undefined;
-    if (key !== undefined && keys?.includes(key) === false && !isExcused) {
+    const isKept =
+      key !== undefined && !run.history.undone.has(key) && frozenSinceMs(run) < Infinity;
+    if (isKept && keys?.includes(key) === false) {
       run.fail('freeze', `the store is frozen, and ${key} has expired`);
     }
   }

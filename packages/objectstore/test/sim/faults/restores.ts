@@ -42,6 +42,7 @@ async function restoreMany(context: FaultContext): Promise<void> {
   const { run, random, durationMs, tell } = context;
   const machines = random.shuffle(run.nodes).slice(0, 1 + random.below(run.nodes.length + 1));
   if (!run.scenario.isCareless || machines.some((one) => one.isMishandled)) return;
+  const copiedAtMs = run.nowMs;
   const restores = machines.map((machine) => backUp(context, machine, 'everything'));
   await run.during(durationMs / 2);
   await mishandling(machines, async () => {
@@ -50,7 +51,7 @@ async function restoreMany(context: FaultContext): Promise<void> {
     for (const machine of absent) machine.hold();
     await whileDown([...machines, ...absent], anyEnd(random), () => {
       tell(`${machines.map(({ host }) => host)} are restored from old copies`);
-      run.tolerance.rollBack();
+      run.tolerance.rollBack(copiedAtMs);
       for (const restore of restores) restore();
     });
     await run.during(4000);
@@ -64,11 +65,12 @@ async function restoreDirectories(context: FaultContext): Promise<void> {
   const machines = run.nodes;
   if (run.scenario.disks === 0 || !machines.every(({ isReady }) => isReady)) return;
   await mishandling(machines, async () => {
+    const copiedAtMs = run.nowMs;
     const restores = machines.map((machine) => backUp(context, machine, 'the directory'));
     await run.during(1000 + durationMs / 4);
     await whileDown(machines, anyEnd(random), () => {
       tell('the directories of all nodes are restored from old copies');
-      run.tolerance.rollBack();
+      run.tolerance.rollBack(copiedAtMs);
       for (const restore of restores) restore();
     });
     // One index is restored by mistake, which the operator notices.
@@ -91,6 +93,7 @@ async function repeatIds(context: FaultContext): Promise<void> {
   await mishandling(machines, async () => {
     tell(`from here on, ids repeat after a restore, which spares the datanode of ${witness.host}`);
     run.repeatsIds = true;
+    const copiedAtMs = run.nowMs;
     await whileDown(machines, stop, () => {
       for (const machine of machines) {
         restores.push(
@@ -104,7 +107,7 @@ async function repeatIds(context: FaultContext): Promise<void> {
       const isOfDatanode = ([path]: readonly [string, unknown]) =>
         /^\/(datanode|blocks)(\/|$)/.test(path);
       const kept = witness.home.image().filter(isOfDatanode);
-      run.tolerance.rollBack();
+      run.tolerance.rollBack(copiedAtMs);
       for (const restore of restores) restore();
       const restored = witness.home.image().filter((entry) => !isOfDatanode(entry));
       witness.home.restore([...restored, ...kept]);

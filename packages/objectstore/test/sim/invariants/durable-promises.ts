@@ -45,7 +45,7 @@ export function acknowledgedBlocks(run: Run): Observer {
   };
   const check = (block: Block): void => {
     const { scenario, tolerance } = run;
-    if (tolerance.harmedAtMs >= block.startedMs || tolerance.isRolledBack) return;
+    if (tolerance.wasHarmed(block.containerId, block.startedMs)) return;
     const copies = copiesOf(
       block,
       run.machines.flatMap(({ volumes }) => volumes),

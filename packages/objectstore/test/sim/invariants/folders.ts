@@ -36,7 +36,7 @@ export function leftFolder(run: Run): string | undefined {
 /** A block of a file that goes, whose row names a place on the same machine that lacks it. */
 function unreplacedIn(run: Run, { machine, path, file }: Removal, id: number): Block | undefined {
   // What a fault has done since the start may have come after the replacement was read.
-  if (run.tolerance.harmedAtMs > machine.startedAtMs) return undefined;
+  if (run.tolerance.wasHarmed(id, machine.startedAtMs + 0.001)) return undefined;
   return run.ledger.needed.find((block) => {
     const part = partIn(block, id);
     if (part === undefined || !holds(posix.basename(path), file.content, part)) return false;
@@ -118,11 +118,9 @@ export function compactions(run: Run): Observer {
   return {
     onGrowth(machine, volume, path) {
       const [, folder, id] = /^(.*\/containers\/(\d+))\/\d+\.pack$/.exec(path) ?? [];
-      if (folder === undefined || machine.isDoomed || !run.tolerance.rottedAtMs.has(machine))
-        return;
-      const harmedAtMs = run.tolerance.harmedAtMs;
+      if (folder === undefined || machine.isDoomed || !run.tolerance.hasRotted(machine)) return;
       queueMicrotask(() => {
-        if (harmedAtMs === run.tolerance.harmedAtMs)
+        if (!run.tolerance.wasHarmed(Number(id), run.nowMs))
           checkGoodCopies(machine, volume, folder, Number(id));
       });
     },

@@ -29,7 +29,8 @@ export function freedBlocks(run: Run): { watch: Observer; isFreed(block: Block):
   const freed = new Set<Block>();
   // A small block can outlast its layout, which is then reported as lost, and is not rebuilt.
   const isLost = (block: Block): boolean =>
-    block.mayBeLost || (run.tolerance.hasLostContainers && hasTooFewShards(block, run.volumes));
+    block.mayBeLost ||
+    (run.tolerance.mayBeLost(block.containerId) && hasTooFewShards(block, run.volumes));
   const watch: Observer = {
     onCall(from, { service, method, args }, reply) {
       if (service !== 'om' || from?.isClone) return;

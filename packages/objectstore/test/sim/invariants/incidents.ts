@@ -5,14 +5,22 @@ import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { describeBlock } from '../workload/copies.js';
+import type { Block } from '../workload/ledger.js';
 import type { Volume } from '../world/volume.js';
 
 const BACKUP = /^(\d+)-(metadata|index)-([\da-f]{8})\.backup$/;
 
+/** Since when the store is certain to be frozen. Infinite if it is not. */
+export function frozenSinceMs({ frozen, tolerance }: Run): number {
+  if (frozen === undefined) return Infinity;
+  const freeze = { startedMs: frozen.sinceMs, endedMs: frozen.sinceMs };
+  return tolerance.mayBeUndone(freeze) ? Infinity : frozen.sinceMs;
+}
+
 /** Nothing is deleted while the store is frozen. `faults/incidents.ts` checks the expiry. */
 export function freezes(run: Run): Observer {
   const fail = (what: string): void => {
-    if (!run.tolerance.isExceeded) run.fail('freeze', `the store is frozen, and ${what}`);
+    if (frozenSinceMs(run) < Infinity) run.fail('freeze', `the store is frozen, and ${what}`);
   };
   return {
     // A request that the OM made before the freeze may be repeated after it.
@@ -39,18 +47,19 @@ export function freezes(run: Run): Observer {
 
 /** A repair frees no block that a key uses, and dismisses only a key that a fault has destroyed. */
 export function repairs(run: Run): Observer {
-  const fail = (what: string): void => {
-    if (!run.tolerance.isExceeded) run.fail('safe repairs', `fsck --repair ${what}`);
+  const fail = (block: Block, what: string): void => {
+    if (run.tolerance.isInDoubt(block.containerId)) return;
+    run.fail('safe repairs', `fsck --repair ${what} ${describeBlock(block)}`);
   };
   return {
     onDeletion(block, from) {
-      if (from === undefined && block.isCommitted) fail(`frees ${describeBlock(block)}`);
+      if (from === undefined && block.isCommitted) fail(block, 'frees');
     },
     onCall(_from, { method, args }) {
       if (method !== 'dismissKey') return;
       const { key, block: id } = args as { key: string; block: BlockId };
       const block = run.ledger.find(id);
-      if (block?.mayBeLost === false) fail(`dismisses ${key} for ${describeBlock(block)}`);
+      if (block?.mayBeLost === false) fail(block, `dismisses ${key} for`);
     },
   };
 }

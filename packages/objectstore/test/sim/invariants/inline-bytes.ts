@@ -25,10 +25,11 @@ export function inlineBytes(run: Run): Observer {
     const { tolerance, machines, nowMs } = run;
     run.reach('inline bytes committed');
     // A reply that was held up may find the bytes moved, and their entry purged.
-    if (tolerance.harmedAtMs >= startedMs || tolerance.isRolledBack || nowMs > startedMs + 200)
-      return;
+    if (nowMs > startedMs + 200) return;
     const needed = (tolerance.replicasSince(startedMs - PIPELINES_KNOWN_MS) >> 1) + 1;
-    const { length } = machines.filter((machine) => holdsDurably(machine, base64));
+    const { length } = machines.filter(
+      (one) => tolerance.wasHarmed(one, startedMs) || holdsDurably(one, base64),
+    );
     if (length >= needed) return;
     run.fail(
       'durable promises',

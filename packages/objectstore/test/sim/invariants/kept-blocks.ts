@@ -24,13 +24,13 @@ function canRestore(machine: Machine, block: Block): boolean {
 export function keptBlocks(run: Run): Observer {
   return {
     onCall(_from, { method, args }) {
-      if (method !== 'findKeptFolders' || run.tolerance.isExceeded) return;
+      if (method !== 'findKeptFolders') return;
       const { localIds } = args as { localIds: number[] };
       for (const block of run.ledger.needed.filter(({ localId }) => localIds.includes(localId))) {
         const holder = run.nodes.find(
           (one) => one.isReady && !one.isDoomed && !one.mayBeForgotten && canRestore(one, block),
         );
-        if (holder === undefined) continue;
+        if (holder === undefined || run.tolerance.isInDoubt(block.containerId)) continue;
         run.fail(
           'safe repairs',
           `${describeBlock(block)} is called lost, and ${holder.host} has it`,

@@ -15,7 +15,6 @@ const MODEL: typeof keyValueModel = {
 export function linearizability(run: Run): Observer {
   return {
     atEnd() {
-      if (run.tolerance.isRolledBack) return;
       const { recorder, expiresAtMs, undone } = run.history;
       const history = recorder.history.filter(
         ({ input }) => !expiresAtMs.has(input.key) && !undone.has(input.key),

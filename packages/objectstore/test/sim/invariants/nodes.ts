@@ -1,9 +1,12 @@
 /** A node fails only for a reason, never by a bug of its own, and no two nodes pass for one. */
 import { isProgrammingError } from 'kontiki/internal/simulator';
+import { CONTAINERS } from '#src/datanode/storage/rows.js';
+import { numberOfKey } from '#src/db/keys.js';
 import { isStoreError, messageOf } from '#src/model/errors.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { HOME } from '../world/machine.js';
+import { changesOf } from './index-rows.js';
 
 /** Follows the promotions of listeners, which decide what the cluster can spare. */
 export function listeners(run: Run): Observer {
@@ -26,27 +29,39 @@ export function nodes(run: Run): Observer {
   return {
     onLog(machine, _level, message, error) {
       // Metadata without a checksum can make an assertion fail, which is what it is there for.
-      if (!machine.isDoomed && !run.tolerance.isRolledBack)
-        checkError(`${machine.host}: ${message}`, error);
-      const isUntouched = machine.starts === 1 && !machine.volumes.some((one) => one.isHarmed);
-      if (isUntouched && /is corrupt, and is reported/.test(message) && !run.tolerance.isExceeded) {
-        run.fail('safe removals', `no fault has touched ${machine.host}, and ${message}`);
-      }
+      if (!machine.isDoomed) checkError(`${machine.host}: ${message}`, error);
       // An error of the block index reaches the writers of all disks, and stops the node.
       const [, disk] = /the disk (\S+) is not used: EIO/.exec(message) ?? [];
       if (disk !== undefined && !machine.locate(disk)[0].isHarmed && !machine.home.hasFailed) {
         run.fail('availability', `${machine.host} blames a disk that works: ${message}`);
       }
     },
+    onBatch(machine, database, batch) {
+      const isUntouched = machine.starts === 1 && !machine.volumes.some((one) => one.isHarmed);
+      for (const [key, row] of isUntouched && database === 'datanode'
+        ? changesOf(batch, CONTAINERS)
+        : []) {
+        const id = numberOfKey(key);
+        // A copy is as corrupt as its sources.
+        if (!row?.isCorrupt || run.tolerance.isInDoubt(id) || run.tolerance.wasHarmed(id)) continue;
+        run.fail(
+          'safe removals',
+          `no fault has touched ${machine.host}, and it calls container ${id} corrupt`,
+        );
+      }
+    },
     onClientError: (error) => checkError('a client', error),
     onFailure(machine, error) {
       const { isMishandled, isDoomed, isClone, volumes } = machine;
-      if (isDoomed || isClone || run.tolerance.isExceeded) return;
+      if (isDoomed || isClone) return;
       checkError(machine.host, error);
       if (isMishandled || volumes.some(({ hasFailed }) => hasFailed)) return;
       // A node that replaces a member is refused while another is down (O-23), and starts again.
       if (isStoreError(error) && error.details['lacksMajority']) return;
-      run.fail('availability', `${machine.host} has failed without a cause: ${messageOf(error)}`);
+      run.tolerance.failUnlessExceeded(
+        'availability',
+        `${machine.host} has failed without a cause: ${messageOf(error)}`,
+      );
     },
     onRenamed(machine, from) {
       // A repair may remove the former member's folder before the node is ready.

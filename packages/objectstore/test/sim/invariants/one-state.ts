@@ -19,7 +19,10 @@ export function oneState(run: Run): Observer {
   /** Of each open database: the sum of its rows' hashes after the last batch. */
   const sums = new WeakMap<StoredRows, number>();
   /** By group and log position. */
-  const states = new Map<string, { readonly host: string; readonly sum: number }>();
+  const states = new Map<
+    string,
+    { readonly host: string; readonly sum: number; readonly atMs: number }
+  >();
   return {
     onBatch(machine, database, batch) {
       const { directory, rows } = machine.databases.get(database) ?? {};
@@ -30,12 +33,14 @@ export function oneState(run: Run): Observer {
       const applied = durableRow(machine, [database, APPLIED], '', batch);
       const [volume, logs] = machine.locate(`${HOME}/${database}/raft`);
       if (applied === undefined || directory !== `${HOME}/${database}/db`) return;
-      if (run.tolerance.isExceeded || machine.isDoomed || machine.isClone) return;
+      if (machine.isDoomed || machine.isClone) return;
       const groups = volume.tree.find(logs) ? [...volume.tree.folder(logs).entries.keys()] : [];
       const name = `${groups} ${applied.term} ${applied.index}`;
-      const first = states.get(name) ?? { host: machine.host, sum };
+      const first = states.get(name) ?? { host: machine.host, sum, atMs: run.nowMs };
       states.set(name, first);
       if (first.sum === sum) return;
+      // Another history may have another entry with the same term and index.
+      if (run.tolerance.mayBeUndone({ startedMs: first.atMs, endedMs: first.atMs })) return;
       const what = `at the entry ${applied.index}, the ${database} on ${machine.host}`;
       run.fail('one state', `${what} has other rows than it had on ${first.host}`);
     },

@@ -4,6 +4,7 @@ import { BLOCKS, CONTAINERS, keyOf } from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import type { OmCommands, WrittenData } from '#src/rpc/api/om-api.js';
 import type { HeartbeatReply, ScmApi } from '#src/rpc/api/scm-api.js';
+import { CONTAINERS as SCM_CONTAINERS } from '#src/scm/state/rows.js';
 import type { Observer, Removal } from '../observer.js';
 import type { Run } from '../run.js';
 import { copiesOf, describeBlock, holdersOf, holds, partIn } from '../workload/copies.js';
@@ -27,7 +28,7 @@ export function bookkeeping(run: Run): Observer {
   const commit = (data: WrittenData, isUsed: Promise<boolean>, isTentative: boolean): void => {
     const { blocks, isNew } = run.ledger.committing(data, isTentative);
     for (const block of isNew ? blocks : []) run.emit((one) => one.onAcknowledged?.(block));
-    if (isNew && Number.isFinite(run.tolerance.harmedAtMs)) run.tolerance.review(blocks);
+    if (isNew) run.tolerance.review(blocks);
     const confirm = (isConfirmed: boolean): void => {
       for (const block of isConfirmed ? blocks : []) {
         block.isCommitted = true;
@@ -41,6 +42,10 @@ export function bookkeeping(run: Run): Observer {
     onBatch(_machine, database, batch) {
       for (const [key, row] of database === 'datanode' ? changesOf(batch, CONTAINERS) : []) {
         if (row?.shard !== undefined) run.ledger.noteShard(numberOfKey(key), row.shard);
+        run.tolerance.sawChange(numberOfKey(key), row?.state === 'open');
+      }
+      for (const [key, row] of database === 'scm' ? changesOf(batch, SCM_CONTAINERS) : []) {
+        run.tolerance.sawChange(numberOfKey(key), row !== undefined && row.state !== 'closed');
       }
     },
     onCall(from, { service, method, args, requestId }, reply) {
@@ -81,7 +86,7 @@ export function bookkeeping(run: Run): Observer {
 export function deletions(run: Run): Observer {
   return {
     onDeletion(block) {
-      if (run.tolerance.isRolledBack || (block.isTentative && !block.isCommitted)) return;
+      if (block.isTentative && !block.isCommitted) return;
       for (const [key, value] of run.history.certainValues()) {
         if (value === block.value)
           run.fail(NAME, `the OM deletes ${describeBlock(block)} of ${key}`);
@@ -204,18 +209,19 @@ function checkRemoval(
   }
   // Bytes that belong to no replica may go, unless they are the last.
   // A majority from old copies may overwrite an entry that this node did not know was committed.
-  const least = block.startedMs < (tolerance.rolledBackAtMs ?? 0) ? 0 : 1;
+  const isInDoubt = tolerance.isInDoubt(id);
+  const least = isInDoubt ? 0 : 1;
   // Without `syncWrites`, the replicas that have acknowledged a block have not promised an fsync.
   if (!isKnown && !run.scenario.syncWrites) {
     for (const holder of holdersOf(others)) if (holder !== volume.owner) holders.add(holder);
   }
-  const needed = isKnown ? tolerance.replicasSince(sinceMs) : least;
+  const needed = !isKnown ? least : isInDoubt ? 1 : tolerance.replicasSince(sinceMs);
   const isCoded =
-    (isKnown && !tolerance.isRolledBack ? isFullyCoded : isRecoverable)(block, durable) ||
+    (isKnown && !isInDoubt ? isFullyCoded : isRecoverable)(block, durable) ||
     (block.pieceLostAtMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
   if (isCoded && block.shards.size > 0) run.reach('removal covered by shards');
   if (holders.size >= needed || (isCoded && block.shards.size > 0) || block.mayBeLost) {
-    if (Number.isFinite(tolerance.harmedAtMs)) tolerance.review([block], file);
+    tolerance.review([block], file);
     return;
   }
   const what = `${machine.host} removes ${path} with ${describeBlock(block)}`;

@@ -25,10 +25,10 @@ export function builds(run: Run): Observer {
       (block) =>
         block.containerId === ownerId &&
         block.isCommitted &&
-        block.startedMs > tolerance.harmedAtMs &&
+        !tolerance.wasHarmed(ownerId, block.startedMs) &&
         !durableRow(machine, ['datanode', BLOCKS], keyOf(id, block.localId), batch),
     );
-    return lacking && !tolerance.isRolledBack ? describeBlock(lacking) : undefined;
+    return lacking && !tolerance.isInDoubt(ownerId) ? describeBlock(lacking) : undefined;
   };
   return {
     onBatch(machine, database, batch) {
@@ -68,7 +68,7 @@ export function openShards(run: Run): Observer {
   const startIds = new Map<string, string>();
   return {
     onCall(from, { method, args }) {
-      if (method !== 'heartbeat' || run.tolerance.isRolledBack || from?.isDoomed) return;
+      if (method !== 'heartbeat' || from?.isDoomed) return;
       const { node, startId } = args as Heartbeat;
       for (const { containerId, state, shard } of reportsOf(args as Heartbeat)) {
         if (state !== 'open' || shard === undefined) continue;
@@ -85,11 +85,17 @@ export function openShards(run: Run): Observer {
 export function spreadShards(run: Run): Observer {
   /** By process: the layout of each shard that it has told the SCM of. */
   const reported = new WeakMap<object, Map<number, Held>>();
-  /** With fewer nodes in service, a layout may be spread over disks. */
-  let mayHaveShrunk = false;
+  /** The nodes that the SCM has answered, and those that the operator has told to leave. */
+  const joined = new Set<string>();
+  const leaving = new Set<string>();
+  /** The shards of a set may be spread over disks if too few nodes have been in service for it. */
+  let fewestNodes = Infinity;
   return {
     onCall(from, { method, args }, reply) {
-      mayHaveShrunk ||= method === 'decommissionNode' || method === 'removeNode';
+      if (method === 'decommissionNode' || method === 'removeNode') {
+        leaving.add((args as { nodeId: string }).nodeId);
+        fewestNodes = Math.min(fewestNodes, [...joined].filter((id) => !leaving.has(id)).length);
+      }
       if (method !== 'heartbeat' || from?.process === undefined) return;
       const { host, process } = from;
       const held = reported.get(process) ?? new Map<number, Held>();
@@ -99,11 +105,17 @@ export function spreadShards(run: Run): Observer {
         if (shard !== undefined) held.set(containerId, { ...shard, isCorrupt });
       }
       const check = (result: unknown): void => {
-        const { tolerance, nowMs } = run;
-        if (mayHaveShrunk || tolerance.hasSetReplicas || tolerance.replicasSince(nowMs) < 2) return;
+        const { tolerance, ledger, nowMs } = run;
+        joined.add((args as Heartbeat).node.id);
         for (const command of (result as HeartbeatReply).commands) {
           if (command.kind !== 'buildContainer' || held.has(command.containerId)) continue;
-          const { firstId, m = Infinity } = command.shard ?? {};
+          if (command.shard === undefined) continue;
+          const { firstId, ownerId, k, m } = command.shard;
+          // With one replica, a set is spread over disks, and it stays so when the count rises.
+          const { startedMs = nowMs } =
+            ledger.needed.find((one) => one.containerId === ownerId) ?? {};
+          if (fewestNodes * m < k + m || tolerance.replicasSince(startedMs) < 2) continue;
+          if (tolerance.isInDoubt(ownerId)) continue;
           const { holders = [] } =
             command.sources.layouts.find((one) => one.firstId === firstId) ?? {};
           // A shard that another node has too is about to be retired on one of them.

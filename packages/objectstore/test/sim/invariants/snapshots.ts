@@ -4,6 +4,7 @@ import { snapshotPrefix } from '#src/model/snapshots.js';
 import { identify, type Value } from '../../chaos/contents.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
+import type { Span } from '../setbacks.js';
 import { clearBucket } from '../workload/buckets.js';
 import type { Client } from '../workload/client.js';
 import { describeBlock } from '../workload/copies.js';
@@ -17,18 +18,19 @@ export interface Snapshot {
   readonly bucket: string;
   readonly name: string;
   readonly keys: Keys;
+  /** From the creation of its bucket to its own. */
+  readonly made: Span;
 }
-
-const mayBeUndone = ({ tolerance }: Run): boolean =>
-  tolerance.isExceeded || tolerance.isRolledBack || tolerance.wasRestored;
 
 /** The OM frees no block of a key that a snapshot has. */
 export function snapshots(run: Run): Observer {
   return {
     onDeletion(block) {
-      if (mayBeUndone(run) || (block.isTentative && !block.isCommitted)) return;
-      for (const { bucket, name, keys } of run.snapshots) {
-        if (![...keys.values()].includes(block.value)) continue;
+      if (block.isTentative && !block.isCommitted) return;
+      // Bytes that were inline in the earlier state have got this block in a history that is gone.
+      if (block.isTentative && run.tolerance.isInDoubt(block.containerId)) return;
+      for (const { bucket, name, keys, made } of run.snapshots) {
+        if (![...keys.values()].includes(block.value) || run.tolerance.mayBeUndone(made)) continue;
         run.fail(NAME, `the OM deletes ${describeBlock(block)} of ${bucket}'s snapshot ${name}`);
       }
     },
@@ -39,11 +41,11 @@ export function snapshots(run: Run): Observer {
 export async function checkKeys(
   run: Run,
   { client, endpoint }: { readonly client: Client; readonly endpoint: Endpoint },
-  { bucket, name, keys }: Omit<Snapshot, 'name'> & { readonly name?: string },
+  { bucket, name, keys, made }: Omit<Snapshot, 'name'> & { readonly name?: string },
 ): Promise<void> {
   const prefix = name === undefined ? '' : snapshotPrefix(name);
   const fail = (what: string): void => {
-    if (!mayBeUndone(run)) run.fail(NAME, `${bucket}/${prefix} ${what}`);
+    if (!run.tolerance.mayBeUndone(made)) run.fail(NAME, `${bucket}/${prefix} ${what}`);
   };
   const args = { volume: S3_VOLUME, bucket, prefix, limit: 1000 };
   const { items } = await client.cluster.om.call('listKeys', args);
@@ -51,7 +53,7 @@ export async function checkKeys(
   const wanted = [...keys.keys()].sort().join();
   if (listed !== wanted) fail(`lists [${listed}], and must have [${wanted}]`);
   for (const [key, value] of keys) {
-    if (mayBeUndone(run) || run.ledger.mayBeLost(value)) continue;
+    if (run.tolerance.mayBeUndone(made) || run.ledger.mayBeLost(value)) continue;
     const bytes = await endpoint.get(`${bucket}/${prefix}${key}`);
     const found = bytes && identify(bytes).value;
     if (found !== value) fail(`has ${found} in ${key}, and must have ${value}`);
@@ -61,8 +63,10 @@ export async function checkKeys(
 
 /** After the faults, each snapshot must be whole. All are then deleted, with the buckets' keys. */
 export async function clearSnapshots(run: Run, client: Client): Promise<undefined> {
-  for (const snapshot of mayBeUndone(run) ? [] : run.snapshots) {
-    await checkKeys(run, { client, endpoint: storeEndpoint(client) }, snapshot);
+  for (const snapshot of run.snapshots) {
+    if (!run.tolerance.mayBeUndone(snapshot.made)) {
+      await checkKeys(run, { client, endpoint: storeEndpoint(client) }, snapshot);
+    }
     run.snapshots.delete(snapshot);
   }
   for (const bucket of run.snapshotBuckets) await clearBucket(client, bucket);

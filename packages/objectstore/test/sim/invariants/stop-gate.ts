@@ -14,6 +14,7 @@ export function stopGate(run: Run): Observer {
       const knownByMs = sinceMs - REPORTED_WITHIN_MS;
       const isOnlyCopy = (block: Block): boolean => {
         if (!block.isCommitted || block.mayBeLost || block.startedMs > knownByMs) return false;
+        if (run.tolerance.isInDoubt(block.containerId)) return false;
         const recent = block.destroyed.filter(({ atMs }) => atMs > knownByMs);
         // A flipped bit cannot be known until it is read.
         const unknown = [...block.rottenOn, ...recent.map((lost) => lost.machine)];
@@ -31,7 +32,7 @@ export function stopGate(run: Run): Observer {
         return holders.every((holder) => holder === machine);
       };
       run.reach('safe to stop');
-      const block = run.tolerance.isRolledBack ? undefined : run.ledger.needed.find(isOnlyCopy);
+      const block = run.ledger.needed.find(isOnlyCopy);
       if (block === undefined) return;
       const what = `no other node has ${describeBlock(block)}`;
       run.fail('true status', `${machine.host} is called safe to stop, although ${what}`);

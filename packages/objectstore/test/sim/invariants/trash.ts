@@ -3,6 +3,7 @@ import { KEYS } from '#src/om/state/tables.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { TRASH_INTERVAL_MS } from '../settings.js';
+import { frozenSinceMs } from './incidents.js';
 import { changesOf, durableRow } from './index-rows.js';
 
 /** The OM's time is a whole number, and that of whichever member leads. */
@@ -15,11 +16,7 @@ export function trash(run: Run): Observer {
     if (dueMs === Infinity) run.fail('trash', `${etag} is deleted, and never was in the trash`);
     else if (run.nowMs < dueMs) {
       run.fail('trash', `${etag} is deleted after ${Math.round(run.nowMs - trashedAtMs)} ms`);
-    } else if (
-      run.frozen !== undefined &&
-      run.frozen.sinceMs < dueMs &&
-      !run.tolerance.isExceeded
-    ) {
+    } else if (frozenSinceMs(run) < dueMs) {
       run.fail('freeze', `the store is frozen, and ${etag} is deleted from the trash`);
     }
   };

@@ -32,8 +32,8 @@ function* blockProblems(run: Run, isFreed: (block: Block) => boolean): Generator
   const { tolerance, ledger, nowMs } = run;
   const replicas = tolerance.replicasSince(nowMs);
   const mounted = run.nodes.flatMap((machine) => [machine.root, ...machine.mounts.values()]);
-  for (const block of tolerance.isRolledBack ? [] : ledger.needed) {
-    if (!block.isCommitted || isFreed(block)) continue;
+  for (const block of ledger.needed) {
+    if (!block.isCommitted || isFreed(block) || tolerance.isInDoubt(block.containerId)) continue;
     const copies = copiesOf(block, mounted);
     const holders = holdersOf(copies);
     const isSpread = replicas === 1 || survivesOne(block, copies, ({ volume }) => volume.owner);
@@ -46,9 +46,8 @@ function* blockProblems(run: Run, isFreed: (block: Block) => boolean): Generator
 
 /** What contradicts a status without findings at once. */
 function* contradictions(run: Run, { storage }: ClusterStatus): Generator<string> {
-  const { tolerance } = run;
-  if (storage === undefined || tolerance.isRolledBack) return;
-  if (!tolerance.hasSetReplicas && storage.nodes.length >= 3 && storage.replicas < 3) {
+  if (storage === undefined) return;
+  if (!run.operator.hasSetReplicas && storage.nodes.length >= 3 && storage.replicas < 3) {
     yield `${storage.nodes.length} datanodes keep ${storage.replicas} replicas`;
   }
 }

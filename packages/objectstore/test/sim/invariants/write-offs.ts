@@ -14,7 +14,8 @@ export function writeOffs(run: Run): Observer {
   let storedAtMs = -1;
   const checkOrders = (reply: unknown): void => {
     for (const command of (reply as HeartbeatReply).commands) {
-      if (command.kind !== 'writeOffContainer' || run.tolerance.isRolledBack) continue;
+      if (command.kind !== 'writeOffContainer' || run.tolerance.isInDoubt(command.containerId))
+        continue;
       const block = run.ledger.needed.find(
         (one) => one.isCommitted && !one.mayBeLost && partIn(one, command.containerId),
       );

@@ -37,6 +37,10 @@ export class History {
     for (const input of inputs) {
       if ('value' in input) this.#valuesOf(input.key).add(input.value);
     }
+    const { tolerance, nowMs } = this.#run;
+    if (tolerance.mayBeUndone({ startedMs: nowMs, endedMs: nowMs })) {
+      for (const { kind, key } of inputs) if (kind !== 'get') this.mayDismiss(key);
+    }
     const calls = inputs.map((input) => this.recorder.invoke(client, input));
     const text = inputs.map((input) => Object.values(input).join(' ')).join(', ');
     try {
@@ -60,7 +64,7 @@ export class History {
       if (bytes === undefined) return undefined;
       const { value } = identify(bytes);
       // An OM that was put back from an old copy gives out the ids of versions again.
-      const [name = key] = this.#run.tolerance.isRolledBack ? key.split('?') : [];
+      const [name = key] = this.undone.has(key) ? key.split('?') : [];
       if (!this.#valuesOf(name).has(value)) {
         this.#run.fail(
           'right bytes',

@@ -94,7 +94,9 @@ export class Ledger {
     const known = this.#blocks.get(name);
     const body = this.#bodies.get(size);
     if (known !== undefined || body === undefined) return { blocks: known ?? [], isNew: false };
-    const rotted = [...this.#run.tolerance.rottedAtMs].filter(([, atMs]) => atMs >= body.startedMs);
+    const rotted = this.#run.machines.filter((one) =>
+      this.#run.tolerance.hasRotted(one, body.startedMs),
+    );
     let end = 0;
     const blockOf = ({ containerId, localId, length }: BlockRef): Block => {
       end += length;
@@ -106,7 +108,7 @@ export class Ledger {
         destroyed: [],
         shards: this.#shardsOf(containerId),
         twinRottedAtMs: new Map(),
-        rottenOn: new Set(rotted.map(([machine]) => machine)),
+        rottenOn: new Set(rotted),
       };
       return { ...body, containerId, localId, bytes, ...state };
     };
@@ -156,6 +158,9 @@ export class Ledger {
   /** After a restore, an id may have been deleted in a history that is gone. */
   #wasDeleted(block: Block): boolean {
     const atMs = this.#deletedAtMs.get(idOf(block));
-    return atMs !== undefined && (!this.#run.tolerance.isRolledBack || atMs >= block.startedMs);
+    return (
+      atMs !== undefined &&
+      (atMs >= block.startedMs || !this.#run.tolerance.isInDoubt(block.containerId))
+    );
   }
 }

@@ -150,7 +150,7 @@ function list({ run, random, endpoint }: OperationContext): Promise<unknown> {
   const before = run.history.certainValues();
   return run.history.call(endpoint.name, [], async () => {
     const listed = new Set(await endpoint.list(bucket));
-    for (const [key, value] of run.tolerance.isRolledBack ? [] : run.history.certainValues()) {
+    for (const [key, value] of run.history.certainValues()) {
       if (!key.startsWith(bucket) || before.get(key) !== value || listed.has(key)) continue;
       run.fail('linearizability', `the listing of ${endpoint.name} lacks ${key}`);
     }

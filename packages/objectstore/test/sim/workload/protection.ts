@@ -7,6 +7,7 @@ import { sleep } from '#src/common/time.js';
 import { S3_VOLUME } from '#src/model/namespace.js';
 import type { PostJson } from '#src/om/index.js';
 import type { Run } from '../run.js';
+import type { Span } from '../setbacks.js';
 import { DAY_MS } from '../settings.js';
 import type { Client } from './client.js';
 import type { Operation, OperationContext } from './operations.js';
@@ -18,21 +19,19 @@ interface Version {
   readonly key: string;
   readonly versionId: string;
   readonly untilMs: number;
+  /** If its write is undone, its id may be given out again. */
+  readonly made: Span;
 }
 
 /** What the clients were told, and what the webhook has received. */
 export class Protections {
   readonly versions: Version[] = [];
   /** The events that acknowledged changes owe, as `NAME VERSION`. */
-  readonly owed = new Set<string>();
+  readonly owed = new Map<string, Span>();
   readonly received = new Set<string>();
-  /** By key: the greatest sequencer so far. */
-  readonly latest = new Map<string, string>();
+  /** By key: the greatest sequencer so far, and when it arrived. */
+  readonly latest = new Map<string, { readonly sequencer: string; readonly atMs: number }>();
 }
-
-/** After a return to an earlier state, changes are undone and ids are given out again. */
-const isExcused = ({ tolerance }: Run): boolean =>
-  tolerance.isExceeded || tolerance.isRolledBack || tolerance.wasRestored;
 
 export async function createLockedBucket({ store }: Client): Promise<void> {
   const events = ['s3:ObjectCreated:*', 's3:ObjectRemoved:*'];
@@ -48,10 +47,12 @@ function putLocked({ run, random, client }: OperationContext): Promise<unknown> 
   const untilMs = Math.floor(runtime.clock.wallTimeMs()) + (random.chance(50) ? 1 : 3000 * DAY_MS);
   const [key, data] = [`${random.below(2)}`, { size: 0, blocks: [] }];
   const lock = { retention: { mode: 'COMPLIANCE', untilMs } } as const;
+  const startedMs = run.nowMs;
   return run.history.call(client.process.host, [], async () => {
     const { versionId } = await om.call('commitKey', { ...REF, key, data, owner: 'admin', lock });
-    run.protections.versions.push({ key, versionId, untilMs });
-    run.protections.owed.add(`ObjectCreated:Put ${versionId}`);
+    const made = { startedMs, endedMs: run.nowMs };
+    run.protections.versions.push({ key, versionId, untilMs, made });
+    run.protections.owed.set(`ObjectCreated:Put ${versionId}`, made);
     return undefined;
   });
 }
@@ -59,13 +60,17 @@ function putLocked({ run, random, client }: OperationContext): Promise<unknown> 
 function deleteLocked({ run, random, client }: OperationContext): Promise<unknown> {
   const version = random.pick(run.protections.versions);
   if (version === undefined) return Promise.resolve();
-  const { key, versionId, untilMs } = version;
+  const { key, versionId, untilMs, made } = version;
+  const startedMs = run.nowMs;
   return run.history.call(client.process.host, [], async () => {
     if (!(await client.store.delete(REF.bucket, key, { versionId, bypassGovernance: true })))
       return;
-    run.protections.owed.add(`ObjectRemoved:Delete ${versionId}`);
+    run.protections.owed.set(`ObjectRemoved:Delete ${versionId}`, {
+      startedMs,
+      endedMs: run.nowMs,
+    });
     const leftMs = untilMs - client.cluster.runtime.clock.wallTimeMs();
-    if (leftMs > 1000 * DAY_MS && !isExcused(run)) {
+    if (leftMs > 1000 * DAY_MS && !run.tolerance.mayBeUndone(made)) {
       run.fail('object lock', `the version ${versionId} is deleted before its retention has ended`);
     }
     return undefined;
@@ -86,19 +91,23 @@ export function webhookOf(run: Run, process: SimProcess): PostJson {
     const [{ eventName, s3 }] = JSON.parse(body).Records;
     const { key, versionId, sequencer } = s3.object;
     const { received, latest } = run.protections;
-    const [name, before] = [`${eventName} ${versionId}`, latest.get(key) ?? ''];
-    if (!received.has(name) && sequencer < before && !isExcused(run)) {
+    const name = `${eventName} ${versionId}`;
+    const { sequencer: before = '', atMs = 0 } = latest.get(key) ?? {};
+    const isExcused = run.tolerance.mayBeUndone({ startedMs: atMs, endedMs: atMs });
+    if (!received.has(name) && sequencer < before && !isExcused) {
       run.fail('events', `${name} arrives for the first time after a later event of its key`);
     }
     run.reach(received.has(name) ? 'event repeated' : 'event delivered');
     received.add(name);
-    if (sequencer > before) latest.set(key, sequencer);
+    if (sequencer > before) latest.set(key, { sequencer, atMs: run.nowMs });
     if (isLost()) throw new Error('the answer is lost');
   };
 }
 
 export function undeliveredEvent(run: Run): string | undefined {
   const { owed, received } = run.protections;
-  const missing = isExcused(run) ? undefined : [...owed].find((name) => !received.has(name));
+  const [missing] =
+    [...owed].find(([name, change]) => !received.has(name) && !run.tolerance.mayBeUndone(change)) ??
+    [];
   return missing && `the webhook has not received ${missing}`;
 }

@@ -14,6 +14,7 @@ function putWithoutRight({ run, random, client, gateway }: OperationContext): Pr
   const denial = { Effect: 'Deny', Principal: '*', Action: 's3:PutObject' };
   const Statement = [{ ...denial, Resource: `arn:aws:s3:::${name}/*` }];
   const policy = JSON.stringify({ Version: '2012-10-17', Statement });
+  const startedMs = run.nowMs;
   const isRevoked = random.chance(50);
   return run.history.call(gateway.name, [], async () => {
     await om.call('createAccessKey', { key });
@@ -23,9 +24,9 @@ function putWithoutRight({ run, random, client, gateway }: OperationContext): Pr
     else await om.call('updateBucket', { ...ref, set: { policy } });
     const expected = isRevoked ? 'InvalidAccessKeyId' : 'AccessDenied';
     const isStored = await own.putUnless(`${name}/after`, EMPTY, expected);
-    const { isExceeded, wasRestored } = run.tolerance;
+    const isExcused = run.tolerance.mayBeUndone({ startedMs, endedMs: run.nowMs });
     if (!isStored) run.reach('write refused after the loss of its right');
-    else if (!isExceeded && !wasRestored) run.fail('access', `${name} writes without the right`);
+    else if (!isExcused) run.fail('access', `${name} writes without the right`);
     return undefined;
   });
 }

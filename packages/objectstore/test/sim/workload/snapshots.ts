@@ -5,6 +5,7 @@
 import { S3_VOLUME } from '#src/model/namespace.js';
 import type { Value } from '../../chaos/contents.js';
 import { checkKeys, type Snapshot } from '../invariants/snapshots.js';
+import type { Span } from '../setbacks.js';
 import { SNAPSHOT_OPERATION } from '../settings.js';
 import type { Operation, OperationContext } from './operations.js';
 
@@ -15,10 +16,12 @@ class Script {
   readonly #context: OperationContext;
   readonly #ref: { readonly volume: string; readonly bucket: string };
   readonly #isTree: boolean;
+  readonly #startedMs: number;
   #keys = new Map<string, Value>();
 
   constructor(context: OperationContext, bucket: string) {
     this.#context = context;
+    this.#startedMs = context.run.nowMs;
     this.#ref = { volume: S3_VOLUME, bucket };
     this.#isTree = context.random.chance(50);
   }
@@ -32,6 +35,11 @@ class Script {
     return undefined;
   }
 
+  /** What it knows of its bucket rests on all its steps so far. */
+  get #made(): Span {
+    return { startedMs: this.#startedMs, endedMs: this.#context.run.nowMs };
+  }
+
   async #step(step: number): Promise<void> {
     const { run, random, client } = this.#context;
     const { bucket } = this.#ref;
@@ -42,7 +50,7 @@ class Script {
     else if (draw < 48) await this.#rename(key, step);
     else if (draw < 70 || snapshot === undefined) {
       const { name } = await client.store.snapshots.create(bucket);
-      run.snapshots.add({ bucket, name, keys: new Map(this.#keys) });
+      run.snapshots.add({ bucket, name, keys: new Map(this.#keys), made: this.#made });
     } else if (draw < 84) {
       run.snapshots.delete(snapshot);
       await client.store.snapshots.delete(bucket, snapshot.name);
@@ -88,9 +96,9 @@ class Script {
   async #restore({ bucket, name, keys }: Snapshot): Promise<void> {
     const { run, client } = this.#context;
     const { undoSnapshot } = await client.store.snapshots.restore(bucket, name);
-    run.snapshots.add({ bucket, name: undoSnapshot, keys: this.#keys });
+    run.snapshots.add({ bucket, name: undoSnapshot, keys: this.#keys, made: this.#made });
     this.#keys = new Map(keys);
-    await checkKeys(run, this.#context, { bucket, keys });
+    await checkKeys(run, this.#context, { bucket, keys, made: this.#made });
     run.reach('bucket snapshot restored');
   }
 }

@@ -51,7 +51,14 @@ async function interfere({ run, random, client }: OperationContext, file: Synced
   const ref = { ...SYNC_REF, key: file.key };
   if (random.chance(30)) await checkFile(run, client, file);
   if (random.chance(10)) {
-    const copy = { key: `copy-${run.syncedFiles.length}`, bytes: file.bytes, syncedBytes: 0 };
+    const { bytes, startedMs, containerIds } = file;
+    const copy = {
+      key: `copy-${run.syncedFiles.length}`,
+      bytes,
+      startedMs,
+      containerIds,
+      syncedBytes: 0,
+    };
     run.syncedFiles.push(copy);
     const { size } = await om.call('copyKey', { ...ref, key: copy.key, source: ref, owner: 'bob' });
     copy.syncedBytes = size;
@@ -78,6 +85,7 @@ async function writeFile(context: OperationContext, file: SyncedFile): Promise<u
       [block] = (await om.call('allocateBlocks', { openId, blockCount: 1 })).blocks;
       chunks = [];
     }
+    file.containerIds.add((block as AllocatedBlock).containerId);
     const isFirst = chunks.length === 0;
     const record = file.bytes.subarray(size - RECORD_BYTES, size);
     blocks[blocks.length - Number(!isFirst)] = await append(
@@ -102,7 +110,13 @@ function syncFile(context: OperationContext): Promise<unknown> {
   const { run, random, client } = context;
   const length = RECORD_BYTES * (1 + random.below(MOST_RECORDS));
   const bytes = Buffer.from(Array.from({ length }, () => random.below(256)));
-  const file = { key: `log-${run.syncedFiles.length}`, bytes, syncedBytes: 0 };
+  const file = {
+    key: `log-${run.syncedFiles.length}`,
+    bytes,
+    startedMs: run.nowMs,
+    containerIds: new Set<number>(),
+    syncedBytes: 0,
+  };
   run.syncedFiles.push(file);
   return run.history.call(client.process.host, [], () => writeFile(context, file));
 }
