@@ -9,11 +9,13 @@ import { upgradeNeeded } from '../rpc/api/upgrade.js';
 import { type ControlRequest, decodeJson, encodeJson } from '../rpc/control/control-protocol.js';
 import { parser } from '../rpc/control/parse.js';
 import type { ArgsOf, MethodName, ResultOf } from '../rpc/control/service.js';
+import type { ServiceGroup } from '../rpc/transport.js';
 import { CopySource } from './copy.js';
 import type { Database } from './database.js';
 import type { Query, ServiceDefinition } from './definition.js';
 import {
   type AnyCommand,
+  APPLIED,
   findMethod,
   type LoggedCommand,
   type Outcome,
@@ -48,6 +50,7 @@ const parseRemove = parser<{ nodeId: string }>(v.object({ nodeId: uuid }));
 export class ReplicatedService<CommandApi, QueryApi> {
   readonly #definition: ServiceDefinition<CommandApi, QueryApi>;
   readonly #context: ServiceContext;
+  readonly #group: ServiceGroup;
   readonly #machine: DatabaseStateMachine;
   readonly #member: RaftMember;
   readonly #copies: CopySource;
@@ -70,6 +73,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
     const { directory, runtime, logger, founders } = context;
     this.#definition = definition;
     this.#context = context;
+    this.#group = { service: definition.name, clusterId: context.clusterId };
     this.#lead = lead;
     this.#copies = new CopySource(runtime);
     this.#repair = new MemberRepair(definition.name, context, {
@@ -85,7 +89,10 @@ export class ReplicatedService<CommandApi, QueryApi> {
       startCopy: (address) =>
         this.#repair.startCopy(nodeAddressOf(address, `${definition.name}Raft`)),
       rebuild: (cause, storage, logStart) => this.#repair.rebuild(cause, storage, logStart),
-      beforeCommand: (index, timeMs) => this.#repair.digests.beforeCommand(index, timeMs),
+      beforeCommand: (index, timeMs) => {
+        runtime.observeApply?.(this.#group, index);
+        this.#repair.digests.beforeCommand(index, timeMs);
+      },
       onLeadership: (isLeader) => this.#setLeadership(isLeader),
       onFailure: (error) => context.onFailure(error),
     });
@@ -182,9 +189,13 @@ export class ReplicatedService<CommandApi, QueryApi> {
   }
 
   async #query(query: Query<unknown, unknown>, args: unknown): Promise<unknown> {
+    const observeState = this.#context.runtime.observeQuery?.(this.#group);
     await this.#member.barrier();
     try {
-      return await this.database.read((reader) => query.run(reader, args));
+      return await this.database.read((reader) => {
+        observeState?.(reader.get(APPLIED, '')?.index ?? -1);
+        return query.run(reader, args);
+      });
     } catch (error) {
       // Another member can answer.
       throw error instanceof DatabaseError ? this.#member.notLeader(error.message) : error;

@@ -7,11 +7,21 @@ import {
 } from 'kontiki';
 import type { ControlRequest } from './control/control-protocol.js';
 
+/** The OM or the SCM of one cluster. */
+export interface ServiceGroup {
+  readonly service: 'om' | 'scm';
+  readonly clusterId: string;
+}
+
 /** The clock, timers and randomness of a process, and its network if that is not the machine's. */
 export interface StoreRuntime extends Runtime {
   readonly transport?: RpcTransport;
   /** Shows the simulator each attempt of a control call, also of one that stays in the process. */
   readonly observeCall?: (request: ControlRequest, reply: Promise<unknown>) => void;
+  /** Shows it the log index of each command that a member of the OM or the SCM applies. */
+  readonly observeApply?: (group: ServiceGroup, index: number) => void;
+  /** Shows it that a query has arrived. The result gets the last entry of the answering state. */
+  readonly observeQuery?: (group: ServiceGroup) => (index: number) => void;
   /** Draws the distances by which the SCM's ids leap, so that the simulator can repeat them. */
   readonly idRandom?: Pick<Runtime['random'], 'nextUint32'>;
 }

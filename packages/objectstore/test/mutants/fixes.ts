@@ -1,5 +1,6 @@
 /** The mutants that each take out one rule of the store. Their rows are listed by subject. */
 import { CODING_ROWS } from './coding.js';
+import { GUARANTEE_ROWS } from './guarantees.js';
 import { type Mutant, readSource } from './mutant.js';
 import { ORPHAN_ROWS } from './orphans.js';
 import { CLIENT_ROWS } from './rules/client.js';
@@ -19,6 +20,7 @@ const ROWS: readonly Row[] = [
   ...NODE_ROWS,
   ...CODING_ROWS,
   ...ORPHAN_ROWS,
+  ...GUARANTEE_ROWS,
 ];
 
 export function fixMutants(): Mutant[] {

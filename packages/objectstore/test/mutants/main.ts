@@ -4,6 +4,7 @@ import { messageOf } from '#src/model/errors.js';
 import { describeTimeline, describeVerdict } from '../sim/timeline.js';
 import { type Exception, exceptionsAmong } from './exceptions.js';
 import { fixMutants } from './fixes.js';
+import { countsFor } from './guarantees.js';
 import { mechanicalMutants } from './mechanical.js';
 import type { Mutant } from './mutant.js';
 import { type Occasion, occasionOf, scenarioFor } from './occasions.js';
@@ -65,7 +66,7 @@ async function searchOn(
       if (!control.reached.has(number)) continue;
       const { violation } = await runScenario(scenario, number);
       alive.set(number, survived + 1);
-      if (violation === undefined) continue;
+      if (violation === undefined || !countsFor(titles.get(number) ?? '', violation)) continue;
       alive.delete(number);
       print(`found by ${name}: ${titles.get(number)}`);
       print(`  ${violation.invariant}: ${violation.message.split('\n')[0]}`);

@@ -35,6 +35,37 @@ const JOINED = { ...ONE, joiners: 2 };
 /** The first that matches a title counts. */
 const OCCASIONS: readonly Occasion[] = [
   {
+    title:
+      /^rule guarantee, (durable promises|committed replies|fresh lookups|revisions|.* an append)/,
+    faults: [],
+    shape: { ...THREE, clients: 6, syncWrites: true, writesThrough: false },
+  },
+  {
+    title: /^rule guarantee, counted replicas/,
+    faults: ['disk replaced in use', 'failing disk'],
+    shape: { ...THREE, disks: 2, containerBlocks: 4 },
+  },
+  {
+    title: /^rule guarantee, (verified reads|reported losses)/,
+    faults: thrice('flipped bit in a block'),
+    shape: { ...ONE, ...BUSY, scrubIntervalMs: 600_000 },
+  },
+  {
+    title: /^rule guarantee, right bytes/,
+    faults: thrice('flipped bits in replies'),
+    shape: { ...ONE, clients: 4, operations: ['put', 'get a range'] },
+  },
+  {
+    title: /^rule guarantee, (restored rows|.* a status)/,
+    faults: ['return to a backup'],
+    shape: ONE,
+  },
+  {
+    title: /^rule guarantee, saved rows/,
+    faults: [],
+    shape: { ...ONE, operations: [SNAPSHOT_OPERATION] },
+  },
+  {
     title: /^rule a copy claims/,
     faults: thrice('backup'),
     shape: { ...ONE, ...BUSY, maxPendingChanges: 4, syncUs: 30_000 },
@@ -319,7 +350,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: THREE,
   },
   {
-    title: /^rule (a retention|an event)/,
+    title: /^rule (a retention|an event|guarantee, (retentions|event queues))/,
     faults: ['crash'],
     shape: { ...ONE, clients: 4, operations: ['put a locked version', 'delete a locked version'] },
   },

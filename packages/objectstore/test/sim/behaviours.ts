@@ -59,6 +59,13 @@ const CALLED: readonly (readonly [name: string, method: string])[] = [
 const OTHERS = [
   'status without findings',
   'safe to stop',
+  'served bytes checked',
+  'read corrupted in transit',
+  'corruption met in a read',
+  'counted replica checked',
+  'restored rows checked',
+  'commit by outdated settings',
+  'change beside a snapshot checked',
   'removal refused',
   'disk written off',
   'replica of another origin',

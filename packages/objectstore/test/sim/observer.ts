@@ -1,8 +1,10 @@
 import type { LogLevel } from 'kontiki';
 import type { SimInode } from 'kontiki/internal/simulator';
-import type { Batch } from '#src/db/engine/types.js';
+import type { Batch, StoredRows } from '#src/db/engine/types.js';
 import type { ClusterStatus } from '#src/index.js';
+import type { DatanodeRequest, DatanodeResponse } from '#src/proto/datanode-types.js';
 import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
+import type { ServiceGroup } from '#src/rpc/transport.js';
 import type { Block } from './workload/ledger.js';
 import type { Machine } from './world/machine.js';
 import type { Volume } from './world/volume.js';
@@ -27,15 +29,27 @@ export type DatabaseName = 'om' | 'scm' | 'datanode';
 export interface Observer {
   /** An attempt of a control call leaves a node, or with no machine a client. */
   onCall?(from: Machine | undefined, request: ControlRequest, reply: Promise<unknown>): void;
+  /** A member of the OM or the SCM applies the command at this index of its log. */
+  onApply?(machine: Machine, group: ServiceGroup, index: number): void;
+  /** A query has arrived at a member. `answered` is the last entry of the state that answers it. */
+  onQuery?(machine: Machine, group: ServiceGroup, answered: Promise<number>): void;
+  /** A datanode sends a reply on its read port. */
+  onServed?(machine: Machine, request: DatanodeRequest, response: DatanodeResponse): void;
+  /** A webhook has confirmed an event to the OM. */
+  onDelivery?(body: string): void;
   /** A client is about to commit a block that the datanodes have acknowledged. */
   onAcknowledged?(block: Block): void;
   /** The OM, or with no machine a repair, asks the SCM to delete a block that was still needed. */
   onDeletion?(block: Block, from: Machine | undefined): void;
+  /** A database has been opened. The rows stay readable after it is closed. */
+  onOpen?(machine: Machine, directory: string, rows: StoredRows): void;
   /** A batch is handed to a database's engine. From now on it may survive a power failure. */
   onBatch?(machine: Machine, database: DatabaseName, batch: Batch): void;
   /** A folder is about to be made, or a file to be written. The path is one within the volume. */
   onGrowth?(owner: Machine, volume: Volume, path: string): void;
   onRemoval?(removal: Removal): void;
+  /** A write is about to change bytes of a container's file. `replacement` has the result. */
+  onOverwrite?(removal: Removal): void;
   /** A file is about to get another name. */
   onRename?(machine: Machine, path: string, file: SimInode): void;
   onRenamed?(machine: Machine, from: string, to: string): void;
@@ -44,6 +58,8 @@ export interface Observer {
   onDirectorySync?(machine: Machine, path: string): void;
   /** An old copy has replaced some volumes of a machine. */
   onRestore?(machine: Machine): void;
+  /** The operator runs `restore`, or with the source `member` runs `recover`. */
+  onRestoreCommand?(machine: Machine, source: 'backup' | 'member'): void;
   onLog?(machine: Machine, level: LogLevel, message: string, error: unknown): void;
   onReady?(machine: Machine): void;
   /** A node has refused to start, or has stopped by itself. */

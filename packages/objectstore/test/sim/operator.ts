@@ -18,6 +18,11 @@ export async function readStatus(run: Run): Promise<ClusterStatus | undefined> {
   return status;
 }
 
+/** Asks the SCM for its containers, so that the invariants see which replicas it counts. */
+export async function listContainers(run: Run): Promise<void> {
+  await command(run, ({ cluster }) => cluster.scm.call('listContainers', { limit: 1000 }));
+}
+
 /** Runs `safe-to-stop` for a node, and shows a yes to the invariants. */
 export async function askGate(run: Run, machine: Machine): Promise<void> {
   const [sinceMs, node] = [run.nowMs, machine.node?.id];

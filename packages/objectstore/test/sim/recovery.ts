@@ -28,7 +28,14 @@ const WITHIN_MS = 70_000;
 /** A cluster whose tolerance was exceeded may never answer, so it gets less time. */
 const HOPELESS_MS = 12_000;
 
-const LOSS_CODES = ['NoReplica', 'TooFewShards', 'ReplicasCorrupt', 'ShardsCorrupt', 'ReplicasLacking', 'ShardsLacking'] as const;
+const LOSS_CODES = [
+  'NoReplica',
+  'TooFewShards',
+  'ReplicasCorrupt',
+  'ShardsCorrupt',
+  'ReplicasLacking',
+  'ShardsLacking',
+] as const;
 
 type Check = (status: ClusterStatus) => Promise<string | undefined>;
 
@@ -180,7 +187,7 @@ export class Recovery {
     return await this.#ask((client) => this.#unexplained(client, status, report));
   }
 
-  /** What `status` or `fsck` finds, apart from the state of containers that a fault has destroyed. */
+  /** What `status` or `fsck` finds, apart from the containers that a fault has destroyed. */
   async #unexplained(
     { cluster }: Client,
     { findings, storage }: ClusterStatus,
@@ -189,7 +196,10 @@ export class Recovery {
     const { tolerance } = this.#run;
     const isLost = ({ containerId }: { containerId: number }) => tolerance.mayBeLost(containerId);
     const { items } = await cluster.scm.call('listContainers', { limit: 1000 });
-    const unhealthy = items.find((one) => one.health !== 'healthy' && !isLost(one));
+    // The SCM remembers a missing container that no key needs. If one does, `status` says so.
+    const unhealthy = items.find(
+      (one) => !['healthy', 'missing'].includes(one.health) && !isLost(one),
+    );
     if (unhealthy !== undefined) return `container ${unhealthy.containerId} is ${unhealthy.health}`;
     const lostIds = items.filter(isLost).map(({ containerId }) => containerId);
     const unconverted = storage?.redundancy?.unconverted ?? 0;

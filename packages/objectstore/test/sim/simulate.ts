@@ -5,7 +5,7 @@ import { startAdvice } from './advice.js';
 import { behaviours } from './behaviours.js';
 import { FaultRunner } from './faults/runner.js';
 import { INVARIANTS } from './invariants/index.js';
-import { askGate, prepareJoiner, readStatus, setRedundancy } from './operator.js';
+import { askGate, listContainers, prepareJoiner, readStatus, setRedundancy } from './operator.js';
 import { Recovery } from './recovery.js';
 import { Run, type TimelineEntry, type Violation } from './run.js';
 import { pick, type Scenario } from './scenario.js';
@@ -61,6 +61,7 @@ async function tick(run: Run): Promise<never> {
 async function watchStatus(run: Run): Promise<void> {
   while (!run.isHealing) {
     await readStatus(run);
+    run.spawn(listContainers(run));
     if (run.random.chance(30)) await askGate(run, pick(run.random, run.nodes));
     await run.sleep(STATUS_EVERY_MS);
   }

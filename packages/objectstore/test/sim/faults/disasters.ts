@@ -34,6 +34,7 @@ async function runCommand(
   };
   const start = () => machine.command((platform) => restoreNode(platform, request));
   run.operator.hasRestored = true;
+  run.emit((observer) => observer.onRestoreCommand?.(machine, source));
   const first = start();
   const { process } = machine;
   if (random.chance(30)) {

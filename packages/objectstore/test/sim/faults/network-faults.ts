@@ -54,6 +54,16 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     },
   },
   {
+    name: 'flipped bits in replies',
+    weight: 3,
+    async run({ run, machine, durationMs, tell }) {
+      tell(`bits flip in the blocks that ${machine.host} sends to clients`);
+      machine.corruptsReplies = true;
+      await run.during(durationMs);
+      machine.corruptsReplies = false;
+    },
+  },
+  {
     name: 'connection reset',
     weight: 3,
     async run({ run, machine: { host }, tell }) {

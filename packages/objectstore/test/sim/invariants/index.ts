@@ -2,6 +2,7 @@ import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { commands } from './commands.js';
 import { containerMoves } from './container-moves.js';
+import { countedReplicas } from './counted-replicas.js';
 import { acknowledgedBlocks, heartbeats, identities } from './durable-promises.js';
 import { awaitedLogs, databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
 import { flushes } from './flushes.js';
@@ -11,11 +12,17 @@ import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
 import { keptBlocks } from './kept-blocks.js';
 import { linearizability } from './linearizability.js';
+import { committedReplies, freshLookups } from './log-order.js';
 import { listeners, nodes } from './nodes.js';
 import { oneState } from './one-state.js';
 import { orders } from './orders.js';
+import { setAsideFiles } from './orphans.js';
+import { eventQueues, retentions, revisions } from './protections.js';
+import { reportedCorruption, servedBytes } from './reads.js';
 import { referenceCounts } from './reference-counts.js';
 import { bookkeeping, deletions, removals } from './removals.js';
+import { restoredRows } from './restored-rows.js';
+import { savedRows } from './saved-rows.js';
 import { builds, openShards, spreadShards } from './shards.js';
 import { snapshots } from './snapshots.js';
 import { stopGate } from './stop-gate.js';
@@ -46,17 +53,28 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   databases,
   flushes,
   oneState,
+  committedReplies,
+  freshLookups,
+  servedBytes,
+  reportedCorruption,
+  countedReplicas,
   awaitedLogs,
   commands,
   deletions,
   removals,
+  setAsideFiles,
   freezes,
   trash,
   referenceCounts,
   snapshots,
+  savedRows,
+  retentions,
+  eventQueues,
+  revisions,
   repairs,
   keptBlocks,
   backups,
+  restoredRows,
   trueStatus,
   stopGate,
   nodes,

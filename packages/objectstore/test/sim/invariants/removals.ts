@@ -82,11 +82,23 @@ export function bookkeeping(run: Run): Observer {
   };
 }
 
+/**
+ * Whether the keys with the block's value are certain to use this block. If the move of inline
+ * bytes to it was undone, they are inline again.
+ */
+export function holdsItsValue(
+  { tolerance }: Run,
+  { isTentative, startedMs, committedMs }: Block,
+): boolean {
+  if (!isTentative) return true;
+  return committedMs !== undefined && !tolerance.mayBeUndone({ startedMs, endedMs: committedMs });
+}
+
 /** The OM frees no block of an object that is certain to exist. */
 export function deletions(run: Run): Observer {
   return {
     onDeletion(block) {
-      if (block.isTentative && !block.isCommitted) return;
+      if (!holdsItsValue(run, block)) return;
       for (const [key, value] of run.history.certainValues()) {
         if (value === block.value)
           run.fail(NAME, `the OM deletes ${describeBlock(block)} of ${key}`);
@@ -234,6 +246,19 @@ export function removals(run: Run): Observer {
    */
   const orderedAtMs = new Map<string, number>();
   const { watch, isIndexed } = replicaWatch();
+  const check = (removal: Removal, remaining: Uint8Array): void => {
+    const { machine, volume, path, file } = removal;
+    const [, id, name = ''] = /\/containers\/(\d+)\/([^/]+)$/.exec(path) ?? [];
+    if (id === undefined || volume.owner.isClone) return;
+    for (const block of run.ledger.needed) {
+      const part = partIn(block, Number(id));
+      if (part === undefined || !holds(name, file.content, part)) continue;
+      if (holds(name, remaining, part)) continue;
+      const isKnown = isIndexed(removal, Number(id), block);
+      const decidedMs = orderedAtMs.get(`${machine.host} ${id}`) ?? run.nowMs;
+      checkRemoval(run, removal, { block, id: Number(id), isKnown, decidedMs });
+    }
+  };
   return {
     ...watch,
     onCall(from, { method }, reply) {
@@ -250,18 +275,7 @@ export function removals(run: Run): Observer {
       // The datanode gets the failure.
       reply.then(note, () => undefined);
     },
-    onRemoval(removal) {
-      const { machine, volume, path, file, keptBytes } = removal;
-      const [, id, name = ''] = /\/containers\/(\d+)\/([^/]+)$/.exec(path) ?? [];
-      if (id === undefined || volume.owner.isClone) return;
-      for (const block of run.ledger.needed) {
-        const part = partIn(block, Number(id));
-        if (part === undefined || !holds(name, file.content, part)) continue;
-        if (holds(name, file.content.subarray(0, keptBytes), part)) continue;
-        const isKnown = isIndexed(removal, Number(id), block);
-        const decidedMs = orderedAtMs.get(`${machine.host} ${id}`) ?? run.nowMs;
-        checkRemoval(run, removal, { block, id: Number(id), isKnown, decidedMs });
-      }
-    },
+    onRemoval: (removal) => check(removal, removal.file.content.subarray(0, removal.keptBytes)),
+    onOverwrite: (removal) => check(removal, (removal.replacement ?? removal.file).content),
   };
 }

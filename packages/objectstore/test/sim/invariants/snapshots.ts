@@ -9,6 +9,7 @@ import { clearBucket } from '../workload/buckets.js';
 import type { Client } from '../workload/client.js';
 import { describeBlock } from '../workload/copies.js';
 import { type Endpoint, storeEndpoint } from '../workload/endpoints.js';
+import { holdsItsValue } from './removals.js';
 
 const NAME = 'snapshots';
 
@@ -26,9 +27,7 @@ export interface Snapshot {
 export function snapshots(run: Run): Observer {
   return {
     onDeletion(block) {
-      if (block.isTentative && !block.isCommitted) return;
-      // Bytes that were inline in the earlier state have got this block in a history that is gone.
-      if (block.isTentative && run.tolerance.isInDoubt(block.containerId)) return;
+      if (!holdsItsValue(run, block)) return;
       for (const { bucket, name, keys, made } of run.snapshots) {
         if (![...keys.values()].includes(block.value) || run.tolerance.mayBeUndone(made)) continue;
         run.fail(NAME, `the OM deletes ${describeBlock(block)} of ${bucket}'s snapshot ${name}`);

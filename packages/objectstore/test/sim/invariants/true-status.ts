@@ -1,4 +1,6 @@
 /** Whenever `status` finds no problem, there is none that has lasted long enough to be noticed. */
+import { CONTAINERS } from '#src/datanode/storage/rows.js';
+import { numberKey } from '#src/db/keys.js';
 import type { ClusterStatus } from '#src/index.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
@@ -8,6 +10,7 @@ import { isFullyCoded, survivesOne } from '../workload/pieces.js';
 import { HOME, type Machine } from '../world/machine.js';
 import { VOLUME_BYTES } from '../world/volume.js';
 import { freedBlocks } from './freed-blocks.js';
+import { durableRow } from './index-rows.js';
 
 const NAME = 'true status';
 /**
@@ -27,7 +30,13 @@ function* machineProblems(run: Run, machine: Machine): Generator<string> {
   }
 }
 
-/** A flipped bit cannot be known until it is read, so here such a copy counts. */
+/** Whether the machine has marked its replica of the block's container, or a shard, as corrupt. */
+function knowsCorruption(machine: Machine, { containerId, shards }: Block): boolean {
+  const rowOf = (id: number) => durableRow(machine, ['datanode', CONTAINERS], numberKey(id));
+  return [containerId, ...shards.keys()].some((id) => rowOf(id)?.isCorrupt === true);
+}
+
+/** A flipped bit cannot be known until it is read, so until then such a copy counts. */
 function* blockProblems(run: Run, isFreed: (block: Block) => boolean): Generator<string> {
   const { tolerance, ledger, nowMs } = run;
   const replicas = tolerance.replicasSince(nowMs);
@@ -38,8 +47,9 @@ function* blockProblems(run: Run, isFreed: (block: Block) => boolean): Generator
     const holders = holdersOf(copies);
     const isSpread = replicas === 1 || survivesOne(block, copies, ({ volume }) => volume.owner);
     if (isFullyCoded(block, copies) && isSpread) continue;
-    if (block.shards.size > 0 && block.rottenOn.size > 0) continue;
-    for (const machine of block.rottenOn) holders.add(machine);
+    const unaware = [...block.rottenOn].filter((machine) => !knowsCorruption(machine, block));
+    if (block.shards.size > 0 && unaware.length > 0) continue;
+    for (const machine of unaware) holders.add(machine);
     if (holders.size < replicas) yield `${describeBlock(block)} lacks copies`;
   }
 }

@@ -1,12 +1,48 @@
 import type { VirtualFile, VirtualFileSystem } from 'kontiki';
 import { SimInode, type SimProcess } from 'kontiki/internal/simulator';
 import type { StoreFileSystem } from '#src/rpc/file-system.js';
+import type { Removal } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Machine } from './machine.js';
 import { VOLUME_BYTES, type Volume } from './volume.js';
 
 /** The library names the real process and host, whose length would decide how the write tears. */
 const ownerFor = (content: string): string => (content.includes('@') ? '1@simulated' : content);
+
+type Place = Pick<Removal, 'machine' | 'volume' | 'path'>;
+
+function shortens(run: Run, place: Place, keptBytes: number, replacement?: SimInode): void {
+  const file = place.volume.tree.find(place.path);
+  if (!(file instanceof SimInode) || file.sizeBytes <= keptBytes) return;
+  const removal = { ...place, file, keptBytes, ...(replacement && { replacement }) };
+  run.emit((observer) => observer.onRemoval?.(removal));
+}
+
+/** An open file of a container, which tells the invariants before it loses bytes. */
+function watched(run: Run, opened: VirtualFile, place: Place): VirtualFile {
+  const file = place.volume.tree.find(place.path);
+  const truncate = opened.truncate.bind(opened);
+  opened.truncate = (sizeBytes) => {
+    shortens(run, place, sizeBytes);
+    return truncate(sizeBytes);
+  };
+  const writev = opened.writev.bind(opened);
+  opened.writev = (buffers, position) => {
+    if (file instanceof SimInode && position < file.sizeBytes) {
+      const replacement = SimInode.of(file.content);
+      replacement.change(Buffer.concat(buffers), position);
+      const isSame =
+        Buffer.compare(file.content, replacement.content.subarray(0, file.sizeBytes)) === 0;
+      if (!isSame && place.volume.tree.find(place.path) === file) {
+        run.emit((observer) =>
+          observer.onOverwrite?.({ ...place, file, keptBytes: 0, replacement }),
+        );
+      }
+    }
+    return writev(buffers, position);
+  };
+  return run.scenario.writesThrough ? opened : Object.assign(opened, { writeThrough: undefined });
+}
 
 /** The volumes of a machine as one process sees them, each at its mount point. */
 export function mountAll(run: Run, machine: Machine, process: SimProcess): StoreFileSystem {
@@ -20,27 +56,14 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
     mounted.set(volume, fs);
     return use(fs, path, volume);
   };
-  const shortens = (volume: Volume, path: string, keptBytes: number, replacement?: SimInode) => {
-    const file = volume.tree.find(path);
-    if (!(file instanceof SimInode) || file.sizeBytes <= keptBytes) return;
-    const removal = { machine, volume, path, file, keptBytes, ...(replacement && { replacement }) };
-    run.emit((observer) => observer.onRemoval?.(removal));
-  };
-  const watched = (file: VirtualFile, volume: Volume, path: string): VirtualFile => {
-    const truncate = file.truncate.bind(file);
-    file.truncate = (sizeBytes) => {
-      shortens(volume, path, sizeBytes);
-      return truncate(sizeBytes);
-    };
-    return run.scenario.writesThrough ? file : Object.assign(file, { writeThrough: undefined });
-  };
   return {
     open: (given, flags) =>
       at(given, (fs, path, volume) => {
         if (!flags.startsWith('r')) run.emit((observer) => observer.onCreate?.(machine, given));
         if (!path.includes('/containers/')) return fs.open(path, flags);
-        if (flags.startsWith('w') && !flags.includes('x')) shortens(volume, path, 0);
-        return fs.open(path, flags).then((file) => watched(file, volume, path));
+        if (flags.startsWith('w') && !flags.includes('x'))
+          shortens(run, { machine, volume, path }, 0);
+        return fs.open(path, flags).then((file) => watched(run, file, { machine, volume, path }));
       }),
     rename: (from, to) =>
       at(from, (fs, path, volume) => {
@@ -51,7 +74,7 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
         const file = volume.tree.find(path);
         if (file instanceof SimInode) {
           run.emit((observer) => observer.onRename?.(machine, from, file));
-          shortens(volume, targetPath, 0, file);
+          shortens(run, { machine, volume, path: targetPath }, 0, file);
         }
         const tell = () => run.emit((observer) => observer.onRenamed?.(machine, from, to));
         return fs.rename(path, targetPath).then(tell);

@@ -66,6 +66,8 @@ export class Machine {
   starts = 0;
   /** Its process is a command, and no node. */
   runsCommand = false;
+  /** A bit flips in the data of each reply that its datanode sends to a client. */
+  corruptsReplies = false;
   isClone = false;
   isRetired = false;
   readonly #run: Run;

@@ -3,13 +3,14 @@ import type { SimProcess } from 'kontiki/internal/simulator';
 import { simulatedEngine } from '#src/db/engine/simulated-engine.test-support.js';
 import type { DatabaseEngine, StoredRows } from '#src/db/engine/types.js';
 import type { Platform } from '#src/node/platform.js';
-import type { StoreRuntime } from '#src/rpc/transport.js';
+import { type StoreRuntime, transportOf } from '#src/rpc/transport.js';
 import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
 import { webhookOf } from '../workload/protection.js';
 import { mountAll } from './file-system.js';
 import { s3PlatformOf } from './gateway.js';
 import type { Machine } from './machine.js';
+import { withWatchedReads } from './read-port.js';
 
 const DATABASE_PATH = /\/(om|scm|datanode)\/(?:db|index)$/;
 
@@ -21,6 +22,24 @@ export function runtimeOf(run: Run, process: SimProcess, machine?: Machine): Sto
     ...{ clock, timers, random, transport },
     idRandom: { nextUint32: () => (run.repeatsIds ? 0 : random.nextUint32()) },
     observeCall: (request, reply) => run.observeCall(machine, request, reply),
+  };
+}
+
+/** That of a node also shows the invariants what its members and its datanode answer. */
+function nodeRuntimeOf(run: Run, process: SimProcess, machine: Machine): StoreRuntime {
+  const runtime = runtimeOf(run, process, machine);
+  return {
+    ...runtime,
+    transport: withWatchedReads(run, machine, transportOf(runtime)),
+    observeApply: (group, index) => run.emit((one) => one.onApply?.(machine, group, index)),
+    observeQuery(group) {
+      let answer: (index: number) => void = () => undefined;
+      const answered = new Promise<number>((resolve) => {
+        answer = resolve;
+      });
+      run.emit((observer) => observer.onQuery?.(machine, group, answered));
+      return answer;
+    },
   };
 }
 
@@ -41,6 +60,7 @@ export function loggerOf(run: Run, machine: Machine): Logger {
 function engineOf(run: Run, machine: Machine): DatabaseEngine {
   const engine = simulatedEngine({ compactionBytes: 16 * 1024 });
   const watch = (directory: string, rows: StoredRows): StoredRows => {
+    run.emit((observer) => observer.onOpen?.(machine, directory, rows));
     const name = DATABASE_PATH.exec(directory)?.[1] as DatabaseName | undefined;
     if (name === undefined) return rows;
     machine.databases.set(name, { directory, rows });
@@ -60,12 +80,15 @@ function engineOf(run: Run, machine: Machine): DatabaseEngine {
 
 export function platformOf(run: Run, machine: Machine, process: SimProcess): Platform {
   return {
-    runtime: runtimeOf(run, process, machine),
+    runtime: nodeRuntimeOf(run, process, machine),
     fileSystem: mountAll(run, machine, process),
     databaseEngine: engineOf(run, machine),
     processId: process.number,
     s3: s3PlatformOf(machine),
-    postJson: webhookOf(run, process),
+    async postJson(request, signal) {
+      await webhookOf(run, process)(request, signal);
+      run.emit((observer) => observer.onDelivery?.(request.body));
+    },
     isOwnHost: async (host) => host === machine.host,
     async tryPort(host, port) {
       if (run.world.network.find(`${host}:${port}`)) throw new Error('address already in use');
