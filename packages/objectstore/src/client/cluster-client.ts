@@ -105,7 +105,7 @@ export class ClusterClient {
   }
 }
 
-/** Asks all the nodes at once, and returns the first answer that names a cluster. */
+/** Asks all the nodes at once, and returns the first reply that names a cluster. */
 export async function discoverCluster(
   connections: Pick<Connections, 'send'>,
   addresses: readonly string[],

@@ -31,7 +31,8 @@ export class SharedClock {
   }
 
   wallTimeMs(): number {
-    const [wallMs, nowMs] = [this.#clock.wallTimeMs(), this.#clock.nowMs()];
+    const wallMs = this.#clock.wallTimeMs();
+    const nowMs = this.#clock.nowMs();
     const sharedMs = this.#shared === undefined ? wallMs : nowMs + this.#shared.offsetMs;
     const agrees = Math.abs(wallMs - sharedMs) <= (this.#shared?.toleranceMs ?? 0);
     if (nowMs - this.#askedMs > (agrees ? REFRESH_MS : HURRIED_REFRESH_MS)) void this.refresh();

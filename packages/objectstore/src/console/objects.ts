@@ -233,7 +233,8 @@ export class Objects {
 
   async download(name: ObjectName, signal: AbortSignal): Promise<ObjectContent> {
     const object = await this.#find('GetObject', name);
-    const [{ size }, dataKey] = [object, dataKeyOf(object)];
+    const { size } = object;
+    const dataKey = dataKeyOf(object);
     return {
       size,
       read: () => readContent(this.#cluster.data, object, dataKey, { start: 0, end: size, signal }),

@@ -27,7 +27,9 @@ async function startGroup(t: TestContext, size: number, { old = -1, intervalMs =
     const failures: Error[] = [];
     const verdicts: string[] = [];
     const database = await Database.open({
-      ...{ directory: join(folder, id), format: { name: 'test', version: 1 }, runtime },
+      directory: join(folder, id),
+      format: { name: 'test', version: 1 },
+      runtime,
       storage: storageOf({ databaseEngine: simulatedEngine() }),
       onFailure: (error) => failures.push(error),
     });
@@ -37,7 +39,12 @@ async function startGroup(t: TestContext, size: number, { old = -1, intervalMs =
     };
     const state = { database, appliedIndex: -1 };
     const comparison: DigestComparison = new DigestComparison({
-      ...{ nodeId: id, intervalMs, runtime, logger, state: () => state, voters: () => voters },
+      nodeId: id,
+      intervalMs,
+      runtime,
+      logger,
+      state: () => state,
+      voters: () => voters,
       async ask(member, index) {
         if (member.id === `${old}`) throw new StoreError('NotSupported', 'no such method');
         return members[Number(member.id)]!.comparison.reply(index);

@@ -174,7 +174,7 @@ export class DigestComparison {
     }
   }
 
-  /** Adds to `digests`, and returns the members that may still answer. */
+  /** Adds to `digests`, and returns the members that may still reply. */
   async #collect(
     members: readonly NodeRef[],
     index: number,
@@ -183,7 +183,7 @@ export class DigestComparison {
     const { signal } = this.#closer;
     const replies = await Promise.all(
       members.map((member) =>
-        // The first release does not know the call. `status` reports a member that is down.
+        // Release 0.1.0 does not know the call. `status` reports a member that is down.
         this.#deps.ask(member, index, signal).catch(
           (error): DigestReply => ({
             state: isStoreError(error, 'NotSupported') ? 'none' : 'pending',

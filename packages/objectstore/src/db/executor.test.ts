@@ -26,7 +26,7 @@ const counter: ServiceDefinition<{ add(args: { limit: number }): number }, objec
   },
 };
 
-test('a retry gets the first outcome, also across a jump of the clock', async () => {
+test('a retry gets the first result, also across a jump of the clock', async () => {
   let nowMs = 0;
   await using service = await localService(counter, () => nowMs);
   assert.equal(await service.call('add', { limit: 9 }, { requestId: 'a' }), 1);
@@ -45,7 +45,7 @@ test('a refusal discards the changes, runs `onRefusal` once, and stays a refusal
   assert.equal(service.database.get(COUNTS, 'refusals'), 1);
 });
 
-test('any other error is not an outcome', async () => {
+test('any other error is not a result', async () => {
   await using service = await localService(counter);
   await assert.rejects(service.call('add', { limit: -1 }), TypeError);
   assert.equal(service.database.get(COUNTS, 'refusals'), undefined);

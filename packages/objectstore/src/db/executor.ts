@@ -21,16 +21,16 @@ export type Outcome = { readonly result: unknown } | { readonly error: ErrorReco
 
 /** The last entry whose changes the database has. */
 export const APPLIED = table<{ term: number; index: number }>('_applied');
-/** The outcomes of recent commands, by period and request id. They make retries idempotent. */
+/** The results of recent commands, by period and request id. They make retries idempotent. */
 export const OUTCOMES = table<Outcome>('_outcome');
 export const PERIOD = table<{ number: number; startedMs: number }>('_period', { isCached: true });
-/** An outcome is found in its own period and the next. */
+/** A result is found in its own period and the next. */
 const PERIOD_MS = 10 * 60_000;
 
 export type AnyCommand = Command<unknown, unknown, unknown>;
 
 /**
- * Applies a command once, with its outcome and its log position in the same transaction. Throws or
+ * Applies a command once, with its result and its log position in the same transaction. Throws or
  * rejects only if this member cannot go on.
  */
 export function execute(

@@ -68,7 +68,11 @@ export class GroupLeader implements Leadership {
     const roster = () => member.roster;
     this.probes = new MemberProbes({ runtime, nodeId: node.id, division, roster, own, send });
     this.membership = new Membership({
-      ...{ name: name.toUpperCase(), runtime, logger, probes: this.probes, signal: this.signal },
+      name: name.toUpperCase(),
+      runtime,
+      logger,
+      probes: this.probes,
+      signal: this.signal,
       roster,
       level: () => this.level,
       setRoster: (current, next) => member.setRoster(current, next),

@@ -6,7 +6,7 @@
  */
 import { type Reader, table } from './types.js';
 
-/** The highest level that this release knows. The first release knows only 1. */
+/** The highest level that this release knows. Release 0.1.0 knows only 1. */
 export const RELEASE_LEVEL = 2;
 
 /** The highest level of an applied entry. Absent while that is 1. */

@@ -19,7 +19,7 @@ export interface Probe {
 
 /** The present time by the clocks of the other voters. */
 export interface Witnesses {
-  /** The voters that can tell their time, this one included, whether they answer or not. */
+  /** The voters that can tell their time, this one included, whether they reply or not. */
   readonly size: number;
   readonly timesMs: readonly number[];
 }
@@ -38,7 +38,7 @@ interface Observation {
   /** Why the last probe failed. */
   failure: string | undefined;
   problem: string | undefined;
-  /** Undefined until it has answered this leader. */
+  /** Undefined until it has replied to this leader. */
   level: number | undefined;
   /** Its wall clock less this process's monotonic clock. */
   clock: { readonly offsetMs: number; readonly atMs: number } | undefined;
@@ -64,7 +64,7 @@ export class MemberProbes {
     this.#deps = dependencies;
   }
 
-  /** Resolves when each member has answered or failed. A slow one delays no other's next probe. */
+  /** Resolves when each member has replied or failed. A slow one delays no other's next probe. */
   async probeAll(): Promise<void> {
     const others = this.#others();
     for (const id of this.#observations.keys()) {
@@ -125,7 +125,7 @@ export class MemberProbes {
     }));
   }
 
-  /** Whether a member answers, serves and keeps up. */
+  /** Whether a member replies, serves and keeps up. */
   isHealthy(member: NodeRef): boolean {
     return this.#healthOf(member).health === 'healthy';
   }
@@ -171,8 +171,13 @@ export class MemberProbes {
     let observation = this.#observations.get(id);
     if (observation === undefined) {
       observation = {
-        ...{ inFlight: undefined, failure: 'it has not answered yet', problem: undefined },
-        ...{ level: undefined, clock: undefined, mark: this.#newMark(), hasLog: false },
+        inFlight: undefined,
+        failure: 'it has not answered yet',
+        problem: undefined,
+        level: undefined,
+        clock: undefined,
+        mark: this.#newMark(),
+        hasLog: false,
       };
       this.#observations.set(id, observation);
     }
@@ -198,7 +203,7 @@ export class MemberProbes {
     try {
       probe = await this.#deps.send(address, PROBE_TIMEOUT_MS);
     } catch (error) {
-      // The first release does not know the call. The failure is shown by `status`.
+      // Release 0.1.0 does not know the call. The failure is shown by `status`.
       if (!isStoreError(error, 'NotSupported')) {
         observation.failure = messageOf(error);
         return;

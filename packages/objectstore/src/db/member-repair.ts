@@ -52,7 +52,10 @@ export class MemberRepair {
     this.#name = name;
     this.#context = context;
     this.digests = new DigestComparison({
-      ...{ ...member, nodeId: node.id, runtime, logger },
+      ...member,
+      nodeId: node.id,
+      runtime,
+      logger,
       intervalMs: settings?.digestIntervalMs ?? DIGEST_INTERVAL_MS,
       ask: ({ id: nodeId, address }, index, signal) =>
         this.#send<DigestReply>(address, 'getDigest', { nodeId, index }, CALL_TIMEOUT_MS, signal),
@@ -82,15 +85,19 @@ export class MemberRepair {
       cause,
       members.map(({ address }) => address),
     );
-    // Only a leader answers. Why a member does not is learnt from the attempt to copy it.
+    // Only a leader replies. Why a member does not is learnt from the attempt to copy it.
     const isLeader = (address: string): Promise<boolean> =>
       this.#send(address, 'getMembers', {}, CALL_TIMEOUT_MS, signal).then(
         () => true,
         () => false,
       );
     const deps = {
-      ...{ directory: join(directory, 'db'), storage: storageOf(this.#context) },
-      ...{ runtime, logger, signal, isLeader },
+      directory: join(directory, 'db'),
+      storage: storageOf(this.#context),
+      runtime,
+      logger,
+      signal,
+      isLeader,
       startCopy: (address: string) => this.startCopy(address, signal),
     };
     // The copy may be ahead of the log, and hide a change of the configuration from Raft.

@@ -33,7 +33,7 @@ export class Membership {
   }
 
   add(node: NodeRef): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#inOrder(async () => {
       const { voters, listeners } = this.#deps.roster();
       const members = [...voters, ...listeners];
       const known = members.find(({ id }) => id === node.id);
@@ -48,20 +48,20 @@ export class Membership {
   }
 
   checkRemoval(nodeId: string): Promise<void> {
-    return this.#inTurn(async () => void (await this.#rosterWithout(nodeId)));
+    return this.#inOrder(async () => void (await this.#rosterWithout(nodeId)));
   }
 
   remove(nodeId: string): Promise<void> {
-    return this.#inTurn(() => this.#remove(nodeId));
+    return this.#inOrder(() => this.#remove(nodeId));
   }
 
   /** Promotes the listeners that are due, unless another change is in flight. */
   async promote(): Promise<void> {
     if (this.#pending > 0 || this.#deps.roster().listeners.length === 0) return;
-    await this.#inTurn(() => this.#promote());
+    await this.#inOrder(() => this.#promote());
   }
 
-  #inTurn(change: () => Promise<void>): Promise<void> {
+  #inOrder(change: () => Promise<void>): Promise<void> {
     const run = async (): Promise<void> => {
       try {
         this.#deps.signal.throwIfAborted();
@@ -95,7 +95,7 @@ export class Membership {
     }
   }
 
-  /** The first release knows no listeners, so while one of its members remains all are voters. */
+  /** Release 0.1.0 knows no listeners, so while one of its members remains all are voters. */
   async #enter(node: NodeRef): Promise<void> {
     const current = this.#deps.roster();
     const { voters, listeners } = without(current, node.id);

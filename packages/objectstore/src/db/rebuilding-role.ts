@@ -107,7 +107,9 @@ export class RebuildingRole implements ServiceRole {
       }
     };
     const role = await this.#options.start({
-      ...{ ...context, tls, onFailure },
+      ...context,
+      tls,
+      onFailure,
       rebuilds: {
         signal: AbortSignal.any([signal, this.#closer.signal]),
         onStart: (cause, members) => {

@@ -197,7 +197,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
         return query.run(reader, args);
       });
     } catch (error) {
-      // Another member can answer.
+      // Another member can reply.
       throw error instanceof DatabaseError ? this.#member.notLeader(error.message) : error;
     }
   }

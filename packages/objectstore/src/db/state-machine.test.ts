@@ -18,8 +18,12 @@ test('the position of a copy names no command that is still being applied', asyn
   const slow = { parse: (args) => args, apply: (tx) => gate.then(() => tx.put(ROWS, 'a', 1)) };
   const machine = new DatabaseStateMachine({
     definition: { name: 'om', formatVersion: 1, queries: {}, commands: { slow } },
-    ...{ directory: join(folder, 'db'), storage: storageOf(), runtime: nodeRuntime() },
-    ...{ logger: NULL_LOGGER, beforeCommand() {}, onFailure: assert.fail },
+    directory: join(folder, 'db'),
+    storage: storageOf(),
+    runtime: nodeRuntime(),
+    logger: NULL_LOGGER,
+    beforeCommand() {},
+    onFailure: assert.fail,
   } as never);
   t.after(() => machine.close().then(() => rm(folder, { recursive: true })));
   const storage = { currentDirectory: folder, readConfiguration: async () => undefined };

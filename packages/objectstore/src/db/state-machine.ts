@@ -228,7 +228,9 @@ export class DatabaseStateMachine extends BaseStateMachine {
     const { directory, definition, storage, runtime } = this.#options;
     let isOpen = false;
     const database = await Database.open({
-      ...{ directory, storage, runtime },
+      directory,
+      storage,
+      runtime,
       format: { name: definition.name, version: definition.formatVersion },
       mustExist: logStart > 0 ? 'the start of its Raft log has been purged' : undefined,
       onFailure: (error) => (isOpen ? this.#options.onFailure(error) : undefined),

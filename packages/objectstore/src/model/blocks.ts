@@ -49,7 +49,7 @@ export interface BlockRef extends BlockId {
   readonly commitSequenceId: number;
   /**
    * A digest of its checksums, by which a read proves that it gets these bytes. Absent in blocks
-   * that Ozone's clients or the first release wrote.
+   * that Ozone's clients or 0.1.0 wrote.
    */
   readonly digest?: number;
   /** In place of a block: the bytes of a new object that are still in the OM. @internal */

@@ -4,7 +4,8 @@ import { StoreError } from './errors.js';
 const STRAY = /[\s\p{Cf}]/u;
 
 export function withoutStraySpace(text: string): string {
-  let [start, end] = [0, text.length];
+  let start = 0;
+  let end = text.length;
   while (start < end && STRAY.test(text.charAt(start))) start++;
   while (start < end && STRAY.test(text.charAt(end - 1))) end--;
   return text.slice(start, end);

@@ -1,12 +1,12 @@
 /**
- * How a block is cut into pieces, and which shard has each (spec: O-50). Each block is coded by
+ * How a block is split into pieces, and which shard has each (spec: O-50). Each block is coded by
  * itself, so a deletion needs no parity update, and keys do not change when their blocks are coded.
  */
 import type { NodeRef } from './blocks.js';
 import type { Chunk } from './checksums.js';
 import { type Code, sameCode, widthOf } from './redundancy.js';
 
-/** One coded form of a container. Its shards have the container ids from `firstId` on. */
+/** One shard set of a container. Its shards have the container ids from `firstId` on. */
 export interface Layout extends Code {
   readonly firstId: number;
 }
@@ -65,7 +65,7 @@ export const indexesOf = (code: Code): number[] =>
 export const shardIdsOf = (layout: Layout): number[] =>
   indexesOf(layout).map((index) => layout.firstId + index);
 
-/** After a restore, two histories may have given the same ids to different layouts. */
+/** After a restore, two histories may have given the same ids to different shard sets. */
 export const sameLayout = (a: Layout | undefined, b: Layout | undefined): boolean =>
   a?.firstId === b?.firstId && sameCode(a, b);
 

@@ -44,7 +44,7 @@ test('a code needs so many domains that none has more than its parity', () => {
   );
 });
 
-test('a block is cut into cells of at least 64 KiB, in steps of 16 KiB (O-50)', () => {
+test('a block is split into cells of at least 64 KiB, in steps of 16 KiB (O-50)', () => {
   const code = { k: 3, m: 2 };
   const lengthsOf = (bytes: number) => indexesOf(code).map((p) => pieceBytesOf(code, bytes, p));
   deepEqual(lengthsOf(1), [1, 0, 0, 1, 1]);

@@ -1,5 +1,5 @@
 /**
- * Where the bytes of an encrypted object are. Each part is cut into segments, and each segment is
+ * Where the bytes of an encrypted object are. Each part is split into segments, and each segment is
  * stored as a nonce, its ciphertext and a tag. An object without parts is its own part 0.
  */
 
@@ -42,7 +42,9 @@ export function* segmentsOf(run: PartRun, start: number, end: number): Generator
     const last = start < offset + size ? Math.min(size, end - offset) : 0;
     for (let index = first; index * SEGMENT_BYTES < last; index++) {
       yield {
-        ...{ partNumber, index, offset: offset + index * SEGMENT_BYTES },
+        partNumber,
+        index,
+        offset: offset + index * SEGMENT_BYTES,
         storedOffset: storedOffset + index * STORED_SEGMENT_BYTES,
         storedSize: Math.min(SEGMENT_BYTES, size - index * SEGMENT_BYTES) + OVERHEAD_BYTES,
       };

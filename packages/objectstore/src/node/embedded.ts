@@ -84,7 +84,8 @@ export async function startObjectStore(options: ObjectStoreOptions = {}): Promis
 
 /** Beside the data, it protects nothing. It is there so that a test can ask for encryption. */
 async function generateMasterKey(directory: string): Promise<void> {
-  const [fs, path] = [machineFileSystem(), join(directory, GENERATED_KEY_FILE)];
+  const fs = machineFileSystem();
+  const path = join(directory, GENERATED_KEY_FILE);
   if (await fs.exists(path)) return;
   const unfinished = `${path}.new`;
   await writeFile(unfinished, randomBytes(32).toString('base64'), { mode: 0o600, flush: true });

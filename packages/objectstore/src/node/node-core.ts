@@ -83,7 +83,9 @@ export class NodeCore {
     });
     this.#startId = Buffer.from(runtime.random.bytes(12)).toString('base64url');
     const service = new NodeService({
-      ...{ directory: deps.directory.path, platform: deps.platform, roles: this.roles },
+      directory: deps.directory.path,
+      platform: deps.platform,
+      roles: this.roles,
       client: () => this.#client,
       zone: deps.options.zone,
       signal: deps.signal,
@@ -157,7 +159,7 @@ export class NodeCore {
       const standing = await ensureMembership(context, service, this.#record);
       if (standing === 'removed') formerRoles.push(service);
       if (standing === 'member') continue;
-      const next = standing === 'spare' ? 'which has enough others' : 'and joins it again';
+      const next = standing === 'not-needed' ? 'which has enough others' : 'and joins it again';
       logger.log(
         'warn',
         `this node is no longer a member of the ${service.toUpperCase()}, ${next}`,
@@ -217,7 +219,8 @@ export class NodeCore {
 
   async #findCluster(): Promise<ClusterDescription> {
     const { options, platform, addresses, runtime, logger, signal } = this.#deps;
-    const [self, connections] = [this.#describe(), this.#connections];
+    const self = this.#describe();
+    const connections = this.#connections;
     const context = { self, join: addresses.join, connections, runtime, logger, signal };
     const { cluster } = this.#record;
     if (cluster === undefined) return await findCluster(context);
@@ -252,7 +255,9 @@ export class NodeCore {
   #succession(): Omit<SuccessionContext, 'signal'> {
     const { addresses, runtime, logger } = this.#deps;
     return {
-      ...{ connections: this.#connections, runtime, logger },
+      connections: this.#connections,
+      runtime,
+      logger,
       seeds: [...addresses.peers, ...addresses.join],
       record: () => this.#record,
       save: (changes) => this.#save(changes),

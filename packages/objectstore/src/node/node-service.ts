@@ -54,7 +54,7 @@ const parseScrub = parser<{ action: ScrubAction }>(
   v.object({ action: v.picklist(['start', 'cancel', 'show']) }),
 );
 
-/** Answers the calls to a node itself; see `rpc/api/node-api.ts`. */
+/** Serves the calls to a node itself; see `rpc/api/node-api.ts`. */
 export class NodeService {
   readonly #deps: NodeServiceDependencies;
 
@@ -119,7 +119,8 @@ export class NodeService {
   async #storeBackup({ kind, isIndexOnly }: BackupOrder): Promise<object> {
     const { platform, roles, signal } = this.#deps;
     const { cluster, id, address, roles: own } = this.#deps.describe();
-    const [client, backups] = [this.#deps.client(), roles.datanode?.backups];
+    const client = this.#deps.client();
+    const backups = roles.datanode?.backups;
     if (client === undefined || backups === undefined || cluster === undefined) {
       throw new StoreError('Unavailable', `no datanode runs on ${address}`);
     }

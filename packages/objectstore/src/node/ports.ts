@@ -8,7 +8,7 @@ const RANGE_PORTS = 10;
 const RANGE_COUNT = 200;
 
 export interface PortRange {
-  /** The first of nine free loopback ports: six for a node, and three to spare. */
+  /** The first of nine free loopback ports: six for a node, and three for other listeners. */
   readonly port: number;
   /** Until then, no other call in any process returns this range. */
   release(): Promise<void>;

@@ -96,7 +96,9 @@ async function startService(
   start: (context: ServiceContext) => Promise<ServiceRole>,
 ): Promise<ServiceRole> {
   return await RebuildingRole.start({
-    ...{ name, start, signal: environment.signal },
+    name,
+    start,
+    signal: environment.signal,
     context: await contextOf(name, environment),
     serveEarly: (handle) => environment.serveEarly(name, handle),
   });

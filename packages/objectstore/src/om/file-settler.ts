@@ -37,7 +37,7 @@ export class FileSettler {
     this.#deps = deps;
   }
 
-  /** Answers a read of one key, with all that was synced if it is open. */
+  /** Serves a read of one key, with all that was synced if it is open. */
   async read(read: () => Promise<unknown>, { withBlocks, select }: ReadOptions): Promise<unknown> {
     const reply = (await read()) as KeyReply;
     const found = typeof reply.key === 'string' ? (reply as FoundKey) : reply.key;
@@ -75,7 +75,7 @@ export class FileSettler {
 
   /**
    * Lets the next snapshot of a bucket hold all that was synced (spec: O-76). A snapshot is most
-   * wanted when something fails, so if the datanodes do not answer it gets the OM's lengths
+   * wanted when something fails, so if the datanodes do not reply it gets the OM's lengths
    * (spec: O-76a).
    */
   async settleBucket(name: BucketName): Promise<void> {

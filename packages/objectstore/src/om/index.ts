@@ -67,8 +67,10 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   );
 
   const lockedOut = new LockedOutSearch({
-    ...{ database: () => service.database, keyring },
-    ...{ clock: runtime.clock, logger: context.logger },
+    database: () => service.database,
+    keyring,
+    clock: runtime.clock,
+    logger: context.logger,
   });
 
   async function handleWithoutLog(method: string): Promise<unknown> {
@@ -174,6 +176,7 @@ function needsBlocks({ args }: ControlRequest): boolean {
 
 function describeTime(time: ClusterTime, settings: OmSettings): ResultOf<OmClock, 'getTime'> {
   const doubt = time.doubt();
-  const [timeMs, toleranceMs] = [Math.floor(time.nowMs()), settings.clockToleranceMs];
+  const timeMs = Math.floor(time.nowMs());
+  const toleranceMs = settings.clockToleranceMs;
   return { timeMs, toleranceMs, isShared: time.isShared, ...(doubt && { doubt }) };
 }

@@ -62,8 +62,8 @@ function inlineIn(reply: KeyReply): Map<number, InlineBytes> {
 }
 
 /**
- * Answers a read of keys for a caller that knows only blocks: Ozone's clients and the first
- * release. After a move it reads again, because another move may have come first, and the block of
+ * Serves a read of keys for a caller that knows only blocks: Ozone's clients and those of
+ * 0.1.0. After a move it reads again, because another move may have come first, and the block of
  * this one then lasts only for the grace period. That block still serves if the key was overwritten
  * meanwhile, so that a busy key cannot keep its reader waiting.
  */

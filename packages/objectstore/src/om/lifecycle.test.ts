@@ -73,7 +73,7 @@ test('noncurrent versions expire from when they were superseded, and then the ma
   assert.equal(await sweep(0, { expiration: { expiredDeleteMarker: true } }), '');
 });
 
-test('an expiry spares what changed since the sweep examined it', async () => {
+test('an expiry skips what changed since the sweep examined it', async () => {
   await using om = await stillOm();
   const due = rule({ expiration: { dateMs: 0 }, noncurrentExpiration: { days: 1 } });
   const bucket = await newBucket(om, 'flat', { versioning: 'enabled', lifecycle: [due] });

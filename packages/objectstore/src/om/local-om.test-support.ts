@@ -25,7 +25,7 @@ export function fakePipeline(n: number): Pipeline {
   return { id: uuid(n), members: [{ id: uuid(n), address: `node-${n}.invalid:9854` }] };
 }
 
-/** Answers the three calls that the OM makes. */
+/** Serves the three calls that the OM makes. */
 export class FakeScm {
   containers = [1, 2, 3, 4].map((containerId) => ({
     containerId,

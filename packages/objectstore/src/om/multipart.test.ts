@@ -81,7 +81,7 @@ test('a completion is validated, joins the named parts and frees the others', as
 test('an upload has the checksum of its bytes, or a composite one', async () => {
   await using om = await stillOm();
   assert.equal(digest('CRC64NVME', Buffer.from('123456789')).toString('hex'), 'ae8b14860a799888');
-  const pieces = [1000, 1, 0, 777].map((size) => Buffer.alloc(size, `piece of ${size}`));
+  const contents = [1000, 1, 0, 777].map((size) => Buffer.alloc(size, `part of ${size}`));
   for (const algorithm of ['CRC32', 'CRC32C', 'CRC64NVME', 'SHA1', 'SHA256'] as const) {
     for (const type of ['FULL_OBJECT', 'COMPOSITE'] as const) {
       const starting = startUpload(om, { checksumAlgorithm: algorithm, checksumType: type });
@@ -90,8 +90,9 @@ test('an upload has the checksum of its bytes, or a composite one', async () => 
         continue;
       }
       const { ref, part } = await starting;
-      const parts = await Promise.all(pieces.map((bytes, at) => part(at + 1, bytes, algorithm)));
-      const input = type === 'COMPOSITE' ? pieces.map((bytes) => digest(algorithm, bytes)) : pieces;
+      const parts = await Promise.all(contents.map((bytes, at) => part(at + 1, bytes, algorithm)));
+      const input =
+        type === 'COMPOSITE' ? contents.map((bytes) => digest(algorithm, bytes)) : contents;
       const sum = digest(algorithm, Buffer.concat(input)).toString('base64');
       const checksum = { algorithm, value: sum };
       const result = await om.call('completeMultipartUpload', { ...ref, parts, checksum });

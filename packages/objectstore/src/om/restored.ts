@@ -10,7 +10,7 @@ const ID_LEAP = 2 ** 32;
 /**
  * Changes a copy of the OM from which a new cluster starts. It is frozen, because what it would
  * free may be needed by a later state. Clients may still hold version ids and upload ids that were
- * given out after the copy, so its ids leap past those.
+ * given out after the copy, so its ids skip past those.
  */
 export function prepareRestoredOm(tx: Transaction): OmStatistics {
   tx.put(FROZEN, '', true);

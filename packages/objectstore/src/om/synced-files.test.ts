@@ -18,7 +18,8 @@ async function openFile(
   const target = { ...bucket.ref, key };
   const { openId, blocks } = await om.call('openKey', { blockCount: 2, target, isLongLived: true });
   const dataOf = (...lengths: number[]) => ({
-    ...{ openId, size: lengths.reduce((sum, length) => sum + length, 0) },
+    openId,
+    size: lengths.reduce((sum, length) => sum + length, 0),
     blocks: lengths.map((length, at) => {
       const { containerId = 0, localId = 0 } = blocks[at] ?? {};
       return { containerId, localId, length, commitSequenceId: 1 };
@@ -37,7 +38,14 @@ async function openFile(
     om.call('syncFile', { ...target, data: dataOf(...lengths) });
   await sync(3);
   return {
-    ...{ om, bucket, target, openId, stored, files, sync, ids: localIds(blocks) },
+    om,
+    bucket,
+    target,
+    openId,
+    stored,
+    files,
+    sync,
+    ids: localIds(blocks),
     close: (...lengths: number[]) => bucket.put(key, { data: dataOf(...lengths) }),
     read: (withBlocks = true) =>
       files.read(() => bucket.get(key), { withBlocks }) as Promise<FoundKey>,

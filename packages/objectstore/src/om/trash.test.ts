@@ -66,7 +66,8 @@ test('the trash is left alone by default, and in a flat bucket with object lock'
 test('an entry that is logged in a freeze, or by a doubted clock, deletes nothing', async () => {
   let isInDoubt = false;
   await using om = await localOm({
-    ...{ settings: SETTINGS, now: () => START_MS },
+    settings: SETTINGS,
+    now: () => START_MS,
     isTimeInDoubt: () => isInDoubt,
   });
   const tree = await newBucket(om, 'directories');

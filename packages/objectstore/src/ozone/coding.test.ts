@@ -101,7 +101,7 @@ describe("Ozone's EC replication", () => {
     assert.deepEqual(await wishesOf(front, part), twice('rs-3-2'));
   });
 
-  it('is refused by name with another codec, beyond the limits, or without room', async () => {
+  it('is refused by name with another codec, beyond the limits, or without capacity', async () => {
     await using front = await frontEnd();
     for (const [asked, status, message] of [
       [ec(3, 1, 'XOR'), Status.NOT_SUPPORTED_OPERATION, /the codec xor: use rs/],

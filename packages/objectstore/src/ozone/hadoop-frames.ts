@@ -42,7 +42,7 @@ export interface Fault {
 
 const fault = (code: ErrorCode, message: string): Fault => ({ kind: 'fault', code, message });
 
-/** Cuts the bytes of a connection into frames. Its memory grows with the bytes that arrive. */
+/** Splits the bytes of a connection into frames. Its memory grows with the bytes that arrive. */
 export class FrameReader {
   readonly #maxFrameBytes: number;
   #buffer: Buffer = Buffer.alloc(0);

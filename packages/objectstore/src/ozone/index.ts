@@ -1,6 +1,6 @@
 /**
  * The front end for Apache Ozone's clients: it translates their calls to an OM into calls to ours.
- * It keeps no state and finds the leader itself, so that of any node can answer. The clients then
+ * It keeps no state and finds the leader itself, so that of any node can reply. The clients then
  * talk to the datanodes directly.
  */
 import {

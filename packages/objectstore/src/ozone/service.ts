@@ -1,4 +1,4 @@
-/** Answers the requests of Ozone's clients, whichever transport brought them. */
+/** Serves the requests of Ozone's clients, whichever transport brought them. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import {
   counter,
@@ -138,14 +138,14 @@ export class OzoneService {
     this.#calls++;
     this.#bytes += bytes.length;
     try {
-      return await this.#answer(request, caller);
+      return await this.#serve(request, caller);
     } finally {
       this.#calls--;
       this.#bytes -= bytes.length;
     }
   };
 
-  async #answer(request: OMRequest, caller: Caller): Promise<Uint8Array | RemoteException> {
+  async #serve(request: OMRequest, caller: Caller): Promise<Uint8Array | RemoteException> {
     const { om, settings, host, logger } = this.#deps;
     const { cmdType } = request;
     const name = commandName(cmdType);

@@ -29,7 +29,7 @@ function gate() {
 }
 
 describe('Hadoop RPC', () => {
-  it('finds the same frames however the bytes are cut', () => {
+  it('finds the same frames however the bytes are split', () => {
     const requests = [Buffer.alloc(0), Buffer.alloc(300, 1), Buffer.alloc(5, 2)];
     const bytes = Buffer.concat([PREAMBLE, ...requests.map((one, id) => callFrame(id, one))]);
     for (let size = 1; size <= bytes.length; size++) {

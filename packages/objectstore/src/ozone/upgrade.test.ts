@@ -1,4 +1,4 @@
-/** What Ozone's clients could do with the first release goes on working during an upgrade. */
+/** What Ozone's clients could do with 0.1.0 goes on working during an upgrade. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { StoreError } from '../model/errors.js';
@@ -24,7 +24,7 @@ test('only an unfinished upgrade excuses a new volume from storing its ACL', asy
   assert.equal(await create('two'), Status.NOT_SUPPORTED_OPERATION);
 });
 
-test('a writer that excludes containers gets a block from the first release', async () => {
+test('a writer that excludes containers gets a block from 0.1.0', async () => {
   await using front = await frontEnd();
   await front.om.call('createBucket', {
     volume: 's3v',

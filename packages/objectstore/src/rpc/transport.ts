@@ -22,7 +22,7 @@ export interface StoreRuntime extends Runtime {
   readonly observeApply?: (group: ServiceGroup, index: number) => void;
   /** Shows it that a query has arrived. The result gets the last entry of the answering state. */
   readonly observeQuery?: (group: ServiceGroup) => (index: number) => void;
-  /** Draws the distances by which the SCM's ids leap, so that the simulator can repeat them. */
+  /** Draws the random offsets of the SCM's ids, so that the simulator can repeat them. */
   readonly idRandom?: Pick<Runtime['random'], 'nextUint32'>;
 }
 

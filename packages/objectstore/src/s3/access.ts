@@ -21,8 +21,13 @@ export interface Subject extends Pick<AccessRequest, 'bucket' | 'key' | 'object'
 function requestOf(call: Call, action: Action, subject: Subject): AccessRequest {
   const object = call.object?.isDeleteMarker ? undefined : call.object;
   return {
-    ...{ bucket: call.bucket, key: call.request.key, object, ...subject },
-    ...{ principal: call.accessKey, action, values: valuesOf(call, subject) },
+    bucket: call.bucket,
+    key: call.request.key,
+    object,
+    ...subject,
+    principal: call.accessKey,
+    action,
+    values: valuesOf(call, subject),
     allowsAnonymousWrites: call.services.allowsAnonymousWrites,
   };
 }

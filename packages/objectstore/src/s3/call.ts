@@ -43,11 +43,11 @@ export interface Services extends IntakeServices {
   readonly transfers: Places;
   /** The other uploads, while they write a block. */
   readonly bursts: Slots;
-  /** The other downloads, while they read a piece. */
-  readonly pieces: Pick<Semaphore, 'run'>;
+  /** The other downloads, while they read a range. */
+  readonly ranges: Pick<Semaphore, 'run'>;
   /** The same for `slowDownloads`, which so wait only for each other. */
-  readonly slowPieces: Pick<Semaphore, 'run'>;
-  /** They pass it before each piece. */
+  readonly slowRanges: Pick<Semaphore, 'run'>;
+  /** They pass it before each range. */
   readonly slowWrites: Pick<Turnstile, 'pass'>;
   readonly slowDownloads: Set<Call>;
   /** Lends the small buffers in which bytes wait for slow clients. */
@@ -113,12 +113,12 @@ export async function hold(call: Call, slots: Slots): Promise<void> {
   call.held = slots;
 }
 
-/** A member of the first release would drop what it does not know, and report success. */
+/** A member of 0.1.0 would drop what it does not know, and report success. */
 export function requireCurrent({ level }: Call, feature: string): void {
   if (level < 2) throw notImplemented(`${feature} until every member of its OM is upgraded`);
 }
 
-/** Changes settings that the first release lacks. */
+/** Changes settings that 0.1.0 lacks. */
 export async function changeBucket(call: BucketCall, feature: string, set: BucketSettings) {
   requireCurrent(call, feature);
   await call.services.om.call('updateBucket', { ...refOf(call), set });

@@ -84,7 +84,7 @@ export type S3Code = keyof typeof STATUSES;
 export interface S3ErrorOptions {
   /** More elements for the error document. */
   readonly fields?: Readonly<Record<string, string | number>>;
-  /** More response headers: names and values in turn. */
+  /** More response headers: names and values, alternating. */
   readonly headers?: readonly string[];
   readonly cause?: unknown;
 }

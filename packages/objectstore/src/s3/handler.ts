@@ -73,13 +73,13 @@ export class Handler {
       error: undefined,
     };
     try {
-      const answer = async (): Promise<void> => {
-        const turn = requests.acquire();
-        if (turn !== undefined) await turn;
+      const respond = async (): Promise<void> => {
+        const permit = requests.acquire();
+        if (permit !== undefined) await permit;
         exchange.onWait = () => requests.release();
-        await this.#answer(trace).finally(() => exchange.leaveQueue());
+        await this.#respond(trace).finally(() => exchange.leaveQueue());
       };
-      await answer().catch((error) => this.#fail(trace, error));
+      await respond().catch((error) => this.#fail(trace, error));
     } catch (error) {
       exchange.abort();
       logger.log('error', 'S3 error reply failed', { requestId: exchange.id, error });
@@ -93,7 +93,7 @@ export class Handler {
     }
   }
 
-  async #answer(trace: Trace): Promise<void> {
+  async #respond(trace: Trace): Promise<void> {
     const { services, domains, proxies, accessLog } = this.#options;
     const { exchange } = trace;
     let request = parseRequest(exchange.message, domains);
@@ -192,7 +192,7 @@ export class Handler {
     }
   }
 
-  /** The one read that tells the access key, the bucket, and the object or the upload. */
+  /** The one read that finds the access key, the bucket, and the object or the upload. */
   #lookUp(request: S3Request, { needs }: Route, accessKeyId: string | undefined) {
     const { bucket, key, query } = request;
     const isOfObject = needs !== undefined && needs !== 'upload';

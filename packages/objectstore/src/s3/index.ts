@@ -67,9 +67,11 @@ export interface S3Gateway {
 /**
  * Of the uploads and of the downloads that do not stream, this many hold their buffers at a time.
  */
-const [BURSTS, PIECES, SLOW_PIECES] = [8, 64, 32];
-/** Of the slow uploads and of the slow downloads, this many go on in one turn of the event loop. */
-const SLOW_PER_TURN = 2;
+const BURSTS = 8;
+const RANGES = 64;
+const SLOW_RANGES = 32;
+/** Of the slow uploads and of the slow downloads, this many go on in one tick of the event loop. */
+const SLOW_PER_TICK = 2;
 
 /** Throws for options that the gateway would refuse. */
 export function checkS3Options(
@@ -93,6 +95,25 @@ function limiterFactory(timeoutMs: number, timers: Timers): (permits: number) =>
   return (permits) => new Semaphore(permits, { timers, timeoutMs, error });
 }
 
+/** The permits and buffers that requests share, apart from those of streaming transfers. */
+function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, timers: Timers) {
+  const limiter = limiterFactory(settings.queueTimeoutMs, timers);
+  return {
+    bursts: limiter(BURSTS),
+    ranges: limiter(RANGES),
+    copies: limiter(settings.maxTransfers),
+    buffers: limiter(settings.maxBuffers),
+    largeDocuments: limiter(settings.maxLargeDocuments),
+    slowRanges: limiter(SLOW_RANGES),
+    slowDownloads: new Set() as Services['slowDownloads'],
+    listeners: limiter(settings.maxListeners),
+    slowReads: new Turnstile(SLOW_PER_TICK, timers),
+    slowWrites: new Turnstile(SLOW_PER_TICK, timers),
+    slices: new MessagePool(timers),
+    ciphertexts: new MessagePool(timers),
+  } satisfies Partial<Services>;
+}
+
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
   const { om, data, host, tls, accessLog, metrics, runtime, logger } = options;
   const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
@@ -102,19 +123,18 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const requests = limiter(settings.maxRequests);
   const transfers = limiter(settings.maxTransfers);
   const spool = new Spool(options.spool, settings.maxSpoolBytes, runtime.random);
-  let [canEncrypt, isClosing] = [false, false];
+  let canEncrypt = false;
+  let isClosing = false;
   const services: Services = {
-    ...{ om, data, hashes, transfers, spool, settings, runtime, ...options.health },
-    ...{ bursts: limiter(BURSTS), pieces: limiter(PIECES), copies: limiter(settings.maxTransfers) },
-    ...{
-      buffers: limiter(settings.maxBuffers),
-      largeDocuments: limiter(settings.maxLargeDocuments),
-    },
-    ...{ slowPieces: limiter(SLOW_PIECES), slowDownloads: new Set() },
-    listeners: limiter(settings.maxListeners),
-    slowReads: new Turnstile(SLOW_PER_TURN, runtime.timers),
-    slowWrites: new Turnstile(SLOW_PER_TURN, runtime.timers),
-    ...{ slices: new MessagePool(runtime.timers), ciphertexts: new MessagePool(runtime.timers) },
+    om,
+    data,
+    hashes,
+    transfers,
+    spool,
+    settings,
+    runtime,
+    ...options.health,
+    ...sharedResourcesOf(settings, runtime.timers),
     commits: new InlineCommits(om, data, runtime),
     intakeMemory: { bytes: 0 },
     allowsAnonymousWrites: options.allowAnonymousWrites ?? false,

@@ -17,7 +17,7 @@ export interface S3Settings {
   /** Requests served at a time, without those that wait for their clients. Others wait. */
   readonly maxRequests: number;
   /**
-   * Bodies that stream at full speed, downloads only in the first half. Others go piece by piece.
+   * Bodies that stream at full speed, downloads only in the first half. Others go range by range.
    */
   readonly maxTransfers: number;
   /** Pages of listings, and bodies of 16 to 256 KiB, in memory at a time. Others wait. */

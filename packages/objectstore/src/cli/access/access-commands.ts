@@ -54,12 +54,12 @@ function explain(
       ...(path !== undefined && parseKeyPath(path)),
       context: Object.fromEntries(flags.context ?? []),
     };
-    const answer = await admin.explain(
+    const decision = await admin.explain(
       id === 'anonymous' ? question : { ...question, accessKeyId: id },
     );
-    if (!answer.isAllowed) process.exitCode = ExitCode.FAILURE;
-    report(flags, answer, `${answer.isAllowed ? 'Allowed' : 'Denied'}. ${answer.reason}`);
-    if (!flags.json) for (const line of answer.statements) printLine(`  ${line}`);
+    if (!decision.isAllowed) process.exitCode = ExitCode.FAILURE;
+    report(flags, decision, `${decision.isAllowed ? 'Allowed' : 'Denied'}. ${decision.reason}`);
+    if (!flags.json) for (const line of decision.statements) printLine(`  ${line}`);
   });
 }
 

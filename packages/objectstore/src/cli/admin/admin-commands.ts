@@ -72,7 +72,7 @@ export function addAdminCommands(program: Command): void {
   addRedundancyCommands(program);
 }
 
-/** The pieces of a removed node are rebuilt only where the policy has room for them. */
+/** The pieces of a removed node are rebuilt only where the policy has capacity for them. */
 async function adviceAfterRemoval(admin: ClusterAdmin): Promise<string | undefined> {
   const { storage } = await admin.status();
   const short = storage && shortfallOf(storage.redundancy?.policy, storage);

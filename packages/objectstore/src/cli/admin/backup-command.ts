@@ -30,7 +30,8 @@ async function toDisks({ admin }: ObjectStore, flags: ClientFlags, signal: Abort
 
 /** The file gets its name only when it is whole, durable and verified. */
 async function toFile(store: ObjectStore, file: string, flags: ClientFlags, signal: AbortSignal) {
-  const [fs, path] = [machineFileSystem(), resolve(file)];
+  const fs = machineFileSystem();
+  const path = resolve(file);
   if (await fs.exists(path)) throw badArgument(`${path} exists: name a new file`);
   const unfinished = `${path}.${process.pid}.unfinished`;
   // It has the secrets of the access keys.

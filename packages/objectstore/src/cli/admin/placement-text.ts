@@ -35,6 +35,6 @@ function balancerLine(
 function lossLine({ zone, keepsData, keepsService, reasons }: LossOutcome): string {
   const what = `Loss of ${zone === undefined ? 'any one node' : `the zone ${zone}`}`;
   if (keepsData && keepsService) return `${what}: survived`;
-  const outcome = keepsData ? 'no block is lost, but service stops' : 'objects may be lost';
-  return `${what}: ${outcome} (${reasons.join('; ')})`;
+  const result = keepsData ? 'no block is lost, but service stops' : 'objects may be lost';
+  return `${what}: ${result} (${reasons.join('; ')})`;
 }

@@ -42,14 +42,14 @@ async function safeToStop(
   signal: AbortSignal,
 ): Promise<void> {
   const deadlineMs = performance.now() + (flags.wait ?? 0) * 1000;
-  for (let told = ''; ; await sleep(1000, undefined, { signal })) {
+  for (let printed = ''; ; await sleep(1000, undefined, { signal })) {
     const check = await store.admin.checkStop({ node, signal });
     const isLast = check.isSafe || performance.now() >= deadlineMs;
     if (flags.json && isLast) printJson(check);
-    if (!flags.json && check.reasons.join() !== told) {
+    if (!flags.json && check.reasons.join() !== printed) {
       for (const reason of check.reasons) printLine(`${isLast ? 'no' : 'not yet'}: ${reason}`);
     }
-    told = check.reasons.join();
+    printed = check.reasons.join();
     if (!isLast) continue;
     if (!check.isSafe) process.exitCode = ExitCode.FAILURE;
     if (flags.json) return;

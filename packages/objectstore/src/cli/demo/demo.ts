@@ -32,8 +32,8 @@ export async function runDemo(flags: DemoFlags): Promise<void> {
     await using store = await ObjectStore.connect(cluster.addresses, { signal });
     const size = flags.size * MIB;
     printLine();
-    const form = flags.coded ? 'two data pieces, one parity piece' : 'three replicas';
-    printLine(`Uploading ${sizeText(size)} of random bytes, with ${form} and fsync.`);
+    const encoding = flags.coded ? 'two data pieces, one parity piece' : 'three replicas';
+    printLine(`Uploading ${sizeText(size)} of random bytes, with ${encoding} and fsync.`);
     const uploaded = await upload(store, cluster, size, signal);
     printLine();
     printLine('Downloading it from the two nodes that are left.');

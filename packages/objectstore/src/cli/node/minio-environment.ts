@@ -60,7 +60,8 @@ export function minioDeclarations(): Declarations {
     const [, field, name] = WEBHOOK.exec(key) ?? [];
     if (field !== 'ENABLE' || !/^(on|true|yes|1)$/i.test(value)) return [];
     const named = (part: string): string => `MINIO_NOTIFY_WEBHOOK_${part}${name ? `_${name}` : ''}`;
-    const [url, token] = [variable(named('ENDPOINT')), variable(named('AUTH_TOKEN'))];
+    const url = variable(named('ENDPOINT'));
+    const token = variable(named('AUTH_TOKEN'));
     if (url === undefined) throw badArgument(`${key} needs ${named('ENDPOINT')}`);
     return [{ name: name ?? '_', url, token }];
   });

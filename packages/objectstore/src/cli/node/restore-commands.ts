@@ -42,8 +42,13 @@ async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promi
   const stopListening = onStopSignal(() => controller.abort(new CliError('interrupted')));
   using progress = new ProgressLine();
   const result = await restoreNode(machinePlatform(), {
-    ...{ source, directory: flags.dir, disks: flags.disk, from: flags.from },
-    ...{ address: flags.address, tls: tlsOf(flags), signal: controller.signal },
+    source,
+    directory: flags.dir,
+    disks: flags.disk,
+    from: flags.from,
+    address: flags.address,
+    tls: tlsOf(flags),
+    signal: controller.signal,
     onProgress: (text) => progress.show(text),
     confirm(plan) {
       progress.end();

@@ -16,7 +16,7 @@ test('a directory is read without the space, storage type and scheme around it',
   }
 });
 
-test('a doubtful directory or host is refused, since the node would start empty elsewhere', () => {
+test('a suspicious directory or host is refused, as the node would start empty elsewhere', () => {
   const texts = [
     '"/a"',
     "'/a'",

@@ -69,7 +69,11 @@ const SHAPE = {
     dropsWhenFull: flag,
   }),
   buckets: listOf({
-    ...{ name: required, owner: filledText, versioning: flag, encrypted: flag, policy },
+    name: required,
+    owner: filledText,
+    versioning: flag,
+    encrypted: flag,
+    policy,
     objectLock: v.optional(v.strictObject({ defaultRetention: v.optional(retention) })),
     quota: v.optional(v.strictObject({ bytes: whole, keys: whole })),
     notifications: listOf({
@@ -139,7 +143,9 @@ function keyOf(
   const text = policy && keyPolicyText(resolve(declared, policy, KEY_POLICY_NAMES));
   if (text) parseNewPolicy(text);
   return {
-    ...{ id: cleanCredential('its id', id), secret: cleanCredential('its secret', secret), user },
+    id: cleanCredential('its id', id),
+    secret: cleanCredential('its secret', secret),
+    user,
     ...(admin && { isAdmin: true }),
     ...(readOnly && { isReadOnly: true }),
     ...(buckets && { buckets }),

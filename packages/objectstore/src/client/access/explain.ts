@@ -62,7 +62,9 @@ export async function explainAccess(
     );
   }
   const found = await om.call('lookup', {
-    ...{ volume: S3_VOLUME, ...CURRENT, select: {} },
+    volume: S3_VOLUME,
+    ...CURRENT,
+    select: {},
     ...(accessKeyId !== undefined && { accessKeyId }),
     ...(name !== undefined && { bucket: name }),
     ...(key && { key }),

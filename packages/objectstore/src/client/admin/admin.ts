@@ -70,7 +70,7 @@ export class ClusterAdmin {
     this.#cluster = cluster;
   }
 
-  /** Answers within seconds, also when the OM or the SCM has no majority. */
+  /** Returns within seconds, also when the OM or the SCM has no majority. */
   async status(options: Abortable = {}): Promise<ClusterStatus> {
     checkOptions('status', options, ABORTABLE);
     return await readStatus(this.#cluster, options.signal);
@@ -338,7 +338,7 @@ export class ClusterAdmin {
   async removeNode(node: string): Promise<void> {
     const { om, scm } = this.#cluster;
     const { id: nodeId, isDatanode } = await this.#find(node);
-    // Nothing changes unless every step is allowed. The first release cannot say so in advance.
+    // Nothing changes unless every step is allowed. Release 0.1.0 cannot say so in advance.
     for (const group of [om, scm] as LeaderClient<GroupApi>[]) {
       await group.call('checkRemoval', { nodeId }).catch((error) => {
         if (!isStoreError(error, 'NotSupported')) throw error;

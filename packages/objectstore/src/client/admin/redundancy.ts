@@ -62,8 +62,8 @@ export function toleranceOf(policy: Redundancy, hardware: Hardware): Tolerance {
   const disks = diskCounts(hardware).sort((a, b) => a - b);
   const code = codeOf(policy);
   if (code === undefined) {
-    const spare = Math.max(0, Math.min(hardware.replicas, disks.length) - 1);
-    return { nodes: spare, disks: spare };
+    const margin = Math.max(0, Math.min(hardware.replicas, disks.length) - 1);
+    return { nodes: margin, disks: margin };
   }
   const onNodes = spread(widthOf(code), disks.length);
   const onDisks = onNodes.flatMap((pieces, node) => spread(pieces, disks[node] || 1));

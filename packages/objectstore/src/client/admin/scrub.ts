@@ -10,7 +10,7 @@ export interface ScrubOptions extends Abortable {
 }
 
 export interface NodeScrub extends NodeRef, ScrubStatus {
-  /** Why the node did not answer. */
+  /** Why the node did not reply. */
   readonly failure?: string;
 }
 
@@ -21,7 +21,7 @@ export interface ScrubReport {
 
 const TIMEOUT_MS = 10_000;
 
-/** A node that does not answer holds up no other. */
+/** A node that does not reply holds up no other. */
 export async function scrub(
   { scm, connections, clusterId }: StatusSource,
   action: ScrubAction,

@@ -43,7 +43,10 @@ export class BlockWriter {
     return { size: isLarge ? 'large' : 'small', ...(redundancy && { redundancy }) };
   }
 
-  /** `allocate` gets the block that the previous attempt failed on. */
+  /**
+   * Tries one block after another until a write succeeds or the time for retries is over.
+   * `allocate` gets the block that the previous attempt failed on.
+   */
   async write<Block extends AllocatedBlock>(
     data: readonly Uint8Array[],
     allocate: (failed: Block | undefined) => Promise<Block>,

@@ -6,7 +6,7 @@ export type ByteSource = Uint8Array | AsyncIterable<Uint8Array> | Iterable<Uint8
 
 export interface WriteDataOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Cuts blocks of this size, and writes each before it takes more from the source. */
+  /** Splits blocks of this size, and writes each before it takes more from the source. */
   readonly blockBytes?: number | undefined;
   /**
    * The source has no more than this. With it, a single block is written while it still arrives.

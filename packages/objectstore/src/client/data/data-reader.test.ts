@@ -7,7 +7,7 @@ import { DataReader } from './data-reader.js';
 
 const MIB = 1024 * 1024;
 
-it('reads ahead within its memory, and beyond it fetches a piece when it is asked', async () => {
+it('reads ahead within its memory, and beyond it fetches a range when it is asked', async () => {
   const located = { locations: [{ containerId: 1, replicas: [{ id: 'a', address: 'a:1' }] }] };
   const requested: number[][] = [];
   const reader = new DataReader({

@@ -29,24 +29,27 @@ interface Slice {
   readonly end: number;
 }
 
-/** One way to read a block: a replica on `node`, or the shards of a layout. */
+/** One way to read a block: a replica on `node`, or one shard set. */
 interface Attempt {
   readonly node?: NodeRef;
   read(range: Range): AsyncIterable<Uint8Array>;
 }
 
 const AVOID_NODE_MS = 10_000;
-/** When every replica is corrupt this many times in a row, no repair is going to help. */
+/**
+ * A read fails as corrupt after this many rounds in which every copy was. A repair may end that
+ * sooner.
+ */
 const CORRUPT_ROUNDS = 3;
 /** What the stream of one block holds for a stalled consumer: its window and queued responses. */
 const STREAM_BYTES = 7 * 1024 * 1024;
 /** What a download fetches at a time while memory is short. */
-const PIECE_BYTES = 1024 * 1024;
+const FETCH_BYTES = 1024 * 1024;
 
 /** An abort's default reason is a new exception, whose stack trace each download would pay for. */
 const READ_ENDED = new Error('the download has ended');
 
-/** Reads ranges of keys from whichever replicas answer. */
+/** Reads ranges of keys from whichever replicas reply. */
 export class DataReader {
   readonly #deps: DataReaderDependencies;
   readonly #locations: Locations;
@@ -64,7 +67,7 @@ export class DataReader {
   read(blocks: readonly BlockRef[], options: ReadDataOptions = {}): AsyncIterable<Uint8Array> {
     const slices = slicesOf(blocks, options.start ?? 0, options.end ?? Number.POSITIVE_INFINITY);
     const [only] = slices;
-    return only !== undefined && slices.length === 1 && only.end - only.start <= PIECE_BYTES
+    return only !== undefined && slices.length === 1 && only.end - only.start <= FETCH_BYTES
       ? this.#readSlice(only, options.signal)
       : this.#readLarge(slices, options.signal);
   }
@@ -74,7 +77,7 @@ export class DataReader {
     const length = slices.reduce((sum, { start, end }) => sum + end - start, 0);
     const bytes = Math.min(length, Math.min(slices.length, 2) * STREAM_BYTES);
     if (this.#reservedBytes + bytes > this.#deps.settings.downloadMemoryBytes) {
-      for (const piece of piecesOf(slices)) yield* this.#readSlice(piece, signal);
+      for (const slice of shortSlicesOf(slices)) yield* this.#readSlice(slice, signal);
       return;
     }
     this.#reservedBytes += bytes;
@@ -95,7 +98,7 @@ export class DataReader {
       if (slice === undefined) return undefined;
       const rest = this.#readSlice(slice, controller.signal);
       const first = rest.next();
-      // A failure is thrown when its turn comes, or is of no interest by then.
+      // The failure is thrown where this promise is awaited. If it never is, the read has ended.
       first.catch(() => undefined);
       return { first, rest };
     };
@@ -171,14 +174,17 @@ export class DataReader {
     return attempts;
   }
 
-  /** The local replica, then the others in turn by block, then those that failed lately. */
+  /**
+   * The local replica comes first, and those that failed lately come last. The order of the others
+   * rotates with the block id, which spreads a download over the nodes.
+   */
   #inOrder(replicas: readonly NodeRef[], { localId }: BlockRef): readonly NodeRef[] {
     const { length } = replicas;
     if (length < 2) return replicas;
     const rankOf = (node: NodeRef): number => {
-      const turn = (replicas.indexOf(node) + localId) % length;
-      if (this.#suspects.has(node.id)) return length + turn;
-      return node.id === this.#deps.localNodeId ? -1 : turn;
+      const rotated = (replicas.indexOf(node) + localId) % length;
+      if (this.#suspects.has(node.id)) return length + rotated;
+      return node.id === this.#deps.localNodeId ? -1 : rotated;
     };
     return replicas.toSorted((a, b) => rankOf(a) - rankOf(b));
   }
@@ -199,11 +205,11 @@ function slicesOf(blocks: readonly BlockRef[], from: number, to: number): Slice[
   return slices;
 }
 
-/** Cuts at multiples of the piece size, so that no checksummed run of bytes is fetched twice. */
-function* piecesOf(slices: readonly Slice[]): Generator<Slice> {
+/** Splits at multiples of `FETCH_BYTES`, so that no checksummed run of bytes is fetched twice. */
+function* shortSlicesOf(slices: readonly Slice[]): Generator<Slice> {
   for (const slice of slices) {
     for (let { start } = slice; start < slice.end; ) {
-      const end = Math.min(slice.end, start - (start % PIECE_BYTES) + PIECE_BYTES);
+      const end = Math.min(slice.end, start - (start % FETCH_BYTES) + FETCH_BYTES);
       yield { block: slice.block, start, end };
       start = end;
     }

@@ -19,18 +19,24 @@ const SHORT_BLOCK_BYTES = 2 * 1024 * 1024;
 const MANY_UPLOADS = 32;
 /** A key of one block up to this size needs no open key. */
 const LEASED_BYTES = 8 * 1024 * 1024;
-/** A lease is in one container, so these stay few enough to spread over the pipelines. */
+/**
+ * All ids of a lease are in one container. Leases for large blocks are short, so that those blocks
+ * spread over the pipelines.
+ */
 const LARGE_LEASES = { first: 2, most: 32 };
 /** A block is written while it arrives if its first bytes promise the rest within this time. */
 const SOON_MS = 1000;
 const SAMPLE_BYTES = 1024 * 1024;
 const ABORT_TIMEOUT_MS = 5000;
 
-/** Cuts a stream of bytes into blocks, and writes them. */
+/** Splits a stream of bytes into blocks, and writes them. */
 export class DataWriter {
   readonly #deps: DataWriterDependencies;
   readonly #writer: BlockWriter;
-  /** By the size and the policy of their blocks. */
+  /**
+   * One source of leases for each size class and redundancy policy, as those need different
+   * containers.
+   */
   readonly #leases = new Map<string, Leases>();
   readonly #uploadDeps: UploadDependencies;
   readonly #aborts = new Set<Promise<unknown>>();
@@ -115,7 +121,10 @@ export class DataWriter {
     }
   }
 
-  /** A leased block is freed when its lease expires. */
+  /**
+   * Gives up written data that no key will name. A leased block needs no call: it is freed when its
+   * lease expires.
+   */
   discard({ openId }: WrittenData): void {
     if (openId !== undefined) this.#abort(openId);
   }
@@ -125,14 +134,19 @@ export class DataWriter {
     await Promise.all(this.#aborts);
   }
 
-  /** The bytes are kept, so that after a failure or a pause they can go into another block. */
+  /**
+   * Streams one block to the datanodes while its bytes arrive. They also stay in memory, so that
+   * they can go into another block if the stream fails or the source pauses.
+   */
   async #writeGrowing(
     source: ByteSource,
     expectedBytes: number,
     options: WriteDataOptions,
   ): Promise<WrittenData> {
     const { clock, timers } = this.#deps.runtime;
-    const [buffer, growing, startMs] = [new BlockBuffer(), new GrowingBlock(), clock.nowMs()];
+    const buffer = new BlockBuffer();
+    const growing = new GrowingBlock();
+    const startMs = clock.nowMs();
     const abandon = (): void => growing.abandon();
     const leases = this.#leasesFor(expectedBytes, options);
     const allocate = () => leases.take(() => this.#writer.exclusions, undefined);
@@ -167,7 +181,10 @@ export class DataWriter {
     }
   }
 
-  /** `failedBefore` is the block of an earlier attempt. */
+  /**
+   * Writes one whole block under a leased id. `failedBefore` is the block of an earlier attempt,
+   * whose lease is then dropped.
+   */
   async #writeLeased(
     buffer: BlockBuffer,
     options: WriteDataOptions,

@@ -38,7 +38,7 @@ function placeOf(partNumber: number, index: number): Buffer {
   return place;
 }
 
-/** Turns the plaintext of one part into its stored segments, piece by piece. */
+/** Turns the plaintext of one part into its stored segments, slice by slice. */
 class SegmentWriter {
   readonly #encryption: Encryption;
   /** A part can be uploaded again under the same key, so its nonces begin at random. */
@@ -63,10 +63,10 @@ class SegmentWriter {
         this.#cipher = createCipheriv(CIPHER, dataKey, nonce).setAAD(place);
         stored.push(nonce);
       }
-      const piece = plain.subarray(offset, offset + SEGMENT_BYTES - this.#filled);
-      offset += piece.length;
-      this.#filled += piece.length;
-      stored.push(this.#cipher.update(piece));
+      const slice = plain.subarray(offset, offset + SEGMENT_BYTES - this.#filled);
+      offset += slice.length;
+      this.#filled += slice.length;
+      stored.push(this.#cipher.update(slice));
       if (this.#filled === SEGMENT_BYTES) stored.push(...this.endSegment());
     }
     return joined(stored, pool);
@@ -109,14 +109,14 @@ export async function* encrypt(
   yield* segments.endSegment();
 }
 
-/** The pieces in one lent buffer, or as they are if there is none. */
-function joined(pieces: Uint8Array[], pool: Pick<MessagePool, 'lend'> | undefined): Uint8Array[] {
-  const all = pool?.lend(pieces.reduce((sum, piece) => sum + piece.length, 0));
-  if (all === undefined) return pieces;
+/** The slices in one lent buffer, or as they are if there is none. */
+function joined(slices: Uint8Array[], pool: Pick<MessagePool, 'lend'> | undefined): Uint8Array[] {
+  const all = pool?.lend(slices.reduce((sum, slice) => sum + slice.length, 0));
+  if (all === undefined) return slices;
   let offset = 0;
-  for (const piece of pieces) {
-    all.set(piece, offset);
-    offset += piece.length;
+  for (const slice of slices) {
+    all.set(slice, offset);
+    offset += slice.length;
   }
   return [all];
 }
@@ -157,7 +157,8 @@ async function* decrypt(
   const [from, to] = storedRangeOf(run, start, end);
   const segments = segmentsOf(run, start, end);
   let { value: segment } = segments.next();
-  let [gathered, filled] = [undefined as Buffer | undefined, 0];
+  let gathered = undefined as Buffer | undefined;
+  let filled = 0;
   const stored = data.read(blocks, { start: from - blocksOffset, end: to - blocksOffset, signal });
   for await (const chunk of stored) {
     for (let at = 0; segment && at < chunk.length; ) {

@@ -21,8 +21,12 @@ async function setUp(size: number, bytes = BYTES) {
   const blocks = createBlockClient({ ...basics, localWrites: () => cluster.node(0).role?.writes });
   let leaseId = 0;
   const call = async () => ({
-    ...{ leaseId: ++leaseId, containerId: CONTAINER, pipeline },
-    ...{ firstLocalId: leaseId, count: 1, validMs: 60_000 },
+    leaseId: ++leaseId,
+    containerId: CONTAINER,
+    pipeline,
+    firstLocalId: leaseId,
+    count: 1,
+    validMs: 60_000,
   });
   const pauses: (() => void)[] = [];
   const schedule = (_delayMs: number, callback: () => void) => {
@@ -31,9 +35,13 @@ async function setUp(size: number, bytes = BYTES) {
   };
   const { runtime } = basics;
   const writer = new DataWriter({
-    ...{ blocks, logger: NULL_LOGGER, settings: transferSettingsOf(), om: { call } as OmClient },
+    blocks,
+    logger: NULL_LOGGER,
+    settings: transferSettingsOf(),
+    om: { call } as OmClient,
     runtime: {
-      ...{ ...runtime, clock: { ...runtime.clock, nowMs: () => 0 } },
+      ...runtime,
+      clock: { ...runtime.clock, nowMs: () => 0 },
       timers: { ...runtime.timers, schedule },
     },
   });

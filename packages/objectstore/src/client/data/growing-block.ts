@@ -35,7 +35,10 @@ export class GrowingBlock implements AsyncIterable<Uint8Array> {
     this.#wake();
   }
 
-  /** So that no datanode keeps a stream open for a source that has paused. */
+  /**
+   * Abandons the block unless it ends in time, so that no datanode keeps a stream open for a source
+   * that has paused.
+   */
   abandonAfter(delayMs: number, timers: Pick<Timers, 'schedule'>): void {
     this.#timer = timers.schedule(delayMs, () => this.abandon());
   }

@@ -51,7 +51,10 @@ export class Leases {
     }
   }
 
-  /** The second half of a lease's time is left for writes and commits. */
+  /**
+   * Takes the next id of the current lease. No id is taken in the second half of a lease's time,
+   * because the block must be written and committed before the lease expires.
+   */
   #next(isFresh: boolean): LeasedBlock | undefined {
     const current = this.#current;
     if (current === undefined) return undefined;

@@ -48,18 +48,27 @@ export interface Examination {
 interface Scope extends FsckOptions {
   /** The nodes that hold each container that the SCM does not know. */
   readonly unknown?: ReadonlyMap<number, readonly NodeRef[]>;
-  /** Are asked instead of the nodes that the SCM names. Not all of them have the container. */
+  /**
+   * These nodes are asked instead of those that the SCM names. They need not have the container.
+   */
   readonly nodes?: readonly NodeRef[];
-  /** Is awaited before a container with problems is examined again. */
+  /** The caller waits here before a container with problems is examined again. */
   beforeRepeat?(containerId: number, first: Examination): Promise<void>;
 }
 
-/** A verified page is read whole within one call. */
+/**
+ * A datanode reads all blocks of a page within one call to verify them, so such pages are short.
+ */
 const VERIFIED_PAGE = 256;
 
 /**
- * A block is first with the OM, then on the datanodes, and its deletion passes from the OM to the
- * SCM to the datanodes. The order of the reads below follows from that.
+ * Compares the OM's blocks of a container with those on the datanodes, while clients go on writing.
+ *
+ * The OM accounts for a block before any datanode has it, and a deletion passes from the OM to the
+ * SCM and then to the datanodes. So the OM is read before and after the datanodes, and the SCM
+ * last. A block can be lost only if a key used it in both reads of the OM. It is leaked only if
+ * neither read knows it and the SCM is not deleting it. In another order, an upload or a deletion
+ * in progress would look like a problem, and a repair would act on it.
  */
 export async function examine(
   cluster: Cluster,
@@ -109,7 +118,9 @@ export async function examine(
 type AddProblem = (kind: FsckProblem['kind'], detail: string, more?: object) => void;
 type Holder = Omit<Listing, 'blocks'> & { readonly isCorrupt?: boolean | undefined };
 
-/** Lists the replicas and shards of a container. `layout` is its present form. */
+/**
+ * Lists the replicas and shards of a container. `layout` is its present shard set, if it is coded.
+ */
 async function listHolders(cluster: Cluster, containerId: number, options: Scope, add: AddProblem) {
   const status = options.nodes ? undefined : await containerStatus(cluster, containerId);
   const reported = status && [...status.replicas, ...(status.shards ?? [])];
@@ -156,7 +167,7 @@ interface Evidence extends Awaited<ReturnType<typeof listHolders>> {
   readonly options: Scope;
 }
 
-/** A block is lost only if no form of its container gives it back. */
+/** A block is lost only if neither a replica nor a shard set of its container can supply it. */
 async function judgeBlock(
   { blocks }: Cluster,
   { length, ...id }: BlockId & { readonly length: number },
@@ -190,7 +201,9 @@ async function judgeBlock(
   }
 }
 
-/** Tells which blocks the SCM is deleting from a container. Others in it may still be leaked. */
+/**
+ * Returns a test for the blocks that the SCM is deleting from a container, which are not leaked.
+ */
 async function pendingDeletions(
   cluster: Cluster,
   containerId: number,

@@ -26,18 +26,18 @@ export interface Listing {
   readonly blocks: ReadonlyMap<number, StoredBlock>;
 }
 
-/** One block in one layout, with the holders of its intact pieces. */
+/** One block in one shard set, with the holders of its intact pieces. */
 export interface Pieces {
   readonly layout: LocatedLayout;
   readonly count: number;
-  /** Undefined if the pieces do not give the block back. */
+  /** Undefined if the pieces are too few to decode the block. */
   readonly whole: WholeBlock | undefined;
 }
 
 const SLICE_BYTES = 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-/** The intact pieces of a block of at least `length` bytes, in each layout that is listed. */
+/** The intact pieces of a block of at least `length` bytes, in each shard set that is listed. */
 export function piecesIn(listings: readonly Listing[], localId: number, length: number): Pieces[] {
   const all = listings.flatMap(({ layout }) => layout ?? []);
   const layouts = all.filter((one, n) => all.findIndex((other) => sameLayout(one, other)) === n);
@@ -101,7 +101,7 @@ export async function disagreementOf(
     return undefined;
   } catch (error) {
     if (!isStoreError(error) || signal?.aborted) throw error;
-    // A deletion or a conversion that explains this does not show when it is examined again.
+    // If a deletion or a conversion in progress is the cause, the second examination drops this.
     return `its pieces could not be compared: ${messageOf(error)}`;
   }
 }

@@ -10,7 +10,7 @@ function storeWithNewLeader() {
   const hasReport = () => statusCalls >= 4;
   const replica = { node: { id: 'a', address: '127.0.0.1:1' }, isAlive: true };
   const block = { containerId: 1, localId: 7, length: 5, state: 'used' };
-  const answers: Record<string, (args: { after?: unknown }) => unknown> = {
+  const replies: Record<string, (args: { after?: unknown }) => unknown> = {
     getStatus() {
       statusCalls++;
       const status = { replicas: 1, containers: { total: 1 }, nodes: [], pendingAudits: 0 };
@@ -21,7 +21,7 @@ function storeWithNewLeader() {
     }),
     listBlocks: ({ after }) => ({ items: after === undefined ? [block] : [], isTruncated: false }),
   };
-  const call = async (method: string, args: object) => answers[method]?.(args) ?? { items: [] };
+  const call = async (method: string, args: object) => replies[method]?.(args) ?? { items: [] };
   const listBlocks = async (_node: unknown, from: { localId: number }) =>
     from.localId <= block.localId ? [block] : [];
   return { om: { call }, scm: { call }, blocks: { listBlocks }, runtime: nodeRuntime() };
@@ -30,14 +30,14 @@ function storeWithNewLeader() {
 /** One node with the blocks 7 to 9, which no key names, and of which two are being deleted. */
 function storeWithDeletions(listDeleting: (args: { after: number }) => unknown) {
   const replicas = [{ node: { id: 'a', address: '127.0.0.1:1' }, isAlive: true }];
-  const answers: Record<string, (args: { after: number }) => unknown> = {
+  const replies: Record<string, (args: { after: number }) => unknown> = {
     getStatus: () => ({ replicas: 1, containers: { total: 1 }, nodes: [] }),
     listContainers: ({ after }) => ({
       items: after === 0 ? [{ containerId: 1, replicas, pendingDeletions: 2 }] : [],
     }),
     listDeleting,
   };
-  const call = async (method: string, args: never) => answers[method]?.(args) ?? { items: [] };
+  const call = async (method: string, args: never) => replies[method]?.(args) ?? { items: [] };
   const listBlocks = async (_node: unknown, from: { localId: number }) =>
     [7, 8, 9].filter((id) => id >= from.localId).map((localId) => ({ localId, length: 5 }));
   return { om: { call }, scm: { call }, blocks: { listBlocks }, runtime: nodeRuntime() } as never;
@@ -72,7 +72,7 @@ function storeWithUnappliedLog(leaderAtMs: number) {
   const hasLeader = () => nowMs >= leaderAtMs;
   const replicas = [{ node: { id: 'a', address: '127.0.0.1:1' }, isAlive: true, state: 'open' }];
   const block = { containerId: 1, localId: 7, length: 5, state: 'used' };
-  const answers: Record<string, (args: { after?: unknown }) => unknown> = {
+  const replies: Record<string, (args: { after?: unknown }) => unknown> = {
     getStatus() {
       nowMs += 4000;
       const pipelines = [{ id: 'p', leaderId: hasLeader() ? 'a' : undefined }];
@@ -83,7 +83,7 @@ function storeWithUnappliedLog(leaderAtMs: number) {
     }),
     listBlocks: ({ after }) => ({ items: after === undefined ? [block] : [], isTruncated: false }),
   };
-  const call = async (method: string, args: object) => answers[method]?.(args) ?? { items: [] };
+  const call = async (method: string, args: object) => replies[method]?.(args) ?? { items: [] };
   const listBlocks = async (_node: unknown, from: { localId: number }) =>
     hasLeader() && from.localId <= block.localId ? [block] : [];
   const runtime = { ...real, clock };

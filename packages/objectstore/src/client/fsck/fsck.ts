@@ -18,7 +18,7 @@ export type { FsckOptions, FsckProblem } from './fsck-container.js';
 export interface FsckReport {
   readonly schema: 'kontiki.objectstore.fsck/1';
   readonly isHealthy: boolean;
-  /** The wanted number. */
+  /** The cluster's replica count. */
   readonly replicas: number;
   readonly containers: number;
   /** The blocks that keys and parts use, and their bytes. */
@@ -27,7 +27,7 @@ export interface FsckReport {
   /** Blocks on datanodes whose upload or deletion is in progress. They are no problem. */
   readonly pendingBlocks: number;
   readonly counts: Readonly<Record<FsckProblem['kind'], number>>;
-  /** The first 1,000. */
+  /** The first 1,000 problems. */
   readonly problems: readonly FsckProblem[];
   /** The versions of keys that have a lost block, and the first 100,000 of them. */
   readonly lostKeyCount: number;
@@ -40,7 +40,10 @@ const MAX_LEAKED_BLOCKS = 1_000_000;
 const REVIEW_POLL_MS = 250;
 const REVIEW_TIMEOUT_MS = 300_000;
 
-/** The cluster may be in use. Memory grows with the blocks of one container, and the bad ones. */
+/**
+ * Examines every container, while the cluster may be in use. Its memory grows with the blocks of
+ * one container, and with the lost and leaked blocks of all.
+ */
 export async function fsck(cluster: Cluster, options: FsckOptions): Promise<FsckReport> {
   const { report, lost } = await examineStore(cluster, options);
   const keys = { lostKeyCount: 0, lostKeys: [] as LostKey[] };
@@ -54,7 +57,7 @@ export interface StoreExamination {
   readonly report: Omit<FsckReport, 'lostKeyCount' | 'lostKeys'>;
   /** The local ids of the lost blocks, by container. */
   readonly lost: ReadonlyMap<number, ReadonlySet<number>>;
-  /** The first million, and their size in one replica. */
+  /** The first million leaked blocks, and their size in one replica. */
   readonly leaked: readonly BlockId[];
   readonly leakedBytes: number;
 }
@@ -95,12 +98,16 @@ export async function examineStore(
     totals.pendingBlocks += found.pendingBlocks;
     onProgress?.(totals.containers, Math.max(totals.containers, containers.total + unknown.size));
   }
-  const [schema, isHealthy] = ['kontiki.objectstore.fsck/1' as const, problems.length === 0];
+  const schema = 'kontiki.objectstore.fsck/1' as const;
+  const isHealthy = problems.length === 0;
   const report = { schema, isHealthy, replicas, ...totals, counts, problems };
   return { report, lost, leaked, leakedBytes };
 }
 
-/** A new leader of the SCM knows no replica until the nodes have reported, so all seem lost. */
+/**
+ * A new leader of the SCM knows no replica until the nodes have reported, so every block would seem
+ * lost. This waits until it has reviewed all containers.
+ */
 async function untilReviewed(
   { scm, runtime }: Cluster,
   signal: AbortSignal | undefined,
@@ -108,7 +115,7 @@ async function untilReviewed(
   const deadlineMs = runtime.clock.nowMs() + REVIEW_TIMEOUT_MS;
   for (;;) {
     const { fewestReplicas, pendingAudits } = await scm.call('getStatus', {}, { signal });
-    // The first release reports neither.
+    // Release 0.1.0 reports neither field, so there is nothing to wait for.
     if (fewestReplicas !== undefined || pendingAudits === undefined) return;
     if (runtime.clock.nowMs() > deadlineMs) {
       const what = 'the SCM is still collecting the reports of its datanodes';
@@ -131,13 +138,13 @@ export async function unknownContainers(
       for (const id of containerIds) unknown.set(id, [...(unknown.get(id) ?? []), node]);
     }
   } catch (error) {
-    // The first release cannot list them, and `status` names the nodes that run it.
+    // Release 0.1.0 cannot list them, and `status` names the nodes that run it.
     if (!isStoreError(error, 'NotSupported')) throw error;
   }
   return unknown;
 }
 
-/** Those that the SCM or the OM knows, and then the `others`. */
+/** Yields the containers that the SCM or the OM knows, and then the `others`. */
 async function* allContainers(cluster: Cluster, others: Iterable<number>): AsyncGenerator<number> {
   const left = new Set(others);
   for (let id = await nextContainer(cluster, 0); id !== undefined; ) {
@@ -175,7 +182,10 @@ export async function lostOnAll(
   return new Set(lost);
 }
 
-/** What a write or a deletion in flight explains does not show twice. */
+/**
+ * Reports only the problems that two examinations both find. One that a write, a deletion or a move
+ * in progress has caused is gone by the second.
+ */
 async function examineTwice(...args: Parameters<typeof examine>): Promise<Examination> {
   const first = await examine(...args);
   if (first.problems.length === 0) return first;

@@ -43,7 +43,7 @@ export async function* lostKeys(
         position = { after: next };
       }
     } catch (error) {
-      // It was deleted meanwhile.
+      // The bucket or its volume was deleted during the search, and has no keys left to name.
       if (!isStoreError(error, 'NoSuchBucket', 'NoSuchVolume')) throw error;
     }
   }

@@ -19,7 +19,7 @@ export class OpenLogs {
     this.#signal = signal;
   }
 
-  /** Is false if the container's pipeline still has no leader at the time limit. */
+  /** Resolves to false if the container's pipeline still has no leader at the time limit. */
   async untilApplied(containerId: number): Promise<boolean> {
     const { runtime } = this.#cluster;
     while (!(await this.#isApplied(containerId))) {

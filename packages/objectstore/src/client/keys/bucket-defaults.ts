@@ -21,7 +21,8 @@ export class BucketDefaults {
 
   /** Uploads that begin together share one call. */
   of({ volume, bucket }: BucketRef, signal: AbortSignal | undefined): Promise<Defaults> {
-    const [name, nowMs] = [`${volume}/${bucket}`, this.#clock.nowMs()];
+    const name = `${volume}/${bucket}`;
+    const nowMs = this.#clock.nowMs();
     const known = this.#buckets.get(name);
     if (known !== undefined && nowMs < known.untilMs) return unlessAborted(known.defaults, signal);
     const defaults = this.#om

@@ -30,7 +30,8 @@ export async function* changesByPath(source: Source): AsyncGenerator<SnapshotCha
   const { prefix = '' } = source.range;
   for await (const change of changesById(source)) {
     const { key, to = key, ...rest } = change;
-    const [leaves, enters] = [isReplaced(key), isReplaced(to)];
+    const leaves = isReplaced(key);
+    const enters = isReplaced(to);
     if (!leaves && !enters) yield change;
     if (leaves === enters) continue;
     // The listings show the other half of this rename.
@@ -59,7 +60,8 @@ async function replacedDirectories(source: Source): Promise<Set<string>> {
   const { om, range, signal } = source;
   const ref = { volume: range.volume, bucket: range.bucket };
   if ((await om.call('getBucket', ref, { signal })).layout === 'flat') return new Set();
-  const [deleted, created] = [new Set<string>(), new Set<string>()];
+  const deleted = new Set<string>();
+  const created = new Set<string>();
   for await (const { type, key, isDirectory } of changesById(source)) {
     if (isDirectory && type === 'delete') deleted.add(key);
     if (isDirectory && type === 'create') created.add(key);
@@ -76,7 +78,8 @@ async function replacedDirectories(source: Source): Promise<Set<string>> {
 async function* compareListings(source: Source, prefix: string): AsyncGenerator<SnapshotChange> {
   const olds = keysOf(source, source.range.from, prefix);
   const news = keysOf(source, source.range.to, prefix);
-  let [old, now] = [(await olds.next()).value, (await news.next()).value];
+  let old = (await olds.next()).value;
+  let now = (await news.next()).value;
   while (old || now) {
     const order = old && now ? compareNames(old.key, now.key) : old ? -1 : 1;
     if (old && order < 0) yield { type: 'delete', key: old.key, size: old.size };

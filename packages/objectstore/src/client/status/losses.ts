@@ -23,7 +23,7 @@ interface Placement {
   readonly replies: readonly NodeReply[];
 }
 
-/** Undefined until the SCM has reviewed all containers, and if it runs the first release. */
+/** Undefined until the SCM has reviewed all containers, and if it runs 0.1.0. */
 export function lossesOf(placement: Placement): LossOutcome[] | undefined {
   const { storage, replies } = placement;
   const { fewestReplicas, zones } = storage;
@@ -49,14 +49,15 @@ export function lossesOf(placement: Placement): LossOutcome[] | undefined {
     const lack = isCoded ? 'the other zones have too little' : 'no other zone has a replica';
     const lost = sole > 0 ? [`${lack} of ${counted(sole, 'container')}`] : [];
     const stops = outages(placement, (ids) => ids.filter((id) => zoneOf(id) !== zone).length);
-    return { zone, ...outcomeOf([...already, ...lost], stops) };
+    return { zone, ...resultOf([...already, ...lost], stops) };
   };
   const ofNode = outages(placement, (ids) => Math.max(0, ids.length - 1));
-  return [outcomeOf([...already, ...single], ofNode), ...[...names].sort().map(ofZone)];
+  return [resultOf([...already, ...single], ofNode), ...[...names].sort().map(ofZone)];
 }
 
-function outcomeOf(losses: readonly string[], stops: readonly string[]): LossOutcome {
-  const [keepsData, keepsService] = [losses.length === 0, stops.length === 0];
+function resultOf(losses: readonly string[], stops: readonly string[]): LossOutcome {
+  const keepsData = losses.length === 0;
+  const keepsService = stops.length === 0;
   return { keepsData, keepsService, reasons: [...losses, ...stops] };
 }
 

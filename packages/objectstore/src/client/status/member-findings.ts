@@ -17,9 +17,9 @@ export type Clock = ResultOf<OmClock, 'getTime'> & { readonly offsetMs: number }
 
 export interface NodeReply {
   readonly node: NodeRef;
-  /** Why it did not answer. */
+  /** Why it did not reply. */
   readonly failure?: string;
-  /** It runs the first release, which cannot be inspected. */
+  /** It runs 0.1.0, which cannot be inspected. */
   readonly isOutdated?: boolean;
   readonly offsetMs?: number;
   readonly findings?: NodeInspection['findings'];

@@ -16,14 +16,14 @@ import { type Clock, memberFindings, type NodeReply } from './member-findings.js
 
 export type { Finding, FindingFields } from '../../model/findings.js';
 
-/** A part is absent if its service did not answer; `findings` then says why. */
+/** A part is absent if its service did not reply; `findings` then says why. */
 export interface ClusterStatus {
   readonly schema: 'kontiki.objectstore.status/1';
   readonly clusterId: string;
   readonly om?: GroupMembers & OmStatistics;
   readonly scm?: GroupMembers;
   readonly storage?: StorageStatus;
-  /** What each node that answers says of itself. */
+  /** What each node that replies says of itself. */
   readonly nodes?: readonly NodeSummary[];
   /** When the latest backup of the metadata on the disks of a running node was made. */
   readonly backupMs?: number;
@@ -36,7 +36,7 @@ export interface ClusterStatus {
 }
 
 export interface NodeSummary extends NodeRef {
-  /** Absent if it runs the first release. */
+  /** Absent if it runs 0.1.0. */
   readonly release?: string;
   /** How far its clock is ahead of the OM's time. */
   readonly clockOffsetMs?: number;
@@ -127,8 +127,8 @@ export async function examineCluster(
 }
 
 function summaryOf(replies: readonly NodeReply[], clock: Clock | undefined) {
-  const answered = replies.filter(({ failure }) => failure === undefined);
-  const nodes = answered.map(({ node, release, offsetMs, zone, scrub }): NodeSummary => {
+  const reached = replies.filter(({ failure }) => failure === undefined);
+  const nodes = reached.map(({ node, release, offsetMs, zone, scrub }): NodeSummary => {
     const isKnown = offsetMs !== undefined && clock !== undefined;
     const offset = isKnown && { clockOffsetMs: Math.round(offsetMs - clock.offsetMs) };
     return {
@@ -139,7 +139,7 @@ function summaryOf(replies: readonly NodeReply[], clock: Clock | undefined) {
       ...(scrub && { scrub }),
     };
   });
-  const times = answered.flatMap(({ backupMs }) => backupMs ?? []);
+  const times = reached.flatMap(({ backupMs }) => backupMs ?? []);
   return { nodes, ...(times.length > 0 && { backupMs: Math.max(...times) }) };
 }
 
@@ -163,7 +163,7 @@ async function readWebhooks(
   try {
     return (await om.call('listWebhooks', {}, options)).items;
   } catch (error) {
-    // The first release has none.
+    // Release 0.1.0 has none.
     if (isStoreError(error, 'NotSupported')) return [];
     throw error;
   }
@@ -184,7 +184,7 @@ function webhookFindings(webhook: WebhookStatus, nowMs: number): Finding[] {
   return [finding(code, { webhook: name, events: backlog }, what, next)];
 }
 
-/** Undefined if the leader runs the first release. */
+/** Undefined if the leader runs 0.1.0. */
 async function readClock(
   { om, runtime }: StatusSource,
   options: CallOptions,

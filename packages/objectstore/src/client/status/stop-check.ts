@@ -78,7 +78,7 @@ async function dataReasons(
   } catch (error) {
     if (!isStoreError(error, 'NotSupported')) throw error;
   }
-  // The leader runs the first release.
+  // The leader runs 0.1.0.
   const { findings } = await scm.call('getStatus', {}, { signal });
   return findings.map(({ what }) => what);
 }

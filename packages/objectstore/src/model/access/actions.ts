@@ -10,7 +10,8 @@ export interface ActionKind {
 }
 
 const read = (of: ActionKind['of'], acl?: ActionKind['acl']): ActionKind => ({
-  ...{ of, isWrite: false },
+  of,
+  isWrite: false,
   ...(acl && { acl }),
 });
 const write: typeof read = (of, acl) => ({ ...read(of, acl), isWrite: true });

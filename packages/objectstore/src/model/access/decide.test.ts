@@ -21,12 +21,12 @@ function reads(change: object, values: Record<string, string[]> = {}, key = 'k')
 const maybe = <T>(one: fc.Arbitrary<T>) => fc.option(one, { nil: undefined });
 const action = fc.constantFrom('GetObject', 'PutObject');
 const rule = fc.record({
-  ...{ isDeny: fc.boolean(), who: fc.constantFrom('*', 'ann', 'bob'), action },
-  ...{
-    prefix: fc.constantFrom('', 'a/', 'c/'),
-    isNotAction: fc.boolean(),
-    isNotResource: fc.boolean(),
-  },
+  isDeny: fc.boolean(),
+  who: fc.constantFrom('*', 'ann', 'bob'),
+  action,
+  prefix: fc.constantFrom('', 'a/', 'c/'),
+  isNotAction: fc.boolean(),
+  isNotResource: fc.boolean(),
 });
 type Rule = typeof rule extends fc.Arbitrary<infer R> ? R : never;
 const rules = maybe(fc.array(rule, { minLength: 1, maxLength: 3 }));
@@ -43,10 +43,18 @@ const text = (list: Rule[] | undefined, hasPrincipal = false) =>
 
 test('decisions are those of a simple model', () => {
   const world = fc.record({
-    ...{ action, key: fc.constantFrom('a/1', 'b/1'), user: maybe(fc.constantFrom('ann', 'bob')) },
-    ...{ isAdmin: fc.boolean(), isReadOnly: fc.boolean(), isElsewhere: fc.boolean() },
-    ...{ ofBucket: rules, ofKey: rules, ofSession: rules },
-    ...{ isPublic: fc.boolean(), ignoresAcls: fc.boolean(), allowsAnonymousWrites: fc.boolean() },
+    action,
+    key: fc.constantFrom('a/1', 'b/1'),
+    user: maybe(fc.constantFrom('ann', 'bob')),
+    isAdmin: fc.boolean(),
+    isReadOnly: fc.boolean(),
+    isElsewhere: fc.boolean(),
+    ofBucket: rules,
+    ofKey: rules,
+    ofSession: rules,
+    isPublic: fc.boolean(),
+    ignoresAcls: fc.boolean(),
+    allowsAnonymousWrites: fc.boolean(),
   });
   fc.assert(
     fc.property(world, (w) => {
@@ -179,7 +187,9 @@ test('a read in a snapshot is judged by its original key or prefix', () => {
     { ...READ, Effect: 'Deny', ...resource('open/secret') },
     { ...READ, Effect: 'Deny', ...resource('.snapshot/hidden/*') },
     {
-      ...{ ...READ, Action: 's3:ListBucket', Resource: 'arn:aws:s3:::b' },
+      ...READ,
+      Action: 's3:ListBucket',
+      Resource: 'arn:aws:s3:::b',
       Condition: { StringLike: { 's3:prefix': 'open/*' } },
     },
   );

@@ -22,15 +22,15 @@ export function parsePattern(text: string, syntax: PatternSyntax): Pattern {
     if (syntax.hasWildcards && one === '*') return ANY_TEXT;
     return syntax.hasWildcards && one === '?' ? ANY_CHARACTER : one;
   };
-  return text.split(/\$\{([^}]*)\}/).flatMap((piece, index): Pattern => {
-    if (index % 2 === 0) return [...piece].map(tokenOf);
+  return text.split(/\$\{([^}]*)\}/).flatMap((fragment, index): Pattern => {
+    if (index % 2 === 0) return [...fragment].map(tokenOf);
     if (!syntax.hasVariables) {
       throw malformedPolicy(`${shown(text)} has a variable, which needs "Version": "2012-10-17"`);
     }
-    if (/^[*?$]$/.test(piece)) return [piece];
-    const [, key = '', fallback] = VARIABLE.exec(piece) ?? [];
+    if (/^[*?$]$/.test(fragment)) return [fragment];
+    const [, key = '', fallback] = VARIABLE.exec(fragment) ?? [];
     if (isConditionKey(key)) return [{ key, fallback }];
-    throw malformedPolicy(`this store does not know the variable ${shown(piece)}`);
+    throw malformedPolicy(`this store does not know the variable ${shown(fragment)}`);
   });
 }
 
@@ -69,7 +69,10 @@ export function matches(
 
 /** It goes back only to the latest wildcard, so no pattern takes exponential time. */
 function fits(tokens: readonly Token[], characters: readonly string[]): boolean {
-  let [at, position, wildcard, resumed] = [0, 0, -1, 0];
+  let at = 0;
+  let position = 0;
+  let wildcard = -1;
+  let resumed = 0;
   while (position < characters.length) {
     const token = tokens[at];
     if (token === ANY_TEXT) {

@@ -90,7 +90,8 @@ function parseStatement(
     throw malformedPolicy(`the Effect of ${where} must be Allow or Deny, and is ${shown(effect)}`);
   }
   const either = (element: string): readonly [value: unknown, isNot: boolean] => {
-    const [plain, negated] = [statement[element], statement[`Not${element}`]];
+    const plain = statement[element];
+    const negated = statement[`Not${element}`];
     if ((plain === undefined) !== (negated === undefined)) {
       return [plain ?? negated, plain === undefined];
     }
@@ -100,7 +101,9 @@ function parseStatement(
   const named = new Set(textsIn(actionNames, 'Action').flatMap((one) => actionsOf(one, bucket)));
   const [resourceNames, isNotResource] = either('Resource');
   const parsed: Statement = {
-    ...{ name, isDeny: effect === 'Deny', isNotResource },
+    name,
+    isDeny: effect === 'Deny',
+    isNotResource,
     ...(bucket !== undefined && { principal: principalOf(...either('Principal')) }),
     actions: new Set(ACTION_NAMES.filter((action) => named.has(action) !== isNotAction)),
     resources: textsIn(resourceNames, 'Resource').flatMap((one) =>

@@ -36,7 +36,8 @@ export function isUnlimited(principal: Principal): boolean {
  * Whether a listing of buckets shows this one: the user's own, or one that the key's policy names.
  */
 export function isBucketShown(principal: Principal, bucket: AccessTarget): boolean {
-  const [name, { owner }] = [s3NameOf(bucket), bucket];
+  const name = s3NameOf(bucket);
+  const { owner } = bucket;
   const { buckets, policy, isAdmin, user } = principal;
   if (buckets?.includes(name) === false) return false;
   if (policy === undefined) return isAdmin === true || user === owner;

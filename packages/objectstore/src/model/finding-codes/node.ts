@@ -11,7 +11,7 @@ export const NODE_FINDINGS = {
   NodeNotReported: {
     severity: 'warning',
     fields: ['node'],
-    meaning: 'A datanode has not told the SCM yet which containers it has.',
+    meaning: 'A datanode has not sent the SCM the list of its containers yet.',
     remedy: 'Wait a few seconds.',
   },
   NodeInMaintenance: {

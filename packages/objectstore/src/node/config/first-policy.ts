@@ -26,7 +26,8 @@ const diskCountOf = ({ disks = [] }: Options): number =>
 export function checkDisksHoldPolicy(options: Options): void {
   if (options.redundancy === undefined) return;
   const policy = parseRedundancy(options.redundancy);
-  const [code, count] = [codeOf(policy), diskCountOf(options)];
+  const code = codeOf(policy);
+  const count = diskCountOf(options);
   if (code === undefined || count >= domainsToChoose(code)) return;
   throw new StoreError(
     'InvalidConfiguration',

@@ -7,7 +7,7 @@ import { PASS_THROUGH_PREFIXES, raftPropertiesFor } from './raft-properties.js';
 const check = (options: Partial<NodeOptions>) => () =>
   checkListeners({ directory: 'd', ...options });
 
-test('an empty or doubtful host is refused for every listener, also with `insecure`', () => {
+test('an empty or suspicious host is refused for every listener, also with `insecure`', () => {
   for (const host of ['', ' ', '0', '0x0', '0.0', '127.0.0.999', '*', 'a:80', 'localhost\n']) {
     assert.throws(check({ bindHost: host, insecure: true }), /--bind\) is /, host);
     for (const name of ['s3', 'ozone', 'monitoring', 'console']) {

@@ -35,7 +35,7 @@ function describe(om: ServiceRole): Promise<ResultOf<OmKeys, 'describeMasterKeys
 export async function checkMasterKey(context: SetUpContext, om: ServiceRole): Promise<void> {
   const { masterKeyId } = await untilAvailable(context, (call) =>
     context.client.om.call('getKeyring', {}, call).catch((failure) => {
-      // The first release has no master key.
+      // Release 0.1.0 has no master key.
       if (!isStoreError(failure, 'NotSupported')) throw failure;
       return { masterKeyId: undefined };
     }),

@@ -61,7 +61,9 @@ async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<Fr
     ...(domains && { domains }),
     ...(accessLog && { accessLog }),
     settings: withDefaults('s3', DEFAULT_S3_SETTINGS, options.s3?.settings),
-    ...{ trustedProxies, allowedOrigins, allowAnonymousWrites },
+    trustedProxies,
+    allowedOrigins,
+    allowAnonymousWrites,
     spool: { fileSystem: platform.fileSystem, directory },
     health: { checkReady, isSafeToStop: stopGateOf(client, record) },
     platform: platform.s3,
@@ -73,7 +75,7 @@ async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<Fr
   return Object.assign(gateway, { endpoint: localUrl(tls !== undefined, host, gateway.port) });
 }
 
-/** Anyone can ask, and an answer takes calls to every node, so callers share one for a moment. */
+/** Anyone can ask, and a reply takes calls to every node, so callers share one for a moment. */
 function stopGateOf(client: ClusterClient, { id, address }: NodeRef): () => Promise<boolean> {
   const { clock } = client.runtime;
   let shared: { untilMs: number; isSafe: Promise<boolean> } | undefined;

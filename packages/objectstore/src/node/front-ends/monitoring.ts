@@ -26,7 +26,7 @@ export async function startMonitoring(options: MonitoringOptions): Promise<Monit
   const limits = { requestTimeout: REQUEST_TIMEOUT_MS, headersTimeout: REQUEST_TIMEOUT_MS };
   const server = createServer(limits, (request, response) => {
     const [path] = (request.url ?? '').split('?');
-    answer(options, path ?? '', response).catch((error) => send(response, 503, messageOf(error)));
+    respond(options, path ?? '', response).catch((error) => send(response, 503, messageOf(error)));
   });
   server.maxConnections = MAX_CONNECTIONS;
   await new Promise<void>((resolve, reject) => {
@@ -46,7 +46,7 @@ export async function startMonitoring(options: MonitoringOptions): Promise<Monit
   };
 }
 
-async function answer(
+async function respond(
   options: MonitoringOptions,
   path: string,
   response: ServerResponse,

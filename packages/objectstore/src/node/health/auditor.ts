@@ -87,7 +87,7 @@ export class Auditor {
     }
   }
 
-  /** A member of the first release cannot tell. */
+  /** A member of 0.1.0 cannot tell. */
   async #isUsed(containerId: number): Promise<boolean> {
     const args = { after: containerId - 1, limit: 1 };
     try {

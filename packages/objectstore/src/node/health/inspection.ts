@@ -43,7 +43,7 @@ export function membersOf(role: Role | undefined, service: 'om' | 'scm'): string
   return peers.map(({ address }) => nodeAddressOf(address, `${service}Raft`));
 }
 
-/** The folders of roles that were set aside. */
+/** The folders of former members of the OM and the SCM. */
 export async function formerFolders(fs: StoreFileSystem, directory: string): Promise<string[]> {
   const names = (await fs.list(directory)).map(({ name }) => name);
   return names.filter((name) => FORMER_MEMBER.test(name)).map((name) => `${directory}/${name}`);

@@ -71,7 +71,7 @@ export class BackupRounds {
     // The check comes a little after its time, and must not miss the round by that much.
     const slackMs = Math.min(intervalMs, CHECK_MS) / 2;
     this.#notBeforeMs = metadata.length > 0 ? startMs + pauseMs - slackMs : startMs;
-    // A node whose disks are the cause also tells `status`.
+    // A node whose disks are the cause also reports that in `status`.
     for (const { node, message } of failures) {
       logger.log('info', `${node} has not stored a backup: ${message}`);
     }

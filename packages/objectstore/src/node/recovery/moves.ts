@@ -15,7 +15,8 @@ export type Moves = Readonly<Record<string, string>>;
 const canonical = (text: string): string => formatAddress(parseAddress(text.trim()));
 
 function overlap(a: string, b: string): boolean {
-  const [one, other] = [parseAddress(a), parseAddress(b)];
+  const one = parseAddress(a);
+  const other = parseAddress(b);
   return one.host === other.host && Math.abs(one.port - other.port) < PORTS_PER_NODE;
 }
 
@@ -64,7 +65,7 @@ export function hasOldMembers({ cluster, moves = {} }: NodeRecord): boolean {
   return [...(cluster?.om ?? []), ...(cluster?.scm ?? [])].some((one) => Object.hasOwn(moves, one));
 }
 
-/** Where members are now. A client does not follow the moves, so it is told the new addresses. */
+/** Where members are now. A client does not follow the moves, so it is sent the new addresses. */
 export function afterMoves({ moves = {} }: NodeRecord, members: readonly string[]): string[] {
   return [...new Set(members.map((one) => moves[one] ?? one))];
 }
@@ -78,7 +79,8 @@ export function followingMoves(
   const translate = (target: string): string => {
     const { host, port } = parseAddress(target);
     for (const [from, to] of Object.entries(moves() ?? {})) {
-      const [old, next] = [parseAddress(from), parseAddress(to)];
+      const old = parseAddress(from);
+      const next = parseAddress(to);
       const offset = port - old.port;
       if (host !== old.host || offset < 0 || offset >= PORTS_PER_NODE) continue;
       return formatAddress({ host: next.host, port: next.port + offset });
@@ -86,7 +88,8 @@ export function followingMoves(
     return target;
   };
   const transport: RpcTransport = {
-    ...{ usesNodeTls: base.usesNodeTls === true, dataStreams: base.dataStreams },
+    usesNodeTls: base.usesNodeTls === true,
+    dataStreams: base.dataStreams,
     createChannel: (target, options) => base.createChannel(translate(target), options),
     createServer: (options) => base.createServer(options),
   };

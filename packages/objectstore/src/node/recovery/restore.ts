@@ -4,7 +4,7 @@
  * SCM come from: a backup, or this node's own members.
  *
  * All new folders are first built under other names. One write of `node.json` then makes them
- * current, and the former ones are set aside. An interruption before that write changes nothing.
+ * current, and the former ones are renamed. An interruption before that write changes nothing.
  */
 import { join, resolve } from 'node:path';
 import type { TlsOptions } from 'kontiki';
@@ -24,7 +24,7 @@ import { checkSameStore, namedBackup, newestBackup, ownerOf, type Source } from 
 import { checkFormerIsDown } from './succession.js';
 
 export interface RestoreRequest {
-  /** `member` is `recover`. */
+  /** `restore` takes the metadata from a `backup`, and `recover` from the `member` on this node. */
   readonly source: 'backup' | 'member';
   readonly directory: string;
   readonly disks?: readonly string[] | undefined;
@@ -88,7 +88,8 @@ class Restore {
   }
 
   async run(): Promise<RestorePlan & { readonly isDone: boolean }> {
-    const [request, directory] = [this.#request, this.#directory];
+    const request = this.#request;
+    const directory = this.#directory;
     const disks = await this.#disks();
     const ownerId = await ownerOf(this.#platform.fileSystem, disks, directory.record);
     request.onProgress('Verifying the backups');
@@ -121,11 +122,19 @@ class Restore {
       (role) => known.roles.includes(role) || this.#staged.some((name) => name === role),
     );
     const successor: ClusterDescription = {
-      ...{ id: newId(this.#platform.runtime), formerIds, seedIndex: om?.appliedIndex ?? 0 },
-      ...{ founders: [{ id, address, roles }], om: [address], scm: [address] },
+      id: newId(this.#platform.runtime),
+      formerIds,
+      seedIndex: om?.appliedIndex ?? 0,
+      founders: [{ id, address, roles }],
+      om: [address],
+      scm: [address],
     };
     await directory.swap({
-      ...{ id, address, roles, cluster: om ? successor : known.cluster, isSetUp: false },
+      id,
+      address,
+      roles,
+      cluster: om ? successor : known.cluster,
+      isSetUp: false,
       startedRoles: [],
       stagedRoles: this.#staged,
       succession: { addresses, ...(om && { lastIndex: om.appliedIndex }) },
@@ -173,7 +182,10 @@ class Restore {
     return await namedBackup(this.#platform.fileSystem, resolve(from));
   }
 
-  /** Who this node was: by its directory, or else by its disks. Without either it is a new one. */
+  /**
+   * Finds the node's identity in its directory, or else on its disks. Without either, it becomes a
+   * new node.
+   */
   #identity(index: Source | undefined, backup: Source | undefined, ownerId: string | undefined) {
     const { record, path } = this.#directory;
     const { source, address: given } = this.#request;
@@ -203,7 +215,7 @@ class Restore {
     );
   }
 
-  /** Resolves to what the OM holds. */
+  /** Builds the OM and the SCM in their staged folders, and resolves to what the OM holds. */
   async #stageServices(backup: Source | undefined, clusterId: string): Promise<Seeded> {
     const results: Seeded[] = [];
     for (const name of SERVICES) {
@@ -220,12 +232,15 @@ class Restore {
   }
 
   async #stageIndex(backup: Source, disks: readonly string[]): Promise<void> {
-    const [platform, { signal, onProgress }] = [this.#platform, this.#request];
+    const platform = this.#platform;
+    const { signal, onProgress } = this.#request;
     const path = `${await this.#stage('datanode')}/index`;
     await this.#read(backup, 'datanode', (pages) => createFrom(platform, path, pages));
     const index = await openDatabase(platform, path, INDEX_FORMAT);
     const missing = await reconcileIndex({
-      ...{ index, fs: platform.fileSystem, disks },
+      index,
+      fs: platform.fileSystem,
+      disks,
       onProgress(done, total) {
         signal.throwIfAborted();
         onProgress(`Compared ${done} of ${total} containers with the disks`);
@@ -275,12 +290,15 @@ class Restore {
     const { buckets = 0, keys = 0 } = metadata?.om.statistics ?? {};
     const backup = metadata?.backup && { backup: describe(metadata.backup) };
     return {
-      ...{ schema: 'kontiki.objectstore.restore/1', address, formerClusterId: cluster.id },
+      schema: 'kontiki.objectstore.restore/1',
+      address,
+      formerClusterId: cluster.id,
       ...(metadata && {
         metadata: { ...backup, appliedIndex: metadata.om.appliedIndex, buckets, keys },
       }),
       ...(index && { index: describe(index) }),
-      ...{ setAside, warnings: this.#warnings },
+      setAside,
+      warnings: this.#warnings,
     };
   }
 }

@@ -20,7 +20,7 @@ function untilStatus(book: Runbook, what: string, holds: (status: ClusterStatus)
   );
 }
 
-test('a disk is added, another is emptied and taken out, and a scrub finds bit rot', async () => {
+test('a disk is added, another is emptied and taken out, and a scrub finds a bad bit', async () => {
   await using book = await runbook(1, set('scm.containerBlocks=4', 'datanode.diskCheckMs=100'));
   const node = book.nodes[0]!;
   const [old, added] = [book.diskOf(0), book.diskOf(1)];

@@ -276,7 +276,7 @@ test('a command that waits for the store ends when it is interrupted', async () 
   await assert.rejects(listing, { code: 1, stderr: /interrupted/ });
 });
 
-test('a finished move that stays in --moved spares a new node at the old address', async () => {
+test('a finished move that stays in --moved skips a new node at the old address', async () => {
   await using book = await runbook(3);
   await book.startAll();
   await book.fill(0, 'key', 4);

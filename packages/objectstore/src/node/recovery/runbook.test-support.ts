@@ -28,6 +28,16 @@ export function command(status: number, ...args: string[]): Promise<string> {
   });
 }
 
+async function untilNoProblem(store: ObjectStore, replicas: number): Promise<void> {
+  let last: readonly unknown[] = [];
+  const isFine = async () => {
+    last = (await store.admin.status()).findings;
+    return last.length === 0;
+  };
+  await eventually(() => `no problem: ${JSON.stringify(last)}`, isFine, WAIT_MS);
+  await untilHealthy(store, replicas);
+}
+
 /** Each node has a disk outside its directory. `objects` is what the store must hold. */
 export async function runbook(size: number, more: readonly string[] = []) {
   const cluster = await StoreCluster.start({ size: 0 });
@@ -52,7 +62,13 @@ export async function runbook(size: number, more: readonly string[] = []) {
   };
   const peers = () => ['--peers', nodes.map(({ address }) => address).join()];
   return {
-    ...{ nodes, objects, diskOf, place, withStore, peers, folder: cluster.directory },
+    nodes,
+    objects,
+    diskOf,
+    place,
+    withStore,
+    peers,
+    folder: cluster.directory,
     startAll: (args = peers()) => Promise.all(nodes.map((node) => node.start(args))),
     /** Stops a node and gives it new ports. Resolves to its pair for `--moved`. */
     move: async (n: number) => {
@@ -64,7 +80,7 @@ export async function runbook(size: number, more: readonly string[] = []) {
       command(status, ...args, '--node', nodes[n]!.address),
     offline: (n: number, status: number, ...args: string[]) =>
       command(status, ...args, '--dir', nodes[n]!.directory, '--disk', diskOf(n)),
-    /** Small and large objects in turn. */
+    /** Writes three small objects, then a large one, and so on. */
     fill: (n: number, name: string, count: number) =>
       withStore(n, async (store) => {
         await store.createBucket('data', { ifMissing: true });
@@ -83,15 +99,7 @@ export async function runbook(size: number, more: readonly string[] = []) {
         }
       }),
     untilNoProblem: (n: number, replicas: number) =>
-      withStore(n, async (store) => {
-        let last: readonly unknown[] = [];
-        const isFine = async () => {
-          last = (await store.admin.status()).findings;
-          return last.length === 0;
-        };
-        await eventually(() => `no problem: ${JSON.stringify(last)}`, isFine, WAIT_MS);
-        await untilHealthy(store, replicas);
-      }),
+      withStore(n, (store) => untilNoProblem(store, replicas)),
     async [Symbol.asyncDispose]() {
       await Promise.all(nodes.map((node) => node.kill()));
       await Promise.all(ranges.map((range) => range.release()));

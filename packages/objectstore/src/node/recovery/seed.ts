@@ -44,7 +44,8 @@ export function openDatabase(
   directory: string,
   format: { readonly name: string; readonly version: number },
 ): Promise<Database> {
-  const [storage, { runtime }] = [storageOf(platform), platform];
+  const storage = storageOf(platform);
+  const { runtime } = platform;
   const mustExist = 'this node has had it';
   return Database.open({ directory, format, storage, runtime, mustExist, onFailure() {} });
 }
@@ -86,9 +87,9 @@ export async function seed(
 }
 
 /**
- * `seed` from a stopped member's own database and its whole log. An entry that it does not know to
- * be committed may have been acknowledged, so all are applied. If the log is lost or corrupt, the
- * database is taken as it is, and `warn` is told.
+ * Runs `seed` with a stopped member's own database and its whole log. An entry that it does not
+ * know to be committed may have been acknowledged, so all are applied. If the log is lost or
+ * corrupt, the database is taken as it is, and `warn` is called.
  */
 export async function seedFromMember(
   platform: Platform,
@@ -119,7 +120,7 @@ export async function seedFromMember(
   }
 }
 
-/** Returns why it could not apply the whole log. */
+/** Applies the entries that the database lacks. Returns a reason if it could not apply them all. */
 async function replayLog(
   { fileSystem }: Platform,
   { name, commands }: ServiceDefinition<object, object>,

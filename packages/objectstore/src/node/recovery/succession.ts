@@ -1,11 +1,11 @@
 /**
  * A restored or recovered cluster has a new id, and lists the ids of those that it succeeds. The
  * two share no Raft group and refuse each other's calls, so their histories never mix (spec: O-31).
- * A node of the former cluster that sees the successor sets its OM and SCM aside, and joins it with
- * its blocks (spec: O-31a).
+ * A node of the former cluster that sees the successor moves its OM and SCM to other names, and
+ * joins it with its blocks (spec: O-31a).
  *
  * An operator may restore several nodes of one store. At its first start each asks the others, and
- * all follow the one that answers with the latest metadata.
+ * all follow the one that replies with the latest metadata.
  */
 import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime } from 'kontiki';
@@ -29,7 +29,7 @@ interface Caller {
 export interface SuccessionContext extends Caller {
   readonly runtime: Runtime;
   readonly logger: Logger;
-  /** Those of `--peers` and `--join`. */
+  /** The addresses of `--peers` and `--join`. */
   readonly seeds: readonly string[];
   record(): NodeRecord;
   save(changes: Partial<NodeRecord>): Promise<void>;
@@ -39,7 +39,7 @@ type Other = NodeDescription & { readonly cluster: ClusterDescription };
 
 const TIMEOUT_MS = 2000;
 const WATCH_MS = 5000;
-/** How long a restored node waits for others that do not answer. One of them may be restarting. */
+/** How long a restored node waits for others that do not reply. One of them may be restarting. */
 const PATIENCE_MS = 5000;
 const REPORT_EVERY_MS = 10_000;
 
@@ -68,7 +68,12 @@ export async function checkFormerIsDown(
   );
 }
 
-/** Before the roles start: decides which cluster this node belongs to. */
+/**
+ * Decides, before the roles start, which cluster this node belongs to. It follows a successor of
+ * its cluster if another node runs one. If this node was restored and has not run yet, it compares
+ * its metadata with that of the other restored nodes: the one with the latest founds the new
+ * cluster, and the others wait for it. Two founders would split the store into two clusters.
+ */
 export async function settleSuccession(context: SuccessionContext): Promise<void> {
   const { runtime, logger, signal } = context;
   const startMs = runtime.clock.nowMs();
@@ -166,7 +171,7 @@ function reportSecondCluster(
   logger.log('error', `${what}. ${next}`);
 }
 
-/** The nodes that answer, and belong to this store in any of its clusters. */
+/** The nodes that reply, and belong to this store in any of its clusters. */
 async function askOthers(context: SuccessionContext): Promise<Other[]> {
   const { connections, seeds, signal } = context;
   const { id, address, cluster, succession } = context.record();
@@ -211,7 +216,11 @@ async function follow(context: SuccessionContext, { address, cluster }: Other): 
   const formerRoles = roles.filter((role) => role === 'om' || role === 'scm');
   context.logger.log('warn', `the store was restored or recovered on ${address}: joining it`);
   await context.save({
-    ...{ cluster, formerRoles, succession: undefined, hasRejoined: true, isSetUp: false },
+    cluster,
+    formerRoles,
+    succession: undefined,
+    hasRejoined: true,
+    isSetUp: false,
     hadLaterMetadata,
     startedRoles: startedRoles.filter((role) => role === 'datanode'),
   });

@@ -25,7 +25,7 @@ const DESCRIBE_TIMEOUT_MS = 2000;
 const REPORT_EVERY_MS = 10_000;
 
 /**
- * A cluster is formed only when every peer answers and none belongs to one. A node whose directory
+ * A cluster is formed only when every peer replies and none belongs to one. A node whose directory
  * was wiped therefore joins as a new node, and never starts a second cluster.
  */
 export async function findCluster(context: BootstrapContext): Promise<ClusterDescription> {
@@ -122,16 +122,16 @@ async function askOthers(
 ): Promise<{ nodes: NodeDescription[]; failures: string[] }> {
   const { self, connections, signal } = context;
   const options = { timeoutMs: DESCRIBE_TIMEOUT_MS, signal };
-  const answers = await Promise.allSettled(
+  const replies = await Promise.allSettled(
     seeds.map((address) => describeNode(connections, address, options)),
   );
   signal.throwIfAborted();
-  const nodes = answers.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  const nodes = replies.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
   const twin = nodes.find(({ id, startId }) => id === self.id && startId !== self.startId);
   if (twin !== undefined) throw copyError(`${twin.address} runs with the same id, ${self.id}`);
   return {
     nodes,
-    failures: answers.flatMap((one) => (one.status === 'rejected' ? [messageOf(one.reason)] : [])),
+    failures: replies.flatMap((one) => (one.status === 'rejected' ? [messageOf(one.reason)] : [])),
   };
 }
 
@@ -140,11 +140,11 @@ function formCluster(
   self: NodeDescription,
   others: readonly NodeDescription[],
 ): ClusterDescription {
-  const stranger = others.find(({ peers }) => peers.join() !== self.peers.join());
-  if (stranger !== undefined) {
+  const differing = others.find(({ peers }) => peers.join() !== self.peers.join());
+  if (differing !== undefined) {
     throw new StoreError(
       'InvalidConfiguration',
-      `${stranger.address} was started with the peers [${stranger.peers.join(', ')}], and this ` +
+      `${differing.address} was started with the peers [${differing.peers.join(', ')}], and this ` +
         `node with [${self.peers.join(', ')}]. Give all of them the same --peers`,
     );
   }

@@ -28,14 +28,14 @@ const SEEN_WITHIN_MS = 3000;
 
 /**
  * `member`: it is one, or has become one. `removed`: it was one, and the group needs it again,
- * since the node that took its address is gone or too few members are left. `spare`: it is not
- * needed.
+ * since the node that took its address is gone or too few members are left. `not-needed`: the
+ * group has enough other members.
  */
 export async function ensureMembership(
   context: MembershipContext,
   service: ServiceName,
   { id, address, isSetUp, startedRoles, moves = {} }: NodeRecord,
-): Promise<'member' | 'removed' | 'spare'> {
+): Promise<'member' | 'removed' | 'not-needed'> {
   const group: LeaderClient<GroupApi> = context.client[service];
   const node = { id, address };
   const ask = (): Promise<GroupMembers> =>
@@ -45,7 +45,7 @@ export async function ensureMembership(
   if (own === undefined && isSetUp && startedRoles.includes(service)) {
     const { members } = found;
     const isNeeded = members.length < FULL_SIZE || members.some((one) => one.address === address);
-    return isNeeded ? 'removed' : 'spare';
+    return isNeeded ? 'removed' : 'not-needed';
   }
   if (own !== undefined && own.address !== address && isSetUp && moves[own.address] !== address) {
     throw new StoreError(

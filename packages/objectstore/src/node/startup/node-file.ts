@@ -28,7 +28,7 @@ export interface NodeRecord {
   readonly startedRoles: readonly RoleName[];
   /** The node has become a member of its groups, and has set the replica count. */
   readonly isSetUp: boolean;
-  /** The groups that have removed its member. Their folders are set aside at the next start. */
+  /** The groups that have removed its member. Their folders are renamed at the next start. */
   readonly formerRoles?: readonly RoleName[];
   /** It has joined a group a second time, and so is no founder any more. */
   readonly hasRejoined?: boolean;
@@ -41,7 +41,7 @@ export interface NodeRecord {
   readonly moves?: Readonly<Record<string, string>> | undefined;
 }
 
-/** The name of a folder that was set aside. */
+/** The name of the folder of a former member. */
 export const FORMER_MEMBER = /^(om|scm|datanode)\.former-\d+$/;
 
 const roles = ROLES_SCHEMA;

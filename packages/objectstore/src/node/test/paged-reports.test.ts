@@ -26,15 +26,15 @@ function setUp(count: number) {
     return heartbeat;
   };
   const known = () => model.scm.cluster.nodes.get(base.node.id)!;
-  const assertInStep = () => {
+  const assertAgreed = () => {
     assert.equal(known().hasReported, true);
     assert.deepEqual(known().replicas.keys().sort(), [...containers.keys()].sort());
   };
-  return { model, containers, changed, reporter, put, beat, known, assertInStep };
+  return { model, containers, changed, reporter, put, beat, known, assertAgreed };
 }
 
 test('a node counts as reported only with the last page of its report (O-40)', () => {
-  const { beat, known, assertInStep } = setUp(10);
+  const { beat, known, assertAgreed } = setUp(10);
   const steps = [1, 2, 3, 4, 5].map(() => [beat().page?.index, known().hasReported]);
   assert.deepEqual(steps, [
     [undefined, false],
@@ -43,11 +43,11 @@ test('a node counts as reported only with the last page of its report (O-40)', (
     [2, true],
     [undefined, true],
   ]);
-  assertInStep();
+  assertAgreed();
 });
 
 test('the SCM ends up with the true replicas, whichever messages and leaders are lost', () => {
-  const { model, containers, changed, reporter, put, beat, known, assertInStep } = setUp(30);
+  const { model, containers, changed, reporter, put, beat, known, assertAgreed } = setUp(30);
   const { random } = model;
   let checks = 0;
   for (let step = 0; step < 3000; step++) {
@@ -61,13 +61,13 @@ test('the SCM ends up with the true replicas, whichever messages and leaders are
     const fate = random.pick(['answered', 'answered', 'answered', 'reply lost', 'lost'] as const)!;
     beat(fate);
     if (fate !== 'answered' || reporter.isUnfinished || !known().hasReported) continue;
-    assertInStep();
+    assertAgreed();
     checks++;
   }
   assert.ok(checks > 500);
 });
 
-test('a leader of the first release gets the report in one message, also after a page', () => {
+test('a leader of 0.1.0 gets the report in one message, also after a page', () => {
   const { beat, reporter } = setUp(10);
   beat();
   const page = reporter.take();

@@ -40,8 +40,12 @@ async function fill(cluster: Cluster, seeds = cluster.addresses) {
 /** Changes a stopped member's rows behind Raft's back, or reads them. */
 async function edit<Result>(directory: string, name: string, body: (tx: Transaction) => Result) {
   const database = await Database.open({
-    ...{ directory, format: { name, version: 1 }, storage: storageOf() },
-    ...{ runtime: nodeRuntime(), mustExist: 'the test made it', onFailure: assert.ifError },
+    directory,
+    format: { name, version: 1 },
+    storage: storageOf(),
+    runtime: nodeRuntime(),
+    mustExist: 'the test made it',
+    onFailure: assert.ifError,
   });
   const result = await database.write(body);
   await database.close();

@@ -1,4 +1,4 @@
-/** Uses the features that the first release lacks: before, during and after an upgrade. */
+/** Uses the features that 0.1.0 lacks: before, during and after an upgrade. */
 import assert from 'node:assert/strict';
 import { eventually } from 'kontiki/testing';
 import type { ClusterClient } from '../../client/cluster-client.js';
@@ -37,7 +37,7 @@ async function keysOf(store: ObjectStore, bucket: string): Promise<string[]> {
   return keys;
 }
 
-/** To be called while all nodes run the first release. */
+/** To be called while all nodes run 0.1.0. */
 export async function writeOldData(store: ObjectStore): Promise<void> {
   await store.createVolume('vol');
   await store.createBucket(TREE, { layout: 'directories' });
@@ -87,7 +87,7 @@ export async function openFile(address: string, key: string) {
   return { ...target, data: { openId, size: 0, blocks: [] } };
 }
 
-/** Ozone's clients may send an ACL with a new volume or bucket, which the first release took. */
+/** Ozone's clients may send an ACL with a new volume or bucket, which 0.1.0 took. */
 async function createWithAcls(node: NodeProcess, volume: string): Promise<void> {
   const { socket, next } = rawConnection((node.ready!['ozone'] as { rpcPort: number }).rpcPort);
   const volumeInfo = { volume, adminName: 'ann', ownerName: 'ann', volumeAcls: [ACL_MESSAGE] };
@@ -112,7 +112,7 @@ async function createWithAcls(node: NodeProcess, volume: string): Promise<void> 
   }
 }
 
-/** While a member is of the first release. `upgraded` is the node that was upgraded last. */
+/** While a member is of 0.1.0. `upgraded` is the node that was upgraded last. */
 export async function assertRefused(
   store: ObjectStore,
   addresses: readonly string[],

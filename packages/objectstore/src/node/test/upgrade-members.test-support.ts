@@ -28,7 +28,7 @@ export async function clientOf(first: string) {
   });
 }
 
-/** The first release has no digests, but it serves copies of its database. */
+/** Release 0.1.0 has no digests, but it serves copies of its database. */
 async function rowsOf({ connections, clusterId }: ClusterClient, address: string) {
   const args = { copyId: randomUUID() };
   const send = (method: string) =>

@@ -1,4 +1,4 @@
-/** Builds the first release from this repository's history, and upgrades three of its nodes. */
+/** Builds 0.1.0 from this repository's history, and upgrades three of its nodes. */
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -85,7 +85,7 @@ function startLoad(store: ObjectStore) {
   };
 }
 
-test('three nodes of the first release are upgraded in turn under load, and then coded', {
+test('three nodes of 0.1.0 are upgraded one by one under load, and then coded', {
   skip,
 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'kontiki-upgrade-'));

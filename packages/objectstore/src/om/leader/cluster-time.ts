@@ -42,7 +42,8 @@ export class ClusterTime {
   nowMs(): number {
     const { clock, witnesses } = this.#deps;
     const { size, timesMs } = witnesses();
-    const [wallMs, monotonicMs] = [clock.wallTimeMs(), clock.nowMs()];
+    const wallMs = clock.wallTimeMs();
+    const monotonicMs = clock.nowMs();
     this.#isShared = size > 1;
     return size > 1
       ? this.#shared([wallMs, ...timesMs], size, monotonicMs)

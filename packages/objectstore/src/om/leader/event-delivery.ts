@@ -91,7 +91,9 @@ export class EventDelivery {
       byKey.set(name, [...(byKey.get(name) ?? []), row]);
     }
     const authorization = this.#authorizationOf(webhook);
-    const [waiting, sequences, errors] = [[...byKey.values()], [] as number[], [] as unknown[]];
+    const waiting = [...byKey.values()];
+    const sequences = [] as number[];
+    const errors = [] as unknown[];
     const sendKey = async (rows: readonly EventRow[]): Promise<void> => {
       for (const { event, ruleId } of rows) {
         const body = JSON.stringify(eventMessage(event, ruleId));

@@ -68,7 +68,7 @@ export class InlineQueue {
   }
 
   /** Moves what an earlier leader or a failed move has left, unless a move is due anyway. */
-  async moveLeftovers(): Promise<void> {
+  async moveRemaining(): Promise<void> {
     if (this.#timer === undefined) await this.#move();
   }
 

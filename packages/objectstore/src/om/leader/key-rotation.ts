@@ -31,7 +31,7 @@ export class KeyRotation {
     if (!this.#canSeal()) await this.#rotate();
   }
 
-  /** Members have different keys while they restart in turn, which `status` shows. */
+  /** Members have different keys while they restart one by one, which `status` shows. */
   async maintain(): Promise<void> {
     const [first] = this.#deps.keyring.ids;
     const used = this.#work.read(storeKeysOf).at(-1)?.masterKeyId;

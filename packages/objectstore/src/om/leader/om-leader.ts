@@ -69,7 +69,11 @@ export class OmLeader {
     this.time = time;
     this.#deps = deps;
     this.#work = {
-      ...{ om: service, scm: context.scm, settings, counters, signal: leadership.signal },
+      om: service,
+      scm: context.scm,
+      settings,
+      counters,
+      signal: leadership.signal,
       read: (body) => service.database.read(body),
       now: () => Math.floor(time.nowMs()),
       doubt: () => time.doubt(),
@@ -92,7 +96,8 @@ export class OmLeader {
 
   /** Does the background work until the leadership ends. */
   async run(): Promise<void> {
-    const [work, { context, leadership, keyring }] = [this.#work, this.#deps];
+    const work = this.#work;
+    const { context, leadership, keyring } = this.#deps;
     const { maintenanceIntervalMs: intervalMs, lifecycleIntervalMs, dayMs } = work.settings;
     const { postJson, runtime, logger } = context;
     const events = postJson && new EventDelivery(work, { keyring, runtime, logger, postJson });
@@ -103,7 +108,7 @@ export class OmLeader {
       await this.keys.maintain();
     };
     const watchPipelines = async () => await this.inline?.watchPipelines();
-    const moveInlineBytes = async () => await this.inline?.moveLeftovers();
+    const moveInlineBytes = async () => await this.inline?.moveRemaining();
     const trash = trashTimesOf(work.settings);
     const emptyTrash = async (): Promise<void> => {
       if (leadership.level >= 2) await sweepTrash(work);

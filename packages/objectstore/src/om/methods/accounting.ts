@@ -56,8 +56,10 @@ export const accountingQueries: SomeQueries<
       containerIds: v.optional(listOf(count, MAX_BLOCK_PAGE_ITEMS)),
       after: v.optional(
         v.object({
-          ...{ key: v.string(), id: count },
-          ...{ saved: v.optional(v.string()), upload: v.optional(v.string()) },
+          key: v.string(),
+          id: count,
+          saved: v.optional(v.string()),
+          upload: v.optional(v.string()),
         }),
       ),
       limit: between(1, MAX_BLOCK_PAGE_ITEMS),

@@ -27,7 +27,7 @@ export function levelOfSettings(settings: BucketSettings = {}): number {
   return isNew || settings.objectOwnership === 'BucketOwnerEnforced' ? 2 : 1;
 }
 
-/** A gateway of the first release would serve such a bucket without obeying it. */
+/** A gateway of 0.1.0 would serve such a bucket without obeying it. */
 export function restrictsAccess({ policy, publicAccessBlock, objectOwnership }: BucketSettings) {
   return (policy ?? publicAccessBlock) !== undefined || objectOwnership === 'BucketOwnerEnforced';
 }

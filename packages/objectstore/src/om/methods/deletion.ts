@@ -34,7 +34,10 @@ export function deletionCommand(
     async apply(tx, args, { timeMs, prepared }) {
       const bucket = requireBucket(tx, args);
       const deleter: Deleter = {
-        ...{ by: args, owner: args.owner ?? bucket.owner, family: 'ObjectRemoved', timeMs },
+        by: args,
+        owner: args.owner ?? bucket.owner,
+        family: 'ObjectRemoved',
+        timeMs,
         safeTimeMs: safeTimeOf(tx, timeMs, prepared),
       };
       const results: Deleted[] = [];

@@ -69,7 +69,7 @@ export interface InternalCommands extends SyncedFileCommands, InternalSnapshotCo
   sealSecrets(args: { keys: Pairs; webhooks: Pairs }): Empty;
   /** Removes the events that a webhook has taken. */
   forgetEvents(args: { name: string; id: number; sequences: readonly number[] }): Empty;
-  /** Evaluates the rules again, so that a change since the sweep's read spares what it should. */
+  /** Evaluates the rules again, so that a change since the sweep's read is respected. */
   applyLifecycle(
     args: BucketRef & {
       dayMs: number;

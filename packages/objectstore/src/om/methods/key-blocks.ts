@@ -28,7 +28,8 @@ export async function listKeyBlocks(
 ): Promise<KeyBlocks> {
   const wanted = args.containerIds && new Set(args.containerIds);
   const items: KeyBlocks['items'][number][] = [];
-  let [examined, blockCount] = [0, 0];
+  let examined = 0;
+  let blockCount = 0;
   for await (const user of usersOf(reader, requireBucket(reader, args), args.after)) {
     const all = blocksOf(reader, user.data);
     const blocks = all
@@ -48,7 +49,8 @@ async function* usersOf(reader: Reader, bucket: Bucket, after?: Position): Async
   if (saved === undefined && upload === undefined) {
     const source = versionSource(reader, bucket, '', after);
     for (let entry = await source.next(); entry !== undefined; entry = await source.next()) {
-      const [key, { row }] = [textOfKey(entry.name), entry];
+      const key = textOfKey(entry.name);
+      const { row } = entry;
       const name = () => ({ key, versionId: versionIdOf(row) });
       yield { position: { key, id: row.id }, data: row.data, name };
     }
@@ -76,7 +78,8 @@ async function* partsOf(reader: Reader, bucket: Bucket, after?: Position): Async
     if (last === undefined) yield { position, data: undefined, name: () => undefined };
     const parts = reader.scan(PARTS, { prefix: numberKey(id), from: pairKey(id, (last ?? 0) + 1) });
     for (let part = await parts.next(); part !== undefined; part = await parts.next()) {
-      const [{ partNumber }, { data }] = [part[1].info, part[1]];
+      const { partNumber } = part[1].info;
+      const { data } = part[1];
       const { key, uploadId } = info;
       const name = () => ({ key, versionId: 'null', part: { uploadId, partNumber } });
       yield { position: { ...position, id: partNumber }, data, name };

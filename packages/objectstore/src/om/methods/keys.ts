@@ -52,8 +52,16 @@ export function keyCommands(
 const commitKey: PreparedCommand<'commitKey', undefined> = {
   since: (args) => (args.data.inline || args.ifRevision !== undefined ? 2 : levelOfWrite(args)),
   parse: fields({
-    ...{ ...keyRef, ...protection, owner, checksum, attributes, conditions },
-    ...{ data: schema.keyData, etag: v.optional(schema.etag), isForm: flag, isCopy: flag },
+    ...keyRef,
+    ...protection,
+    owner,
+    checksum,
+    attributes,
+    conditions,
+    data: schema.keyData,
+    etag: v.optional(schema.etag),
+    isForm: flag,
+    isCopy: flag,
     ifRevision: v.optional(count),
   }),
   apply(tx, given, { timeMs, level }) {
@@ -79,7 +87,8 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
       }
       checkDefaultEncryption(bucket, cipher !== undefined);
       const size = sizeOf(data.size, cipher !== undefined);
-      const [sum, attrs] = [storedChecksum(args.checksum), compact(args.attributes)];
+      const sum = storedChecksum(args.checksum);
+      const attrs = compact(args.attributes);
       const version = { owner, size, etag, data: content, sum, attrs, lock, cipher };
       const how = args.isForm ? 'Post' : args.isCopy ? 'Copy' : 'Put';
       const write = { key, conditions, event: `ObjectCreated:${how}`, by: args } as const;
@@ -92,8 +101,14 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
 const copyKey: PreparedCommand<'copyKey', undefined> = {
   since: levelOfWrite,
   parse: fields({
-    ...{ ...keyRef, ...protection, owner, attributes, checksum, conditions },
-    ...{ source: v.object(versionRef), sourceObjectId: v.optional(count) },
+    ...keyRef,
+    ...protection,
+    owner,
+    attributes,
+    checksum,
+    conditions,
+    source: v.object(versionRef),
+    sourceObjectId: v.optional(count),
   }),
   apply(tx, args, { timeMs }) {
     const bucket = requireBucket(tx, args);
@@ -133,8 +148,12 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
 const updateKey: PreparedCommand<'updateKey', undefined> = {
   since: ({ grants }) => (grants ? 2 : 1),
   parse: fields({
-    ...{ ...versionRef, tags: v.optional(schema.pairs), isPublic: flag, grants: schema.grants },
-    ...{ modifiedMs: v.optional(schema.instant), ifObjectId: v.optional(count) },
+    ...versionRef,
+    tags: v.optional(schema.pairs),
+    isPublic: flag,
+    grants: schema.grants,
+    modifiedMs: v.optional(schema.instant),
+    ifObjectId: v.optional(count),
   }),
   apply: (tx, args, { timeMs, level }) =>
     withVersion(tx, requireBucket(tx, args), args, (slot, row) => {
@@ -158,7 +177,8 @@ const updateKey: PreparedCommand<'updateKey', undefined> = {
 
 function withIntent<Args extends WriteIntent>(args: Args, intent: WriteIntent | undefined): Args {
   if (intent === undefined) return args;
-  const [early, late] = [compact(intent.attributes), compact(args.attributes)];
+  const early = compact(intent.attributes);
+  const late = compact(args.attributes);
   const metadata = [...new Map([...(early?.metadata ?? []), ...(late?.metadata ?? [])])];
   return { ...intent, ...args, owner: intent.owner, attributes: { ...early, ...late, metadata } };
 }

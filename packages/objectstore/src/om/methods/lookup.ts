@@ -30,8 +30,12 @@ const readOptions = {
   knownLevel: number,
   select: v.optional(
     v.object({
-      ...{ start: number, end: number, suffix: number, partNumber: number },
-      ...{ ifEtag: optionalName, ifModifiedSeconds: number },
+      start: number,
+      end: number,
+      suffix: number,
+      partNumber: number,
+      ifEtag: optionalName,
+      ifModifiedSeconds: number,
     }),
   ),
 };
@@ -57,8 +61,14 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
     },
     lookup: {
       parse: fields({
-        ...{ volume: name, accessKeyId: optionalName, bucket: optionalName, key: optionalName },
-        ...{ versionId: optionalName, uploadId: optionalName, withBlocks: flag, ...readOptions },
+        volume: name,
+        accessKeyId: optionalName,
+        bucket: optionalName,
+        key: optionalName,
+        versionId: optionalName,
+        uploadId: optionalName,
+        withBlocks: flag,
+        ...readOptions,
       }),
       run(reader, args) {
         const { key, uploadId } = args;
@@ -117,7 +127,7 @@ function findObject(
   return found instanceof Promise ? found.then(describe) : describe(found);
 }
 
-/** A gateway of the first release would ignore a policy, and judge a link by its own name. */
+/** A gateway of 0.1.0 would ignore a policy, and judge a link by its own name. */
 function checkFirstRelease(accessKey: AccessKey | undefined, bucket: Bucket | undefined): void {
   if (bucket?.source !== undefined) {
     throw new StoreError('NotSupported', 'this gateway does not know bucket links: upgrade it');

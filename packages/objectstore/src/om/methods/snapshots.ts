@@ -86,8 +86,12 @@ export const snapshotQueries: Queries<SnapshotQueries> = {
   },
   diffSnapshots: {
     parse: fields({
-      ...{ ...bucketRef, from: name, to: optionalName, prefix: optionalName },
-      ...{ token: v.optional(name), limit: between(1, MAX_PAGE_ITEMS) },
+      ...bucketRef,
+      from: name,
+      to: optionalName,
+      prefix: optionalName,
+      token: v.optional(name),
+      limit: between(1, MAX_PAGE_ITEMS),
     }),
     run(reader, { from, to, prefix = '', token, limit, ...ref }) {
       const bucket = requireBucket(reader, ref);

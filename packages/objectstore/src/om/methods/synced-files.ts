@@ -63,7 +63,8 @@ export function syncCommands(settings: OmSettings): SomeCommands<'syncFile' | 'r
 const syncFile: PreparedCommand<'syncFile', undefined> = {
   since: 2,
   parse: fields({
-    ...{ ...keyRef, conditions },
+    ...keyRef,
+    conditions,
     data: v.pipe(
       writtenData,
       v.check(({ openId }) => openId !== undefined, 'expected an open key'),

@@ -53,7 +53,7 @@ export function isTrashHeld(reader: Pick<Reader, 'get'>, time: { isInDoubt: bool
   return time.isInDoubt || reader.get(FROZEN, '') === true;
 }
 
-/** It decides again, so that a change since the sweep's read spares what it should. */
+/** It decides again, so that a change since the sweep's read is respected. */
 export const trashCommand: Command<TrashArgs, { deleted: number }, ClockNote> = {
   since: 2,
   parse: (args) => args as TrashArgs,

@@ -77,8 +77,14 @@ export async function takeSnapshot(
   }
   const { keys: keyCount, bytes: usedBytes } = usageOf(tx, bucket.id);
   const snapshot = {
-    ...{ name, id: nextId(tx), volume: bucket.volume, bucket: bucket.name },
-    ...{ createdMs: timeMs, origin, keyCount, usedBytes },
+    name,
+    id: nextId(tx),
+    volume: bucket.volume,
+    bucket: bucket.name,
+    createdMs: timeMs,
+    origin,
+    keyCount,
+    usedBytes,
   };
   tx.put(SNAPSHOTS, childKey(bucket.id, name), snapshot);
   storeIds(tx, bucket, [...ids, snapshot.id]);

@@ -84,7 +84,8 @@ export async function differenceOf(
 ): Promise<{ items: SnapshotChange[]; next?: string }> {
   const stateAt = (id: number | undefined) =>
     new Names(id === undefined ? reader : new SnapshotReader(reader, bucket.id, id), bucket);
-  const [older, newer] = [stateAt(fromId), stateAt(toId)];
+  const older = stateAt(fromId);
+  const newer = stateAt(toId);
   const range = {
     from: pairKey(bucket.id, fromId),
     to: pairKey(bucket.id, toId ?? Number.MAX_SAFE_INTEGER),
@@ -111,7 +112,8 @@ export async function differenceOf(
 }
 
 function changesAt(rowKey: string, older: Names, newer: Names): SnapshotChange[] {
-  const [before, after] = [older.at(rowKey), newer.at(rowKey)];
+  const before = older.at(rowKey);
+  const after = newer.at(rowKey);
   if (before !== undefined && before.row.id === after?.row.id) {
     return isChanged(before.row, after.row) ? [changeOf('modify', after)] : [];
   }

@@ -23,7 +23,8 @@ export async function* heldRows(reader: Reader, bucket: Bucket, after: string) {
   for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
     const [position, { row }] = entry;
     const name = (): string | undefined => {
-      const [epoch, rowKey] = [numberOfKey(position, ID_LENGTH), position.slice(2 * ID_LENGTH)];
+      const epoch = numberOfKey(position, ID_LENGTH);
+      const rowKey = position.slice(2 * ID_LENGTH);
       const previous = reader.get(EPOCHS, rowKey)?.findLast((one) => one < epoch) ?? 0;
       const snapshot = snapshots.findLast(({ id }) => id > previous && id <= epoch);
       if (snapshot === undefined) return undefined;

@@ -46,8 +46,14 @@ export async function startRestore(
   checkNotBlocked(tx, bucket, snapshot, prefix);
   const undo = await takeSnapshot(tx, bucket, { origin: 'restore', timeMs });
   const info = {
-    ...{ id: undo.id, snapshot: snapshot.name, prefix, undoSnapshot: undo.name },
-    ...{ startedMs: timeMs, restored: 0, deleted: 0, skipped: 0 },
+    id: undo.id,
+    snapshot: snapshot.name,
+    prefix,
+    undoSnapshot: undo.name,
+    startedMs: timeMs,
+    restored: 0,
+    deleted: 0,
+    skipped: 0,
   };
   const name = { volume: bucket.volume, bucket: bucket.name };
   const position = { snapshotId: snapshot.id, path: '', from: '' };
@@ -99,7 +105,8 @@ export class RestoreStep {
   /** Examines about `budget` rows, and stores the progress. */
   async run(budget: number): Promise<void> {
     const isDone = await (this.#bucket.layout === 'flat' ? this.#flat(budget) : this.#tree(budget));
-    const [tx, id] = [this.#tx, numberKey(this.#bucket.id)];
+    const tx = this.#tx;
+    const id = numberKey(this.#bucket.id);
     const info = { ...this.#job.info, ...this.#counts };
     if (!isDone)
       return tx.put(RESTORES, id, { ...this.#job, info, path: this.#path, from: this.#from });
@@ -234,7 +241,9 @@ export class RestoreStep {
   }
 
   #write(slot: Slot, wanted: KeyRow): void {
-    const [tx, timeMs, bucket] = [this.#tx, this.#timeMs, this.#bucket];
+    const tx = this.#tx;
+    const timeMs = this.#timeMs;
+    const bucket = this.#bucket;
     const { owner, size, data, sum, attrs, cipher, acl } = wanted;
     retainContent(tx, data);
     const lock = lockOfNewVersion(bucket, undefined, timeMs);
@@ -245,7 +254,9 @@ export class RestoreStep {
   }
 
   #remove(slot: Slot, row: KeyRow): void {
-    const [tx, timeMs, bucket] = [this.#tx, this.#timeMs, this.#bucket];
+    const tx = this.#tx;
+    const timeMs = this.#timeMs;
+    const bucket = this.#bucket;
     const change = { key: slot.key, by: {}, timeMs };
     if (bucket.versioning === undefined) {
       destroy(tx, slot, row, timeMs);

@@ -108,7 +108,7 @@ test('only administrators delete, rename, restore and schedule snapshots', async
   await om.call('updateBucket', { ...args, set: { tags: [] } });
 });
 
-test('a schedule deletes only its oldest snapshots, and none in a freeze (O-75, O-75b)', async () => {
+test('a schedule deletes only its own oldest snapshots, and none in a freeze (O-75b)', async () => {
   await using om = await stillOm();
   const { ref } = await newBucket(om, 'flat', {
     snapshotSchedule: { intervalMs: 60_000, keep: 2 },
@@ -131,7 +131,9 @@ test('a schedule deletes only its oldest snapshots, and none in a freeze (O-75, 
 
 test('a read in a snapshot needs the right to the original key (O-72a)', () => {
   const statement = (Effect: string, key: string) => ({
-    ...{ Effect, Action: 's3:GetObject', Resource: `arn:aws:s3:::data/${key}` },
+    Effect,
+    Action: 's3:GetObject',
+    Resource: `arn:aws:s3:::data/${key}`,
   });
   const bucket = { name: 'data', owner: 'ann', snapshotCount: 1 };
   const key = '.snapshot/one/secret/k';

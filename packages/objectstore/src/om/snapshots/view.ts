@@ -93,7 +93,8 @@ export class EverUsedRows {
     const b = this.#nextEpochs === 'unread' ? await this.#epochs.next() : this.#nextEpochs;
     const key = a === undefined || (b !== undefined && b[0] < a[0]) ? b?.[0] : a[0];
     if (key === undefined) return undefined;
-    const [row, epochs] = [a?.[0] === key ? a[1] : undefined, b?.[0] === key ? b[1] : undefined];
+    const row = a?.[0] === key ? a[1] : undefined;
+    const epochs = b?.[0] === key ? b[1] : undefined;
     this.#nextRow = row === undefined ? a : 'unread';
     this.#nextEpochs = epochs === undefined ? b : 'unread';
     return { key, row, epochs };

@@ -128,7 +128,7 @@ export function createLease(
 export function unspentBlocks(lease: LeaseRow): StoredBlockId[] {
   const blocks: StoredBlockId[] = [];
   for (let offset = 0; offset < lease.count; offset++) {
-    if (!isSpent(lease, offset)) blocks.push([lease.containerId, lease.firstLocalId + offset]);
+    if (!isUsed(lease, offset)) blocks.push([lease.containerId, lease.firstLocalId + offset]);
   }
   return blocks;
 }
@@ -250,7 +250,7 @@ export function useLeased(
   const lease = tx.get(LEASES, numberKey(leaseId));
   if (lease?.containerId !== containerId) return false;
   const offset = localId - lease.firstLocalId;
-  if (offset < 0 || offset >= lease.count || isSpent(lease, offset)) return false;
+  if (offset < 0 || offset >= lease.count || isUsed(lease, offset)) return false;
   const word = offset >> 5;
   const spent = lease.spent.with(word, (lease.spent[word] ?? 0) | (1 << (offset & 31)));
   const { firstLocalId, count } = lease;
@@ -258,7 +258,7 @@ export function useLeased(
   return true;
 }
 
-function isSpent({ spent }: LeaseRow, offset: number): boolean {
+function isUsed({ spent }: LeaseRow, offset: number): boolean {
   return ((spent[offset >> 5] ?? 0) & (1 << (offset & 31))) !== 0;
 }
 

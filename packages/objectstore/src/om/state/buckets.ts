@@ -97,7 +97,7 @@ export function requireCaller(reader: Reader, { accessKeyId: id, accessKeySerial
   const key = reader.get(ACCESS_KEYS, textKey(id));
   const serial = key?.serial ?? 0;
   if (key !== undefined && (accessKeySerial ?? serial) === serial) return;
-  // An outcome is stored, so at level 1 it must be that of the older release.
+  // A result is stored, so at level 1 it must be that of the older release.
   throw noSuchAccessKey(id, levelOf(reader) >= 2 ? { details: { isCaller: true } } : {});
 }
 

@@ -70,7 +70,8 @@ function storeIndex(
     blockOffset += length;
   }
   const partPages: [number, number][] = [];
-  let [offset, storedOffset] = [0, 0];
+  let offset = 0;
+  let storedOffset = 0;
   for (const [at, { size }] of parts.entries()) {
     if (at % PARTS_PER_ROW === 0) {
       tx.put(PART_PAGES, pairKey(id, partPages.length), parts.slice(at, at + PARTS_PER_ROW));

@@ -82,8 +82,12 @@ function eventOf(tx: Transaction, bucket: Bucket, change: Change): BucketEvent {
   const contentType = row.attrs?.headers?.find(([header]) => header === 'content-type')?.[1];
   const isRemoval = /^(ObjectRemoved|LifecycleExpiration)/.test(name);
   return {
-    ...{ name, timeMs, sequence: nextId(tx) },
-    ...{ volume: bucket.volume, bucket: bucket.name, bucketOwner: bucket.owner },
+    name,
+    timeMs,
+    sequence: nextId(tx),
+    volume: bucket.volume,
+    bucket: bucket.name,
+    bucketOwner: bucket.owner,
     key: row.kind === 'directory' ? `${key}/` : key,
     user: caller?.user ?? by.owner ?? bucket.owner,
     ...(by.sourceIp !== undefined && { sourceIp: by.sourceIp }),

@@ -16,7 +16,7 @@ interface Layout extends ListIndex {
 
 type Parts = PartRun & { readonly parts: readonly PartInfo[] };
 
-/** Content without an index is short, or from the first release, and counts as one page. */
+/** Content without an index is short, or from 0.1.0, and counts as one page. */
 function layoutOf(reader: Reader, { data }: KeyRow): Layout {
   const index = typeof data === 'number' ? reader.get(LIST_INDEXES, numberKey(data)) : undefined;
   if (typeof data === 'number' && index !== undefined) {
@@ -28,7 +28,9 @@ function layoutOf(reader: Reader, { data }: KeyRow): Layout {
   }
   const parts = partsOf(reader, data) ?? [];
   return {
-    ...{ blockPages: [0], partPages: [[0, 0]], partCount: parts.length },
+    blockPages: [0],
+    partPages: [[0, 0]],
+    partCount: parts.length,
     blocks: () => blocksOf(reader, data),
     parts: () => parts,
   };

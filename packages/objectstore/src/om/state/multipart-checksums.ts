@@ -37,21 +37,23 @@ export function multipartChecksum(
   type: ChecksumType,
   parts: readonly PartInfo[],
 ): ObjectChecksum | undefined {
-  const pieces: Piece[] = [];
+  const partDigests: PartDigest[] = [];
   for (const { checksum, size } of parts) {
     if (checksum?.algorithm !== algorithm) return undefined;
-    pieces.push({ digest: Buffer.from(checksum.value, 'base64'), size });
+    partDigests.push({ digest: Buffer.from(checksum.value, 'base64'), size });
   }
   const polynomial = POLYNOMIALS[algorithm];
   if (type === 'FULL_OBJECT' && polynomial !== undefined) {
-    const value = combineCrcs(polynomial, CHECKSUM_BYTES[algorithm], pieces).toString('base64');
+    const value = combineCrcs(polynomial, CHECKSUM_BYTES[algorithm], partDigests).toString(
+      'base64',
+    );
     return { algorithm, type, value };
   }
-  const digest = digestOf(algorithm, Buffer.concat(pieces.map((piece) => piece.digest)));
+  const digest = digestOf(algorithm, Buffer.concat(partDigests.map((part) => part.digest)));
   return { algorithm, type, value: `${digest.toString('base64')}-${parts.length}` };
 }
 
-interface Piece {
+interface PartDigest {
   readonly digest: Buffer;
   readonly size: number;
 }
@@ -65,7 +67,11 @@ function digestOf(algorithm: ChecksumAlgorithm, bytes: Buffer): Buffer {
  * For a CRC whose start value equals its final XOR, crc(A B) = crc(A) * x^(8 * |B|) + crc(B), in
  * polynomials over GF(2) modulo the CRC's own.
  */
-function combineCrcs(polynomial: bigint, bytes: number, pieces: readonly Piece[]): Buffer {
+function combineCrcs(
+  polynomial: bigint,
+  bytes: number,
+  partDigests: readonly PartDigest[],
+): Buffer {
   const one = 1n << BigInt(8 * bytes - 1);
   const multiply = (a: bigint, b: bigint): bigint => {
     let product = 0n;
@@ -86,7 +92,7 @@ function combineCrcs(polynomial: bigint, bytes: number, pieces: readonly Piece[]
     return shift;
   };
   let crc = 0n;
-  for (const { digest, size } of pieces) {
+  for (const { digest, size } of partDigests) {
     crc = multiply(crc, shiftBy(size)) ^ BigInt(`0x${digest.toString('hex')}`);
   }
   return bigEndian(crc, bytes);

@@ -117,7 +117,8 @@ export async function dropSavedRows(
   const next = entries.length > limit ? entries.pop()?.[0] : undefined;
   const ids = snapshotIdsOf(tx, bucketId);
   for (const [key, { row }] of entries) {
-    const [epoch, rowKey] = [numberOfKey(key, ID_LENGTH), key.slice(2 * ID_LENGTH)];
+    const epoch = numberOfKey(key, ID_LENGTH);
+    const rowKey = key.slice(2 * ID_LENGTH);
     const epochs = tx.get(EPOCHS, rowKey) ?? [];
     const previous = epochs.findLast((one) => one < epoch) ?? 0;
     if (ids.some((one) => one > previous && one <= epoch)) continue;

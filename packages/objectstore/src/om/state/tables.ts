@@ -238,7 +238,7 @@ export const UPLOADS = table<UploadRow>('upload');
 /** By the id of the upload and the part number. */
 export const PARTS = table<PartRow>('part');
 
-/** By container id and local id. The unspent ids of a lease have no row. */
+/** By container id and local id. The unused ids of a lease have no row. */
 export const BLOCKS = table<BlockRow>('b');
 /** By id. A list holds one reference to each of its blocks; keys and parts refer to the list. */
 export const LISTS = table<{ references: number; blocks: number }>('list');

@@ -42,7 +42,7 @@ export async function addFirstAcl({ om }: Call, holder: AclHolder, acl: readonly
   try {
     await om.call('changeAcl', { ...holder, how: 'add', entries: acl.map(aclEntryOf) });
   } catch (error) {
-    // The volume or bucket exists now. The first release ignores these entries, and so must we.
+    // The volume or bucket exists now. Release 0.1.0 ignores these entries, and so must we.
     if (!isUpgradeNeeded(error)) throw error;
   }
 }

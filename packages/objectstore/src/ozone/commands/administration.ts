@@ -56,19 +56,25 @@ export const administrationCommands: Commands = {
       const keyInfo = items.map(
         ({ volume, bucket, key, owner, openedMs, openId, parentId, syncedBytes }) => ({
           ...(syncedBytes !== undefined && { metadata: [syncMarkOf(openId)] }),
-          ...{ volumeName: volume, bucketName: bucket, keyName: key, ownerName: owner },
-          ...{
-            creationTime: BigInt(openedMs),
-            modificationTime: BigInt(openedMs),
-            dataSize: BigInt(syncedBytes ?? 0),
-          },
-          ...{ objectID: BigInt(openId), parentID: BigInt(parentId), isFile: true, ...replication },
+          volumeName: volume,
+          bucketName: bucket,
+          keyName: key,
+          ownerName: owner,
+          creationTime: BigInt(openedMs),
+          modificationTime: BigInt(openedMs),
+          dataSize: BigInt(syncedBytes ?? 0),
+          objectID: BigInt(openId),
+          parentID: BigInt(parentId),
+          isFile: true,
+          ...replication,
           keyLocationList: [{ version: 0n }],
         }),
       );
       return {
         ListOpenFilesResponse: {
-          ...{ totalOpenKeyCount: BigInt(total), hasMore: isTruncated, keyInfo },
+          totalOpenKeyCount: BigInt(total),
+          hasMore: isTruncated,
+          keyInfo,
           ...(isTruncated && { continuationToken: String(items.at(-1)?.openId) }),
           clientID: items.map(({ openId }) => BigInt(openId)),
         },

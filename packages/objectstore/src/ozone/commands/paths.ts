@@ -20,7 +20,8 @@ export function keyArgsIn(request: OMRequest): KeyArgs | undefined {
 /** Changes the request in place. The bucket is looked up only if a path has such slashes. */
 export async function normalizePaths(request: OMRequest, om: OmClient): Promise<void> {
   const { renameKeyRequest: rename, listStatusRequest: list } = request;
-  const [args, batch] = [keyArgsIn(request), request.deleteKeysRequest?.deleteKeys];
+  const args = keyArgsIn(request);
+  const batch = request.deleteKeysRequest?.deleteKeys;
   const paths = [args?.keyName, rename?.toKeyName, list?.startKey, ...(batch?.keys ?? [])];
   const names = args ?? batch;
   if (names === undefined || paths.every((path = '') => normalized(path) === path)) return;

@@ -126,7 +126,10 @@ export const snapshotCommands: Commands = {
         pageLimit(request.pageSize),
       );
       const snapshotDiffReport = {
-        ...{ volumeName, bucketName, fromSnapshot, toSnapshot },
+        volumeName,
+        bucketName,
+        fromSnapshot,
+        toSnapshot,
         diffList: changes.map(entryMessage),
         ...(token !== undefined && { token }),
       };

@@ -74,7 +74,8 @@ function bucketMessage(bucket: BucketInfo) {
 function quotaOf(given: { quotaInBytes: bigint; quotaInNamespace: bigint }): Quota {
   const limit = (value: bigint): number =>
     Math.min(Number(BigInt.asIntN(64, value)), Number.MAX_SAFE_INTEGER);
-  const [bytes, keys] = [limit(given.quotaInBytes), limit(given.quotaInNamespace)];
+  const bytes = limit(given.quotaInBytes);
+  const keys = limit(given.quotaInNamespace);
   return { ...(bytes > 0 && { bytes }), ...(keys > 0 && { keys }) };
 }
 
@@ -101,7 +102,9 @@ function refuseBucketOptions(info: BucketMessage): void {
 /** Everything that a link shows is its source's, so other options have no effect, as in Ozone. */
 async function createLink({ om, user }: Call, info: BucketMessage) {
   await om.call('createLink', {
-    ...{ volume: info.volumeName, bucket: info.bucketName, owner: info.owner || user },
+    volume: info.volumeName,
+    bucket: info.bucketName,
+    owner: info.owner || user,
     source: { volume: info.sourceVolume, bucket: info.sourceBucket },
     metadata: pairsOf(info.metadata),
   });

@@ -101,7 +101,7 @@ async function withoutOldContainers({ om }: Call, clientId: bigint, given: Exclu
     const { containerIds } = await om.call('getRecentContainers', { openId: openIdOf(clientId) });
     return containerIds === undefined ? given : { ...given, containerIds };
   } catch (error) {
-    // No file is synced while a member runs the first release.
+    // No file is synced while a member runs 0.1.0.
     if (isUpgradeNeeded(error)) return given;
     throw error;
   }

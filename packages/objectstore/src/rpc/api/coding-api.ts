@@ -1,4 +1,4 @@
-/** What the SCM, the datanodes and clients tell each other about erasure coding. */
+/** What the SCM, the datanodes and clients send each other about erasure coding. */
 import type { NodeRef } from '../../model/blocks.js';
 import type { Layout, LocatedLayout, ShardOf } from '../../model/pieces.js';
 import type { Redundancy } from '../../model/redundancy.js';
@@ -17,7 +17,7 @@ export interface Holding {
   readonly shardId?: number;
 }
 
-/** Everything that holds blocks of one container, in any form. */
+/** Everything that holds blocks of one container, in any encoding. */
 export interface Sources {
   readonly replicas: readonly NodeRef[];
   readonly layouts: readonly LocatedLayout[];
@@ -38,7 +38,10 @@ export type CodingCommand =
       origin: string;
       shard?: ShardOf;
       sources: Sources;
-      /** Names what the sources had, and is reported back; see `ReplicaReport.stamp`. */
+      /**
+       * The source fingerprint: it names what the sources had, and is reported back; see
+       * `ReplicaReport.stamp`.
+       */
       stamp: number;
     };
 
@@ -54,7 +57,9 @@ export interface RedundancyStatus {
   /** What the pieces of the cluster's policy are spread over. */
   readonly domain: 'node' | 'disk';
   readonly codedContainers: number;
-  /** Closed containers that do not have the form of their policy yet, with those in conversion. */
+  /**
+   * Closed containers that do not have the encoding of their policy yet, with those in conversion.
+   */
   readonly unconverted: number;
   readonly converting: number;
   /** The size of the data in coded containers, and that of their shards. */
@@ -70,8 +75,8 @@ export interface RedundancyStatus {
 export interface ContainerCoding {
   /** The policy that it was opened for, unless that is the cluster's. */
   readonly policy?: Redundancy;
-  /** Absent while its replicas are its present form. */
+  /** Absent while its replicas are its present encoding. */
   readonly layout?: Layout;
-  /** The form that it is being converted to. */
+  /** The encoding that it is being converted to. */
   readonly becoming?: Redundancy;
 }

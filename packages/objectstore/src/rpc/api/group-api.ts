@@ -19,7 +19,7 @@ export interface GroupMembers {
   readonly leaderId: string;
   /** Voters and listeners. */
   readonly members: readonly NodeRef[];
-  /** One for each member. Absent if the leader runs the first release. */
+  /** One for each member. Absent if the leader runs 0.1.0. */
   readonly states?: readonly MemberState[];
 }
 

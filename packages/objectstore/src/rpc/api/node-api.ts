@@ -54,7 +54,7 @@ export interface NodeDescription extends NodeRef {
   /** The sorted `peers` that it was started with. */
   readonly peers: readonly string[];
   readonly cluster?: ClusterDescription;
-  /** Differs between two processes with one id. Absent in the first release. */
+  /** Differs between two processes with one id. Absent in 0.1.0. */
   readonly startId?: string;
   /** Present until it is settled that `cluster` is the one that runs. */
   readonly succession?: Succession | undefined;

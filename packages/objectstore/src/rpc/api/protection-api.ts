@@ -78,7 +78,7 @@ export interface LockedOut {
   readonly examples: readonly string[];
 }
 
-/** What a member answers without the log. */
+/** What a member replies without the log. */
 export interface OmKeys {
   /** The ids of its own master keys, and what `getKeyring` would say. */
   describeMasterKeys(args: Empty): {
@@ -89,6 +89,6 @@ export interface OmKeys {
     neededIds?: readonly string[];
     lockedOut?: LockedOut | undefined;
   };
-  /** Fails, with the next step, unless the store can encrypt. Only the leader answers. */
+  /** Fails, with the next step, unless the store can encrypt. Only the leader replies. */
   prepareEncryption(args: Empty): Empty;
 }

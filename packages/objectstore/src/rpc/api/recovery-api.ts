@@ -21,7 +21,7 @@ export interface OmRecovery {
 }
 
 export interface ScmRecovery {
-  /** While it is frozen, the SCM tells no datanode to delete a block or a replica. */
+  /** While it is frozen, the SCM sends no datanode a command to delete a block or a replica. */
   setFrozen(args: { isFrozen: boolean }): Empty;
   /** The containers of a datanode that the SCM has no record of. */
   listUnknown(args: { nodeId: string }): { node: NodeRef; containerIds: readonly number[] };

@@ -36,7 +36,7 @@ export interface ReplicaReport {
   readonly containerId: number;
   /**
    * The pipeline on which the container was first written. Two containers with one id, as after a
-   * restore, differ in it. Absent in a copy that the first release made.
+   * restore, differ in it. Absent in a copy that 0.1.0 made.
    */
   readonly origin?: string;
   readonly state: ReplicaState;
@@ -108,7 +108,7 @@ export interface PipelineReport {
 /**
  * A full report of many replicas is sent in pages, one per heartbeat, to a leader that
  * `takesPages`. Each page also has the changes since the one before. `isFullReport` is false in all
- * of them, so a leader of the first release takes them for changes, and asks for the report in one
+ * of them, so a leader of 0.1.0 takes them for changes, and asks for the report in one
  * message.
  */
 export interface ReportPage {
@@ -140,7 +140,9 @@ export interface Heartbeat {
   readonly disks: readonly DiskReport[];
   /** All of them, each time. */
   readonly pipelines: readonly PipelineReport[];
-  /** All if `isFullReport`; otherwise those that changed since the last answered heartbeat. */
+  /**
+   * All if `isFullReport`; otherwise those that changed since the last heartbeat that got a reply.
+   */
   readonly replicas: readonly ReplicaReport[];
   readonly isFullReport: boolean;
   readonly page?: ReportPage;
@@ -148,13 +150,13 @@ export interface Heartbeat {
   readonly packed?: PackedReplicas;
   /** Replicas that were deleted or lost since then. */
   readonly removedContainerIds: readonly number[];
-  /** Some of the replicas that it waits for. They take turns. */
+  /** Some of the replicas that it waits for. Each heartbeat names the next ones. */
   readonly absent?: readonly AbsentReplica[];
   /** Open containers that must be closed, since their disk is full or they are corrupt. */
   readonly closeContainerIds: readonly number[];
   /** The `syncContainer` commands that are queued or running. */
   readonly syncs: readonly { containerId: number; copiedBytes: number }[];
-  /** Those that failed since the last answered heartbeat. */
+  /** Those that failed since the last heartbeat that got a reply. */
   readonly failedSyncs: readonly { containerId: number; message: string }[];
   /** Totals since the start. */
   readonly bytesWritten: number;
@@ -188,7 +190,7 @@ export type DatanodeCommand =
   | { kind: 'finalizeContainer'; containerId: number }
   /**
    * Gives the local replica, be it missing, sealed, stale or corrupt, every block of the closed one
-   * of the first source that answers. Any source may supply a block, and local blocks are kept. The
+   * of the first source that replies. Any source may supply a block, and local blocks are kept. The
    * first source may be this node itself, to repair its corrupt blocks.
    */
   | ({
@@ -271,7 +273,7 @@ export interface ContainerStatus {
   readonly pendingDeletions: number;
   readonly replicas: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
   readonly coding?: ContainerCoding;
-  /** Of all its coded forms. */
+  /** Of all its shard sets. */
   readonly shards?: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
 }
 
@@ -303,7 +305,7 @@ export interface StorageStatus {
   /** `soleContainers` have no intact replica in another zone. Absent until all are reviewed. */
   readonly zones?: readonly { readonly name: string; readonly soleContainers: number }[];
   readonly balancer?: BalancerStatus;
-  /** Absent in the first release. */
+  /** Absent in 0.1.0. */
   readonly redundancy?: RedundancyStatus;
   readonly repairs: readonly {
     containerId: number;

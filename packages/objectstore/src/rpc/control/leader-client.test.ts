@@ -13,7 +13,10 @@ test('a last attempt that is too short for a reply does not hide the cause', asy
     throw new StoreError('Unavailable', 'no reply', { details: { isUnreachable: true } });
   };
   const client = new LeaderClient<OmApi>({
-    ...{ service: 'om', clusterId: 'cluster', members: ['127.0.0.1:1'], timeoutMs: 12_000 },
+    service: 'om',
+    clusterId: 'cluster',
+    members: ['127.0.0.1:1'],
+    timeoutMs: 12_000,
     connections: { send, localAddress: undefined },
     runtime: { ...nodeRuntime(), clock: { nowMs: () => nowMs, wallTimeMs: () => nowMs } },
   });

@@ -40,7 +40,8 @@ export class ArrivingBlock {
   /** Fills `target` with the bytes from `start` on, which have arrived. */
   copy(start: number, target: Uint8Array): Uint8Array {
     const buffer = Buffer.from(target.buffer, target.byteOffset, target.length);
-    let [skip, filled] = [start, 0];
+    let skip = start;
+    let filled = 0;
     for (const part of this.#parts) {
       if (filled === target.length) break;
       const taken = part.subarray(Math.min(skip, part.length), skip + target.length - filled);

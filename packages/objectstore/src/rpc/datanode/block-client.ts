@@ -38,8 +38,8 @@ export interface BlockClient {
   /**
    * Like `writeBlock` on the path `stream`, for bytes that still arrive. Each iteration of `data`
    * must yield all of them, within seconds. Undefined if the pipeline takes no stream now: the
-   * caller then writes another block. A coded block is cut by its length, so it is written only if
-   * `data` has exactly `expectedBytes`.
+   * caller then writes another block. A coded block is split by its length, so it is written only
+   * if `data` has exactly `expectedBytes`.
    */
   streamBlock(
     block: AllocatedBlock,

@@ -29,7 +29,10 @@ export interface PieceAccess {
   /** The nodes that have failed lately, by id. They are asked last. */
   readonly suspects?: { has(id: string): boolean; add(id: string): void } | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** The last source of a shard's piece. Its bytes are not verified, so the reader must do that. */
+  /**
+   * Reads a shard's piece from orphans, when no holder has it. Those bytes are not verified, so the
+   * reader must do that.
+   */
   spare?(shardId: number, range: Range): Promise<Uint8Array | undefined>;
   /** Lends the buffers of whole decoded slices. */
   readonly buffers?: Pick<MessagePool, 'lend'> | undefined;
@@ -44,7 +47,7 @@ const NO_BYTES = new Uint8Array(0);
 /**
  * Fails with `Corrupt` if too few pieces are intact, with `NoSuchBlock` if no shard knows the
  * block, and with `Unavailable` if a shard that is away could help. `details.isUnreachable` says
- * that a holder which was asked did not answer.
+ * that a holder which was asked did not reply.
  */
 export async function* readCoded(
   access: PieceAccess,
@@ -53,7 +56,9 @@ export async function* readCoded(
   { start, end }: Range,
 ): AsyncGenerator<Uint8Array, void> {
   let position = start;
-  // A key may use only the first part of its block, and the cut follows from the whole length.
+  // A key may use only the first part of its block, but the pieces follow from the whole length. A
+  // shard refuses a read that assumes another length and names the true one, so the read is
+  // repeated once with that.
   for (let { length } = block, isRetry = false; ; isRetry = true) {
     try {
       const read = new CodedBlock(access, layout, { ...block, length });
@@ -93,7 +98,7 @@ export async function gather(
   return joined ?? only;
 }
 
-/** One block in one layout. `block.length` is its whole length. */
+/** One block in one shard set. `block.length` is its whole length. */
 export class CodedBlock {
   readonly #access: PieceAccess;
   readonly #layout: LocatedLayout;
@@ -150,7 +155,7 @@ export class CodedBlock {
       while (start < end && slices.length < SLICES_AHEAD) {
         const sliceEnd = Math.min(end, start - (start % SLICE_BYTES) + SLICE_BYTES);
         const slice = this.#decode(piece, { start, end: sliceEnd });
-        // A failure is thrown when its turn comes, or is of no interest by then.
+        // The failure is thrown where this promise is awaited. If it never is, the read has ended.
         slice.catch(() => undefined);
         slices.push(slice);
         start = sliceEnd;
@@ -199,7 +204,8 @@ export class CodedBlock {
 
   #from(node: NodeRef, piece: number, range: Range): AsyncIterable<Uint8Array> {
     const { connect, signal } = this.#access;
-    const [containerId, wholeLength] = [this.#shardIdOf(piece), this.#block.length];
+    const containerId = this.#shardIdOf(piece);
+    const wholeLength = this.#block.length;
     const stored = { ...this.#block, containerId, length: this.#lengthOf(piece), wholeLength };
     const shardPlace = placeOf(this.#layout, containerId);
     return readBlock(() => connect(node), { ...stored, shardPlace }, range, signal);
@@ -217,7 +223,10 @@ export class CodedBlock {
     return this.#layout.holders[shardIndexOf(this.#layout, this.#block.localId, piece)] ?? [];
   }
 
-  /** Throws what no other piece can make up for. */
+  /**
+   * Returns the failure of one piece, and notes a node that did not reply. Throws an error that
+   * reading other pieces cannot help with, such as an abort.
+   */
   #noted(node: NodeRef, error: unknown): StoreError {
     this.#access.signal?.throwIfAborted();
     if (!isPieceFailure(error)) throw error;

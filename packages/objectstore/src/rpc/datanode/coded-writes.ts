@@ -95,7 +95,8 @@ async function sendAll(senders: readonly PieceSender[], segments: readonly Segme
   for (const result of await Promise.allSettled(sent)) {
     if (result.status === 'rejected') throw result.reason;
   }
-  // After a failure a connection may still refer to them, so they are left to the collector.
+  // After a failure a connection may still refer to them, so the buffers are released only after a
+  // success, and are otherwise left to the garbage collector.
   for (const bytes of new Set(segments.map((one) => one.bytes))) loanOf(bytes)?.release();
 }
 
@@ -140,7 +141,7 @@ class PieceSender {
     this.#whole = whole;
   }
 
-  /** Skips a segment that has gone ahead. */
+  /** Skips a segment that was already sent ahead of the parity. */
   async send({ bytes, chunk }: Segment): Promise<void> {
     if (this.#isCommitted || (chunk !== undefined && chunk.offset < lengthOf(this.#chunks))) return;
     const { block, layout, data, members, connect, signal } = this.#write;

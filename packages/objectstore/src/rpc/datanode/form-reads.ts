@@ -1,4 +1,4 @@
-/** Reads a range of a block from whichever form of its container can supply it. */
+/** Reads a range of a block from whichever encoding of its container can supply it. */
 import type { BlockRef } from '../../model/blocks.js';
 import { type Chunk, matchesChunk, sliceChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
@@ -6,7 +6,7 @@ import type { Sources } from '../api/coding-api.js';
 import { gather, type PieceAccess, type Range, readCoded } from './coded-reads.js';
 import { nameOf, readBlock } from './reads.js';
 
-/** The bytes may be lent. A failure has `details.isUnreachable` if a holder did not answer. */
+/** The bytes may be lent. A failure has `details.isUnreachable` if a holder did not reply. */
 export async function readFromForms(
   access: PieceAccess,
   { replicas, layouts }: Sources,

@@ -25,7 +25,7 @@ import { SharedTransport } from './shared-transport.js';
 import type { WriteTarget } from './write-target.js';
 
 export interface BlockClientSettings {
-  /** How long a pipeline may answer nothing before its writes fail. It covers an election. */
+  /** How long a pipeline may send no reply before its writes fail. It covers an election. */
   readonly writeTimeoutMs: number;
   /** For this long after that, further writes to the pipeline fail at once. */
   readonly stalledPipelineMs: number;
@@ -75,7 +75,10 @@ class DatanodeClient implements BlockClient {
   readonly #transport: SharedTransport;
   readonly #reads: ReadConnections;
   readonly #frames: MessagePool;
-  /** A datanode in this process writes them to its disks without a copy. */
+  /**
+   * The buffers of coded writes. They are page-aligned, so that a datanode in this process writes
+   * them to its disks without a copy.
+   */
   readonly #segments: MessagePool;
   readonly #writers = new Map<string, PipelineWriter>();
   readonly #stalled = new Map<string, { readonly untilMs: number; readonly error: StoreError }>();
@@ -164,7 +167,7 @@ class DatanodeClient implements BlockClient {
       const request = createRequest(Command.ListContainer, containerId);
       return (await this.#reads.to(node).call(request, undefined)).shards ?? [];
     } catch (error) {
-      // The first release has none.
+      // Release 0.1.0 has no shards, and does not know the request.
       if (isStoreError(error, 'NotSupported')) return [];
       throw error;
     }
@@ -207,7 +210,8 @@ class DatanodeClient implements BlockClient {
     data: ArrivingBlock,
     signal: AbortSignal | undefined,
   ): Promise<BlockRef> {
-    const [{ members }, buffers] = [block.pipeline, this.#segments];
+    const { members } = block.pipeline;
+    const buffers = this.#segments;
     const connect = (node: NodeRef): ReadSource => this.connect(node);
     return writeCoded({ block, layout, members, data, signal, buffers, connect });
   }

@@ -29,7 +29,7 @@ export interface PipelineWriterOptions {
   readonly client: RaftClient;
   readonly runtime: Runtime;
   readonly logger: Logger;
-  /** How long the pipeline may answer nothing. */
+  /** How long the pipeline may send no reply. */
   readonly timeoutMs: number;
   readonly frames?: Pick<MessagePool, 'lend'>;
   readonly localWrites?: (() => WriteTarget | undefined) | undefined;
@@ -66,23 +66,23 @@ const CHUNK_WINDOW = 8;
 /** The least time for which a pipeline gets no data stream after one failed. */
 const STREAM_PAUSE_MS = 5000;
 
-/** The data in pieces of `size` bytes, each a list of views. */
-async function* piecesOf(data: Parts, size: number): AsyncGenerator<Uint8Array[]> {
-  let piece: Uint8Array[] = [];
+/** The data in slices of `size` bytes, each a list of views. */
+async function* slicesOf(data: Parts, size: number): AsyncGenerator<Uint8Array[]> {
+  let slice: Uint8Array[] = [];
   let left = size;
   for await (const part of data) {
     for (let start = 0; start < part.length; ) {
       const view = part.subarray(start, start + left);
-      piece.push(view);
+      slice.push(view);
       start += view.length;
       left -= view.length;
       if (left > 0) continue;
-      yield piece;
-      piece = [];
+      yield slice;
+      slice = [];
       left = size;
     }
   }
-  if (piece.length > 0) yield piece;
+  if (slice.length > 0) yield slice;
 }
 
 /** The rest of the checksummed bytes, from `offset` on, as a chunk of at most `size` bytes. */
@@ -173,13 +173,13 @@ export class PipelineWriter {
     const running = new RunningChecksums();
     const chunks: Chunk[] = [];
     const sent: Promise<unknown>[] = [];
-    for await (const piece of piecesOf(write.data, WRITE_CHUNK_BYTES)) {
+    for await (const slice of slicesOf(write.data, WRITE_CHUNK_BYTES)) {
       if (sent.length >= CHUNK_WINDOW) await sent.shift();
-      for (const part of piece) running.add(part);
+      for (const part of slice) running.add(part);
       const request = createRequest(Command.WriteChunk, write.id.containerId, write.id.localId);
       request.chunk = chunkAt(running, chunks.length * WRITE_CHUNK_BYTES, WRITE_CHUNK_BYTES);
       chunks.push(request.chunk);
-      const reply = this.#send(frameRequest(request, piece), write, 0, 'in order');
+      const reply = this.#send(frameRequest(request, slice), write, 0, 'in order');
       // The first failure ends the write; those after it are its consequences.
       reply.catch(() => undefined);
       sent.push(reply);
@@ -232,11 +232,11 @@ export class PipelineWriter {
   ): Promise<void> {
     const stream = await opening;
     try {
-      for await (const piece of piecesOf(data, LOCAL_WRITE_BYTES)) {
+      for await (const slice of slicesOf(data, LOCAL_WRITE_BYTES)) {
         signal?.throwIfAborted();
         if (this.#isClosed) throw closed();
-        if (running) for (const part of piece) running.add(part);
-        await stream.write(piece);
+        if (running) for (const part of slice) running.add(part);
+        await stream.write(slice);
         this.stallWatch.progress();
       }
     } catch (error) {
@@ -266,14 +266,14 @@ export class PipelineWriter {
     // `close` reports the error.
     output.on('error', () => undefined);
     try {
-      for await (const piece of piecesOf(data, PACKET_BYTES)) {
+      for await (const slice of slicesOf(data, PACKET_BYTES)) {
         if (output.destroyed) break;
         const written = new Promise((done) => {
           output.cork();
-          for (const part of piece) output.write(part, part === piece.at(-1) ? done : undefined);
+          for (const part of slice) output.write(part, part === slice.at(-1) ? done : undefined);
           output.uncork();
         });
-        for (const part of piece) running.add(part);
+        for (const part of slice) running.add(part);
         await written;
         if (!output.destroyed) this.stallWatch.progress();
       }
@@ -300,7 +300,7 @@ export class PipelineWriter {
     const { id, length, signal } = write;
     const local = order === 'alone' ? this.#submitLocally(message, signal) : undefined;
     let reply = local && (await local);
-    // A connection may still hold a message whose request was answered, so it keeps the buffer.
+    // A connection may still hold a message whose request has its reply, so it keeps the buffer.
     if (reply === undefined) reply = await this.client.async().send(message, signal && { signal });
     else loanOf(message)?.release();
     this.stallWatch.progress();
@@ -315,7 +315,7 @@ export class PipelineWriter {
 
   /**
    * Undefined, at once or in the end, unless this process leads the pipeline and has decided on the
-   * request. The Raft client then repeats it, which does no harm, and waits out what went wrong.
+   * request. The Raft client then repeats it, which is idempotent, and waits out what went wrong.
    */
   #submitLocally(message: Uint8Array, signal: AbortSignal | undefined) {
     const submitted = this.#options.localWrites?.()?.submit(this.#groupId, message);

@@ -72,9 +72,12 @@ export function refusalOf(address: string, response: DatanodeResponse): StoreErr
   return new StoreError(REASONS.get(result) ?? 'Unavailable', text, { details });
 }
 
-type Settle = (outcome: DatanodeResponse | StoreError) => void;
+type Settle = (reply: DatanodeResponse | StoreError) => void;
 
-/** The connection to one read port. Single replies share one stream, and are told by trace id. */
+/**
+ * The connection to one read port. Single replies share one stream, and are matched by their trace
+ * id.
+ */
 class ReadConnection {
   readonly channel: RpcChannel;
   readonly #options: ReadConnectionsOptions;
@@ -103,13 +106,13 @@ class ReadConnection {
       signal?.throwIfAborted();
       const traceId = (++this.#lastId).toString(36);
       const abort = (): void => reject(signal?.reason);
-      this.#pending.set(traceId, (outcome) => {
+      this.#pending.set(traceId, (reply) => {
         this.#pending.delete(traceId);
         this.#stallWatch.end();
         signal?.removeEventListener('abort', abort);
-        if (outcome instanceof StoreError) reject(outcome);
-        else if (outcome.result === Result.SUCCESS) resolve(outcome);
-        else reject(refusalOf(this.channel.target, outcome));
+        if (reply instanceof StoreError) reject(reply);
+        else if (reply.result === Result.SUCCESS) resolve(reply);
+        else reject(refusalOf(this.channel.target, reply));
       });
       signal?.addEventListener('abort', abort);
       this.#stallWatch.begin();

@@ -13,7 +13,7 @@ export interface ClockDoubt {
   readonly endsInMs?: number;
 }
 
-/** What the OM's leader answers without its log. */
+/** What the OM's leader replies without its log. */
 export interface OmClock {
   /** `isShared`: a majority of several voters has this time. */
   getTime(args: Empty): {

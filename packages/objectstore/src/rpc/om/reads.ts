@@ -26,7 +26,7 @@ export interface Selection {
 
 export interface ReadOptions {
   readonly withBlocks?: boolean;
-  /** Limits `blocks` and `parts` to what these bytes need. The first release ignores it. */
+  /** Limits `blocks` and `parts` to what these bytes need. Release 0.1.0 ignores it. */
   readonly select?: Selection;
   /**
    * The level that the caller knows. Without it, the caller is taken to know neither policies nor
@@ -64,7 +64,7 @@ export interface ReadQueries {
   getKey(args: VersionRef & ReadOptions & { withBlocks: boolean }): FoundKey;
   /**
    * All that an S3 request needs, in one read. What is missing is absent, and no error; `key` may
-   * be a delete marker. With `uploadId`, the upload comes in its place. The first release gives
+   * be a delete marker. With `uploadId`, the upload comes in its place. Release 0.1.0 gives
    * neither that nor a `level`.
    */
   lookup(

@@ -76,7 +76,7 @@ export interface KeyToDelete {
   readonly bypassesGovernance?: boolean;
 }
 
-/** What protects a new version. The first release would ignore these, so check the level first. */
+/** What protects a new version. Release 0.1.0 would ignore these, so check the level first. */
 export interface Protection {
   readonly lock?: ObjectLock;
   readonly cipher?: Cipher;

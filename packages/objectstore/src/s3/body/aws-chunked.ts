@@ -40,11 +40,11 @@ export class AwsChunkedDecoder {
     let offset = 0;
     while (offset < bytes.length) {
       if (this.#state === 'data') {
-        const piece = bytes.subarray(offset, offset + this.#remaining);
-        data.push(piece);
-        this.#hash?.update(piece);
-        offset += piece.length;
-        this.#remaining -= piece.length;
+        const slice = bytes.subarray(offset, offset + this.#remaining);
+        data.push(slice);
+        this.#hash?.update(slice);
+        offset += slice.length;
+        this.#remaining -= slice.length;
         if (this.#remaining === 0) this.#endChunk('after-data');
         continue;
       }

@@ -12,9 +12,13 @@ test('a download does not wait behind those whose clients are slow', async () =>
   const limiter = (most: number) => new Semaphore(most);
   const turns: (() => void)[] = [];
   const services = {
-    ...{ transfers: limiter(0), pieces: limiter(1), slowPieces: limiter(1) },
-    ...{ slowDownloads: new Set(), slices: { lend: () => undefined } },
-    ...{ settings: { maxTransfers: 0 }, runtime: { clock: { nowMs: () => nowMs } } },
+    transfers: limiter(0),
+    ranges: limiter(1),
+    slowRanges: limiter(1),
+    slowDownloads: new Set(),
+    slices: { lend: () => undefined },
+    settings: { maxTransfers: 0 },
+    runtime: { clock: { nowMs: () => nowMs } },
     slowWrites: { pass: () => new Promise<void>((resolve) => turns.push(resolve)) },
   };
   function download(waitMs: number) {
@@ -34,7 +38,9 @@ test('a download does not wait behind those whose clients are slow', async () =>
       },
     };
     void sendContent({ services, exchange } as unknown as Call, {
-      ...{ start: 0, end: SIZE, begin: () => undefined },
+      start: 0,
+      end: SIZE,
+      begin: () => undefined,
       async *read({ start, end }) {
         yield new Uint8Array(end - start);
       },

@@ -1,6 +1,6 @@
 /**
  * Sends the bytes of an object. A client that keeps up gets a stream that reads ahead. One that
- * does not, or for which no transfer is free, gets piece after piece, and holds only a slice while
+ * does not, or for which no transfer is free, gets range after range, and holds only a slice while
  * it waits.
  */
 import { loanOf } from 'kontiki/internal';
@@ -20,12 +20,13 @@ export interface Download {
 
 /** How long memory is kept for a client that takes nothing. */
 const PATIENCE_MS = 1000;
-const PIECE_PATIENCE_MS = 50;
+const RANGE_PATIENCE_MS = 50;
 const STREAM_SLICE_BYTES = 512 * 1024;
 const SLICE_BYTES = 16 * 1024;
-const [MIN_PIECE_BYTES, MAX_PIECE_BYTES] = [64 * 1024, 512 * 1024];
-/** After this many whole pieces without a stall, a client may have a stream again. */
-const FAST_PIECES = 32;
+const MIN_RANGE_BYTES = 64 * 1024;
+const MAX_RANGE_BYTES = 512 * 1024;
+/** After this many whole ranges without a stall, a client may have a stream again. */
+const FAST_RANGES = 32;
 /** A client for which one write has waited this long is slow, until it earns a stream again. */
 const SLOW_MS = 200;
 
@@ -36,26 +37,27 @@ export async function sendContent(call: Call, download: Download): Promise<void>
   let { start } = download;
   // A download that stalls keeps its transfer for a while, so some are left for uploads.
   const mostStreams = Math.ceil(settings.maxTransfers / 2);
-  let pieceBytes = 2 * MIN_PIECE_BYTES;
+  let rangeBytes = 2 * MIN_RANGE_BYTES;
   // Among many slow clients, the next is probably slow too, and would waste what is read ahead.
-  let fastPieces = slowDownloads.size < mostStreams ? FAST_PIECES : 1;
+  let fastRanges = slowDownloads.size < mostStreams ? FAST_RANGES : 1;
   try {
     while (start < end) {
-      const [from, isTiny] = [start, end - start <= TINY_BODY_BYTES];
-      if (fastPieces >= FAST_PIECES) slowDownloads.delete(call);
-      if (isTiny || (fastPieces >= FAST_PIECES && transfers.tryAcquire(mostStreams))) {
+      const from = start;
+      const isTiny = end - start <= TINY_BODY_BYTES;
+      if (fastRanges >= FAST_RANGES) slowDownloads.delete(call);
+      if (isTiny || (fastRanges >= FAST_RANGES && transfers.tryAcquire(mostStreams))) {
         start = await stream(call, download, { start, end }, isTiny);
         if (start < end) slowDownloads.add(call);
-        fastPieces = 0;
+        fastRanges = 0;
       } else {
-        const range = { start, end: Math.min(end, start + pieceBytes) };
+        const range = { start, end: Math.min(end, start + rangeBytes) };
         const isSlow = slowDownloads.has(call);
         if (isSlow) await services.slowWrites.pass();
-        const patienceMs = fastPieces > 0 ? PIECE_PATIENCE_MS : 0;
+        const patienceMs = fastRanges > 0 ? RANGE_PATIENCE_MS : 0;
         const work = () => send(call, download, range, { sliceBytes: SLICE_BYTES, patienceMs });
-        start = await services[isSlow ? 'slowPieces' : 'pieces'].run(work, exchange.status !== 0);
-        fastPieces = start === range.end ? fastPieces + 1 : 0;
-        pieceBytes = Math.min(MAX_PIECE_BYTES, Math.max(MIN_PIECE_BYTES, 2 * (start - from)));
+        start = await services[isSlow ? 'slowRanges' : 'ranges'].run(work, exchange.status !== 0);
+        fastRanges = start === range.end ? fastRanges + 1 : 0;
+        rangeBytes = Math.min(MAX_RANGE_BYTES, Math.max(MIN_RANGE_BYTES, 2 * (start - from)));
       }
       if (start === end) break;
       const sinceMs = runtime.clock.nowMs();
@@ -93,7 +95,7 @@ async function send(
   { start, end }: ReadRange,
   { sliceBytes, patienceMs }: { readonly sliceBytes: number; readonly patienceMs: number },
 ): Promise<number> {
-  const signal = end - start > MAX_PIECE_BYTES ? exchange.signal : undefined;
+  const signal = end - start > MAX_RANGE_BYTES ? exchange.signal : undefined;
   let position = start;
   for await (const bytes of read({ start, end, signal })) {
     if (exchange.status === 0) begin();

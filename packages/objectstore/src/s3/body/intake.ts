@@ -11,7 +11,7 @@ import { SLOT_BYTES, type Slot, type Spool } from './spool.js';
 const PATIENCE_MS = 1000;
 /** What all bodies together keep in memory, besides the one slot that each may fill. */
 const MEMORY_BYTES = 32 * 1024 * 1024;
-const MAX_SMALL_PIECES = 32;
+const MAX_SMALL_SLICES = 32;
 
 export interface IntakeServices {
   readonly spool: Pick<Spool, 'put' | 'take' | 'release'>;
@@ -32,10 +32,10 @@ export class Intake {
   readonly #payload: Pick<Payload, 'read'>;
   readonly #services: IntakeServices;
   readonly #exchange: IntakeCall['exchange'];
-  /** They come before the pieces. */
+  /** They come before the slices. */
   readonly #slots: Slot[] = [];
-  #pieces: Uint8Array[] = [];
-  #pieceBytes = 0;
+  #slices: Uint8Array[] = [];
+  #sliceBytes = 0;
   #hasEnded = false;
 
   constructor(payload: Pick<Payload, 'read'>, { services, exchange }: IntakeCall) {
@@ -46,7 +46,7 @@ export class Intake {
 
   /** The bytes that wait. */
   get length(): number {
-    return this.#slots.length * SLOT_BYTES + this.#pieceBytes;
+    return this.#slots.length * SLOT_BYTES + this.#sliceBytes;
   }
 
   get hasEnded(): boolean {
@@ -70,7 +70,7 @@ export class Intake {
   /** The next of the bytes that wait. While some are spooled, `most` is at least a slot. */
   async take(most = Number.POSITIVE_INFINITY): Promise<Uint8Array | undefined> {
     const slot = this.#slots.shift();
-    return slot === undefined ? this.#takePiece(most) : await this.#services.spool.take(slot);
+    return slot === undefined ? this.#takeSlice(most) : await this.#services.spool.take(slot);
   }
 
   /** The bytes that wait, and then those of the client as they come. */
@@ -80,7 +80,7 @@ export class Intake {
 
   [Symbol.dispose](): void {
     for (const slot of this.#slots.splice(0)) this.#services.spool.release(slot);
-    this.#count(-this.#pieceBytes);
+    this.#count(-this.#sliceBytes);
   }
 
   /** It is a function of its own so that no variable keeps the bytes alive during a wait. */
@@ -89,35 +89,35 @@ export class Intake {
     this.#hasEnded = bytes === undefined;
     if (bytes === undefined) return;
     this.#count(bytes.length);
-    const count = this.#pieces.push(bytes);
-    if (count > MAX_SMALL_PIECES && this.#pieceBytes < count * 1024) {
-      this.#pieces = [this.#joined()];
+    const count = this.#slices.push(bytes);
+    if (count > MAX_SMALL_SLICES && this.#sliceBytes < count * 1024) {
+      this.#slices = [this.#joined()];
     }
   }
 
   #count(bytes: number): void {
-    const before = Math.max(SLOT_BYTES, this.#pieceBytes);
-    this.#pieceBytes += bytes;
-    this.#services.intakeMemory.bytes += Math.max(SLOT_BYTES, this.#pieceBytes) - before;
+    const before = Math.max(SLOT_BYTES, this.#sliceBytes);
+    this.#sliceBytes += bytes;
+    this.#services.intakeMemory.bytes += Math.max(SLOT_BYTES, this.#sliceBytes) - before;
   }
 
   /** A buffer of its own, which keeps no larger one alive. */
   #joined(): Buffer {
-    const all = Buffer.allocUnsafeSlow(this.#pieceBytes);
+    const all = Buffer.allocUnsafeSlow(this.#sliceBytes);
     let offset = 0;
-    for (const piece of this.#pieces) {
-      all.set(piece, offset);
-      offset += piece.length;
+    for (const slice of this.#slices) {
+      all.set(slice, offset);
+      offset += slice.length;
     }
     return all;
   }
 
   async #spill(): Promise<void> {
-    if (this.#pieceBytes < SLOT_BYTES) return;
-    const writes = Array.from({ length: Math.floor(this.#pieceBytes / SLOT_BYTES) }, () =>
-      this.#services.spool.put(this.#takePieces(SLOT_BYTES)),
+    if (this.#sliceBytes < SLOT_BYTES) return;
+    const writes = Array.from({ length: Math.floor(this.#sliceBytes / SLOT_BYTES) }, () =>
+      this.#services.spool.put(this.#takeSlices(SLOT_BYTES)),
     );
-    this.#pieces = this.#pieceBytes === 0 ? [] : [this.#joined()];
+    this.#slices = this.#sliceBytes === 0 ? [] : [this.#joined()];
     // After a failure too, the slots must be known, so that they are released.
     for (const write of await Promise.allSettled(writes)) {
       if (write.status === 'fulfilled') this.#slots.push(write.value);
@@ -126,23 +126,23 @@ export class Intake {
   }
 
   /** The first `most` bytes in memory. */
-  #takePieces(most: number): Uint8Array[] {
+  #takeSlices(most: number): Uint8Array[] {
     const taken: Uint8Array[] = [];
-    for (let left = most, piece = this.#takePiece(left); piece; piece = this.#takePiece(left)) {
-      taken.push(piece);
-      left -= piece.length;
+    for (let left = most, slice = this.#takeSlice(left); slice; slice = this.#takeSlice(left)) {
+      taken.push(slice);
+      left -= slice.length;
       if (left === 0) break;
     }
     return taken;
   }
 
-  #takePiece(most: number): Uint8Array | undefined {
-    let piece = this.#pieces.shift();
-    if (piece !== undefined && piece.length > most) {
-      this.#pieces.unshift(piece.subarray(most));
-      piece = piece.subarray(0, most);
+  #takeSlice(most: number): Uint8Array | undefined {
+    let slice = this.#slices.shift();
+    if (slice !== undefined && slice.length > most) {
+      this.#slices.unshift(slice.subarray(most));
+      slice = slice.subarray(0, most);
     }
-    this.#count(-(piece?.length ?? 0));
-    return piece;
+    this.#count(-(slice?.length ?? 0));
+    return slice;
   }
 }

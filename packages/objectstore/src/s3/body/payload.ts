@@ -99,8 +99,8 @@ export class RequestPayload implements Payload {
       return undefined;
     }
     if (this.#decoder !== undefined) {
-      const pieces = this.#decoder.push(bytes);
-      bytes = (pieces.length === 1 ? pieces[0] : undefined) ?? Buffer.concat(pieces);
+      const slices = this.#decoder.push(bytes);
+      bytes = (slices.length === 1 ? slices[0] : undefined) ?? Buffer.concat(slices);
     }
     this.#received += bytes.length;
     if (this.#received > (this.length ?? this.#received)) throw this.#wrongLength();

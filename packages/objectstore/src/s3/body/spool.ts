@@ -52,10 +52,10 @@ export class Spool {
     return (this.#slots - this.#free.length) * SLOT_BYTES;
   }
 
-  /** Stores pieces of exactly `SLOT_BYTES` together. Fails with SlowDown if there is no space. */
-  put(pieces: readonly Uint8Array[]): Promise<Slot> {
-    const masked = pieces.map((piece) => this.#cipher.update(piece));
-    const crc = pieces.reduce((sum, piece) => crc32c(piece, sum), 0);
+  /** Stores slices of exactly `SLOT_BYTES` together. Fails with SlowDown if there is no space. */
+  put(slices: readonly Uint8Array[]): Promise<Slot> {
+    const masked = slices.map((slice) => this.#cipher.update(slice));
+    const crc = slices.reduce((sum, slice) => crc32c(slice, sum), 0);
     const index = this.#free.pop() ?? this.#slots++;
     return this.#write({ index, serial: this.#serial++, crc }, masked);
   }

@@ -128,7 +128,8 @@ async function writeLarge(
     const expectedBytes = payload.length && storedBytesOf(payload.length);
     return await write(intake, { signal, expectedBytes }).finally(() => transfers.release());
   }
-  let [left, isHeld] = [0, false];
+  let left = 0;
+  let isHeld = false;
   const release = (): void => {
     if (isHeld) bursts.release();
     isHeld = false;

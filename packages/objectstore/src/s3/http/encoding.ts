@@ -75,7 +75,8 @@ export function isoDate(timeMs: number): string {
     lastDay = { startMs, text: new Date(startMs).toISOString().slice(0, -'00:00:00.000Z'.length) };
   }
   const seconds = Math.floor((timeMs - startMs) / 1000);
-  const [hours, minutes] = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60];
+  const hours = Math.floor(seconds / 3600);
+  const minutes = Math.floor(seconds / 60) % 60;
   const time = `${TWO_DIGITS[hours]}:${TWO_DIGITS[minutes]}:${TWO_DIGITS[seconds % 60]}`;
   return `${lastDay.text}${time}.000Z`;
 }

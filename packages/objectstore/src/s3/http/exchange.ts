@@ -20,7 +20,7 @@ export interface ExchangeContext {
   isClosing(): boolean;
 }
 
-/** The client has closed the connection, or is too slow: there is nobody to answer. */
+/** The client has closed the connection, or is too slow: there is nobody to reply. */
 export function clientGone(): S3Error {
   return new S3Error('IncompleteBody', 'The connection closed before the request was complete.');
 }
@@ -29,7 +29,7 @@ export function clientGone(): S3Error {
 export class Exchange {
   readonly id: string;
   readonly message: IncomingMessage;
-  /** Headers for any response to this request, errors included: names and values in turn. */
+  /** Headers for any response to this request, errors included: names and values, alternating. */
   readonly commonHeaders: string[];
   /** 0 until the head of the response is written. */
   status = 0;

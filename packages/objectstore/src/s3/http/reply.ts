@@ -6,7 +6,7 @@ import type { Exchange } from './exchange.js';
 export interface Reply {
   /** Default: 200. */
   readonly status?: number;
-  /** Names and values in turn. */
+  /** Names and values, alternating. */
   readonly headers?: readonly string[];
   /** The root element. */
   readonly xml?: string;

@@ -28,7 +28,7 @@ export interface HttpServerOptions {
   readonly settings: S3Settings;
   readonly runtime: Runtime;
   readonly logger: Logger;
-  /** Answers a request. It never rejects. */
+  /** Serves a request. It never rejects. */
   serve(exchange: Exchange): Promise<void>;
 }
 
@@ -39,8 +39,8 @@ const MAX_PIPELINED_REQUESTS = 64;
 interface Queue {
   length: number;
   last: Exchange;
-  answered: Promise<void>;
-  answeredBeforeLast?: Promise<void> | undefined;
+  responded: Promise<void>;
+  respondedBeforeLast?: Promise<void> | undefined;
   /** The parser has refused what followed. */
   isBroken?: boolean;
 }
@@ -164,7 +164,7 @@ export class HttpServer {
     return this.#idPrefix + (++this.#lastId).toString(16).toUpperCase().padStart(8, '0');
   }
 
-  /** Pipelined requests are served in turn: each sees the one before, and waits without a slot. */
+  /** Pipelined requests are served in order: each sees the one before, and waits without a slot. */
   #serve(message: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void {
     const { socket } = message;
     const before = this.#queues.get(socket);
@@ -180,22 +180,24 @@ export class HttpServer {
     const served =
       before === undefined
         ? this.#options.serve(exchange)
-        : before.answered.then(() => (exchange.isGone ? undefined : this.#options.serve(exchange)));
-    const answered = served.then(() => {
+        : before.responded.then(() =>
+            exchange.isGone ? undefined : this.#options.serve(exchange),
+          );
+    const responded = served.then(() => {
       if (--queue.length === 0) this.#queues.delete(socket);
       if (--this.#inFlight === 0) this.#onIdle?.();
     });
-    const queue: Queue = before ?? { length: 0, last: exchange, answered };
+    const queue: Queue = before ?? { length: 0, last: exchange, responded };
     queue.length++;
     queue.last = exchange;
-    queue.answeredBeforeLast = before?.answered;
-    queue.answered = answered;
+    queue.respondedBeforeLast = before?.responded;
+    queue.responded = responded;
     this.#queues.set(socket, queue);
   }
 
   /**
    * Handles what Node's HTTP parser has refused. The complete requests before it are executed,
-   * so they get their answers first: bytes beyond a Content-Length belong to the next request.
+   * so they get their responses first: bytes beyond a Content-Length belong to the next request.
    */
   #refuse(cause: NodeJS.ErrnoException, socket: Duplex): void {
     const error = parserError(cause.code ?? '');
@@ -207,14 +209,14 @@ export class HttpServer {
     // The parser repeats its error for all further bytes.
     if (queue.isBroken) return;
     queue.isBroken = true;
-    const { last, answered, answeredBeforeLast } = queue;
+    const { last, responded, respondedBeforeLast } = queue;
     if (last.message.complete) {
       last.closeAfterwards();
-      void answered.then(() => socket.end(() => socket.destroy()));
-    } else if (answeredBeforeLast === undefined) {
+      void responded.then(() => socket.end(() => socket.destroy()));
+    } else if (respondedBeforeLast === undefined) {
       this.#closeWith(error, socket, last);
     } else {
-      void answeredBeforeLast.then(() => this.#closeWith(error, socket, last));
+      void respondedBeforeLast.then(() => this.#closeWith(error, socket, last));
     }
   }
 

@@ -1,7 +1,7 @@
 import type { Timers } from 'kontiki';
 
 /**
- * Lets a few waiters through in each turn of the event loop, in order. However many wait, a turn
+ * Lets a few waiters through in each tick of the event loop, in order. However many wait, a tick
  * stays short, and so does every step of the requests that need not pass here.
  */
 export class Turnstile {

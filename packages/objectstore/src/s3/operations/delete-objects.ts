@@ -51,9 +51,9 @@ export async function deleteObjects(call: BucketCall): Promise<Reply> {
   const allowed = keys.filter((_, index) => refusals[index] === undefined);
   const [first] = refusals;
   // A caller who has nothing to do with the bucket gets a plain refusal.
-  const isStranger =
+  const lacksAllRights =
     allowed.length === 0 && first?.code === 'AccessDenied' && !may(call, 'ListBucket');
-  if (isStranger) throw first;
+  if (lacksAllRights) throw first;
   const results = (allowed.length === 0 ? [] : await deleteKeys(call, allowed)).values();
   const entries = keys.map((key, index) => {
     const refusal = refusals[index];

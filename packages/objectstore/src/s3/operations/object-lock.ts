@@ -40,7 +40,9 @@ export function lockOfHeaders(
   headers: Headers,
   subject: Subject,
 ): ObjectLock | undefined {
-  const [mode, until, hold] = [headers.get(MODE), headers.get(UNTIL), headers.get(HOLD)];
+  const mode = headers.get(MODE);
+  const until = headers.get(UNTIL);
+  const hold = headers.get(HOLD);
   if ((mode ?? until ?? hold) === undefined) return undefined;
   requireObjectLock(call);
   if (hold !== undefined && hold !== 'ON' && hold !== 'OFF') {

@@ -59,10 +59,10 @@ function withFileName({ fields, fileName }: Form, maxBytes: number): Fields {
   const result = new Map<string, string>();
   let size = 0;
   for (const [name, value] of fields) {
-    const pieces = value.split(/\$\{filename\}/);
-    size += pieces.join('').length + (pieces.length - 1) * fileName.length;
+    const fragments = value.split(/\$\{filename\}/);
+    size += fragments.join('').length + (fragments.length - 1) * fileName.length;
     if (size > maxBytes) throw fieldsTooLarge(maxBytes);
-    result.set(name, pieces.join(fileName));
+    result.set(name, fragments.join(fileName));
   }
   return result;
 }

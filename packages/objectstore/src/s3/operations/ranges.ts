@@ -32,7 +32,8 @@ export function parseRange(text: string, size: number): { start: number; end: nu
 
 function selectPart(object: FoundKey, partNumber: number): Selected {
   const { parts = [object], extent } = object;
-  const [count, isSelected] = [partCountOf(object) || 1, (extent?.partCount ?? 0) > 0];
+  const count = partCountOf(object) || 1;
+  const isSelected = (extent?.partCount ?? 0) > 0;
   const part = parts[isSelected ? 0 : partNumber - 1];
   if (part === undefined) {
     throw new S3Error('InvalidPart', `The object has only ${count} parts.`, {

@@ -23,7 +23,9 @@ import { element, leaf } from '../xml/write.js';
 
 const NAMESPACE = 'https://sts.amazonaws.com/doc/2011-06-15/';
 const MAX_FORM_BYTES = 4 * MAX_SESSION_POLICY_BYTES;
-const [MIN_SECONDS, DEFAULT_SECONDS, MAX_SECONDS] = [900, 3600, 7 * 86_400];
+const MIN_SECONDS = 900;
+const DEFAULT_SECONDS = 3600;
+const MAX_SECONDS = 7 * 86_400;
 /** These only name the session or the role. There are no roles: a session has its key's rights. */
 const NAMES =
   /^(Action|Version|Role(Arn|SessionName)|ExternalId|SourceIdentity|(Transitive)?Tag.*)$/;

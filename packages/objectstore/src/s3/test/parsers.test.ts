@@ -34,16 +34,16 @@ async function attempt<Result>(parse: () => Result): Promise<Awaited<Result> | u
 }
 
 function split(text: string, sizes: readonly number[]): Buffer[] {
-  const pieces: Buffer[] = [];
+  const slices: Buffer[] = [];
   for (let rest = Buffer.from(text, 'latin1'); rest.length > 0; ) {
-    const size = sizes[pieces.length % sizes.length];
-    pieces.push(rest.subarray(0, size));
+    const size = sizes[slices.length % sizes.length];
+    slices.push(rest.subarray(0, size));
     rest = rest.subarray(size);
   }
-  return pieces;
+  return slices;
 }
 
-/** `valid` with one piece replaced. */
+/** `valid` with one slice replaced. */
 function mutated(valid: string): fc.Arbitrary<string> {
   const junk = from(
     '\r\n',
@@ -68,13 +68,13 @@ function mutated(valid: string): fc.Arbitrary<string> {
 }
 
 describe('aws-chunked', () => {
-  function decode(pieces: Buffer[]) {
+  function decode(slices: Buffer[]) {
     const decoder = new AwsChunkedDecoder(undefined);
-    const data = Buffer.concat(pieces.flatMap((piece) => decoder.push(piece))).toString('latin1');
+    const data = Buffer.concat(slices.flatMap((slice) => decoder.push(slice))).toString('latin1');
     return { data, trailers: [...decoder.end()] };
   }
 
-  it('returns the data however it is cut, and refuses it without its last chunk', () => {
+  it('returns the data however it is split, and refuses it without its last chunk', () => {
     const chunks = fc.array(from('\r\n', '0', 'a', ';', '\xff').filter((chunk) => chunk !== ''));
     const property = fc.property(chunks, cuts, fc.nat(), (data, sizes, length) => {
       const body = data.map((chunk) => `${chunk.length.toString(16)}\r\n${chunk}\r\n`).join('');
@@ -86,7 +86,7 @@ describe('aws-chunked', () => {
     fc.assert(property, RUNS);
   });
 
-  it('decides on a damaged body the same way, however it is cut', async () => {
+  it('decides on a corrupted body the same way, however it is split', async () => {
     const bodies = mutated('3\r\nabc\r\na;chunk-signature=00\r\n0123456789\r\n0\r\na:b\r\n\r\n');
     const property = fc.asyncProperty(bodies, cuts, async (body, sizes) => {
       const whole = await attempt(() => decode(split(body, [1000])));
@@ -100,16 +100,16 @@ describe('forms', () => {
   const part = (name: string) => `--edge\r\nContent-Disposition: form-data; name="${name}"\r\n\r\n`;
   const formOf = (key: string, file: string) =>
     `${part('key')}${key}\r\n${part('file')}${file}\r\n--edge--\r\n`;
-  async function read(pieces: Buffer[], timeoutMs = Number.POSITIVE_INFINITY) {
+  async function read(slices: Buffer[], timeoutMs = Number.POSITIVE_INFINITY) {
     const contentType = 'multipart/form-data; boundary=edge';
     const options = { contentType, maxBytes: 1000, timeoutMs, runtime: nodeRuntime() };
-    const form = await Form.open({ read: async () => pieces.shift() }, options);
+    const form = await Form.open({ read: async () => slices.shift() }, options);
     const chunks: Buffer[] = [];
     for (let bytes = await form.read(); bytes; bytes = await form.read()) chunks.push(bytes);
     return [form.fields.get('key'), Buffer.concat(chunks).toString('latin1')];
   }
 
-  it('returns the file however it is cut, and refuses it without its end', async () => {
+  it('returns the file however it is split, and refuses it without its end', async () => {
     const content = from('\r\n', '\r', '\r\n--edg', '-', 'a', '\r\n\r\n');
     const property = fc.asyncProperty(
       content,
@@ -130,7 +130,7 @@ describe('forms', () => {
     await assert.rejects(read(split(formOf('k', 'data'), [1]), 0), { code: 'RequestTimeout' });
   });
 
-  it('reads or refuses a damaged form', async () => {
+  it('reads or refuses a corrupted form', async () => {
     const property = fc.asyncProperty(mutated(formOf('k', 'data')), cuts, async (body, sizes) => {
       await attempt(() => read(split(body, sizes)));
     });
@@ -175,7 +175,7 @@ describe('request heads', () => {
     fc.assert(property, RUNS);
   });
 
-  it('accepts no damaged credentials', async () => {
+  it('accepts no corrupted credentials', async () => {
     const time = '20240101T000000Z';
     const credential = 'KEY/20240101/r/s3/aws4_request';
     const v4 = `X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=${credential}&X-Amz-Date=${time}`;
@@ -248,7 +248,7 @@ describe('XML', () => {
     await fc.assert(property, RUNS);
   });
 
-  it('reads or refuses a damaged document', async () => {
+  it('reads or refuses a corrupted document', async () => {
     const valid = '<?xml version="1.0"?><a xmlns="x"><b>1&amp;&#x41;<![CDATA[c]]></b><!--d--></a>';
     const property = fc.asyncProperty(mutated(valid), async (text) => {
       const document = await attempt(() => parseXml(Buffer.from(text, 'latin1'), PARENT));

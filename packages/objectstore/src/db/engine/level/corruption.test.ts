@@ -33,7 +33,7 @@ async function flipBits(t: TestContext, mode: 'read' | 'compact'): Promise<numbe
   return count('noticed');
 }
 
-test('a bit that flips in a table of an open database gives no wrong answer', async (t) => {
+test('a bit that flips in a table of an open database gives no wrong result', async (t) => {
   assert.ok((await flipBits(t, 'read')) >= 20);
 });
 

@@ -1,7 +1,7 @@
 /**
  * Flips bits in tables that LevelDB has open. LevelDB aborts the process on some of them, so this
  * is a program: `node flips.test-support.js GOOD DIRECTORY MODE STEP FIRST`. It prints the result
- * of each flip from number FIRST on, and fails on a wrong answer.
+ * of each flip from number FIRST on, and fails on a wrong result.
  */
 import assert from 'node:assert/strict';
 import { writeFileSync, writeSync } from 'node:fs';

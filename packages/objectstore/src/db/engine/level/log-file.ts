@@ -14,7 +14,9 @@ export interface LogContent {
 const BLOCK_BYTES = 32 * 1024;
 /** The checksum (4), the length (2) and the type (1). */
 const HEADER_BYTES = 7;
-const [WHOLE, FIRST, LAST] = [1, 2, 4];
+const WHOLE = 1;
+const FIRST = 2;
+const LAST = 4;
 
 /** Throws if a record begins after wrong bytes: only the last write can be torn. */
 export function readLog(file: Buffer): LogContent {

@@ -26,7 +26,7 @@ export function inUse(directory: string): DatabaseError {
   );
 }
 
-/** One LevelDB database. It verifies no block that it reads, so its answers need a witness. */
+/** One LevelDB database. It verifies no block that it reads, so its results need a witness. */
 export class NativeRows implements StoredRows {
   readonly #level: Level;
   readonly #fileSystem: VirtualFileSystem;

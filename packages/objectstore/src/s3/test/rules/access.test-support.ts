@@ -208,7 +208,8 @@ export function describeAccess(store: TestStore): void {
       );
       const lines: string[] = [];
       await using behind = await store.gateway({
-        ...{ trustedProxies: ['127.0.0.0/8'], allowedOrigins: ['https://app.example'] },
+        trustedProxies: ['127.0.0.0/8'],
+        allowedOrigins: ['https://app.example'],
         accessLog: (line) => lines.push(line),
       });
       const [client, line] = [new HttpClient(behind.port), `GET ${b}/a%20b`];

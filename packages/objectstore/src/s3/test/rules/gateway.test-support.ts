@@ -115,7 +115,7 @@ export function describeGateway(store: TestStore): void {
       await eventually('it is freed', () => gateway.metric('spooled') === 0);
     });
 
-    it('serves pipelined requests in turn, and drops a flood of them', async () => {
+    it('serves pipelined requests in order, and drops a flood of them', async () => {
       const b = await store.bucket();
       await alice.put(`${b}/k`, 'old', { 'x-amz-acl': 'public-read' });
       const get = `GET ${b}/k HTTP/1.1\r\nHost: a\r\n\r\n`;

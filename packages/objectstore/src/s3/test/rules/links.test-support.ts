@@ -6,7 +6,9 @@ import { policyOf } from './access.test-support.js';
 
 const DENIED = '403 AccessDenied';
 const statement = (Effect: string, bucket: string, more = {}) => ({
-  ...{ Effect, Action: 's3:GetObject', Resource: `arn:aws:s3:::${bucket}/*` },
+  Effect,
+  Action: 's3:GetObject',
+  Resource: `arn:aws:s3:::${bucket}/*`,
   ...more,
 });
 

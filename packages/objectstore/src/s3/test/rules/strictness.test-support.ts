@@ -263,12 +263,12 @@ export function describeStrictness(store: TestStore): void {
     it('S3-51: verifies the CRC64NVME of an upload that named no algorithm', async () => {
       const path = `${await store.bucket()}/k`;
       const upload = await start(path);
-      const pieces = [randomBytes(300_000), Buffer.from('left out'), Buffer.from('end')];
-      for (const [n, data] of pieces.entries())
+      const contents = [randomBytes(300_000), Buffer.from('left out'), Buffer.from('end')];
+      for (const [n, data] of contents.entries())
         await alice.put(`${upload}&partNumber=${n + 1}`, data);
-      const body = x('CompleteMultipartUpload', part(1, pieces[0]!), part(3, pieces[2]!));
+      const body = x('CompleteMultipartUpload', part(1, contents[0]!), part(3, contents[2]!));
       const [wrong, right] = await Promise.all(
-        [pieces, pieces.toSpliced(1, 1)].map(async (chosen) => {
+        [contents, contents.toSpliced(1, 1)].map(async (chosen) => {
           const { CRC64NVME } = await digestsOf(['CRC64NVME'], Buffer.concat(chosen));
           return { 'x-amz-checksum-crc64nvme': CRC64NVME!.toString('base64') };
         }),

@@ -181,7 +181,7 @@ export function describeVersions(store: TestStore): void {
       );
     });
 
-    it('S3-63: expires by the configured length of a day, and spares a newer write', async () => {
+    it('S3-63: expires by the configured length of a day, and keeps a newer write', async () => {
       const b = await store.bucket();
       const filter = x('Filter', x('Tag', x('Key', 'temporary'), x('Value', '')));
       for (const key of ['expired', 'rewritten'])
