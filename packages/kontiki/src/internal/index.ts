@@ -5,6 +5,7 @@
  * @module kontiki/internal
  */
 export { type Loan, loanOf } from '../common/loans.js';
+export { eventOf, type RaftLogEvent, withEvent } from '../common/log-events.js';
 export { printable } from '../common/printable.js';
 export { Histogram, type HistogramSnapshot } from '../metrics/histogram.js';
 export {

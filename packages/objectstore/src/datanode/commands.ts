@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { NotLeaderException } from 'kontiki';
 import { Semaphore } from 'kontiki/internal';
+import { logEvent } from '../common/log-events.js';
 import { sleep } from '../common/time.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { Holding } from '../rpc/api/coding-api.js';
@@ -216,7 +217,7 @@ export class Commands {
     try {
       await this.#repairPermits.run(() => repair.run());
       const text = `container ${containerId} is in sync, after copying ${repair.copiedBytes} bytes`;
-      environment.logger.log('info', text);
+      environment.logger.log('info', text, logEvent({ code: 'container-repaired' }));
       onNews();
     } catch (error) {
       this.failedRepairs.set(containerId, messageOf(error));

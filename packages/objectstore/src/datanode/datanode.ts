@@ -10,6 +10,7 @@ import {
   type VirtualFileSystem,
 } from 'kontiki';
 import { MessagePool, Semaphore } from 'kontiki/internal';
+import { logEvent } from '../common/log-events.js';
 import { Database } from '../db/database.js';
 import { type EngineChoice, storageOf } from '../db/storage.js';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';
@@ -184,7 +185,11 @@ export class Datanode implements DatanodeRole {
       const isOfLog =
         error instanceof StorageNotFormattedError || error instanceof RaftLogIOException;
       if (!isOfLog && !isCorruption(error)) throw error;
-      context.logger.log('error', `a Raft log is broken, and is skipped: ${messageOf(error)}`);
+      context.logger.log(
+        'error',
+        `a Raft log is broken, and is skipped: ${messageOf(error)}`,
+        logEvent({ code: 'raft-log-skipped' }),
+      );
       return Datanode.#start(context, settings, fs, true);
     }
   }

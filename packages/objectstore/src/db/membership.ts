@@ -1,4 +1,5 @@
 import type { Logger, Runtime } from 'kontiki';
+import { logEvent } from '../common/log-events.js';
 import { backoffMs, sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';
 import { isStoreError, StoreError } from '../model/errors.js';
@@ -124,8 +125,9 @@ export class Membership {
     const next = withPromotions(current, (member) => probes.isCaughtUp(member));
     if (next === current || !hasRunningMajority(next, (one) => probes.isHealthy(one))) return;
     await this.#deps.setRoster(current, next);
-    const addresses = next.voters.map(({ address }) => address).join(', ');
-    logger.log('info', `the voters of the ${name} are now ${addresses}`);
+    const voters = next.voters.map(({ address }) => address);
+    const event = logEvent({ code: 'voters-changed', service: name.toLowerCase(), voters });
+    logger.log('info', `the voters of the ${name} are now ${voters.join(', ')}`, event);
   }
 
   async #remove(nodeId: string): Promise<void> {

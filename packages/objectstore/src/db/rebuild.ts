@@ -2,6 +2,7 @@
 
 import { basename, dirname } from 'node:path';
 import type { Logger, Runtime, VirtualFileSystem } from 'kontiki';
+import { logEvent } from '../common/log-events.js';
 import { backoffMs, sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf, problemOf, StoreError } from '../model/errors.js';
@@ -73,13 +74,21 @@ export async function rebuild(deps: RebuildDependencies, request: RebuildRequest
     const next = `Replace the disk, or remove ${directory}.corrupt-*, and start the node again`;
     throw refusal(cause, `It has been rebuilt ${MAX_KEPT} times already. ${next}`);
   }
-  logger.log('error', `${problemOf(cause)}. It is being rebuilt from the other members`);
+  logger.log(
+    'error',
+    `${problemOf(cause)}. It is being rebuilt from the other members`,
+    logEvent({ code: 'database-rebuilding', directory }),
+  );
   const source = await fetchCopy(deps, request);
   await request.beforeInstall();
   const exists = await fileSystem.exists(directory);
   await installCopy(fileSystem, directory, aside);
   const kept = exists ? ` The corrupt one is kept as ${aside}.` : '';
-  logger.log('warn', `the database was rebuilt from ${source}.${kept} Check the disk`);
+  logger.log(
+    'warn',
+    `the database was rebuilt from ${source}.${kept} Check the disk`,
+    logEvent({ code: 'database-rebuilt' }),
+  );
 }
 
 async function freeName(fs: VirtualFileSystem, directory: string): Promise<string | undefined> {

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Logger, MetricRegistries, TlsOptions } from 'kontiki';
 import { ClusterClient } from '../client/cluster-client.js';
 import { transferSettingsOf } from '../client/settings.js';
+import { logEvent } from '../common/log-events.js';
 import { backoffMs, sleep } from '../common/time.js';
 import { parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
@@ -163,6 +164,7 @@ export class NodeCore {
       logger.log(
         'warn',
         `this node is no longer a member of the ${service.toUpperCase()}, ${next}`,
+        standing === 'removed' ? logEvent({ code: 'member-rejoining' }) : undefined,
       );
     }
     if (formerRoles.length > 0) {

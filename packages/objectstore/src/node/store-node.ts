@@ -8,6 +8,7 @@ import {
 } from 'kontiki';
 import { DEFAULT_USER, ObjectStore } from '../client/object-store.js';
 import { transferSettingsOf } from '../client/settings.js';
+import { logEvent } from '../common/log-events.js';
 import { PORTS_PER_NODE, parseAddress } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
 import type { RoleName } from '../rpc/api/node-api.js';
@@ -143,7 +144,8 @@ class NodeLife {
     if (this.#failure !== undefined || this.#closing !== undefined) return;
     this.#failure = error;
     const startsAgain = error instanceof MustRejoin && !this.isReady;
-    if (!startsAgain) this.logger.log('error', `the node stops: ${error.message}`, { error });
+    const fields = logEvent({ code: 'node-stopping' }, { error });
+    if (!startsAgain) this.logger.log('error', `the node stops: ${error.message}`, fields);
     this.controller.abort(error);
     if (this.isReady) this.close().catch(() => undefined);
   }

@@ -1,4 +1,5 @@
 import type { Logger, Random } from 'kontiki';
+import { type LogEvent, logEvent } from '../common/log-events.js';
 import { CODED_VERSION, FORMAT } from '../db/format.js';
 import { numberKey } from '../db/keys.js';
 import type { Table } from '../db/types.js';
@@ -213,8 +214,8 @@ export class Cluster implements ClusterView {
     this.#changes.push([rows.prefix, key, row]);
   }
 
-  log(level: 'debug' | 'info' | 'warn', message: string): void {
-    this.options.logger.log(level, message);
+  log(level: 'debug' | 'info' | 'warn', message: string, event?: LogEvent): void {
+    this.options.logger.log(level, message, event && logEvent(event));
   }
 
   update(fields: Partial<ClusterRow>): void {

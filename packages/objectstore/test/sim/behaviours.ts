@@ -1,6 +1,7 @@
 /**
  * Counts the paths of the store that a run reaches, so that a campaign can name those it never did.
  */
+import type { LogEvent } from '#src/common/log-events.js';
 import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
 import { FAULTS, START_FAULTS } from './faults/index.js';
 import type { Observer } from './observer.js';
@@ -22,25 +23,25 @@ const COMMANDS = [
   'retireContainer',
 ];
 
-const LOGGED: readonly (readonly [name: string, line: RegExp])[] = [
-  ['container copied', /is in sync/],
-  ['container moved to another disk', /was moved to the disk/],
-  ['replica moved to another node', /the balancer moves container/],
-  ['corrupt container found', /is corrupt, and is reported/],
-  ['close forced', /lost too many replicas before it was closed/],
-  ['container taken from shards that the SCM did not name', /is taken from its \S+ shards/],
-  ['folder adopted by its manifest', /is taken into the block index/],
-  ['spare folder taken', /takes the place of a replica/],
-  ['block restored before a repair', /is restored from a kept file/],
-  ['disk failed', /the disk \S+ is not used/],
-  ['pipeline failed', /must be closed/],
-  ['snapshot taken', /took a snapshot/],
-  ['torn log record cut', /was not written completely/],
-  ['broken Raft log skipped', /a Raft log is broken/],
-  ['disk and index from different times', /are from different times/],
-  ['database rebuilt', /the database was rebuilt/],
-  ['member joined again', /and joins it again/],
-  ['node stopped by itself', /the node stops/],
+const LOGGED: readonly (readonly [name: string, code: LogEvent['code']])[] = [
+  ['container copied', 'container-repaired'],
+  ['container moved to another disk', 'container-moved-to-disk'],
+  ['replica moved to another node', 'replica-moving'],
+  ['corrupt container found', 'container-corrupt'],
+  ['close forced', 'close-forced'],
+  ['container taken from shards that the SCM did not name', 'shard-set-adopted'],
+  ['folder adopted by its manifest', 'manifest-adopted'],
+  ['spare folder taken', 'folder-adopted'],
+  ['block restored before a repair', 'block-restored'],
+  ['disk failed', 'disk-failed'],
+  ['pipeline failed', 'pipeline-failed'],
+  ['snapshot taken', 'snapshot-taken'],
+  ['torn log record cut', 'torn-record-truncated'],
+  ['broken Raft log skipped', 'raft-log-skipped'],
+  ['disk and index from different times', 'mark-mismatched'],
+  ['database rebuilt', 'database-rebuilt'],
+  ['member joined again', 'member-rejoining'],
+  ['node stopped by itself', 'node-stopping'],
 ];
 
 const REMOVED: readonly (readonly [name: string, path: RegExp])[] = [
@@ -114,8 +115,8 @@ export function behaviours(run: Run): Observer {
     for (const { kind } of (reply as HeartbeatReply).commands) run.reach(`command: ${kind}`);
   };
   return {
-    onLog(_machine, _level, message) {
-      for (const [name, line] of LOGGED) if (line.test(message)) run.reach(name);
+    onLog(_machine, _level, _message, _error, event) {
+      for (const [name, code] of LOGGED) if (code === event?.code) run.reach(name);
     },
     onRemoval({ path }) {
       for (const [name, pattern] of REMOVED) if (pattern.test(path)) run.reach(name);

@@ -1,5 +1,6 @@
 import type { LogLevel } from 'kontiki';
 import type { SimInode } from 'kontiki/internal/simulator';
+import type { LogEvent } from '#src/common/log-events.js';
 import type { Batch, StoredRows } from '#src/db/engine/types.js';
 import type { ClusterStatus } from '#src/index.js';
 import type { DatanodeRequest, DatanodeResponse } from '#src/proto/datanode-types.js';
@@ -60,7 +61,13 @@ export interface Observer {
   onRestore?(machine: Machine): void;
   /** The operator runs `restore`, or with the source `member` runs `recover`. */
   onRestoreCommand?(machine: Machine, source: 'backup' | 'member'): void;
-  onLog?(machine: Machine, level: LogLevel, message: string, error: unknown): void;
+  onLog?(
+    machine: Machine,
+    level: LogLevel,
+    message: string,
+    error: unknown,
+    event: LogEvent | undefined,
+  ): void;
   onReady?(machine: Machine): void;
   /** A node has refused to start, or has stopped by itself. */
   onFailure?(machine: Machine, error: unknown): void;

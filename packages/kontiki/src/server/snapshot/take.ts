@@ -1,4 +1,5 @@
 import { AssertionFailedError, messageOf, toError } from '../../common/errors.js';
+import { withEvent } from '../../common/log-events.js';
 import type { Logger } from '../../common/logger.js';
 import type { RaftEngine } from '../../core/types.js';
 import {
@@ -288,7 +289,7 @@ export class Snapshots {
     if (index <= INVALID_INDEX) return;
     this.#lastIndex = index;
     this.#bytesAt.snapshot = calledBytes;
-    logger.log('info', `took a snapshot at ${index}`);
+    logger.log('info', `took a snapshot at ${index}`, withEvent({ code: 'snapshot-taken', index }));
     try {
       await persistCoveredConfiguration(
         this.#deps.storage,

@@ -1,3 +1,4 @@
+import { withEvent } from '../../common/log-events.js';
 import type { Logger } from '../../common/logger.js';
 import type { VoteRequest } from '../../core/messages.js';
 import { isMisrouted, isOtherGroup } from '../../protocol/misrouting.js';
@@ -47,7 +48,9 @@ export class OperatorLog {
     const isElection = role === RaftPeerRole.CANDIDATE || role === RaftPeerRole.FOLLOWER;
     const isRepeated = this.#isElecting && isElection && reason === undefined;
     const why = reason === undefined ? '' : ` (${reason})`;
-    this.#logger.log(isRepeated ? 'debug' : 'info', `${roleName(role)} at term ${term}${why}`);
+    const name = roleName(role);
+    const fields = withEvent({ code: 'role-changed', role: name });
+    this.#logger.log(isRepeated ? 'debug' : 'info', `${name} at term ${term}${why}`, fields);
     this.#isElecting = isElection && (this.#isElecting || role === RaftPeerRole.CANDIDATE);
   }
 
@@ -56,7 +59,8 @@ export class OperatorLog {
     // A follower calls no peers, so it would never see them recover.
     this.#silentPeers.clear();
     this.#misrouted.clear();
-    this.#logger.log('info', `follows ${leaderId}, the leader of term ${term}`);
+    const fields = withEvent({ code: 'leader-followed' });
+    this.#logger.log('info', `follows ${leaderId}, the leader of term ${term}`, fields);
   }
 
   /** Refusals are part of most elections, and a cut-off candidate asks again and again. */
@@ -83,12 +87,17 @@ export class OperatorLog {
       this.#logger.log('error', `${peerId} does not count toward a majority: ${reason}`);
       return;
     }
-    this.#logger.log(isKnown ? 'debug' : 'warn', `no answer from ${peerId}: ${reason}`);
+    const fields = withEvent({ code: 'peer-failed', peerId, reason });
+    this.#logger.log(isKnown ? 'debug' : 'warn', `no answer from ${peerId}: ${reason}`, fields);
   }
 
   peerReplied(peerId: string): void {
     if (!this.#silentPeers.delete(peerId)) return;
     this.#misrouted.delete(peerId);
-    this.#logger.log('info', `${peerId} answers again`);
+    this.#logger.log(
+      'info',
+      `${peerId} answers again`,
+      withEvent({ code: 'peer-replied', peerId }),
+    );
   }
 }

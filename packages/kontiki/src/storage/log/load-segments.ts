@@ -1,3 +1,4 @@
+import { withEvent } from '../../common/log-events.js';
 import type { Logger } from '../../common/logger.js';
 import { commitIndexOf, configurationOf } from '../../proto/wire/index.js';
 import { EntryKind, type LogEntry } from '../../proto/wire/types.js';
@@ -218,6 +219,7 @@ class SegmentLoader {
       logger.log(
         'warn',
         `${path}: the last record was not written completely, truncated ${lost} bytes`,
+        withEvent({ code: 'torn-record-truncated' }),
       );
     } else if (name.endIndex !== undefined && segment.endIndex < name.endIndex) {
       logger.log('warn', `${path} ends at entry ${segment.endIndex} already`);

@@ -2,6 +2,7 @@
  * Empties the disks that an operator has named, and evens out the others, one container at a time.
  */
 
+import { logEvent } from '../../common/log-events.js';
 import { isWorthMoving, shareOf, type Usage } from '../../model/balance.js';
 import { messageOf } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
@@ -50,7 +51,11 @@ export class DiskBalancer {
       const { container, target } = order;
       try {
         if (!(await container.exclusive(moveContainer.bind(null, environment, order)))) return;
-        logger.log('info', `container ${container.id} was moved to the disk ${target.path}`);
+        logger.log(
+          'info',
+          `container ${container.id} was moved to the disk ${target.path}`,
+          logEvent({ code: 'container-moved-to-disk' }),
+        );
       } catch (error) {
         signal.throwIfAborted();
         const why = `cannot move container ${container.id} to ${target.path}: ${messageOf(error)}`;

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { logEvent } from '../../common/log-events.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { createDirectory } from '../../rpc/file-system.js';
 import { codeOf, type Environment } from '../environment.js';
@@ -229,7 +230,13 @@ export class Disks {
 
   #markFailed(disk: Disk, cause: unknown): void {
     disk.failure = diskFailureOf(cause);
-    this.#environment.logger.log('error', `the disk ${disk.path} is not used: ${messageOf(cause)}`);
+    const { path } = disk;
+    const event = logEvent({ code: 'disk-failed', path, isIoError: codeOf(cause) === 'EIO' });
+    this.#environment.logger.log(
+      'error',
+      `the disk ${path} is not used: ${messageOf(cause)}`,
+      event,
+    );
   }
 
   async #openUnnamed(id: string, paths: readonly string[]): Promise<void> {

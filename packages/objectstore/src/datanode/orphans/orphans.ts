@@ -9,6 +9,7 @@
  *
  * Only this class removes or adopts an orphan. Rebuilds read them through `find`.
  */
+import { logEvent } from '../../common/log-events.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import type { Disks } from '../disk/disks.js';
@@ -196,7 +197,11 @@ export class Orphans {
         container.replace(tx, localId, [block, { ...block, record: match.records.get(localId) }]);
       }
     });
-    logger.log('info', `${directory} takes the place of a replica that was written off`);
+    logger.log(
+      'info',
+      `${directory} takes the place of a replica that was written off`,
+      logEvent({ code: 'folder-adopted' }),
+    );
     if (!match.isComplete) container.markCorrupt(`${directory} lacks blocks`);
   }
 

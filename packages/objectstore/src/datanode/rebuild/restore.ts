@@ -2,6 +2,7 @@
  * `fsck --repair` deletes a node's orphans, and must not do so before the SCM has had a corrupt
  * container rebuilt from them. So it first has each node do that by itself (spec: O-29).
  */
+import { logEvent } from '../../common/log-events.js';
 import { isStoreError } from '../../model/errors.js';
 import { hasChunks } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
@@ -34,7 +35,11 @@ async function restoreIn(deps: RebuildDependencies, container: Container): Promi
       if ((await hasChunks(environment, container, block)) || !(await refill.restore(block)))
         continue;
       const name = `block ${block.localId} of container ${container.id}`;
-      logger.log('info', `${name} is restored from a kept file`);
+      logger.log(
+        'info',
+        `${name} is restored from a kept file`,
+        logEvent({ code: 'block-restored' }),
+      );
     }
   }
   await refill.makeDurable();

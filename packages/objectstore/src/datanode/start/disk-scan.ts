@@ -1,6 +1,7 @@
 /**
  * At a start, looks at the folders of all disks, and does what `start-plan.ts` decides for each.
  */
+import { logEvent } from '../../common/log-events.js';
 import { StoreError } from '../../model/errors.js';
 import { incomingDirectoryOf } from '../disk/container-move.js';
 import type { Disk } from '../disk/disk.js';
@@ -71,7 +72,11 @@ export class DiskScan {
     const isMatching = await hasMatchingMark(this.#environment, disk);
     if (!isMatching) {
       const what = `the disk ${disk.path} and the block index are from different times`;
-      logger.log('warn', `${what}: its containers are verified, and no unknown file is removed`);
+      logger.log(
+        'warn',
+        `${what}: its containers are verified, and no unknown file is removed`,
+        logEvent({ code: 'mark-mismatched' }),
+      );
       await this.#containers.orphans.takeBack(disk);
     }
     await fs.removeTree(incomingDirectoryOf(disk));
@@ -110,7 +115,11 @@ export class DiskScan {
         if (manifest === undefined) return;
         const row = await indexManifest(this.#environment, manifest, [disk.id, path]);
         this.#containers.add(manifest.id, row).placeUnverified(disk, lastPack);
-        return logger.log('info', `${path} is taken into the block index`);
+        return logger.log(
+          'info',
+          `${path} is taken into the block index`,
+          logEvent({ code: 'manifest-adopted' }),
+        );
       }
       case 'adopt if it has blocks':
         orphans.addFolder(path, names);

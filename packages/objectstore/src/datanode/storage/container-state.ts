@@ -5,7 +5,9 @@
  * A container has three independent states. `row.state` says what may write to it, `presence` says
  * whether its folder is there, and `integrity` says what is known about its bytes.
  */
+
 import type { TermIndex } from 'kontiki';
+import { logEvent } from '../../common/log-events.js';
 import { numberKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import { assertRule } from '../../model/rules.js';
@@ -206,7 +208,11 @@ export abstract class ContainerState {
   markCorrupt(why: string): void {
     if (this.isCorrupt || !this.isReplica) return;
     const { logger, metrics } = this.environment;
-    logger.log('error', `container ${this.id} is corrupt, and is reported for repair: ${why}`);
+    logger.log(
+      'error',
+      `container ${this.id} is corrupt, and is reported for repair: ${why}`,
+      logEvent({ code: 'container-corrupt' }),
+    );
     metrics.corruptions.increment();
     this.update({ isCorrupt: true });
   }

@@ -8,6 +8,7 @@ import {
   type TermIndex,
 } from 'kontiki';
 import { Semaphore } from 'kontiki/internal';
+import { logEvent } from '../../common/log-events.js';
 import type { BlockId, NodeRef, Pipeline } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
@@ -190,7 +191,7 @@ export class Pipelines {
       this.#deps.environment.signal.throwIfAborted();
       member.failure = `its log cannot be opened: ${messageOf(error)}`;
       const text = `pipeline ${member.row.id} must be closed: ${member.failure}`;
-      this.#deps.environment.logger.log('error', text);
+      this.#deps.environment.logger.log('error', text, logEvent({ code: 'pipeline-failed' }));
     }
   }
 

@@ -13,6 +13,7 @@ import {
   type TermIndex,
   type TransactionContext,
 } from 'kontiki';
+import { logEvent } from '../../common/log-events.js';
 import type { BlockId, NodeRef, Pipeline } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import { decodeRequest, encodeRequest, splitFrame } from '../../proto/datanode-request.js';
@@ -345,7 +346,11 @@ export class PipelineMachine extends BaseStateMachine {
   #fail(why: string): void {
     if (this.failure !== undefined || this.#deps.environment.signal.aborted) return;
     this.failure = why;
-    this.logger.log('warn', `pipeline ${this.#id} must be closed: ${why}`);
+    this.logger.log(
+      'warn',
+      `pipeline ${this.#id} must be closed: ${why}`,
+      logEvent({ code: 'pipeline-failed' }),
+    );
     this.#deps.onNews();
   }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Runtime, StateMachineFailedError } from 'kontiki';
+import { type LogEvent, logEvent } from '../../common/log-events.js';
 import { NodeLog } from './node-log.js';
 
 const [SELF, PEER] = [
@@ -24,9 +25,14 @@ function setUp() {
   const log = new NodeLog(output, { clock, timers: { schedule } } as unknown as Runtime);
   const addresses = { [SELF]: 'a:1', [PEER]: 'b:1' };
   log.names = { addressOf: (id) => addresses[id], hasGroup: (name) => groups.has(name) };
-  const raft = (level: 'info' | 'warn', group: string, text: string) =>
-    log.log(level, `datanode: ${SELF}: ${SELF}@group-${group}: ${text}`);
-  const fail = (group: string) => raft('warn', group, `no answer from ${PEER}: refused`);
+  const raft = (level: 'info' | 'warn', group: string, text: string, event?: LogEvent) =>
+    log.log(level, `datanode: ${SELF}: ${SELF}@group-${group}: ${text}`, event && logEvent(event));
+  const fail = (group: string) =>
+    raft('warn', group, 'a call has failed', {
+      code: 'peer-failed',
+      peerId: PEER,
+      reason: 'refused',
+    });
   const wait = () => {
     for (const run of [...timers]) if (timers.delete(run)) run();
     return lines.splice(0);
@@ -34,6 +40,7 @@ function setUp() {
   return { log, clock, groups, raft, fail, wait };
 }
 
+const REPLIED: LogEvent = { code: 'peer-replied', peerId: PEER };
 const SILENT = ['b:1 has not answered for 10 s: refused'];
 
 test('a line names nodes by their addresses, and leaves paths and unknown ids alone', () => {
@@ -65,19 +72,19 @@ test('a peer that fails in several groups is named once for each outage', () => 
   for (const _ of [1, 2]) {
     fail('A');
     fail('B');
-    raft('info', 'A', `${PEER} answers again`);
+    raft('info', 'A', 'a call has succeeded', REPLIED);
     assert.deepEqual(wait(), SILENT);
     fail('B');
     assert.deepEqual(wait(), []);
-    raft('info', 'B', `${PEER} answers again`);
+    raft('info', 'B', 'a call has succeeded', REPLIED);
   }
 });
 
 test('a failure is not reported if it ends, or this node follows, leaves or stops', () => {
   const { log, groups, raft, fail, wait } = setUp();
   const ends = [
-    () => raft('info', 'A', `${PEER} answers again`),
-    () => raft('info', 'A', `follows ${PEER}, the leader of term 2`),
+    () => raft('info', 'A', 'a call has succeeded', REPLIED),
+    () => raft('info', 'A', `follows ${PEER}, the leader of term 2`, { code: 'leader-followed' }),
     () => groups.delete('group-A'),
     () => log.close(),
   ];

@@ -2,7 +2,9 @@
  * Turns what the roles log into lines for an operator. Raft names members by their ids, and warns
  * in each group of each failed call, which happens at every start and stop of a healthy cluster.
  */
+
 import type { Logger, LogLevel, Runtime, Timer } from 'kontiki';
+import { type LogEvent, logEvent, logEventOf } from '../../common/log-events.js';
 
 type Fields = Readonly<Record<string, unknown>> | undefined;
 
@@ -21,8 +23,6 @@ const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/.source;
 const RAFT_LINE = new RegExp(`^(om|scm|datanode): ${UUID}: (?:${UUID}@(group-\\w+): )?(.*)$`, 's');
 /** An id that is part of a path stays. */
 const MEMBER = new RegExp(`(?<![\\w/.-])(${UUID})(?:@group-\\w+)?(?![\\w/-])`, 'g');
-const FAILED_CALL = new RegExp(`^no answer from (${UUID}): (.*)$`, 's');
-const ANSWER = new RegExp(`^(${UUID}) answers again$`);
 /** On addresses that differ from the stored ones. A node checks and moves those itself. */
 const LIBRARY_ADVICE = /`kontiki storage move`|`kontiki member`/;
 /** A datanode needs no help with a pipeline that has failed, or that it has not opened. */
@@ -60,10 +60,12 @@ export class NodeLog implements Logger {
     else if (LIBRARY_ADVICE.test(text)) this.#write('debug', message, fields);
     else if (typeof pauseMs === 'number') this.#pause(text, pauseMs);
     else {
-      const isPassing = group !== undefined && this.#track(group, text);
+      const event = logEventOf(fields);
+      const isPassing = group !== undefined && event !== undefined && this.#track(group, event);
+      const located = event && logEvent({ ...event, nodeRole: role, group } as LogEvent, fields);
       const where = role === 'datanode' && group ? `${role}: ${group}` : role;
       const line = `${where}: ${role === 'datanode' ? text.replace(PIPELINE_ADVICE, '') : text}`;
-      this.#write(isPassing && level === 'warn' ? 'info' : level, line, fields);
+      this.#write(isPassing && level === 'warn' ? 'info' : level, line, located ?? fields);
     }
   }
 
@@ -82,17 +84,18 @@ export class NodeLog implements Logger {
   }
 
   /** Follows which peers fail in which groups. Returns whether the line is of such a failure. */
-  #track(group: string, text: string): boolean {
-    const [, failed, reason = ''] = FAILED_CALL.exec(text) ?? [];
-    if (failed !== undefined && !this.#isClosed) this.#silenceOf(failed).groups.set(group, reason);
-    const [, answered] = ANSWER.exec(text) ?? [];
+  #track(group: string, event: LogEvent): boolean {
+    if (event.code === 'peer-failed' && !this.#isClosed) {
+      this.#silenceOf(event.peerId).groups.set(group, event.reason);
+    }
     for (const [peerId, silence] of this.#silences) {
-      // A follower calls nobody, so it would never see the peer answer.
-      if (peerId !== answered && !text.startsWith('follows ')) continue;
+      const hasReplied = event.code === 'peer-replied' && event.peerId === peerId;
+      // A follower calls nobody, so it would never see the peer reply.
+      if (!hasReplied && event.code !== 'leader-followed') continue;
       silence.groups.delete(group);
       if (this.#failuresOf(silence).length === 0) this.#forget(peerId);
     }
-    return failed !== undefined;
+    return event.code === 'peer-failed';
   }
 
   #silenceOf(peerId: string): Silence {

@@ -21,7 +21,8 @@ export function changeEncoding(cluster: Cluster, container: ContainerState): voi
   const { row } = holders;
   const better = betterShardSet(holders);
   if (better !== undefined) {
-    cluster.log('info', `container ${row.id} is taken from its ${policyOf(better)} shards`);
+    const text = `container ${row.id} is taken from its ${policyOf(better)} shards`;
+    cluster.log('info', text, { code: 'shard-set-adopted' });
     cluster.updateContainer(container, { state: 'closed', layout: better, plan: undefined });
     cluster.requestAudit(row.id);
   } else if (row.plan !== undefined && isObsolete(holders)) {

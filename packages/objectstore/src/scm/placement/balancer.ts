@@ -228,7 +228,7 @@ export class Balancer {
     cluster.reviews.changed.add(id);
     cluster.options.count('movesStarted', 1);
     const route = `from ${source.node.row.address} to ${target.node.row.address}`;
-    cluster.log('info', `the balancer moves container ${id} ${route}`);
+    cluster.log('info', `the balancer moves container ${id} ${route}`, { code: 'replica-moving' });
     book(source, -bytes);
     book(target, bytes);
     for (const { node } of [source, target]) {

@@ -148,7 +148,7 @@ function finalize(cluster: Cluster, container: ContainerState, all: Holders): Or
   if (forced !== undefined) {
     const what = `container ${containerId} lost too many replicas before it was closed`;
     const how = `using the one on ${node.row.address}, which may lack the last writes`;
-    cluster.log('warn', `${what}: ${how}`);
+    cluster.log('warn', `${what}: ${how}`, { code: 'close-forced' });
     cluster.updateContainer(container, { forced });
   }
   cluster.requestAudit(containerId);

@@ -52,11 +52,10 @@ export function containerMoves(run: Run): Observer {
         }
       }
     },
-    onLog(machine, _level, message) {
-      const [, path] = /the disk (\S+) is not used/.exec(message) ?? [];
-      if (path === undefined || machine.process === undefined) return;
+    onLog(machine, _level, _message, _error, event) {
+      if (event?.code !== 'disk-failed' || machine.process === undefined) return;
       const disks = givenUp.get(machine.process) ?? new Map();
-      givenUp.set(machine.process, disks.set(machine.diskIdAt(path), run.nowMs));
+      givenUp.set(machine.process, disks.set(machine.diskIdAt(event.path), run.nowMs));
     },
     onRemoval({ machine, volume, path }) {
       const [, id] = /\/containers\/(\d+)\//.exec(path) ?? [];

@@ -67,15 +67,17 @@ export function rowsBeforeFiles(run: Run): Observer {
         if (!durableRow(machine, ['datanode', INDEX_ID], '')) fail(machine, path, 'an id');
       }
     },
-    onLog(machine, _level, message) {
-      const [, group = '', index] = /group-(\w+).*took a snapshot at (\d+)/.exec(message) ?? [];
-      if (index === undefined) return;
+    onLog(machine, _level, _message, _error, event) {
+      if (event?.code !== 'snapshot-taken' || event.nodeRole !== 'datanode') return;
+      const { index } = event;
+      const group = event.group?.slice('group-'.length);
+      if (group === undefined) return;
       const [volume, path] = machine.locate(`${HOME}/datanode/raft`);
       const names = volume.tree.find(path) ? [...volume.tree.folder(path).entries.keys()] : [];
       const id = names.find((name) => name.endsWith(group.toLowerCase()));
       if (id === undefined) return;
       run.reach('snapshot of a pipeline taken');
-      if ((durableRow(machine, ['datanode', APPLIED], id)?.index ?? -1) >= Number(index)) return;
+      if ((durableRow(machine, ['datanode', APPLIED], id)?.index ?? -1) >= index) return;
       run.fail(NAME, `${machine.host} has a snapshot of ${id} at ${index} that is not durable`);
     },
   };
@@ -178,9 +180,9 @@ export function databases(run: Run): Observer {
       if (!path.endsWith('/db/CORRUPT')) return;
       marks.set(process ?? run, (marks.get(process ?? run) ?? new Set<string>()).add(path));
     },
-    onLog(machine, _level, message) {
-      const [, directory] = /the database (\S+) .*is being rebuilt/.exec(message) ?? [];
-      const mark = `${directory}/CORRUPT`;
+    onLog(machine, _level, _message, _error, event) {
+      if (event?.code !== 'database-rebuilding') return;
+      const mark = `${event.directory}/CORRUPT`;
       if (marks.get(machine.process ?? run)?.delete(mark) !== true) return;
       const [volume, path] = machine.locate(mark);
       if (!volume.isDurable(path))

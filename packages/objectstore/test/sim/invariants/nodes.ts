@@ -11,12 +11,14 @@ import { changesOf } from './index-rows.js';
 /** Follows the promotions of listeners, which decide what the cluster can spare. */
 export function listeners(run: Run): Observer {
   return {
-    onLog(machine, _level, message) {
-      const [, group, role] = /^(om|scm): (LISTENER|CANDIDATE) at term/.exec(message) ?? [];
-      if (group !== undefined) machine.listensIn[role === 'LISTENER' ? 'add' : 'delete'](group);
-      const [, led = '', voters] = /^(om|scm): the voters .* are now (.*)/.exec(message) ?? [];
-      for (const { address, listensIn } of voters === undefined ? [] : run.nodes) {
-        if (voters?.split(', ').includes(address)) listensIn.delete(led);
+    onLog(machine, _level, _message, _error, event) {
+      if (event?.code === 'role-changed' && (event.nodeRole === 'om' || event.nodeRole === 'scm')) {
+        if (event.role === 'LISTENER') machine.listensIn.add(event.nodeRole);
+        if (event.role === 'CANDIDATE') machine.listensIn.delete(event.nodeRole);
+      } else if (event?.code === 'voters-changed') {
+        for (const { address, listensIn } of run.nodes) {
+          if (event.voters.includes(address)) listensIn.delete(event.service);
+        }
       }
     },
   };
@@ -27,11 +29,11 @@ export function nodes(run: Run): Observer {
     if (isProgrammingError(error)) run.fail('assertions', `${who}: ${error.stack}`);
   };
   return {
-    onLog(machine, _level, message, error) {
+    onLog(machine, _level, message, error, event) {
       // Metadata without a checksum can make an assertion fail, which is what it is there for.
       if (!machine.isDoomed) checkError(`${machine.host}: ${message}`, error);
       // An error of the block index reaches the writers of all disks, and stops the node.
-      const [, disk] = /the disk (\S+) is not used: EIO/.exec(message) ?? [];
+      const disk = event?.code === 'disk-failed' && event.isIoError ? event.path : undefined;
       if (disk !== undefined && !machine.locate(disk)[0].isHarmed && !machine.home.hasFailed) {
         run.fail('availability', `${machine.host} blames a disk that works: ${message}`);
       }

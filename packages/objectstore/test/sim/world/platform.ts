@@ -1,5 +1,6 @@
 import type { Logger } from 'kontiki';
 import type { SimProcess } from 'kontiki/internal/simulator';
+import { logEventOf } from '#src/common/log-events.js';
 import { simulatedEngine } from '#src/db/engine/simulated-engine.test-support.js';
 import type { DatabaseEngine, StoredRows } from '#src/db/engine/types.js';
 import type { Platform } from '#src/node/platform.js';
@@ -51,7 +52,8 @@ export function loggerOf(run: Run, machine: Machine): Logger {
       // Every start logs all settings.
       if (!isEnabled(level) || /^(\w+: )?raft\./.test(message)) return;
       run.note(level as 'info', `${machine.host}: ${message}`);
-      run.emit((observer) => observer.onLog?.(machine, level, message, fields?.['error']));
+      const event = logEventOf(fields);
+      run.emit((observer) => observer.onLog?.(machine, level, message, fields?.['error'], event));
     },
   };
 }
