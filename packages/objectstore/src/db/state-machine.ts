@@ -22,6 +22,7 @@ import {
   findMethod,
   type LoggedCommand,
   OUTCOMES,
+  type Outcome,
   PERIOD,
 } from './executor.js';
 import { numberKey } from './keys.js';
@@ -30,11 +31,21 @@ import { type LogStart, logStartOf } from './log-start.js';
 import { refuseIfMarked } from './rebuild.js';
 import { corruption, type DatabaseError, isCorrupt } from './records.js';
 
+/**
+ * Shows the simulator each command that a member is about to apply. The function that it returns
+ * gets the outcome, before the next command is applied.
+ */
+export type CommandObserver = (
+  service: string,
+  command: LoggedCommand,
+  database: Database,
+) => ((outcome: Outcome) => void) | undefined;
+
 export interface DatabaseStateMachineOptions {
   readonly definition: ServiceDefinition<object, object>;
   readonly directory: string;
   readonly storage: DatabaseStorage;
-  readonly runtime: Runtime;
+  readonly runtime: Runtime & { readonly observeCommand?: CommandObserver };
   readonly logger: Logger;
   /** Starts a copy of the leader's database, and returns the function that fetches its pages. */
   startCopy(leaderRaftAddress: string): Promise<() => Promise<CopyPage>>;
@@ -46,6 +57,11 @@ export interface DatabaseStateMachineOptions {
 }
 
 const NOTHING = new Uint8Array(0);
+
+function encodeOutcome(outcome: Outcome, observe: ReturnType<CommandObserver>): Uint8Array {
+  observe?.(outcome);
+  return encodeJson(outcome);
+}
 
 /**
  * Keeps a service's state in a database, together with the position of the last applied entry. A
@@ -199,8 +215,10 @@ export class DatabaseStateMachine extends BaseStateMachine {
     }
     const position = { term: logEntry.term, index: logEntry.index };
     this.#options.beforeCommand(position.index, logged.timeMs);
+    const observe = this.#options.runtime.observeCommand?.(name, logged, this.database);
     const outcome = execute(this.database, command, logged, position);
-    return outcome instanceof Promise ? outcome.then(encodeJson) : encodeJson(outcome);
+    if (outcome instanceof Promise) return outcome.then((one) => encodeOutcome(one, observe));
+    return encodeOutcome(outcome, observe);
   }
 
   #finishApply(reply: Promise<Uint8Array>): Promise<Uint8Array> {

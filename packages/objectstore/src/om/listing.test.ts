@@ -6,6 +6,7 @@ import { MergingCursor } from '../db/cursor.js';
 import { isStoreError } from '../model/errors.js';
 import { newBucket, stillOm, type TestBucket } from './fixture.test-support.js';
 import type { LocalOm } from './local-om.test-support.js';
+import { compareBytes, listingOf } from './plain-model.test-support.js';
 
 interface Version {
   readonly key: string;
@@ -27,26 +28,17 @@ const queries = fc.array(
 );
 type Query = (typeof queries extends fc.Arbitrary<infer List> ? List : never)[number];
 
-const compare = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 const label = (version: { versionId: string; isDeleteMarker?: boolean }, isLatest: boolean) =>
   `${version.versionId} ${version.isDeleteMarker ?? false} ${isLatest}`;
 
 /** `versions` is newest first. Returns names with labels; a common prefix has none. */
 function expectedListing(versions: Version[], query: Query, isCurrentOnly: boolean): string[][] {
-  const { prefix, delimiter, after } = query;
-  const entries: string[][] = [];
-  for (const version of versions.toSorted((a, b) => compare(a.key, b.key))) {
-    const { key } = version;
-    const isLatest = versions.find((other) => other.key === key) === version;
-    if (!key.startsWith(prefix) || (isCurrentOnly && (!isLatest || version.isDeleteMarker)))
-      continue;
-    const at = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length);
-    const name = at < 0 ? key : key.slice(0, at + delimiter.length);
-    if (compare(name, after) <= 0) continue;
-    if (at < 0) entries.push([name, label(version, isLatest)]);
-    else if (entries.at(-1)?.[0] !== name) entries.push([name]);
-  }
-  return entries;
+  const isLatest = (version: Version): boolean =>
+    versions.find(({ key }) => key === version.key) === version;
+  const shown = versions.filter((one) => !isCurrentOnly || (isLatest(one) && !one.isDeleteMarker));
+  return listingOf(shown, query).map((entry) =>
+    typeof entry === 'string' ? [entry] : [entry.key, label(entry, isLatest(entry))],
+  );
 }
 
 async function checkListings(om: LocalOm, bucket: TestBucket, versions: Version[], query: Query) {
@@ -61,7 +53,7 @@ async function checkListings(om: LocalOm, bucket: TestBucket, versions: Version[
           label(item, !('isLatest' in item) || !!item.isLatest),
         ]),
         ...page.prefixes.map((prefix) => [prefix]),
-      ].sort(([a = ''], [b = '']) => compare(a, b));
+      ].sort(([a = ''], [b = '']) => compareBytes(a, b));
       assert.deepEqual(entries, expected.splice(0, query.limit));
       assert.equal(page.isTruncated, expected.length > 0);
       const [after = '', last = ''] = entries.at(-1) ?? [];

@@ -2,7 +2,7 @@
  * Some mutants matter only after a certain fault, which few seeds draw, and other ones whenever the
  * list of faults changes. The search gives each seed the faults that such a mutant needs instead.
  */
-import { drawReplicated, drawScenario, type Scenario } from '../sim/scenario.js';
+import { drawFaulty, drawReplicated, type Scenario } from '../sim/scenario.js';
 import { SNAPSHOT_OPERATION, SYNC_OPERATION, TRASH_OPERATION } from '../sim/settings.js';
 import type { Mutant } from './mutant.js';
 
@@ -381,7 +381,7 @@ export function occasionOf(mutant: Mutant): Occasion | undefined {
 }
 
 export function scenarioFor(seed: number, occasion: Occasion | undefined): Scenario {
-  if (occasion === undefined) return drawScenario(seed);
+  if (occasion === undefined) return drawFaulty(seed);
   const { firstMs = FIRST_MS, gapMs = 1000, afterMs = AFTER_MS, shape } = occasion;
   const faults = occasion.faults.map((name, n) => ({
     ...{ name, atMs: firstMs + n * gapMs },

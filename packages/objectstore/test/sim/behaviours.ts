@@ -7,6 +7,7 @@ import { FAULTS, START_FAULTS } from './faults/index.js';
 import type { Observer } from './observer.js';
 import type { Run } from './run.js';
 import { OPERATIONS } from './workload/operations.js';
+import { S3_OPERATIONS } from './world/gateway.js';
 
 const COMMANDS = [
   'createPipeline',
@@ -100,11 +101,15 @@ const OTHERS = [
   'bucket snapshot read',
   'bucket snapshot deleted',
   'bucket snapshot restored',
+  'model: event',
+  'model: expiry',
+  'model: step of a restore',
 ];
 
 export const REACHABLE: readonly string[] = [
   ...[...FAULTS, ...START_FAULTS].map(({ name }) => `fault: ${name}`),
   ...OPERATIONS.map(({ name }) => `operation: ${name}`),
+  ...S3_OPERATIONS.map((name) => `S3: ${name}`),
   ...COMMANDS.map((kind) => `command: ${kind}`),
   ...[...LOGGED, ...REMOVED, ...CALLED].map(([name]) => name),
   ...OTHERS,

@@ -5,6 +5,7 @@ import { parseRedundancy } from '#src/model/redundancy.js';
 import { FAULTS, START_FAULTS } from './faults/index.js';
 import type { Scenario } from './scenario.js';
 import { OPERATIONS } from './workload/operations.js';
+import { ERRANDS } from './workload/visitors/crowd.js';
 import { ALL_DISK_PATHS } from './world/machine.js';
 
 const FOLDER = new URL('./testdata/', import.meta.url);
@@ -32,6 +33,13 @@ const SCENARIO = v.strictObject(
     ...{ backupIntervalMs: v.optional(from(1)), maxPendingChanges: v.optional(from(1)) },
     ...{ largePercent: v.pipe(from(0), v.maxValue(100)), clients: from(0) },
     operations: v.array(named('operation', OPERATIONS)),
+    visitors: v.optional(
+      v.strictObject({
+        count: from(2),
+        perWave: from(1),
+        errands: v.optional(v.array(named('errand', ERRANDS))),
+      }),
+    ),
     ...{ startFaults: PLANNED, faults: PLANNED },
   },
   ({ expected, received }) => {

@@ -6,7 +6,15 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '#src/model/errors.js';
 import { readCorpus, readScenario } from './corpus.js';
 import { FAULTS } from './faults/index.js';
-import { drawCoded, drawScenario, type Scenario, withFault } from './scenario.js';
+import {
+  crowded,
+  drawCoded,
+  drawFaulty,
+  drawScenario,
+  type Scenario,
+  visited,
+  withFault,
+} from './scenario.js';
 import type { Order } from './seed-process.js';
 import { shrink } from './shrink.js';
 import { simulate } from './simulate.js';
@@ -21,6 +29,7 @@ interface Options {
   readonly workers: number;
   readonly corpus?: true;
   readonly coded?: true;
+  readonly crowded?: true;
   readonly smallPages?: true;
   readonly seed?: number;
   readonly scenario?: string;
@@ -60,6 +69,13 @@ const command = new Command('npm run sim -- --store')
     new Option('--coded', 'gives every seed erasure coding').conflicts(['corpus', 'scenario']),
   )
   .addOption(
+    new Option('--crowded', 'gives every seed thousands of requests, and few faults').conflicts([
+      'corpus',
+      'scenario',
+      'fault',
+    ]),
+  )
+  .addOption(
     new Option('--small-pages', 'makes the pages and batches of the store tiny').conflicts(
       'corpus',
     ),
@@ -87,13 +103,16 @@ async function replay(given: Scenario, options: Options): Promise<boolean> {
   return violation === undefined;
 }
 
-function scenarioOf(seed: number, { fault, coded }: Options): Scenario {
-  const scenario = coded ? drawCoded(seed) : drawScenario(seed);
-  return fault === undefined ? scenario : withFault(scenario, fault);
+function scenarioOf(seed: number, options: Options): Scenario {
+  const { fault, coded } = options;
+  const base = coded ? drawCoded(seed) : drawFaulty(seed);
+  if (options.crowded) return crowded(base);
+  if (fault !== undefined) return visited(withFault(base, fault));
+  return coded ? visited(base) : drawScenario(seed);
 }
 
 function* seedsOf(options: Options): Generator<Order> {
-  const { seeds, from, minutes, fault, coded } = options;
+  const { seeds, from, minutes } = options;
   const first = from ?? (minutes === undefined ? 1 : 1_000_000 + (Date.now() % 1_000_000_000));
   const endMs = performance.now() + (minutes ?? 0) * 60_000;
   print(`seeds from ${first}`);
@@ -102,7 +121,7 @@ function* seedsOf(options: Options): Generator<Order> {
     minutes === undefined ? seed < first + seeds : performance.now() < endMs;
     seed++
   ) {
-    yield fault === undefined && !coded ? seed : scenarioOf(seed, options);
+    yield (options.fault ?? options.coded ?? options.crowded) ? scenarioOf(seed, options) : seed;
   }
 }
 
@@ -112,7 +131,8 @@ async function campaign(options: Options): Promise<boolean> {
     const pages = options.smallPages ? ' --small-pages' : '';
     if (typeof order === 'number') return `--seed ${order}${pages}`;
     const fault = options.fault ? ` --fault '${options.fault}'` : '';
-    const flags = `${options.coded ? ' --coded' : ''}${fault}${pages}`;
+    const kind = `${options.coded ? ' --coded' : ''}${options.crowded ? ' --crowded' : ''}`;
+    const flags = `${kind}${fault}${pages}`;
     if (corpus === undefined) return `--seed ${order.seed}${flags}`;
     const [name] = [...corpus].find(([, scenario]) => scenario === order) ?? [];
     return `--scenario packages/objectstore/test/sim/testdata/${name}`;

@@ -2,6 +2,7 @@ import type { LogLevel } from 'kontiki';
 import type { SimInode } from 'kontiki/internal/simulator';
 import type { LogEvent } from '#src/common/log-events.js';
 import type { Batch, StoredRows } from '#src/db/engine/types.js';
+import type { CommandObserver } from '#src/db/state-machine.js';
 import type { ClusterStatus } from '#src/index.js';
 import type { DatanodeRequest, DatanodeResponse } from '#src/proto/datanode-types.js';
 import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
@@ -38,6 +39,11 @@ export interface Observer {
   onServed?(machine: Machine, request: DatanodeRequest, response: DatanodeResponse): void;
   /** A webhook has confirmed an event to the OM. */
   onDelivery?(body: string): void;
+  /** A member is about to apply a command. The function that it returns gets the outcome. */
+  onCommand?(
+    machine: Machine,
+    ...command: Parameters<CommandObserver>
+  ): ReturnType<CommandObserver>;
   /** A client is about to commit a block that the datanodes have acknowledged. */
   onAcknowledged?(block: Block): void;
   /** The OM, or with no machine a repair, asks the SCM to delete a block that was still needed. */

@@ -2,6 +2,7 @@ import { type SeededRandom, SimWorld } from 'kontiki/internal/simulator';
 import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
 import type { Snapshot } from './invariants/snapshots.js';
 import type { SyncedFile } from './invariants/synced-files.js';
+import { ReplyChecker } from './model/checker.js';
 import type { Observer } from './observer.js';
 import type { Scenario } from './scenario.js';
 import { Tolerance } from './tolerance.js';
@@ -35,6 +36,7 @@ export class Run {
   readonly observers: Observer[] = [];
   readonly ledger = new Ledger(this);
   readonly history = new History(this);
+  readonly replies = new ReplyChecker(this);
   readonly protections = new Protections();
   /** By ETag: when a file's move to the trash began. Infinite for one that must stay. */
   readonly trashedAtMs = new Map<string, number>();
@@ -104,10 +106,17 @@ export class Run {
     this.timeline.push({ atMs: this.nowMs, kind, text });
   }
 
-  /** Tells all observers. An error of one must not reach the code that it watches. */
+  /** Tells all observers. */
   emit(tell: (observer: Observer) => void): void {
-    try {
+    this.guard(() => {
       for (const observer of this.observers) tell(observer);
+    });
+  }
+
+  /** Runs code of the simulator within a call of the store, which must not get its errors. */
+  guard(check: () => unknown): void {
+    try {
+      check();
     } catch (error) {
       this.fail('simulator', `${(error as Error).stack}`);
     }

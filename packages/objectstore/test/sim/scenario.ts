@@ -12,6 +12,16 @@ export interface PlannedFault {
   readonly seed: number;
 }
 
+/** The clients whose every reply is compared with the model of the namespace. */
+export interface Visitors {
+  /** At least 2. */
+  readonly count: number;
+  /** How many errands each does in a wave. */
+  readonly perWave: number;
+  /** Default: all. */
+  readonly errands?: readonly string[] | undefined;
+}
+
 export interface Scenario {
   readonly seed: number;
   /** The nodes that form the cluster. */
@@ -42,6 +52,8 @@ export interface Scenario {
   readonly isCareless: boolean;
   readonly clients: number;
   readonly operations: readonly string[];
+  /** Default: none. */
+  readonly visitors?: Visitors | undefined;
   /** How long the clients and the faults go on. */
   readonly durationMs: number;
   /** Timed from the first start of the nodes. */
@@ -149,6 +161,46 @@ export function drawCoded(seed: number): Scenario {
 }
 
 /** Every third seed has erasure coding. */
-export function drawScenario(seed: number): Scenario {
+export function drawFaulty(seed: number): Scenario {
   return seed % 3 === 0 ? drawCoded(seed) : drawReplicated(seed);
+}
+
+/** These destroy nothing, so that the store must come through them with every reply right. */
+const TOLERATED = /^(crash( everywhere)?|restart|pause|(one-way )?partition|connection reset)$/;
+
+/** Many visitors and no other clients, in the cluster of another scenario. Half have no fault. */
+export function crowded(base: Scenario): Scenario {
+  const random = new SeededRandom(mix(base.seed, 0xc20d));
+  const durationMs = 7000;
+  const kinds = FAULTS.filter(({ name }) => TOLERATED.test(name));
+  // A failed request proves nothing, so the first half of each run is calm.
+  const faults = plan(random, kinds, pick(random, [0, 0, 1, 2]), durationMs / 2).map((fault) => ({
+    ...fault,
+    atMs: fault.atMs + durationMs / 2,
+  }));
+  return {
+    ...base,
+    containerBlocks: pick(random, [100, 300]),
+    scrubIntervalMs: 600_000,
+    ...(base.maxPendingChanges && { maxPendingChanges: 200 }),
+    syncUs: pick(random, [500, 5000]),
+    largePercent: 3,
+    isCareless: false,
+    clients: 0,
+    operations: [],
+    visitors: { count: 24, perWave: 5 },
+    durationMs,
+    startFaults: [],
+    faults,
+  };
+}
+
+/** A few visitors beside the other clients, so that the model also sees every kind of fault. */
+export function visited(base: Scenario): Scenario {
+  return { ...base, visitors: { count: 3, perWave: 1 } };
+}
+
+/** Every fifth seed is crowded. */
+export function drawScenario(seed: number): Scenario {
+  return (seed % 5 === 0 ? crowded : visited)(drawFaulty(seed));
 }

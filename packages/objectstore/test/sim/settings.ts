@@ -48,11 +48,29 @@ const PIPELINE_RAFT = {
   'kontiki.datastream.server.link.timeout': '4s',
 };
 
+/** With thousands of requests, these are reached as often as the small ones are in other runs. */
+const CROWDED_RAFT = {
+  'raft.server.log.segment.size.max': '64KB',
+  'raft.server.snapshot.auto.trigger.threshold': 250,
+};
+
+const MASTER_KEY = Buffer.alloc(32, 'simulated').toString('base64');
+
+/**
+ * Whether a run has only visitors. Their objects have bytes only then, because the ledger, by which
+ * the invariants excuse a lost block, knows only the blocks of the other clients.
+ */
+export const isCrowded = ({ clients, visitors }: Scenario): boolean =>
+  clients === 0 && visitors !== undefined;
+
+export const minPartBytesOf = (scenario: Scenario): number => (isCrowded(scenario) ? 40 : 0);
+
 const TRASH = { trashIntervalMs: TRASH_INTERVAL_MS, trashCheckpointMs: 300 };
 
 export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
   const { syncWrites, containerBlocks, pipelinesPerNode, scrubIntervalMs, digestIntervalMs } =
     scenario;
+  const sizes = isCrowded(scenario) ? CROWDED_RAFT : {};
   const om = {
     openKeyMs: 4000,
     longLivedOpenKeyMs: 4000,
@@ -62,7 +80,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     maintenanceStepRows: 40,
     lifecycleIntervalMs: 1500,
     dayMs: DAY_MS,
-    minPartBytes: 0,
+    minPartBytes: minPartBytesOf(scenario),
     blockIdStock: 300,
     containerCacheMs: 300,
     scmTimeoutMs: 2000,
@@ -79,7 +97,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     deadAfterMs: 4000,
     pipelinesPerNode,
     containersPerPipeline: 1,
-    containerBytes: 600_000,
+    containerBytes: isCrowded(scenario) ? 3_000_000 : 600_000,
     containerBlocks,
     minFreeBytes: 1_000_000,
     closeTimeoutMs: 1500,
@@ -95,7 +113,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     syncWrites,
     diskReserveBytes: 4_000_000,
     diskCheckMs: 1000,
-    packBytes: PACK_BYTES,
+    packBytes: isCrowded(scenario) ? 20 * PACK_BYTES : PACK_BYTES,
     compactionDelayMs: 300,
     maxOpenFiles: 8,
     followerCacheBytes: 4000,
@@ -107,9 +125,10 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
   return {
     insecure: true,
     accessKey: ACCESS_KEY,
+    ...(isCrowded(scenario) && { masterKeys: [MASTER_KEY] }),
     s3: { settings: { inlineBytes: 1200 } },
-    om: { settings: om, raft: RAFT },
+    om: { settings: om, raft: { ...RAFT, ...sizes } },
     scm: { settings: scm, raft: RAFT },
-    datanode: { settings: datanode, raft: PIPELINE_RAFT },
+    datanode: { settings: datanode, raft: { ...PIPELINE_RAFT, ...sizes } },
   };
 }

@@ -1,17 +1,22 @@
 import { loadDataStreams, REAL_WORLD } from 'kontiki/internal/simulator';
 import { VIOLATIONS } from '#src/model/rules.js';
+import { loadBusboy } from '#src/s3/body/form.js';
 import { loadSaxes } from '#src/s3/xml/parse.js';
 import { startAdvice } from './advice.js';
 import { behaviours } from './behaviours.js';
 import { FaultRunner } from './faults/runner.js';
 import { INVARIANTS } from './invariants/index.js';
+import { witness } from './model/witness.js';
 import { askGate, listContainers, prepareJoiner, readStatus, setRedundancy } from './operator.js';
 import { Recovery } from './recovery.js';
 import { Run, type TimelineEntry, type Violation } from './run.js';
 import { pick, type Scenario } from './scenario.js';
+import { isCrowded } from './settings.js';
 import { createBuckets } from './workload/buckets.js';
 import { command } from './workload/client.js';
 import { runUser } from './workload/users.js';
+import { checkVisitedBuckets, deleteVisitedBuckets } from './workload/visitors/closing.js';
+import { runVisitors } from './workload/visitors/crowd.js';
 
 export interface SimulationResult {
   readonly seed: number;
@@ -75,6 +80,7 @@ async function play(run: Run): Promise<void> {
   await readStatus(run);
   run.spawn(watchStatus(run));
   const users = Array.from({ length: scenario.clients }, (_, n) => runUser(run, n + 1));
+  if (scenario.visitors) users.push(runVisitors(run, scenario.visitors));
   faults.plan(scenario.faults);
   const usersDone = Promise.all(users);
   run.spawn(usersDone);
@@ -86,7 +92,13 @@ async function play(run: Run): Promise<void> {
     throw new Error('a fault has not ended');
   }
   await usersDone;
+  if (isCrowded(scenario)) {
+    await checkVisitedBuckets(run);
+    await deleteVisitedBuckets(run);
+  }
   await new Recovery(run).run();
+  // Only the operator's repairs may have brought the OM back.
+  await checkVisitedBuckets(run);
 }
 
 /**
@@ -94,11 +106,11 @@ async function play(run: Run): Promise<void> {
  * faults end, and the cluster must recover. One at a time in a process.
  */
 export async function simulate(scenario: Scenario): Promise<SimulationResult> {
-  await Promise.all([loadDataStreams(), loadSaxes()]);
+  await Promise.all([loadDataStreams(), loadSaxes(), loadBusboy()]);
   const run = new Run(scenario);
   const { loop } = run.world;
   run.observers.push(...INVARIANTS.map((invariant) => invariant(run)), behaviours(run));
-  run.observers.push(startAdvice(run));
+  run.observers.push(startAdvice(run), witness(run));
   // A rejection or an exception that nobody handles would end a real node.
   const onCrash = (error: unknown): void =>
     run.fail('assertions', `unhandled: ${(error as Error)?.stack ?? error}`);
@@ -128,7 +140,7 @@ export async function simulate(scenario: Scenario): Promise<SimulationResult> {
   }
   if (run.violation === undefined) run.emit((observer) => observer.atEnd?.());
   const { violation, reached, timeline, nowMs: virtualMs } = run;
-  const operations = run.history.answered;
+  const operations = run.history.answered + run.replies.answered;
   const counts = { hash: loop.hash, events: loop.eventCount, virtualMs, operations };
   return { seed: scenario.seed, violation, ...counts, reached, timeline };
 }

@@ -14,6 +14,7 @@ import {
   written,
 } from '../fixture.test-support.js';
 import type { LocalOm } from '../local-om.test-support.js';
+import { type Compared, differenceOf } from '../plain-model.test-support.js';
 import { EPOCHS, PLACES, SAVED, SNAPSHOT_IDS } from '../state/snapshot-tables.js';
 import { COUNTED_TABLES, uncountedReferences } from './references.test-support.js';
 
@@ -28,7 +29,8 @@ type State = ReadonlyMap<string, Item>;
 
 const DIRECTORY = 'directory';
 const NAMES = ['a', 'a.b', 'é'];
-const parentOf = (key: string): string => key.slice(0, Math.max(0, key.lastIndexOf('/')));
+const compared = (state: State): Compared[] =>
+  [...state].map(([key, item]) => ({ ...item, key, isDirectory: item.facts === DIRECTORY }));
 const sorted = (list: readonly unknown[]): string[] =>
   list.map((one) => JSON.stringify(one)).sort();
 
@@ -188,40 +190,13 @@ class Trial {
       }
       const found = changes.map(({ type, key, to }) => (to ? [type, key, to] : [type, key]));
       // A directory also counts as modified for its time, which this model does not follow.
-      const isKept = ([type, key = '']: string[]) =>
+      const isKept = ([type, key = '']: readonly (string | undefined)[]) =>
         type !== 'modify' || newer.get(key)?.facts !== DIRECTORY;
       assert.deepEqual(
         sorted(found.filter(isKept)),
-        sorted(this.#difference(state, newer).filter(isKept)),
+        sorted(differenceOf(compared(state), compared(newer), this.#isTree).filter(isKept)),
       );
     }
-  }
-
-  /** A place is a name in a directory, so what moves with its directory has not changed. */
-  #difference(older: State, newer: State): string[][] {
-    const index = (state: State) =>
-      [...state].map(([key, item]) => {
-        const parent = this.#isTree ? (state.get(parentOf(key))?.id ?? 0) : 0;
-        const name = this.#isTree ? key.split('/').at(-1) : key;
-        return { ...item, key, parent, place: `${parent}/${name}` };
-      });
-    const [olds, news] = [index(older), index(newer)];
-    const added = new Set(news.filter(({ id }) => !olds.some((old) => old.id === id)));
-    const changes: string[][] = [];
-    for (const old of olds) {
-      const now = news.find(({ id }) => id === old.id);
-      const heir = [...added].find(({ place }) => place === old.place);
-      if (now !== undefined) {
-        if (now.place !== old.place) changes.push(['rename', old.key, now.key]);
-        if (now.facts !== old.facts) changes.push(['modify', now.key]);
-      } else if (heir !== undefined && heir.facts !== DIRECTORY && old.facts !== DIRECTORY) {
-        added.delete(heir);
-        if (heir.facts !== old.facts) changes.push(['modify', heir.key]);
-      } else if (old.parent === 0 || news.some(({ id }) => id === old.parent)) {
-        changes.push(['delete', old.key]);
-      }
-    }
-    return [...changes, ...[...added].map(({ key }) => ['create', key])];
   }
 
   /** After each deletion, exactly the blocks of the other snapshots and the versions are used. */

@@ -1,4 +1,5 @@
 import type { Writable } from 'node:stream';
+import type { BusboyConstructor } from '@fastify/busboy';
 import type { Runtime, Timers } from 'kontiki';
 import { messageOf } from '../../model/errors.js';
 import { invalidArgument, S3Error } from '../errors.js';
@@ -11,6 +12,14 @@ export interface FormOptions {
   /** How long they may take in all: until they are there, the sender is not authenticated. */
   readonly timeoutMs: number;
   readonly runtime: Runtime;
+}
+
+let busboy: Promise<{ Busboy: BusboyConstructor }> | undefined;
+
+/** Few stores ever get a form, so the first one loads the parser. The simulator does it earlier. */
+export function loadBusboy(): Promise<{ Busboy: BusboyConstructor }> {
+  busboy ??= import('@fastify/busboy');
+  return busboy;
 }
 
 function malformed(cause: unknown): S3Error {
@@ -37,7 +46,7 @@ export class Form {
 
   /** Reads up to the start of the file. */
   static async open(source: BodySource, options: FormOptions): Promise<Form> {
-    const { Busboy } = await import('@fastify/busboy');
+    const { Busboy } = await loadBusboy();
     let parser: Writable;
     try {
       parser = new Busboy({

@@ -18,6 +18,7 @@ export interface Options {
   readonly unsigned?: Readonly<Record<string, string>>;
   readonly body?: string | Buffer;
   readonly region?: string;
+  readonly service?: string;
   readonly timeMs?: number;
 }
 
@@ -92,7 +93,8 @@ export class HttpClient {
       names,
       headers['x-amz-content-sha256'],
     ].join('\n');
-    const scope = `${time.slice(0, 8)}/${options.region ?? 'us-east-1'}/s3/aws4_request`;
+    const { region = 'us-east-1', service = 's3' } = options;
+    const scope = `${time.slice(0, 8)}/${region}/${service}/aws4_request`;
     let signature = '';
     const signNext = (kind: string, ...lines: string[]): string => {
       const text = [`AWS4-HMAC-SHA256${kind}`, time, scope, ...(kind && [signature]), ...lines];

@@ -5,6 +5,7 @@ import { DEFAULT_USER, ObjectStore } from '#src/client/object-store.js';
 import { transferSettingsOf } from '#src/client/settings.js';
 import { isStoreError } from '#src/model/errors.js';
 import { Connections } from '#src/rpc/control/connections.js';
+import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
 import type { Run } from '../run.js';
 import { CALL_TIMEOUT_MS, transferSettings } from '../settings.js';
 import { runtimeOf } from '../world/platform.js';
@@ -19,13 +20,24 @@ export interface Client {
 }
 
 /** Connects through the nodes that the operator knows. Undefined if none of them answers. */
-export async function connect(run: Run, host: string): Promise<Client | undefined> {
+export async function connect(
+  run: Run,
+  host: string,
+  onCall?: (request: ControlRequest) => void,
+): Promise<Client | undefined> {
   const process = run.world.startProcess(host);
   const kill = (): void => {
     process.end();
     run.world.network.processEnded(process, 5000);
   };
-  const runtime = runtimeOf(run, process);
+  const plain = runtimeOf(run, process);
+  const runtime: typeof plain = {
+    ...plain,
+    observeCall(request, reply) {
+      onCall?.(request);
+      plain.observeCall?.(request, reply);
+    },
+  };
   const connections = new Connections({ tls: undefined, runtime });
   const addresses = run.nodes.map(({ address }) => address);
   const found = await discoverCluster(connections, addresses, { timeoutMs: 1000 }).catch(

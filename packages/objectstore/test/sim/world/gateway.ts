@@ -5,7 +5,11 @@ import { Readable } from 'node:stream';
 import type { SimProcess } from 'kontiki/internal/simulator';
 import { hashNext } from '#src/s3/body/hash-worker.js';
 import { Exchange } from '#src/s3/http/exchange.js';
+import { parseRequest } from '#src/s3/http/request.js';
 import type { S3Platform } from '#src/s3/index.js';
+import { INPUTS } from '#src/s3/inputs.js';
+import { isStsRequest } from '#src/s3/operations/sts.js';
+import { routeOf } from '#src/s3/routes.js';
 import type { Run } from '../run.js';
 import type { Machine } from './machine.js';
 
@@ -14,6 +18,8 @@ export interface HttpRequest {
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
+  /** The body arrives in slices of this size. Default: at once. */
+  readonly sliceBytes?: number | undefined;
 }
 
 export interface HttpResponse {
@@ -35,9 +41,13 @@ class Socket extends EventEmitter {
   }
 }
 
-function messageOf({ method, url, headers, body }: HttpRequest, socket: Socket): IncomingMessage {
-  const message = new Readable({ read: () => undefined });
-  if (body.length > 0) message.push(Buffer.from(body));
+function messageOf(request: HttpRequest, socket: Socket): IncomingMessage {
+  const { method, url, headers, body, sliceBytes = body.length } = request;
+  // In object mode, a read does not join the slices.
+  const message = new Readable({ read: () => undefined, objectMode: sliceBytes < body.length });
+  for (let at = 0; at < body.length; at += sliceBytes) {
+    message.push(Buffer.from(body.subarray(at, at + sliceBytes)));
+  }
   message.push(null);
   const rawHeaders = Object.entries(headers).flat();
   const head = { method, url, headers, rawHeaders, socket, complete: true };
@@ -69,7 +79,16 @@ function responseOf(done: (response: HttpResponse) => void): ServerResponse {
   return response as unknown as ServerResponse;
 }
 
-export function s3PlatformOf(machine: Machine): S3Platform {
+/** Every operation of the gateway. Only the last two have no row in its table of inputs. */
+export const S3_OPERATIONS: readonly string[] = [...Object.keys(INPUTS), 'Preflight', 'Sts'];
+
+/** The operation that the gateway takes a request for. */
+function operationOf(message: IncomingMessage): string {
+  const request = parseRequest(message, []);
+  return isStsRequest(request) ? 'Sts' : routeOf(request).name;
+}
+
+export function s3PlatformOf(run: Run, machine: Machine): S3Platform {
   return {
     async listen({ port, settings, runtime: { clock, timers }, serve }) {
       const context = { settings, clock, timers, isClosing: () => false };
@@ -79,6 +98,7 @@ export function s3PlatformOf(machine: Machine): S3Platform {
         const socket = new Socket().once('close', () => done());
         open.add(socket);
         const [message, response] = [messageOf(request, socket), responseOf(done)];
+        run.reach(`S3: ${operationOf(message)}`);
         const exchange = new Exchange(`${++lastId}`, message, response, false, context);
         void serve(exchange).then(() => open.delete(socket));
       };

@@ -3,11 +3,15 @@ import type { SimProcess } from 'kontiki/internal/simulator';
 import { logEventOf } from '#src/common/log-events.js';
 import { simulatedEngine } from '#src/db/engine/simulated-engine.test-support.js';
 import type { DatabaseEngine, StoredRows } from '#src/db/engine/types.js';
+import type { CommandObserver } from '#src/db/state-machine.js';
 import type { Platform } from '#src/node/platform.js';
 import { type StoreRuntime, transportOf } from '#src/rpc/transport.js';
+import { WEBHOOK } from '../model/events.js';
 import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
+import { isCrowded } from '../settings.js';
 import { webhookOf } from '../workload/protection.js';
+import { modelWebhookOf } from '../workload/visitors/webhook.js';
 import { mountAll } from './file-system.js';
 import { s3PlatformOf } from './gateway.js';
 import type { Machine } from './machine.js';
@@ -60,7 +64,7 @@ export function loggerOf(run: Run, machine: Machine): Logger {
 
 /** The simulated engine, which shows the invariants each batch and the rows that are durable. */
 function engineOf(run: Run, machine: Machine): DatabaseEngine {
-  const engine = simulatedEngine({ compactionBytes: 16 * 1024 });
+  const engine = simulatedEngine({ compactionBytes: (isCrowded(run.scenario) ? 256 : 16) * 1024 });
   const watch = (directory: string, rows: StoredRows): StoredRows => {
     run.emit((observer) => observer.onOpen?.(machine, directory, rows));
     const name = DATABASE_PATH.exec(directory)?.[1] as DatabaseName | undefined;
@@ -80,15 +84,27 @@ function engineOf(run: Run, machine: Machine): DatabaseEngine {
   };
 }
 
+function commandObserverOf(run: Run, machine: Machine): CommandObserver {
+  return (...command) => {
+    const waiting: ReturnType<CommandObserver>[] = [];
+    run.emit(
+      (observer) => observer.onCommand && waiting.push(observer.onCommand(machine, ...command)),
+    );
+    return (outcome) => run.guard(() => waiting.map((tell) => tell?.(outcome)));
+  };
+}
+
 export function platformOf(run: Run, machine: Machine, process: SimProcess): Platform {
+  const observeCommand = commandObserverOf(run, machine);
   return {
-    runtime: nodeRuntimeOf(run, process, machine),
+    runtime: { ...nodeRuntimeOf(run, process, machine), observeCommand },
     fileSystem: mountAll(run, machine, process),
     databaseEngine: engineOf(run, machine),
     processId: process.number,
-    s3: s3PlatformOf(machine),
+    s3: s3PlatformOf(run, machine),
     async postJson(request, signal) {
-      await webhookOf(run, process)(request, signal);
+      const receiverOf = request.url === WEBHOOK.url ? modelWebhookOf : webhookOf;
+      await receiverOf(run, process)(request, signal);
       run.emit((observer) => observer.onDelivery?.(request.body));
     },
     isOwnHost: async (host) => host === machine.host,

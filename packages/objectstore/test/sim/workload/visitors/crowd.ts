@@ -1,0 +1,122 @@
+/**
+ * Runs the visitors. They work in waves: all begin at once, with one bucket and one key that they
+ * prefer, and make their requests without a pause. So requests overlap and contend, and between
+ * two waves the store has time for its own work.
+ */
+import { mix, SeededRandom } from 'kontiki/internal/simulator';
+import type { Principal } from '../../model/calls.js';
+import { WEBHOOK } from '../../model/events.js';
+import type { Run } from '../../run.js';
+import { pick, pickByWeight, type Visitors } from '../../scenario.js';
+import { command } from '../client.js';
+import { BUCKET_ERRANDS, changeSetting, createBucket } from './buckets.js';
+import { CLIENT_ERRANDS, createTree } from './client-calls.js';
+import {
+  ALL_BUCKETS,
+  Draws,
+  type Errand,
+  keysOf,
+  LOCKED,
+  PLAIN,
+  type Place,
+  TREE,
+  VERSIONS,
+} from './draws.js';
+import { LISTING_ERRANDS } from './listings.js';
+import { OBJECT_ERRANDS } from './objects.js';
+import { UPLOAD_ERRANDS } from './uploads.js';
+import { Visitor } from './visitor.js';
+
+const WAVE_MS = 400;
+const S3_ERRANDS = [...OBJECT_ERRANDS, ...UPLOAD_ERRANDS, ...LISTING_ERRANDS, ...BUCKET_ERRANDS];
+export const ERRANDS: readonly Errand[] = [...S3_ERRANDS, ...CLIENT_ERRANDS];
+
+export const ADMINISTRATOR: Principal = { user: 'admin', isAdmin: true };
+/** She owns the flat buckets that last. */
+const ANN: Principal = { user: 'ann' };
+const BOB: Principal = { user: 'bob' };
+const LIMITED: readonly Principal[] = [
+  { ...ANN, isReadOnly: true },
+  { ...ADMINISTRATOR, buckets: [PLAIN, VERSIONS] },
+  {
+    user: 'eve',
+    policy: [
+      {
+        effect: 'Allow',
+        user: '*',
+        actions: ['List*', 'Get*', 'Put*', 'DeleteObject'],
+        prefix: '',
+      },
+      { effect: 'Deny', user: '*', actions: ['GetObject', 'PutObject'], prefix: 'c ' },
+    ],
+  },
+];
+
+/** By the number of a visitor. One without a principal uses the store's own client. */
+function principalOf(number: number, random: SeededRandom): Principal | undefined {
+  const turn = [undefined, ANN, ADMINISTRATOR, BOB, ADMINISTRATOR, undefined, ANN, ADMINISTRATOR];
+  return number % 12 === 11 ? pick(random, LIMITED) : turn[(number % 12) % turn.length];
+}
+
+function focusOf(run: Run): Place {
+  const random = new SeededRandom(mix(run.scenario.seed, Math.floor(run.nowMs / WAVE_MS)));
+  const bucket = pick(random, ALL_BUCKETS);
+  return { bucket, key: pick(random, keysOf(bucket)) };
+}
+
+const goesOn = ({ isHealing, replies }: Run): boolean => !isHealing && replies.isActive;
+
+/** The tree must be made by the store's own client, and the rules of events need the webhook. */
+async function prepare(run: Run, [client, ann]: readonly Visitor[]): Promise<void> {
+  const repeat = async (isDone: () => boolean, step: () => Promise<unknown>): Promise<void> => {
+    while (goesOn(run) && !isDone()) await Promise.all([step(), run.sleep(10)]);
+  };
+  const exists = (bucket: string) => (): boolean => run.replies.state.has(bucket);
+  let hasWebhook = false;
+  await repeat(
+    () => hasWebhook,
+    async () => {
+      const declare = await command(run, ({ store }) =>
+        store.admin.declare({ webhooks: [WEBHOOK] }),
+      );
+      hasWebhook = declare.error === undefined;
+    },
+  );
+  await repeat(exists(TREE), () => createTree(client!));
+  for (const bucket of [PLAIN, VERSIONS, LOCKED]) {
+    await repeat(exists(bucket), () => createBucket(ann!, bucket, bucket === LOCKED));
+    // Rules that count in days need all of the run to become due.
+    if (goesOn(run)) await changeSetting(ann!, new Draws(ann!, focusOf(run)), 'lifecycle', bucket);
+  }
+}
+
+async function visit(visitor: Visitor, errands: readonly Errand[], perWave: number): Promise<void> {
+  const { run, random } = visitor;
+  while (goesOn(run) && errands.length > 0) {
+    const draw = new Draws(visitor, focusOf(run));
+    for (let count = 0; count < perWave && goesOn(run); count++) {
+      await pickByWeight(random, errands).run(visitor, draw);
+    }
+    await run.sleep(WAVE_MS - (run.nowMs % WAVE_MS) + random.between(0.01, 3));
+  }
+}
+
+/** Resolves when the faults have ended, and every visitor has had its last reply or given up. */
+export async function runVisitors(run: Run, { count, perWave, errands }: Visitors): Promise<void> {
+  const random = new SeededRandom(mix(run.scenario.seed, 0x7151));
+  // Each run stresses other errands.
+  const weighted = (all: readonly Errand[]): Errand[] =>
+    all
+      .map((errand) => ({ ...errand, weight: errand.weight * pick(random, [1, 2, 2, 2, 5]) }))
+      .filter(({ name }) => errands?.includes(name) ?? true);
+  const ofS3 = weighted(S3_ERRANDS);
+  const ofClient = weighted(CLIENT_ERRANDS);
+  const visitors = Array.from({ length: count }, (_, number) => {
+    const own = new SeededRandom(random.nextUint32());
+    return new Visitor(run, `v${number + 1}`, own, principalOf(number, own));
+  });
+  run.replies.start();
+  await prepare(run, visitors);
+  await Promise.all(visitors.map((one) => visit(one, one.principal ? ofS3 : ofClient, perWave)));
+  for (const visitor of visitors) visitor.leave();
+}
