@@ -7,12 +7,11 @@ import { messageOf, StoreError } from '../model/errors.js';
 import type { Holding } from '../rpc/api/coding-api.js';
 import type { DatanodeCommand, Heartbeat } from '../rpc/api/scm-api.js';
 import type { ShardWrites } from './coding/shard-writes.js';
-import type { Tasks } from './limits.js';
 import type { RebuildDependencies } from './rebuild/block-sources.js';
 import { Rebuild } from './rebuild/rebuild.js';
 import type { RebuildOrder } from './rebuild/terms.js';
-import type { Maintenance } from './repair/maintenance.js';
-import { compareWithKept, judge, type Proof } from './repair/trimming.js';
+import { compareWithSurvivors, judge, type Proof } from './repair/trimming.js';
+import type { Cleanup } from './storage/cleanup.js';
 import type { Container } from './storage/container.js';
 import { deleteBlocks } from './storage/deletion.js';
 import type { Pipelines } from './write/pipelines.js';
@@ -20,8 +19,7 @@ import type { Pipelines } from './write/pipelines.js';
 export interface CommandsDependencies extends RebuildDependencies {
   readonly shardWrites: Pick<ShardWrites, 'open' | 'close'>;
   readonly pipelines: Pipelines;
-  readonly maintenance: Pick<Maintenance, 'resweep'>;
-  readonly tasks: Tasks;
+  readonly cleanup: Pick<Cleanup, 'resweep'>;
   onNews(): void;
 }
 
@@ -67,7 +65,7 @@ export class Commands {
     if (this.#running.has(name)) return;
     this.#running.add(name);
     const done = this.#run(command).finally(() => this.#running.delete(name));
-    this.#deps.tasks.add(`execute ${name}`, done);
+    this.#deps.environment.tasks.add(`execute ${name}`, done);
   }
 
   stop(): void {
@@ -131,7 +129,7 @@ export class Commands {
   }
 
   #deleteBlocks({ containerId, pipelineId, deletions }: CommandOf<'deleteBlocks'>): Promise<void> {
-    const { environment, containers, pipelines, maintenance } = this.#deps;
+    const { environment, containers, pipelines, cleanup } = this.#deps;
     if (pipelineId !== undefined && pipelines.isRunning(pipelineId)) {
       containers.ofPipeline(containerId, pipelineId);
     }
@@ -139,7 +137,7 @@ export class Commands {
       // A container whose directory could not be made has no file to remove.
       await Promise.allSettled([container.ready]);
       await deleteBlocks(environment, container, deletions).catch((error) => {
-        maintenance.resweep(container);
+        cleanup.resweep(container);
         throw error;
       });
     });
@@ -150,7 +148,7 @@ export class Commands {
    * other replicas to keep meanwhile, and two nodes must never delete on the strength of each
    * other.
    */
-  async #trim(command: Trim, kept: readonly Holding[]): Promise<void> {
+  async #trim(command: Trim, survivors: readonly Holding[]): Promise<void> {
     const { containers, environment, nodeId } = this.#deps;
     const { runtime, signal } = environment;
     const container = containers.get(command.containerId);
@@ -159,11 +157,11 @@ export class Commands {
     const ownerId = container.row.shard?.ownerId ?? container.id;
     const isItself = ({ node, shardId = ownerId }: Holding): boolean =>
       node.id === nodeId && shardId === container.id;
-    if (kept.length === 0 || kept.some(isItself)) {
+    if (survivors.length === 0 || survivors.some(isItself)) {
       throw new StoreError('Internal', 'an excess replica needs other replicas that stay');
     }
     const nowMs = runtime.clock.nowMs();
-    const step = judge(this.#proofs.get(container), container, { kept, nowMs });
+    const step = judge(this.#proofs.get(container), container, { survivors, nowMs });
     // The SCM has the survivors fetch what they lack.
     if (step === 'wait' || (step === 'merge' && command.kind === 'retireContainer')) return;
     this.#proofs.delete(container);
@@ -175,10 +173,10 @@ export class Commands {
     }
     try {
       if (step === 'merge') {
-        const sources = kept.map(({ node }) => node);
+        const sources = survivors.map(({ node }) => node);
         return await this.#repair({ ...command, kind: 'syncContainer', sources });
       }
-      const compare = () => compareWithKept(this.#deps, container, kept);
+      const compare = () => compareWithSurvivors(this.#deps, container, survivors);
       this.#proofs.set(container, await this.#comparisons.run(compare));
       this.#deps.onNews();
     } catch (error) {
@@ -209,7 +207,7 @@ export class Commands {
   async #repair(order: RebuildOrder): Promise<void> {
     const { containerId } = order;
     if (this.#repairs.has(containerId)) return;
-    const { environment, containers, maintenance, onNews } = this.#deps;
+    const { environment, containers, cleanup, onNews } = this.#deps;
     const controller = new AbortController();
     setMaxListeners(0, controller.signal);
     const repair = new Rebuild(this.#deps, order, controller.signal);
@@ -227,7 +225,7 @@ export class Commands {
       const container = containers.get(containerId);
       if (container !== undefined) {
         this.#proofs.delete(container);
-        maintenance.resweep(container);
+        cleanup.resweep(container);
       }
     }
   }

@@ -11,11 +11,12 @@ import {
 } from 'kontiki';
 import { MessagePool, Semaphore } from 'kontiki/internal';
 import { logEvent } from '../common/log-events.js';
+import { Tasks, Throttle } from '../common/tasks.js';
 import { Database } from '../db/database.js';
 import { type EngineChoice, storageOf } from '../db/storage.js';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';
-import { isStoreError, messageOf, StoreError } from '../model/errors.js';
+import { messageOf, StoreError } from '../model/errors.js';
 import { type Finding, finding } from '../model/findings.js';
 import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
 import type { DiskReport, ScmClient } from '../rpc/api/scm-api.js';
@@ -26,6 +27,7 @@ import type { StoreFileSystem } from '../rpc/file-system.js';
 import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { DatanodeRole, RoleContext } from '../rpc/role.js';
 import { transportOf } from '../rpc/transport.js';
+import { startChores } from './chores.js';
 import { DecodedReads } from './coding/decoded-reads.js';
 import { ShardWrites } from './coding/shard-writes.js';
 import { Commands } from './commands.js';
@@ -36,7 +38,6 @@ import { OpenFiles } from './disk/open-files.js';
 import type { Environment } from './environment.js';
 import { findingsOf } from './findings.js';
 import { Heartbeats } from './heartbeats.js';
-import { Tasks, Throttle } from './limits.js';
 import { DATANODE_METRICS } from './metrics.js';
 import { LargeReads } from './read/large-reads.js';
 import { LocalReads } from './read/local-reads.js';
@@ -45,9 +46,9 @@ import { type ReadServiceDependencies, ReadStream } from './read/read-service.js
 import type { RebuildDependencies } from './rebuild/block-sources.js';
 import { restoreBlocks } from './rebuild/restore.js';
 import { Inventory } from './repair/inventory.js';
-import { Maintenance } from './repair/maintenance.js';
 import { Scrubber } from './repair/scrubber.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
+import { Cleanup } from './storage/cleanup.js';
 import { ContainerSet } from './storage/container-set.js';
 import { INDEX_FORMAT } from './storage/rows.js';
 import { withRoutineRefusals } from './write/block-stream.js';
@@ -74,12 +75,6 @@ const AVOID_PEER_MS = 10_000;
 const MAX_CONNECTIONS = 4096;
 const INBOUND_MEMORY_BYTES = 128 * 1024 * 1024;
 
-function logFailure({ logger, signal }: Environment, what: string, error: unknown): void {
-  // Only an error that the store does not expect needs its stack.
-  const details = isStoreError(error) ? undefined : { error };
-  if (!signal.aborted) logger.log('warn', `failed to ${what}: ${messageOf(error)}`, details);
-}
-
 /** Wires the parts of a datanode together. */
 export class Datanode implements DatanodeRole {
   readonly raft: RaftServer;
@@ -91,9 +86,8 @@ export class Datanode implements DatanodeRole {
   readonly #context: DatanodeContext;
   readonly #environment: Environment;
   readonly #closer = new AbortController();
-  readonly #tasks: Tasks;
   readonly #containers: ContainerSet;
-  readonly #maintenance: Maintenance;
+  readonly #cleanup: Cleanup;
   readonly #inventory: Inventory;
   readonly #connections: ReadConnections;
   readonly #pipelines: Pipelines;
@@ -110,7 +104,7 @@ export class Datanode implements DatanodeRole {
     context: DatanodeContext,
     { settings, fs, index }: Pick<Environment, 'settings' | 'fs' | 'index'>,
   ) {
-    const { node, clusterId, runtime, logger, tls, scm, zone } = context;
+    const { node, clusterId, runtime, logger, tls } = context;
     const { signal } = this.#closer;
     setMaxListeners(0, signal);
     this.#context = context;
@@ -119,52 +113,40 @@ export class Datanode implements DatanodeRole {
     const metrics = registry.instruments(DATANODE_METRICS);
     const files = new OpenFiles(fs, settings.maxOpenFiles, logger);
     const buffers = new MessagePool(runtime.timers);
-    const environment = { settings, runtime, logger, metrics, fs, files, buffers, index, signal };
+    const tasks = new Tasks(runtime, logger, signal);
+    const io = { fs, files, buffers, index };
+    const environment: Environment = { settings, runtime, logger, metrics, tasks, signal, ...io };
     const onNews = (): void => this.#heartbeats.hurry();
-    const tasks = new Tasks((what, error) => logFailure(environment, what, error));
-    const maintenance = new Maintenance(environment, tasks);
     const containers = new ContainerSet(
       environment,
       { clusterId, nodeId: node.id, formerClusterIds: context.formerClusterIds ?? [] },
-      { onNews, onCleanupNeeded: (container) => maintenance.requestCleanup(container) },
+      { onNews, onCleanupNeeded: (container) => this.#cleanup.request(container) },
     );
+    const cleanup = new Cleanup(environment, containers);
     const connections = new ReadConnections({ tls, runtime, timeoutMs: PEER_TIMEOUT_MS });
-    const shared = { environment, containers, tasks, connections, nodeId: node.id, onNews };
+    const shared = { environment, containers, connections, nodeId: node.id, onNews };
     const memory: LeaderMemory = { pendingBytes: 0 };
     const fetches = new Semaphore(MAX_FETCHES);
     const pipelines = new Pipelines({ ...shared, memory, fetches }, this.raft);
     const throttle = new Throttle(runtime, settings.syncBytesPerSecond);
     const connect = (peer: NodeRef) => (peer.id === node.id ? this.reads : connections.to(peer));
     const shardWrites = new ShardWrites(environment, containers);
-    const parts = { pipelines, maintenance, throttle, connect, shardWrites };
-    const commands = new Commands({ ...shared, ...parts });
     this.#rebuilding = { ...shared, throttle, connect };
+    const commands = new Commands({ ...this.#rebuilding, pipelines, cleanup, shardWrites, onNews });
     this.#environment = environment;
-    this.#tasks = tasks;
     this.#containers = containers;
-    this.#maintenance = maintenance;
-    this.backups = new DiskBackups({ environment, disks: containers.disks, tasks, clusterId });
-    this.#inventory = new Inventory(environment, containers, tasks);
-    this.scrubber = new Scrubber(environment, containers, tasks);
+    this.#cleanup = cleanup;
+    this.backups = new DiskBackups({ environment, disks: containers.disks, clusterId });
+    this.#inventory = new Inventory(environment, containers);
+    this.scrubber = new Scrubber(environment, containers);
     const mayMove = (): boolean => this.isRegistered && !this.#heartbeats.isFrozen;
     this.#balancer = new DiskBalancer(environment, containers, mayMove);
     this.#connections = connections;
     this.#pipelines = pipelines;
     this.#commands = commands;
-    const reporting = {
-      environment,
-      node,
-      scm,
-      zone,
-      raisesReplicas: context.raisesReplicas === true,
-    };
-    this.#heartbeats = new Heartbeats({ ...reporting, containers, pipelines, commands });
-    const access = {
-      connect,
-      suspects: new Suspects<string>(runtime.clock, AVOID_PEER_MS),
-      signal,
-    };
-    const decoded = new DecodedReads(new Locations(context), access);
+    this.#heartbeats = new Heartbeats({ ...context, environment, containers, pipelines, commands });
+    const suspects = new Suspects<string>(runtime.clock, AVOID_PEER_MS);
+    const decoded = new DecodedReads(new Locations(context), { connect, suspects, signal });
     const coding = { decoded, writes: shardWrites };
     const requests = new ReadRequests(environment, containers, coding, pipelines);
     const service = { requests, metrics, largeReads: new LargeReads(containers, MAX_LARGE_READS) };
@@ -242,13 +224,7 @@ export class Datanode implements DatanodeRole {
 
   async findings(): Promise<Finding[]> {
     const { address } = this.#context.node;
-    const paths = await this.unaccounted();
-    const findings = findingsOf(
-      this.#containers,
-      address,
-      paths,
-      new Set(this.#containers.orphans.replacedPaths),
-    );
+    const findings = findingsOf(this.#containers, address, await this.unaccounted());
     findings.push(...(await this.#inventory.findings(address)));
     findings.push(...this.backups.findings(address), ...this.#balancer.findings(address));
     if (!this.#heartbeats.isScmOutdated) return findings;
@@ -312,24 +288,26 @@ export class Datanode implements DatanodeRole {
     await this.raft.start();
     this.#opensGroupsLater = false;
     if (opensGroupsLater) await this.#pipelines.recoverEach();
-    const chores = {
+    startChores(this.#environment, {
+      containers: this.#containers,
       inventory: this.#inventory,
       scrubber: this.scrubber,
       balancer: this.#balancer,
-    };
-    this.#maintenance.start(this.#containers, chores, () => this.#heartbeats.hurry());
+      onNews: () => this.#heartbeats.hurry(),
+    });
+    this.#cleanup.start(this.#inventory.untilChecked());
     this.#isOpen = true;
     if (this.#context.registersLater !== true) this.register();
   }
 
   async #close(): Promise<void> {
     this.#closer.abort(new StoreError('Closed', 'the datanode is closed'));
-    for (const part of [this.#heartbeats, this.#maintenance, this.#commands, this.#pipelines]) {
+    for (const part of [this.#heartbeats, this.#commands, this.#pipelines]) {
       part.stop();
     }
     await Promise.all([this.raft.close(), this.#readServer.close(0)]);
     await this.#connections.close();
-    await this.#tasks.settled();
+    await this.#environment.tasks.settled();
     await Promise.all([...this.#containers.values()].map((one) => one.settled()));
     try {
       if (this.#isOpen) await this.#containers.disks.renewMarks();

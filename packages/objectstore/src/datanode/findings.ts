@@ -7,13 +7,15 @@ import type { ContainerSet } from './storage/container-set.js';
 
 const NAMED_PATHS = 3;
 
-/** `replaced` are those of the unaccounted paths that the node will remove by itself. */
+/**
+ * `unaccounted` are the paths of all orphans, also of those that the node will remove by itself.
+ */
 export function findingsOf(
   containers: ContainerSet,
   address: string,
   unaccounted: readonly string[],
-  replaced: ReadonlySet<string>,
 ): NodeFinding[] {
+  const replaced = new Set(containers.orphans.replacedPaths);
   const findings: NodeFinding[] = absentFindings(containers, address);
   const unverified = [...containers.values()].filter(
     ({ isReplica, integrity }) => isReplica && integrity === 'unverified',

@@ -16,8 +16,8 @@ export interface HeartbeatsDependencies {
   readonly environment: Environment;
   readonly node: NodeRef;
   readonly scm: ScmClient;
-  readonly raisesReplicas: boolean;
-  readonly zone: string | undefined;
+  readonly raisesReplicas?: boolean | undefined;
+  readonly zone?: string | undefined;
   readonly containers: ContainerSet;
   readonly pipelines: Pick<Pipelines, 'reports'>;
   readonly commands: Pick<Commands, 'execute' | 'repairs' | 'failedRepairs'>;
@@ -137,8 +137,7 @@ export class Heartbeats {
   }
 
   #collect(): Heartbeat {
-    const { environment, node, containers, pipelines, commands } = this.#deps;
-    const { zone } = this.#deps;
+    const { environment, node, zone, containers, pipelines, commands } = this.#deps;
     const { lasting } = containers.disks;
     const mustClose = containers.unclosed().filter(({ row, disk }) => {
       const isDiskDone = disk !== undefined && (disk.freeBytes === 0 || !lasting.includes(disk));

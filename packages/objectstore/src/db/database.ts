@@ -109,6 +109,21 @@ export class Database {
     return this.#run(body, (view) => this.#commit(view.changes));
   }
 
+  /** All rows of a table that fits in memory, or those of its keys that have a prefix. */
+  all<Row>(rows: Table<Row>, prefix = ''): Promise<(readonly [string, Row])[]> {
+    return this.read((reader) => reader.scan(rows, { prefix }).take(Number.MAX_SAFE_INTEGER));
+  }
+
+  /** The rows of a range, each page read by itself. A page may be outdated when it is used. */
+  async *pages<Row>(rows: Table<Row>, first: { prefix: string; from?: string }, size: number) {
+    for (let range = first; ; ) {
+      const page = await this.read((reader) => reader.scan(rows, range).take(size));
+      yield page;
+      if (page.length < size) return;
+      range = { prefix: first.prefix, from: `${page.at(-1)?.[0]}\0` };
+    }
+  }
+
   /** A promise to wait for, if the disk is too far behind. */
   capacity(): Promise<void> | undefined {
     const { maxPendingChanges = MAX_PENDING_CHANGES } = this.#options.storage.engine;

@@ -5,7 +5,7 @@ import { type Mutant, readSource, simulatedSources } from './mutant.js';
 const SYNCS =
   /^(sync|datasync|syncDirectory|syncAncestors|syncLater|syncFiles|flush|writeThrough)$/;
 const DELETIONS =
-  /^(unlink|removeTree|removeFile|removeBlockFiles|remove|purge|deleteContainer|forgetDeletions)$/;
+  /^(unlink|removeTree|removeBlockFiles|remove|purge|deleteContainer|forgetDeletions)$/;
 /** The decisions of the SCM that do nothing but permit a deletion. */
 const PERMITS = /^(chooseSurvivors|chooseExcess|obstacleToDeletion)$/;
 

@@ -67,14 +67,14 @@ export const ORPHAN_ROWS: readonly Row[] = [
   [
     'a start trusts records whose fsync has failed',
     'datanode/storage/packs.ts',
-    'writeAgain(this.#environment, this.pathOf(pack), at, bytes)',
+    'this.#environment.files.writeAgain(this.pathOf(pack), at, bytes)',
     'undefined',
   ],
   [
     'an earlier folder keeps a file of another history',
     'datanode/orphans/adoption.ts',
-    '!matchesChunk(slice, data)',
-    'false',
+    'await hasChunks(environment, { directory }, ends)',
+    'true',
   ],
   [
     'orphans go after a failed fsync',

@@ -1,7 +1,8 @@
 /** The backups in the folder `backups` of a disk. A node numbers them across all its disks. */
+
 import type { VirtualFileSystem } from 'kontiki';
+import { namesIn } from '../../common/files.js';
 import type { BackupKind } from '../../rpc/api/node-api.js';
-import { codeOf } from '../environment.js';
 
 export interface StoredBackup {
   readonly path: string;
@@ -26,11 +27,7 @@ export async function listBackups(
 ): Promise<StoredBackup[]> {
   const found: StoredBackup[] = [];
   for (const folder of disks.map(backupFolderOf)) {
-    const entries = await fs.list(folder).catch((error) => {
-      if (codeOf(error) !== 'ENOENT') throw error;
-      return [];
-    });
-    for (const { name } of entries) {
+    for (const name of await namesIn(fs, folder)) {
       const [, number, kind, cluster] = NAME.exec(name) ?? [];
       if (cluster === undefined) continue;
       const path = `${folder}/${name}`;

@@ -9,18 +9,16 @@
  * 3. The row names the target as its disk, and the source as `replacedDiskId`. A start verifies
  *    the replica on the target, and then removes the folder on the source.
  */
-import { loanOf } from 'kontiki/internal';
+import { contentOf, makeDirectory, writeFile } from '../../common/files.js';
+import type { Throttle } from '../../common/tasks.js';
 import { StoreError } from '../../model/errors.js';
-import { type Environment, makeDirectory } from '../environment.js';
-import type { Throttle } from '../limits.js';
+import type { Environment } from '../environment.js';
 import type { Orphans } from '../orphans/orphans.js';
-import { readSlice, SLICE_BYTES, slicesOf } from '../storage/block-reader.js';
+import { hasChunks, verifyBlock } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
-import { readChunkAt } from '../storage/open-block.js';
-import { RECORD_HEADER_BYTES } from '../storage/pack-records.js';
 import { MANIFEST, OWN_FILE } from '../storage/rows.js';
 import type { Disk } from './disk.js';
-import { readDiskIdentity } from './disk-identity.js';
+import { assertMounted } from './disk-identity.js';
 
 export const incomingDirectoryOf = (disk: Disk): string => `${disk.path}/incoming`;
 
@@ -49,13 +47,13 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
     isMovable(container) && target.failure === undefined && order.isAllowed();
   if (source === undefined || !mayGoOn()) return false;
   await container.settled();
-  await checkMounted(environment, target);
+  await assertMounted(fs, target);
   try {
     await fs.removeTree(incoming);
     await makeDirectory(fs, incoming);
     await copyFiles(environment, order, incoming);
     await verifyCopy(environment, container, incoming);
-    await checkMounted(environment, target);
+    await assertMounted(fs, target);
     if (!mayGoOn()) return false;
     container.beginMove(target);
     await index.flush();
@@ -73,7 +71,7 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
   await index.flush();
   metrics.moved.increment(container.row.usedBytes);
   if (!container.isReplica) return true;
-  await checkMounted(environment, source);
+  await assertMounted(fs, source);
   await fs.removeTree(from);
   files.forgetDirectory(from);
   await fs.syncDirectory(source.containersDirectory);
@@ -81,61 +79,30 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
   return true;
 }
 
-async function checkMounted({ fs }: Environment, disk: Disk): Promise<void> {
-  if ((await readDiskIdentity(fs, disk.path))?.id === disk.id) return;
-  throw new StoreError('Unavailable', `${disk.path} is not mounted`);
-}
-
-async function copyFiles(environment: Environment, order: MoveOrder, folder: string) {
-  const { fs, signal } = environment;
+async function copyFiles({ fs, signal }: Environment, order: MoveOrder, folder: string) {
   const { container, target, throttle, orphans } = order;
-  const buffer = Buffer.allocUnsafe(SLICE_BYTES);
   for (const { name } of await fs.list(container.directory)) {
     if (!OWN_FILE.test(name) && name !== MANIFEST) {
       await orphans.rescue(container, name);
       continue;
     }
-    const original = await fs.open(`${container.directory}/${name}`, 'r');
-    try {
-      const copy = await fs.open(`${folder}/${name}`, 'w');
-      try {
-        for (let position = 0, count = 0; ; position += count) {
-          count = await original.read(buffer, position);
-          if (count === 0) break;
-          await throttle.take(count, signal);
-          target.consume(count);
-          if (target.isExhausted) throw new StoreError('ClusterFull', `${target.path} is full`);
-          await copy.writev([buffer.subarray(0, count)], position);
-        }
-        await copy.datasync();
-      } finally {
-        await copy.close();
+    await writeFile(fs, `${folder}/${name}`, async (append) => {
+      for await (const part of contentOf(fs, `${container.directory}/${name}`)) {
+        await throttle.take(part.length, signal);
+        target.take(part.length);
+        await append(part);
       }
-    } finally {
-      await original.close();
-    }
+    });
   }
   await fs.syncDirectory(folder);
 }
 
 /** Reads every block from the copy. If one is bad, the original is read too, which may mark it. */
-async function verifyCopy(environment: Environment, container: Container, folder: string) {
-  for await (const page of container.blocks()) {
-    for (const block of page) {
-      const { localId, record } = block;
-      const name = record === undefined ? `${localId}.block` : `${record[0]}.pack`;
-      const base = record === undefined ? 0 : record[1] + RECORD_HEADER_BYTES;
-      for (const slice of slicesOf(block)) {
-        environment.signal.throwIfAborted();
-        const data = await readChunkAt(
-          environment,
-          `${folder}/${name}`,
-          base + slice.offset,
-          slice,
-        );
-        loanOf(data ?? (await readSlice(environment, container, block, slice)))?.release();
-        if (data === undefined) throw new StoreError('Corrupt', `the copy of ${name} is corrupt`);
-      }
-    }
+async function verifyCopy(environment: Environment, container: Container, directory: string) {
+  for await (const block of container.blocks()) {
+    if (await hasChunks(environment, { directory }, block)) continue;
+    const corruption = await verifyBlock(environment, container, block);
+    const why = `the copy of block ${block.localId} is corrupt`;
+    throw corruption ?? new StoreError('Corrupt', why);
   }
 }

@@ -1,4 +1,5 @@
 import { Semaphore } from 'kontiki/internal';
+import { codeOf, contentOf, writeFile } from '../../common/files.js';
 import {
   type BackupHeader,
   type BackupPage,
@@ -10,23 +11,20 @@ import { messageOf, StoreError } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
 import type { BackupKind } from '../../rpc/api/node-api.js';
 import type { BackupKeeper } from '../../rpc/role.js';
-import { codeOf, type Environment, removeFile } from '../environment.js';
-import type { Tasks } from '../limits.js';
+import type { Environment } from '../environment.js';
 import { backupFolderOf, backupNameOf, listBackups, type StoredBackup } from './backup-names.js';
 import type { Disk } from './disk.js';
-import { readDiskIdentity } from './disk-identity.js';
+import { assertMounted } from './disk-identity.js';
 import type { Disks } from './disks.js';
 
 /** Of each kind a node keeps the latest few backups, each on a few of its disks. */
 const KEPT_BACKUPS = 3;
 const MAX_DISKS = 2;
 const PAGE_ROWS = 4096;
-const COPY_BYTES = 1024 * 1024;
 
 export interface DiskBackupsDependencies {
   readonly environment: Environment;
   readonly disks: Disks;
-  readonly tasks: Tasks;
   readonly clusterId: string;
 }
 
@@ -113,13 +111,13 @@ export class DiskBackups implements BackupKeeper {
         },
       );
     // The caller gets the error.
-    this.#deps.tasks.add('store a backup', Promise.allSettled([stored]));
+    this.#deps.environment.tasks.add('store a backup', Promise.allSettled([stored]));
     return stored;
   }
 
   /** A disk keeps its backups until the new one is durable and verified on it (spec: O-30). */
   async #store(kind: BackupKind, bytes: AsyncIterable<Uint8Array>): Promise<void> {
-    const { disks, clusterId } = this.#deps;
+    const { environment, disks, clusterId } = this.#deps;
     const earlier = await this.#list();
     const name = backupNameOf((earlier[0]?.number ?? 0) + 1, kind, clusterId);
     const [first, ...others] = disks.lasting
@@ -132,7 +130,7 @@ export class DiskBackups implements BackupKeeper {
     const path = await this.#write(first, name, bytes);
     await this.#prune(first, outdated);
     for (const disk of others.filter(({ freeBytes }) => freeBytes > 0)) {
-      await this.#write(disk, name, this.#contentOf(path));
+      await this.#write(disk, name, contentOf(environment.fs, path));
       await this.#prune(disk, outdated);
     }
   }
@@ -140,52 +138,33 @@ export class DiskBackups implements BackupKeeper {
   async #prune(disk: Disk, outdated: readonly StoredBackup[]): Promise<void> {
     const folder = `${backupFolderOf(disk.path)}/`;
     for (const { path } of outdated) {
-      if (path.startsWith(folder)) await removeFile(this.#deps.environment, path);
+      if (path.startsWith(folder)) await this.#deps.environment.files.remove(path);
     }
   }
 
   async #write(disk: Disk, name: string, bytes: AsyncIterable<Uint8Array>): Promise<string> {
-    const { environment } = this.#deps;
-    const { fs, signal } = environment;
-    if ((await readDiskIdentity(fs, disk.path))?.id !== disk.id) {
-      throw new Error(`${disk.path} is not mounted`);
-    }
+    const { fs, files, signal } = this.#deps.environment;
+    await assertMounted(fs, disk);
     const folder = backupFolderOf(disk.path);
     // The metadata has the secrets of the access keys.
     if (!(await fs.exists(folder))) await fs.mkdir(folder, { recursive: false, mode: 0o700 });
     await fs.syncDirectory(disk.path);
-    const [unfinished, path] = [`${folder}/unfinished`, `${folder}/${name}`];
-    const file = await fs.open(unfinished, 'w');
+    const unfinished = `${folder}/unfinished`;
+    const path = `${folder}/${name}`;
     try {
-      let position = 0;
-      for await (const part of bytes) {
-        signal.throwIfAborted();
-        disk.consume(part.length);
-        if (disk.isExhausted) throw new Error(`${disk.path} is full`);
-        await file.writev([part], position);
-        position += part.length;
-      }
-      await file.datasync();
+      await writeFile(fs, unfinished, async (append) => {
+        for await (const part of bytes) {
+          signal.throwIfAborted();
+          disk.take(part.length);
+          await append(part);
+        }
+      });
       await verifyBackup(fs, unfinished);
       await fs.rename(unfinished, path);
       await fs.syncDirectory(folder);
       return path;
     } finally {
-      await file.close();
-      await removeFile(environment, unfinished);
-    }
-  }
-
-  async *#contentOf(path: string): AsyncGenerator<Uint8Array, void> {
-    const file = await this.#deps.environment.fs.open(path, 'r');
-    try {
-      const buffer = Buffer.allocUnsafe(COPY_BYTES);
-      for (let position = 0, count = -1; count !== 0; position += count) {
-        count = await file.read(buffer, position);
-        if (count > 0) yield buffer.subarray(0, count);
-      }
-    } finally {
-      await file.close();
+      await files.remove(unfinished);
     }
   }
 }

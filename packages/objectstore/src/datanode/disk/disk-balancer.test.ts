@@ -86,7 +86,8 @@ test('a power failure at any fsync of a move leaves the container on one disk (O
 });
 
 test('a corrupt container stays where it is, and is reported', async () => {
-  await using cluster = await Datanodes.start(1, { settings });
+  // A failed move is a finding for 15 checks of the disks.
+  await using cluster = await Datanodes.start(1, { settings: { ...settings, diskCheckMs: 500 } });
   const { node, first } = await withNewDisk(cluster, 2);
   node.flipBit(1, '2.block', 5);
   await node.start();

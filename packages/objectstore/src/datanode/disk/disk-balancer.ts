@@ -3,11 +3,11 @@
  */
 
 import { logEvent } from '../../common/log-events.js';
+import { Throttle } from '../../common/tasks.js';
 import { isWorthMoving, shareOf, type Usage } from '../../model/balance.js';
 import { messageOf } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
 import type { Environment } from '../environment.js';
-import { Throttle } from '../limits.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { isMovable, type MoveOrder, moveContainer } from './container-move.js';

@@ -1,10 +1,13 @@
 /** `disk.json`: which cluster, node and block index a disk belongs to. */
+
 import { RaftGroupId, type Runtime, type VirtualFileSystem } from 'kontiki';
 import { syncAncestors } from 'kontiki/internal';
 import * as v from 'valibot';
+import { codeOf, replaceFile } from '../../common/files.js';
 import { type ErrorDetails, withNextStep } from '../../model/errors.js';
 import { decodeJson, encodeJson } from '../../rpc/control/control-protocol.js';
-import { codeOf, type Environment, replaceFile } from '../environment.js';
+import type { Environment } from '../environment.js';
+import type { Disk } from './disk.js';
 
 const FORMAT_VERSION = 1;
 const IDENTITY_FILE = 'disk.json';
@@ -55,6 +58,15 @@ export async function readDiskIdentity(
   const next =
     'Restore that file, or empty the disk if `kontiki-objectstore fsck` finds no lost key';
   throw withNextStep('Corrupt', `${file} is corrupt`, next);
+}
+
+/** What is at a disk's path now may be an empty mount point, or another disk. */
+export async function isMounted(fs: VirtualFileSystem, disk: Disk): Promise<boolean> {
+  return (await readDiskIdentity(fs, disk.path))?.id === disk.id;
+}
+
+export async function assertMounted(fs: VirtualFileSystem, disk: Disk): Promise<void> {
+  if (!(await isMounted(fs, disk))) throw new Error(`${disk.path} is not mounted`);
 }
 
 /** Throws if the disk is not this owner's. */

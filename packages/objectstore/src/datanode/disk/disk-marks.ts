@@ -8,7 +8,8 @@
  * any step leaves the disk's mark among those of the index.
  */
 
-import { codeOf, type Environment, replaceFile } from '../environment.js';
+import { readBuffer, replaceFile, unlessMissing } from '../../common/files.js';
+import type { Environment } from '../environment.js';
 import { MARKS } from '../storage/rows.js';
 import type { Disk } from './disk.js';
 import { randomUuid } from './disk-identity.js';
@@ -21,12 +22,7 @@ const NO_MARK = '';
 const pathOf = (disk: Pick<Disk, 'path'>): string => `${disk.path}/mark`;
 
 async function readMark({ fs }: Dependencies, disk: Pick<Disk, 'path'>): Promise<string> {
-  try {
-    return Buffer.from(await fs.readFile(pathOf(disk))).toString('latin1', 0, 64);
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return NO_MARK;
-    throw error;
-  }
+  return (await unlessMissing(readBuffer(fs, pathOf(disk))))?.toString('latin1', 0, 64) ?? NO_MARK;
 }
 
 export async function hasMatchingMark(deps: Dependencies, disk: Disk): Promise<boolean> {
@@ -37,8 +33,7 @@ export async function hasMatchingMark(deps: Dependencies, disk: Disk): Promise<b
 export async function diskIdByMark(deps: Dependencies, path: string): Promise<string | undefined> {
   const mark = await readMark(deps, { path });
   if (mark === NO_MARK) return undefined;
-  const all = await deps.index.read((reader) => reader.scan(MARKS).take(Number.MAX_SAFE_INTEGER));
-  return all.find(([, marks]) => marks.includes(mark))?.[0];
+  return (await deps.index.all(MARKS)).find(([, marks]) => marks.includes(mark))?.[0];
 }
 
 /** From then on the marks match, so the consequences of a mismatch must be in the index. */

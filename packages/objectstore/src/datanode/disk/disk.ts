@@ -1,5 +1,5 @@
 import type { FileLock } from 'kontiki';
-import { isStoreError, problemOf, textDetailOf } from '../../model/errors.js';
+import { isStoreError, problemOf, StoreError, textDetailOf } from '../../model/errors.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { Environment } from '../environment.js';
 
@@ -77,6 +77,12 @@ export class Disk {
   /** Accounts for a write until the next `measure`. */
   consume(bytes: number): void {
     this.#availableBytes -= bytes;
+  }
+
+  /** Like `consume`, for a copy, which must leave the reserve to the writes that are logged. */
+  take(bytes: number): void {
+    this.consume(bytes);
+    if (this.isExhausted) throw new StoreError('ClusterFull', `${this.path} is full`);
   }
 
   async measure(fs: Pick<Environment['fs'], 'space'>): Promise<void> {

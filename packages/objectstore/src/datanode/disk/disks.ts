@@ -1,8 +1,9 @@
 import { resolve } from 'node:path';
 import { logEvent } from '../../common/log-events.js';
+import { codeOf } from '../../common/files.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { createDirectory } from '../../rpc/file-system.js';
-import { codeOf, type Environment } from '../environment.js';
+import type { Environment } from '../environment.js';
 import { DISKS, EMPTYING, INDEX_ID } from '../storage/rows.js';
 import { Disk, type DiskFailure, diskFailureOf } from './disk.js';
 import {
@@ -10,6 +11,7 @@ import {
   type DiskIdentity,
   formatDisk,
   isEmptyDisk,
+  isMounted,
   LOCK_FILE,
   randomUuid,
   readDiskIdentity,
@@ -72,7 +74,7 @@ export class Disks {
    */
   async open(paths: DiskPaths, usedIds: ReadonlySet<string>): Promise<void> {
     const { index, settings, runtime } = this.#environment;
-    const known = await index.read((reader) => reader.scan(DISKS).take(Number.MAX_SAFE_INTEGER));
+    const known = await index.all(DISKS);
     const used = known.filter(([id]) => usedIds.has(id));
     await index.flush();
     const fallback = paths.defaultDisk === undefined ? [] : [resolve(paths.defaultDisk)];
@@ -196,9 +198,7 @@ export class Disks {
     const { fs, logger } = this.#environment;
     for (const disk of this.working) {
       try {
-        // Whatever is at its path now may be an empty mount point, or another disk.
-        if ((await readDiskIdentity(fs, disk.path))?.id !== disk.id) continue;
-        await renewMark(this.#environment, disk);
+        if (await isMounted(fs, disk)) await renewMark(this.#environment, disk);
       } catch (error) {
         const code = codeOf(error);
         if (code === 'EIO') this.fail(disk, error);

@@ -1,4 +1,5 @@
 import type { Logger, VirtualFile, VirtualFileSystem } from 'kontiki';
+import { codeOf, unlessMissing } from '../../common/files.js';
 import { messageOf } from '../../model/errors.js';
 
 /** Whether a file must exist, is created if it does not, or must not exist. */
@@ -54,6 +55,21 @@ export class OpenFiles {
     }
   }
 
+  /** Removes a file that may not exist. */
+  async remove(path: string): Promise<void> {
+    await unlessMissing(this.#fs.unlink(path));
+    this.forget(path);
+  }
+
+  /**
+   * Writes bytes back to where they were read, unless the file was removed since. If an earlier
+   * process has left them, their fsync may have failed, and Linux then skips them in each later
+   * one.
+   */
+  async writeAgain(path: string, position: number, bytes: Uint8Array): Promise<void> {
+    await unlessMissing(this.use(path, 'existing', (file) => file.writev([bytes], position)));
+  }
+
   /** Closes a file once it is not in use. The next use opens it again. */
   forget(path: string): void {
     const entry = this.#entries.get(path);
@@ -78,7 +94,7 @@ export class OpenFiles {
     try {
       return await this.#fs.open(path, 'wx+');
     } catch (error) {
-      if (mode === 'new' || (error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+      if (mode === 'new' || codeOf(error) !== 'EEXIST') throw error;
       return this.#fs.open(path, 'r+');
     }
   }

@@ -1,6 +1,5 @@
 /** Makes orphans the place of blocks that have lost their own. Only `Orphans` calls this. */
-import { matchesChunk } from '../../model/checksums.js';
-import { type Environment, writeAgain } from '../environment.js';
+import type { Environment } from '../environment.js';
 import { hasChunks, slicesOf } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { Block, PackPosition } from '../storage/rows.js';
@@ -19,14 +18,13 @@ export interface FolderMatch {
 }
 
 export async function matchFolder(
-  { fs }: Environment,
+  environment: Environment,
   container: Container,
   directory: string,
 ): Promise<FolderMatch> {
+  const { fs, files } = environment;
   const blocks = new Map<number, Block>();
-  for await (const page of container.blocks()) {
-    for (const block of page) blocks.set(block.localId, block);
-  }
+  for await (const block of container.blocks()) blocks.set(block.localId, block);
   const names = new Set((await fs.list(directory)).map(({ name }) => name));
   const records = await findRecords(fs, directory, names, blocks);
   const filled = [...blocks.values()].filter(({ length }) => length > 0);
@@ -38,28 +36,15 @@ export async function matchFolder(
     const path = `${directory}/${name}`;
     if (pack !== undefined) paths.push(`${directory}/${pack}.pack`);
     if (!names.has(name)) continue;
-    if (pack === undefined && (await hasEndsOf(fs, path, block))) paths.push(path);
+    // The file may be of another history, or was still being written. To read all of it would keep
+    // a start waiting for hours, so the scrubber verifies the rest.
+    const chunks = [...slicesOf(block, 0, 1), ...slicesOf(block, block.length - 1)];
+    const ends = { localId: block.localId, record: undefined, chunks };
+    if (pack === undefined && (await hasChunks(environment, { directory }, ends))) paths.push(path);
     else namesakes.push(name);
   }
+  files.forgetDirectory(directory);
   return { blocks, records, paths, namesakes, isComplete: paths.length === filled.length };
-}
-
-/**
- * The file may be of another history, or was still being written. To read all of it would keep a
- * start waiting for hours, so the scrubber verifies the rest.
- */
-async function hasEndsOf(fs: Environment['fs'], path: string, block: Block): Promise<boolean> {
-  const file = await fs.open(path, 'r');
-  try {
-    for (const slice of [...slicesOf(block, 0, 1), ...slicesOf(block, block.length - 1)]) {
-      const data = Buffer.alloc(slice.length);
-      const count = await file.read(data, slice.offset);
-      if (count < data.length || !matchesChunk(slice, data)) return false;
-    }
-    return true;
-  } finally {
-    await file.close();
-  }
 }
 
 /** Gives each block that cannot be read at its place the record that it has in this pack. */
@@ -78,7 +63,7 @@ export async function adoptRecords(
     if (await hasChunks(environment, container, block)) continue;
     // A rebuild that was killed may have left the record before its fsync.
     const path = container.packs.pathOf(pack);
-    await writeAgain(environment, path, record[1], bytes);
+    await environment.files.writeAgain(path, record[1], bytes);
     for (const one of [path, undefined]) container.syncLater(one);
     index.write((tx) => container.replace(tx, block.localId, [block, { ...block, record }]));
   }

@@ -10,10 +10,11 @@
  * Only this class removes or adopts an orphan. Rebuilds read them through `find`.
  */
 import { logEvent } from '../../common/log-events.js';
+import { namesIn, unlessMissing } from '../../common/files.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import type { Disks } from '../disk/disks.js';
-import { codeOf, type Environment, namesIn } from '../environment.js';
+import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import { packsAmong } from '../storage/packs.js';
 import { adoptRecords, matchFolder } from './adoption.js';
@@ -255,10 +256,8 @@ export class Orphans {
     const doomed = `${path}.removed`;
     const renamed = fs.removeTree(doomed).then(() => fs.rename(path, doomed));
     this.#renames = Promise.allSettled([this.#renames, renamed]);
-    await renamed.catch((error) => {
-      // Its copy was verified meanwhile, or an operator has moved it away.
-      if (codeOf(error) !== 'ENOENT') throw error;
-    });
+    // Its copy may have been verified meanwhile, or an operator may have moved it away.
+    await unlessMissing(renamed);
     this.#folders.delete(path);
     await fs.removeTree(doomed);
   }

@@ -1,18 +1,19 @@
 /** Looks for the bytes of blocks in files, where no row says that they are. It changes nothing. */
+
+import type { VirtualFileSystem } from 'kontiki';
+import { namesIn, readBuffer } from '../../common/files.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { matchesChunk } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
-import { type Environment, namesIn } from '../environment.js';
-import { type FoundRecord, RECORD_HEADER_BYTES, recordsIn } from '../storage/pack-records.js';
+import type { Environment } from '../environment.js';
+import { RECORD_HEADER_BYTES, recordsIn } from '../storage/pack-records.js';
 import { packsAmong } from '../storage/packs.js';
-import type { Block, PackPosition } from '../storage/rows.js';
-
-type FileSystem = Pick<Environment['fs'], 'readFile'>;
+import type { Block, Found, PackPosition } from '../storage/rows.js';
 
 /** The rows of one container. */
 export interface Rows {
-  find(localId: number): Block | 'deleted' | undefined;
-  blocks(): AsyncIterable<readonly Block[]> | Iterable<readonly Block[]>;
+  find(localId: number): Found;
+  blocks(): AsyncIterable<Block> | Iterable<Block>;
 }
 
 /** A record that has exactly the bytes which the row of a block describes. */
@@ -32,11 +33,10 @@ const FILE_NAME = /^(\d+)\.(block|pack)(?:\.\d+)?$/;
 /** Stands for the local id of a record whose header is broken. */
 const UNKNOWN_ID = -1;
 
-async function readPack(fs: FileSystem, path: string, pack: number) {
-  const content = await fs.readFile(path);
-  const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+async function readPack(fs: VirtualFileSystem, path: string, pack: number) {
+  const bytes = await readBuffer(fs, path);
   const broken: PackPosition[] = [];
-  const records: FoundRecord[] = [...recordsIn(bytes, [pack, 0], (at) => broken.push(at))];
+  const records = [...recordsIn(bytes, [pack, 0], (at) => broken.push(at))];
   return { bytes, records, broken };
 }
 
@@ -44,7 +44,7 @@ async function readPack(fs: FileSystem, path: string, pack: number) {
  * Behind a broken header only checksums identify a block, and only one without a record is tried.
  */
 export async function* matchRecords(
-  fs: FileSystem,
+  fs: VirtualFileSystem,
   [directory, pack]: readonly [string, number],
   rows: Rows,
 ): AsyncGenerator<Match, void> {
@@ -59,23 +59,21 @@ export async function* matchRecords(
   };
   for (const { localId, position } of records) yield* match(localId, position);
   if (broken.length === 0) return;
-  for await (const page of rows.blocks()) {
-    for (const { localId, record, length, chunks } of page) {
-      if (record !== undefined || length > SMALL_BLOCK_BYTES || !chunks[0]?.checksums.length)
-        continue;
-      for (const position of broken) yield* match(localId, position);
-    }
+  for await (const { localId, record, length, chunks } of rows.blocks()) {
+    if (record !== undefined || length > SMALL_BLOCK_BYTES || !chunks[0]?.checksums.length)
+      continue;
+    for (const position of broken) yield* match(localId, position);
   }
 }
 
 /** The last matching record of each block in the packs among `names`, by local id. */
 export async function findRecords(
-  fs: FileSystem,
+  fs: VirtualFileSystem,
   directory: string,
   names: Iterable<string>,
   blocks: ReadonlyMap<number, Block>,
 ): Promise<Map<number, PackPosition>> {
-  const rows: Rows = { find: (id) => blocks.get(id), blocks: () => [[...blocks.values()]] };
+  const rows: Rows = { find: (id) => blocks.get(id), blocks: () => blocks.values() };
   const found = new Map<number, PackPosition>();
   for (const pack of packsAmong(names)) {
     for await (const { block, record } of matchRecords(fs, [directory, pack], rows)) {

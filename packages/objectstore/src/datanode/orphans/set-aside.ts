@@ -3,8 +3,9 @@
  * that was cleaned up, moved or deleted. Only `Orphans` calls this.
  */
 
+import { makeDirectory, namesIn } from '../../common/files.js';
 import type { Disk } from '../disk/disk.js';
-import { type Environment, makeDirectory, namesIn } from '../environment.js';
+import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import { MANIFEST, OWN_FILE } from '../storage/rows.js';
 

@@ -1,4 +1,3 @@
-import { loanOf } from 'kontiki/internal';
 import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf, digestOf } from '../../model/checksums.js';
 import { isStoreError, messageOf, type Reason, StoreError } from '../../model/errors.js';
@@ -19,9 +18,11 @@ import type { Environment } from '../environment.js';
 import {
   findCommitted,
   readLogged,
+  readRange,
   readSlice,
   SLICE_BYTES,
   slicesOf,
+  verifyBlock,
 } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
@@ -32,7 +33,6 @@ import type { Pipelines } from '../write/pipelines.js';
 const MAX_PAGE_BLOCKS = 1000;
 const MAX_PAGE_CHECKSUM_BYTES = 1024 * 1024;
 const MAX_PAGE_VERIFIED_BYTES = MAX_BLOCK_BYTES / 4;
-const PAGE_ROWS = 128;
 /** About the size of a chunk's description without its checksums. */
 const CHUNK_INFO_BYTES = 64;
 
@@ -190,7 +190,7 @@ export class ReadRequests {
     if (only !== undefined && only.length === block.length && only.length <= SMALL_BLOCK_BYTES) {
       return { result: Result.SUCCESS, chunk: only, data: await found.read(only) };
     }
-    const data = await rangeOf(found, 0, Math.min(block.length, SMALL_BLOCK_BYTES));
+    const data = await readRange(found.read, block, 0, Math.min(block.length, SMALL_BLOCK_BYTES));
     return { result: Result.SUCCESS, chunk: chunkOf(0, data), data };
   }
 
@@ -208,7 +208,7 @@ export class ReadRequests {
     const found = await this.#find(request);
     const end = chunk.offset + chunk.length;
     if (end > found.block.length) throw outOfRange(request, found.block);
-    const data = await rangeOf(found, chunk.offset, end);
+    const data = await readRange(found.read, found.block, chunk.offset, end, MAX_CHUNK_BYTES);
     return { result: Result.SUCCESS, chunk, data };
   }
 
@@ -219,22 +219,16 @@ export class ReadRequests {
     const blocks: BlockData[] = [];
     let checksumBytes = 0;
     let verifiedBytes = 0;
-    const isFull = (): boolean =>
-      blocks.length >= limit ||
-      checksumBytes >= MAX_PAGE_CHECKSUM_BYTES ||
-      verifiedBytes >= MAX_PAGE_VERIFIED_BYTES;
     // An open descriptor would hide that its file is gone.
     if (request.verify) this.#environment.files.forgetDirectory(container.directory);
-    for await (const page of container.blocks(request.localId, PAGE_ROWS)) {
-      for (const block of page) {
-        if (isFull()) break;
-        const listed = request.verify ? await this.#verified(container, block) : block;
-        if (listed === undefined) continue;
-        blocks.push(listed);
-        checksumBytes += [...block.chunks, ...(block.whole?.chunks ?? [])].reduce(addChecksums, 0);
-        if (request.verify) verifiedBytes += block.length;
-      }
-      if (isFull()) break;
+    for await (const block of limit > 0 ? container.blocks(request.localId) : []) {
+      const failure = request.verify && (await verifyBlock(this.#environment, container, block));
+      if (isStoreError(failure, 'NoSuchBlock')) continue;
+      blocks.push(failure ? { ...block, corruption: failure.message } : block);
+      checksumBytes += [...block.chunks, ...(block.whole?.chunks ?? [])].reduce(addChecksums, 0);
+      if (request.verify) verifiedBytes += block.length;
+      if (blocks.length >= limit || checksumBytes >= MAX_PAGE_CHECKSUM_BYTES) break;
+      if (verifiedBytes >= MAX_PAGE_VERIFIED_BYTES) break;
     }
     // The rows of a container that is being deleted would look like a short list.
     if (this.#container(request) !== container) {
@@ -246,29 +240,6 @@ export class ReadRequests {
     const page = { blocks, isClosed: state === 'closed', commitSequenceId, deletionSequence };
     return { result: Result.SUCCESS, page };
   }
-
-  /** Undefined if it was deleted meanwhile. */
-  async #verified(container: Container, block: Block): Promise<BlockData | undefined> {
-    try {
-      for (const slice of slicesOf(block)) {
-        loanOf(await readSlice(this.#environment, container, block, slice))?.release();
-      }
-      return block;
-    } catch (error) {
-      if (isStoreError(error, 'NoSuchBlock')) return undefined;
-      if (isStoreError(error, 'Corrupt')) return { ...block, corruption: error.message };
-      throw error;
-    }
-  }
-}
-
-async function rangeOf({ block, read }: ReadableBlock, start: number, end: number) {
-  const parts: Uint8Array[] = [];
-  for (const slice of slicesOf(block, start, end, MAX_CHUNK_BYTES)) {
-    const data = await read(slice);
-    parts.push(data.subarray(Math.max(0, start - slice.offset), end - slice.offset));
-  }
-  return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
 }
 
 /** A piece is never taken for a block, nor for a piece of a block that is cut in another way. */

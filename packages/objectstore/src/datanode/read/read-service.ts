@@ -24,7 +24,7 @@ const STREAM_CAPACITY = 32;
 const LARGE_READ_WEIGHT = 8;
 /** A stream is not read while this many of its requests wait. */
 const MAX_QUEUED = 256;
-/** Nor while they have this many bytes of slices. */
+/** Nor while they have this many bytes of pieces. */
 const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
 const PIECE_WRITE_WEIGHT = 2;
 
@@ -111,10 +111,10 @@ export class ReadStream implements StreamListener {
   async #serve(request: DatanodeRequest, weight: number): Promise<void> {
     const { requests, largeReads, metrics } = this.#deps;
     try {
-      if (request.command === Command.ReadBlock) await this.#sendPieces(request);
+      if (request.command === Command.ReadBlock) await this.#sendSlices(request);
       else if (weight < LARGE_READ_WEIGHT) this.#send(request, await requests.answer(request));
       else this.#send(request, await largeReads.run(request, () => requests.answer(request)));
-      // After a failure a write may still refer to the slice, so it is left to the collector.
+      // After a failure a write may still refer to the piece, so it is left to the collector.
       loanOf(request.data)?.release();
     } catch (error) {
       metrics.failedReads.increment();
@@ -124,7 +124,7 @@ export class ReadStream implements StreamListener {
     this.#pump();
   }
 
-  async #sendPieces(request: DatanodeRequest): Promise<void> {
+  async #sendSlices(request: DatanodeRequest): Promise<void> {
     const slices = this.#deps.requests.slices(request);
     while (!this.#hasEnded) {
       // The next slice is read while the last one is sent.

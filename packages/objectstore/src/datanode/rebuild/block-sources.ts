@@ -4,6 +4,8 @@
  * that match the slice's checksums, so no source has to be trusted, and each may supply a part of a
  * block.
  */
+
+import type { Throttle } from '../../common/tasks.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { type Chunk, matchesChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
@@ -12,7 +14,6 @@ import { Command, createRequest } from '../../proto/datanode-types.js';
 import { gather, type PieceAccess, readCoded } from '../../rpc/datanode/coded-reads.js';
 import type { ReadConnections, ReadSource } from '../../rpc/datanode/read-connections.js';
 import type { Environment } from '../environment.js';
-import type { Throttle } from '../limits.js';
 import type { FileSearch } from '../orphans/search.js';
 import { trySlice } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';

@@ -4,11 +4,9 @@ import { computePieces } from '../../model/codec/reed-solomon.js';
 import { cellBytesOf, pieceBytesOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
 import { assertRule } from '../../model/rules.js';
-import { SLICE_BYTES, slicesOf } from '../storage/block-reader.js';
+import { readRange, SLICE_BYTES } from '../storage/block-reader.js';
 import type { Part } from './block-sources.js';
 import type { Supply } from './source-lists.js';
-
-type ReadSlice = (slice: Chunk) => Promise<Part>;
 
 /** A parity piece is computed from this much of the block at a time. */
 const STRIPE_BYTES = 4 * 1024 * 1024;
@@ -17,7 +15,7 @@ const NO_BYTES = new Uint8Array(0);
 
 /** One piece, in ranges with checksums of their own. */
 export async function* pieceParts(
-  read: ReadSlice,
+  read: (slice: Chunk) => Promise<Uint8Array>,
   supply: Supply,
   [code, piece]: readonly [Code, number],
 ): AsyncGenerator<Part, void> {
@@ -29,7 +27,7 @@ export async function* pieceParts(
   for (let offset = 0; offset < pieceBytesOf(code, length, piece); offset += step) {
     const readData = (index: number): Promise<Uint8Array> => {
       const size = Math.min(step, pieceBytesOf(code, length, index) - offset);
-      return readRange(read, supply, index * cell + offset, size);
+      return readRange(read, supply, index * cell + offset, index * cell + offset + size);
     };
     let data: Uint8Array;
     if (isCopy) data = await readData(code.k === 1 ? 0 : piece);
@@ -50,15 +48,4 @@ function encode(code: Code, inputs: readonly Uint8Array[], piece: number): Uint8
   const [again = NO_BYTES] = computePieces(code, known.set(piece, parity), [0], first.length);
   assertRule(Buffer.compare(first, again) === 0, 'O-54a', 'a parity piece would not decode');
   return parity;
-}
-
-/** The range is widened to the writer's checksums, so that each byte is verified by one of them. */
-async function readRange(read: ReadSlice, supply: Supply, start: number, size: number) {
-  const end = start + size;
-  const parts: Uint8Array[] = [];
-  for (const slice of slicesOf(supply, start, end)) {
-    const { data } = await read(slice);
-    parts.push(data.subarray(Math.max(0, start - slice.offset), end - slice.offset));
-  }
-  return parts.length > 1 ? Buffer.concat(parts) : (parts[0] ?? NO_BYTES);
 }

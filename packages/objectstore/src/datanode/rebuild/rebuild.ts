@@ -11,12 +11,13 @@
  * A crash leaves a new container in the state `copying`, which the next start deletes. One that was
  * a replica before keeps its state and its mark of corruption, with some blocks added.
  */
+
 import { Semaphore } from 'kontiki/internal';
+import { makeDirectory } from '../../common/files.js';
+import { allFinished } from '../../common/tasks.js';
 import { StoreError } from '../../model/errors.js';
 import { type ShardOf, sameLayout } from '../../model/pieces.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
-import { makeDirectory } from '../environment.js';
-import { allFinished } from '../limits.js';
 import type { Container } from '../storage/container.js';
 import { removeBlockFiles } from '../storage/deletion.js';
 import { writeManifest } from '../storage/manifest.js';
@@ -209,22 +210,20 @@ export class Rebuild {
   async #reviewUnlisted(work: Work, from: number, { to, supplies }: Window): Promise<void> {
     const { environment } = this.#deps;
     const { container, terms } = work;
-    for await (const page of container.blocks(from)) {
-      const dropped: Block[] = [];
-      for (const block of page.filter(({ localId }) => localId <= to && !supplies.has(localId))) {
-        if (block.commitSequenceId <= terms.deletedUpTo) dropped.push(block);
-        else if (await this.#keep(work, block)) continue;
-        else if (terms.isListComplete) dropped.push(block);
-        else this.#lost.push(block.localId);
-      }
-      environment.index.write((tx) => {
-        for (const block of dropped) container.replace(tx, block.localId, [block, undefined]);
-        if (dropped.length > 0) container.markForCleanup(tx);
-      });
-      const withFiles = dropped.flatMap(({ localId, record }) => (record ? [] : localId));
-      await removeBlockFiles(environment, container, withFiles);
-      if ((page.at(-1)?.localId ?? 0) >= to) break;
+    const dropped: Block[] = [];
+    for await (const block of container.blocks(from, to)) {
+      if (supplies.has(block.localId)) continue;
+      if (block.commitSequenceId <= terms.deletedUpTo) dropped.push(block);
+      else if (await this.#keep(work, block)) continue;
+      else if (terms.isListComplete) dropped.push(block);
+      else this.#lost.push(block.localId);
     }
+    environment.index.write((tx) => {
+      for (const block of dropped) container.replace(tx, block.localId, [block, undefined]);
+      if (dropped.length > 0) container.markForCleanup(tx);
+    });
+    const withFiles = dropped.flatMap(({ localId, record }) => (record ? [] : localId));
+    await removeBlockFiles(environment, container, withFiles);
   }
 
   /** Whether a block is sound, or could be made so from the container's own bytes and orphans. */

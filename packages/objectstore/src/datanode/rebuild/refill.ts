@@ -6,12 +6,13 @@
  * pack. A large one is written to `ID.block.new`, fsynced and renamed. Its row comes last, and
  * `makeDurable` fsyncs the packs and the folder before the rows, so a crash leaves either version.
  */
+
 import { loanOf } from 'kontiki/internal';
+import { writeFile } from '../../common/files.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { keepsChunks, pieceAt, pieceBytesOf } from '../../model/pieces.js';
-import { removeFile } from '../environment.js';
 import { hasChunks, slicesOf } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import { type Block, createBlock } from '../storage/rows.js';
@@ -143,7 +144,8 @@ export class Refill {
     const piece = pieceAt(shard, localId, id - shard.firstId);
     const sizeBytes = pieceBytesOf(shard, length, piece);
     const whole = { length, digest, chunks: keepsChunks(shard, piece) ? supply.chunks : undefined };
-    const read = (chunk: Chunk): Promise<Part> => this.#sources.read({ localId, supply }, chunk);
+    const read = async (slice: Chunk) =>
+      (await this.#sources.read({ localId, supply }, slice)).data;
     // This chunk lacks its checksums, so no bytes can match it.
     const unreadable = { ...chunkOf(0, new Uint8Array(0)), length: sizeBytes };
     return {
@@ -195,18 +197,15 @@ export class Refill {
     localId: number,
     writeAll: (write: (part: Part) => Promise<unknown>) => Promise<void>,
   ): Promise<void> {
-    const { environment } = this.#deps;
+    const { fs, files } = this.#deps.environment;
     const path = this.#container.blockPath(localId);
-    const file = await environment.fs.open(`${path}.new`, 'w');
     try {
-      await writeAll(({ chunk, data }) => file.writev([data], chunk.offset));
-      await file.datasync();
-      await environment.fs.rename(`${path}.new`, path);
+      await writeFile(fs, `${path}.new`, (append) => writeAll(({ data }) => append(data)));
+      await fs.rename(`${path}.new`, path);
     } finally {
-      await file.close();
-      await removeFile(environment, `${path}.new`);
+      await files.remove(`${path}.new`);
     }
-    environment.files.forget(path);
+    files.forget(path);
     this.#container.syncLater();
   }
 }

@@ -3,17 +3,14 @@
  * all bytes, and the work of a careless `rm` must be known before the next node is wiped.
  */
 
+import { codeOf } from '../../common/files.js';
 import { sleep } from '../../common/time.js';
-import { isStoreError } from '../../model/errors.js';
 import { finding, type NodeFinding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
-import { codeOf, type Environment } from '../environment.js';
-import type { Tasks } from '../limits.js';
-import { readSlice, slicesOf } from '../storage/block-reader.js';
+import type { Environment } from '../environment.js';
+import { placeOf, slicesOf, verifyBlock } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
-import { RECORD_HEADER_BYTES } from '../storage/pack-records.js';
-import type { Block } from '../storage/rows.js';
 
 /** The pause after a pass is `pauseRatio` times its duration, and at least `minPauseMs`. */
 const WHEN_ASKED = { minPauseMs: 3000, pauseRatio: 20 };
@@ -31,14 +28,12 @@ interface Pass {
 export class Inventory {
   readonly #environment: Environment;
   readonly #containers: ContainerSet;
-  readonly #tasks: Tasks;
   #last: Pass | undefined;
   #running: Promise<unknown> | undefined;
 
-  constructor(environment: Environment, containers: ContainerSet, tasks: Tasks) {
+  constructor(environment: Environment, containers: ContainerSet) {
     this.#environment = environment;
     this.#containers = containers;
-    this.#tasks = tasks;
   }
 
   /** Starts the first pass, or one that is due although nobody has asked. */
@@ -79,7 +74,7 @@ export class Inventory {
     const pass = this.#run().finally(() => {
       this.#running = undefined;
     });
-    this.#tasks.add('check the files of the blocks', pass);
+    this.#environment.tasks.add('check the files of the blocks', pass);
     this.#running = Promise.allSettled([pass]);
   }
 
@@ -96,35 +91,22 @@ export class Inventory {
   }
 
   async #isComplete(container: Container): Promise<boolean> {
-    const packSizes = new Map<number, number>();
-    for await (const page of container.blocks()) {
-      for (const block of page) {
-        this.#environment.signal.throwIfAborted();
-        if (!container.isReplica) return true;
-        const [pack, offset = 0] = block.record ?? [];
-        const path =
-          pack === undefined ? container.blockPath(block.localId) : container.packs.pathOf(pack);
-        const size = packSizes.get(pack ?? -1) ?? (await this.#sizeOf(path));
-        if (pack !== undefined) packSizes.set(pack, size);
-        const end = block.length + (pack === undefined ? 0 : offset + RECORD_HEADER_BYTES);
-        if (size < end && !(await this.#isReadable(container, block))) return false;
-      }
+    const environment = this.#environment;
+    const packSizes = new Map<string, number>();
+    for await (const block of container.blocks()) {
+      if (!container.isReplica) return true;
+      const [path, offset] = placeOf(container, block);
+      const size = packSizes.get(path) ?? (await this.#sizeOf(path));
+      if (block.record !== undefined) packSizes.set(path, size);
+      if (size >= offset + block.length) continue;
+      // A deletion or a compaction may explain the size, so the end of the block is read, which
+      // marks the container if it fails. An open descriptor would hide that its file is gone.
+      environment.files.forgetDirectory(container.directory);
+      const end = slicesOf(block, block.length - 1);
+      const failure = await verifyBlock(environment, container, block, end);
+      if (failure?.reason === 'Corrupt') return false;
     }
     return true;
-  }
-
-  /** A deletion or a compaction may explain the size. A failed read marks the container. */
-  async #isReadable(container: Container, block: Block): Promise<boolean> {
-    const last = [...slicesOf(block, Math.max(0, block.length - 1))].at(-1);
-    // An open descriptor would hide that its file is gone.
-    this.#environment.files.forgetDirectory(container.directory);
-    try {
-      if (last !== undefined) await readSlice(this.#environment, container, block, last);
-      return true;
-    } catch (error) {
-      if (!isStoreError(error, 'Corrupt', 'NoSuchBlock')) throw error;
-      return error.reason === 'NoSuchBlock';
-    }
   }
 
   /** Zero for a file that is missing, or that its disk cannot describe. */

@@ -1,18 +1,17 @@
 /** Reads and verifies every block: each container once per interval, and all of them on demand. */
-import { loanOf } from 'kontiki/internal';
-import { isStoreError } from '../../model/errors.js';
+
+import { Throttle } from '../../common/tasks.js';
+import type { Chunk } from '../../model/checksums.js';
 import type { ScrubStatus } from '../../rpc/api/node-api.js';
 import type { Environment } from '../environment.js';
-import { type Tasks, Throttle } from '../limits.js';
-import { readSlice, slicesOf } from '../storage/block-reader.js';
+import { slicesOf, verifyBlock } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
-import { SCRUB, type ScrubRow } from '../storage/rows.js';
+import { type Block, SCRUB, type ScrubRow } from '../storage/rows.js';
 
 export class Scrubber {
   readonly #environment: Environment;
   readonly #containers: ContainerSet;
-  readonly #tasks: Tasks;
   readonly #throttle: Throttle;
   /** For a pass on demand, and for containers that must be verified at once. */
   readonly #urgentThrottle: Throttle;
@@ -20,11 +19,10 @@ export class Scrubber {
   #running: AbortController | undefined;
   #isHurried = false;
 
-  constructor(environment: Environment, containers: ContainerSet, tasks: Tasks) {
+  constructor(environment: Environment, containers: ContainerSet) {
     const { runtime, settings } = environment;
     this.#environment = environment;
     this.#containers = containers;
-    this.#tasks = tasks;
     this.#throttle = new Throttle(runtime, settings.scrubBytesPerSecond);
     this.#urgentThrottle = new Throttle(runtime, settings.syncBytesPerSecond);
   }
@@ -74,7 +72,7 @@ export class Scrubber {
     const done = this.#pass(running.signal).finally(() => {
       if (this.#running === running) this.#running = undefined;
     });
-    this.#tasks.add('scrub on demand', done);
+    this.#environment.tasks.add('scrub on demand', done);
   }
 
   /** Verifies the containers that are due. */
@@ -98,7 +96,7 @@ export class Scrubber {
     const done = this.#verifyNew().finally(() => {
       this.#isHurried = false;
     });
-    this.#tasks.add('verify new replicas', done);
+    this.#environment.tasks.add('verify new replicas', done);
   }
 
   /** Reads a container now, and resolves to whether it is intact. */
@@ -164,22 +162,19 @@ export class Scrubber {
 
   async #verify(container: Container, throttle: Throttle, cancelled?: AbortSignal) {
     const environment = this.#environment;
-    for await (const page of container.blocks()) {
-      for (const block of page) {
-        if (cancelled?.aborted === true) return undefined;
-        try {
-          for (const slice of slicesOf(block)) {
-            await throttle.take(slice.length, environment.signal);
-            loanOf(await readSlice(environment, container, block, slice))?.release();
-            environment.metrics.scrubbed.increment(slice.length);
-          }
-        } catch (error) {
-          if (!container.isReplica) return undefined;
-          // A corrupt container is marked by now, and its repair verifies the rest.
-          if (isStoreError(error, 'Corrupt')) return false;
-          if (!isStoreError(error, 'NoSuchBlock')) throw error;
-        }
+    async function* throttled(block: Block): AsyncGenerator<Chunk, void> {
+      for (const slice of slicesOf(block)) {
+        await throttle.take(slice.length, environment.signal);
+        yield slice;
+        environment.metrics.scrubbed.increment(slice.length);
       }
+    }
+    for await (const block of container.blocks()) {
+      if (cancelled?.aborted === true) return undefined;
+      const failure = await verifyBlock(environment, container, block, throttled(block));
+      if (!container.isReplica) return undefined;
+      // A corrupt container is marked by now, and its rebuild verifies the rest.
+      if (failure?.reason === 'Corrupt') return false;
     }
     return true;
   }

@@ -1,6 +1,6 @@
 /**
  * Proves that an excess replica may be deleted. The SCM knows only what nodes report, and a replica
- * whose bits have rotted unread reports nothing. So this node has every block of the replicas that
+ * that has become corrupt unread reports nothing. So this node has every block of the replicas that
  * stay read and verified, and compares their lists with its own. The same proof lets a replica go
  * for shards, and a shard for replicas or other shards: each of them must have every block.
  */
@@ -17,9 +17,9 @@ import { wholeOf } from '../storage/rows.js';
 export interface Proof {
   readonly holderIds: string;
   readonly atMs: number;
-  /** The local blocks that a kept replica lacks. A deletion in flight may explain them. */
+  /** The local blocks that a survivor lacks. A deletion in flight may explain them. */
   readonly uncovered: readonly number[];
-  /** The last deletion that a kept replica has applied. */
+  /** The last deletion that a survivor has applied. */
   readonly deletionSequence: number;
 }
 
@@ -27,71 +27,54 @@ const PAGE_BLOCKS = 256;
 /** A proof that waited longer for its command is made again. */
 const PROOF_VALID_MS = 60_000;
 
-const idsOf = (kept: readonly Holding[]): string =>
-  `${kept.map(({ node, shardId = '' }) => `${node.id} ${shardId}`).sort()}`;
+const idsOf = (survivors: readonly Holding[]): string =>
+  `${survivors.map(({ node, shardId = '' }) => `${node.id} ${shardId}`).sort()}`;
 
-/** Rejects if a kept replica is corrupt, which its node then reports to the SCM. */
-export async function compareWithKept(
+/** Rejects if a survivor is corrupt, which its node then reports to the SCM. */
+export async function compareWithSurvivors(
   deps: RebuildDependencies,
   container: Container,
-  kept: readonly Holding[],
+  survivors: readonly Holding[],
 ): Promise<Proof> {
   const { connections, throttle, environment } = deps;
   const { signal, runtime } = environment;
   const uncovered = new Set<number>();
   let deletionSequence = 0;
-  for (const { node: holder, shardId } of kept) {
+  for (const { node: holder, shardId } of survivors) {
+    const containerId = shardId ?? container.row.shard?.ownerId ?? container.id;
     for (let localId = 0; Number.isFinite(localId); ) {
       const options = { limit: PAGE_BLOCKS, verify: true, signal };
-      const from = {
-        containerId: shardId ?? container.row.shard?.ownerId ?? container.id,
-        localId,
-      };
-      const page = await listPage(connections, holder, from, options);
+      const page = await listPage(connections, holder, { containerId, localId }, options);
       const corruption = page.blocks.find((block) => block.corruption)?.corruption;
       if (!page.isClosed || corruption !== undefined) {
         const why = corruption ?? 'it is not closed';
         throw new StoreError('Unavailable', `the replica at ${holder.address} is no copy: ${why}`);
       }
       const to = page.blocks.at(-1)?.localId ?? Number.POSITIVE_INFINITY;
-      for (const id of await lackedBy(page.blocks, container, localId, to)) uncovered.add(id);
+      const listed = new Map(page.blocks.map((block) => [block.localId, block]));
+      for await (const block of container.blocks(localId, to)) {
+        const other = listed.get(block.localId);
+        if (other === undefined || !covers(other, block)) uncovered.add(block.localId);
+      }
       for (const { chunks } of page.blocks) await throttle.take(lengthOf(chunks), signal);
       deletionSequence = Math.max(deletionSequence, page.deletionSequence);
       localId = to + 1;
     }
   }
   const atMs = runtime.clock.nowMs();
-  return { holderIds: idsOf(kept), atMs, uncovered: [...uncovered], deletionSequence };
+  return { holderIds: idsOf(survivors), atMs, uncovered: [...uncovered], deletionSequence };
 }
 
 /** What to do with an excess replica now. `merge`: it has blocks that the others need first. */
 export function judge(
   proof: Proof | undefined,
   container: Container,
-  { kept, nowMs }: { readonly kept: readonly Holding[]; readonly nowMs: number },
+  { survivors, nowMs }: { readonly survivors: readonly Holding[]; readonly nowMs: number },
 ): 'compare' | 'wait' | 'merge' | 'delete' {
-  if (proof?.holderIds !== idsOf(kept) || nowMs - proof.atMs > PROOF_VALID_MS) return 'compare';
+  if (proof?.holderIds !== idsOf(survivors) || nowMs - proof.atMs > PROOF_VALID_MS)
+    return 'compare';
   if (proof.uncovered.every((id) => typeof container.find(id) !== 'object')) return 'delete';
   return container.row.deletionSequence < proof.deletionSequence ? 'wait' : 'merge';
-}
-
-/** The local blocks from `from` to `to` whose bytes are not all among `listed`. */
-async function lackedBy(
-  listed: readonly BlockData[],
-  container: Container,
-  from: number,
-  to: number,
-): Promise<number[]> {
-  const listedById = new Map(listed.map((block) => [block.localId, block]));
-  const lacked: number[] = [];
-  for await (const page of container.blocks(from)) {
-    for (const block of page) {
-      if (block.localId > to) return lacked;
-      const other = listedById.get(block.localId);
-      if (other === undefined || !covers(other, block)) lacked.push(block.localId);
-    }
-  }
-  return lacked;
 }
 
 /** Whether `other` is the same block as `own`, or a piece of it, or has `own` as its start. */

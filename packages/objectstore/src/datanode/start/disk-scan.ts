@@ -2,11 +2,12 @@
  * At a start, looks at the folders of all disks, and does what `start-plan.ts` decides for each.
  */
 import { logEvent } from '../../common/log-events.js';
+import { namesIn } from '../../common/files.js';
 import { StoreError } from '../../model/errors.js';
 import { incomingDirectoryOf } from '../disk/container-move.js';
 import type { Disk } from '../disk/disk.js';
 import { hasMatchingMark } from '../disk/disk-marks.js';
-import { type Environment, namesIn } from '../environment.js';
+import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { readManifest } from '../storage/manifest.js';

@@ -11,7 +11,7 @@ import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table } from '../../db/types.js';
 import { readDiskIdentity } from '../disk/disk-identity.js';
 import { findRecords } from '../orphans/search.js';
-import { countRecord, hashOf } from '../storage/container.js';
+import { replaceBlock } from '../storage/block-rows.js';
 import type { Manifest } from '../storage/manifest.js';
 import {
   APPLIED,
@@ -29,7 +29,6 @@ import {
   PACKS,
   PIPELINES,
   TOMBSTONE,
-  toBlockRow,
 } from '../storage/rows.js';
 
 export interface IndexRestore {
@@ -43,14 +42,11 @@ export interface IndexRestore {
 /** No disk bears it, so every container is verified and no unknown file is removed. */
 const UNKNOWN_MARK = 'restored';
 
-const allOf = <Row>(index: Database, rows: Table<Row>, prefix = '') =>
-  index.read((reader) => reader.scan(rows, { prefix }).take(Number.MAX_SAFE_INTEGER));
-
 /** Returns the last paths of the disks that had containers and were not found. */
 export async function reconcileIndex(restore: IndexRestore): Promise<string[]> {
   const { index, fs } = restore;
   const disks = await findDisks(restore);
-  const known = new Map(await allOf(index, DISKS));
+  const known = new Map(await index.all(DISKS));
   // The logs of the pipelines were lost with the directory.
   for (const rows of [PIPELINES, APPLIED] as Table<unknown>[]) await clear(index, rows);
   index.write((tx) => {
@@ -58,7 +54,7 @@ export async function reconcileIndex(restore: IndexRestore): Promise<string[]> {
     for (const [id, path] of disks) tx.put(DISKS, id, path);
   });
   const missing = new Set<string>();
-  const containers = await allOf(index, CONTAINERS);
+  const containers = await index.all(CONTAINERS);
   for (const [done, [key, stored]] of containers.entries()) {
     restore.onProgress(done, containers.length);
     const id = numberOfKey(key);
@@ -88,7 +84,7 @@ export async function reconcileIndex(restore: IndexRestore): Promise<string[]> {
 /** The paths of this index's disks, by their ids. */
 async function findDisks({ index, fs, disks }: IndexRestore): Promise<Map<string, string>> {
   const found = new Map<string, string>();
-  const former = (await allOf(index, DISKS)).map(([, path]) => path);
+  const former = (await index.all(DISKS)).map(([, path]) => path);
   for (const path of new Set([...disks, ...former])) {
     const identity = await readDiskIdentity(fs, path);
     if (identity === undefined || identity.indexId !== index.get(INDEX_ID, '')) continue;
@@ -98,7 +94,7 @@ async function findDisks({ index, fs, disks }: IndexRestore): Promise<Map<string
 }
 
 async function clear(index: Database, rows: Table<unknown>, prefix = ''): Promise<void> {
-  const entries = await allOf(index, rows, prefix);
+  const entries = await index.all(rows, prefix);
   index.write((tx) => {
     for (const [key] of entries) tx.delete(rows, key);
   });
@@ -115,12 +111,8 @@ export async function indexManifest(
   });
   // These describe the node as it was when the manifest was written.
   const outdated = { pipelineId: undefined, replacedDiskId: undefined, stamp: undefined };
-  return await reconcile(
-    restore,
-    id,
-    { ...row, ...outdated, origin: originOf(row), diskId },
-    directory,
-  );
+  const adopted = { ...row, ...outdated, origin: originOf(row), diskId };
+  return await reconcile(restore, id, adopted, directory);
 }
 
 /** Keeps those rows of a container whose bytes are in its folder, and stores `row` with totals. */
@@ -132,34 +124,29 @@ async function reconcile(
 ): Promise<ContainerRow> {
   const prefix = numberKey(id);
   const blocks = new Map<number, Block>();
-  for (const [key, stored] of await allOf(index, BLOCKS, prefix)) {
+  for (const [key, stored] of await index.all(BLOCKS, prefix)) {
     const localId = numberOfKey(key, prefix.length);
     if (stored !== TOMBSTONE) blocks.set(localId, fromBlockRow(localId, stored));
   }
   const names = new Set((await fs.list(directory)).map(({ name }) => name));
   const records = await findRecords(fs, directory, names, blocks);
   await clear(index, PACKS, prefix);
-  const totals = { usedBytes: 0, blockCount: 0, idSum: 0 };
-  let wholeBytes = 0;
+  let stored: ContainerRow = {
+    ...row,
+    usedBytes: 0,
+    blockCount: 0,
+    idSum: row.idSum && 0,
+    wholeBytes: undefined,
+  };
   return index.write((tx) => {
     for (const [localId, old] of blocks) {
       const hasFile = old.length === 0 || names.has(`${localId}.block`);
       // A record that is not found in a pack which still exists is corrupt, and is repaired.
       const corrupt = names.has(`${old.record?.[0]}.pack`) && !hasFile ? old.record : undefined;
       const block = { ...old, record: records.get(localId) ?? corrupt };
-      if (block.record === undefined && !hasFile) {
-        tx.delete(BLOCKS, keyOf(id, localId));
-        continue;
-      }
-      tx.put(BLOCKS, keyOf(id, localId), toBlockRow(block));
-      countRecord(tx, id, block, 1);
-      totals.usedBytes += block.length;
-      wholeBytes += block.whole?.length ?? 0;
-      totals.blockCount++;
-      totals.idSum = (totals.idSum + hashOf(localId)) >>> 0;
+      const after = block.record === undefined && !hasFile ? undefined : block;
+      stored = { ...stored, ...replaceBlock(tx, { id, row: stored }, localId, [undefined, after]) };
     }
-    const idSum = row.idSum === undefined ? undefined : totals.idSum;
-    const stored = { ...row, ...totals, idSum, ...(row.shard && { wholeBytes }) };
     tx.put(CONTAINERS, prefix, stored);
     if (row.shard !== undefined) markCoded(tx, INDEX_FORMAT.name);
     return stored;

@@ -1,6 +1,6 @@
 import { loanOf } from 'kontiki/internal';
 import { type Chunk, sameChunk, sliceChunk } from '../../model/checksums.js';
-import { StoreError } from '../../model/errors.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
 import type { Container } from './container.js';
@@ -49,31 +49,73 @@ export function findCommitted(
   return createBlock(localId, commitSequenceId, logged.chunks);
 }
 
+type Folder = Pick<Container, 'directory'>;
+
+/** The file that has the bytes of a block, and where they begin in it. */
+export function placeOf(
+  { directory }: Folder,
+  { localId, record }: Pick<Block, 'localId' | 'record'>,
+): readonly [path: string, offset: number] {
+  if (record === undefined) return [`${directory}/${localId}.block`, 0];
+  return [`${directory}/${record[0]}.pack`, record[1] + RECORD_HEADER_BYTES];
+}
+
 /** One attempt to read a slice of a block; undefined if it is absent or fails its checksums. */
 export function trySlice(
   environment: Environment,
-  container: Container,
-  { localId, record }: Pick<Block, 'localId' | 'record'>,
+  folder: Folder,
+  block: Pick<Block, 'localId' | 'record'>,
   slice: Chunk,
 ): Promise<Buffer | undefined> {
-  const path =
-    record === undefined ? container.blockPath(localId) : container.packs.pathOf(record[0]);
-  const base = record === undefined ? 0 : record[1] + RECORD_HEADER_BYTES;
-  return readChunkAt(environment, path, base + slice.offset, slice);
+  const [path, offset] = placeOf(folder, block);
+  return readChunkAt(environment, path, offset + slice.offset, slice);
 }
 
-/** Whether the file or record has these chunks. */
+/** Whether the block's file or record has its chunks. This marks nothing. */
 export async function hasChunks(
   environment: Environment,
-  container: Container,
+  folder: Folder,
   block: Pick<Block, 'localId' | 'record' | 'chunks'>,
 ): Promise<boolean> {
   for (const slice of slicesOf(block)) {
-    const data = await trySlice(environment, container, block, slice);
+    const data = await trySlice(environment, folder, block, slice);
     if (data === undefined) return false;
     loanOf(data)?.release();
   }
   return true;
+}
+
+/** Reads a block, or some slices of it. Resolves to what `readSlice` has thrown, if anything. */
+export async function verifyBlock(
+  environment: Environment,
+  container: Container,
+  block: Block,
+  slices: Iterable<Chunk> | AsyncIterable<Chunk> = slicesOf(block),
+): Promise<StoreError | undefined> {
+  try {
+    for await (const slice of slices) {
+      loanOf(await readSlice(environment, container, block, slice))?.release();
+    }
+    return undefined;
+  } catch (error) {
+    if (isStoreError(error, 'Corrupt', 'NoSuchBlock')) return error;
+    throw error;
+  }
+}
+
+/** Joins a range of a block from the whole slices that cover it, so that each byte is verified. */
+export async function readRange(
+  read: (slice: Chunk) => Promise<Uint8Array>,
+  block: Pick<Block, 'chunks'>,
+  start: number,
+  end: number,
+  size = SLICE_BYTES,
+): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  for (const slice of slicesOf(block, start, end, size)) {
+    parts.push((await read(slice)).subarray(Math.max(0, start - slice.offset), end - slice.offset));
+  }
+  return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
 }
 
 /** Reads and verifies a slice. Throws `NoSuchBlock`, or `Corrupt` and marks the container so. */
@@ -112,12 +154,8 @@ export async function readLogged(
   if (!container.isReplica) return undefined;
   const staged = container.packs.staged.get(index);
   if (staged?.localId === localId) {
-    const data = await trySlice(
-      environment,
-      container,
-      { localId, record: staged.position },
-      chunk,
-    );
+    const record = staged.position;
+    const data = await trySlice(environment, container, { localId, record }, chunk);
     if (data !== undefined) return data;
   }
   const found = container.find(localId);

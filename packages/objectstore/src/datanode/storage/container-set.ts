@@ -1,3 +1,5 @@
+import { codeOf, makeDirectory, namesIn } from '../../common/files.js';
+import { allFinished } from '../../common/tasks.js';
 import { markCoded } from '../../db/format.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import { messageOf, StoreError } from '../../model/errors.js';
@@ -5,8 +7,7 @@ import { assertRule } from '../../model/rules.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { Disk } from '../disk/disk.js';
 import { type DiskOwner, type DiskPaths, Disks } from '../disk/disks.js';
-import { codeOf, type Environment, makeDirectory, namesIn } from '../environment.js';
-import { allFinished } from '../limits.js';
+import type { Environment } from '../environment.js';
 import { Orphans } from '../orphans/orphans.js';
 import { DiskScan } from '../start/disk-scan.js';
 import { Container, type ContainerListener } from './container.js';
@@ -78,10 +79,7 @@ export class ContainerSet {
   }
 
   async open(paths: DiskPaths): Promise<void> {
-    const { index } = this.#environment;
-    const rows = await index.read((reader) =>
-      reader.scan(CONTAINERS).take(Number.MAX_SAFE_INTEGER),
-    );
+    const rows = await this.#environment.index.all(CONTAINERS);
     for (const [key, row] of rows) {
       this.add(numberOfKey(key), row).needsRecovery = row.shard === undefined;
     }

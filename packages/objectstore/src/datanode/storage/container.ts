@@ -3,52 +3,28 @@ import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
 import type { Chunk } from '../../model/checksums.js';
 import type { Environment } from '../environment.js';
+import { replaceBlock } from './block-rows.js';
 import { ContainerState } from './container-state.js';
 import { OpenBlock } from './open-block.js';
-import { RECORD_HEADER_BYTES } from './pack-records.js';
 import { Packs } from './packs.js';
 import {
   BLOCKS,
   type Block,
   type ContainerRow,
+  type Found,
   fromBlockRow,
   keyOf,
   PACKS,
   TOMBSTONE,
-  toBlockRow,
 } from './rows.js';
 
-/** What a container tells its store. */
+/** What a container tells the set that it belongs to. */
 export interface ContainerListener {
   changed(container: Container, before: ContainerRow): void;
   syncLater(container: Container, path: string | undefined): void;
 }
 
-/** A block, `deleted` while its tombstone exists, or undefined. */
-export type Found = Block | 'deleted' | undefined;
-
-const wholeBytesOf = (found: Found): number =>
-  typeof found === 'object' ? (found.whole?.length ?? 0) : 0;
-
 const PAGE_ROWS = 256;
-const LOCAL_ID_AT = numberKey(0).length;
-
-/** Ids are consecutive, so their plain sums would often be equal. */
-export function hashOf(localId: number): number {
-  const mixed = Math.imul((localId >>> 0) ^ Math.floor(localId / 2 ** 32), 0x9e3779b1);
-  return Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b) >>> 0;
-}
-
-/** Adds the record of a block to the live bytes of its pack, or takes it away. */
-export function countRecord(tx: Transaction, containerId: number, block: Block, sign: 1 | -1) {
-  const { localId, length, record } = block;
-  if (record === undefined) return;
-  const key = keyOf(containerId, record[0]);
-  const [liveBytes, min, max] = tx.get(PACKS, key) ?? [0, localId, localId];
-  const left = liveBytes + sign * (RECORD_HEADER_BYTES + length);
-  if (left <= 0) tx.delete(PACKS, key);
-  else tx.put(PACKS, key, [left, Math.min(min, localId), Math.max(max, localId)]);
-}
 
 /** One replica or shard on this node: the rows of its blocks, and the writes in flight. */
 export class Container extends ContainerState {
@@ -124,38 +100,25 @@ export class Container extends ContainerState {
     return row === TOMBSTONE ? 'deleted' : fromBlockRow(localId, row);
   }
 
-  /** Its blocks from a local id on, in pages. A page may be outdated by the time it is used. */
-  async *blocks(from = 0, pageRows = PAGE_ROWS): AsyncGenerator<Block[], void> {
-    for await (const rows of this.#pages(BLOCKS, from, pageRows)) {
-      yield rows.flatMap(([id, row]) => (row === TOMBSTONE ? [] : [fromBlockRow(id, row)]));
+  /**
+   * Its blocks with local ids from `from` to `to`. A row may be outdated by the time it is used.
+   */
+  async *blocks(from = 0, to = Number.POSITIVE_INFINITY): AsyncGenerator<Block, void> {
+    const { index, signal } = this.environment;
+    const range = { prefix: numberKey(this.id), from: keyOf(this.id, from) };
+    for await (const page of index.pages(BLOCKS, range, PAGE_ROWS)) {
+      for (const [key, row] of page) {
+        const localId = numberOfKey(key, range.prefix.length);
+        if (localId > to) return;
+        signal.throwIfAborted();
+        if (row !== TOMBSTONE) yield fromBlockRow(localId, row);
+      }
     }
   }
 
   /** Replaces what `find` has just returned for a local id, and keeps the totals. */
-  replace(tx: Transaction, localId: number, [before, after]: readonly [Found, Found]): void {
-    const key = keyOf(this.id, localId);
-    if (after === undefined) tx.delete(BLOCKS, key);
-    else tx.put(BLOCKS, key, after === 'deleted' ? TOMBSTONE : toBlockRow(after));
-    let { usedBytes, blockCount } = this.row;
-    if (typeof before === 'object') {
-      usedBytes -= before.length;
-      blockCount--;
-      countRecord(tx, this.id, before, -1);
-    }
-    if (typeof after === 'object') {
-      usedBytes += after.length;
-      blockCount++;
-      countRecord(tx, this.id, after, 1);
-    }
-    const added = blockCount - this.row.blockCount;
-    const sum = this.row.idSum;
-    const idSum = sum === undefined ? undefined : (sum + added * hashOf(localId)) >>> 0;
-    const totals: Partial<ContainerRow> = { usedBytes, blockCount, idSum };
-    if (this.row.shard !== undefined) {
-      const wholeBytes = (this.row.wholeBytes ?? 0) + wholeBytesOf(after) - wholeBytesOf(before);
-      Object.assign(totals, { wholeBytes });
-    }
-    this.update(totals, tx);
+  replace(tx: Transaction, localId: number, change: readonly [before: Found, after: Found]): void {
+    this.update(replaceBlock(tx, this, localId, change), tx);
   }
 
   /** Deletes the rows of its blocks and packs, or only the tombstones. */
@@ -163,11 +126,11 @@ export class Container extends ContainerState {
     const { index, signal } = this.environment;
     const tables: Table<unknown>[] = which === 'all' ? [BLOCKS, PACKS] : [BLOCKS];
     for (const rows of tables) {
-      for await (const page of this.#pages(rows, 0, PAGE_ROWS)) {
+      for await (const page of index.pages(rows, { prefix: numberKey(this.id) }, PAGE_ROWS)) {
         signal.throwIfAborted();
         const doomed = page.filter(([, row]) => which === 'all' || row === TOMBSTONE);
         index.write((tx) => {
-          for (const [id] of doomed) tx.delete(rows, keyOf(this.id, id));
+          for (const [key] of doomed) tx.delete(rows, key);
         });
         await index.capacity();
       }
@@ -183,21 +146,5 @@ export class Container extends ContainerState {
 
   protected onPlaced(): void {
     this.#packs = undefined;
-  }
-
-  async *#pages<Row>(
-    rows: Table<Row>,
-    first: number,
-    pageRows: number,
-  ): AsyncGenerator<(readonly [number, Row])[], void> {
-    const prefix = numberKey(this.id);
-    for (let from: string | undefined = keyOf(this.id, first); from !== undefined; ) {
-      const range = { prefix, from };
-      const page: (readonly [string, Row])[] = await this.environment.index.read((reader) =>
-        reader.scan(rows, range).take(pageRows),
-      );
-      yield page.map(([key, row]) => [numberOfKey(key, LOCAL_ID_AT), row] as const);
-      from = page.length < pageRows ? undefined : `${page.at(-1)?.[0]}\0`;
-    }
   }
 }

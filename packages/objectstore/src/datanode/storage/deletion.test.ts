@@ -10,9 +10,8 @@ async function removedBy(hasRow: boolean, duringFlush: (state: State) => void) {
     index: { get: () => state.row, flush: async () => duringFlush(state) },
     fs: {
       stat: async () => ({ sizeBytes: 100 }),
-      unlink: async (path: string) => removed.push(path),
     },
-    files: { forget() {} },
+    files: { remove: async (path: string) => removed.push(path) },
     metrics: { compactions: { increment() {} } },
   };
   const container = {
@@ -42,8 +41,8 @@ test('the former file of a block stays if its new pack may be bad', async () => 
   const removed: string[] = [];
   const environment = {
     index: { flush: async () => Object.assign(container, { isCorrupt: true }) },
-    fs: { unlink: async (path: string) => removed.push(path) },
-    ...{ files: { forget() {} }, signal: new AbortController().signal },
+    files: { remove: async (path: string) => removed.push(path) },
+    signal: new AbortController().signal,
   };
   const container = {
     ...{ openBlocks: new Map(), blockPath: (id: number) => `${id}.block` },

@@ -1,9 +1,9 @@
 /** Deleting blocks, and reclaiming their space. Callers hold `Container.exclusive`. */
 
+import { allFinished } from '../../common/tasks.js';
 import { isStoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
-import { type Environment, removeFile } from '../environment.js';
-import { allFinished } from '../limits.js';
+import type { Environment } from '../environment.js';
 import type { Orphans } from '../orphans/orphans.js';
 import { readSlice } from './block-reader.js';
 import type { Container } from './container.js';
@@ -64,7 +64,7 @@ export async function removeBlockFiles(
     if (typeof found === 'object' && container.isCorrupt) continue;
     const open = container.openBlocks.get(localId);
     container.openBlocks.delete(localId);
-    await (open?.remove() ?? removeFile(environment, container.blockPath(localId)));
+    await (open?.remove() ?? environment.files.remove(container.blockPath(localId)));
   }
 }
 
@@ -87,7 +87,7 @@ export async function sweep(
   const unused: number[] = [];
   for (const { name } of await environment.fs.list(container.directory)) {
     if (/^\d+\.block\.new$/.test(name))
-      await removeFile(environment, `${container.directory}/${name}`);
+      await environment.files.remove(`${container.directory}/${name}`);
     if (!/^\d+\.block$/.test(name)) continue;
     const localId = Number.parseInt(name, 10);
     const found = container.find(localId);
@@ -140,7 +140,7 @@ export async function compact(
     const isUnused = index.get(PACKS, key) === undefined;
     assertRule(isUnused, 'O-8', `pack ${pack} of container ${container.id} is still in use`);
     await orphans.rescue(container, `${pack}.pack`);
-    await removeFile(environment, packs.pathOf(pack));
+    await environment.files.remove(packs.pathOf(pack));
     metrics.compactions.increment();
   }
   return isComplete;
@@ -164,14 +164,12 @@ async function moveBlocks(
     const record = await container.packs.append({ localId, chunk, data });
     environment.index.write((tx) => container.replace(tx, localId, [block, { ...block, record }]));
   };
-  for await (const page of container.blocks(minLocalId)) {
-    const blocks = page.filter(({ record }) => record?.[0] === pack);
-    while (blocks.length > 0) {
-      environment.signal.throwIfAborted();
-      const largest = Math.max(...blocks.slice(0, MOVE_BATCH).map(({ length }) => length));
-      const count = Math.min(MOVE_BATCH, Math.ceil(MOVE_BATCH_BYTES / largest));
-      await allFinished(blocks.splice(0, count).map(move));
-    }
-    if ((page.at(-1)?.localId ?? 0) >= maxLocalId) break;
+  const batch: Block[] = [];
+  for await (const block of container.blocks(minLocalId, maxLocalId)) {
+    if (block.record?.[0] === pack) batch.push(block);
+    const bytes = batch.reduce((sum, { length }) => sum + length, 0);
+    if (batch.length >= MOVE_BATCH || bytes >= MOVE_BATCH_BYTES)
+      await allFinished(batch.splice(0).map(move));
   }
+  await allFinished(batch.map(move));
 }

@@ -7,8 +7,10 @@
  * each block; and the CRC-32C of all lines before. Later deletions and compactions do not change
  * it.
  */
+
 import { crc32c } from '@node-rs/crc32';
-import { codeOf, type Environment, replaceFile } from '../environment.js';
+import { readBuffer, replaceFile, unlessMissing } from '../../common/files.js';
+import type { Environment } from '../environment.js';
 import type { Container } from './container.js';
 import { type BlockRow, type ContainerRow, MANIFEST, toBlockRow } from './rows.js';
 
@@ -30,15 +32,13 @@ export async function writeManifest(
   container: Container,
   result: Pick<ContainerRow, 'commitSequenceId' | 'isCorrupt'>,
 ): Promise<void> {
-  const lineOf = (value: unknown): string => `${JSON.stringify(value)}\n`;
+  const lineOf = (value: unknown): Buffer => Buffer.from(`${JSON.stringify(value)}\n`);
   const row = { ...container.row, ...result, state: 'closed', logEnd: undefined } as const;
   const head: Head = { formatVersion: FORMAT_VERSION, id: container.id, row };
-  const parts = [Buffer.from(lineOf(head))];
-  for await (const page of container.blocks()) {
-    parts.push(Buffer.from(page.map((one) => lineOf([one.localId, toBlockRow(one)])).join('')));
-  }
-  parts.push(Buffer.from(lineOf(parts.reduce((crc, part) => crc32c(part, crc), 0))));
-  await replaceFile(fs, `${container.directory}/${MANIFEST}`, Buffer.concat(parts));
+  const lines = [lineOf(head)];
+  for await (const one of container.blocks()) lines.push(lineOf([one.localId, toBlockRow(one)]));
+  lines.push(lineOf(lines.reduce((crc, line) => crc32c(line, crc), 0)));
+  await replaceFile(fs, `${container.directory}/${MANIFEST}`, Buffer.concat(lines));
 }
 
 /** Undefined unless the folder has an intact manifest of the container `id`. */
@@ -47,11 +47,8 @@ export async function readManifest(
   directory: string,
   id: number | undefined,
 ): Promise<Manifest | undefined> {
-  const content = await fs.readFile(`${directory}/${MANIFEST}`).catch((error) => {
-    if (codeOf(error) !== 'ENOENT') throw error;
-    return new Uint8Array(0);
-  });
-  const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+  const bytes =
+    (await unlessMissing(readBuffer(fs, `${directory}/${MANIFEST}`))) ?? Buffer.alloc(0);
   const body = bytes.subarray(0, bytes.lastIndexOf('\n', -2) + 1);
   if (body.length === 0 || bytes.toString('utf8', body.length) !== `${crc32c(body)}\n`) {
     return undefined;

@@ -1,4 +1,5 @@
 import { Semaphore } from 'kontiki/internal';
+import { codeOf } from '../../common/files.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import {
   ChecksumType,
@@ -9,7 +10,7 @@ import {
 } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import { asBuffer } from '../../proto/wire.js';
-import { codeOf, type Environment, removeFile } from '../environment.js';
+import type { Environment } from '../environment.js';
 
 /** What a block uses of its container. */
 export interface BlockOwner {
@@ -212,7 +213,7 @@ export class OpenBlock {
   /** Removes the file after the queued operations. */
   remove(): Promise<void> {
     this.forget();
-    return this.#run(() => removeFile(this.#environment, this.path));
+    return this.#run(() => this.#environment.files.remove(this.path));
   }
 
   /** Resolves when the queued operations are done. */

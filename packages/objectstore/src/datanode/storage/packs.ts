@@ -2,9 +2,11 @@
  * Pack files hold the small blocks of a container, as the records of `pack-records.ts`. A pack is
  * appended to by one run of the process, and its bytes never change.
  */
+
 import type { TermIndex } from 'kontiki';
+import { readBuffer, unlessMissing } from '../../common/files.js';
 import type { Chunk } from '../../model/checksums.js';
-import { codeOf, type Environment, writeAgain } from '../environment.js';
+import type { Environment } from '../environment.js';
 import { headerOf, RECORD_HEADER_BYTES, recordsIn } from './pack-records.js';
 import type { PackPosition } from './rows.js';
 
@@ -112,9 +114,7 @@ export class Packs {
     const active = this.#active;
     const writtenBytes = active?.writtenBytes ?? 0;
     if (active === undefined || writtenBytes === 0) return;
-    const found = await this.#environment.fs.stat(this.pathOf(active.pack)).catch((error) => {
-      if (codeOf(error) !== 'ENOENT') throw error;
-    });
+    const found = await unlessMissing(this.#environment.fs.stat(this.pathOf(active.pack)));
     if (this.#active !== active || (found?.sizeBytes ?? 0) >= writtenBytes) return;
     active.isLost = true;
     this.#active = undefined;
@@ -143,12 +143,9 @@ export class Packs {
     const [first, offset] = this.#owner.row.recoverFrom ?? [0, 0];
     for (const pack of await this.list()) {
       if (pack < first) continue;
-      const content = await this.#environment.fs.readFile(this.pathOf(pack)).catch((error) => {
-        // Compacted since it was listed.
-        if (codeOf(error) !== 'ENOENT') throw error;
-        return new Uint8Array(0);
-      });
-      const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+      const bytes = await unlessMissing(readBuffer(this.#environment.fs, this.pathOf(pack)));
+      // It was compacted since it was listed.
+      if (bytes === undefined) continue;
       const records = recordsIn(bytes, [pack, pack === first ? offset : 0]);
       for (const { isDoubtful, ...record } of records) {
         if (record.index <= Math.max(0, appliedIndex)) continue;
@@ -161,7 +158,7 @@ export class Packs {
       }
     }
     for (const [pack, [at, bytes]] of tails) {
-      await writeAgain(this.#environment, this.pathOf(pack), at, bytes);
+      await this.#environment.files.writeAgain(this.pathOf(pack), at, bytes);
     }
   }
 

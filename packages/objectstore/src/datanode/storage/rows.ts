@@ -127,6 +127,9 @@ export interface Block extends BlockData {
   readonly record: PackPosition | undefined;
 }
 
+/** A block, `deleted` while its tombstone exists, or undefined. */
+export type Found = Block | 'deleted' | undefined;
+
 export function keyOf(containerId: number, id: number): string {
   return numberKey(containerId) + numberKey(id);
 }

@@ -9,8 +9,7 @@ import {
   Result,
 } from '../../proto/datanode-types.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
-import { type Environment, writeAgain } from '../environment.js';
-import type { Tasks } from '../limits.js';
+import type { Environment } from '../environment.js';
 import { slicesOf, trySlice } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
@@ -19,7 +18,6 @@ import { APPLIED, type Block, createBlock } from '../storage/rows.js';
 export interface ApplierDependencies {
   readonly environment: Environment;
   readonly containers: ContainerSet;
-  readonly tasks: Tasks;
 }
 
 /** Applies the log entries of one pipeline to the index. */
@@ -111,7 +109,7 @@ export class Applier {
       if (data === undefined) return false;
       const path = container.blockPath(block.localId);
       // A full disk must not keep the entry from being applied.
-      await writeAgain(environment, path, slice.offset, data).catch((error) => {
+      await environment.files.writeAgain(path, slice.offset, data).catch((error) => {
         environment.logger.log('warn', `cannot write ${path} again: ${messageOf(error)}`);
         containers.onWriteError(container, error);
       });
@@ -146,7 +144,7 @@ export class Applier {
       open.logged = undefined;
       if (request.isLast && open.heldEnd <= block.length) {
         container.openBlocks.delete(localId);
-        this.#deps.tasks.add(`finish ${nameOf(request)}`, open.finish(block.length));
+        this.#deps.environment.tasks.add(`finish ${nameOf(request)}`, open.finish(block.length));
       }
     }
     return { result: Result.SUCCESS, committed: { commitSequenceId, length: own.length } };

@@ -13,26 +13,21 @@ import { checkIds, notOpen, refusal, writableContainer } from './admission.js';
 /** Ozone's client ends a stream with a copy of its last PutBlock, which is cut off again. */
 const MAX_TRAILER_BYTES = 1024 * 1024 + 4;
 
+interface StreamTarget {
+  readonly environment: Environment;
+  readonly containers: ContainerSet;
+  readonly container: Container;
+  readonly localId: number;
+  readonly block: OpenBlock;
+  readonly stream: RunningChecksums;
+}
+
 /** Writes a data stream to a block's file. Only a PutBlock through Raft commits the bytes. */
 export class BlockSink implements DataStreamSink {
-  readonly #environment: Environment;
-  readonly #containers: ContainerSet;
-  readonly #container: Container;
-  readonly #localId: number;
-  readonly #block: OpenBlock;
-  readonly #stream: RunningChecksums;
+  readonly #target: StreamTarget;
 
-  constructor(
-    environment: Environment,
-    containers: ContainerSet,
-    target: { container: Container; localId: number; block: OpenBlock; stream: RunningChecksums },
-  ) {
-    this.#environment = environment;
-    this.#containers = containers;
-    this.#container = target.container;
-    this.#localId = target.localId;
-    this.#block = target.block;
-    this.#stream = target.stream;
+  constructor(target: StreamTarget) {
+    this.#target = target;
   }
 
   write(data: Uint8Array, offset: number): Promise<void> {
@@ -40,7 +35,8 @@ export class BlockSink implements DataStreamSink {
   }
 
   async writev(parts: readonly Uint8Array[], offset: number): Promise<void> {
-    const { id, disk, row } = this.#container;
+    const { environment, containers, container, block, stream } = this.#target;
+    const { id, disk, row } = container;
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     if (offset + length > MAX_BLOCK_BYTES + MAX_TRAILER_BYTES) {
       throw refusal(`a block has at most ${MAX_BLOCK_BYTES} bytes`);
@@ -51,11 +47,11 @@ export class BlockSink implements DataStreamSink {
     // The PutBlock will be refused, unless it came before and this is its trailer.
     if (row.state !== 'open') return;
     disk.consume(length);
-    this.#environment.metrics.written.increment(length);
+    environment.metrics.written.increment(length);
     try {
-      await this.#block.appendToStream(this.#stream, parts);
+      await block.appendToStream(stream, parts);
     } catch (error) {
-      this.#containers.onWriteError(this.#container, error);
+      containers.onWriteError(container, error);
       throw error;
     }
   }
@@ -66,14 +62,13 @@ export class BlockSink implements DataStreamSink {
   close(): void {}
 
   async cleanUp(): Promise<void> {
-    const container = this.#container;
-    const localId = this.#localId;
-    const isCurrent = container.openBlocks.get(localId) === this.#block;
-    if (!isCurrent || !this.#block.endStream(this.#stream)) return;
+    const { container, localId, block, stream } = this.#target;
+    const isCurrent = container.openBlocks.get(localId) === block;
+    if (!isCurrent || !block.endStream(stream)) return;
     // A repair may have put the block there since. If not, the container's sweep removes the file.
     if (container.row.state !== 'open') return;
-    await this.#block.remove();
-    if (this.#block.heldEnd === 0 && this.#block.logged === undefined) {
+    await block.remove();
+    if (block.heldEnd === 0 && block.logged === undefined) {
       container.openBlocks.delete(localId);
     }
   }
@@ -120,5 +115,5 @@ export async function openBlockStream(
     containers.onWriteError(container, error);
     throw error;
   });
-  return new BlockSink(environment, containers, { container, localId, block, stream });
+  return new BlockSink({ environment, containers, container, localId, block, stream });
 }

@@ -1,5 +1,6 @@
 import { type LogEntry, NoSpaceError } from 'kontiki';
 import type { Semaphore } from 'kontiki/internal';
+import { codeOf } from '../../common/files.js';
 import { backoffMs, sleep } from '../../common/time.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { ChecksumType, type Chunk, matchesChunk } from '../../model/checksums.js';
@@ -7,7 +8,7 @@ import { messageOf, StoreError } from '../../model/errors.js';
 import { Command, createRequest, type DatanodeRequest } from '../../proto/datanode-types.js';
 import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
-import { codeOf, type Environment } from '../environment.js';
+import type { Environment } from '../environment.js';
 import { readLogged } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';

@@ -8,7 +8,6 @@ import {
 } from 'kontiki';
 import type { LocalStream, WriteTarget } from '../../rpc/datanode/write-target.js';
 import type { Environment } from '../environment.js';
-import type { Tasks } from '../limits.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { type BlockSink, openBlockStream } from './block-stream.js';
 
@@ -17,7 +16,6 @@ const WRITE: RequestType = { kind: 'write', replication: ReplicationLevel.MAJORI
 export interface LocalWritesDependencies {
   readonly environment: Environment;
   readonly containers: ContainerSet;
-  readonly tasks: Tasks;
 }
 
 /**
@@ -68,8 +66,7 @@ export class LocalWrites implements WriteTarget {
   }
 
   #streamOf(sink: Pick<BlockSink, 'writev' | 'cleanUp'>): LocalStream {
-    const { environment, tasks } = this.#deps;
-    const { runtime, signal } = environment;
+    const { runtime, signal, tasks } = this.#deps.environment;
     const cleanUp = (): void => {
       if (!signal.aborted) tasks.add('end a stream', sink.cleanUp());
     };

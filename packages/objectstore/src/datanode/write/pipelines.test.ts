@@ -8,7 +8,7 @@ test('a log stays until a seal that was made during the last flush is durable (O
   const steps: string[] = [];
   const container = { id: 1, isAbsent: true, row: { state: 'open' } };
   const index = {
-    read: async () => [[id, { id, members: [], closingWith: [] }]],
+    all: async () => [[id, { id, members: [], closingWith: [] }]],
     get: () => undefined,
     write: () => undefined,
     async flush() {

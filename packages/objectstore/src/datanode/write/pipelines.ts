@@ -9,6 +9,7 @@ import {
 } from 'kontiki';
 import { Semaphore } from 'kontiki/internal';
 import { logEvent } from '../../common/log-events.js';
+import { codeOf } from '../../common/files.js';
 import type { BlockId, NodeRef, Pipeline } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
@@ -16,7 +17,6 @@ import { decodeRequest } from '../../proto/datanode-request.js';
 import { Command } from '../../proto/datanode-types.js';
 import type { PipelineReport } from '../../rpc/api/scm-api.js';
 import { groupOf } from '../../rpc/datanode/pipeline-group.js';
-import { codeOf } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import { APPLIED, PIPELINES, type PipelineRow } from '../storage/rows.js';
 import { Applier } from './apply.js';
@@ -58,9 +58,7 @@ export class Pipelines {
 
   /** Before the server starts: loads the pipelines, and finishes the closes that had begun. */
   async load(): Promise<void> {
-    const { index } = this.#deps.environment;
-    const all = Number.MAX_SAFE_INTEGER;
-    for (const [id, row] of await index.read((reader) => reader.scan(PIPELINES).take(all))) {
+    for (const [id, row] of await this.#deps.environment.index.all(PIPELINES)) {
       const member: Member = { row, order: new Semaphore(1), isNew: false };
       this.#members.set(id, member);
       const [absent] = this.#absent(id);
@@ -234,8 +232,8 @@ export class Pipelines {
    * kept until that container is back, is replaced by a copy, or is written off.
    */
   async #seal(member: Member): Promise<void> {
-    const { environment, containers, tasks, onNews } = this.#deps;
-    const { index, fs } = environment;
+    const { environment, containers, onNews } = this.#deps;
+    const { index, fs, tasks } = environment;
     const { id, closingWith = [] } = member.row;
     member.failure ??= 'it is closing';
     const directory = await this.#logDirectory(id);

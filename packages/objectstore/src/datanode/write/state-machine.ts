@@ -125,23 +125,16 @@ export class PipelineMachine extends BaseStateMachine {
   }
 
   /** On the leader: logs the close of a container. */
-  async closeContainer(containerId: number): Promise<void> {
-    const message = encodeRequest(createRequest(Command.CloseContainer, containerId));
-    this.#ownMessages.add(message);
-    await this.#server?.write(message);
+  closeContainer(containerId: number): Promise<void> {
+    return this.#writeOwn(createRequest(Command.CloseContainer, containerId));
   }
 
   /**
-   * On the leader: resolves when every acknowledged write is applied here. With `isFinal`, the
+   * On the leader: resolves when every acknowledged write is applied here. With `isLast`, the
    * block takes no write after that. The entry is a StreamInit, which the first release ignores.
    */
-  async settle({ containerId, localId }: BlockId, isFinal: boolean): Promise<void> {
-    const request = createRequest(Command.StreamInit, containerId, localId);
-    request.isLast = isFinal;
-    const message = encodeRequest(request);
-    this.#ownMessages.add(message);
-    if (this.#server === undefined) throw refusal('the pipeline has not started');
-    await this.#server.write(message);
+  settle({ containerId, localId }: BlockId, isLast: boolean): Promise<void> {
+    return this.#writeOwn({ ...createRequest(Command.StreamInit, containerId, localId), isLast });
   }
 
   override startTransaction(context: TransactionContext): Promise<void> | undefined {
@@ -273,6 +266,13 @@ export class PipelineMachine extends BaseStateMachine {
 
   async notifyInstallSnapshotFromLeader(): Promise<undefined> {
     this.#fail('this member needs entries that the leader has purged');
+  }
+
+  async #writeOwn(request: DatanodeRequest): Promise<void> {
+    if (this.#server === undefined) throw refusal('the pipeline has not started');
+    const message = encodeRequest(request);
+    this.#ownMessages.add(message);
+    await this.#server.write(message);
   }
 
   #newWrite(request: DatanodeRequest): Write {

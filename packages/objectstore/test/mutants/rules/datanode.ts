@@ -23,7 +23,7 @@ export const DATANODE_ROWS: readonly Row[] = [
   [
     'a replica is trimmed without reading those that stay',
     'datanode/commands.ts',
-    'judge(this.#proofs.get(container), container, { kept, nowMs })',
+    'judge(this.#proofs.get(container), container, { survivors, nowMs })',
     "'delete'",
   ],
   [

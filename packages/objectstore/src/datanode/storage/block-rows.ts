@@ -1,0 +1,48 @@
+/** Changes the row of a block together with the counts that depend on it. */
+import type { Transaction } from '../../db/types.js';
+import { RECORD_HEADER_BYTES } from './pack-records.js';
+import {
+  BLOCKS,
+  type ContainerRow,
+  type Found,
+  keyOf,
+  PACKS,
+  TOMBSTONE,
+  toBlockRow,
+} from './rows.js';
+
+export type Totals = Pick<ContainerRow, 'usedBytes' | 'blockCount' | 'idSum' | 'wholeBytes'>;
+
+/** Ids are consecutive, so their plain sums would often be equal. */
+function hashOf(localId: number): number {
+  const mixed = Math.imul((localId >>> 0) ^ Math.floor(localId / 2 ** 32), 0x9e3779b1);
+  return Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b) >>> 0;
+}
+
+/** Stores the block's row and the live bytes of its packs. The caller stores the new totals. */
+export function replaceBlock(
+  tx: Transaction,
+  { id, row }: { readonly id: number; readonly row: ContainerRow },
+  localId: number,
+  [before, after]: readonly [Found, Found],
+): Totals {
+  if (after === undefined) tx.delete(BLOCKS, keyOf(id, localId));
+  else tx.put(BLOCKS, keyOf(id, localId), after === 'deleted' ? TOMBSTONE : toBlockRow(after));
+  let { usedBytes, blockCount, idSum, wholeBytes } = row;
+  const count = (block: Found, sign: 1 | -1): void => {
+    if (typeof block !== 'object') return;
+    usedBytes += sign * block.length;
+    blockCount += sign;
+    if (idSum !== undefined) idSum = (idSum + sign * hashOf(localId)) >>> 0;
+    if (row.shard !== undefined) wholeBytes = (wholeBytes ?? 0) + sign * (block.whole?.length ?? 0);
+    if (block.record === undefined) return;
+    const key = keyOf(id, block.record[0]);
+    const [liveBytes, min, max] = tx.get(PACKS, key) ?? [0, localId, localId];
+    const left = liveBytes + sign * (RECORD_HEADER_BYTES + block.length);
+    if (left <= 0) tx.delete(PACKS, key);
+    else tx.put(PACKS, key, [left, Math.min(min, localId), Math.max(max, localId)]);
+  };
+  count(before, -1);
+  count(after, 1);
+  return { usedBytes, blockCount, idSum, wholeBytes };
+}
