@@ -16,6 +16,7 @@ interface Held {
   shard?: ShardOf | undefined;
   stamp?: number;
   applied?: number;
+  isCorrupt?: boolean;
 }
 
 export class BedNode {
@@ -37,7 +38,8 @@ export class BedNode {
   }
 
   get reports(): ReplicaReport[] {
-    return [...this.held].map(([containerId, { state, blocks, origin, shard, stamp, applied }]) => {
+    return [...this.held].map(([containerId, held]) => {
+      const { state, blocks, origin, shard, stamp, applied, isCorrupt } = held;
       const wholeBytes = blocks.size * BLOCK_BYTES;
       const diskId = `${containerId % this.disks}`;
       return {
@@ -46,6 +48,7 @@ export class BedNode {
         idSum: [...blocks].reduce((sum, id) => sum + id, 0),
         ...(shard && { shard, wholeBytes, diskId }),
         ...(stamp !== undefined && { stamp }),
+        ...(isCorrupt && { isCorrupt }),
       };
     });
   }

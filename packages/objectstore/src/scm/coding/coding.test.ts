@@ -198,6 +198,26 @@ test('replicas ask for a block that only a leftover shard lists, and then let it
   equal(countOf(bed, 'buildContainer'), builds);
 });
 
+test('the repair of a corrupt replica names a single shard of a former encoding (O-55b)', () => {
+  const bed = new CodingBed(1, { replicas: 1 });
+  const { held, ref } = bed.nodes[0]!;
+  const set = { k: 2, m: 1, firstId: 50 };
+  held.set(51, { ...held.get(1)!, shard: { ...set, ownerId: 1 } });
+  held.get(1)!.isCorrupt = true;
+  bed.run(500);
+  const copies = bed.commands.filter(({ kind }) => /^(sync|build|retire)Container/.test(kind));
+  deepEqual(copies[0], {
+    kind: 'syncContainer',
+    containerId: 1,
+    sources: [ref],
+    layouts: [{ ...set, holders: [[], [ref], []] }],
+    origin: 'origin',
+    keptAfter: 0,
+    isForced: false,
+  });
+  deepEqual([...new Set(copies.map(({ kind }) => kind))], ['syncContainer']);
+});
+
 test('a shard of another layout with the same id is no holder of the present one', () => {
   const bed = coded(new CodingBed(3), 'rs-2-1');
   const { firstId } = bed.rowOf(1).layout!;

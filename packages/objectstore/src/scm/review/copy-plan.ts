@@ -117,7 +117,8 @@ function fetchesOf(holders: Holders): Copy[] {
 
 /**
  * Replicas are repaired and moved by `syncContainer`, which every release knows, and which follows
- * the order of their pipeline's log. All other copies take the union of their sources.
+ * the order of their pipeline's log. All other copies take the union of their sources. Both
+ * commands name every shard set, since a single shard has the whole of some small blocks.
  */
 export function copyCommand(holders: Holders, copy: Copy): DatanodeCommand {
   const { row } = holders;
@@ -125,13 +126,7 @@ export function copyCommand(holders: Holders, copy: Copy): DatanodeCommand {
   const corruption = ({ report }: Holder): number => Number(report.isCorrupt === true);
   const ranked = holders.sources.toSorted((a, b) => corruption(a) - corruption(b));
   const layouts = locateShardSets(ranked, row.layout);
-  // Only a build reads former shards, and only a sync reads orphans, so the two alternate.
-  const needsShards =
-    !suffices(holders.intact, undefined) &&
-    holders.latest.some((one) => one.node === node) &&
-    anySuffices(closedAmong(ranked).filter(({ report }) => report.shard)) &&
-    (node.replicationFailures.get(row.id)?.count ?? 0) % 2 === 0;
-  if (encoding === undefined && !needsShards && (reason === 'repair' || reason === 'move')) {
+  if (encoding === undefined && (reason === 'repair' || reason === 'move')) {
     const sources = chooseSources(narrow(holders, undefined), node).map(refOf);
     const shards = layouts.length > 0 && { layouts };
     return { kind: 'syncContainer', containerId, sources, ...shards, ...historyOf(row) };
