@@ -1,5 +1,5 @@
 /** Decides who is sent deletions, when they are done, and when a container itself goes. Pure. */
-import { majorityOf } from '../state/state.js';
+import { type Holder, majorityOf } from '../state/state.js';
 import { countParts } from './encodings.js';
 import { canCatchUp, type Holders, rankOf, type Target } from './holders.js';
 
@@ -10,9 +10,9 @@ export interface Backlog extends Target {
 
 /**
  * Why a container cannot be deleted with its log of deletions, or undefined if it can (spec: O-11).
- * Empty reports prove little by themselves: a corrupt holder may have lost rows, and one that was
- * closed by force may lack the last writes (spec: O-11b). A node that is away may hold a block that
- * was never committed, and needs the deletion that names it (spec: O-11a).
+ * Empty reports prove little by themselves: a corrupt holder may have lost rows, and a replica that
+ * was closed by force may lack the last writes (spec: O-11b). A node that is away may hold a block
+ * that was never committed, and needs the deletion that names it (spec: O-11a).
  */
 export function obstacleToDeletion(
   holders: Holders,
@@ -21,7 +21,8 @@ export function obstacleToDeletion(
   if (all.some(({ report }) => report.blockCount > 0)) return 'has-blocks';
   if (row.state !== 'closed' || all.some(({ report }) => report.state === 'open')) return 'open';
   if (writing.length + copying.length > 0) return 'changing';
-  if (row.needsAudit || !intact.some(({ report }) => rankOf(row, report) >= 0)) return 'unproven';
+  const isProof = ({ report }: Holder): boolean => !!report.shard || rankOf(row, report) >= 0;
+  if (row.needsAudit || !intact.some(isProof)) return 'unproven';
   if (!view.census.isEveryNodeLive) return 'node-away';
   return undefined;
 }

@@ -29,9 +29,8 @@ function objectionTo(view: ClusterView, row: ContainerRow): string | undefined {
   if (row.needsAudit) return 'it awaits an audit';
   if (ids.some((id) => view.copies.targetsOf(id).length > 0)) return 'it is being copied';
   if (keptAfterOf(row) < row.lastDeletion) return 'its log still has deletions';
-  const isProven = reports.some(
-    (report) => report.state === 'closed' && !report.isCorrupt && rankOf(row, report) >= 0,
-  );
+  const intact = reports.filter(({ state, isCorrupt }) => state === 'closed' && !isCorrupt);
+  const isProven = intact.some((report) => report.shard !== undefined || rankOf(row, report) >= 0);
   return isProven ? undefined : 'no intact holder is known to have had every block';
 }
 

@@ -44,7 +44,7 @@ export const SCM_ROWS: readonly Row[] = [
   [
     'a container counts as empty without proof',
     'scm/review/deletions.ts',
-    'row.needsAudit || !intact.some(({ report }) => rankOf(row, report) >= 0)',
+    'row.needsAudit || !intact.some(isProof)',
     'false',
   ],
 ];
