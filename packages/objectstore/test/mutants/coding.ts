@@ -9,7 +9,12 @@ export const CODING_ROWS: readonly Row[] = [
     "result.status === 'rejected'",
     'false',
   ],
-  ['coding: former shards repair no replica', 'scm/review/copy-plan.ts', '!needsShards', 'true'],
+  [
+    'coding: former shards repair no replica',
+    'scm/review/copy-plan.ts',
+    'layouts.length > 0',
+    'false',
+  ],
   [
     'coding: replicas fetch nothing from former shards',
     'scm/review/copy-plan.ts',
@@ -85,8 +90,26 @@ export const CODING_ROWS: readonly Row[] = [
   [
     'coding: a shard is built from too few others',
     'datanode/rebuild/source-lists.ts',
-    'closed.some(isEnough)',
+    'isEnough(heads) || isAllThatIsLeft',
     'true',
+  ],
+  [
+    'coding: too few shards are never rebuilt',
+    'scm/review/copy-plan.ts',
+    'view.census.unreported.length === 0 && !all.some(isExpected)',
+    'false',
+  ],
+  [
+    'coding: a lost block gets no row in a new shard',
+    'datanode/rebuild/source-lists.ts',
+    'same.length === this.#sources.length',
+    'false',
+  ],
+  [
+    'coding: a shard that is away gives way to rows without bytes',
+    'datanode/rebuild/rebuild.ts',
+    'await lists.hasLostBlock()',
+    'false',
   ],
   [
     'coding: a shard has no manifest',
@@ -131,7 +154,19 @@ const SCM = 'scm/coding/coding.test.ts';
 const GUARDS = 'scm/coding/deletion-guards.test.ts';
 const TWO_HISTORIES = 'It needs two histories that give one id to shards of different layouts.';
 
+const LAST_SHARDS = 'datanode/rebuild/last-shards.test.ts';
+
 export const CODING_EXCEPTIONS: readonly Exception[] = [
+  {
+    mutant: 'rule coding: a lost block gets no row',
+    reason: 'The audit of a set that was rebuilt from too few shards reports the block as well.',
+    test: [LAST_SHARDS, 'the others stay lost'],
+  },
+  {
+    mutant: 'rule coding: a shard that is away',
+    reason: 'It needs a lost block, a missing disk, and a free disk on the same node.',
+    test: [LAST_SHARDS, 'a shard that is away'],
+  },
   {
     mutant: 'guard scm/review/container-review.ts advance: keptAfterOf',
     reason: 'Only with --small-pages does a container have so many deletions.',

@@ -223,6 +223,12 @@ const OCCASIONS: readonly Occasion[] = [
     shape: CODED,
   },
   {
+    title: /^rule coding: too few shards/,
+    faults: ['replaced disk', 'replaced disk'],
+    gapMs: 0,
+    shape: { ...CODED_ONE, largePercent: 10 },
+  },
+  {
     title: /^rule coding: former shards/,
     faults: ['flipped bit in a new replica'],
     shape: CODED_ONE,

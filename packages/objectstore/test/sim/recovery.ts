@@ -6,7 +6,6 @@ import type { ClusterStatus, Finding, FsckReport } from '#src/index.js';
 import { hasCode } from '#src/model/findings.js';
 import { leftFolder } from './invariants/folders.js';
 import { leftInlineBytes } from './invariants/inline-bytes.js';
-import { hasTooFewShards } from './invariants/lost-layouts.js';
 import { clearSnapshots } from './invariants/snapshots.js';
 import { SYNC_REF, unsettledFile } from './invariants/synced-files.js';
 import { askGate, readStatus, repair } from './operator.js';
@@ -153,25 +152,19 @@ export class Recovery {
   }
 
   async #lackOfRedundancy(status: ClusterStatus): Promise<string | undefined> {
-    const { findings, storage } = status;
+    const { storage } = status;
     const run = this.#run;
     // This also lets the datanodes find the flipped bits that nobody has read.
     const { result: report, error } = await command(run, ({ store }) => store.admin.fsck());
     if (report === undefined) return `fsck fails: ${error.message}`;
-    const { tolerance } = run;
     const lost = new Set(
       run.ledger.needed.filter((one) => one.mayBeLost).map((one) => one.containerId),
     );
     const placeOf = ({ volume }: Copy) => (storage?.replicas === 1 ? volume : volume.owner);
     for (const block of run.ledger.needed) {
-      if (!block.isCommitted || lost.has(block.containerId)) continue;
+      if (!block.isCommitted || block.mayBeLost) continue;
       const copies = copiesOf(block, run.volumes);
       if (isFullyCoded(block, copies) && survivesOne(block, copies, placeOf)) continue;
-      // A small block can outlast its layout, which is then reported as lost, and is not rebuilt.
-      const isReported =
-        tolerance.mayBeLost(block.containerId) &&
-        findings.some(({ severity }) => severity === 'error');
-      if (isReported && hasTooFewShards(block, run.volumes)) continue;
       const { size } = holdersOf(copies);
       if (size < (storage?.replicas ?? 1)) return `${describeBlock(block)} has ${size} copies`;
     }

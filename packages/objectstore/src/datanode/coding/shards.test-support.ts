@@ -1,10 +1,11 @@
 /** One layout on real datanodes, whose commands a test gives as the SCM would. */
+import { ok } from 'node:assert/strict';
 import type { BlockRef, Pipeline } from '../../model/blocks.js';
 import { indexesOf, type LocatedLayout, type ShardOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
 import type { Sources } from '../../rpc/api/coding-api.js';
 import { gather, readCoded } from '../../rpc/datanode/coded-reads.js';
-import type { Datanodes, TestNode } from '../datanodes.test-support.js';
+import { type Datanodes, KIB, MIB, type TestNode } from '../datanodes.test-support.js';
 
 export class TestLayout {
   readonly shard: ShardOf;
@@ -74,4 +75,30 @@ export class TestLayout {
     const parts = readCoded(access, this.located(without), block, { start, end });
     return Buffer.from(await gather(parts, end - start));
   }
+}
+
+export const RS_2_1 = { k: 2, m: 1 };
+
+export async function assertReadable(cluster: Datanodes, layout: TestLayout, blocks: BlockRef[]) {
+  for (const block of blocks) {
+    for (const lost of layout.indexes) {
+      const bytes = await layout.read(block, [lost]);
+      ok(bytes.equals(cluster.bytesOf(block)), `${block.length} bytes without shard ${lost}`);
+    }
+  }
+}
+
+export const failuresOf = (node: TestNode) =>
+  node.heartbeats.flatMap(({ failedSyncs }) => failedSyncs.map(({ message }) => message));
+
+/** Container 1, closed on the first node, with blocks in a pack and in files. */
+export async function replicated(cluster: Datanodes) {
+  const pipeline = await cluster.pipeline([cluster.node(0)]);
+  const blocks: BlockRef[] = [];
+  for (const length of [100, 70 * KIB, 700 * KIB + 1, 5 * MIB + 3]) {
+    blocks.push(await cluster.write(pipeline, 1, length));
+  }
+  await cluster.closeContainer(pipeline, 1);
+  const layout = new TestLayout(cluster, RS_2_1, 1, pipeline.id);
+  return { blocks, layout, sources: { replicas: [cluster.node(0).ref], layouts: [] } };
 }

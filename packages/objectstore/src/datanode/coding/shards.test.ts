@@ -10,34 +10,14 @@ import { shardIndexOf } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
 import { gather, readCoded } from '../../rpc/datanode/coded-reads.js';
 import { matchesWriter } from '../../rpc/datanode/form-reads.js';
-import { Datanodes, KIB, MIB, type TestNode, until } from '../datanodes.test-support.js';
-import { TestLayout } from './shards.test-support.js';
-
-const RS_2_1 = { k: 2, m: 1 };
-
-async function assertReadable(cluster: Datanodes, layout: TestLayout, blocks: BlockRef[]) {
-  for (const block of blocks) {
-    for (const lost of layout.indexes) {
-      const bytes = await layout.read(block, [lost]);
-      ok(bytes.equals(cluster.bytesOf(block)), `${block.length} bytes without shard ${lost}`);
-    }
-  }
-}
-
-const failuresOf = (node: TestNode) =>
-  node.heartbeats.flatMap(({ failedSyncs }) => failedSyncs.map(({ message }) => message));
-
-/** Container 1, closed on the first node, with blocks in a pack and in files. */
-async function replicated(cluster: Datanodes) {
-  const pipeline = await cluster.pipeline([cluster.node(0)]);
-  const blocks: BlockRef[] = [];
-  for (const length of [100, 70 * KIB, 700 * KIB + 1, 5 * MIB + 3]) {
-    blocks.push(await cluster.write(pipeline, 1, length));
-  }
-  await cluster.closeContainer(pipeline, 1);
-  const layout = new TestLayout(cluster, RS_2_1, 1, pipeline.id);
-  return { blocks, layout, sources: { replicas: [cluster.node(0).ref], layouts: [] } };
-}
+import { Datanodes, KIB, MIB, until } from '../datanodes.test-support.js';
+import {
+  assertReadable,
+  failuresOf,
+  RS_2_1,
+  replicated,
+  TestLayout,
+} from './shards.test-support.js';
 
 test('blocks around each boundary read back after any losses that the code allows', async () => {
   await using cluster = await Datanodes.start(3);
@@ -232,13 +212,13 @@ test('two shards with different bad blocks repair each other', async () => {
   await assertReadable(cluster, layout, blocks);
 });
 
-test('too few shards build nothing, and an undecodable block leaves a corrupt shard', async () => {
+test('too few answers build nothing, and an undecodable block leaves a corrupt shard', async () => {
   await using cluster = await Datanodes.start(3);
   const { blocks, layout, sources } = await replicated(cluster);
   for (const index of [0, 1]) await layout.build(index, sources);
   const target = layout.nodeOf(2);
   const from = (without: number[]) => ({ replicas: [], layouts: [layout.located(without)] });
-  await layout.build(2, from([1, 2]), () => failuresOf(target).length > 0);
+  await layout.build(2, from([1]), () => failuresOf(target).length > 0);
   ok(/too few sources answer/.test(failuresOf(target)[0]!));
   equal(layout.reportOf(2), undefined);
   const bad = blocks.pop()!;

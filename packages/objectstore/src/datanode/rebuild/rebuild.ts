@@ -67,7 +67,7 @@ export class Rebuild {
       containers.get(id) ?? containers.create(id, 'copying', undefined, { origin, shard });
     await container.exclusive(async () => {
       this.#signal.throwIfAborted();
-      const refusal = this.#refusalOf(container, lists);
+      const refusal = await this.#refusalOf(container, lists);
       if (refusal !== undefined) throw new StoreError('Unavailable', refusal);
       try {
         const replacedDiskId = await this.#prepare(container, lists);
@@ -94,14 +94,17 @@ export class Rebuild {
     throw new StoreError('Unavailable', `not all sources answered: ${lists.failures.join('; ')}`);
   }
 
-  #refusalOf(container: Container, lists: SourceLists): string | undefined {
+  async #refusalOf(container: Container, lists: SourceLists): Promise<string | undefined> {
     const { state, shard, commitSequenceId } = container.row;
     if (this.#deps.containers.get(container.id) !== container)
       return 'the replica was being deleted';
     const isOther = container.isForeignTo(this.#order.origin) || !sameLayout(shard, this.#shard);
     if (state !== 'deleted' && isOther) return 'this node has another container with the same id';
     if (this.#order.kind === 'buildContainer') {
-      return state === 'open' && container.isReplica ? 'it is open' : undefined;
+      if (state === 'open' && container.isReplica) return 'it is open';
+      // A shard that is merely away would be replaced by rows without bytes (spec: O-54c).
+      const isNeeded = container.isAbsent && (await lists.hasLostBlock());
+      return isNeeded ? 'its missing disk may have pieces that the other shards lack' : undefined;
     }
     const isLater = container.isAbsent && commitSequenceId > lists.commitSequenceId;
     return isLater ? 'its missing disk has a later replica than the source' : undefined;

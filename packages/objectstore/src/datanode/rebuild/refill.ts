@@ -69,8 +69,11 @@ export class Refill {
    * Stores the version of a block that the sources list, and returns its new row. Undefined if no
    * source has it intact. `own` is the container's row, unless that is of another block.
    */
-  copy(supply: Supply, own: Block | undefined): Promise<Block | undefined> {
-    return unlessLost(this.#store(supply.block.localId, this.#contentOf(supply, own)));
+  async copy(supply: Supply, own: Block | undefined): Promise<Block | undefined> {
+    const content = this.#contentOf(supply, own);
+    // Without the writer's checksums, nothing could verify the bytes.
+    if (supply.chunks.length === 0 && content.sizeBytes > 0) return undefined;
+    return await unlessLost(this.#store(supply.block.localId, content));
   }
 
   /** The row of a block that is lost. Without one, the block would pass for deleted. */
@@ -143,7 +146,8 @@ export class Refill {
     }
     const piece = pieceAt(shard, localId, id - shard.firstId);
     const sizeBytes = pieceBytesOf(shard, length, piece);
-    const whole = { length, digest, chunks: keepsChunks(shard, piece) ? supply.chunks : undefined };
+    const isChecksummed = keepsChunks(shard, piece) && supply.chunks.length > 0;
+    const whole = { length, digest, chunks: isChecksummed ? supply.chunks : undefined };
     const read = async (slice: Chunk) =>
       (await this.#sources.read({ localId, supply }, slice)).data;
     // This chunk lacks its checksums, so no bytes can match it.

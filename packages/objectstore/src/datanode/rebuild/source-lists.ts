@@ -17,13 +17,15 @@ interface Source {
   readonly layout: LocatedLayout | undefined;
 }
 
-/** A block that the sources can supply, unless its bytes are corrupt. */
+/** A block that the sources list, and can supply unless it is lost or its bytes are corrupt. */
 export interface Supply {
   readonly block: BlockRef & { readonly digest: number };
-  /** The writer's checksums. */
+  /** The writer's checksums. Empty if they are lost with the pieces that had them. */
   readonly chunks: readonly Chunk[];
   /** Where to ask for its bytes. */
   readonly sources: Sources;
+  /** The sources' own rows show that they have too few of its pieces. */
+  readonly isLost: boolean;
 }
 
 export interface Window {
@@ -53,8 +55,8 @@ export class SourceLists {
    */
   deletionSequence: number;
   readonly commitSequenceId: number;
-  /** Some source has listed a piece of a block of which too few pieces are listed. */
-  hasFragments = false;
+  /** The sources are too few, or one has listed a block of which too few pieces are listed. */
+  hasFragments: boolean;
   /** Why some sources are left out. */
   readonly failures: readonly string[];
   readonly #options: ListsOptions;
@@ -68,6 +70,7 @@ export class SourceLists {
     this.failures = failures;
     this.#options = options;
     this.#sources = [...heads.keys()];
+    this.hasFragments = !isEnough(heads);
     this.deletionSequence = Math.min(...[...heads.values()].map((one) => one.deletionSequence));
     this.commitSequenceId = Math.max(...[...heads.values()].map((one) => one.commitSequenceId));
   }
@@ -104,7 +107,10 @@ export class SourceLists {
     throw new StoreError('Unavailable', `no source answers: ${failures.join('; ')}`);
   }
 
-  /** Rejects unless a closed replica answers, or enough closed shards of one set (spec: O-54). */
+  /**
+   * Rejects unless a closed replica answers, or enough closed shards of one set (spec: O-54). A
+   * shard is also built from fewer, if those are all that the SCM has named (spec: O-55e).
+   */
   static async #ofAll(options: ListsOptions, sources: Sources): Promise<SourceLists> {
     const { ownerId, signal } = options;
     const all: Source[] = [
@@ -124,11 +130,11 @@ export class SourceLists {
       else if (isStoreError(result.reason)) failures.push(messageOf(result.reason));
       else throw result.reason;
     }
-    const closed = [...heads].flatMap(([source, { isClosed }]) => (isClosed ? [source] : []));
-    const isEnough = ({ layout }: Source): boolean =>
-      layout === undefined ||
-      new Set(closed.filter((one) => one.layout === layout).map(({ id }) => id)).size >= layout.k;
-    if (closed.some(isEnough)) return new SourceLists(options, heads, failures);
+    const isAllThatIsLeft =
+      options.firstId !== undefined &&
+      failures.length === 0 &&
+      [...heads.values()].some(({ isClosed }) => isClosed);
+    if (isEnough(heads) || isAllThatIsLeft) return new SourceLists(options, heads, failures);
     throw new StoreError('Unavailable', `too few sources answer: ${failures.join('; ')}`);
   }
 
@@ -164,37 +170,72 @@ export class SourceLists {
     return (await this.window(localId, 1)).supplies.has(localId);
   }
 
-  /** A replica that was sealed early may have only the start of a block. The longest is taken. */
+  /** Whether the sources have too few pieces of any block that they all list. */
+  async hasLostBlock(): Promise<boolean> {
+    for (let from = 0; Number.isFinite(from); ) {
+      const { to, supplies } = await this.window(from);
+      if ([...supplies.values()].some(({ isLost }) => isLost)) return true;
+      from = to + 1;
+    }
+    return false;
+  }
+
+  /**
+   * A replica that was sealed early may have only the start of a block. The longest is taken. A
+   * block that cannot be decoded was never acknowledged, or is being deleted, if some source lacks
+   * its row. If none does, it is lost, and a shard must get its row (spec: O-54b).
+   */
   #supplyOf(rows: readonly Row[]): Supply | undefined {
     const { ownerId: containerId, firstId, suppliers } = this.#options;
     const isOwn = ([{ layout }]: Row): number =>
       Number(firstId !== undefined && layout?.firstId === firstId);
     const described = rows.map((row) => ({ row, whole: wholeOf(row[1]) }));
     described.sort((a, b) => isOwn(b.row) - isOwn(a.row) || b.whole.length - a.whole.length);
+    let lost: Supply | undefined;
     for (const { row, whole } of described) {
-      const { length, digest, chunks } = whole;
-      if (chunks === undefined) continue;
+      const { length, digest, chunks = [] } = whole;
       const { localId, commitSequenceId } = row[1];
-      const holders = described
+      const block = { containerId, localId, length, commitSequenceId, digest };
+      const same = described
         .filter((one) => one.whole.length === length && one.whole.digest === digest)
-        .map((one) => one.row[0]);
-      const sources = suppliers ?? sourcesAmong(holders, { localId, length });
-      if (sources.replicas.length + sources.layouts.length === 0) continue;
-      return { block: { containerId, localId, length, commitSequenceId, digest }, chunks, sources };
+        .map((one) => one.row);
+      const sources = suppliers ?? sourcesAmong(same);
+      if (whole.chunks !== undefined && canSupply(sources, block)) {
+        const isLost = !canSupply(suppliers ?? sourcesAmong(same.filter(hasBytes)), block);
+        return { block, chunks, sources, isLost };
+      }
+      const isListedByAll = firstId !== undefined && same.length === this.#sources.length;
+      if (isListedByAll && !lost?.chunks.length)
+        lost = { block, chunks, sources, isLost: length > 0 };
     }
-    return undefined;
+    return lost;
   }
 }
 
-function sourcesAmong(holders: readonly Source[], block: { localId: number; length: number }) {
+/** Whether the closed sources include a replica, or `k` shards of one set. */
+function isEnough(heads: ReadonlyMap<Source, BlockPage>): boolean {
+  const closed = [...heads].flatMap(([source, { isClosed }]) => (isClosed ? [source] : []));
+  const countOf = (set: LocatedLayout): number =>
+    new Set(closed.filter(({ layout }) => layout === set).map(({ id }) => id)).size;
+  return closed.some(({ layout }) => layout === undefined || countOf(layout) >= layout.k);
+}
+
+/** The row of a lost piece has no checksums; see `Refill.rowWithoutBytes`. */
+const hasBytes = ([{ layout }, { chunks }]: Row): boolean =>
+  layout === undefined || chunks.every((one) => one.length === 0 || one.checksums.length > 0);
+
+const canSupply = ({ replicas, layouts }: Sources, block: BlockRef): boolean =>
+  replicas.length > 0 ||
+  layouts.some((set) => isDecodable(set, block, (n) => (set.holders[n]?.length ?? 0) > 0));
+
+function sourcesAmong(rows: readonly Row[]): Sources {
+  const holders = rows.map(([source]) => source);
   const replicas = holders.flatMap(({ node, layout }) => (layout === undefined ? [node] : []));
-  const layouts = [...new Set(holders.flatMap(({ layout }) => layout ?? []))]
-    .map((layout) => {
-      const nodesOf = (id: number): NodeRef[] =>
-        holders.filter((one) => one.layout === layout && one.id === id).map(({ node }) => node);
-      return { ...layout, holders: layout.holders.map((_, n) => nodesOf(layout.firstId + n)) };
-    })
-    .filter((layout) => isDecodable(layout, block, (n) => (layout.holders[n]?.length ?? 0) > 0));
+  const layouts = [...new Set(holders.flatMap(({ layout }) => layout ?? []))].map((layout) => {
+    const nodesOf = (id: number): NodeRef[] =>
+      holders.filter((one) => one.layout === layout && one.id === id).map(({ node }) => node);
+    return { ...layout, holders: layout.holders.map((_, n) => nodesOf(layout.firstId + n)) };
+  });
   return { replicas, layouts };
 }
 

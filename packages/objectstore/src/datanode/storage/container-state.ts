@@ -205,8 +205,9 @@ export abstract class ContainerState {
     if (deletionSequence !== this.#row.deletionSequence) this.update({ deletionSequence });
   }
 
+  /** A copy in progress is marked too, before it gets a row without bytes. */
   markCorrupt(why: string): void {
-    if (this.isCorrupt || !this.isReplica) return;
+    if (this.isCorrupt || this.disk === undefined || this.#row.state === 'deleted') return;
     const { logger, metrics } = this.environment;
     logger.log(
       'error',

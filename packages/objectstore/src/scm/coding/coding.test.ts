@@ -2,6 +2,7 @@ import { deepEqual, equal, match, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { FORMAT } from '../../db/format.js';
 import type { Redundancy } from '../../model/redundancy.js';
+import type { ContainerRow } from '../state/rows.js';
 import { BLOCK_BYTES, CodingBed } from './coding-bed.test-support.js';
 
 function coded(bed: CodingBed, policy: Redundancy): CodingBed {
@@ -97,6 +98,27 @@ test('a shard of a dead node waits for a node that has none, and another stop is
   bed.nodes[2]!.isRunning = true;
   bed.run();
   equal(bed.spread[2]! + bed.spread[3]!, 1);
+});
+
+test('too few shards are rebuilt, and audited, once no other is expected (O-55e)', () => {
+  const bed = coded(new CodingBed(3), 'rs-2-1');
+  const { id: nodeId } = bed.nodes[2]!.ref;
+  const builtAfter = (durationMs: number): number => {
+    const before = countOf(bed, 'buildContainer');
+    bed.run(durationMs);
+    return countOf(bed, 'buildContainer') - before;
+  };
+  bed.nodes[2]!.isRunning = false;
+  bed.run(600);
+  bed.nodes[1]!.held.clear();
+  equal(builtAfter(1000), 0);
+  bed.manager.pauseNode({ nodeId, durationMs: 60_000 });
+  equal(builtAfter(3000), 0);
+  equal(bed.rowOf(1).needsAudit, undefined);
+  bed.changes.length = 0;
+  bed.manager.resumeNode({ nodeId });
+  equal(builtAfter(200), 1);
+  ok(bed.changes.some(([, , row]) => (row as ContainerRow | null)?.needsAudit === true));
 });
 
 test('with a node gone for good, a narrower code takes over from the degraded one', () => {

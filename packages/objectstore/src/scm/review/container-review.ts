@@ -26,7 +26,7 @@ import {
   lastAppliedDeletion,
   obstacleToDeletion,
 } from './deletions.js';
-import { isWhole } from './encodings.js';
+import { anySuffices, isWhole } from './encodings.js';
 import { chooseFinalization } from './finalization.js';
 import { codedConditionOf, conditionOf } from './health.js';
 import {
@@ -134,7 +134,7 @@ function needsOf(cluster: Cluster, container: ContainerState, holders: Holders):
     const repairs = copies.filter(({ urgency }) => urgency < MOVE_URGENCY);
     const builders = [...repairs, ...holders.copying].map(nodeOf);
     codingOf(container).condition = codedConditionOf(holders, row.layout, builders);
-    auditIfDoubtful(cluster, container, holders);
+    auditIfDoubtful(cluster, container, needs);
   }
   if (dependsOnTime(cluster, holders)) cluster.reviews.waiting.add(row.id);
   else if (row.layout && isAtRest(holders, needs)) cluster.reviews.unsettled.delete(row.id);
@@ -167,10 +167,18 @@ function endMoves(cluster: Cluster, holders: Holders): void {
   }
 }
 
-/** Shards that differ after they were built from each other have a block that is lost or unused. */
-function auditIfDoubtful(cluster: Cluster, container: ContainerState, holders: Holders): void {
-  const { row, sources, intact } = holders;
-  if (intact.length < sources.length || !disagree(holders)) return;
+/**
+ * Shards that differ after they were built from each other have a block that is lost or unused. A
+ * set that is rebuilt from too few shards may look whole although those were old copies.
+ */
+function auditIfDoubtful(
+  cluster: Cluster,
+  container: ContainerState,
+  needs: Required<Needs>,
+): void {
+  const { row, sources, intact } = needs.holders;
+  const differ = intact.length === sources.length && disagree(needs.holders);
+  if (!differ && (needs.copies.length === 0 || anySuffices(sources))) return;
   const state = codingOf(container);
   const fingerprint = fingerprintOf(sources);
   if (fingerprint === state.auditedFingerprint) return;

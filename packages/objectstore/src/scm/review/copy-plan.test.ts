@@ -34,14 +34,11 @@ test('a closed container with a source is repaired, the more urgently the less i
     [[], [{ state: 'sealed' }, BARE]],
     [['repair 12 c 1'], [shard(0), shard(1), BARE], CODED],
     [['repair 10 a 0', 'repair 11 b 0', 'repair 12 c 0'], shards(CORRUPT, CORRUPT, CORRUPT), CODED],
-    [[], [shard(0), BARE, BARE], CODED],
+    [['repair 11 b 0', 'repair 12 c 0'], [shard(0), BARE, BARE], CODED],
+    [[], [shard(0), BARE, UNREPORTED], CODED],
     [[], [shard(0), shard(1), { state: 'open' }], CODED],
     [['repair 11 b 0'], [shard(0, empty), shard(1, { ...empty, ...CORRUPT }), BARE], CODED],
-    [
-      ['repair 12 c 1'],
-      [shard(0, empty), shard(1, empty), BARE],
-      { ...CODED, forced: { commitSequenceIds: [1] } },
-    ],
+    [[], [shard(0, empty), shard(1, empty), BARE], CODED],
     [['repair 1 c 2'], [empty, empty, BARE]],
   ]);
 });

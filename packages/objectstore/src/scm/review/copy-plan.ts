@@ -8,6 +8,8 @@ import { historyOf } from '../state/rows.js';
 import {
   type Holder,
   isInService,
+  isLive,
+  isPaused,
   MAX_REPLICAS,
   MOVE_URGENCY,
   mayCopy,
@@ -47,12 +49,12 @@ export interface Copy extends Target {
 
 /** Repairs go first. In a frozen store, any other copy would only take space (spec: O-55d). */
 export function planCopies(holders: Holders, isFrozen: boolean): Copy[] {
-  const { view, row, intact, copying } = holders;
+  const { view, row, sources, intact, copying } = holders;
   if (row.state !== 'closed') return [];
   const repairs = [...fetchesOf(holders), ...repairsOf(holders)];
   if (repairs.length > 0 || isFrozen) return repairs;
   if (row.plan !== undefined) {
-    const isDue = canBuild(holders) && suffices(intact, row.layout);
+    const isDue = canBuild(holders) && suffices(intact, row.layout) && anySuffices(sources);
     return isDue ? copiesTo(holders, place(holders, plannedSetOf(row)), 'conversion') : [];
   }
   if (copying.length > 0) return [];
@@ -82,9 +84,16 @@ export function isInPlace(holders: Holders): boolean {
   return all.length === wantedParts(view, row.layout) && isWhole(view, serving, row.layout);
 }
 
-/** A build waits until no holder takes writes, and until it can get every block (spec: O-54). */
-function canBuild({ live, sources }: Holders): boolean {
-  return !live.some(({ report }) => report.state === 'open') && anySuffices(closedAmong(sources));
+/**
+ * A build waits until no holder takes writes, and until the sources can give every block back. If
+ * they are too few and no other holder is expected, it saves the small blocks (spec: O-55e).
+ */
+function canBuild({ view, all, live, sources }: Holders): boolean {
+  const closed = closedAmong(sources);
+  if (closed.length === 0 || live.some(({ report }) => report.state === 'open')) return false;
+  const isExpected = ({ node }: Holder): boolean =>
+    !isLive(node) && (node.liveness !== 'dead' || isPaused(node));
+  return anySuffices(closed) || (view.census.unreported.length === 0 && !all.some(isExpected));
 }
 
 function place(holders: Holders, encoding: Encoding): Target[] {
@@ -97,7 +106,7 @@ function repairsOf(holders: Holders): Copy[] {
   const hasSource = row.layout ? canBuild(holders) : suffices(latest, undefined);
   if (!hasSource) return [];
   // An empty shard set is about to be deleted, for which one intact shard is enough.
-  const isDoomed = row.layout !== undefined && row.forced === undefined && hasNoBlocks(holders);
+  const isDoomed = row.layout !== undefined && hasNoBlocks(holders);
   const targets = place(holders, row.layout);
   const needed = targets.filter(({ node, id }) => !isDoomed || node.replicas.has(id));
   return copiesTo(holders, needed, 'repair');

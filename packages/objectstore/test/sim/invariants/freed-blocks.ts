@@ -5,7 +5,6 @@ import type { Value } from '../../chaos/contents.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { type Block, idOf } from '../workload/ledger.js';
-import { hasTooFewShards } from './lost-layouts.js';
 
 type Args<Name extends keyof AccountingQueries> = Parameters<AccountingQueries[Name]>[0];
 type Reply<Name extends keyof AccountingQueries> = ReturnType<AccountingQueries[Name]>;
@@ -27,10 +26,6 @@ export function freedBlocks(run: Run): { watch: Observer; isFreed(block: Block):
   /** The values of keys that a repair has deleted. */
   const dismissed = new Set<Value>();
   const freed = new Set<Block>();
-  // A small block can outlast its layout, which is then reported as lost, and is not rebuilt.
-  const isLost = (block: Block): boolean =>
-    block.mayBeLost ||
-    (run.tolerance.mayBeLost(block.containerId) && hasTooFewShards(block, run.volumes));
   const watch: Observer = {
     onCall(from, { service, method, args }, reply) {
       if (service !== 'om' || from?.isClone) return;
@@ -44,7 +39,7 @@ export function freedBlocks(run: Run): { watch: Observer; isFreed(block: Block):
       }
       const reader = READERS[method];
       if (reader === undefined) return;
-      const lost = run.ledger.needed.filter((block) => block.isCommitted && isLost(block));
+      const lost = run.ledger.needed.filter((block) => block.isCommitted && block.mayBeLost);
       if (lost.length === 0) return;
       const note = (result: unknown): void => {
         const certain = new Set([...run.history.certainValues()].map(([, value]) => value));
