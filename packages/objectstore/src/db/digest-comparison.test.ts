@@ -9,7 +9,7 @@ import { StoreError } from '../model/errors.js';
 import { Database } from './database.js';
 import { DigestComparison, verdictOf } from './digest-comparison.js';
 import { simulatedEngine } from './engine/simulated-engine.test-support.js';
-import { APPLIED, OUTCOMES } from './executor.js';
+import { APPLIED, RESULTS } from './executor.js';
 import { numberKey } from './keys.js';
 import { digestOf } from './state-digest.js';
 import { storageOf } from './storage.js';
@@ -89,7 +89,7 @@ test('a digest has every replicated row of its moment, and nothing local', async
   for (let n = 0; n < 600; n++) {
     a!.write((tx) => tx.put(ROWS, numberKey(n), { x: n, y: { p: 1, q: [2] }, z: undefined }));
     b!.write((tx) => tx.put(ROWS, numberKey(n), { y: { q: [2], p: 1 }, x: n }));
-    a!.write((tx) => tx.put(OUTCOMES, numberKey(n), { result: n }));
+    a!.write((tx) => tx.put(RESULTS, numberKey(n), { result: n }));
   }
   a!.write((tx) => tx.put(APPLIED, '', { term: 1, index: 7 }));
   await a!.flush();

@@ -17,12 +17,12 @@ export interface LoggedCommand {
   readonly prepared?: unknown;
 }
 
-export type Outcome = { readonly result: unknown } | { readonly error: ErrorRecord };
+export type CommandResult = { readonly result: unknown } | { readonly error: ErrorRecord };
 
 /** The last entry whose changes the database has. */
 export const APPLIED = table<{ term: number; index: number }>('_applied');
 /** The results of recent commands, by period and request id. They make retries idempotent. */
-export const OUTCOMES = table<Outcome>('_outcome');
+export const RESULTS = table<CommandResult>('_outcome');
 export const PERIOD = table<{ number: number; startedMs: number }>('_period', { isCached: true });
 /** A result is found in its own period and the next. */
 const PERIOD_MS = 10 * 60_000;
@@ -38,16 +38,16 @@ export function execute(
   command: AnyCommand,
   logged: LoggedCommand,
   position: { readonly term: number; readonly index: number },
-): Outcome | Promise<Outcome> {
+): CommandResult | Promise<CommandResult> {
   const { args, timeMs, prepared, version: level } = logged;
   const context: CommandContext<unknown> = { timeMs, level, index: position.index, prepared };
-  const record = (tx: Transaction, outcome: Outcome): Outcome => {
+  const record = (tx: Transaction, reply: CommandResult): CommandResult => {
     if (level > levelOf(tx)) tx.put(LEVEL, '', level);
-    tx.put(OUTCOMES, numberKey(advancePeriod(tx, timeMs)) + logged.requestId, outcome);
+    tx.put(RESULTS, numberKey(advancePeriod(tx, timeMs)) + logged.requestId, reply);
     tx.put(APPLIED, '', position);
-    return outcome;
+    return reply;
   };
-  const refuse = (error: unknown): Outcome | Promise<Outcome> => {
+  const refuse = (error: unknown): CommandResult | Promise<CommandResult> => {
     if (!isStoreError(error) || error instanceof DatabaseError) throw error;
     return database.write((tx) =>
       andThen(command.onRefusal?.(tx, args, context), () =>
@@ -57,12 +57,12 @@ export function execute(
   };
 
   try {
-    const outcome = database.write((tx) => {
-      const earlier = outcomeOf(tx, logged.requestId);
+    const reply = database.write((tx) => {
+      const earlier = storedResultOf(tx, logged.requestId);
       if (earlier !== undefined) return record(tx, earlier);
       return andThen(command.apply(tx, args, context), (result) => record(tx, { result }));
     });
-    return outcome instanceof Promise ? outcome.catch(refuse) : outcome;
+    return reply instanceof Promise ? reply.catch(refuse) : reply;
   } catch (error) {
     return refuse(error);
   }
@@ -79,12 +79,12 @@ export function unknownMethod(service: string, method: string): StoreError {
   return new StoreError('NotSupported', `${text}: ${next}`, { details: { isUnknownMethod: true } });
 }
 
-function outcomeOf(reader: Reader, requestId: string): Outcome | undefined {
+function storedResultOf(reader: Reader, requestId: string): CommandResult | undefined {
   const period = reader.get(PERIOD, '')?.number;
   if (period === undefined) return undefined;
   return (
-    reader.get(OUTCOMES, numberKey(period) + requestId) ??
-    reader.get(OUTCOMES, numberKey(period - 1) + requestId)
+    reader.get(RESULTS, numberKey(period) + requestId) ??
+    reader.get(RESULTS, numberKey(period - 1) + requestId)
   );
 }
 

@@ -5,7 +5,7 @@ import { isStoreError, StoreError } from '../model/errors.js';
 import type { Connections } from '../rpc/control/connections.js';
 import type { RoleContext } from '../rpc/role.js';
 import { RELEASE_LEVEL } from './levels.js';
-import { MemberProbes, type Probe, type Witnesses } from './member-probes.js';
+import { MemberProbes, type Probe, type VoterClocks } from './member-probes.js';
 import { Membership } from './membership.js';
 import type { RaftMember } from './raft-member.js';
 
@@ -16,7 +16,7 @@ export interface Leadership {
   readonly signal: AbortSignal;
   /** The level of the entries that are logged now. */
   readonly level: number;
-  readonly witnesses: Witnesses;
+  readonly voterClocks: VoterClocks;
   /**
    * Stamps commands. A service replaces it before its first await; the default is the wall clock.
    */
@@ -87,8 +87,8 @@ export class GroupLeader implements Leadership {
     return this.#level;
   }
 
-  get witnesses(): Witnesses {
-    return this.probes.witnesses;
+  get voterClocks(): VoterClocks {
+    return this.probes.voterClocks;
   }
 
   /** Runs the service's `lead` beside the probes, until the leadership ends. */

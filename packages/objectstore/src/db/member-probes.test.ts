@@ -68,11 +68,11 @@ test('the clock of a voter counts from the middle of its probe, for ten seconds'
   group.delaysMs['b'] = 200;
   await group.runtime.advance(1000);
   await group.runtime.finish(group.leader.probes.probeAll());
-  assert.deepEqual(group.leader.witnesses, { size: 3, timesMs: [5100] });
+  assert.deepEqual(group.leader.voterClocks, { size: 3, timesMs: [5100] });
   await group.runtime.advance(9999);
-  assert.deepEqual(group.leader.witnesses, { size: 3, timesMs: [15_099] });
+  assert.deepEqual(group.leader.voterClocks, { size: 3, timesMs: [15_099] });
   await group.runtime.advance(1);
-  assert.deepEqual(group.leader.witnesses, { size: 3, timesMs: [] });
+  assert.deepEqual(group.leader.voterClocks, { size: 3, timesMs: [] });
 });
 
 test('a fresh round probes again after a probe in flight, unless that member hangs', async () => {

@@ -18,7 +18,7 @@ export interface Probe {
 }
 
 /** The present time by the clocks of the other voters. */
-export interface Witnesses {
+export interface VoterClocks {
   /** The voters that can tell their time, this one included, whether they reply or not. */
   readonly size: number;
   readonly timesMs: readonly number[];
@@ -98,7 +98,7 @@ export class MemberProbes {
     return Math.min(RELEASE_LEVEL, ...levels);
   }
 
-  get witnesses(): Witnesses {
+  get voterClocks(): VoterClocks {
     const nowMs = this.#deps.runtime.clock.nowMs();
     const timesMs: number[] = [];
     let size = 0;

@@ -16,9 +16,9 @@ import type { Query, ServiceDefinition } from './definition.js';
 import {
   type AnyCommand,
   APPLIED,
+  type CommandResult,
   findMethod,
   type LoggedCommand,
-  type Outcome,
   unknownMethod,
 } from './executor.js';
 import { GroupLeader, type Leadership } from './group-leader.js';
@@ -163,9 +163,9 @@ export class ReplicatedService<CommandApi, QueryApi> {
     };
     const message = encodeJson(logged);
     this.#machine.submitted.add(message);
-    const outcome = decodeJson(await this.#member.write(message)) as Outcome;
-    if ('error' in outcome) throw fromErrorRecord(outcome.error);
-    return outcome.result;
+    const reply = decodeJson(await this.#member.write(message)) as CommandResult;
+    if ('error' in reply) throw fromErrorRecord(reply.error);
+    return reply.result;
   }
 
   /** See `RaftMember.barrier`. */

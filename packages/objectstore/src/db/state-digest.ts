@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import type { Runtime } from 'kontiki';
 import { sleep } from '../common/time.js';
 import type { Database } from './database.js';
-import { APPLIED, OUTCOMES } from './executor.js';
+import { APPLIED, RESULTS } from './executor.js';
 import { endOfPrefix } from './keys.js';
 import type { Table } from './types.js';
 
 const EVERY_TABLE: Table<unknown> = { prefix: '' };
 /** Members write or drop these rows at different moments. */
-const LOCAL_PREFIXES = [APPLIED.prefix, OUTCOMES.prefix, '_flush/'];
+const LOCAL_PREFIXES = [APPLIED.prefix, RESULTS.prefix, '_flush/'];
 
 export const isReplicated = (key: string): boolean =>
   !LOCAL_PREFIXES.some((prefix) => key.startsWith(prefix));

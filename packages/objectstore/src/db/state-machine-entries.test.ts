@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { NULL_LOGGER } from 'kontiki';
 import { installCopy, receiveCopy } from './copy.js';
-import { APPLIED, type LoggedCommand, OUTCOMES } from './executor.js';
+import { APPLIED, type LoggedCommand, RESULTS } from './executor.js';
 import { copyAt, roleFolder } from './folder.test-support.js';
 import { levelOf } from './levels.js';
 import { findingOf } from './records.js';
@@ -69,7 +69,7 @@ test('an outcome is found in its period and the next, and is then discarded', as
   const retry = (requestId: string, timeMs: number) => apply(machine, { requestId, timeMs });
   const stored = async () => {
     await machine.takeSnapshot();
-    const rows = await machine.database.read((reader) => reader.scan(OUTCOMES).take(9));
+    const rows = await machine.database.read((reader) => reader.scan(RESULTS).take(9));
     return rows.map(([key]) => key.slice(-1)).join('');
   };
   await retry('a', 0);

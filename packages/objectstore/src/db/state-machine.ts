@@ -18,12 +18,12 @@ import type { DatabaseStorage } from './engine/types.js';
 import {
   type AnyCommand,
   APPLIED,
+  type CommandResult,
   execute,
   findMethod,
   type LoggedCommand,
-  OUTCOMES,
-  type Outcome,
   PERIOD,
+  RESULTS,
 } from './executor.js';
 import { numberKey } from './keys.js';
 import { isKnownLevel } from './levels.js';
@@ -33,13 +33,13 @@ import { corruption, type DatabaseError, isCorrupt } from './records.js';
 
 /**
  * Shows the simulator each command that a member is about to apply. The function that it returns
- * gets the outcome, before the next command is applied.
+ * gets the reply, before the next command is applied.
  */
 export type CommandObserver = (
   service: string,
   command: LoggedCommand,
   database: Database,
-) => ((outcome: Outcome) => void) | undefined;
+) => ((reply: CommandResult) => void) | undefined;
 
 export interface DatabaseStateMachineOptions {
   readonly definition: ServiceDefinition<object, object>;
@@ -58,9 +58,9 @@ export interface DatabaseStateMachineOptions {
 
 const NOTHING = new Uint8Array(0);
 
-function encodeOutcome(outcome: Outcome, observe: ReturnType<CommandObserver>): Uint8Array {
-  observe?.(outcome);
-  return encodeJson(outcome);
+function encodeResult(reply: CommandResult, observe: ReturnType<CommandObserver>): Uint8Array {
+  observe?.(reply);
+  return encodeJson(reply);
 }
 
 /**
@@ -160,7 +160,7 @@ export class DatabaseStateMachine extends BaseStateMachine {
     captured?.();
     await database.flush();
     this.#snapshot = position;
-    if (period > 1) await database.discardBelow(OUTCOMES, numberKey(period - 1));
+    if (period > 1) await database.discardBelow(RESULTS, numberKey(period - 1));
     return position.index;
   }
 
@@ -216,9 +216,9 @@ export class DatabaseStateMachine extends BaseStateMachine {
     const position = { term: logEntry.term, index: logEntry.index };
     this.#options.beforeCommand(position.index, logged.timeMs);
     const observe = this.#options.runtime.observeCommand?.(name, logged, this.database);
-    const outcome = execute(this.database, command, logged, position);
-    if (outcome instanceof Promise) return outcome.then((one) => encodeOutcome(one, observe));
-    return encodeOutcome(outcome, observe);
+    const reply = execute(this.database, command, logged, position);
+    if (reply instanceof Promise) return reply.then((one) => encodeResult(one, observe));
+    return encodeResult(reply, observe);
   }
 
   #finishApply(reply: Promise<Uint8Array>): Promise<Uint8Array> {

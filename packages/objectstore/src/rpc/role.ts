@@ -44,7 +44,7 @@ export interface ServiceRole extends Role {
 }
 
 /** Keeps backups on the disks of a datanode. */
-export interface BackupKeeper {
+export interface BackupStorage {
   storeMetadata(bytes: AsyncIterable<Uint8Array>): Promise<void>;
   storeIndex(header: {
     readonly createdMs: number;
@@ -60,7 +60,7 @@ export interface BackupKeeper {
 }
 
 export interface DatanodeRole extends Role {
-  readonly backups: BackupKeeper;
+  readonly backups: BackupStorage;
   readonly scrubber: {
     readonly status: ScrubStatus;
     request(): Promise<void>;

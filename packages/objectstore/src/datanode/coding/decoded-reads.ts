@@ -8,7 +8,7 @@ import { isStoreError, StoreError } from '../../model/errors.js';
 import { indexesOf, keepsChunks, type LocatedLayout, shardIndexOf } from '../../model/pieces.js';
 import { Command, createRequest, type DatanodeRequest } from '../../proto/datanode-types.js';
 import type { PieceAccess } from '../../rpc/datanode/coded-reads.js';
-import { matchesWriter, readFromForms } from '../../rpc/datanode/form-reads.js';
+import { matchesWriter, readFromEncodings } from '../../rpc/datanode/encoding-reads.js';
 import type { Locations } from '../../rpc/datanode/locations.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import type { ReadableBlock } from '../read/read-requests.js';
@@ -35,7 +35,7 @@ export class DecodedReads {
     const ref = { containerId, localId, commitSequenceId, length, digest };
     const read = async ({ offset: start, length: size }: Chunk): Promise<Uint8Array> => {
       const range = { start, end: start + size };
-      const bytes = await readFromForms(this.#access, { replicas: [], layouts }, ref, range);
+      const bytes = await readFromEncodings(this.#access, { replicas: [], layouts }, ref, range);
       if (matchesWriter(chunks, start, bytes)) return bytes;
       throw new StoreError('Corrupt', `the pieces of ${nameOf(ref)} fail the writer's checksums`);
     };

@@ -10,7 +10,7 @@ import {
 import { messageOf, StoreError } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
 import type { BackupKind } from '../../rpc/api/node-api.js';
-import type { BackupKeeper } from '../../rpc/role.js';
+import type { BackupStorage } from '../../rpc/role.js';
 import type { Environment } from '../environment.js';
 import { backupFolderOf, backupNameOf, listBackups, type StoredBackup } from './backup-names.js';
 import type { Disk } from './disk.js';
@@ -29,7 +29,7 @@ export interface DiskBackupsDependencies {
 }
 
 /** Keeps backups of the metadata beside the blocks, so that the disks alone can restore a store. */
-export class DiskBackups implements BackupKeeper {
+export class DiskBackups implements BackupStorage {
   readonly #deps: DiskBackupsDependencies;
   readonly #order = new Semaphore(1);
   readonly #failures = new Map<BackupKind, string>();

@@ -104,7 +104,7 @@ export class BlockSources {
       yield () => this.#orphans.readAt(place, offset, length);
       if (row.shard === undefined || covering === undefined) continue;
       // An orphan of a shard has its piece, which may be the one that the others lack for decoding.
-      const orphan: PieceAccess['spare'] = async (shardId, { start, end }) =>
+      const orphan: PieceAccess['readOrphan'] = async (shardId, { start, end }) =>
         shardId === id ? await this.#orphans.readAt(place, start, end - start) : undefined;
       for (const set of covering.sources.layouts) {
         yield () => this.#decode(set, covering, chunk, orphan);
@@ -124,12 +124,17 @@ export class BlockSources {
     }
   }
 
-  async #decode(set: LocatedLayout, { block }: Supply, chunk: Chunk, spare?: PieceAccess['spare']) {
+  async #decode(
+    set: LocatedLayout,
+    { block }: Supply,
+    chunk: Chunk,
+    readOrphan?: PieceAccess['readOrphan'],
+  ) {
     const access: PieceAccess = {
       connect: this.#deps.connect,
       suspects: this.#suspects,
       signal: this.#signal,
-      ...(spare && { spare }),
+      ...(readOrphan && { readOrphan }),
     };
     const range = { start: chunk.offset, end: chunk.offset + chunk.length };
     try {

@@ -7,7 +7,7 @@ import { eventually } from 'kontiki/testing';
 import { ClusterClient, discoverCluster } from '../../client/cluster-client.js';
 import { transferSettingsOf } from '../../client/settings.js';
 import type { CopyPage } from '../../db/copy.js';
-import { APPLIED, OUTCOMES } from '../../db/executor.js';
+import { APPLIED, RESULTS } from '../../db/executor.js';
 import { decodeRecord } from '../../db/records.js';
 import { Connections } from '../../rpc/control/connections.js';
 import { WAIT_MS } from './cluster.test-support.js';
@@ -40,7 +40,7 @@ async function rowsOf({ connections, clusterId }: ClusterClient, address: string
     if (page.length === 0) return rows;
     for (const [key, record] of page) {
       // Members write or drop these rows at different moments.
-      if (key.startsWith(OUTCOMES.prefix) || key.startsWith('_flush/')) continue;
+      if (key.startsWith(RESULTS.prefix) || key.startsWith('_flush/')) continue;
       rows[key] = decodeRecord(key, record, address);
     }
   }

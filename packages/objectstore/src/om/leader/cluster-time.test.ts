@@ -14,7 +14,7 @@ function timeWith(errors: (number | null)[], storedMs?: number) {
     clock: { nowMs: () => elapsedMs, wallTimeMs: () => trueMs() + errors[0]! },
     settings: DEFAULT_OM_SETTINGS,
     storedMs,
-    witnesses: () => ({
+    voterClocks: () => ({
       size: errors.length,
       timesMs: errors.slice(1).flatMap((error) => (error === null ? [] : trueMs() + error)),
     }),

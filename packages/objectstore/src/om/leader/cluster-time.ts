@@ -4,14 +4,15 @@
  * With several voters it is a time that a majority of them shares. While none does, the last shared
  * time is continued by the monotonic clock, and nothing is deleted by time.
  *
- * A single voter has no witness but its own past. When its wall clock jumps far from where the
- * monotonic clock says it should be, it stamps by the later of the two, so that no key looks older
- * than it is, and holds back deletion. A restart cannot hide a jump, because the trusted time is
- * logged now and then. A suspended or switched-off machine looks like a jump too, so the hold ends
- * by itself after an hour for each day of the jump, unless that was longer than a week.
+ * A single voter has no other clock to compare with, only its own past. When its wall clock jumps
+ * far from where the monotonic clock says it should be, it stamps by the later of the two, so that
+ * no key looks older than it is, and holds back deletion. A restart cannot hide a jump, because the
+ * trusted time is logged now and then. A suspended or switched-off machine looks like a jump too,
+ * so the hold ends by itself after an hour for each day of the jump, unless that was longer than a
+ * week.
  */
 import type { Runtime } from 'kontiki';
-import type { Witnesses } from '../../db/member-probes.js';
+import type { VoterClocks } from '../../db/member-probes.js';
 import type { ClockDoubt } from '../../rpc/api/om-api.js';
 import type { OmSettings } from '../settings.js';
 
@@ -20,7 +21,7 @@ export interface ClusterTimeDependencies {
   readonly settings: Pick<OmSettings, 'clockToleranceMs' | 'clockJumpMs' | 'dayMs'>;
   /** The last trusted time in the log, if there is one. */
   readonly storedMs: number | undefined;
-  witnesses(): Witnesses;
+  voterClocks(): VoterClocks;
 }
 
 const HOLD_RATIO = 1 / 24;
@@ -40,8 +41,8 @@ export class ClusterTime {
   }
 
   nowMs(): number {
-    const { clock, witnesses } = this.#deps;
-    const { size, timesMs } = witnesses();
+    const { clock, voterClocks } = this.#deps;
+    const { size, timesMs } = voterClocks();
     const wallMs = clock.wallTimeMs();
     const monotonicMs = clock.nowMs();
     this.#isShared = size > 1;

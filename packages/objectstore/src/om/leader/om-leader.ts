@@ -63,7 +63,7 @@ export class OmLeader {
       clock: context.runtime.clock,
       settings,
       storedMs: service.database.get(TRUSTED_TIME, ''),
-      witnesses: () => leadership.witnesses,
+      voterClocks: () => leadership.voterClocks,
     });
     leadership.timeMs = () => time.nowMs();
     this.time = time;

@@ -7,7 +7,7 @@ import type { BlockId } from '../../model/blocks.js';
 import type { OmQueries, OmStatistics } from '../../rpc/api/om-api.js';
 import { count } from '../../rpc/control/parse.js';
 import type { ResultOf } from '../../rpc/control/service.js';
-import { unspentBlocks } from '../state/allocations.js';
+import { unusedBlocks } from '../state/allocations.js';
 import { STORE_ID, usageOf } from '../state/buckets.js';
 import { countersOf } from '../state/counters.js';
 import { MAX_BLOCK_PAGE_ITEMS, MAX_COUNTS } from '../state/limits.js';
@@ -108,7 +108,7 @@ async function leasedBlocks(
   const blocks: ListedBlock[] = [];
   for (const lease of leases) {
     if (blocks.length >= limit) break;
-    for (const [containerId, localId] of unspentBlocks(lease)) {
+    for (const [containerId, localId] of unusedBlocks(lease)) {
       const block = { containerId, localId, state: 'allocated' } as const;
       if (compare(block, after) > 0) blocks.push(block);
     }

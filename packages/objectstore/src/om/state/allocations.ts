@@ -125,7 +125,7 @@ export function createLease(
   return leaseId;
 }
 
-export function unspentBlocks(lease: LeaseRow): StoredBlockId[] {
+export function unusedBlocks(lease: LeaseRow): StoredBlockId[] {
   const blocks: StoredBlockId[] = [];
   for (let offset = 0; offset < lease.count; offset++) {
     if (!isUsed(lease, offset)) blocks.push([lease.containerId, lease.firstLocalId + offset]);
@@ -208,7 +208,7 @@ export async function expireOverdue(
 function closeLease(tx: Transaction, leaseId: number): number {
   const lease = tx.get(LEASES, numberKey(leaseId));
   if (lease === undefined) return 0;
-  const unused = unspentBlocks(lease);
+  const unused = unusedBlocks(lease);
   freeBlocks(tx, unused, NEVER_COMMITTED);
   tx.delete(LEASES, numberKey(leaseId));
   addCount(tx, 'leases', -1);

@@ -33,7 +33,7 @@ export interface PieceAccess {
    * Reads a shard's piece from orphans, when no holder has it. Those bytes are not verified, so the
    * reader must do that.
    */
-  spare?(shardId: number, range: Range): Promise<Uint8Array | undefined>;
+  readOrphan?(shardId: number, range: Range): Promise<Uint8Array | undefined>;
   /** Lends the buffers of whole decoded slices. */
   readonly buffers?: Pick<MessagePool, 'lend'> | undefined;
 }
@@ -130,9 +130,9 @@ export class CodedBlock {
         failure = this.#noted(node, error);
       }
     }
-    const spare = await this.#access.spare?.(this.#shardIdOf(piece), range);
-    if (spare === undefined) throw failure;
-    return spare;
+    const bytes = await this.#access.readOrphan?.(this.#shardIdOf(piece), range);
+    if (bytes === undefined) throw failure;
+    return bytes;
   }
 
   async *#data(piece: number, from: number, end: number): AsyncGenerator<Uint8Array, void> {

@@ -1,5 +1,5 @@
 /** The databases stay close to their disks, which bounds their memory and the replay of a log. */
-import { OUTCOMES } from '#src/db/executor.js';
+import { RESULTS } from '#src/db/executor.js';
 import { numberKey } from '#src/db/keys.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
@@ -7,7 +7,7 @@ import type { Run } from '../run.js';
 const NAME = 'bounded buffers';
 /** The delay of a flush, and the time for the one before it. */
 const FLUSHED_WITHIN_MS = 1300;
-const REQUEST_ID_AT = OUTCOMES.prefix.length + numberKey(0).length;
+const REQUEST_ID_AT = RESULTS.prefix.length + numberKey(0).length;
 
 export function flushes(run: Run): Observer {
   const stored = new Set<string>();
@@ -23,7 +23,7 @@ export function flushes(run: Run): Observer {
     },
     onBatch({ host }, database, batch) {
       if (database === 'datanode') return;
-      const outcomes = [...batch].filter(([key, row]) => key.startsWith(OUTCOMES.prefix) && row);
+      const outcomes = [...batch].filter(([key, row]) => key.startsWith(RESULTS.prefix) && row);
       for (const [key] of outcomes) stored.add(key.slice(REQUEST_ID_AT));
       // Each command has an outcome, and none is applied while more changes than this are pending.
       if (outcomes.length <= (run.scenario.maxPendingChanges ?? Infinity) + 1) return;

@@ -3,7 +3,7 @@
  * from there only what the store is free to choose: the order of the writes, their times and ids,
  * and the moment at which a restore or a lifecycle rule gets to a key.
  */
-import type { LoggedCommand, Outcome } from '#src/db/executor.js';
+import type { CommandResult, LoggedCommand } from '#src/db/executor.js';
 import { numberKey } from '#src/db/keys.js';
 import type { Reader } from '#src/db/types.js';
 import { S3_VOLUME } from '#src/model/namespace.js';
@@ -123,7 +123,7 @@ export function witness(run: Run): Observer {
   const checker = run.replies;
   /** Each member applies each entry, and a retry may be logged again. Only the first counts. */
   const seen = new Set<string>();
-  const watch = (logged: LoggedCommand, reader: Reader): ((outcome: Outcome) => void) => {
+  const watch = (logged: LoggedCommand, reader: Reader): ((outcome: CommandResult) => void) => {
     const { method, requestId, timeMs } = logged;
     const args = logged.args as Arguments;
     const modelled = checker.state.get(args.bucket ?? '');

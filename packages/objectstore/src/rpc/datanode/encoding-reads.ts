@@ -7,7 +7,7 @@ import { gather, type PieceAccess, type Range, readCoded } from './coded-reads.j
 import { nameOf, readBlock } from './reads.js';
 
 /** The bytes may be lent. A failure has `details.isUnreachable` if a holder did not reply. */
-export async function readFromForms(
+export async function readFromEncodings(
   access: PieceAccess,
   { replicas, layouts }: Sources,
   block: BlockRef,
