@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { NULL_LOGGER } from 'kontiki';
+import { problemOf } from '../model/errors.js';
 import { installCopy, receiveCopy } from './copy.js';
 import { APPLIED, type LoggedCommand, RESULTS } from './executor.js';
 import { copyAt, roleFolder } from './folder.test-support.js';
 import { levelOf } from './levels.js';
-import { findingOf } from './records.js';
 import { DatabaseStateMachine } from './state-machine.js';
 
 const PERIOD_MS = 10 * 60_000;
@@ -28,7 +28,7 @@ function setUp(t: TestContext) {
       logger: NULL_LOGGER,
       startCopy: async () => copyAt(20),
       async rebuild(cause) {
-        steps.push(findingOf(cause).replace(/.* is corrupt: /, ''));
+        steps.push(problemOf(cause).replace(/.* is corrupt: /, ''));
         await receiveCopy(storage, directory, copyAt(20));
         await installCopy(storage.fileSystem, directory);
       },
