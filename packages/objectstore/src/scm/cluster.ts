@@ -40,8 +40,7 @@ import {
   type ClusterView,
   type ContainerState,
   type Move,
-  type NodeState,
-  newNode,
+  NodeState,
   type PipelineState,
 } from './state/state.js';
 
@@ -382,8 +381,7 @@ export class Cluster implements ClusterView {
   }
 
   #addNode(row: NodeRow): NodeState {
-    const { nowMs, index } = this;
-    const node = newNode(row, { nowMs, index, ordinal: ++this.#lastOrdinal });
+    const node = new NodeState(row, ++this.#lastOrdinal, this.nowMs, this.index);
     this.nodes.set(row.id, node);
     return node;
   }

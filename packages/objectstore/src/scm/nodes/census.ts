@@ -71,7 +71,7 @@ export function takeCensus(view: ClusterView): Census {
   return {
     eligible,
     get eligibleByZone() {
-      byZone ??= groupByZone(eligible);
+      byZone ??= groupBy(eligible, zoneOf);
       return byZone;
     },
     zoneCount: zones.size,
@@ -89,12 +89,12 @@ export function takeCensus(view: ClusterView): Census {
   };
 }
 
-function groupByZone(nodes: readonly NodeState[]): Map<string, NodeState[]> {
-  const groups = new Map<string, NodeState[]>();
-  for (const node of nodes) {
-    const group = groups.get(zoneOf(node)) ?? [];
-    group.push(node);
-    groups.set(zoneOf(node), group);
+export function groupBy<T, Key>(items: readonly T[], keyOf: (item: T) => Key): Map<Key, T[]> {
+  const groups = new Map<Key, T[]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item)) ?? [];
+    group.push(item);
+    groups.set(keyOf(item), group);
   }
   return groups;
 }

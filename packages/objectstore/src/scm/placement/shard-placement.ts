@@ -2,7 +2,7 @@
 import { type Layout, shardIdsOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
 import { capacityOf, domainOf } from '../coding/domains.js';
-import { drawOf, sampleOf } from '../nodes/census.js';
+import { drawOf, groupBy, sampleOf } from '../nodes/census.js';
 import { wholeBytesOf, withId } from '../review/encodings.js';
 import { type Holders, narrow, type Target } from '../review/holders.js';
 import {
@@ -135,9 +135,8 @@ export function placeShards(
 
 /** Takes the holder of each shard that crowds the set least, and adds it to `spread`. */
 export function chooseShards(view: ClusterView, spread: Spread, all: readonly Holder[]): Holder[] {
-  const groups = [...new Set(all.map(({ report }) => report.containerId))]
-    .map((id) => withId(all, id))
-    .sort((a, b) => a.length - b.length);
+  const byId = groupBy(all, ({ report }) => report.containerId);
+  const groups = [...byId.values()].sort((a, b) => a.length - b.length);
   const isLeaving = ({ node, report }: Holder): number =>
     Number(view.moves.get(report.containerId)?.from === node);
   return groups.flatMap((holders) => {

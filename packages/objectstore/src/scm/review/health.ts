@@ -1,6 +1,7 @@
 /** Decides how healthy a container is, and which losses a coded one would survive. Pure. */
 import type { Layout } from '../../model/pieces.js';
 import type { ContainerStatus } from '../../rpc/api/scm-api.js';
+import { groupBy } from '../nodes/census.js';
 import {
   type CodedCondition,
   type Holder,
@@ -118,24 +119,19 @@ export function codedConditionOf(
   const running = soundOf(holders).filter(({ node }) => isLive(node));
   const shards = [...new Map(running.map((one) => [one.report.containerId, one])).values()];
   const margin = hasNoBlocks(holders) ? Number.POSITIVE_INFINITY : shards.length - set.k;
-  const countBy = <Key>(keyOf: (one: Holder) => Key): Map<Key, number> => {
-    const counts = new Map<Key, number>();
-    for (const one of shards) counts.set(keyOf(one), (counts.get(keyOf(one)) ?? 0) + 1);
-    return counts;
-  };
-  const survived = (counts: Map<unknown, number>): number => {
+  const survived = (groups: Map<unknown, Holder[]>): number => {
     if (margin < 0 || !Number.isFinite(margin)) return Math.max(-1, margin);
-    const largestFirst = [...counts.values()].sort((a, b) => b - a);
+    const largestFirst = [...groups.values()].map(({ length }) => length).sort((a, b) => b - a);
     return largestFirst.filter((_, n) => sumOf(largestFirst.slice(0, n + 1)) <= margin).length;
   };
-  const needed = <Key>(counts: Map<Key | undefined, number>): Key[] =>
-    [...counts].flatMap(([key, count]) => (key !== undefined && count > margin ? [key] : []));
-  const byNode = countBy(nodeOf);
-  const byDisk = countBy(({ node, report }) => `${node.row.id} ${report.diskId}`);
+  const needed = <Key>(groups: Map<Key | undefined, Holder[]>): Key[] =>
+    [...groups].flatMap(([key, { length }]) => (key !== undefined && length > margin ? [key] : []));
+  const byNode = groupBy(shards, nodeOf);
+  const byDisk = groupBy(shards, ({ node, report }) => `${node.row.id} ${report.diskId}`);
   return {
     survives: { nodes: survived(byNode), disks: survived(byDisk) },
     neededNodes: needed(byNode),
-    neededZones: needed(countBy(({ node }) => node.row.zone)),
+    neededZones: needed(groupBy(shards, ({ node }) => node.row.zone)),
     builders,
     wholeBytes: wholeBytesOf(holders.all),
     storedBytes: sumOf(inEncoding(holders.live, set).map(({ report }) => report.usedBytes)),

@@ -21,7 +21,9 @@ import type { ContainerRow, NodeRow, PipelineRow } from './rows.js';
 
 export type Liveness = 'responsive' | 'silent' | 'stale' | 'dead';
 
-export interface NodeState {
+type CopyFailure = { count: number; retryAtMs: number; message: string };
+
+export class NodeState {
   row: NodeRow;
   /** Differs between nodes, and grows in the order in which this leader came to know them. */
   readonly ordinal: number;
@@ -29,45 +31,55 @@ export interface NodeState {
   readonly seed: number;
   liveness: Liveness;
   /** This leader has a full report from the node's current process. */
-  hasReported: boolean;
+  hasReported = false;
   /** Absent until this leader hears from the node. */
-  startId?: string;
+  startId: string | undefined;
   /** The last heartbeat, or else the start of this leadership. */
   heardAtMs: number;
   /** When the node last started or came back. */
   returnedAtMs: number;
-  disks: readonly DiskReport[];
+  disks: readonly DiskReport[] = [];
   /** Of its emptiest disk that takes new containers. */
-  freeBytes: number;
+  freeBytes = 0;
   /** Of all its disks. One that is being emptied adds no capacity. */
-  usage: Usage;
+  usage: Usage = { usedBytes: 0, capacityBytes: 0 };
   /** Set once this leader has seen that it is in maintenance. */
   maintenanceEndsAtMs: number | undefined;
-  bytesWritten: number;
-  bytesRead: number;
+  bytesWritten = 0;
+  bytesRead = 0;
   /** It changes through `PipelineTable.setReports`. */
-  pipelines: ReadonlyMap<string, PipelineReport>;
+  pipelines: ReadonlyMap<string, PipelineReport> = new Map();
   readonly replicas: NodeReplicas<NodeState>;
   /** Includes each of its replicas whose container the SCM does not have. */
-  readonly unknown: Set<number>;
+  readonly unknown = new Set<number>();
   /** The ids under which it holds other containers than the SCM's. Nothing touches those. */
-  readonly foreign: Set<number>;
+  readonly foreign = new Set<number>();
   /** Those of them that the full report in progress has not named yet. */
-  unconfirmedForeign: Set<number>;
+  unconfirmedForeign = new Set<number>();
   /** Of its latest full report, if that came in pages. */
   lastPage: ReportPage | undefined;
   /** See `Heartbeat.level`. */
-  level: number;
-  knowsShards: boolean;
+  level = 1;
+  knowsShards = false;
   /** Since its start, it was seen to have the data that it should hold. */
-  hasCaughtUp: boolean;
+  hasCaughtUp = false;
   /** The bytes copied so far, by container. It changes through `Copies`. */
-  readonly replications: Map<number, number>;
-  readonly replicationFailures: Map<number, { count: number; retryAtMs: number; message: string }>;
+  readonly replications = new Map<number, number>();
+  readonly replicationFailures = new Map<number, CopyFailure>();
   /** Containers that may have a command for this node. */
-  readonly work: Set<number>;
-  /** Containers that it may have to copy, by their number of intact replicas; moves come last. */
-  readonly repairs: readonly Set<number>[];
+  readonly work = new Set<number>();
+  /** Containers that it may have to copy, by urgency; moves come last. */
+  readonly repairs = Array.from({ length: MOVE_URGENCY + 1 }, () => new Set<number>());
+
+  constructor(row: NodeRow, ordinal: number, nowMs: number, index: ReplicaIndex<NodeState>) {
+    this.row = row;
+    this.ordinal = ordinal;
+    this.seed = Number.parseInt(row.id.slice(0, 8), 16) | 0;
+    this.liveness = row.isDead ? 'dead' : 'responsive';
+    this.heardAtMs = nowMs;
+    this.returnedAtMs = nowMs;
+    this.replicas = index.createList(() => this);
+  }
 }
 
 export interface PipelineState {
@@ -173,41 +185,6 @@ export interface ClusterView {
 export const MAX_REPLICAS = 3;
 /** The urgency of the balancer's copies, which is below that of every repair. */
 export const MOVE_URGENCY = MAX_REPLICAS + 1;
-
-export function newNode(
-  row: NodeRow,
-  { nowMs, ordinal, index }: { nowMs: number; ordinal: number; index: ReplicaIndex<NodeState> },
-): NodeState {
-  const node: NodeState = {
-    row,
-    ordinal,
-    seed: Number.parseInt(row.id.slice(0, 8), 16) | 0,
-    liveness: row.isDead ? 'dead' : 'responsive',
-    hasReported: false,
-    heardAtMs: nowMs,
-    returnedAtMs: nowMs,
-    disks: [],
-    freeBytes: 0,
-    usage: { usedBytes: 0, capacityBytes: 0 },
-    maintenanceEndsAtMs: undefined,
-    bytesWritten: 0,
-    bytesRead: 0,
-    pipelines: new Map(),
-    replicas: index.createList(() => node),
-    unknown: new Set(),
-    foreign: new Set(),
-    unconfirmedForeign: new Set(),
-    lastPage: undefined,
-    level: 1,
-    knowsShards: false,
-    hasCaughtUp: false,
-    replications: new Map(),
-    replicationFailures: new Map(),
-    work: new Set(),
-    repairs: Array.from({ length: MOVE_URGENCY + 1 }, () => new Set()),
-  };
-  return node;
-}
 
 export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
 
