@@ -2,7 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AclEntry } from '../../model/namespace.js';
 import { checkAclLength, withoutRights, withRights } from './acls.js';
-import { checkedSlot, checkParent, findSlot, isReadOnly, makeSlot } from './entries.js';
+import {
+  checkedSlot,
+  checkParent,
+  findSlot,
+  isReadOnly,
+  makeSlot,
+  touchParent,
+} from './entries.js';
 import { MemoryRows, numbers } from './memory-rows.test-support.js';
 import { keySource } from './sources.js';
 import { childKey, KEYS, PREFIX_ACLS } from './tables.js';
@@ -45,6 +52,15 @@ test('an open file is refused if its directory is gone, or is another one', () =
   assert.throws(() => checkParent(rows, bucket, 'a/k', id + 1), replaced);
   const gone = { reason: 'NoSuchDirectory', message: /was deleted or renamed/ };
   assert.throws(() => checkParent(rows, bucket, 'b/k', id), gone);
+});
+
+test('a change in a directory sets the time of that directory alone', () => {
+  const rows = new MemoryRows();
+  const bucket = rows.newBucket({ layout: 'directories' });
+  touchParent(rows, makeSlot(rows, bucket, 'a/b/k', CREATOR), 7);
+  touchParent(rows, makeSlot(rows, bucket, 'ax', CREATOR), 8);
+  const times = ['a', 'a/b'].map((key) => findSlot(rows, bucket, key)?.row?.modifiedMs);
+  assert.deepEqual(times, [undefined, 7]);
 });
 
 test('a listing opens no cursor on a directory without files, nor past its prefix', async (t) => {
