@@ -13,6 +13,7 @@ import type { Report } from './probe.js';
 
 const HOME = fileURLToPath(new URL('..', SOURCES));
 const PROBE = JSON.stringify(new URL('probe.js', import.meta.url));
+const ENDLESS = 'it does not end';
 
 /** A test file, with what it reaches and costs without a mutant. */
 export interface TestFile {
@@ -82,8 +83,15 @@ export class MutatedCopy {
   }
 
   /** Runs a test file with a mutant, and returns its first failure. */
-  failureOf({ path, cpuMs, idleMs }: TestFile, mutant: number): Promise<string | undefined> {
-    return this.#run(path, 3 * cpuMs + 2000, 3 * idleMs + 10_000, { MUTANT: String(mutant) });
+  async failureOf(file: TestFile, mutant: number): Promise<string | undefined> {
+    const { path, cpuMs, idleMs } = file;
+    const variables = { MUTANT: String(mutant) };
+    const failure = await this.#run(path, 3 * cpuMs + 2000, 3 * idleMs + 10_000, variables);
+    if (failure !== ENDLESS) return failure;
+    // If the machine has become busier, the file now waits longer without the mutant too.
+    const now = await this.measure(path);
+    if (typeof now === 'string') throw new Error(`${path} now fails without a mutant: ${now}`);
+    return now.idleMs > 2 * idleMs + 1000 ? await this.failureOf(now, mutant) : failure;
   }
 
   async #run(
@@ -109,6 +117,6 @@ export class MutatedCopy {
     const [status] = await once(child.on('exit', stop), 'close');
     fs.rmSync(TMPDIR, { recursive: true, maxRetries: 3 });
     if (status === 0) return undefined;
-    return failure ?? (status === null ? 'it does not end' : `it exits with ${status}`);
+    return failure ?? (status === null ? ENDLESS : `it exits with ${status}`);
   }
 }

@@ -42,7 +42,7 @@ if (MUTANT_REPORT !== undefined) {
   });
 }
 
-// A test that waits forever uses no CPU time. Unlike wall time, idle time hardly grows with load.
+// A test that waits forever never reaches its limit of CPU time.
 setInterval(() => {
   if (idleMs() > Number(MUTANT_MAX_IDLE_MS)) process.kill(process.pid, 'SIGKILL');
 }, 1000).unref();
