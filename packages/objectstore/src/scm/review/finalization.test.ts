@@ -48,6 +48,7 @@ test('without that proof, the last commit is forced once no better one can appea
     ['a', [sealed(9), BARE, BARE], { ...CLOSING, ...forced(9) }],
     ['a 9,12', [sealed(9), BARE, BARE], { ...CLOSING, ...forced(12) }],
     ['', [BARE, BARE, BARE], CLOSING],
+    ['', [{ ...sealed(9, 1), state: 'open' }, sealed(9, 1), DEAD], CLOSING],
   ]);
   const choice = chooseFinalization(scene([sealed(9, 5), BARE, BARE], CLOSING));
   assert.deepEqual(choice?.forced, { commitSequenceIds: [9], logEnd: { term: 5, index: 20 } });
