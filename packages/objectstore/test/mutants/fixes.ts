@@ -3,6 +3,7 @@ import { CODING_ROWS } from './coding.js';
 import { GUARANTEE_ROWS } from './guarantees.js';
 import { type Mutant, readSource } from './mutant.js';
 import { ORPHAN_ROWS } from './orphans.js';
+import { REPLY_ROWS } from './replies.js';
 import { CLIENT_ROWS } from './rules/client.js';
 import { DATANODE_ROWS } from './rules/datanode.js';
 import { NODE_ROWS } from './rules/node.js';
@@ -21,6 +22,7 @@ const ROWS: readonly Row[] = [
   ...CODING_ROWS,
   ...ORPHAN_ROWS,
   ...GUARANTEE_ROWS,
+  ...REPLY_ROWS,
 ];
 
 export function fixMutants(): Mutant[] {

@@ -2,7 +2,13 @@
  * Some mutants matter only after a certain fault, which few seeds draw, and other ones whenever the
  * list of faults changes. The search gives each seed the faults that such a mutant needs instead.
  */
-import { drawFaulty, drawReplicated, type Scenario } from '../sim/scenario.js';
+import {
+  CROWDED_EVERY,
+  drawFaulty,
+  drawReplicated,
+  drawScenario,
+  type Scenario,
+} from '../sim/scenario.js';
 import { SNAPSHOT_OPERATION, SYNC_OPERATION, TRASH_OPERATION } from '../sim/settings.js';
 import type { Mutant } from './mutant.js';
 
@@ -17,6 +23,8 @@ export interface Occasion {
   /** From the start of the last fault to the end of all. */
   readonly afterMs?: number;
   readonly shape?: Partial<Scenario>;
+  /** Its seeds are the crowded ones among the default seeds, as they are. */
+  readonly isCrowded?: true;
 }
 
 const ONE = { founders: 1, joiners: 0, disks: 1 };
@@ -34,6 +42,7 @@ const JOINED = { ...ONE, joiners: 2 };
 
 /** The first that matches a title counts. */
 const OCCASIONS: readonly Occasion[] = [
+  { title: /^rule reply: /, faults: [], isCrowded: true },
   {
     title:
       /^rule guarantee, (durable promises|committed replies|fresh lookups|revisions|.* an append)/,
@@ -388,6 +397,7 @@ export function occasionOf(mutant: Mutant): Occasion | undefined {
 
 export function scenarioFor(seed: number, occasion: Occasion | undefined): Scenario {
   if (occasion === undefined) return drawFaulty(seed);
+  if (occasion.isCrowded) return drawScenario(seed * CROWDED_EVERY);
   const { firstMs = FIRST_MS, gapMs = 1000, afterMs = AFTER_MS, shape } = occasion;
   const faults = occasion.faults.map((name, n) => ({
     ...{ name, atMs: firstMs + n * gapMs },

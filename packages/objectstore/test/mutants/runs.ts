@@ -1,6 +1,6 @@
 /** The entry point of the program with the mutants. */
 import type { Violation } from '../sim/run.js';
-import { drawScenario, type Scenario } from '../sim/scenario.js';
+import { drawFaulty, type Scenario } from '../sim/scenario.js';
 import { shrink } from '../sim/shrink.js';
 import { simulate } from '../sim/simulate.js';
 import { switches } from './switches.js';
@@ -19,7 +19,7 @@ export async function shrinkScenario(given: Scenario, mutant: number) {
 }
 
 export function runSeed(seed: number, mutant?: number): Promise<Outcome> {
-  return runScenario(drawScenario(seed), mutant);
+  return runScenario(drawFaulty(seed), mutant);
 }
 
 export async function runScenario(scenario: Scenario, mutant?: number): Promise<Outcome> {

@@ -102,6 +102,7 @@ const OTHERS = [
   'bucket snapshot deleted',
   'bucket snapshot restored',
   'model: event',
+  'model: event of a listener',
   'model: expiry',
   'model: step of a restore',
 ];

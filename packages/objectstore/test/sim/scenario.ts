@@ -178,8 +178,11 @@ export function crowded(base: Scenario): Scenario {
     ...fault,
     atMs: fault.atMs + durationMs / 2,
   }));
+  // One node serves a request in far less CPU time, and has all the logic of the namespace.
+  const isAlone = base.seed % 2 === 1 && base.redundancy === undefined;
   return {
     ...base,
+    ...(isAlone && { founders: 1, joiners: 0 }),
     containerBlocks: pick(random, [100, 300]),
     scrubIntervalMs: 600_000,
     ...(base.maxPendingChanges && { maxPendingChanges: 200 }),
@@ -200,7 +203,10 @@ export function visited(base: Scenario): Scenario {
   return { ...base, visitors: { count: 3, perWave: 1 } };
 }
 
-/** Every fifth seed is crowded. */
+/** One seed in so many is crowded. */
+export const CROWDED_EVERY = 5;
+
 export function drawScenario(seed: number): Scenario {
-  return (seed % 5 === 0 ? crowded : visited)(drawFaulty(seed));
+  if (seed % CROWDED_EVERY !== 0) return visited(drawFaulty(seed));
+  return crowded(seed % 2 === 0 ? drawFaulty(seed) : drawReplicated(seed));
 }

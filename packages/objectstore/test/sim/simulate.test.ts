@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drawScenario, type Scenario } from './scenario.js';
+import { crowded, drawScenario, type Scenario } from './scenario.js';
 import { simulate } from './simulate.js';
 import { Worker } from './workers.js';
+import { S3_OPERATIONS } from './world/gateway.js';
 
 function scenarioWith(seed: number, founders: number, ...names: string[]): Scenario {
   const faults = names.map((name, n) => ({ name, atMs: 500 + 500 * n, seed: seed + n }));
@@ -21,6 +22,19 @@ test('three nodes survive a crash and a partition, and free all space in the end
     wanted.filter((name) => !reached.has(name)),
     [],
   );
+});
+
+test('a crowded run gets the replies that the model predicts, and leaks nothing', async () => {
+  const { violation, reached, operations } = await simulate({
+    ...crowded(scenarioWith(1, 1)),
+    faults: [],
+  });
+  assert.equal(violation, undefined);
+  assert.ok(operations > 2000, `${operations} requests`);
+  // A single run may miss a few rare operations, and other ones for each seed.
+  const missed = S3_OPERATIONS.filter((name) => !reached.has(`S3: ${name}`));
+  assert.ok(missed.length <= 3, `it never sent ${missed}`);
+  assert.ok(reached.has('all space freed'));
 });
 
 test('a scenario replays exactly, after other runs and in another process', async () => {

@@ -42,6 +42,7 @@ export interface Logged {
   readonly etag?: string;
   readonly versionId?: string;
   readonly uploadId?: string;
+  readonly partNumber?: number;
   readonly undoSnapshot?: string;
   readonly ifObjectId?: number;
   readonly bypassesGovernance?: boolean;

@@ -16,12 +16,13 @@ import {
 
 export const DAY_MS = 86_400_000;
 
-/** An event that a webhook must get, after all earlier ones of its key. */
+/** An event, which must arrive after all earlier ones of its key. */
 export interface BucketEvent {
   readonly bucket: string;
   readonly key: string;
   readonly name: string;
-  readonly ruleId: string;
+  /** The rule that sends it to the webhook, if one does. */
+  readonly ruleId: string | undefined;
   readonly user: string;
   readonly timeMs: number;
   readonly versionId: string | undefined;
@@ -159,9 +160,13 @@ export class Change {
     const { timeMs } = this.entry;
     const isNew = chosenId !== 'null' && !bucket.written.some((one) => one.versionId === chosenId);
     const versionId = hasId ? (isNew && chosenId) || '(a new id)' : 'null';
-    const { mode, days = 0 } = (fresh.kind === 'object' && bucket.settings.lock) || {};
-    const byDefault = mode === undefined ? undefined : { mode, untilMs: timeMs + days * DAY_MS };
-    const retention = fresh.retention ?? byDefault;
+    const { mode, days = 0, years = 0 } = (fresh.kind === 'object' && bucket.settings.lock) || {};
+    const until = new Date(timeMs + days * DAY_MS);
+    const byDefault = mode && {
+      mode,
+      untilMs: until.setUTCFullYear(until.getUTCFullYear() + years),
+    };
+    const retention = fresh.retention ?? (byDefault || undefined);
     const version = { ...fresh, id: bucket.written.length + 1, versionId, timeMs, retention };
     const replaced = findVersion(bucket, fresh.key, versionId);
     bucket.versions = [version, ...bucket.versions.filter((one) => one !== replaced)];
@@ -209,20 +214,19 @@ export class Change {
     return version;
   }
 
-  /** Queues an event, if a rule asks for it. All rules name one webhook, which gets it once. */
+  /** All rules name one webhook, which gets an event once, for the first rule that asks for it. */
   tell(bucket: Bucket, name: string, version: Version): void {
     const { key, kind } = version;
     const rule = bucket.settings.notifications?.find(
       ({ events, prefix, suffix }) =>
         key.startsWith(prefix) && key.endsWith(suffix) && events.some((one) => fits(one, name)),
     );
-    if (rule === undefined) return;
     const shown = /Removed|Expiration/.test(name) ? undefined : version;
     this.events.push({
       bucket: bucket.name,
       key: kind === 'directory' ? `${key}/` : key,
       name,
-      ruleId: rule.id,
+      ruleId: rule?.id,
       user: this.user ?? bucket.owner,
       timeMs: this.entry.timeMs,
       versionId: bucket.settings.versioning && version.versionId,

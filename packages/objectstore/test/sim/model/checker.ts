@@ -12,7 +12,7 @@
  */
 import type { Run } from '../run.js';
 import { type Entry, type Plan, type Prediction, Refusal, type Reply, type View } from './calls.js';
-import { Change } from './change.js';
+import { type BucketEvent, Change } from './change.js';
 import { describeMismatch, isSameReply } from './comparison.js';
 import { EventQueues } from './events.js';
 import type { Namespace } from './state.js';
@@ -52,7 +52,9 @@ const replyOf = (result: Reply | Refusal): Reply =>
   result instanceof Refusal ? result.reply : result;
 
 export class ReplyChecker {
-  readonly events: EventQueues;
+  readonly webhook = new EventQueues();
+  /** The one listener, if the run has it. */
+  listener: { readonly queues: EventQueues; wants(event: BucketEvent): boolean } | undefined;
   /** The open requests, by the access key or the id that their entries have in the log. */
   readonly open = new Map<string, Request>();
   /** Every state so far. */
@@ -64,7 +66,6 @@ export class ReplyChecker {
 
   constructor(run: Run) {
     this.#run = run;
-    this.events = new EventQueues(this);
   }
 
   get state(): Namespace {
@@ -143,7 +144,10 @@ export class ReplyChecker {
 
   adopt(change: Change): void {
     this.states.push(change.buckets);
-    this.events.expect(change.events);
+    for (const event of change.events) {
+      if (event.ruleId !== undefined) this.webhook.expect(event);
+      if (this.listener?.wants(event)) this.listener.queues.expect({ ...event, ruleId: undefined });
+    }
   }
 
   /** The pairs of states that two reads can have seen until the state `to`, the likeliest first. */

@@ -1,5 +1,10 @@
 /** Predicts what the store's own client returns. It has the rights of an administrator. */
-import { differenceOf, type ListingQuery, listingOf } from '#src/om/plain-model.test-support.js';
+import {
+  compareBytes,
+  differenceOf,
+  type ListingQuery,
+  listingOf,
+} from '#src/om/plain-model.test-support.js';
 import { privateAcl } from './access.js';
 import { addBucket, removeBucket } from './buckets.js';
 import { adapted, bucketIn, type Plan, type Prediction, type Reply, refuse } from './calls.js';
@@ -12,9 +17,11 @@ import {
   type Deletion,
   isBelow,
   parentsOf,
+  withoutContent,
 } from './change.js';
 import { objectsFor } from './listings.js';
 import { addPart, addUpload, completeUpload, requireUpload, type UploadName } from './multipart.js';
+import { taggingEvent } from './object-changes.js';
 import {
   type Bucket,
   currentOf,
@@ -232,7 +239,45 @@ export const BUCKET_CALLS = {
     },
 };
 
+function createDirectory(change: Change, bucket: Bucket, key: string): void {
+  for (const path of [...parentsOf(bucket, key), key]) {
+    const { kind } = currentOf(bucket, path) ?? {};
+    if (kind === 'object') fail('KeyExists');
+    if (kind === undefined) change.add(bucket, withoutContent('directory', path, CLIENT_USER));
+  }
+}
+
+interface DirectoryPage {
+  readonly key: string;
+  /** Inclusive. */
+  readonly from: string;
+  readonly limit: number;
+}
+
+/** A file is listed as itself. */
+function listDirectory(bucket: Bucket, { key, from, limit }: DirectoryPage): Reply {
+  const named = key === '' ? undefined : (currentOf(bucket, key) ?? fail('NoSuchKey'));
+  const isInside = (one: Version): boolean =>
+    named?.kind === 'object' ? one === named : (parentsOf(bucket, one.key).at(-1) ?? '') === key;
+  const all = bucket.versions
+    .filter((one) => isInside(one) && compareBytes(one.key, from) >= 0)
+    .sort((a, b) => compareBytes(a.key, b.key))
+    .map((one) => [one.key, one.kind === 'directory', one.bytes.length]);
+  return ok(all.length > limit, ...all.slice(0, limit));
+}
+
 export const KEY_CALLS = {
+  setTags: (name: string, key: string, tags: Fields): Prediction =>
+    command('updateKey', name, (change, bucket) => {
+      const version = currentOf(bucket, key) ?? fail('NoSuchKey');
+      change.update(bucket, version, { tags });
+      change.tell(bucket, taggingEvent(tags), version);
+      return ok(undefined);
+    }),
+  createDirectory: (name: string, key: string): Prediction =>
+    command('createDirectory', name, (change, bucket) => ok(createDirectory(change, bucket, key))),
+  listDirectory: (name: string, page: DirectoryPage): Prediction =>
+    read(name, (bucket) => listDirectory(bucket, page)),
   put: (name: string, wish: ClientWrite, bytes: Buffer): Prediction =>
     write('commitKey', name, wish, (change, bucket, description) => {
       checkEncrypted(bucket, description.encryption);
@@ -299,10 +344,10 @@ export const UPLOAD_CALLS = {
     ({ first }) => {
       const { parts } = requireUpload(bucketIn(first, name), upload);
       if (parts.length === 0) fail('InvalidArgument');
-      const etags = linesOf(...parts.map(({ etag }) => etag));
+      const named = linesOf(parts.map(({ number, etag }) => [number, etag]));
       return {
         method: 'completeMultipartUpload',
-        fits: (args) => linesOf(...(args.parts ?? []).map(({ etag }) => etag)) === etags,
+        fits: (args) => linesOf(args.parts?.map((one) => [one.partNumber, one.etag])) === named,
         commit: (change) =>
           ok(
             summaryOf(

@@ -1,7 +1,9 @@
-/** The webhook of the model's buckets gets every event, and those of one key in order (O-33). */
+/** A webhook or a listener gets every event that it asks for, and those of a key in order (O-33). */
 import type { BucketEvent } from './change.js';
 
 export const WEBHOOK = { name: 'model', url: 'http://model.invalid/' };
+
+export type ReceivedEvent = BucketEvent & { readonly sequence: number };
 
 function textOf(event: BucketEvent): string {
   const { bucket, key, name, ruleId, user, timeMs, versionId, size, contentType } = event;
@@ -21,7 +23,7 @@ function textOf(event: BucketEvent): string {
   ]);
 }
 
-function eventIn(message: string): BucketEvent & { readonly sequencer: string } {
+export function eventOfMessage(message: string): ReceivedEvent {
   const [{ eventName, eventTime, userIdentity, s3 }] = JSON.parse(message).Records;
   return {
     ...s3.object,
@@ -32,40 +34,40 @@ function eventIn(message: string): BucketEvent & { readonly sequencer: string } 
     user: userIdentity.principalId,
     timeMs: Date.parse(eventTime),
     etag: s3.object.eTag,
+    sequence: Number.parseInt(s3.object.sequencer, 16),
   };
 }
 
 export class EventQueues {
   /** What has not arrived yet, by `BUCKET/KEY`. */
   readonly #waiting = new Map<string, string[]>();
-  /** By sequencer, since an event may arrive again. */
-  readonly #received = new Map<string, string>();
-  readonly #checker: { fail(message: string): void };
-
-  constructor(checker: { fail(message: string): void }) {
-    this.#checker = checker;
-  }
+  /** By sequence, since an event may arrive again. */
+  readonly #received = new Map<number, string>();
+  /** The greatest sequence so far, by `BUCKET/KEY`. */
+  readonly #latest = new Map<string, number>();
 
   /** An event that has not arrived yet. */
   get missing(): string | undefined {
     return [...this.#waiting.values()].flat()[0];
   }
 
-  expect(events: readonly BucketEvent[]): void {
-    for (const event of events) {
-      const name = `${event.bucket}/${event.key}`;
-      this.#waiting.set(name, [...(this.#waiting.get(name) ?? []), textOf(event)]);
-    }
+  expect(event: BucketEvent): void {
+    const name = `${event.bucket}/${event.key}`;
+    this.#waiting.set(name, [...(this.#waiting.get(name) ?? []), textOf(event)]);
   }
 
-  receive(message: string): void {
-    const event = eventIn(message);
+  /** Returns what is wrong with it, if anything. */
+  receive(event: ReceivedEvent): string | undefined {
+    const { sequence } = event;
+    const name = `${event.bucket}/${event.key}`;
     const text = textOf(event);
-    const expected =
-      this.#received.get(event.sequencer) ??
-      this.#waiting.get(`${event.bucket}/${event.key}`)?.shift();
-    this.#received.set(event.sequencer, text);
-    if (text === expected) return;
-    this.#checker.fail(`the webhook gets ${text}, and the model says ${expected ?? 'no event'}`);
+    const earlier = this.#received.get(sequence);
+    const expected = earlier ?? this.#waiting.get(name)?.shift();
+    if (text !== expected) return `${text}, and the model says ${expected ?? 'no event'}`;
+    if (earlier !== undefined) return undefined;
+    if (sequence < (this.#latest.get(name) ?? 0)) return `${text} with a sequencer that falls`;
+    this.#received.set(sequence, text);
+    this.#latest.set(name, sequence);
+    return undefined;
   }
 }

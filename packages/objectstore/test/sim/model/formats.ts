@@ -1,6 +1,7 @@
 /** How S3 writes documents, times and checksums. */
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
+import { crc32c } from '@node-rs/crc32';
 import { type Checksum, type Fields, sortedFields } from './state.js';
 
 /**
@@ -34,12 +35,11 @@ export function taggingXml(tags: Fields): string {
   return xml({ Tagging: { TagSet: { Tag } } });
 }
 
-/** For `CRC32` and the `SHA` family. */
+const CRCS: Readonly<Record<string, (bytes: Buffer) => number>> = { CRC32: crc32, CRC32C: crc32c };
+
 export function checksumOf(algorithm: string, bytes: Buffer): Checksum {
-  const digest =
-    algorithm === 'CRC32'
-      ? Buffer.from(crc32(bytes).toString(16).padStart(8, '0'), 'hex')
-      : hash(algorithm, bytes, 'buffer');
+  const crc = CRCS[algorithm]?.(bytes).toString(16).padStart(8, '0');
+  const digest = crc === undefined ? hash(algorithm, bytes, 'buffer') : Buffer.from(crc, 'hex');
   return { algorithm, type: 'FULL_OBJECT', value: digest.toString('base64') };
 }
 

@@ -103,7 +103,7 @@ export function expireVersion(
   const { timeMs } = change.entry;
   const version = findVersion(bucket, key, versionId);
   // With suspended versioning, the marker of an earlier expiry in this entry has replaced it.
-  if (version === undefined || version.timeMs === timeMs) return undefined;
+  if (version === undefined || !recent.at(-1)?.versions.includes(version)) return undefined;
   const isNewest = findVersion(bucket, key) === version;
   const wasDue = (state: Bucket): boolean => {
     const versions = state.versions.map((one) => (one.id === version.id ? version : one));

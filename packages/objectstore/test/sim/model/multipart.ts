@@ -43,7 +43,7 @@ import {
   type Version,
 } from './state.js';
 
-export type NamedPart = Pick<Part, 'number' | 'etag'>;
+export type NamedPart = Pick<Part, 'number' | 'etag' | 'checksum'>;
 
 export type UploadName = Pick<Upload, 'key' | 'uploadId'>;
 
@@ -82,7 +82,7 @@ export function addPart(change: Change, bucket: Bucket, name: UploadName, part: 
   change.checkQuota(bucket);
 }
 
-function checksumOfParts(upload: Upload, parts: readonly Part[], bytes: Buffer) {
+export function checksumOfParts(upload: Upload, parts: readonly Part[], bytes: Buffer) {
   const { algorithm, checksumType } = upload;
   if (algorithm === undefined) return undefined;
   if (checksumType === 'FULL_OBJECT') return checksumOf(algorithm, bytes);
@@ -95,12 +95,15 @@ export interface Completion extends UploadName {
   readonly parts: readonly NamedPart[];
   readonly minPartBytes: number;
   readonly conditions?: Conditions;
+  /** What the client expects of the object. */
+  readonly size?: string | undefined;
+  readonly checksum?: string | undefined;
 }
 
 export function completeUpload(change: Change, bucket: Bucket, completion: Completion): Version {
   const { key, uploadId, parts: named, minPartBytes, conditions } = completion;
-  const isNamed = (part: Part, { number, etag }: NamedPart): boolean =>
-    part.number === number && part.etag === etag;
+  const isNamed = (part: Part, { number, etag, checksum = part.checksum }: NamedPart): boolean =>
+    part.number === number && part.etag === etag && part.checksum?.value === checksum?.value;
   const current = currentOf(bucket, key);
   const earlier = current?.uploadId === uploadId ? current.parts! : [];
   if (earlier.length === named.length && earlier.every((part, at) => isNamed(part, named[at]!))) {
@@ -121,6 +124,8 @@ export function completeUpload(change: Change, bucket: Bucket, completion: Compl
   const digests = parts.map(({ etag }) => Buffer.from(etag, etag.includes('-') ? 'utf8' : 'hex'));
   const etag = `${md5Of(Buffer.concat(digests))}-${parts.length}`;
   const checksum = checksumOfParts(upload, parts, bytes);
+  if (Number(completion.size ?? bytes.length) !== bytes.length) refuse('400 InvalidRequest');
+  if ((completion.checksum ?? checksum?.value) !== checksum?.value) refuse('400 BadDigest');
   const content = { kind: 'object', key, bytes, etag, checksum, parts, uploadId } as const;
   bucket.uploads = bucket.uploads.filter((one) => one !== upload);
   change.user ??= upload.description.owner;
@@ -133,7 +138,7 @@ function create(call: BucketCall): Plan {
   authorize(call, 'PutObject');
   const algorithm = call.headers['x-amz-checksum-algorithm'];
   const checksumType = algorithm && (call.headers['x-amz-checksum-type'] ?? 'COMPOSITE');
-  if (checksumType === 'FULL_OBJECT' && algorithm !== 'CRC32') refuse('400 InvalidRequest');
+  if (checksumType === 'FULL_OBJECT' && !algorithm?.startsWith('CRC')) refuse('400 InvalidRequest');
   const description = describe(call);
   return {
     method: 'createMultipartUpload',
@@ -208,13 +213,21 @@ function complete(call: BucketCall): Plan {
   authorize(call, 'PutObject');
   if (parts.some(({ number }, at) => number !== at + 1)) {
     const later = findUpload(bucketIn(call.second, found), nameOf(call));
-    if (later?.algorithm) refuse('400 InvalidPartOrder');
+    if (later && (later.algorithm || parts.some(({ checksum }) => checksum)))
+      refuse('400 InvalidPartOrder');
   }
   const isEncrypted = findUpload(found, nameOf(call))?.description.encryption === 'store';
   return {
     method: 'completeMultipartUpload',
     commit(change) {
-      const completion = { ...nameOf(call), parts, minPartBytes, conditions: conditionsOf(call) };
+      const completion = {
+        ...nameOf(call),
+        parts,
+        minPartBytes,
+        conditions: conditionsOf(call),
+        size: call.headers['x-amz-mp-object-size'],
+        checksum: ALGORITHMS.map((one) => call.headers[checksumHeader(one)]).find(Boolean),
+      };
       const version = completeUpload(change, change.open(found), completion);
       const result = {
         Location: `${ORIGIN}/${found.name}/${encodePath(key)}`,

@@ -12,7 +12,7 @@ import {
 import { type Change, checkWritable, type Deletion, isLocked } from './change.js';
 import { xml } from './formats.js';
 import { namedObject, requireObject, versionHeaders } from './object-reads.js';
-import { checkAclAllowed, conditionsOf } from './object-writes.js';
+import { checkAclAllowed, checkTags, conditionsOf } from './object-writes.js';
 import { type Bucket, type Fields, findVersion, type Retention, type Version } from './state.js';
 
 export interface BatchDeletion {
@@ -119,10 +119,13 @@ function update(
   };
 }
 
+export const taggingEvent = (tags: Fields): string =>
+  `ObjectTagging:${Object.keys(tags).length > 0 ? 'Put' : 'Delete'}`;
+
 function setTags(call: BucketCall, action: string, tags: Fields, status: string): Plan {
   authorize(call, actionOn(action, call.query['versionId']), { object: namedObject(call) });
   const object = requireObject(call);
-  const event = `ObjectTagging:${Object.keys(tags).length > 0 ? 'Put' : 'Delete'}`;
+  const event = taggingEvent(tags);
   return update(call, { tags }, event, may(call, 'PutObjectTagging') ? undefined : object, status);
 }
 
@@ -176,7 +179,11 @@ function putRetention(call: BucketCall): Plan {
 export const OBJECT_CHANGES: Handlers = {
   DeleteObject: deleteObject,
   DeleteObjects: deleteObjects,
-  PutObjectTagging: (call) => setTags(call, 'PutObjectTagging', call.meaning as Fields, '200'),
+  PutObjectTagging(call) {
+    authorizeEarly(call, 'PutObjectTagging', { object: namedObject(call) });
+    checkTags(call.meaning as Fields);
+    return setTags(call, 'PutObjectTagging', call.meaning as Fields, '200');
+  },
   DeleteObjectTagging: (call) => setTags(call, 'DeleteObjectTagging', {}, '204'),
   PutObjectAcl: putAcl,
   PutObjectRetention: putRetention,

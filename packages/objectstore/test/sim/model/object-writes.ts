@@ -40,10 +40,11 @@ import {
   type Description,
   type Fields,
   readObject,
+  readVersion,
   type Version,
 } from './state.js';
 
-export const ALGORITHMS = ['CRC32', 'SHA1', 'SHA256'];
+export const ALGORITHMS = ['CRC32', 'CRC32C', 'SHA1', 'SHA256'];
 export const ORIGIN = 'https://127.0.0.1:9878';
 const STORAGE_CLASS = 'x-amz-storage-class';
 const STORED =
@@ -57,6 +58,10 @@ export function conditionsOf({ headers }: BucketCall): Conditions {
 export function checkAclAllowed({ settings }: Bucket, acl: Acl): void {
   if (settings.ownership === 'BucketOwnerEnforced') refuse('400 AccessControlListNotSupported');
   if (settings.block?.BlockPublicAcls && isPublicAcl(acl)) refuse('403 AccessDenied');
+}
+
+export function checkTags(tags: Fields): void {
+  if (Object.keys(tags).length > 10) refuse('400 InvalidTag');
 }
 
 function ownerOf({ found, principal, headers }: BucketCall): string {
@@ -83,6 +88,7 @@ export function describe(call: BucketCall, copiedTags?: Fields): Description {
   const { found, headers } = call;
   const { user, isAdmin, policy } = call.principal!;
   const tags = copiedTags ?? Object.fromEntries(new URLSearchParams(headers['x-amz-tagging']));
+  checkTags(tags);
   const owner = ownerOf(call);
   const acl = cannedAcl(headers['x-amz-acl'] ?? 'private', owner, found.owner);
   const own: Acl = { grants: [[user, 'FULL_CONTROL']], isStored: true };
@@ -94,6 +100,9 @@ export function describe(call: BucketCall, copiedTags?: Fields): Description {
   const stored = Object.entries(headers).filter(
     ([name, value]) => STORED.test(name) || (name === STORAGE_CLASS && value !== 'STANDARD'),
   );
+  const metadata = stored.filter(([name]) => name.startsWith('x-amz-meta-'));
+  if (metadata.flat().join('').replaceAll('x-amz-meta-', '').length > 2048)
+    refuse('400 MetadataTooLarge');
   const customerKey = headers[`${SSE}-customer-key`];
   const isEncrypted = headers[SSE] !== undefined || found.settings.isEncrypted;
   return {
@@ -246,7 +255,12 @@ function copyObject(call: BucketCall): Plan {
   const commit = (change: Change): Reply => {
     const bucket = change.open(found);
     if (isShared) {
-      const now = readObject(bucketIn(change.buckets, source.bucket), source.key, source.versionId);
+      const now = readVersion(
+        bucketIn(change.buckets, source.bucket),
+        source.key,
+        source.versionId,
+      );
+      if (now?.kind === 'directory') refuse('409 PathConflict');
       if (now?.kind !== 'object') refuse(source.versionId ? '404 NoSuchVersion' : '404 NoSuchKey');
       // The gateway begins again, and gives up only after many attempts.
       if (now.id !== object.id) refuse('503 SlowDown');

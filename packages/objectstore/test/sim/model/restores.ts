@@ -2,7 +2,7 @@
  * A restore of a snapshot takes several entries, and the store chooses the keys of each. The model
  * follows that choice, and checks what happens to each key, and that none is left out (O-74).
  */
-import { type Change, withoutContent } from './change.js';
+import { type Change, isBelow, withoutContent } from './change.js';
 import { type Bucket, currentOf, factsOf, type Restore, type Version } from './state.js';
 
 /** A path whose row an entry has changed, with the id of the version that it has added there. */
@@ -41,7 +41,7 @@ function restorePath(change: Change, bucket: Bucket, touched: Touched): string |
   const hasIds = bucket.settings.versioning !== undefined;
   let { restored, deleted } = restore;
   if (current !== undefined && current.kind !== kind) {
-    if (bucket.isTree && bucket.versions.some((one) => one.key.startsWith(`${key}/`))) {
+    if (current.kind === 'directory' && bucket.versions.some((one) => isBelow(one.key, key))) {
       return 'it is not empty';
     }
     if (hasIds) {

@@ -66,6 +66,8 @@ function dispatch(call: Call, { first, second }: View, minPartBytes: number): Re
   if (call.operation === 'ListBuckets') return listBuckets(call, second);
   if (call.operation === 'CreateBucket') return createBucket(call, first, second);
   const found = bucketIn(first, call.bucket);
+  const expectedOwner = call.headers['x-amz-expected-bucket-owner'] ?? found.owner;
+  if (expectedOwner !== found.owner) refuse('403 AccessDenied');
   return HANDLERS[call.operation]!({ ...call, found, second, minPartBytes });
 }
 

@@ -157,7 +157,9 @@ export interface Settings {
   readonly policy?: readonly Statement[] | undefined;
   readonly block?: PublicAccessBlock | undefined;
   /** With the default retention, if there is one. */
-  readonly lock?: { readonly mode?: string; readonly days?: number } | undefined;
+  readonly lock?:
+    | { readonly mode?: string; readonly days?: number; readonly years?: number }
+    | undefined;
   readonly isEncrypted?: boolean | undefined;
   readonly notifications?: readonly NotificationRule[] | undefined;
   readonly quota?: Partial<Usage> | undefined;

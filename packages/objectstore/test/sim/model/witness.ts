@@ -27,8 +27,11 @@ import { continueRestore, pathsToRestore } from './restores.js';
 import type { Bucket } from './state.js';
 
 /** The commands by which a client changes what the model knows. */
-export const WRITES =
-  /^((commit|copy|update|rename)(Key|Part)|deleteKeys|setLock|\w+(Bucket|Upload|Snapshot))$/;
+export const WRITES: ReadonlySet<string> = new Set(
+  `commitKey copyKey updateKey renameKey deleteKeys setLock createDirectory createBucket
+  updateBucket deleteBucket createMultipartUpload commitPart completeMultipartUpload
+  abortMultipartUpload createSnapshot renameSnapshot deleteSnapshot restoreSnapshot`.split(/\s+/),
+);
 /** A sweep has read its page within this many writes. */
 const RECENT_STATES = 200;
 
@@ -156,7 +159,7 @@ export function witness(run: Run): Observer {
   return {
     onCommand(machine, service, logged, database) {
       const { method, requestId } = logged;
-      const isFollowed = WRITES.test(method) || /^(continueRestore|applyLifecycle)$/.test(method);
+      const isFollowed = WRITES.has(method) || /^(continueRestore|applyLifecycle)$/.test(method);
       if (service !== 'om' || !isFollowed || seen.has(requestId)) return undefined;
       if (machine.isClone || machine.runsCommand || !checker.isActive) return undefined;
       return watch(logged, database as unknown as Reader);

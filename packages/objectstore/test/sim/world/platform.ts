@@ -11,7 +11,7 @@ import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
 import { isCrowded } from '../settings.js';
 import { webhookOf } from '../workload/protection.js';
-import { modelWebhookOf } from '../workload/visitors/webhook.js';
+import { modelWebhookOf } from '../workload/visitors/events.js';
 import { mountAll } from './file-system.js';
 import { s3PlatformOf } from './gateway.js';
 import type { Machine } from './machine.js';
@@ -103,8 +103,9 @@ export function platformOf(run: Run, machine: Machine, process: SimProcess): Pla
     processId: process.number,
     s3: s3PlatformOf(run, machine),
     async postJson(request, signal) {
-      const receiverOf = request.url === WEBHOOK.url ? modelWebhookOf : webhookOf;
-      await receiverOf(run, process)(request, signal);
+      const receiverOf: typeof modelWebhookOf =
+        request.url === WEBHOOK.url ? modelWebhookOf : webhookOf;
+      await receiverOf(run, process, machine)(request, signal);
       run.emit((observer) => observer.onDelivery?.(request.body));
     },
     isOwnHost: async (host) => host === machine.host,

@@ -94,10 +94,10 @@ export const BUCKET_ERRANDS: readonly Errand[] = [
   ...SETTING_ERRANDS,
   {
     name: 'CreateBucket',
-    weight: 16,
+    weight: 10,
     run: (visitor, draw) => createBucket(visitor, draw.one(BRIEF), draw.chance(10)),
   },
-  { name: 'DeleteBucket', weight: 10, run: deleteBucket },
+  { name: 'DeleteBucket', weight: 6, run: deleteBucket },
   { name: 'PutBucketAcl', weight: 7, run: putAcl },
   { name: 'Preflight', weight: 5, run: preflight },
   {

@@ -1,9 +1,12 @@
 /** What the visitors do that use the store's own client. */
+
+import type { ChangeRange } from '#src/client/keys/snapshot-changes.js';
 import type { KeyInfo, RestoreInfo, SnapshotChange, SnapshotInfo } from '#src/index.js';
 import { S3_VOLUME } from '#src/model/namespace.js';
 import type { Written } from '#src/rpc/api/om-api.js';
 import {
   BUCKET_CALLS,
+  CLIENT_USER,
   type ClientWrite,
   KEY_CALLS,
   linesOf,
@@ -50,6 +53,8 @@ function put(visitor: Visitor, draw: Draws): Promise<void> {
   const { bucket, key, version } = draw.target({ versionPercent: 0 });
   const { wish, options } = drawWrite(draw, key);
   const bytes = draw.bytes();
+  const middle = draw.below(bytes.length);
+  const body = draw.chance(60) ? bytes : [bytes.subarray(0, middle), bytes.subarray(middle)];
   const ifMatch = draw.maybe(15, draw.one([version?.etag || 'none', 'other']));
   const ifNoneMatch = draw.maybe(10, '*');
   const conditions = {
@@ -61,7 +66,7 @@ function put(visitor: Visitor, draw: Draws): Promise<void> {
     ['put', bucket, whole, bytes.length],
     KEY_CALLS.put(bucket, whole, bytes),
     async ({ store }) =>
-      linesOf(summaryOf(await store.put(bucket, key, bytes, { ...options, ifMatch, ifNoneMatch }))),
+      linesOf(summaryOf(await store.put(bucket, key, body, { ...options, ifMatch, ifNoneMatch }))),
   );
 }
 
@@ -131,14 +136,25 @@ function remove(visitor: Visitor, draw: Draws): Promise<void> {
   );
 }
 
-function rename(visitor: Visitor, draw: Draws): Promise<void> {
-  const { bucket, key } = draw.target({ bucket: draw.one([TREE, TREE, PLAIN, draw.bucket()]) });
+async function rename(visitor: Visitor, draw: Draws): Promise<void> {
+  const { bucket, key } = draw.target({
+    bucket: draw.one([TREE, TREE, TREE, PLAIN, PLAIN, draw.bucket()]),
+  });
   const { key: to } = draw.place(bucket);
   const overwrite = draw.chance(60);
-  return visitor.ask(
+  await visitor.ask(
     ['rename', bucket, key, to, overwrite],
     KEY_CALLS.rename(bucket, key, to, overwrite),
     ({ store }) => store.rename(bucket, key, to, { overwrite }).then(nothing),
+  );
+  if (draw.chance(65)) return;
+  // A difference of snapshots must show both changes of this key.
+  const tags = draw.tags();
+  const args = { ...refOf(bucket), key: to, tags: Object.entries(tags) };
+  await visitor.ask(
+    ['updateKey', bucket, args],
+    KEY_CALLS.setTags(bucket, to, tags),
+    ({ cluster }) => cluster.om.call('updateKey', args).then(nothing),
   );
 }
 
@@ -152,6 +168,33 @@ function list(visitor: Visitor, draw: Draws): Promise<void> {
     }
     return linesOf(...entries);
   });
+}
+
+function createDirectory(visitor: Visitor, draw: Draws): Promise<void> {
+  const { key } = draw.place(TREE);
+  const args = { ...refOf(TREE), key, owner: CLIENT_USER };
+  return visitor.ask(
+    ['createDirectory', TREE, key],
+    KEY_CALLS.createDirectory(TREE, key),
+    ({ cluster }) => cluster.om.call('createDirectory', args).then(nothing),
+  );
+}
+
+function listDirectory(visitor: Visitor, draw: Draws): Promise<void> {
+  const key = draw.one(['', '', 'a', 'a/b', 'b']);
+  const from = draw.maybe(40, draw.place(TREE).key) ?? '';
+  const args = { ...refOf(TREE), key, from, limit: draw.one([1, 2, 99]), withBlocks: false };
+  return visitor.ask(
+    ['listDirectory', TREE, args],
+    KEY_CALLS.listDirectory(TREE, args),
+    async ({ cluster }) => {
+      const { items, isTruncated } = await cluster.om.call('listDirectory', args);
+      return linesOf(
+        isTruncated,
+        ...items.map((one) => [one.key, one.isDirectory ?? false, one.size]),
+      );
+    },
+  );
 }
 
 export function createTree(visitor: Visitor): Promise<void> {
@@ -211,7 +254,8 @@ function restoreLine(info: RestoreInfo | undefined): string {
   return linesOf([snapshot, prefix, undoSnapshot, finishedMs !== undefined, restored, deleted]);
 }
 
-function drawSnapshot(draw: Draws, bucket = draw.bucket()) {
+/** A tree has the most that can go wrong in a snapshot. */
+function drawSnapshot(draw: Draws, bucket = draw.chance(30) ? TREE : draw.bucket()) {
   const { snapshots = [] } = draw.stateOf(bucket) ?? {};
   return { bucket, name: draw.one(snapshots)?.name ?? 'unknown', count: snapshots.length };
 }
@@ -221,7 +265,7 @@ const newName = (draw: Draws): string => (draw.chance(10) ? REUSED : `s-${draw.b
 /** Creates one, or deletes one if the bucket has enough. */
 function changeSnapshots(visitor: Visitor, draw: Draws): Promise<void> {
   const { bucket, name, count: existing } = drawSnapshot(draw);
-  if (existing > (BRIEF.includes(bucket) ? 0 : draw.below(MAX_SNAPSHOTS + 1)) || draw.chance(5)) {
+  if (existing > (BRIEF.includes(bucket) ? 0 : MAX_SNAPSHOTS - draw.below(3)) || draw.chance(5)) {
     return visitor.ask(
       ['snapshots.delete', bucket, name],
       SNAPSHOT_CALLS.delete(bucket, name),
@@ -254,38 +298,43 @@ function listSnapshots(visitor: Visitor, draw: Draws): Promise<void> {
   );
 }
 
-/** Only a difference between two fixed states can be read in several pages. */
+async function pagesOfDifference({ cluster }: Client, args: ChangeRange, limit: number) {
+  const changes: SnapshotChange[] = [];
+  for (let position = {}; ; ) {
+    const { items, next } = await cluster.om.call('diffSnapshots', { ...args, ...position, limit });
+    changes.push(...items);
+    if (next === undefined) return changes;
+    position = { token: next };
+  }
+}
+
+/** In a tree the model compares by id, as the OM does, and the client's own method by path. */
 function diff(visitor: Visitor, draw: Draws): Promise<void> {
   const { bucket, name: from } = drawSnapshot(draw);
   const to = draw.maybe(50, drawSnapshot(draw, bucket).name);
   const prefix = draw.one(['', '', '', 'a', 'a/b']);
-  const limit = to === undefined || [from, to].includes(REUSED) ? 1000 : 1 + draw.below(3);
-  const args = { ...refOf(bucket), from, ...(to && { to }), prefix, limit };
-  return visitor.ask(
-    ['snapshots.diff', bucket, args],
-    SNAPSHOT_CALLS.diff(bucket, from, to, prefix),
-    async ({ cluster }) => {
-      const changes: SnapshotChange[] = [];
-      for (let position: { token?: string } | undefined = {}; position; ) {
-        const page: { items: readonly SnapshotChange[]; next?: string } = await cluster.om.call(
-          'diffSnapshots',
-          { ...args, ...position },
-        );
-        changes.push(...page.items);
-        position = page.next === undefined ? undefined : { token: page.next };
-      }
-      const lines = changes.map((one) =>
-        linesOf([one.type, one.key, one.to, one.isDirectory ?? false, one.size]),
-      );
-      return lines.sort().join('\n');
-    },
-  );
+  const isFixed = to !== undefined && ![from, to].includes(REUSED);
+  const limit = isFixed ? 1 + draw.below(3) : 1000;
+  const args = { ...refOf(bucket), from, ...(to && { to }), prefix };
+  const read = async (client: Client): Promise<string> => {
+    const changes = isFixed || bucket === TREE ? await pagesOfDifference(client, args, limit) : [];
+    if (!isFixed && bucket !== TREE) {
+      for await (const one of client.store.snapshots.diff(bucket, from, { to, prefix }))
+        changes.push(one);
+    }
+    const lines = changes.map((one) =>
+      linesOf([one.type, one.key, one.to, one.isDirectory ?? false, one.size]),
+    );
+    return lines.sort().join('\n');
+  };
+  const predict = SNAPSHOT_CALLS.diff(bucket, from, to, prefix);
+  return visitor.ask(['snapshots.diff', bucket, args, limit], predict, read, { isFixed });
 }
 
 /** It does not wait for the end, so that the restore meets the writes of all visitors. */
 function restore(visitor: Visitor, draw: Draws): Promise<void> {
   const { bucket, name } = drawSnapshot(draw);
-  const prefix = draw.one(['', '', 'a', 'a/', 'a/b/', 'b']);
+  const prefix = draw.one(['', '', 'a', 'a/', 'a/b', 'a/b/', 'b']);
   return visitor.ask(
     ['snapshots.restore', bucket, name, prefix],
     SNAPSHOT_CALLS.restore(bucket, name, prefix),
@@ -311,14 +360,16 @@ export const CLIENT_ERRANDS: readonly Errand[] = [
   { name: 'delete', weight: 7, run: remove },
   { name: 'rename', weight: 12, run: rename },
   { name: 'list', weight: 6, run: list },
+  { name: 'create a directory', weight: 2, run: createDirectory },
+  { name: 'list a directory', weight: 3, run: listDirectory },
   { name: 'delete a bucket', weight: 1, run: deleteBucket },
-  { name: 'read the usage', weight: 7, run: (visitor, draw) => readUsage(visitor, draw.bucket()) },
+  { name: 'read the usage', weight: 5, run: (visitor, draw) => readUsage(visitor, draw.bucket()) },
   { name: 'count all', weight: 2, run: count },
-  { name: 'set a quota', weight: 4, run: setQuota },
+  { name: 'set a quota', weight: 6, run: setQuota },
   { name: 'take or delete a snapshot', weight: 12, run: changeSnapshots },
   { name: 'rename a snapshot', weight: 1, run: renameSnapshot },
   { name: 'list snapshots', weight: 2, run: listSnapshots },
-  { name: 'compare snapshots', weight: 9, run: diff },
-  { name: 'restore a snapshot', weight: 4, run: restore },
+  { name: 'compare snapshots', weight: 12, run: diff },
+  { name: 'restore a snapshot', weight: 7, run: restore },
   { name: 'read a restore', weight: 3, run: latestRestore },
 ];

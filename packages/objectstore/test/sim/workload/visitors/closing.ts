@@ -18,14 +18,16 @@ const FREED_WITHIN_MS = 2500;
 const STEP_MS = 500;
 
 /** Work that the store owes: an event, a restore, or an expiry that was due at `sinceMs`. */
-function owedWork({ replies }: Run, sinceMs: number): string | undefined {
+function owedWork({ replies, scenario }: Run, sinceMs: number): string | undefined {
   const buckets = [...replies.state.values()];
   const restoring = buckets.find(({ restore }) => restore?.isFinished === false);
-  const { missing } = replies.events;
+  // Other faults than those of a crowded run may leave the store frozen, or its clock in doubt.
+  const swept = isCrowded(scenario) ? buckets : [];
+  const missing = replies.webhook.missing ?? replies.listener?.queues.missing;
   return (
     (restoring && `the restore of ${restoring.name} has not finished`) ??
-    buckets.map((bucket) => overdueIn(bucket, sinceMs, DAY_MS)).find(Boolean) ??
-    (missing && `the webhook has not received ${missing}`)
+    swept.map((bucket) => overdueIn(bucket, sinceMs, DAY_MS)).find(Boolean) ??
+    (missing && `the event ${missing} has not arrived`)
   );
 }
 

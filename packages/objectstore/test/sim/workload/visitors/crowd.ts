@@ -8,6 +8,7 @@ import type { Principal } from '../../model/calls.js';
 import { WEBHOOK } from '../../model/events.js';
 import type { Run } from '../../run.js';
 import { pick, pickByWeight, type Visitors } from '../../scenario.js';
+import { isCrowded } from '../../settings.js';
 import { command } from '../client.js';
 import { BUCKET_ERRANDS, changeSetting, createBucket } from './buckets.js';
 import { CLIENT_ERRANDS, createTree } from './client-calls.js';
@@ -22,12 +23,14 @@ import {
   TREE,
   VERSIONS,
 } from './draws.js';
+import { listenTo } from './events.js';
 import { LISTING_ERRANDS } from './listings.js';
 import { OBJECT_ERRANDS } from './objects.js';
 import { UPLOAD_ERRANDS } from './uploads.js';
 import { Visitor } from './visitor.js';
 
 const WAVE_MS = 400;
+const FIRST_SETTINGS = ['lifecycle', 'notifications', 'policy', 'lock'] as const;
 const S3_ERRANDS = [...OBJECT_ERRANDS, ...UPLOAD_ERRANDS, ...LISTING_ERRANDS, ...BUCKET_ERRANDS];
 export const ERRANDS: readonly Errand[] = [...S3_ERRANDS, ...CLIENT_ERRANDS];
 
@@ -52,10 +55,15 @@ const LIMITED: readonly Principal[] = [
   },
 ];
 
-/** By the number of a visitor. One without a principal uses the store's own client. */
+/**
+ * By the number of a visitor. One without a principal uses the store's own client. Most may do
+ * everything, since a request that is denied shows nothing else.
+ */
 function principalOf(number: number, random: SeededRandom): Principal | undefined {
-  const turn = [undefined, ANN, ADMINISTRATOR, BOB, ADMINISTRATOR, undefined, ANN, ADMINISTRATOR];
-  return number % 12 === 11 ? pick(random, LIMITED) : turn[(number % 12) % turn.length];
+  if (number % 5 === 0) return undefined;
+  if (number % 10 === 1) return ANN;
+  if (number % 10 === 3) return BOB;
+  return number === 7 ? pick(random, LIMITED) : ADMINISTRATOR;
 }
 
 function focusOf(run: Run): Place {
@@ -67,7 +75,8 @@ function focusOf(run: Run): Place {
 const goesOn = ({ isHealing, replies }: Run): boolean => !isHealing && replies.isActive;
 
 /** The tree must be made by the store's own client, and the rules of events need the webhook. */
-async function prepare(run: Run, [client, ann]: readonly Visitor[]): Promise<void> {
+async function prepare(run: Run, visitors: readonly Visitor[]): Promise<void> {
+  const [client, ann, administrator = ann] = visitors;
   const repeat = async (isDone: () => boolean, step: () => Promise<unknown>): Promise<void> => {
     while (goesOn(run) && !isDone()) await Promise.all([step(), run.sleep(10)]);
   };
@@ -85,8 +94,14 @@ async function prepare(run: Run, [client, ann]: readonly Visitor[]): Promise<voi
   await repeat(exists(TREE), () => createTree(client!));
   for (const bucket of [PLAIN, VERSIONS, LOCKED]) {
     await repeat(exists(bucket), () => createBucket(ann!, bucket, bucket === LOCKED));
-    // Rules that count in days need all of the run to become due.
-    if (goesOn(run)) await changeSetting(ann!, new Draws(ann!, focusOf(run)), 'lifecycle', bucket);
+  }
+  // Rules that count in days need all of the run to become due, and the others change few replies
+  // unless they are there most of the time.
+  const names = isCrowded(run.scenario) ? FIRST_SETTINGS : FIRST_SETTINGS.slice(0, 1);
+  const draw = new Draws(administrator!, focusOf(run));
+  for (const bucket of [PLAIN, TREE, VERSIONS, LOCKED]) {
+    for (const name of names.filter((one) => one !== 'lock' || bucket === LOCKED))
+      if (goesOn(run)) await changeSetting(administrator!, draw, name, bucket);
   }
 }
 
@@ -107,7 +122,7 @@ export async function runVisitors(run: Run, { count, perWave, errands }: Visitor
   // Each run stresses other errands.
   const weighted = (all: readonly Errand[]): Errand[] =>
     all
-      .map((errand) => ({ ...errand, weight: errand.weight * pick(random, [1, 2, 2, 2, 5]) }))
+      .map((errand) => ({ ...errand, weight: errand.weight * pick(random, [2, 2, 3, 4]) }))
       .filter(({ name }) => errands?.includes(name) ?? true);
   const ofS3 = weighted(S3_ERRANDS);
   const ofClient = weighted(CLIENT_ERRANDS);
@@ -117,6 +132,9 @@ export async function runVisitors(run: Run, { count, perWave, errands }: Visitor
   });
   run.replies.start();
   await prepare(run, visitors);
+  if (isCrowded(run.scenario) && run.isCalm) {
+    await listenTo(run, pick(random, [PLAIN, TREE, VERSIONS]), pick(random, ['', 'a']));
+  }
   await Promise.all(visitors.map((one) => visit(one, one.principal ? ofS3 : ofClient, perWave)));
   for (const visitor of visitors) visitor.leave();
 }

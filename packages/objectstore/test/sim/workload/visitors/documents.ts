@@ -203,8 +203,11 @@ export const SETTING_KINDS: { readonly [Name in keyof Settings]: SettingKind } =
     deletePercent: 0,
     draw(draw) {
       // A default of whole days in compliance mode would keep the end of the run from deleting all.
-      const rule = draw.maybe(40, { mode: 'GOVERNANCE', days: 1 + draw.below(3) });
-      const Rule = rule && { DefaultRetention: { Mode: rule.mode, Days: rule.days } };
+      const period = draw.chance(70) ? { days: 1 + draw.below(3) } : { years: 3 };
+      const rule: Settings['lock'] = draw.maybe(60, { mode: 'GOVERNANCE', ...period });
+      const Rule = rule && {
+        DefaultRetention: { Mode: rule.mode, Days: rule.days, Years: rule.years },
+      };
       return drawn(rule ?? {}, { ObjectLockConfiguration: { ObjectLockEnabled: 'Enabled', Rule } });
     },
   },

@@ -10,6 +10,8 @@ import { SSE } from '../../model/object-reads.js';
 import { ALGORITHMS } from '../../model/object-writes.js';
 import {
   type Bucket,
+  currentOf,
+  currentVersions,
   type Fields,
   NO_BYTES,
   type Retention,
@@ -31,6 +33,8 @@ export const BRIEF = ['m-brief-1', 'm-brief-2'];
 export const ALL_BUCKETS = [
   PLAIN,
   PLAIN,
+  PLAIN,
+  TREE,
   TREE,
   TREE,
   VERSIONS,
@@ -119,7 +123,8 @@ export class Draws {
   }
 
   bucket(): string {
-    return this.chance(55) ? this.#focus.bucket : this.one(ALL_BUCKETS);
+    const bucket = this.chance(55) ? this.#focus.bucket : this.one(ALL_BUCKETS);
+    return this.stateOf(bucket) || this.chance(30) ? bucket : this.one(ALL_BUCKETS);
   }
 
   place(bucket = this.bucket()): Place {
@@ -142,8 +147,10 @@ export class Draws {
 
   target({ bucket = this.bucket(), versionPercent = 35, snapshotPercent = 0 } = {}): Target {
     const state = this.stateOf(bucket);
-    const stored = this.#random.pick(state?.versions ?? []);
-    let { key } = stored && this.chance(45) ? stored : this.place(bucket);
+    const stored = this.#random.pick(state ? currentVersions(state) : []);
+    const drawn = this.place(bucket);
+    const isThere = state !== undefined && currentOf(state, drawn.key) !== undefined;
+    let { key } = stored && !isThere && this.chance(80) ? stored : drawn;
     let versionId: string | undefined;
     if (this.chance(snapshotPercent)) key = this.snapshotPrefix(bucket) + key;
     else if (this.chance(state?.settings.versioning ? versionPercent : 5)) {
@@ -194,6 +201,14 @@ export class Draws {
     return Object.fromEntries(all.filter(() => this.chance(55)));
   }
 
+  /** Now and then as many as an object may have, or one more. */
+  objectTags(): Fields {
+    if (this.chance(96)) return this.tags();
+    return Object.fromEntries(
+      Array.from({ length: 10 + this.below(2) }, (_, at) => [`t${at}`, '']),
+    );
+  }
+
   /** The tags stay in their order, which the store must not return. */
   tagging(tags: Fields): string {
     const Tag = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
@@ -225,10 +240,12 @@ export class Draws {
 
   /** The headers that describe a new object. */
   description(bucket: string): HeaderFields {
-    const lockPercent = this.stateOf(bucket)?.settings.lock ? 25 : 1;
+    const lockPercent = this.stateOf(bucket)?.settings.lock ? 35 : 1;
     const retention = this.maybe(lockPercent, this.retention());
     const cipher = this.one([{ [SSE]: 'AES256' }, customerHeaders(this.one(CUSTOMER_KEYS))]);
-    const tagging = Object.entries(this.tags()).map((tag) => tag.map(encodeURIComponent).join('='));
+    const tagging = Object.entries(this.objectTags()).map((tag) =>
+      tag.map(encodeURIComponent).join('='),
+    );
     return {
       'content-type': this.maybe(40, this.one(['text/plain', 'image/png'])),
       'cache-control': this.maybe(15, `max-age=${this.below(99)}`),
@@ -237,6 +254,7 @@ export class Draws {
       'content-language': this.maybe(10, 'no'),
       expires: this.maybe(10, httpDate(0)),
       'x-amz-meta-n': this.maybe(50, `${this.below(1000)}`),
+      'x-amz-meta-long': this.maybe(2, 'x'.repeat(2044 + this.below(2))),
       'x-amz-meta-empty': this.maybe(10, ''),
       'x-amz-storage-class': this.maybe(10, this.one(['STANDARD', 'REDUCED_REDUNDANCY'])),
       'x-amz-tagging': this.maybe(35, tagging.join('&') || undefined),
@@ -266,7 +284,7 @@ export class Draws {
   writeConditions({ bucket, key }: Place): HeaderFields {
     const state = this.stateOf(bucket);
     const etags = this.etags(state && readVersion(state, key));
-    if (this.chance(75)) return {};
+    if (this.chance(80)) return {};
     return this.one([{ 'if-match': etags }, { 'if-none-match': '*' }, { 'if-none-match': etags }]);
   }
 
@@ -284,10 +302,10 @@ export class Draws {
   /** The parameters that all listings have. */
   listing(bucket: string, snapshotPercent = 0) {
     const start = this.chance(snapshotPercent) ? this.snapshotPrefix(bucket) : '';
-    const rest = this.one(['', '', '', 'a', 'a/', 'a/b', 'b/', 'c &']);
+    const rest = this.chance(50) ? '' : this.one(['a', 'a', 'a/', 'a/', 'a/b', 'b/', 'c &']);
     return {
       prefix: start && this.chance(20) ? SNAPSHOTS : start + rest,
-      delimiter: this.one(['', '', '/', '/', 'b', '/b']),
+      delimiter: this.one(['', '', '/', '/', '/', 'b', '/b']),
       after: this.chance(70) ? '' : start + this.one([...keysOf(bucket), 'a/a', 'b/']),
     };
   }

@@ -69,6 +69,7 @@ function get(visitor: Visitor, draw: Draws, operation: string): Promise<unknown>
     ...(partNumber === undefined && draw.maybe(50, rangeHeaders(draw, version))),
     ...customerHeaders(draw.customerKey(version)),
     'x-amz-checksum-mode': draw.maybe(60, 'ENABLED'),
+    'x-amz-expected-bucket-owner': draw.maybe(4, draw.one(['ann', 'admin'])),
     origin: draw.maybe(15, draw.one(['https://a.test', 'https://b.test'])),
   };
   return visitor.send({ ...sent, query, headers });
@@ -157,7 +158,7 @@ function removeSeveral(visitor: Visitor, draw: Draws): Promise<unknown> {
 }
 
 function putTags(visitor: Visitor, draw: Draws): Promise<unknown> {
-  const tags = draw.tags();
+  const tags = draw.objectTags();
   const sent = about('PutObjectTagging', draw.target({ snapshotPercent: 2 }), 'tagging');
   return visitor.send({ ...sent, body: draw.tagging(tags), meaning: tags });
 }
@@ -215,9 +216,9 @@ export const OBJECT_ERRANDS: readonly Errand[] = [
   { name: 'GetObject', weight: 130, run: (visitor, draw) => get(visitor, draw, 'GetObject') },
   { name: 'HeadObject', weight: 30, run: (visitor, draw) => get(visitor, draw, 'HeadObject') },
   { name: 'GetObjectAttributes', weight: 15, run: getAttributes },
-  { name: 'CopyObject', weight: 55, run: copy },
-  { name: 'DeleteObject', weight: 50, run: remove },
-  { name: 'DeleteObjects', weight: 20, run: removeSeveral },
+  { name: 'CopyObject', weight: 85, run: copy },
+  { name: 'DeleteObject', weight: 35, run: remove },
+  { name: 'DeleteObjects', weight: 14, run: removeSeveral },
   { name: 'PutObjectTagging', weight: 18, run: putTags },
   plain('GetObjectTagging', 18, 'tagging', anyTarget),
   plain('DeleteObjectTagging', 6, 'tagging', anyTarget),

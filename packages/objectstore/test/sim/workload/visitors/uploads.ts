@@ -1,8 +1,15 @@
 /** The S3 requests of multipart uploads. Any visitor may continue any upload. */
-import { quoted, xml } from '../../model/formats.js';
+import { checksumField, checksumHeader, checksumOf, quoted, xml } from '../../model/formats.js';
+import { checksumOfParts, type NamedPart } from '../../model/multipart.js';
 import { ALGORITHMS } from '../../model/object-writes.js';
 import { NO_BYTES, type Part, type Upload } from '../../model/state.js';
-import { ALL_BUCKETS, customerHeaders, type Draws, type Errand } from './draws.js';
+import {
+  ALL_BUCKETS,
+  customerHeaders,
+  type Draws,
+  type Errand,
+  type HeaderFields,
+} from './draws.js';
 import { copying } from './objects.js';
 import type { Visitor } from './visitor.js';
 
@@ -50,14 +57,15 @@ function create(visitor: Visitor, draw: Draws): Promise<unknown> {
 
 function partOf(draw: Draws) {
   const { bucket, key, uploadId, upload, parts } = chooseUpload(draw);
-  const partNumber = draw.chance(60) ? Math.min(parts.length + 1, 4) : draw.one([1, 2, 3, 17]);
+  const partNumber = draw.chance(80) ? Math.min(parts.length + 1, 3) : draw.one([1, 2, 3, 17]);
   const headers = customerHeaders(draw.customerKey(upload?.description));
   return { upload, sent: { method: 'PUT', bucket, key, query: { uploadId, partNumber }, headers } };
 }
 
 function putPart(visitor: Visitor, draw: Draws): Promise<unknown> {
   const { upload, sent } = partOf(draw);
-  const body = draw.bytes();
+  // Of two bodies the longer one, so that few parts are too small for their upload to complete.
+  const [body = NO_BYTES] = [draw.bytes(), draw.bytes()].sort((a, b) => b.length - a.length);
   const headers = { ...sent.headers, ...draw.digests(body, draw.maybe(90, upload?.algorithm)) };
   return visitor.send({
     ...sent,
@@ -78,22 +86,47 @@ function copyPart(visitor: Visitor, draw: Draws): Promise<unknown> {
   return visitor.send({ ...sent, operation: 'UploadPartCopy', headers, meaning });
 }
 
+/** What a client may say about the whole object, which is wrong now and then. */
+function claimsOf(draw: Draws, upload: Upload | undefined, parts: readonly Part[]): HeaderFields {
+  if (upload === undefined || draw.chance(60)) return {};
+  const bytes = Buffer.concat(parts.map((part) => part.bytes));
+  const checksum = checksumOfParts(upload, parts, bytes);
+  return {
+    'x-amz-mp-object-size': `${bytes.length + (draw.chance(12) ? 1 : 0)}`,
+    ...(checksum && { [checksumHeader(checksum.algorithm)]: checksum.value }),
+  };
+}
+
 function complete(visitor: Visitor, draw: Draws): Promise<unknown> {
-  const { bucket, key, uploadId, parts } = chooseUpload(draw, draw.one([1, 2, 2, 3]));
-  const named = parts
-    .filter(() => draw.chance(88))
-    .map(({ number, etag }) => ({ number, etag: draw.chance(97) ? etag : 'other' }));
+  const { bucket, key, uploadId, upload, parts } = chooseUpload(draw, draw.one([1, 2, 2, 3]));
+  const chosen = parts.filter(({ number }, at) => draw.chance(number === at + 1 ? 92 : 50));
+  const named: NamedPart[] = chosen.map(({ number, etag, checksum }) => ({
+    number,
+    etag: draw.chance(97) ? etag : 'other',
+    checksum: draw.maybe(
+      50,
+      checksum &&
+        (draw.chance(92) ? checksum : checksumOf(checksum.algorithm, Buffer.from('other'))),
+    ),
+  }));
   if (named.length === 0) named.push({ number: 1, etag: 'none' });
   if (draw.chance(4)) named.push(draw.one(named));
   if (draw.chance(4)) named.reverse();
-  const Part = named.map(({ number, etag }) => ({ PartNumber: number, ETag: quoted(etag) }));
+  const Part = named.map(({ number, etag, checksum }) => ({
+    PartNumber: number,
+    ETag: quoted(etag),
+    ...checksumField(checksum),
+  }));
   return visitor.send({
     operation: 'CompleteMultipartUpload',
     method: 'POST',
     bucket,
     key,
     query: { uploadId },
-    headers: draw.writeConditions({ bucket, key }),
+    headers: {
+      ...draw.writeConditions({ bucket, key }),
+      ...claimsOf(draw, upload, draw.chance(85) ? chosen : parts),
+    },
     body: xml({ CompleteMultipartUpload: { Part } }),
     meaning: named,
   });
@@ -119,7 +152,7 @@ export const UPLOAD_ERRANDS: readonly Errand[] = [
   { name: 'CreateMultipartUpload', weight: 26, run: create },
   { name: 'UploadPart', weight: 65, run: putPart },
   { name: 'UploadPartCopy', weight: 22, run: copyPart },
-  { name: 'CompleteMultipartUpload', weight: 35, run: complete },
+  { name: 'CompleteMultipartUpload', weight: 45, run: complete },
   { name: 'AbortMultipartUpload', weight: 6, run: abort },
   { name: 'ListParts', weight: 14, run: listParts },
 ];

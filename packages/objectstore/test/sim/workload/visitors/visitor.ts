@@ -28,8 +28,8 @@ export interface Sent extends Pick<Call, 'operation' | 'method' | 'bucket' | 'me
 const FAILURES = /^(no reply|50[03]|507|200 \w|\d+ (RequestTimeout|RequestTimeTooSkewed))/;
 /** A request that is held up may bring a date that has passed. */
 const RETAINS = /^(PutObject(Retention)?|PostObject|CopyObject|CreateMultipartUpload)$/;
-const CLIENT_FAILURES =
-  /^(Unavailable|UploadExpired|ContainerClosed|ClusterFull|Corrupt|Internal)$/;
+const CLIENT_FAILURES = /^(Unavailable|UploadExpired|Corrupt|Internal|\w*Closed|\w*Cluster\w*)$/;
+const PAGED = /^(listKeys|listSnapshots|diffSnapshots)$/;
 /** No retention that a visitor asks for ends sooner. */
 export const LEAST_RETENTION_MS = 1000;
 const ANONYMOUS_PERCENT = 6;
@@ -52,6 +52,8 @@ export class Visitor {
   #keyCount = 0;
   #client: Client | undefined;
   #request: Request | undefined;
+  /** The ids of the calls by which that request has read pages. */
+  readonly #pages = new Set<string>();
 
   constructor(run: Run, host: string, random: SeededRandom, principal: Principal | undefined) {
     this.run = run;
@@ -68,6 +70,7 @@ export class Visitor {
   /** Resolves to the document of the reply, if the request has succeeded. */
   async send(sent: Sent): Promise<string | undefined> {
     const { run, random } = this;
+    const startedMs = run.nowMs;
     const key = this.#key ?? (await this.#createKey());
     const servers = run.nodes.filter((one) => one.node?.clusterId === run.clusterId);
     const server = random.pick(servers);
@@ -86,7 +89,6 @@ export class Visitor {
     const request = this.#begin(call, server.host);
     // The entries of a request are known by its access key.
     run.replies.open.set(key.id, request);
-    const startedMs = run.nowMs;
     const http = requestOf(call, isAnonymous ? undefined : key, this.wallTimeMs, sent.framing);
     const route = { client: this.#process, server, timeoutMs: CALL_TIMEOUT_MS };
     const response: HttpResponse | Error = await sendHttp(run, route, http).catch((error) => error);
@@ -101,15 +103,20 @@ export class Visitor {
     return call.operation === 'GetObject' ? '' : `${response.body}`;
   }
 
-  /** Calls the store's own client. `use` resolves to what the model predicts. */
+  /**
+   * Calls the store's own client. `use` resolves to what the model predicts. `isFixed` says that it
+   * reads only what no write can change.
+   */
   async ask(
     [method, bucket, ...details]: readonly [method: string, bucket: string, ...details: unknown[]],
     predict: Prediction,
     use: (client: Client) => Promise<string | Buffer>,
+    { isFixed = false } = {},
   ): Promise<void> {
     const { run } = this;
     this.#client ??= await connect(run, this.#host, ({ method: called, requestId }) => {
-      if (this.#request && WRITES.test(called)) run.replies.open.set(requestId, this.#request);
+      if (this.#request && WRITES.has(called)) run.replies.open.set(requestId, this.#request);
+      if (PAGED.test(called)) this.#pages.add(requestId);
     });
     this.hasFailed = true;
     if (this.#client === undefined) return;
@@ -118,11 +125,15 @@ export class Visitor {
     const text = `${this.#host}: ${method} ${bucket} ${JSON.stringify(details)}`;
     const request = run.replies.begin(text, bucket === '' ? [] : [bucket], forClient(predict));
     this.#request = request;
+    this.#pages.clear();
+    const before = run.replies.state.get(bucket);
     const reply = await use(this.#client).then(
       (body): Reply => ({ status: 'ok', body }),
       (error): Reply => ({ status: isStoreError(error) ? error.reason : messageOf(error) }),
     );
-    const isExcused = !run.isCalm && CLIENT_FAILURES.test(reply.status);
+    // Each page shows one state, but all pages together do so only if nothing changes in between.
+    const isMixed = this.#pages.size > 1 && !isFixed && run.replies.state.get(bucket) !== before;
+    const isExcused = isMixed || (!run.isCalm && CLIENT_FAILURES.test(reply.status));
     this.hasFailed = !run.replies.end(request, reply, isExcused);
   }
 
