@@ -1,4 +1,4 @@
-/** A webhook or a listener gets every event that it asks for, and those of a key in order (O-33). */
+/** A webhook or a listener gets every event that it asks for, in order for each key (O-33). */
 import type { BucketEvent } from './change.js';
 
 export const WEBHOOK = { name: 'model', url: 'http://model.invalid/' };
