@@ -95,6 +95,11 @@ function separationRules(layers) {
       `^${source}/rpc/grpc/`,
       `${raft}|^${source}/rpc/(ratis|memory)/`,
     ),
+    never(
+      'only-orphans-moves-orphans',
+      `^${layers.STORE_SOURCE}/(?!datanode/orphans/)`,
+      `^${layers.STORE_SOURCE}/datanode/orphans/(adoption|set-aside)\\.ts$`,
+    ),
     {
       name: 'others-use-the-public-face',
       comment: 'bench, interop and later packages import `kontiki`, not its files',

@@ -1,19 +1,18 @@
 /** Builds 0.1.0 from this repository's history, and upgrades three of its nodes. */
 
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath, pathToFileURL } from 'node:url';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '../../client/object-store.js';
 import { NodeProcess } from '../../testing/index.js';
 import { untilHealthy, WAIT_MS } from './cluster.test-support.js';
 import { untilCoded } from './redundancy.test-support.js';
+import { buildRelease, unlessKnown } from './releases.test-support.js';
 import {
   assertRefused,
   assertWorking,
@@ -24,9 +23,7 @@ import {
 import { assertMembersAgree } from './upgrade-members.test-support.js';
 
 const RELEASE = 'b2b68f0e';
-const cwd = fileURLToPath(new URL('../../../../..', import.meta.url));
-const isKnown = spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd }).status === 0;
-const skip = !isKnown && `the history of this checkout lacks the commit ${RELEASE}`;
+const skip = unlessKnown(RELEASE);
 
 /** The logs are so short that a member which was away needs a copy of the database. */
 const args = [
@@ -40,16 +37,6 @@ const args = [
   .concat('om.deletionGraceMs=1000', 'om.leaseMs=10000', 'scm.containerBytes=4000000')
   .flatMap((setting) => ['--set', setting]);
 const upgradedArgs = [...args, ...FEATURE_ARGS, '--set', 'scm.trimDelayMs=1000'];
-
-async function buildRelease(folder: string): Promise<typeof import('../../testing/index.js')> {
-  execFileSync('git', ['archive', '--output', join(folder, 'release.tar'), RELEASE], { cwd });
-  execFileSync('tar', ['-xf', 'release.tar'], { cwd: folder });
-  execFileSync('npm', ['ci', '--ignore-scripts', '--no-audit'], { cwd: folder });
-  execFileSync(process.execPath, ['scripts/build.mjs', 'kontiki-objectstore'], { cwd: folder });
-  return await import(
-    pathToFileURL(join(folder, 'packages/objectstore/dist/testing/index.js')).href
-  );
-}
 
 /** Writes and deletes keys until it is stopped. No request may fail. */
 function startLoad(store: ObjectStore) {
@@ -90,7 +77,7 @@ test('three nodes of 0.1.0 are upgraded one by one under load, and then coded', 
 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'kontiki-upgrade-'));
   t.after(() => rmSync(folder, { recursive: true }));
-  await using cluster = await (await buildRelease(folder)).StoreCluster.start({ args });
+  await using cluster = await (await buildRelease(RELEASE, folder)).StoreCluster.start({ args });
   await using store = await ObjectStore.connect(cluster.addresses);
   await store.createBucket('data');
   await writeOldData(store);

@@ -1,0 +1,25 @@
+/** Builds an earlier release from this repository's history. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+
+const cwd = fileURLToPath(new URL('../../../../..', import.meta.url));
+
+/** The reason to skip a test, if the checkout is shallow. */
+export function unlessKnown(commit: string): string | false {
+  const isKnown = spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd }).status === 0;
+  return !isKnown && `the history of this checkout lacks the commit ${commit}`;
+}
+
+export async function buildRelease(
+  commit: string,
+  folder: string,
+): Promise<typeof import('../../testing/index.js')> {
+  execFileSync('git', ['archive', '--output', join(folder, 'release.tar'), commit], { cwd });
+  execFileSync('tar', ['-xf', 'release.tar'], { cwd: folder });
+  execFileSync('npm', ['ci', '--ignore-scripts', '--no-audit'], { cwd: folder });
+  execFileSync(process.execPath, ['scripts/build.mjs', 'kontiki-objectstore'], { cwd: folder });
+  return await import(
+    pathToFileURL(join(folder, 'packages/objectstore/dist/testing/index.js')).href
+  );
+}

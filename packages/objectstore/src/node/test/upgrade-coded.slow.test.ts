@@ -1,0 +1,110 @@
+/** Opens what 0.2.0 has stored, and rebuilds it with nodes of both releases. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { eventually } from 'kontiki/testing';
+import { ObjectStore } from '../../client/object-store.js';
+import { NodeProcess } from '../../testing/index.js';
+import { WAIT_MS } from './cluster.test-support.js';
+import { untilCoded } from './redundancy.test-support.js';
+import { buildRelease, unlessKnown } from './releases.test-support.js';
+
+const RELEASE = '6429f55b';
+const skip = unlessKnown(RELEASE);
+const SIZES = [1, 4096, 100_000, 300_000, 3_000_000];
+const QUICK = [
+  'scm.heartbeatMs=100',
+  'scm.closeTimeoutMs=3000',
+  'scm.syncRetryMs=200',
+  'scm.trimDelayMs=300',
+  'scm.containerBytes=2000000',
+  'datanode.diskCheckMs=200',
+].flatMap((setting) => ['--set', setting]);
+
+const folder = mkdtempSync(join(tmpdir(), 'kontiki-upgrade-'));
+let release: Awaited<ReturnType<typeof buildRelease>>;
+before(async () => {
+  if (!skip) release = await buildRelease(RELEASE, folder);
+});
+after(() => rmSync(folder, { recursive: true }));
+
+async function fill(store: ObjectStore, bodies: Map<string, Buffer>): Promise<number> {
+  for (const size of SIZES) {
+    const body = randomBytes(size);
+    await store.put('data', `key${bodies.size}`, body);
+    bodies.set(`key${bodies.size}`, body);
+  }
+  return [...bodies.values()].reduce((sum, { length }) => sum + length, 0);
+}
+
+/** Waits until `status` finds nothing and `fsck` has read every piece, and then reads every key. */
+async function assertWhole(store: ObjectStore, bodies: Map<string, Buffer>): Promise<void> {
+  let last: unknown;
+  const isWhole = async () => {
+    last = (await store.admin.status()).findings;
+    if ((last as []).length > 0) return false;
+    last = (await store.admin.fsck()).problems;
+    return (last as []).length === 0;
+  };
+  await eventually(() => `all is whole: ${JSON.stringify(last)}`, isWhole, WAIT_MS);
+  for (const [key, body] of bodies) assert.ok(body.equals(await store.getBytes('data', key)), key);
+}
+
+/** Deletes the files of all blocks on a disk, and leaves their folders. */
+function deleteFiles(disk: string): void {
+  const names = readdirSync(join(disk, 'containers'), { recursive: true, encoding: 'utf8' });
+  const files = names.filter((name) => /\.(block|pack)$/.test(name));
+  assert.notEqual(files.length, 0);
+  for (const name of files) rmSync(join(disk, 'containers', name));
+}
+
+test('a coded node of 0.2.0 opens after a kill, and rebuilds each disk', { skip }, async () => {
+  const disks = [0, 1, 2].map((n) => join(folder, `disk${n}`));
+  for (const disk of disks) mkdirSync(disk);
+  const args = [...QUICK, '--bucket', 'data', ...disks.flatMap((disk) => ['--disk', disk])];
+  await using cluster = await release.StoreCluster.start({ size: 1, redundancy: 'rs-2-1', args });
+  const old = cluster.nodes[0]!;
+  await using store = await ObjectStore.connect(old.address);
+  const bodies = new Map<string, Buffer>();
+  await fill(store, bodies);
+  await old.kill();
+  const node = new NodeProcess({ directory: old.directory, port: old.port, args });
+  try {
+    await node.start();
+    await assertWhole(store, bodies);
+    for (const disk of disks) {
+      await node.stop();
+      deleteFiles(disk);
+      await node.start();
+      await assertWhole(store, bodies);
+    }
+  } finally {
+    await node.kill();
+  }
+});
+
+test('nodes of 0.2.0 and of this release convert and repair together', { skip }, async () => {
+  await using cluster = await release.StoreCluster.start({ args: [...QUICK, '--bucket', 'data'] });
+  await using store = await ObjectStore.connect(cluster.addresses);
+  const bodies = new Map<string, Buffer>();
+  const nodes = [...cluster.nodes];
+  try {
+    for (const [index, { directory, port }] of cluster.nodes.entries()) {
+      const bytes = await fill(store, bodies);
+      if (index === 1) {
+        await store.admin.setRedundancy('rs-2-1');
+        await untilCoded(store, bytes, 1.7);
+      }
+      await nodes[index]!.stop();
+      deleteFiles(join(directory, 'blocks'));
+      nodes[index] = new NodeProcess({ directory, port, args: QUICK });
+      await nodes[index]!.start();
+      await assertWhole(store, bodies);
+    }
+  } finally {
+    await Promise.all(nodes.map((node) => node.kill()));
+  }
+});
