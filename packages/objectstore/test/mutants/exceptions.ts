@@ -2,6 +2,7 @@
 import { CODING_EXCEPTIONS } from './coding.js';
 import type { Mutant } from './mutant.js';
 import { ORPHAN_EXCEPTIONS } from './orphans.js';
+import { REBUILD_EXCEPTIONS } from './rules/rebuild.js';
 
 /** A file below `src/`, and a part of a test's title. */
 export type NamedTest = readonly [source: string, title: string];
@@ -107,6 +108,18 @@ const SECOND_DEFENCES: readonly Exception[] = [
 /** They matter in states that no run produces, or one in thousands. */
 const OUT_OF_REACH: readonly Exception[] = [
   {
+    mutant: 'guard datanode/datanode.ts removeUnaccounted:',
+    reason: 'The operator of a run names only the paths that the node has listed.',
+    test: ['datanode/rebuild/rebuild.test.ts', 'not among its orphans'],
+  },
+  ...['!isCurrent', '!block.endStream', 'container.row.state'].map(
+    (condition): Exception => ({
+      mutant: `guard datanode/write/block-stream.ts cleanUp: ${condition}`,
+      reason: 'It needs a stream that is given up after its block was stored in another way.',
+      test: ['datanode/write/block-stream.test.ts', 'a file stays'],
+    }),
+  ),
+  {
     mutant: 'sync db/database.ts #check:',
     reason: 'A database that this release creates has its format before it has its name.',
     test: ['db/flushes.test.ts', 'a database without rows'],
@@ -144,6 +157,7 @@ const EXCEPTIONS = [
   ...OUT_OF_REACH,
   ...CODING_EXCEPTIONS,
   ...ORPHAN_EXCEPTIONS,
+  ...REBUILD_EXCEPTIONS,
 ];
 
 /** Throws for an exception that does not name exactly one of all mutants. */

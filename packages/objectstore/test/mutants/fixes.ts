@@ -8,6 +8,7 @@ import { CLIENT_ROWS } from './rules/client.js';
 import { DATANODE_ROWS } from './rules/datanode.js';
 import { NODE_ROWS } from './rules/node.js';
 import { OM_ROWS } from './rules/om.js';
+import { REBUILD_ROWS } from './rules/rebuild.js';
 import { SCM_ROWS } from './rules/scm.js';
 
 /** `from` is an expression that occurs exactly once in the source. */
@@ -15,6 +16,7 @@ export type Row = readonly [title: string, source: string, from: string, to: str
 
 const ROWS: readonly Row[] = [
   ...DATANODE_ROWS,
+  ...REBUILD_ROWS,
   ...SCM_ROWS,
   ...OM_ROWS,
   ...CLIENT_ROWS,

@@ -1,5 +1,5 @@
 /** The command `npm run mutants -- --store`. */
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '#src/model/errors.js';
 import { describeTimeline, describeVerdict } from '../sim/timeline.js';
 import { type Exception, exceptionsAmong } from './exceptions.js';
@@ -15,6 +15,7 @@ interface Options {
   readonly runs: number;
   readonly from: number;
   readonly exceptions: boolean;
+  readonly half?: '1' | '2';
   readonly list?: true;
   readonly shrink?: true;
 }
@@ -33,6 +34,7 @@ const command = new Command('npm run mutants -- --store')
   .option('--runs <count>', 'gives a mutant up after so many runs with it', wholeNumber, 200)
   .option('--from <seed>', 'the first seed', wholeNumber, 1)
   .option('--no-exceptions', 'searches by seeds also for the mutants that a named test finds')
+  .addOption(new Option('--half <number>', 'runs one half, beside the other').choices(['1', '2']))
   .option('--shrink', 'prints the shortest timeline found for each mutant')
   .option('--list', 'prints the titles')
   // 1 is for a mutant that survives.
@@ -107,9 +109,13 @@ async function main(): Promise<boolean> {
   const { args } = command;
   const all = [...mechanicalMutants(), ...fixMutants()];
   const exceptions = options.exceptions ? exceptionsAmong(all) : new Map<Mutant, Exception>();
-  const mutants = all.filter(
-    ({ title }) => args.length === 0 || args.some((text) => title.includes(text)),
-  );
+  // The mutants of one occasion stay together, because they share the runs without a mutant.
+  const groupOf = (one: Mutant) => (exceptions.has(one) ? one : occasionOf(one));
+  const groups = [...new Set(all.map(groupOf))];
+  const halfOf = (one: Mutant): string => `${1 + (groups.indexOf(groupOf(one)) % 2)}`;
+  const mutants = all
+    .filter(({ title }) => args.length === 0 || args.some((text) => title.includes(text)))
+    .filter((one) => options.half === undefined || halfOf(one) === options.half);
   if (mutants.length === 0) throw new Error('no mutant has such a title; --list prints them');
   if (options.list) {
     for (const { title } of mutants) print(title);

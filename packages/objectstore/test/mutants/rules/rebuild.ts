@@ -1,0 +1,68 @@
+/** Each of these takes out one rule of a rebuild. */
+import type { Exception } from '../exceptions.js';
+import type { Row } from '../fixes.js';
+
+export const REBUILD_ROWS: readonly Row[] = [
+  [
+    'rebuild: own slices are no source',
+    'datanode/rebuild/block-sources.ts',
+    'local !== undefined',
+    'false',
+  ],
+  [
+    'rebuild: a source that is away counts as lacking',
+    'datanode/rebuild/block-sources.ts',
+    "isLacking && error.details['isUnreachable'] !== true",
+    'isLacking',
+  ],
+  [
+    'rebuild: an unlisted block is not restored',
+    'datanode/rebuild/rebuild.ts',
+    'work.refill.restore(block)',
+    'Promise.resolve(false)',
+  ],
+  [
+    'rebuild: a readable block is trusted after a failed fsync',
+    'datanode/rebuild/rebuild.ts',
+    "container.integrity !== 'unsynced'",
+    'true',
+  ],
+  [
+    'rebuild: a block of another history is overwritten',
+    'datanode/rebuild/rebuild.ts',
+    'this.#deps.containers.orphans.displace(container, localId)',
+    'undefined',
+  ],
+  [
+    'rebuild: a cleanup removes orphans',
+    'datanode/orphans/orphans.ts',
+    'mayBeOrphan(container, name)',
+    'false',
+  ],
+];
+
+const TESTS = 'datanode/rebuild/rebuild.test.ts';
+
+export const REBUILD_EXCEPTIONS: readonly Exception[] = [
+  {
+    mutant: 'rule rebuild: own slices',
+    reason:
+      "It needs one block of several slices, corrupt on every node. A run's blocks are small.",
+    test: [TESTS, 'syncContainer joins a block'],
+  },
+  {
+    mutant: 'rule rebuild: a source that is away',
+    reason: 'The container is only corrupt until the next rebuild, which finds the source again.',
+    test: [TESTS, 'calls no block lost'],
+  },
+  {
+    mutant: 'rule rebuild: an unlisted block',
+    reason: 'It needs a corrupt block that only this replica lists, and an orphan that has it.',
+    test: [TESTS, 'syncContainer restores from orphans'],
+  },
+  {
+    mutant: 'rule rebuild: a block of another history',
+    reason: 'It needs two histories that give one id to two blocks of the same container.',
+    test: [TESTS, 'syncContainer sets aside'],
+  },
+];
