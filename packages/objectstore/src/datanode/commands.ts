@@ -103,13 +103,10 @@ export class Commands {
         return this.#repair(command);
       case 'deleteBlocks':
         return this.#deleteBlocks(command);
-      case 'deleteContainer':
-        return command.keptOn === undefined
-          ? this.#deleteContainer(command)
-          : this.#trim(
-              command,
-              command.keptOn.map((node) => ({ node })),
-            );
+      case 'deleteContainer': {
+        const survivors = command.keptOn?.map((node) => ({ node }));
+        return survivors ? this.#trim(command, survivors) : this.#deleteContainer(command);
+      }
       case 'writeOffContainer':
         return this.#writeOff(command);
       default: {
@@ -145,8 +142,7 @@ export class Commands {
 
   /**
    * The deletion waits for the command to come again after the comparison. The SCM may have chosen
-   * other replicas to keep meanwhile, and two nodes must never delete on the strength of each
-   * other.
+   * other survivors meanwhile, and two nodes must never delete on the strength of each other.
    */
   async #trim(command: Trim, survivors: readonly Holding[]): Promise<void> {
     const { containers, environment, nodeId } = this.#deps;

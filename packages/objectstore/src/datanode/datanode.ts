@@ -20,6 +20,7 @@ import { messageOf, StoreError } from '../model/errors.js';
 import { type Finding, finding } from '../model/findings.js';
 import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
 import type { DiskReport, ScmClient } from '../rpc/api/scm-api.js';
+import { DecodedReads } from '../rpc/datanode/decoded-reads.js';
 import { Locations } from '../rpc/datanode/locations.js';
 import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.js';
 import { Suspects } from '../rpc/datanode/suspects.js';
@@ -28,7 +29,6 @@ import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { DatanodeRole, RoleContext } from '../rpc/role.js';
 import { transportOf } from '../rpc/transport.js';
 import { startChores } from './chores.js';
-import { DecodedReads } from './coding/decoded-reads.js';
 import { ShardWrites } from './coding/shard-writes.js';
 import { Commands } from './commands.js';
 import { DiskBackups } from './disk/disk-backups.js';
@@ -151,7 +151,7 @@ export class Datanode implements DatanodeRole {
     const requests = new ReadRequests(environment, containers, coding, pipelines);
     const service = { requests, metrics, largeReads: new LargeReads(containers, MAX_LARGE_READS) };
     this.#readServer = this.#createReadServer(service);
-    this.reads = new LocalReads(service, environment, { ...node, timeoutMs: PEER_TIMEOUT_MS });
+    this.reads = new LocalReads(service, { ...node, runtime, signal, timeoutMs: PEER_TIMEOUT_MS });
     this.writes = new LocalWrites(shared, this.raft);
     this.#observe(registry, memory);
   }
@@ -167,11 +167,8 @@ export class Datanode implements DatanodeRole {
       const isOfLog =
         error instanceof StorageNotFormattedError || error instanceof RaftLogIOException;
       if (!isOfLog && !isCorruption(error)) throw error;
-      context.logger.log(
-        'error',
-        `a Raft log is broken, and is skipped: ${messageOf(error)}`,
-        logEvent({ code: 'raft-log-skipped' }),
-      );
+      const text = `a Raft log is broken, and is skipped: ${messageOf(error)}`;
+      context.logger.log('error', text, logEvent({ code: 'raft-log-skipped' }));
       return Datanode.#start(context, settings, fs, true);
     }
   }

@@ -1,15 +1,12 @@
 /** What a datanode tells `status` about its disks, beyond its heartbeats. */
 
-import type { NodeFinding } from '../model/findings.js';
-import { finding } from '../model/findings.js';
+import { finding, type NodeFinding } from '../model/findings.js';
 import { counted } from '../model/text.js';
 import type { ContainerSet } from './storage/container-set.js';
 
 const NAMED_PATHS = 3;
 
-/**
- * `unaccounted` are the paths of all orphans, also of those that the node will remove by itself.
- */
+/** `unaccounted` has the paths of all orphans, also those that the node removes by itself. */
 export function findingsOf(
   containers: ContainerSet,
   address: string,
@@ -55,7 +52,8 @@ export function findingsOf(
 function absentFindings(containers: ContainerSet, address: string): NodeFinding[] {
   const counts = new Map<string, number>();
   for (const { isAbsent, row } of containers.values()) {
-    // The SCM deletes an empty layout instead of rebuilding it, so nothing would end the finding.
+    // The SCM deletes an empty shard set instead of rebuilding it, so nothing would end the
+    // finding.
     const isEmptyShard = row.shard !== undefined && row.blockCount === 0;
     if (!isAbsent || (isEmptyShard && containers.disks.isReplaced(row.diskId))) continue;
     counts.set(row.diskId, (counts.get(row.diskId) ?? 0) + 1);

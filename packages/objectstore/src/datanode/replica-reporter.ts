@@ -87,9 +87,7 @@ export class ReplicaReporter {
     else this.#paged = undefined;
   }
 
-  /**
-   * The next heartbeat repeats this one's news, so that a busy SCM gets no further full reports.
-   */
+  /** The next heartbeat repeats this one's news, which spares a busy SCM a full report. */
   onFailure(): void {
     for (const id of this.#sent) this.#reported.changed.add(id);
     this.#sent = [];

@@ -16,7 +16,7 @@ import {
 } from '../../model/pieces.js';
 import type { BlockClient, StoredBlock } from '../../rpc/datanode/block-client.js';
 import { CodedBlock } from '../../rpc/datanode/coded-reads.js';
-import { matchesWriter } from '../../rpc/datanode/encoding-reads.js';
+import { matchesWriter } from '../../rpc/datanode/decoded-reads.js';
 
 /** A replica, or with `layout` a shard, and the blocks that it lists. */
 export interface Listing {

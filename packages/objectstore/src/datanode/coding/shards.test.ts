@@ -9,7 +9,7 @@ import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { shardIndexOf } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
 import { gather, readCoded } from '../../rpc/datanode/coded-reads.js';
-import { matchesWriter } from '../../rpc/datanode/encoding-reads.js';
+import { matchesWriter } from '../../rpc/datanode/decoded-reads.js';
 import { Datanodes, KIB, MIB, until } from '../datanodes.test-support.js';
 import {
   assertReadable,

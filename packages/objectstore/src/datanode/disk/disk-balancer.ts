@@ -1,6 +1,4 @@
-/**
- * Empties the disks that an operator has named, and evens out the others, one container at a time.
- */
+/** Empties the disks that an operator has named, and evens out the others. */
 
 import { logEvent } from '../../common/log-events.js';
 import { Throttle } from '../../common/tasks.js';
@@ -51,11 +49,8 @@ export class DiskBalancer {
       const { container, target } = order;
       try {
         if (!(await container.exclusive(moveContainer.bind(null, environment, order)))) return;
-        logger.log(
-          'info',
-          `container ${container.id} was moved to the disk ${target.path}`,
-          logEvent({ code: 'container-moved-to-disk' }),
-        );
+        const text = `container ${container.id} was moved to the disk ${target.path}`;
+        logger.log('info', text, logEvent({ code: 'container-moved-to-disk' }));
       } catch (error) {
         signal.throwIfAborted();
         const why = `cannot move container ${container.id} to ${target.path}: ${messageOf(error)}`;

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { logEvent } from '../../common/log-events.js';
 import { codeOf } from '../../common/files.js';
+import { logEvent } from '../../common/log-events.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { createDirectory } from '../../rpc/file-system.js';
 import type { Environment } from '../environment.js';
@@ -232,11 +232,8 @@ export class Disks {
     disk.failure = diskFailureOf(cause);
     const { path } = disk;
     const event = logEvent({ code: 'disk-failed', path, isIoError: codeOf(cause) === 'EIO' });
-    this.#environment.logger.log(
-      'error',
-      `the disk ${path} is not used: ${messageOf(cause)}`,
-      event,
-    );
+    const text = `the disk ${path} is not used: ${messageOf(cause)}`;
+    this.#environment.logger.log('error', text, event);
   }
 
   async #openUnnamed(id: string, paths: readonly string[]): Promise<void> {

@@ -9,8 +9,9 @@
  *
  * Only this class removes or adopts an orphan. Rebuilds read them through `find`.
  */
-import { logEvent } from '../../common/log-events.js';
+
 import { namesIn, unlessMissing } from '../../common/files.js';
+import { logEvent } from '../../common/log-events.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import type { Disks } from '../disk/disks.js';
@@ -128,9 +129,7 @@ export class Orphans {
     if (mayBeOrphan(container, name)) await setAside(this.#environment, container, name);
   }
 
-  /**
-   * Clears the way for a block with the same id from another history, and keeps this one's bytes.
-   */
+  /** Keeps the bytes of a block whose id a block of another history is about to take. */
   async displace(container: Container, localId: number): Promise<void> {
     await container.distrustRows();
     await setAside(this.#environment, container, `${localId}.block`);
@@ -198,11 +197,8 @@ export class Orphans {
         container.replace(tx, localId, [block, { ...block, record: match.records.get(localId) }]);
       }
     });
-    logger.log(
-      'info',
-      `${directory} takes the place of a replica that was written off`,
-      logEvent({ code: 'folder-adopted' }),
-    );
+    const text = `${directory} takes the place of a replica that was written off`;
+    logger.log('info', text, logEvent({ code: 'folder-adopted' }));
     if (!match.isComplete) container.markCorrupt(`${directory} lacks blocks`);
   }
 

@@ -40,9 +40,7 @@ async function readPack(fs: VirtualFileSystem, path: string, pack: number) {
   return { bytes, records, broken };
 }
 
-/**
- * Behind a broken header only checksums identify a block, and only one without a record is tried.
- */
+/** The bytes behind a broken header are tried for each block that has no record. */
 export async function* matchRecords(
   fs: VirtualFileSystem,
   [directory, pack]: readonly [string, number],

@@ -12,7 +12,7 @@ function localReads(answer: () => Promise<never>, signal = new AbortController()
   const metrics = { failedReads: { increment: () => undefined } };
   const service = { requests: { answer }, metrics } as unknown as ReadServiceDependencies;
   const node = { address: 'localhost:1', timeoutMs: 10 };
-  return new LocalReads(service, { runtime: nodeRuntime(), signal }, node);
+  return new LocalReads(service, { ...node, runtime: nodeRuntime(), signal });
 }
 
 test('a local read gives up on a disk that hangs', async (t) => {

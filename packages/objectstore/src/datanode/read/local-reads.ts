@@ -1,4 +1,3 @@
-import type { Runtime } from 'kontiki';
 import { unlessAborted } from 'kontiki/internal';
 import { StallWatch } from '../../common/stall-watch.js';
 import { StoreError } from '../../model/errors.js';
@@ -15,6 +14,11 @@ import type { ReadServiceDependencies } from './read-service.js';
 /** The write of a piece waits for two fsyncs, behind those of other writes. */
 const WRITE_PATIENCE = 3;
 
+interface LocalReadsOptions extends Pick<Environment, 'runtime' | 'signal'> {
+  readonly address: string;
+  readonly timeoutMs: number;
+}
+
 /**
  * The read service for a client in the datanode's own process. It fails as a connection would, so
  * that a reader moves on to another replica, also from a disk that hangs.
@@ -22,26 +26,16 @@ const WRITE_PATIENCE = 3;
 export class LocalReads implements ReadSource {
   readonly isVerified = true;
   readonly #deps: ReadServiceDependencies;
-  readonly #signal: AbortSignal;
-  readonly #address: string;
-  readonly #runtime: Runtime;
-  readonly #timeoutMs: number;
+  readonly #options: LocalReadsOptions;
 
-  constructor(
-    dependencies: ReadServiceDependencies,
-    { runtime, signal }: Pick<Environment, 'runtime' | 'signal'>,
-    { address, timeoutMs }: { readonly address: string; readonly timeoutMs: number },
-  ) {
+  constructor(dependencies: ReadServiceDependencies, options: LocalReadsOptions) {
     this.#deps = dependencies;
-    this.#signal = signal;
-    this.#address = address;
-    this.#runtime = runtime;
-    this.#timeoutMs = timeoutMs;
+    this.#options = options;
   }
 
   async call(request: DatanodeRequest, signal: AbortSignal | undefined): Promise<DatanodeResponse> {
     const timeoutMs =
-      this.#timeoutMs * (request.command === Command.WriteChunk ? WRITE_PATIENCE : 1);
+      this.#options.timeoutMs * (request.command === Command.WriteChunk ? WRITE_PATIENCE : 1);
     const read = this.#watch(() => this.#deps.requests.answer(request, true), timeoutMs);
     return this.#counted(await unlessAborted(read, signal));
   }
@@ -69,10 +63,13 @@ export class LocalReads implements ReadSource {
     return response;
   }
 
-  #watch<Result>(read: () => Promise<Result>, timeoutMs = this.#timeoutMs): Promise<Result> {
+  #watch<Result>(
+    read: () => Promise<Result>,
+    timeoutMs = this.#options.timeoutMs,
+  ): Promise<Result> {
     return new Promise((resolve, reject) => {
-      if (this.#signal.aborted) throw this.#unavailable('it is closed');
-      const stallWatch = new StallWatch(this.#runtime, timeoutMs, () =>
+      if (this.#options.signal.aborted) throw this.#unavailable('it is closed');
+      const stallWatch = new StallWatch(this.#options.runtime, timeoutMs, () =>
         reject(this.#unavailable(`no bytes within ${timeoutMs} ms`)),
       );
       stallWatch.begin();
@@ -84,14 +81,14 @@ export class LocalReads implements ReadSource {
         (error) => {
           stallWatch.cancel();
           this.#deps.metrics.failedReads.increment();
-          reject(refusalOf(this.#address, failureOf(error)));
+          reject(refusalOf(this.#options.address, failureOf(error)));
         },
       );
     });
   }
 
   #unavailable(why: string): StoreError {
-    const text = `cannot read from the datanode at ${this.#address}: ${why}`;
+    const text = `cannot read from the datanode at ${this.#options.address}: ${why}`;
     return new StoreError('Unavailable', text);
   }
 }

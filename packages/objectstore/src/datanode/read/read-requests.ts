@@ -11,8 +11,8 @@ import {
   MAX_CHUNK_BYTES,
   Result,
 } from '../../proto/datanode-types.js';
+import type { DecodedReads, ReadableBlock } from '../../rpc/datanode/decoded-reads.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
-import type { DecodedReads } from '../coding/decoded-reads.js';
 import type { ShardWrites } from '../coding/shard-writes.js';
 import type { Environment } from '../environment.js';
 import {
@@ -44,12 +44,6 @@ const RESULTS: Partial<Record<Reason, number>> = {
   Corrupt: Result.CHECKSUM_MISMATCH,
   ContainerClosed: Result.CONTAINER_NOT_OPEN,
 };
-
-/** A block, and the way to its verified bytes. */
-export interface ReadableBlock {
-  readonly block: Block;
-  read(slice: Chunk): Promise<Uint8Array>;
-}
 
 export interface CodingRequests {
   readonly decoded: Pick<DecodedReads, 'find'>;
@@ -131,7 +125,7 @@ export class ReadRequests {
   }
 
   /** A block with every write that was acknowledged (spec: O-61a). */
-  async #settled(request: DatanodeRequest, isFinal: boolean): Promise<Block> {
+  async #settled(request: DatanodeRequest, isFinal: boolean): Promise<ReadableBlock['block']> {
     if (!this.#containers.decodes(request.containerId)) {
       const { state, pipelineId = '' } = this.#container(request).row;
       const isCurrent =
@@ -257,6 +251,6 @@ function addChecksums(sum: number, chunk: Chunk): number {
   return sum + CHUNK_INFO_BYTES + chunk.checksums.length;
 }
 
-function outOfRange(request: DatanodeRequest, { length }: Block): StoreError {
+function outOfRange(request: DatanodeRequest, { length }: ReadableBlock['block']): StoreError {
   return new StoreError('InvalidRange', `${nameOf(request)} has only ${length} bytes here`);
 }

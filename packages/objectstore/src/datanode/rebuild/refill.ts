@@ -169,7 +169,8 @@ export class Refill {
 
   async #store(localId: number, content: Content): Promise<Block> {
     const { environment, throttle } = this.#deps;
-    const { id, disk, packs } = this.#container;
+    const container = this.#container;
+    const { id, disk, packs } = container;
     const { sizeBytes } = content;
     if (sizeBytes === 0) return content.rowOf({ chunks: [], record: undefined });
     if (disk === undefined || disk.freeBytes === 0) {
@@ -188,21 +189,15 @@ export class Refill {
         await throttle.take(part.chunk.length, this.#signal);
       }
     };
-    let record: Block['record'];
     if (content.isOneChunk && sizeBytes <= SMALL_BLOCK_BYTES) {
+      let record: Block['record'];
       await writeAll(async ({ chunk, data }) => {
         record = await packs.append({ localId, chunk, data });
       });
-    } else await this.#replaceFile(localId, writeAll);
-    return content.rowOf({ chunks, record });
-  }
-
-  async #replaceFile(
-    localId: number,
-    writeAll: (write: (part: Part) => Promise<unknown>) => Promise<void>,
-  ): Promise<void> {
-    const { fs, files } = this.#deps.environment;
-    const path = this.#container.blockPath(localId);
+      return content.rowOf({ chunks, record });
+    }
+    const { fs, files } = environment;
+    const path = container.blockPath(localId);
     try {
       await writeFile(fs, `${path}.new`, (append) => writeAll(({ data }) => append(data)));
       await fs.rename(`${path}.new`, path);
@@ -210,7 +205,8 @@ export class Refill {
       await files.remove(`${path}.new`);
     }
     files.forget(path);
-    this.#container.syncLater();
+    container.syncLater();
+    return content.rowOf({ chunks, record: undefined });
   }
 }
 

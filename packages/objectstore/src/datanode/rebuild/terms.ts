@@ -14,17 +14,13 @@ export type RebuildOrder = Extract<DatanodeCommand, { kind: 'syncContainer' | 'b
 export interface Terms {
   /** The list has every acknowledged block, so an unreadable block that it lacks is no loss. */
   readonly isListComplete: boolean;
-  /**
-   * The container's own blocks are read. Each replica that the SCM has synced counts as verified.
-   */
+  /** The container's own blocks are read too, so that it counts as verified afterwards. */
   readonly verifies: boolean;
   /** The SCM can send every deletion again that the container or its sources lack. */
   readonly canReplay: boolean;
   /** It cannot, and the container has applied more: a block that it lacks was deleted. */
   readonly isAhead: boolean;
-  /**
-   * It cannot, and the source has applied more: an unlisted block up to this commit was deleted.
-   */
+  /** It cannot, and the source is ahead: an unlisted block up to this commit was deleted. */
   readonly deletedUpTo: number;
   /** What the container reports when it is done. */
   readonly commitSequenceId: number;

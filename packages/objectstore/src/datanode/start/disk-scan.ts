@@ -1,8 +1,7 @@
-/**
- * At a start, looks at the folders of all disks, and does what `start-plan.ts` decides for each.
- */
-import { logEvent } from '../../common/log-events.js';
+/** At a start, looks at the folders of all disks, and does what `start-plan.ts` decides. */
+
 import { namesIn } from '../../common/files.js';
+import { logEvent } from '../../common/log-events.js';
 import { StoreError } from '../../model/errors.js';
 import { incomingDirectoryOf } from '../disk/container-move.js';
 import type { Disk } from '../disk/disk.js';
@@ -18,7 +17,9 @@ import { type FoundFolder, judgeFolder, judgeRow } from './start-plan.js';
 interface Listing {
   readonly disk: Disk;
   readonly hasMatchingMark: boolean;
-  readonly names: readonly string[];
+  /** The folders that rows name, and all other entries. */
+  readonly named: readonly string[];
+  readonly others: readonly string[];
 }
 
 /** Folders such as `007` or `7.removed` are no container's. */
@@ -36,21 +37,17 @@ export class DiskScan {
 
   /** The folders that rows name come first, because the fate of the others depends on them. */
   async run(): Promise<void> {
-    const rest: Listing[] = [];
+    const listings: Listing[] = [];
     for (const disk of this.#containers.disks.working) {
       await this.#on(disk, async () => {
         const listing = await this.#list(disk);
-        const others: string[] = [];
-        for (const name of listing.names) {
-          if (this.#containerOf(name)?.row.diskId === disk.id) await this.#visit(listing, name);
-          else others.push(name);
-        }
-        rest.push({ ...listing, names: others });
+        for (const name of listing.named) await this.#visit(listing, name);
+        listings.push(listing);
       });
     }
-    for (const listing of rest) {
+    for (const listing of listings) {
       await this.#on(listing.disk, async () => {
-        for (const name of listing.names) await this.#visit(listing, name);
+        for (const name of listing.others) await this.#visit(listing, name);
       });
     }
     for (const container of this.#containers.values()) {
@@ -73,18 +70,17 @@ export class DiskScan {
     const isMatching = await hasMatchingMark(this.#environment, disk);
     if (!isMatching) {
       const what = `the disk ${disk.path} and the block index are from different times`;
-      logger.log(
-        'warn',
-        `${what}: its containers are verified, and no unknown file is removed`,
-        logEvent({ code: 'mark-mismatched' }),
-      );
+      const text = `${what}: its containers are verified, and no unknown file is removed`;
+      logger.log('warn', text, logEvent({ code: 'mark-mismatched' }));
       await this.#containers.orphans.takeBack(disk);
     }
     await fs.removeTree(incomingDirectoryOf(disk));
     // The last process may have made a container's folder, and ended or failed before this fsync.
     await fs.syncDirectory(disk.containersDirectory);
-    const entries = await fs.list(disk.containersDirectory);
-    return { disk, hasMatchingMark: isMatching, names: entries.map(({ name }) => name) };
+    const names = (await fs.list(disk.containersDirectory)).map(({ name }) => name);
+    const isNamed = (name: string): boolean => this.#containerOf(name)?.row.diskId === disk.id;
+    const others = names.filter((name) => !isNamed(name));
+    return { disk, hasMatchingMark: isMatching, named: names.filter(isNamed), others };
   }
 
   async #visit({ disk, hasMatchingMark }: Listing, name: string): Promise<void> {
@@ -116,11 +112,8 @@ export class DiskScan {
         if (manifest === undefined) return;
         const row = await indexManifest(this.#environment, manifest, [disk.id, path]);
         this.#containers.add(manifest.id, row).placeUnverified(disk, lastPack);
-        return logger.log(
-          'info',
-          `${path} is taken into the block index`,
-          logEvent({ code: 'manifest-adopted' }),
-        );
+        const text = `${path} is taken into the block index`;
+        return logger.log('info', text, logEvent({ code: 'manifest-adopted' }));
       }
       case 'adopt if it has blocks':
         orphans.addFolder(path, names);

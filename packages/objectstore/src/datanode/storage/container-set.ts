@@ -21,14 +21,6 @@ export interface ContainerEvents {
   onCleanupNeeded(container: Container): void;
 }
 
-const NO_BLOCKS = {
-  usedBytes: 0,
-  blockCount: 0,
-  idSum: 0,
-  commitSequenceId: 0,
-  deletionSequence: 0,
-};
-
 /** The containers of a datanode, on its disks. */
 export class ContainerSet {
   readonly disks: Disks;
@@ -118,17 +110,11 @@ export class ContainerSet {
 
   reportOf({ id, isEmptying, keepsData, report }: Disk): DiskReport {
     if (!isEmptying) return report;
-    let containersLeft = 0;
-    for (const { row } of this.#containers.values()) {
-      const isHeld = row.diskId === id && row.state !== 'deleted' && !row.isWrittenOff;
-      if (isHeld) containersLeft++;
-    }
-    return {
-      ...report,
-      isEmptying,
-      containersLeft,
-      ...(keepsData && !report.failure && { keepsData }),
-    };
+    const containersLeft = [...this.values()].filter(
+      ({ row }) => row.diskId === id && row.state !== 'deleted' && !row.isWrittenOff,
+    ).length;
+    const hasOrphans = keepsData && !report.failure;
+    return { ...report, isEmptying, containersLeft, ...(hasOrphans && { keepsData }) };
   }
 
   /** The open and sealed containers, of one pipeline or of all. */
@@ -184,7 +170,11 @@ export class ContainerSet {
       diskId: disk?.id ?? '',
       scrubbedAtMs: runtime.clock.wallTimeMs(),
       preservedPacks: lastPack,
-      ...NO_BLOCKS,
+      usedBytes: 0,
+      blockCount: 0,
+      idSum: 0,
+      commitSequenceId: 0,
+      deletionSequence: 0,
     };
     const container = this.#containers.get(id) ?? this.add(id, row);
     container.needsRecovery = false;

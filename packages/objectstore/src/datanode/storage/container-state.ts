@@ -101,9 +101,7 @@ export abstract class ContainerState {
     return this.#row.isCorrupt === true;
   }
 
-  /**
-   * It was sealed without the end of its log, so a file without a row may have been acknowledged.
-   */
+  /** It was sealed without its log, so a file without a row may be an acknowledged block. */
   get hasLostLog(): boolean {
     return this.#row.state === 'sealed' && this.#row.logEnd === undefined;
   }
@@ -209,11 +207,8 @@ export abstract class ContainerState {
   markCorrupt(why: string): void {
     if (this.isCorrupt || this.disk === undefined || this.#row.state === 'deleted') return;
     const { logger, metrics } = this.environment;
-    logger.log(
-      'error',
-      `container ${this.id} is corrupt, and is reported for repair: ${why}`,
-      logEvent({ code: 'container-corrupt' }),
-    );
+    const text = `container ${this.id} is corrupt, and is reported for repair: ${why}`;
+    logger.log('error', text, logEvent({ code: 'container-corrupt' }));
     metrics.corruptions.increment();
     this.update({ isCorrupt: true });
   }

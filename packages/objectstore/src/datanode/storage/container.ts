@@ -100,9 +100,7 @@ export class Container extends ContainerState {
     return row === TOMBSTONE ? 'deleted' : fromBlockRow(localId, row);
   }
 
-  /**
-   * Its blocks with local ids from `from` to `to`. A row may be outdated by the time it is used.
-   */
+  /** Its blocks with local ids from `from` to `to`. A row may be outdated when it is used. */
   async *blocks(from = 0, to = Number.POSITIVE_INFINITY): AsyncGenerator<Block, void> {
     const { index, signal } = this.environment;
     const range = { prefix: numberKey(this.id), from: keyOf(this.id, from) };

@@ -8,8 +8,8 @@ import {
   type TermIndex,
 } from 'kontiki';
 import { Semaphore } from 'kontiki/internal';
-import { logEvent } from '../../common/log-events.js';
 import { codeOf } from '../../common/files.js';
+import { logEvent } from '../../common/log-events.js';
 import type { BlockId, NodeRef, Pipeline } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';

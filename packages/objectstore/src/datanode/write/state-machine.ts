@@ -346,11 +346,8 @@ export class PipelineMachine extends BaseStateMachine {
   #fail(why: string): void {
     if (this.failure !== undefined || this.#deps.environment.signal.aborted) return;
     this.failure = why;
-    this.logger.log(
-      'warn',
-      `pipeline ${this.#id} must be closed: ${why}`,
-      logEvent({ code: 'pipeline-failed' }),
-    );
+    const text = `pipeline ${this.#id} must be closed: ${why}`;
+    this.logger.log('warn', text, logEvent({ code: 'pipeline-failed' }));
     this.#deps.onNews();
   }
 

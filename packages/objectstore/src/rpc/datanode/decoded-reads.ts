@@ -2,17 +2,25 @@
  * Serves the blocks of a coded container to readers that know only replicas: Ozone's clients, and
  * ours while their locations are old (spec: O-51).
  */
-import type { NodeRef } from '../../model/blocks.js';
-import type { Chunk } from '../../model/checksums.js';
+import type { BlockRef, NodeRef } from '../../model/blocks.js';
+import { type Chunk, matchesChunk, sliceChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { indexesOf, keepsChunks, type LocatedLayout, shardIndexOf } from '../../model/pieces.js';
-import { Command, createRequest, type DatanodeRequest } from '../../proto/datanode-types.js';
-import type { PieceAccess } from '../../rpc/datanode/coded-reads.js';
-import { matchesWriter, readFromEncodings } from '../../rpc/datanode/encoding-reads.js';
-import type { Locations } from '../../rpc/datanode/locations.js';
-import { nameOf } from '../../rpc/datanode/reads.js';
-import type { ReadableBlock } from '../read/read-requests.js';
-import { createBlock } from '../storage/rows.js';
+import {
+  type BlockData,
+  Command,
+  createRequest,
+  type DatanodeRequest,
+} from '../../proto/datanode-types.js';
+import { gather, type PieceAccess, readCoded } from './coded-reads.js';
+import type { Locations } from './locations.js';
+import { nameOf } from './reads.js';
+
+/** A block, and the way to its verified bytes. */
+export interface ReadableBlock {
+  readonly block: BlockData & { readonly length: number };
+  read(slice: Chunk): Promise<Uint8Array>;
+}
 
 export class DecodedReads {
   readonly #locations: Pick<Locations, 'get' | 'fetch' | 'refresh'>;
@@ -33,14 +41,32 @@ export class DecodedReads {
     );
     const { length, digest, chunks = [] } = whole;
     const ref = { containerId, localId, commitSequenceId, length, digest };
-    const read = async ({ offset: start, length: size }: Chunk): Promise<Uint8Array> => {
-      const range = { start, end: start + size };
-      const bytes = await readFromEncodings(this.#access, { replicas: [], layouts }, ref, range);
-      if (matchesWriter(chunks, start, bytes)) return bytes;
+    const read = async (slice: Chunk): Promise<Uint8Array> => {
+      const bytes = await this.#decode(layouts, ref, slice);
+      if (matchesWriter(chunks, slice.offset, bytes)) return bytes;
       throw new StoreError('Corrupt', `the pieces of ${nameOf(ref)} fail the writer's checksums`);
     };
-    const block = createBlock(localId, commitSequenceId, chunks);
-    return { block, read: (chunk) => this.#noting(request, read(chunk)) };
+    const block = { localId, commitSequenceId, chunks, length };
+    return { block, read: (slice) => this.#noting(request, read(slice)) };
+  }
+
+  /**
+   * Tries each shard set. If none has the slice, a set that may have it later decides the error.
+   */
+  async #decode(sets: readonly LocatedLayout[], block: BlockRef, { offset, length }: Chunk) {
+    const range = { start: offset, end: offset + length };
+    const failures: StoreError[] = [];
+    for (const set of sets) {
+      try {
+        return await gather(readCoded(this.#access, set, block, range), length);
+      } catch (error) {
+        if (!isStoreError(error) || error.reason === 'Closed') throw error;
+        failures.push(error);
+      }
+    }
+    const worst = failures.find(({ reason }) => reason === 'Unavailable') ?? failures[0];
+    const why = failures.map(({ message }) => message).join('; ');
+    throw new StoreError(worst?.reason ?? 'Unavailable', why);
   }
 
   /** Asks the holders of the pieces that have the writer's checksums. */
@@ -80,4 +106,18 @@ export class DecodedReads {
       throw error;
     }
   }
+}
+
+/** Whether the bytes at `start` of a block match each checksum that lies wholly within them. */
+export function matchesWriter(chunks: readonly Chunk[], start: number, bytes: Uint8Array): boolean {
+  const end = start + bytes.length;
+  return chunks.every((chunk) => {
+    const { offset, length, bytesPerChecksum: unit } = chunk;
+    if (chunk.checksums.length === 0) return true;
+    const from = offset + Math.ceil(Math.max(0, start - offset) / unit) * unit;
+    const to =
+      end >= offset + length ? offset + length : offset + Math.floor((end - offset) / unit) * unit;
+    if (to <= from) return true;
+    return matchesChunk(sliceChunk(chunk, from, to), bytes.subarray(from - start, to - start));
+  });
 }
