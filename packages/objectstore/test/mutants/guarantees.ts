@@ -46,10 +46,10 @@ export const GUARANTEE_ROWS: readonly Row[] = [
     '(count === data.length && (position > 1000 || matchesChunk(chunk, data)))',
   ],
   [
-    'guarantee, right bytes: a client trusts a reply that has only a part of a block',
+    'guarantee, right bytes: a client trusts short replies',
     'rpc/datanode/reads.ts',
     'isVerified || matchesChunk(chunk, data)',
-    '(isVerified || start > 0 || matchesChunk(chunk, data))',
+    '(isVerified || data.length < 256 || matchesChunk(chunk, data))',
   ],
   [
     'guarantee, safe removals: a status removes the former folder of the SCM',

@@ -44,25 +44,31 @@ const JOINED = { ...ONE, joiners: 2 };
 const OCCASIONS: readonly Occasion[] = [
   { title: /^rule reply: /, faults: [], isCrowded: true },
   {
-    title:
-      /^rule guarantee, (durable promises|committed replies|fresh lookups|revisions|.* an append)/,
+    title: /^rule guarantee, (durable promises|committed replies|revisions|.* an append)/,
     faults: [],
     shape: { ...THREE, clients: 6, syncWrites: true, writesThrough: false },
   },
   {
+    title: /^rule guarantee, fresh lookups/,
+    faults: thrice('slow network'),
+    afterMs: 3000,
+    shape: { ...THREE, clients: 8, operations: ['overwrite', 'get'], largePercent: 0 },
+  },
+  {
     title: /^rule guarantee, counted replicas/,
-    faults: ['disk replaced in use', 'failing disk'],
+    faults: ['disk replaced in use'],
+    afterMs: 8000,
     shape: { ...THREE, disks: 2, containerBlocks: 4 },
   },
   {
     title: /^rule guarantee, (verified reads|reported losses)/,
     faults: thrice('flipped bit in a block'),
-    shape: { ...ONE, ...BUSY, scrubIntervalMs: 600_000 },
+    shape: { ...ONE, operations: ['put', 'get'], scrubIntervalMs: 600_000 },
   },
   {
     title: /^rule guarantee, right bytes/,
     faults: thrice('flipped bits in replies'),
-    shape: { ...ONE, clients: 4, operations: ['put', 'get a range'] },
+    shape: { ...ONE, clients: 4, operations: ['put', 'get'] },
   },
   {
     title: /^rule guarantee, (restored rows|.* a status)/,

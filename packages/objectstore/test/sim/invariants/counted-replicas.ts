@@ -3,15 +3,18 @@
  * different nodes. Otherwise the SCM repairs nothing, and the loss of one node takes the last copy.
  */
 import { CONTAINERS } from '#src/datanode/storage/rows.js';
-import { numberOfKey } from '#src/db/keys.js';
+import { numberKey, numberOfKey } from '#src/db/keys.js';
 import type { ContainerStatus, Heartbeat, HeartbeatReply } from '#src/rpc/api/scm-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Machine } from '../world/machine.js';
-import { changesOf } from './index-rows.js';
+import { changesOf, durableRow, findDisk } from './index-rows.js';
 import { isRoutine, REPORTED_BY_HEARTBEAT } from './reports.js';
 
 const NAME = 'counted replicas';
+
+/** Above the interval of the disk checks, also where a disk is slow. */
+const DISK_NOTICED_WITHIN_MS = 3000;
 
 interface Reporting {
   /** When the process sent its latest heartbeats that the SCM has taken. */
@@ -37,8 +40,12 @@ export function countedReplicas(run: Run): Observer {
       const untilMs = (machine && reported.get(machine)) ?? -1;
       if (machine === undefined || untilMs < machine.startedAtMs) continue;
       if ((reportingOf(machine).changedAtMs.get(id) ?? 0) >= untilMs) continue;
-      // A start looks at every folder. What a fault takes later is unknown until it is read.
-      if (run.tolerance.wasHarmed(id, machine.startedAtMs)) continue;
+      // A start looks at every folder. After it, only the loss of a whole disk is noticed unread.
+      const { diskId = '' } = durableRow(machine, ['datanode', CONTAINERS], numberKey(id)) ?? {};
+      const lookedAtMs = findDisk(machine, diskId)
+        ? machine.startedAtMs
+        : untilMs - DISK_NOTICED_WITHIN_MS;
+      if (run.tolerance.wasHarmed(id, lookedAtMs)) continue;
       run.reach('counted replica checked');
       if (machine.diskPaths.some((path) => machine.has(`${path}/containers/${id}`))) continue;
       run.fail(NAME, `the SCM counts container ${id} on ${machine.host}, which does not have it`);

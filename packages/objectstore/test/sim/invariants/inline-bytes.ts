@@ -49,7 +49,7 @@ export function inlineBytes(run: Run): Observer {
       );
     },
     onBatch(machine, database, batch) {
-      if (database !== 'om' || machine.isDoomed) return;
+      if (database !== 'om') return;
       const total = (own?: typeof batch) => durableRow(machine, ['om', INLINE_TOTAL], '', own) ?? 0;
       const changes = changesOf(batch, INLINE);
       const added = changes.reduce(

@@ -33,7 +33,7 @@ export function oneState(run: Run): Observer {
       const applied = durableRow(machine, [database, APPLIED], '', batch);
       const [volume, logs] = machine.locate(`${HOME}/${database}/raft`);
       if (applied === undefined || directory !== `${HOME}/${database}/db`) return;
-      if (machine.isDoomed || machine.isClone) return;
+      if (machine.isClone) return;
       const groups = volume.tree.find(logs) ? [...volume.tree.folder(logs).entries.keys()] : [];
       const name = `${groups} ${applied.term} ${applied.index}`;
       const first = states.get(name) ?? { host: machine.host, sum, atMs: run.nowMs };

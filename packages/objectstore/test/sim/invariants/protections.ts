@@ -17,8 +17,8 @@ const CLOCK_MARGIN_MS = 1000 * DAY_MS;
 export function retentions(run: Run): Observer {
   return {
     onBatch(machine, database, batch) {
-      const { process, isDoomed, host } = machine;
-      if (database !== 'om' || isDoomed || process === undefined) return;
+      const { process, host } = machine;
+      if (database !== 'om' || process === undefined) return;
       const trueTimeMs = process.clock.wallTimeMs() - process.wallShiftMs;
       const changes = [KEYS, HISTORY].flatMap((table) =>
         changesOf(batch, table).map(([key, row]) => ({ table, key, row })),

@@ -8,7 +8,7 @@ import { changesOf, durableRow } from './index-rows.js';
 export function referenceCounts(run: Run): Observer {
   return {
     onBatch(machine, database, batch) {
-      if (database !== 'om' || machine.isDoomed) return;
+      if (database !== 'om') return;
       const uncounted = (isAfter: boolean) =>
         uncountedReferences(<Row>(table: Table<Row>) =>
           changesOf(batch, table).flatMap(([key, next]): Entry<Row>[] => {

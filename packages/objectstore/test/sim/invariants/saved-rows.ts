@@ -54,7 +54,7 @@ export function savedRows(run: Run): Observer {
   };
   return {
     onBatch(machine, database, batch) {
-      if (database !== 'om' || machine.isDoomed) return;
+      if (database !== 'om') return;
       const changes = changesOf(batch, KEYS);
       for (const [key, row] of changes) {
         if (row?.kind !== 'directory') continue;

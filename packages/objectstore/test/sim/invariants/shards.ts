@@ -68,7 +68,7 @@ export function openShards(run: Run): Observer {
   const startIds = new Map<string, string>();
   return {
     onCall(from, { method, args }) {
-      if (method !== 'heartbeat' || from?.isDoomed) return;
+      if (method !== 'heartbeat') return;
       const { node, startId } = args as Heartbeat;
       for (const { containerId, state, shard } of reportsOf(args as Heartbeat)) {
         if (state !== 'open' || shard === undefined) continue;

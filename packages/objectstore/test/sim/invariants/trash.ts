@@ -22,7 +22,7 @@ export function trash(run: Run): Observer {
   };
   return {
     onBatch(machine, database, batch) {
-      if (database !== 'om' || machine.isDoomed || run.trashedAtMs.size === 0) return;
+      if (database !== 'om' || run.trashedAtMs.size === 0) return;
       const changes = changesOf(batch, KEYS);
       for (const [key, row] of changes) {
         const { etag = '' } = (row === undefined && durableRow(machine, ['om', KEYS], key)) || {};
