@@ -55,6 +55,13 @@ export const CAUSE_MUTANTS: readonly Mutant[] = [
     to: 'if (count === 0) this.#records.write(clientId, callId, record, nowMs);',
   },
   {
+    title: 'resend the requests of a failed stream in reverse order',
+    consequence: 'a write overtakes an earlier one of its client',
+    source: 'client/sliding-window.ts',
+    from: 'let seqNum = calls[0]?.seqNum ?? this.#nextSeqNum;',
+    to: 'let seqNum = calls[0]?.seqNum ?? this.#nextSeqNum; calls.reverse();',
+  },
+  {
     title: 'count whoever answers at the address of a peer',
     consequence: 'an acknowledged write is lost when a host name leads to another member',
     source: 'rpc/ratis/server/addressee.ts',

@@ -35,6 +35,8 @@ export interface ClientHabits {
 export interface ClientObserver {
   /** A write was acknowledged. */
   wrote(reply: RaftClientReply): void;
+  /** Two ordered writes of one client were acknowledged. The first was called earlier. */
+  ordered(earlierIndex: number, laterIndex: number): void;
   /** A linearizable read completed. */
   read(reply: RaftClientReply): void;
   /** An entry has reached the requested replication level. */
@@ -85,6 +87,9 @@ export class SimClient<State, Input, Output> {
   readonly #pauses = new Set<SimEvent>();
   #isStopped = false;
   #lastIndex = 0;
+  #writeCount = 0;
+  /** The ordered write of this process that was acknowledged last. */
+  #lastOrdered: { readonly number: number; readonly index: number } | undefined;
 
   constructor(
     world: SimWorld,
@@ -141,6 +146,7 @@ export class SimClient<State, Input, Output> {
     const transport = this.#world.network.transport(process);
     this.process = process;
     this.#lastIndex = 0;
+    this.#lastOrdered = undefined;
     const { options = {} } = this.#habits;
     this.#client = RaftClient.create({ group: this.#group, transport, runtime: process, options });
   }
@@ -167,11 +173,10 @@ export class SimClient<State, Input, Output> {
     const api = way === 'unordered' ? this.#client.io() : this.#client.async();
     const { peers } = this.#group;
     const isStreamed = peers[0]?.dataStreamAddress !== '' && this.#random.chance(50);
+    const isUnordered = isStreamed || UNORDERED_WRITES.includes(way);
+    const number = ++this.#writeCount;
     // A read-after-write need not see unacknowledged writes outside its ordered stream.
-    const call = this.#history.invoke(
-      this.#session(isStreamed || UNORDERED_WRITES.includes(way)),
-      input,
-    );
+    const call = this.#history.invoke(this.#session(isUnordered), input);
     const message = this.#workload.encode(input);
     const replication =
       way === 'watch' && !isStreamed ? (this.#random.pick(LEVELS) ?? 0) : ReplicationLevel.MAJORITY;
@@ -192,6 +197,7 @@ export class SimClient<State, Input, Output> {
         this.#lastIndex = Math.max(this.#lastIndex, reply.logIndex);
         call.ok(this.#workload.decode(reply.message ?? new Uint8Array(0), input), reply.logIndex);
         this.observer?.wrote(reply);
+        if (!isUnordered) this.#noteOrdered(number, reply.logIndex);
         this.observer?.replicated(replication, reply.logIndex);
       },
       // Whatever the error, a failed write may be in the log of a future leader, unless the state
@@ -204,6 +210,14 @@ export class SimClient<State, Input, Output> {
         else call.ok(output.value);
       },
     );
+  }
+
+  #noteOrdered(number: number, index: number): void {
+    const last = this.#lastOrdered;
+    this.#lastOrdered = { number, index };
+    if (last === undefined) return;
+    if (last.number < number) this.observer?.ordered(last.index, index);
+    else this.observer?.ordered(index, last.index);
   }
 
   #read(way: ClientWay, input: Input): void {

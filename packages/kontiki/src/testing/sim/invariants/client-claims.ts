@@ -68,6 +68,14 @@ export class ClientClaims implements ClientObserver {
     });
   }
 
+  ordered(earlierIndex: number, laterIndex: number): void {
+    this.#claims.push(() => {
+      check(earlierIndex < laterIndex, 'call order', () => {
+        return `an ordered write is at ${laterIndex}, and an earlier one at ${earlierIndex}`;
+      });
+    });
+  }
+
   replicated(level: ReplicationLevel, index: number): void {
     // Clients open their sliding window with a watch on index 0, which waits for nothing.
     if (index === 0) return;
