@@ -4,7 +4,8 @@
  *
  * Every excuse takes the change, container or machine that it is about, and this class has no
  * public flag. So a check cannot be turned off for a whole run by accident. The one excuse without
- * a subject is that for an outage, which `failUnlessExceeded` gives and explains.
+ * a subject is that for an outage, which `failUnlessExceeded` gives and explains. An invariant
+ * never asks `expectsRecovery`, which only tells the operator whether to go on.
  */
 import { crc32c } from '@node-rs/crc32';
 import type { ClusterStatus } from '#src/index.js';
@@ -97,7 +98,7 @@ export class Tolerance {
    * Reports that a node or the cluster does not work, unless the metadata of two nodes, or of one
    * in a small cluster, is damaged at once. That excuse cannot be narrowed: without a majority the
    * OM and the SCM serve no key at all, and any member may stop for meeting another history. It
-   * covers no wrong reply and no removal, and it ends when the damage has been repaired.
+   * covers no wrong bytes and no removal, and it ends when the damage has been repaired.
    */
   failUnlessExceeded(invariant: 'availability' | 'recovery', message: string): void {
     if (!this.#isExceeded) this.#run.fail(invariant, message);
