@@ -34,10 +34,10 @@ export const GUARANTEE_ROWS: readonly Row[] = [
     }))`,
   ],
   [
-    'guarantee, counted replicas: a replica that is gone stays counted',
+    'guarantee, counted replicas: a replica that was deleted stays counted',
     'datanode/replica-reporter.ts',
     "container?.report === undefined && container?.row.state !== 'copying'",
-    "container?.report === undefined && !['copying', 'closed'].includes(container?.row.state)",
+    "(!container?.report && !['copying', 'deleted', undefined].includes(container?.row.state))",
   ],
   [
     'guarantee, verified reads: a datanode verifies only the first kilobyte of a file',

@@ -54,12 +54,7 @@ const OCCASIONS: readonly Occasion[] = [
     afterMs: 3000,
     shape: { ...THREE, clients: 8, operations: ['overwrite', 'get'], largePercent: 0 },
   },
-  {
-    title: /^rule guarantee, counted replicas/,
-    faults: ['disk replaced in use'],
-    afterMs: 8000,
-    shape: { ...THREE, disks: 2, containerBlocks: 4 },
-  },
+  { title: /^rule guarantee, counted replicas/, faults: [], afterMs: 8000, shape: CODED },
   {
     title: /^rule guarantee, (verified reads|reported losses)/,
     faults: thrice('flipped bit in a block'),
