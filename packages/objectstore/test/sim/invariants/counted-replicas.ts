@@ -23,6 +23,16 @@ interface Reporting {
   readonly changedAtMs: Map<number, number>;
 }
 
+/** A wiped node returns with another id, and the SCM may still know its former one. */
+function checkSpread(run: Run, item: ContainerStatus, sinceMs: number): void {
+  const { containerId, state, health, replicas, coding } = item;
+  if (state !== 'closed' || health !== 'healthy' || coding !== undefined) return;
+  const needed = run.tolerance.replicasSince(sinceMs);
+  const { size } = new Set(replicas.map(({ node }) => node.address));
+  if (size >= needed || size === replicas.length) return;
+  run.fail(NAME, `the SCM calls container ${containerId} healthy, and counts a machine twice`);
+}
+
 export function countedReplicas(run: Run): Observer {
   const processes = new WeakMap<object, Reporting>();
   const reportingOf = ({ process }: Machine): Reporting => {
@@ -50,14 +60,6 @@ export function countedReplicas(run: Run): Observer {
       if (machine.diskPaths.some((path) => machine.has(`${path}/containers/${id}`))) continue;
       run.fail(NAME, `the SCM counts container ${id} on ${machine.host}, which does not have it`);
     }
-  };
-  const checkSpread = (item: ContainerStatus, sinceMs: number): void => {
-    const { containerId, state, health, replicas, coding } = item;
-    if (state !== 'closed' || health !== 'healthy' || coding !== undefined) return;
-    const needed = run.tolerance.replicasSince(sinceMs);
-    const { size } = new Set(replicas.map(({ node }) => node.address));
-    if (size >= needed || size === replicas.length) return;
-    run.fail(NAME, `the SCM calls container ${containerId} healthy, and counts a machine twice`);
   };
   return {
     onBatch(machine, database, batch) {
@@ -87,7 +89,7 @@ export function countedReplicas(run: Run): Observer {
         for (const item of (result as { items: readonly ContainerStatus[] }).items) {
           if (run.tolerance.isInDoubt(item.containerId)) continue;
           checkExistence(item, reported);
-          checkSpread(item, sentMs);
+          checkSpread(run, item, sentMs);
         }
       };
       // The caller gets the failure.
