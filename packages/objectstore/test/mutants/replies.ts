@@ -63,7 +63,7 @@ export const REPLY_ROWS: readonly Row[] = [
     'storedChecksum(args.checksum)',
   ],
   [
-    'reply: a restore ignores its prefix in a tree',
+    'reply: a restore changes a file or a directory above its prefix',
     'om/snapshots/restore.ts',
     'key.startsWith(this.#job.info.prefix)',
     'true',

@@ -5,6 +5,7 @@ import type { Scenario } from './scenario.js';
 export const ACCESS_KEY = { id: 'SIMULATED', secret: 'simulated-secret' };
 /** The length of a day in lifecycle rules. */
 export const DAY_MS = 3000;
+export const LIFECYCLE_INTERVAL_MS = 1500;
 export const TRASH_INTERVAL_MS = 1500;
 /** The trash is emptied only in the runs that have this operation. */
 export const TRASH_OPERATION = 'move to the trash';
@@ -78,7 +79,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     deletionGraceMs: 700,
     maintenanceIntervalMs: 500,
     maintenanceStepRows: 40,
-    lifecycleIntervalMs: 1500,
+    lifecycleIntervalMs: LIFECYCLE_INTERVAL_MS,
     dayMs: DAY_MS,
     minPartBytes: minPartBytesOf(scenario),
     blockIdStock: 300,

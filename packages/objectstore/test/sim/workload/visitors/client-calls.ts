@@ -23,6 +23,11 @@ import type { Visitor } from './visitor.js';
 const REUSED = 'reused';
 const MAX_SNAPSHOTS = 4;
 
+interface SnapshotName {
+  readonly bucket: string;
+  readonly name: string;
+}
+
 const nothing = (): string => linesOf(undefined);
 const refOf = (bucket: string) => ({ volume: S3_VOLUME, bucket });
 const summaryOf = ({ etag, size, modifiedMs, versionId }: Written): unknown[] => [
@@ -136,10 +141,12 @@ function remove(visitor: Visitor, draw: Draws): Promise<void> {
   );
 }
 
-async function rename(visitor: Visitor, draw: Draws): Promise<void> {
-  const { bucket, key } = draw.target({
-    bucket: draw.one([TREE, TREE, TREE, PLAIN, PLAIN, draw.bucket()]),
-  });
+async function rename(
+  visitor: Visitor,
+  draw: Draws,
+  bucket = draw.one([TREE, TREE, TREE, PLAIN, PLAIN, draw.bucket()]),
+): Promise<void> {
+  const { key } = draw.target({ bucket });
   const { key: to } = draw.place(bucket);
   const overwrite = draw.chance(60);
   await visitor.ask(
@@ -147,7 +154,7 @@ async function rename(visitor: Visitor, draw: Draws): Promise<void> {
     KEY_CALLS.rename(bucket, key, to, overwrite),
     ({ store }) => store.rename(bucket, key, to, { overwrite }).then(nothing),
   );
-  if (draw.chance(65)) return;
+  if (draw.chance(50)) return;
   // A difference of snapshots must show both changes of this key.
   const tags = draw.tags();
   const args = { ...refOf(bucket), key: to, tags: Object.entries(tags) };
@@ -272,7 +279,10 @@ function changeSnapshots(visitor: Visitor, draw: Draws): Promise<void> {
       ({ store }) => store.snapshots.delete(bucket, name).then(nothing),
     );
   }
-  const fresh = newName(draw);
+  return createSnapshot(visitor, bucket, newName(draw));
+}
+
+function createSnapshot(visitor: Visitor, bucket: string, fresh: string): Promise<void> {
   return visitor.ask(
     ['snapshots.create', bucket, fresh],
     SNAPSHOT_CALLS.create(bucket, fresh),
@@ -309,9 +319,9 @@ async function pagesOfDifference({ cluster }: Client, args: ChangeRange, limit: 
 }
 
 /** In a tree the model compares by id, as the OM does, and the client's own method by path. */
-function diff(visitor: Visitor, draw: Draws): Promise<void> {
-  const { bucket, name: from } = drawSnapshot(draw);
-  const to = draw.maybe(50, drawSnapshot(draw, bucket).name);
+function diff(visitor: Visitor, draw: Draws, given?: SnapshotName): Promise<void> {
+  const { bucket, name: from } = given ?? drawSnapshot(draw);
+  const to = draw.maybe(given ? 0 : 60, drawSnapshot(draw, bucket).name);
   const prefix = draw.one(['', '', '', 'a', 'a/b']);
   const isFixed = to !== undefined && ![from, to].includes(REUSED);
   const limit = isFixed ? 1 + draw.below(3) : 1000;
@@ -332,9 +342,10 @@ function diff(visitor: Visitor, draw: Draws): Promise<void> {
 }
 
 /** It does not wait for the end, so that the restore meets the writes of all visitors. */
-function restore(visitor: Visitor, draw: Draws): Promise<void> {
-  const { bucket, name } = drawSnapshot(draw);
-  const prefix = draw.one(['', '', 'a', 'a/', 'a/b', 'a/b/', 'b']);
+function restore(visitor: Visitor, draw: Draws, given?: SnapshotName): Promise<void> {
+  const { bucket, name } = given ?? drawSnapshot(draw);
+  const { key } = draw.place(bucket);
+  const prefix = draw.one(['', '', 'a', key, `${key}/`, `${key}/`]);
   return visitor.ask(
     ['snapshots.restore', bucket, name, prefix],
     SNAPSHOT_CALLS.restore(bucket, name, prefix),
@@ -352,13 +363,22 @@ function latestRestore(visitor: Visitor, draw: Draws): Promise<void> {
   );
 }
 
+/** Keys are overwritten so often that only a young snapshot still shows a rename. */
+async function changeAfterSnapshot(visitor: Visitor, draw: Draws): Promise<void> {
+  const snapshot = { bucket: draw.one([TREE, TREE, PLAIN]), name: newName(draw) };
+  await createSnapshot(visitor, snapshot.bucket, snapshot.name);
+  for (let count = 0; count < 2; count++) await rename(visitor, draw, snapshot.bucket);
+  await diff(visitor, draw, snapshot);
+  if (draw.chance(60)) await restore(visitor, draw, snapshot);
+}
+
 export const CLIENT_ERRANDS: readonly Errand[] = [
   { name: 'put', weight: 12, run: put },
   { name: 'put in parts', weight: 3, run: putInParts },
   { name: 'get', weight: 14, run: get },
   { name: 'head', weight: 7, run: head },
   { name: 'delete', weight: 7, run: remove },
-  { name: 'rename', weight: 12, run: rename },
+  { name: 'rename', weight: 7, run: rename },
   { name: 'list', weight: 6, run: list },
   { name: 'create a directory', weight: 2, run: createDirectory },
   { name: 'list a directory', weight: 3, run: listDirectory },
@@ -369,7 +389,8 @@ export const CLIENT_ERRANDS: readonly Errand[] = [
   { name: 'take or delete a snapshot', weight: 12, run: changeSnapshots },
   { name: 'rename a snapshot', weight: 1, run: renameSnapshot },
   { name: 'list snapshots', weight: 2, run: listSnapshots },
-  { name: 'compare snapshots', weight: 12, run: diff },
-  { name: 'restore a snapshot', weight: 7, run: restore },
+  { name: 'compare snapshots', weight: 9, run: diff },
+  { name: 'restore a snapshot', weight: 5, run: restore },
+  { name: 'rename after a snapshot', weight: 5, run: changeAfterSnapshot },
   { name: 'read a restore', weight: 3, run: latestRestore },
 ];

@@ -4,11 +4,12 @@ import { S3_VOLUME } from '#src/model/namespace.js';
 import { overdueIn } from '../../model/lifecycle.js';
 import { type Bucket, SNAPSHOTS } from '../../model/state.js';
 import type { Run } from '../../run.js';
-import { DAY_MS, isCrowded } from '../../settings.js';
+import { DAY_MS, isCrowded, LIFECYCLE_INTERVAL_MS } from '../../settings.js';
 import { type Client, command } from '../client.js';
+import { changeSetting } from './buckets.js';
 import { readUsage } from './client-calls.js';
 import { ADMINISTRATOR } from './crowd.js';
-import { customerHeaders } from './draws.js';
+import { customerHeaders, Draws, LOCKED, TREE, VERSIONS } from './draws.js';
 import { about } from './objects.js';
 import { Visitor } from './visitor.js';
 
@@ -74,6 +75,18 @@ async function readAll(reader: Visitor, client: Visitor, bucket: Bucket): Promis
   }
 }
 
+/** Only now are there many versions that are older than a day, on which new rules can act. */
+async function expireOldVersions(visitor: Visitor): Promise<void> {
+  const { run } = visitor;
+  const draw = new Draws(visitor, { bucket: VERSIONS, key: 'a' });
+  for (const bucket of [VERSIONS, LOCKED, TREE])
+    await changeSetting(visitor, draw, 'lifecycle', bucket);
+  const sinceMs = visitor.wallTimeMs;
+  // A sweep that removes too much must have its turn, also if nothing is due.
+  await run.sleep(LIFECYCLE_INTERVAL_MS);
+  await until(run, async () => owedWork(run, sinceMs));
+}
+
 export async function checkVisitedBuckets(run: Run): Promise<void> {
   const { replies } = run;
   if (!replies.isActive) return;
@@ -84,6 +97,8 @@ export async function checkVisitedBuckets(run: Run): Promise<void> {
   if (isCrowded(run.scenario)) await run.sleep(FREED_WITHIN_MS);
   await until(run, async () => (replies.isActive ? owedWork(run, sinceMs) : undefined));
   for (const bucket of replies.state.values()) await readAll(reader, client, bucket);
+  for (let round = 0; isCrowded(run.scenario) && round < 2; round++)
+    await expireOldVersions(reader);
   reader.leave();
   client.leave();
   replies.stop();

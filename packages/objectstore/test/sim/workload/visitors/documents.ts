@@ -51,6 +51,7 @@ function drawLifecycleRule(draw: Draws, id: string): LifecycleRule {
     { ...base, ...filter, days: draw.one([1, 2, 400]) },
     { ...base, ...filter, dateMs: Date.UTC(draw.one([1990, 2150]), 0) },
     { ...base, ...filter, noncurrentDays: 1, newerVersions: draw.maybe(50, 1 + draw.below(2)) },
+    { ...base, prefix: '', noncurrentDays: 1, newerVersions: 1 + draw.below(3) },
     { ...base, removesMarkers: true, noncurrentDays: draw.maybe(50, 1) },
     { ...base, uploadDays: draw.one([1, 30]) },
   ]);
