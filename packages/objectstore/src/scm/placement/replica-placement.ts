@@ -47,7 +47,7 @@ export function placeReplicas(holders: Holders): NodeState[] {
   if (count <= 0) return inPlace;
 
   const isCandidate = (node: NodeState): boolean =>
-    takes(node, bytes + view.settings.minFreeBytes) && !node.replicas.has(row.id);
+    takes(node, bytes + view.settings.minFreeBytes) && !all.some((one) => one.node === node);
   const known = [...counted].filter((node) => node.hasReported);
   return [...inPlace, ...chooseFresh(holders, { known, count, isCandidate })];
 }
@@ -86,6 +86,9 @@ function chooseFresh({ view, row }: Holders, wanted: Wanted): NodeState[] {
       for (const node of sampleOf(nodes, row.id).filter(isCandidate)) candidates.add(node);
     }
   }
-  const ranked = [...candidates].sort((a, b) => drawOf(row.id, a) - drawOf(row.id, b));
+  const ranked = [...candidates]
+    .map((node) => ({ node, draw: drawOf(row.id, node) }))
+    .sort((a, b) => a.draw - b.draw)
+    .map(nodeOf);
   return spread(ranked, count, known);
 }

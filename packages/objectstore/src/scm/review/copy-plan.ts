@@ -73,7 +73,7 @@ function copiesTo(holders: Holders, targets: readonly Target[], reason: Copy['re
   const encoding = reason === 'conversion' ? plannedSetOf(row) : row.layout;
   const losses = Math.max(0, Math.min(MAX_REPLICAS, marginOf(intact, row.layout) + 1));
   const urgency = reason === 'conversion' || reason === 'move' ? MOVE_URGENCY : losses;
-  return targets.map((target) => ({ ...target, encoding, reason, urgency }));
+  return targets.map(({ node, id }) => ({ node, id, encoding, reason, urgency }));
 }
 
 /** It has blocks, and its holders are exactly its present encoding, intact and in service. */

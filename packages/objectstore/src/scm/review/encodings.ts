@@ -35,8 +35,8 @@ export const closedAmong = (holders: readonly Holder[]): Holder[] =>
 
 /** Each replica is a part. The holders of one shard are one part together. */
 export function countParts(holders: readonly Holder[], encoding: Encoding): number {
-  const ids = inEncoding(holders, encoding).map(({ report }) => report.containerId);
-  return encoding === undefined ? ids.length : new Set(ids).size;
+  const own = inEncoding(holders, encoding);
+  return encoding ? new Set(own.map(({ report }) => report.containerId)).size : own.length;
 }
 
 export const wantedParts = (view: ClusterView, encoding: Encoding): number =>

@@ -49,11 +49,13 @@ const withOwnId = (view: ClusterView, id: number): Holder[] =>
 
 /** The reported replicas of a container, and then its shards. */
 export function reportedOf(view: ClusterView, containerId: number): Holder[] {
+  const replicas = withOwnId(view, containerId);
+  if (!view.shards.has(containerId)) return replicas;
   const shards = [...view.shards.idsOf(containerId)]
     .sort((a, b) => a - b)
     .flatMap((id) => withOwnId(view, id))
     .filter(({ report }) => report.shard?.ownerId === containerId);
-  return withOwnId(view, containerId).concat(shards);
+  return replicas.concat(shards);
 }
 
 /** The id of a container, and those of its shards. */
@@ -77,9 +79,12 @@ export function holdersOf(view: ClusterView, container: ContainerState): Holders
   );
   const intact = latest.filter(({ report }) => report.isCorrupt !== true);
   const writing = isReplicated ? writersOf(view, container) : [];
-  const copying = idsOf(view, row.id)
-    .flatMap((id) => view.copies.targetsOf(id).map((node) => ({ node, id })))
-    .filter(({ node }) => node.liveness !== 'dead');
+  const copying: Target[] = [];
+  for (const id of idsOf(view, row.id)) {
+    for (const node of view.copies.targetsOf(id)) {
+      if (node.liveness !== 'dead') copying.push({ node, id });
+    }
+  }
   return { view, container, row, all, live, sources, latest, intact, writing, copying };
 }
 
