@@ -74,7 +74,8 @@ export function openShards(run: Run): Observer {
         if (state !== 'open' || shard === undefined) continue;
         const name = `${node.id} ${containerId}`;
         if (!startIds.has(name)) startIds.set(name, startId);
-        if (startIds.get(name) === startId) continue;
+        // Another history may have given the same id to a new shard.
+        if (startIds.get(name) === startId || run.tolerance.isInDoubt(containerId)) continue;
         run.fail(NAME, `${from?.host} has started again, and its shard ${containerId} is open`);
       }
     },
