@@ -48,9 +48,8 @@ async function measureTests(copy: MutatedCopy, { tests }: Options): Promise<Test
 /** The mutants in random order. An edit of one source leaves the order of the others alone. */
 function draw(titles: readonly string[], { seed, again }: Options): [number, string][] {
   const earlier = again === undefined ? undefined : readFileSync(again, 'utf8');
-  const survivors = earlier?.match(/^survived .*/gm)?.join('\n');
   return [...titles.entries()]
-    .filter(([, title]) => earlier === undefined || survivors?.includes(title))
+    .filter(([, title]) => earlier?.includes(`survived ${title} (`) ?? true)
     .map((mutant) => ({
       mutant,
       rank: createHash('sha1')
