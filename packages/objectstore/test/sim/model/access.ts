@@ -71,14 +71,17 @@ function says(
   policy: readonly Statement[] | undefined,
   effect: Statement['effect'],
   user: string | undefined,
-  { action, key, object, prefix }: Question,
+  { action, bucket, key, object, prefix }: Question,
 ): boolean {
+  // In an access key's policy the bucket is `*`, which can also match the start of the key.
+  const isNamed = (start: string): boolean =>
+    policy === bucket.settings.policy ? key.startsWith(start) : `/${key}`.includes(`/${start}`);
   return (policy ?? []).some(
     (one) =>
       one.effect === effect &&
       (one.user === '*' || one.user === user) &&
       one.actions.some((pattern) => fits(pattern, action)) &&
-      (!ON_OBJECTS.test(action) || key.startsWith(one.prefix)) &&
+      (!ON_OBJECTS.test(action) || isNamed(one.prefix)) &&
       (one.color === undefined || one.color === object?.tags['color']) &&
       (one.listed === undefined || prefix?.startsWith(one.listed) === true),
   );
