@@ -51,11 +51,13 @@ export function countedReplicas(run: Run): Observer {
       if (machine === undefined || untilMs < machine.startedAtMs) continue;
       if ((reportingOf(machine).changedAtMs.get(id) ?? 0) >= untilMs) continue;
       // A start looks at every folder. After it, only the loss of a whole disk is noticed unread.
-      const { diskId = '' } = durableRow(machine, ['datanode', CONTAINERS], numberKey(id)) ?? {};
-      const lookedAtMs = findDisk(machine, diskId)
+      const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(id));
+      const lookedAtMs = findDisk(machine, row?.diskId ?? '')
         ? machine.startedAtMs
         : untilMs - DISK_NOTICED_WITHIN_MS;
       if (run.tolerance.wasHarmed(id, lookedAtMs)) continue;
+      // A full disk may refuse the folder of a new replica, which then reports no block.
+      if (row?.blockCount === 0 && row.state !== 'deleted') continue;
       run.reach('counted replica checked');
       if (machine.diskPaths.some((path) => machine.has(`${path}/containers/${id}`))) continue;
       run.fail(NAME, `the SCM counts container ${id} on ${machine.host}, which does not have it`);
