@@ -2,7 +2,7 @@
  * Blocks, containers and pipelines. All numeric ids are safe integers that start at 1; node and
  * pipeline ids are UUIDs in lower case.
  */
-import type { Layout, LocatedLayout } from './pieces.js';
+import type { LocatedShardSet, ShardSet } from './pieces.js';
 
 export const MAX_BLOCK_BYTES = 256 * 1024 * 1024;
 export const CHUNK_BYTES = 4 * 1024 * 1024;
@@ -28,7 +28,7 @@ export interface Pipeline {
   /** The level that all its members are known to have. Absent for 1. @internal */
   readonly level?: number;
   /** Present if it is no Raft group: `members` then hold the shards, in order. @internal */
-  readonly layout?: Layout;
+  readonly layout?: ShardSet;
 }
 
 export interface BlockId {
@@ -73,5 +73,5 @@ export interface ContainerLocation {
    * Present if it has shards. Their holders are then among `replicas`, since they decode for
    * readers that cannot, and `wholeCount` says how many of those have a replica. @internal
    */
-  readonly coded?: { readonly wholeCount: number; readonly layouts: readonly LocatedLayout[] };
+  readonly coded?: { readonly wholeCount: number; readonly layouts: readonly LocatedShardSet[] };
 }

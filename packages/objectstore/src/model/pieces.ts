@@ -7,17 +7,17 @@ import type { Chunk } from './checksums.js';
 import { type Code, sameCode, widthOf } from './redundancy.js';
 
 /** One shard set of a container. Its shards have the container ids from `firstId` on. */
-export interface Layout extends Code {
+export interface ShardSet extends Code {
   readonly firstId: number;
 }
 
 /** What a shard knows of itself. Its index is its id less `firstId`. */
-export interface ShardOf extends Layout {
+export interface ShardOf extends ShardSet {
   /** The container whose blocks it has pieces of. */
   readonly ownerId: number;
 }
 
-export interface LocatedLayout extends Layout {
+export interface LocatedShardSet extends ShardSet {
   /** The nodes that hold each shard, best first. */
   readonly holders: readonly (readonly NodeRef[])[];
 }
@@ -62,18 +62,18 @@ export const keepsChunks = ({ k }: Code, piece: number): boolean => piece === 0 
 export const indexesOf = (code: Code): number[] =>
   Array.from({ length: widthOf(code) }, (_, index) => index);
 
-export const shardIdsOf = (layout: Layout): number[] =>
+export const shardIdsOf = (layout: ShardSet): number[] =>
   indexesOf(layout).map((index) => layout.firstId + index);
 
 /** After a restore, two histories may have given the same ids to different shard sets. */
-export const sameLayout = (a: Layout | undefined, b: Layout | undefined): boolean =>
+export const sameShardSet = (a: ShardSet | undefined, b: ShardSet | undefined): boolean =>
   a?.firstId === b?.firstId && sameCode(a, b);
 
 /** All that decides which bytes of a block the shard `id` has, as one number. It is never 0. */
-export const placeOf = ({ k, m, firstId }: Layout, id: number): number =>
+export const placeOf = ({ k, m, firstId }: ShardSet, id: number): number =>
   (k << 16) | (m << 8) | (id - firstId);
 
-export const layoutOf = ({ k, m, firstId }: Layout): Layout => ({ k, m, firstId });
+export const shardSetOf = ({ k, m, firstId }: ShardSet): ShardSet => ({ k, m, firstId });
 
 /** Whether the pieces in these shards give a block back. Empty data pieces are known zeros. */
 export function isDecodable(

@@ -1,6 +1,6 @@
 /** The messages of `datanode.proto`, flattened. */
 import type { Chunk } from '../model/checksums.js';
-import type { Layout, WholeBlock } from '../model/pieces.js';
+import type { ShardSet, WholeBlock } from '../model/pieces.js';
 
 export const READ_SERVICE_PATH = '/hadoop.hdds.datanode.XceiverClientProtocolService/send';
 
@@ -144,7 +144,7 @@ export interface DatanodeResponse {
   /** ListBlock. */
   page?: BlockPage;
   /** ListContainer: the node's shards of the container. */
-  shards?: readonly (Layout & { readonly id: number })[];
+  shards?: readonly (ShardSet & { readonly id: number })[];
   /** With `OTHER_BLOCK_LENGTH`. */
   wholeLength?: number;
   /** ReadChunk, GetSmallFile and ReadBlock. */

@@ -1,7 +1,7 @@
 /** Examines the blocks of one container, for `fsck` and for audits. */
 import type { BlockId, NodeRef } from '../../model/blocks.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
-import { sameLayout } from '../../model/pieces.js';
+import { sameShardSet } from '../../model/pieces.js';
 import { widthOf } from '../../model/redundancy.js';
 import type { OmQueries } from '../../rpc/api/om-api.js';
 import type { ContainerStatus } from '../../rpc/api/scm-api.js';
@@ -185,7 +185,7 @@ async function judgeBlock(
   }
   const coded = piecesIn(listings, localId, length);
   const isLost = intact === 0 && coded.every(({ whole }) => whole === undefined);
-  const present = coded.find((one) => sameLayout(one.layout, layout));
+  const present = coded.find((one) => sameShardSet(one.layout, layout));
   const [count, needed] = layout ? [present?.count ?? 0, widthOf(layout)] : [intact, wanted];
   if (isLost || count < needed) {
     const detail = `${count} of ${needed} ${layout ? 'pieces' : 'replicas'} are intact`;

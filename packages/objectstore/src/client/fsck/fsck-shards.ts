@@ -6,12 +6,12 @@ import {
   cellBytesOf,
   indexesOf,
   isDecodable,
-  type Layout,
-  type LocatedLayout,
-  layoutOf,
+  type LocatedShardSet,
   pieceBytesOf,
-  sameLayout,
+  type ShardSet,
+  sameShardSet,
   shardIdsOf,
+  shardSetOf,
   type WholeBlock,
 } from '../../model/pieces.js';
 import type { BlockClient, StoredBlock } from '../../rpc/datanode/block-client.js';
@@ -22,13 +22,13 @@ import { matchesWriter } from '../../rpc/datanode/decoded-reads.js';
 export interface Listing {
   readonly node: NodeRef;
   readonly id: number;
-  readonly layout: Layout | undefined;
+  readonly layout: ShardSet | undefined;
   readonly blocks: ReadonlyMap<number, StoredBlock>;
 }
 
 /** One block in one shard set, with the holders of its intact pieces. */
 export interface Pieces {
-  readonly layout: LocatedLayout;
+  readonly layout: LocatedShardSet;
   readonly count: number;
   /** Undefined if the pieces are too few to decode the block. */
   readonly whole: WholeBlock | undefined;
@@ -40,12 +40,12 @@ const NO_BYTES = new Uint8Array(0);
 /** The intact pieces of a block of at least `length` bytes, in each shard set that is listed. */
 export function piecesIn(listings: readonly Listing[], localId: number, length: number): Pieces[] {
   const all = listings.flatMap(({ layout }) => layout ?? []);
-  const layouts = all.filter((one, n) => all.findIndex((other) => sameLayout(one, other)) === n);
+  const layouts = all.filter((one, n) => all.findIndex((other) => sameShardSet(one, other)) === n);
   return layouts.map((layout) => {
     const rows = listings.flatMap(({ node, id, blocks, layout: own }) => {
       const { whole, corruption } = blocks.get(localId) ?? {};
       const isIntact = whole !== undefined && corruption === undefined && whole.length >= length;
-      return sameLayout(own, layout) && isIntact ? [{ node, id, whole }] : [];
+      return sameShardSet(own, layout) && isIntact ? [{ node, id, whole }] : [];
     });
     const whole = rows.find((row) => row.whole.chunks !== undefined)?.whole ?? rows[0]?.whole;
     const same = rows.filter((row) => row.whole.digest === whole?.digest);
@@ -56,7 +56,7 @@ export function piecesIn(listings: readonly Listing[], localId: number, length: 
     const isReadable = whole && isDecodable(layout, { localId, length: whole.length }, has);
     const count = indexesOf(layout).filter(has).length;
     return {
-      layout: { ...layoutOf(layout), holders },
+      layout: { ...shardSetOf(layout), holders },
       count,
       whole: isReadable ? whole : undefined,
     };
@@ -70,7 +70,7 @@ export function piecesIn(listings: readonly Listing[], localId: number, length: 
 export async function disagreementOf(
   blocks: Pick<BlockClient, 'connect'>,
   id: BlockId,
-  { layout, whole }: { readonly layout: LocatedLayout; readonly whole: WholeBlock },
+  { layout, whole }: { readonly layout: LocatedShardSet; readonly whole: WholeBlock },
   signal: AbortSignal | undefined,
 ): Promise<string | undefined> {
   const { length, digest, chunks = [] } = whole;

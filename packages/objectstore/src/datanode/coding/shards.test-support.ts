@@ -1,13 +1,13 @@
 /** One layout on real datanodes, whose commands a test gives as the SCM would. */
 import { ok } from 'node:assert/strict';
 import type { BlockRef, Pipeline } from '../../model/blocks.js';
-import { indexesOf, type LocatedLayout, type ShardOf } from '../../model/pieces.js';
+import { indexesOf, type LocatedShardSet, type ShardOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
 import type { Sources } from '../../rpc/api/coding-api.js';
 import { gather, readCoded } from '../../rpc/datanode/coded-reads.js';
 import { type Datanodes, KIB, MIB, type TestNode } from '../datanodes.test-support.js';
 
-export class TestLayout {
+export class TestShardSet {
   readonly shard: ShardOf;
   readonly origin: string;
   readonly #cluster: Datanodes;
@@ -35,7 +35,7 @@ export class TestLayout {
     return this.nodeOf(index).replicas.get(this.idOf(index));
   }
 
-  located(without: readonly number[] = []): LocatedLayout {
+  located(without: readonly number[] = []): LocatedShardSet {
     const { k, m, firstId } = this.shard;
     const holders = this.indexes.map((n) => (without.includes(n) ? [] : [this.nodeOf(n).ref]));
     return { k, m, firstId, holders };
@@ -79,7 +79,7 @@ export class TestLayout {
 
 export const RS_2_1 = { k: 2, m: 1 };
 
-export async function assertReadable(cluster: Datanodes, layout: TestLayout, blocks: BlockRef[]) {
+export async function assertReadable(cluster: Datanodes, layout: TestShardSet, blocks: BlockRef[]) {
   for (const block of blocks) {
     for (const lost of layout.indexes) {
       const bytes = await layout.read(block, [lost]);
@@ -99,6 +99,6 @@ export async function replicated(cluster: Datanodes) {
     blocks.push(await cluster.write(pipeline, 1, length));
   }
   await cluster.closeContainer(pipeline, 1);
-  const layout = new TestLayout(cluster, RS_2_1, 1, pipeline.id);
+  const layout = new TestShardSet(cluster, RS_2_1, 1, pipeline.id);
   return { blocks, layout, sources: { replicas: [cluster.node(0).ref], layouts: [] } };
 }

@@ -16,12 +16,12 @@ import {
   failuresOf,
   RS_2_1,
   replicated,
-  TestLayout,
+  TestShardSet,
 } from './shards.test-support.js';
 
 test('blocks around each boundary read back after any losses that the code allows', async () => {
   await using cluster = await Datanodes.start(3);
-  const layout = new TestLayout(cluster, { k: 3, m: 2 }, 1);
+  const layout = new TestShardSet(cluster, { k: 3, m: 2 }, 1);
   const pipeline = await layout.open();
   const edges = [16 * KIB, 64 * KIB, 192 * KIB, 240 * KIB].flatMap((n) => [n - 1, n, n + 1]);
   const losses = layout.indexes.flatMap((a) => layout.indexes.slice(a).map((b) => [a, b]));
@@ -40,7 +40,7 @@ test('blocks around each boundary read back after any losses that the code allow
 
 test('a reader that assumes another layout for the same ids gets no bytes (O-51)', async () => {
   await using cluster = await Datanodes.start(1);
-  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const layout = new TestShardSet(cluster, RS_2_1, 1);
   const pipeline = await layout.open();
   const own = layout.located();
   const access = { connect: cluster.client.connect.bind(cluster.client) };
@@ -59,7 +59,7 @@ test('a reader that assumes another layout for the same ids gets no bytes (O-51)
 
 test('pieces that arrive side by side in reused buffers are stored as they were sent', async () => {
   await using cluster = await Datanodes.start(3);
-  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const layout = new TestShardSet(cluster, RS_2_1, 1);
   const pipeline = await layout.open();
   const lengths = [9 * MIB, 9 * MIB, 8 * MIB, 8 * MIB, 200 * KIB, 200 * KIB];
   const blocks = await Promise.all(lengths.map((length) => cluster.write(pipeline, 1, length)));
@@ -68,7 +68,10 @@ test('pieces that arrive side by side in reused buffers are stored as they were 
 
 test('a replaced disk is missed only for the shards that had pieces', async () => {
   await using cluster = await Datanodes.start(3);
-  const [used, empty] = [new TestLayout(cluster, RS_2_1, 1), new TestLayout(cluster, RS_2_1, 100)];
+  const [used, empty] = [
+    new TestShardSet(cluster, RS_2_1, 1),
+    new TestShardSet(cluster, RS_2_1, 100),
+  ];
   await cluster.write(await used.open(), 1, MIB);
   await empty.open();
   const node = cluster.node(0);
@@ -83,7 +86,7 @@ test('a replaced disk is missed only for the shards that had pieces', async () =
 
 test('a key that uses the start of a block reads it, and one of another block fails', async () => {
   await using cluster = await Datanodes.start(3);
-  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const layout = new TestShardSet(cluster, RS_2_1, 1);
   const block = await cluster.write(await layout.open(), 1, 900 * KIB);
   const start = { ...block, length: 600 * KIB };
   for (const lost of [[], [0], [1], [2]]) {
@@ -97,7 +100,7 @@ test('a key that uses the start of a block reads it, and one of another block fa
 
 test('acknowledged pieces survive a power failure, which closes their shards', async () => {
   await using cluster = await Datanodes.start(3);
-  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const layout = new TestShardSet(cluster, RS_2_1, 1);
   const pipeline = await layout.open();
   const blocks = [await cluster.write(pipeline, 1, MIB), await cluster.write(pipeline, 1, 300)];
   for (const finish of cluster.nodes.map((node) => node.cutPower())) await finish();
@@ -108,7 +111,7 @@ test('acknowledged pieces survive a power failure, which closes their shards', a
 
 test('a write fails if one shard refuses it, and a shard refuses a wrong piece', async () => {
   await using cluster = await Datanodes.start(3);
-  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const layout = new TestShardSet(cluster, RS_2_1, 1);
   const pipeline = await layout.open();
   const data = Buffer.from('piece');
   const chunk = chunkOf(0, data);
@@ -160,7 +163,7 @@ test('a shard is durable before its manifest names its blocks', async () => {
   const pipeline = await cluster.pipeline([cluster.node(0)]);
   await cluster.write(pipeline, 1, 200 * KIB);
   await cluster.closeContainer(pipeline, 1);
-  const layout = new TestLayout(cluster, RS_2_1, 1, pipeline.id);
+  const layout = new TestShardSet(cluster, RS_2_1, 1, pipeline.id);
   const steps: string[] = [];
   layout.nodeOf(1).lossy.intercept = (operation, path) => {
     if (path.includes('/manifest')) steps.push('manifest');
@@ -197,7 +200,7 @@ test('a replica is not retired for a shard that is corrupt, or that lacks a bloc
 
 test('two shards with different bad blocks repair each other', async () => {
   await using cluster = await Datanodes.start(3);
-  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const layout = new TestShardSet(cluster, RS_2_1, 1);
   const pipeline = await layout.open();
   const blocks = [await cluster.write(pipeline, 1, MIB), await cluster.write(pipeline, 1, MIB)];
   await layout.close();
@@ -232,7 +235,7 @@ test('too few answers build nothing, and an undecodable block leaves a corrupt s
 
 test('a build takes a piece that no shard has from what its node has set aside', async () => {
   await using cluster = await Datanodes.start(3);
-  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const layout = new TestShardSet(cluster, RS_2_1, 1);
   const pipeline = await layout.open();
   const blocks: BlockRef[] = [];
   for (const _ of layout.indexes) blocks.push(await cluster.write(pipeline, 1, 700 * KIB));
@@ -322,7 +325,7 @@ function arriving(cluster: Datanodes, pipeline: Pipeline, localId: number, lengt
 test('a block is coded while it arrives, at any length', async () => {
   await using cluster = await Datanodes.start(3);
   for (const [n, code] of [RS_2_1, { k: 3, m: 2 }, { k: 1, m: 1 }].entries()) {
-    const layout = new TestLayout(cluster, code, 1);
+    const layout = new TestShardSet(cluster, code, 1);
     const pipeline = await layout.open();
     const lengths = [100, 2 * MIB, 4 * MIB + 1, 6 * MIB + 5, 8 * MIB, 13 * MIB - 1];
     for (const [localId, length] of lengths.entries()) {
@@ -339,7 +342,7 @@ test('a block is coded while it arrives, at any length', async () => {
 
 test('pieces are written before their source ends, but committed only if it is whole', async () => {
   await using cluster = await Datanodes.start(3);
-  const layout = new TestLayout(cluster, RS_2_1, 1);
+  const layout = new TestShardSet(cluster, RS_2_1, 1);
   const pipeline = await layout.open();
   const hasFile = (localId: number, piece: number) => {
     const index = shardIndexOf(RS_2_1, localId, piece);

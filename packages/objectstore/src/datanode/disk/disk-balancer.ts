@@ -94,7 +94,7 @@ export class DiskBalancer {
         if (target !== undefined) return this.#orderOf(container, target);
       }
     }
-    // Shards of one layout share a disk if the node had too few when they were made.
+    // Shards of one shard set share a disk if the node had too few when they were made.
     for (const container of containers.values()) {
       const { shard, usedBytes } = container.row;
       if (shard === undefined || !isMovable(container) || this.#failures.has(container)) continue;

@@ -9,7 +9,7 @@ import type { Throttle } from '../../common/tasks.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { type Chunk, matchesChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import type { LocatedLayout } from '../../model/pieces.js';
+import type { LocatedShardSet } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
 import { gather, type PieceAccess, readCoded } from '../../rpc/datanode/coded-reads.js';
 import type { ReadConnections, ReadSource } from '../../rpc/datanode/read-connections.js';
@@ -125,7 +125,7 @@ export class BlockSources {
   }
 
   async #decode(
-    set: LocatedLayout,
+    set: LocatedShardSet,
     { block }: Supply,
     chunk: Chunk,
     readOrphan?: PieceAccess['readOrphan'],

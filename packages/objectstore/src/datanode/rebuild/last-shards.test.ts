@@ -9,7 +9,7 @@ import {
   failuresOf,
   RS_2_1,
   replicated,
-  TestLayout,
+  TestShardSet,
 } from '../coding/shards.test-support.js';
 import { Datanodes, KIB, until } from '../datanodes.test-support.js';
 import { RECORD_HEADER_BYTES } from '../storage/pack-records.js';
@@ -22,7 +22,7 @@ test('small blocks outlast their shards, and the others stay lost (O-54b, O-55e)
     blocks.push(await cluster.write(pipeline, 1, length));
   }
   await cluster.closeContainer(pipeline, 1);
-  const set = new TestLayout(cluster, RS_2_1, 1, pipeline.id);
+  const set = new TestShardSet(cluster, RS_2_1, 1, pipeline.id);
   const replicas = [cluster.node(0).ref];
   await set.build(0, { replicas, layouts: [] });
   await set.build(1, { replicas: [], layouts: [set.located([1, 2])] });

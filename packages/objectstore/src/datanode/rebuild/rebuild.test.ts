@@ -4,7 +4,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { BlockRef } from '../../model/blocks.js';
 import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
-import { TestLayout } from '../coding/shards.test-support.js';
+import { TestShardSet } from '../coding/shards.test-support.js';
 import { Datanodes, KIB, MIB, type TestNode, until } from '../datanodes.test-support.js';
 
 /** Container 1, closed on one node, with block 1 in a pack and block 2 in a file. */
@@ -53,7 +53,7 @@ test('a sync takes what no replica has from the shards that it names (O-7c)', as
   await using cluster = await Datanodes.start(2);
   const node = cluster.node(0);
   const { blocks, origin } = await closedOn(cluster, node);
-  const set = new TestLayout(cluster, { k: 2, m: 1 }, 1, origin);
+  const set = new TestShardSet(cluster, { k: 2, m: 1 }, 1, origin);
   for (const index of [1, 2]) await set.build(index, { replicas: [node.ref], layouts: [] });
   for (const block of blocks) await corrupt(cluster, node, block);
   const layouts = [set.located([0])];
@@ -65,7 +65,7 @@ test('a rebuild calls no block lost while a shard does not answer (O-7d)', async
   await using cluster = await Datanodes.start(3);
   const [source, node] = [cluster.node(0), cluster.node(2)];
   const { blocks, origin } = await closedOn(cluster, source);
-  const set = new TestLayout(cluster, { k: 2, m: 1 }, 1, origin);
+  const set = new TestShardSet(cluster, { k: 2, m: 1 }, 1, origin);
   for (const index of [0, 1]) await set.build(index, { replicas: [source.ref], layouts: [] });
   await corrupt(cluster, source, blocks[1]!);
   await cluster.node(1).stop();

@@ -16,7 +16,7 @@ import { Semaphore } from 'kontiki/internal';
 import { makeDirectory } from '../../common/files.js';
 import { allFinished } from '../../common/tasks.js';
 import { StoreError } from '../../model/errors.js';
-import { type ShardOf, sameLayout } from '../../model/pieces.js';
+import { type ShardOf, sameShardSet } from '../../model/pieces.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Container } from '../storage/container.js';
 import { removeBlockFiles } from '../storage/deletion.js';
@@ -98,7 +98,7 @@ export class Rebuild {
     const { state, shard, commitSequenceId } = container.row;
     if (this.#deps.containers.get(container.id) !== container)
       return 'the replica was being deleted';
-    const isOther = container.isForeignTo(this.#order.origin) || !sameLayout(shard, this.#shard);
+    const isOther = container.isForeignTo(this.#order.origin) || !sameShardSet(shard, this.#shard);
     if (state !== 'deleted' && isOther) return 'this node has another container with the same id';
     if (this.#order.kind === 'buildContainer') {
       if (state === 'open' && container.isReplica) return 'it is open';

@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Command } from '../../proto/datanode-types.js';
 import { ReadConnections, type ReadSource } from '../../rpc/datanode/read-connections.js';
-import { TestLayout } from '../coding/shards.test-support.js';
+import { TestShardSet } from '../coding/shards.test-support.js';
 import { Datanodes, type TestNode } from '../datanodes.test-support.js';
 
 function sync(target: TestNode, source: TestNode): Promise<void> {
@@ -47,7 +47,7 @@ test('a replica goes back as far as its source does during the copy (O-7)', asyn
 test('a shard goes back as far as its sources do during the build (O-54)', async (t) => {
   await using cluster = await Datanodes.start(3);
   const { source, origin } = await setUp(t, cluster);
-  const layout = new TestLayout(cluster, { k: 2, m: 1 }, 1, origin);
+  const layout = new TestShardSet(cluster, { k: 2, m: 1 }, 1, origin);
   await layout.build(2, { replicas: [source.ref], layouts: [] });
   const { blockCount, deletionSequence } = layout.reportOf(2)!;
   deepEqual([blockCount, deletionSequence], [2, 0]);

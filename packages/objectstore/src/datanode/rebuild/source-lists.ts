@@ -2,7 +2,7 @@
 import type { BlockRef, NodeRef } from '../../model/blocks.js';
 import type { Chunk } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
-import { isDecodable, type LocatedLayout } from '../../model/pieces.js';
+import { isDecodable, type LocatedShardSet } from '../../model/pieces.js';
 import type { BlockData, BlockPage } from '../../proto/datanode-types.js';
 import type { Sources } from '../../rpc/api/coding-api.js';
 import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
@@ -10,11 +10,11 @@ import { listPage } from '../../rpc/datanode/reads.js';
 import { wholeOf } from '../storage/rows.js';
 import type { RebuildOrder } from './terms.js';
 
-/** A replica, or the shard `id` of `layout`. */
+/** A replica, or the shard `id` of a shard set. */
 interface Source {
   readonly node: NodeRef;
   readonly id: number;
-  readonly layout: LocatedLayout | undefined;
+  readonly set: LocatedShardSet | undefined;
 }
 
 /** A block that the sources list, and can supply unless it is lost or its bytes are corrupt. */
@@ -96,7 +96,7 @@ export class SourceLists {
   static async #ofFirst(options: ListsOptions, nodes: readonly NodeRef[]): Promise<SourceLists> {
     const failures: string[] = [];
     for (const node of nodes) {
-      const source = { node, id: options.ownerId, layout: undefined };
+      const source = { node, id: options.ownerId, set: undefined };
       try {
         return new SourceLists(options, new Map([[source, await list(options, source, 0, 1)]]), []);
       } catch (error) {
@@ -114,10 +114,10 @@ export class SourceLists {
   static async #ofAll(options: ListsOptions, sources: Sources): Promise<SourceLists> {
     const { ownerId, signal } = options;
     const all: Source[] = [
-      ...sources.replicas.map((node) => ({ node, id: ownerId, layout: undefined })),
-      ...sources.layouts.flatMap((layout) =>
-        layout.holders.flatMap((nodes, index) =>
-          nodes.map((node) => ({ node, id: layout.firstId + index, layout })),
+      ...sources.replicas.map((node) => ({ node, id: ownerId, set: undefined })),
+      ...sources.layouts.flatMap((set) =>
+        set.holders.flatMap((nodes, index) =>
+          nodes.map((node) => ({ node, id: set.firstId + index, set })),
         ),
       ),
     ];
@@ -187,8 +187,8 @@ export class SourceLists {
    */
   #supplyOf(rows: readonly Row[]): Supply | undefined {
     const { ownerId: containerId, firstId, suppliers } = this.#options;
-    const isOwn = ([{ layout }]: Row): number =>
-      Number(firstId !== undefined && layout?.firstId === firstId);
+    const isOwn = ([{ set }]: Row): number =>
+      Number(firstId !== undefined && set?.firstId === firstId);
     const described = rows.map((row) => ({ row, whole: wholeOf(row[1]) }));
     described.sort((a, b) => isOwn(b.row) - isOwn(a.row) || b.whole.length - a.whole.length);
     let lost: Supply | undefined;
@@ -215,14 +215,14 @@ export class SourceLists {
 /** Whether the closed sources include a replica, or `k` shards of one set. */
 function isEnough(heads: ReadonlyMap<Source, BlockPage>): boolean {
   const closed = [...heads].flatMap(([source, { isClosed }]) => (isClosed ? [source] : []));
-  const countOf = (set: LocatedLayout): number =>
-    new Set(closed.filter(({ layout }) => layout === set).map(({ id }) => id)).size;
-  return closed.some(({ layout }) => layout === undefined || countOf(layout) >= layout.k);
+  const countOf = (set: LocatedShardSet): number =>
+    new Set(closed.filter((one) => one.set === set).map(({ id }) => id)).size;
+  return closed.some(({ set }) => set === undefined || countOf(set) >= set.k);
 }
 
 /** The row of a lost piece has no checksums; see `Refill.rowWithoutBytes`. */
-const hasBytes = ([{ layout }, { chunks }]: Row): boolean =>
-  layout === undefined || chunks.every((one) => one.length === 0 || one.checksums.length > 0);
+const hasBytes = ([{ set }, { chunks }]: Row): boolean =>
+  set === undefined || chunks.every((one) => one.length === 0 || one.checksums.length > 0);
 
 const canSupply = ({ replicas, layouts }: Sources, block: BlockRef): boolean =>
   replicas.length > 0 ||
@@ -230,11 +230,11 @@ const canSupply = ({ replicas, layouts }: Sources, block: BlockRef): boolean =>
 
 function sourcesAmong(rows: readonly Row[]): Sources {
   const holders = rows.map(([source]) => source);
-  const replicas = holders.flatMap(({ node, layout }) => (layout === undefined ? [node] : []));
-  const layouts = [...new Set(holders.flatMap(({ layout }) => layout ?? []))].map((layout) => {
+  const replicas = holders.flatMap(({ node, set }) => (set === undefined ? [node] : []));
+  const layouts = [...new Set(holders.flatMap(({ set }) => set ?? []))].map((set) => {
     const nodesOf = (id: number): NodeRef[] =>
-      holders.filter((one) => one.layout === layout && one.id === id).map(({ node }) => node);
-    return { ...layout, holders: layout.holders.map((_, n) => nodesOf(layout.firstId + n)) };
+      holders.filter((one) => one.set === set && one.id === id).map(({ node }) => node);
+    return { ...set, holders: set.holders.map((_, n) => nodesOf(set.firstId + n)) };
   });
   return { replicas, layouts };
 }

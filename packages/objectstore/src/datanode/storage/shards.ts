@@ -29,7 +29,7 @@ export class Shards {
     return [...(this.#byOwner.get(ownerId) ?? [])];
   }
 
-  /** The shards of one layout on a disk, also those that are being built. */
+  /** The shards of one shard set on a disk, also those that are being built. */
   countOn(disk: Disk, { ownerId, firstId }: ShardOf): number {
     const isThere = ({ row, disk: own }: Container): boolean =>
       own === disk && row.state !== 'deleted' && row.shard?.firstId === firstId;
@@ -43,7 +43,7 @@ export class Shards {
     return ranked.find((disk) => disk.freeBytes > 0 && count(disk) < shard.m) ?? ranked[0];
   }
 
-  /** Whether a container may move to another disk, and whether that would spread its layout. */
+  /** Whether a container may move to another disk, and whether that would spread its shard set. */
   judgeMove({ row: { shard }, disk }: Container, target: Disk): 'spreads' | 'allowed' | 'crowds' {
     if (shard === undefined || disk === undefined) return 'allowed';
     const [here, there] = [this.countOn(disk, shard), this.countOn(target, shard) + 1];

@@ -1,6 +1,6 @@
 /** What the SCM, the datanodes and clients send each other about erasure coding. */
 import type { NodeRef } from '../../model/blocks.js';
-import type { Layout, LocatedLayout, ShardOf } from '../../model/pieces.js';
+import type { LocatedShardSet, ShardOf, ShardSet } from '../../model/pieces.js';
 import type { Redundancy } from '../../model/redundancy.js';
 
 /** What a writer asks for. Without it, blocks are replicated, and follow the cluster's policy. */
@@ -20,7 +20,7 @@ export interface Holding {
 /** Everything that holds blocks of one container, in any encoding. */
 export interface Sources {
   readonly replicas: readonly NodeRef[];
-  readonly layouts: readonly LocatedLayout[];
+  readonly layouts: readonly LocatedShardSet[];
 }
 
 export type CodingCommand =
@@ -76,7 +76,7 @@ export interface ContainerCoding {
   /** The policy that it was opened for, unless that is the cluster's. */
   readonly policy?: Redundancy;
   /** Absent while its replicas are its present encoding. */
-  readonly layout?: Layout;
+  readonly layout?: ShardSet;
   /** The encoding that it is being converted to. */
   readonly becoming?: Redundancy;
 }

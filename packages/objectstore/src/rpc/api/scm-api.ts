@@ -12,7 +12,7 @@ import type {
   Pipeline,
 } from '../../model/blocks.js';
 import type { Finding } from '../../model/findings.js';
-import type { LocatedLayout, ShardOf } from '../../model/pieces.js';
+import type { LocatedShardSet, ShardOf } from '../../model/pieces.js';
 import type { Redundancy } from '../../model/redundancy.js';
 import type { Empty, ServiceClient } from '../control/service.js';
 import type {
@@ -198,7 +198,7 @@ export type DatanodeCommand =
       containerId: number;
       sources: readonly NodeRef[];
       /** The container's shard sets. They supply the bytes that no replica has intact. */
-      layouts?: readonly LocatedLayout[];
+      layouts?: readonly LocatedShardSet[];
     } & ContainerHistory)
   /**
    * The deletions of a container are numbered from 1, and applied in order, also while it is open.

@@ -1,6 +1,6 @@
 import type { TlsOptions } from 'kontiki';
 import type { AllocatedBlock, BlockId, BlockRef, NodeRef } from '../../model/blocks.js';
-import type { Layout, WholeBlock } from '../../model/pieces.js';
+import type { ShardSet, WholeBlock } from '../../model/pieces.js';
 import type { ReadSource } from './read-connections.js';
 
 /** How the bytes of a block reach the datanodes. */
@@ -68,7 +68,7 @@ export interface BlockClient {
   ): Promise<readonly StoredBlock[]>;
 
   /** A node's own word on which shards of a container it has. */
-  listShards(node: NodeRef, containerId: number): Promise<readonly (Layout & { id: number })[]>;
+  listShards(node: NodeRef, containerId: number): Promise<readonly (ShardSet & { id: number })[]>;
 
   /** For reads of pieces; see `coded-reads.ts`. */
   connect(node: NodeRef): ReadSource;

@@ -9,7 +9,7 @@ import { isStoreError, StoreError } from '../../model/errors.js';
 import {
   cellBytesOf,
   indexesOf,
-  type LocatedLayout,
+  type LocatedShardSet,
   pieceBytesOf,
   placeOf,
   shardIndexOf,
@@ -51,7 +51,7 @@ const NO_BYTES = new Uint8Array(0);
  */
 export async function* readCoded(
   access: PieceAccess,
-  layout: LocatedLayout,
+  layout: LocatedShardSet,
   block: BlockRef,
   { start, end }: Range,
 ): AsyncGenerator<Uint8Array, void> {
@@ -101,10 +101,10 @@ export async function gather(
 /** One block in one shard set. `block.length` is its whole length. */
 export class CodedBlock {
   readonly #access: PieceAccess;
-  readonly #layout: LocatedLayout;
+  readonly #layout: LocatedShardSet;
   readonly #block: BlockRef;
 
-  constructor(access: PieceAccess, layout: LocatedLayout, block: BlockRef) {
+  constructor(access: PieceAccess, layout: LocatedShardSet, block: BlockRef) {
     this.#access = access;
     this.#layout = layout;
     this.#block = block;

@@ -9,8 +9,8 @@ import {
   cellBytesOf,
   indexesOf,
   keepsChunks,
-  type Layout,
   pieceBytesOf,
+  type ShardSet,
   shardIndexOf,
   type WholeBlock,
 } from '../../model/pieces.js';
@@ -20,7 +20,7 @@ import type { ReadSource } from './read-connections.js';
 
 export interface CodedWrite {
   readonly block: BlockId;
-  readonly layout: Layout;
+  readonly layout: ShardSet;
   /** The holder of each shard. */
   readonly members: readonly NodeRef[];
   readonly data: ArrivingBlock;

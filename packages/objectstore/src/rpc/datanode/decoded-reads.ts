@@ -5,7 +5,7 @@
 import type { BlockRef, NodeRef } from '../../model/blocks.js';
 import { type Chunk, matchesChunk, sliceChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import { indexesOf, keepsChunks, type LocatedLayout, shardIndexOf } from '../../model/pieces.js';
+import { indexesOf, keepsChunks, type LocatedShardSet, shardIndexOf } from '../../model/pieces.js';
 import {
   type BlockData,
   Command,
@@ -53,7 +53,7 @@ export class DecodedReads {
   /**
    * Tries each shard set. If none has the slice, a set that may have it later decides the error.
    */
-  async #decode(sets: readonly LocatedLayout[], block: BlockRef, { offset, length }: Chunk) {
+  async #decode(sets: readonly LocatedShardSet[], block: BlockRef, { offset, length }: Chunk) {
     const range = { start: offset, end: offset + length };
     const failures: StoreError[] = [];
     for (const set of sets) {
@@ -70,7 +70,7 @@ export class DecodedReads {
   }
 
   /** Asks the holders of the pieces that have the writer's checksums. */
-  async #describe(layouts: readonly LocatedLayout[], asked: DatanodeRequest) {
+  async #describe(layouts: readonly LocatedShardSet[], asked: DatanodeRequest) {
     const { connect, suspects, signal } = this.#access;
     const { localId, commitSequenceId, digest } = asked;
     const holders = layouts.flatMap((layout) =>

@@ -11,7 +11,7 @@ import {
 } from '../../model/blocks.js';
 import { lengthOf } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import type { Layout } from '../../model/pieces.js';
+import type { ShardSet } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
 import type { StoreRuntime } from '../transport.js';
 import { ArrivingBlock, ShortSource } from './arriving-block.js';
@@ -162,7 +162,7 @@ class DatanodeClient implements BlockClient {
   async listShards(
     node: NodeRef,
     containerId: number,
-  ): Promise<readonly (Layout & { id: number })[]> {
+  ): Promise<readonly (ShardSet & { id: number })[]> {
     try {
       const request = createRequest(Command.ListContainer, containerId);
       return (await this.#reads.to(node).call(request, undefined)).shards ?? [];
@@ -206,7 +206,7 @@ class DatanodeClient implements BlockClient {
 
   #writeCoded(
     block: AllocatedBlock,
-    layout: Layout,
+    layout: ShardSet,
     data: ArrivingBlock,
     signal: AbortSignal | undefined,
   ): Promise<BlockRef> {

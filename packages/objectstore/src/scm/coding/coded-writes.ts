@@ -1,7 +1,7 @@
 /** Opens containers as shards, without a pipeline, for writers who encode (spec: O-52). */
 import type { Exclusions } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
-import { layoutOf, shardIdsOf } from '../../model/pieces.js';
+import { shardIdsOf, shardSetOf } from '../../model/pieces.js';
 import { type Code, codeOf, type Redundancy, sameCode, widthOf } from '../../model/redundancy.js';
 import type { WriteWish } from '../../rpc/api/coding-api.js';
 import type { Cluster } from '../cluster.js';
@@ -114,7 +114,7 @@ export class CodedWrites {
     const members = shardIdsOf(layout).map((shardId) =>
       refOf((withId(holders, shardId)[0] as Holder).node),
     );
-    return { containerId, pipeline: { id, members, layout: layoutOf(layout) } };
+    return { containerId, pipeline: { id, members, layout: shardSetOf(layout) } };
   }
 
   #replenish(policy: Redundancy | undefined): void {

@@ -1,5 +1,5 @@
 /** Changes which encoding of a container is the present one, and which is planned (spec: O-55). */
-import { type Layout, sameLayout, shardIdsOf } from '../../model/pieces.js';
+import { type ShardSet, sameShardSet, shardIdsOf } from '../../model/pieces.js';
 import { policyOf, sameCode } from '../../model/redundancy.js';
 import { assertRule } from '../../model/rules.js';
 import type { Cluster } from '../cluster.js';
@@ -56,13 +56,13 @@ export function forgetShards(cluster: Cluster, ownerId: number): void {
  * present encoding if that one cannot be read, or if it is replicas that lack their blocks
  * (spec: O-55c).
  */
-function betterShardSet({ view, row, all, sources }: Holders): Layout | undefined {
+function betterShardSet({ view, row, all, sources }: Holders): ShardSet | undefined {
   if (view.census.unreported.length > 0) return undefined;
-  const others = shardSetsAmong(all).filter((one) => !sameLayout(one, row.layout));
+  const others = shardSetsAmong(all).filter((one) => !sameShardSet(one, row.layout));
   const present = inEncoding(all, row.layout).filter(({ node }) => node.liveness !== 'dead');
   const closed = closedAmong(sources);
-  const isAhead = (set: Layout): boolean => {
-    if (row.layout !== undefined || sameLayout(set, plannedSetOf(row))) return false;
+  const isAhead = (set: ShardSet): boolean => {
+    if (row.layout !== undefined || sameShardSet(set, plannedSetOf(row))) return false;
     const fuller = closed.filter((one) =>
       closedAmong(present).every(({ report }) => mayHaveMore(one.report, report)),
     );

@@ -1,5 +1,5 @@
 /** Decides where each shard of a shard set stays, is repaired, or goes (spec: O-53). Pure. */
-import { type Layout, shardIdsOf } from '../../model/pieces.js';
+import { type ShardSet, shardIdsOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
 import { capacityOf, domainOf } from '../coding/domains.js';
 import { drawOf, groupBy, sampleOf } from '../nodes/census.js';
@@ -84,7 +84,7 @@ export function candidatesFor({ nodes, census }: ClusterView, id: number): NodeS
 }
 
 /** About the size of one shard. Small blocks are whole in `m + 1` of the shards. */
-export function shardBytesOf(all: readonly Holder[], set: Code & Partial<Layout>): number {
+export function shardBytesOf(all: readonly Holder[], set: Code & Partial<ShardSet>): number {
   const known = all.filter(({ report }) => report.shard && report.shard.firstId === set.firstId);
   const sizes = known.map(({ report }) => report.usedBytes);
   return sizes.length > 0 ? Math.max(...sizes) : Math.ceil(wholeBytesOf(all) / set.k);
@@ -97,7 +97,7 @@ export function shardBytesOf(all: readonly Holder[], set: Code & Partial<Layout>
  */
 export function placeShards(
   holders: Holders,
-  set: Layout,
+  set: ShardSet,
 ): { readonly targets: Target[]; readonly isWaiting: boolean } {
   const own = narrow(holders, set);
   const { view, sources, copying } = own;
@@ -149,7 +149,7 @@ export function chooseShards(view: ClusterView, spread: Spread, all: readonly Ho
 }
 
 /** One more copy of a shard that would spread a whole set better. Its holder is then excess. */
-export function chooseImprovement({ view, all }: Holders, set: Layout): Target[] {
+export function chooseImprovement({ view, all }: Holders, set: ShardSet): Target[] {
   const { zoneCount, isEveryNodeZoned } = view.census;
   if (domainOf(view, set) === 'disk' || (zoneCount > 0 && !isEveryNodeZoned)) return [];
   const bytes = shardBytesOf(all, set) + view.settings.minFreeBytes;

@@ -1,5 +1,5 @@
 /** Takes a container from open to closed (spec: O-1). Pure. */
-import { sameLayout } from '../../model/pieces.js';
+import { sameShardSet } from '../../model/pieces.js';
 import { domainOf } from '../coding/domains.js';
 import type { ContainerRow } from '../state/rows.js';
 import {
@@ -64,7 +64,7 @@ export function closingOrders({ view, row, live, latest }: Holders): Order[] {
   for (const { node, report } of live.filter((one) => one.report.state === 'open')) {
     const { containerId, shard } = report;
     if (shard !== undefined) {
-      if (state === 'open' && sameLayout(shard, layout)) continue;
+      if (state === 'open' && sameShardSet(shard, layout)) continue;
       orders.push({ node, command: { kind: 'closeShard', containerId } });
     } else if (layout !== undefined || !node.pipelines.has(pipelineId)) {
       // No entry of the pipeline's log will close this replica, so its node must seal it.

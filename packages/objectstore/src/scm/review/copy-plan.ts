@@ -1,5 +1,5 @@
 /** Decides which replicas and shards are copied now, and from where. Pure. */
-import { layoutOf } from '../../model/pieces.js';
+import { shardSetOf } from '../../model/pieces.js';
 import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
 import { scatter } from '../nodes/census.js';
 import { placeReplicas } from '../placement/replica-placement.js';
@@ -144,7 +144,7 @@ export function copyCommand(holders: Holders, copy: Copy): DatanodeCommand {
     kind: 'buildContainer',
     containerId,
     origin: row.pipelineId,
-    ...(encoding && { shard: { ...layoutOf(encoding), ownerId: row.id } }),
+    ...(encoding && { shard: { ...shardSetOf(encoding), ownerId: row.id } }),
     sources: { replicas: inEncoding(ranked, undefined).map(nodeOf).map(refOf), layouts },
     stamp: fingerprintOf(holders.sources, copy),
   };

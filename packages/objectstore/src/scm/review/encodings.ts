@@ -4,28 +4,28 @@
  * back, where a shard set needs `k`. Pure.
  */
 import {
-  type Layout,
-  type LocatedLayout,
-  layoutOf,
-  sameLayout,
+  type LocatedShardSet,
+  type ShardSet,
+  sameShardSet,
   shardIdsOf,
+  shardSetOf,
 } from '../../model/pieces.js';
 import { widthOf } from '../../model/redundancy.js';
 import type { ContainerRow } from '../state/rows.js';
 import { type ClusterView, type Holder, refOf } from '../state/state.js';
 
-export type Encoding = Layout | undefined;
+export type Encoding = ShardSet | undefined;
 
 /** Undefined for replicas, and without a plan. */
 export const plannedSetOf = ({ plan }: ContainerRow): Encoding =>
   plan === 'replicas' ? undefined : plan;
 
 export const inEncoding = (holders: readonly Holder[], encoding: Encoding): Holder[] =>
-  holders.filter(({ report }) => sameLayout(report.shard, encoding));
+  holders.filter(({ report }) => sameShardSet(report.shard, encoding));
 
 /** Leaves out the holders of the encoding that the container is being converted to. */
 export const withoutPlanned = (holders: readonly Holder[], row: ContainerRow): Holder[] =>
-  holders.filter(({ report }) => !row.plan || !sameLayout(report.shard, plannedSetOf(row)));
+  holders.filter(({ report }) => !row.plan || !sameShardSet(report.shard, plannedSetOf(row)));
 
 export const withId = (holders: readonly Holder[], id: number): Holder[] =>
   holders.filter(({ report }) => report.containerId === id);
@@ -55,17 +55,17 @@ export const suffices = (holders: readonly Holder[], encoding: Encoding): boolea
 export const anySuffices = (holders: readonly Holder[]): boolean =>
   holders.some(({ report }) => suffices(holders, report.shard));
 
-export function shardSetsAmong(holders: readonly Holder[]): Layout[] {
-  const sets: Layout[] = [];
+export function shardSetsAmong(holders: readonly Holder[]): ShardSet[] {
+  const sets: ShardSet[] = [];
   for (const { shard } of holders.map(({ report }) => report)) {
-    if (shard && !sets.some((one) => sameLayout(one, shard))) sets.push(layoutOf(shard));
+    if (shard && !sets.some((one) => sameShardSet(one, shard))) sets.push(shardSetOf(shard));
   }
   return sets;
 }
 
 /** `holders` are in order of preference. The shard set `first` comes before the others. */
-export function locateShardSets(holders: readonly Holder[], first: Encoding): LocatedLayout[] {
-  const isFirst = (set: Layout): number => Number(sameLayout(set, first));
+export function locateShardSets(holders: readonly Holder[], first: Encoding): LocatedShardSet[] {
+  const isFirst = (set: ShardSet): number => Number(sameShardSet(set, first));
   return shardSetsAmong(holders)
     .sort((a, b) => isFirst(b) - isFirst(a))
     .map((set) => ({

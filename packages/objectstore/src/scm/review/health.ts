@@ -1,5 +1,5 @@
 /** Decides how healthy a container is, and which losses a coded one would survive. Pure. */
-import type { Layout } from '../../model/pieces.js';
+import type { ShardSet } from '../../model/pieces.js';
 import type { ContainerStatus } from '../../rpc/api/scm-api.js';
 import { groupBy } from '../nodes/census.js';
 import {
@@ -112,7 +112,7 @@ function mayHave({ view, container, row, all }: Holders, node: NodeState): boole
 /** What `status` and `safe-to-stop` need to know of a container whose present encoding is `set`. */
 export function codedConditionOf(
   holders: Holders,
-  set: Layout,
+  set: ShardSet,
   builders: readonly NodeState[],
 ): CodedCondition {
   // A second holder of a shard is about to be deleted, and so does not count.

@@ -1,7 +1,7 @@
 /** One container on a few nodes at one moment, for the tests of single decisions. */
 import assert from 'node:assert/strict';
 import { NULL_LOGGER } from 'kontiki';
-import type { Layout } from '../../model/pieces.js';
+import type { ShardSet } from '../../model/pieces.js';
 import type { PipelineReport, ReplicaReport } from '../../rpc/api/scm-api.js';
 import { Cluster } from '../cluster.js';
 import { DEFAULT_SCM_SETTINGS } from '../settings.js';
@@ -12,7 +12,7 @@ import { type Holders, holdersOf } from './holders.js';
 export const NOW_MS = 10_000_000;
 export const FREE_BYTES = 1e9;
 /** The shards 10, 11 and 12. */
-export const SET: Layout = { k: 2, m: 1, firstId: 10 };
+export const SET: ShardSet = { k: 2, m: 1, firstId: 10 };
 export const CODED = { layout: SET };
 
 /** A node. By default it runs, and has a closed replica with one block of 100 bytes. */

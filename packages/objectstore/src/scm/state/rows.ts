@@ -8,7 +8,7 @@ import { numberKey } from '../../db/keys.js';
 import { type Reader, type Table, table } from '../../db/types.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
-import type { Layout } from '../../model/pieces.js';
+import type { ShardSet } from '../../model/pieces.js';
 import type { Redundancy } from '../../model/redundancy.js';
 import type { ContainerHistory, NodeStatus, PipelineStatus } from '../../rpc/api/scm-api.js';
 import type { Empty } from '../../rpc/control/service.js';
@@ -79,9 +79,9 @@ export interface ContainerRow {
   /** That of the buckets for which it was opened. Without one, it follows the cluster's. */
   readonly policy?: Redundancy | undefined;
   /** Its present encoding, unless that is replicas; see `review/holders.ts`. */
-  readonly layout?: Layout | undefined;
+  readonly layout?: ShardSet | undefined;
   /** The encoding that it is being converted to. */
-  readonly plan?: Layout | 'replicas' | undefined;
+  readonly plan?: ShardSet | 'replicas' | undefined;
 }
 
 export const keptAfterOf = (row: ContainerRow): number => row.keptAfter ?? row.droppedDeletion;
