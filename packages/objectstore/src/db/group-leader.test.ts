@@ -62,8 +62,8 @@ test("a leadership fails with its service's work, and otherwise outlasts that wo
   const running = leader.run(work);
   await runtime.advance(0);
   leader.end();
-  await assert.rejects(runtime.finish(running), /the leadership has ended/);
-  assert.equal(runtime.clock.nowMs(), 500);
+  const endedAtMs = assert.rejects(running, /has ended/).then(runtime.clock.nowMs);
+  assert.equal(await runtime.finish(endedAtMs), 500);
 });
 
 test('probes come each second, but the first 20 faster while the level is low', async () => {

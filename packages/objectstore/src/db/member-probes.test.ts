@@ -90,11 +90,11 @@ test('a fresh round probes again after a probe in flight, unless that member han
 });
 
 test('what was known of a member is forgotten when it leaves', async () => {
-  const group = new FakeGroup('ab');
+  const group = new FakeGroup('abc');
   const { roster, leader } = group;
   await leader.probes.probeAll();
-  group.roster = { voters: [nodeOf('a')], listeners: [] };
+  group.roster = { voters: [nodeOf('a'), nodeOf('c')], listeners: [] };
   await leader.probes.probeAll();
   group.roster = roster;
-  assert.deepEqual(healthOf(group), ['healthy', 'unreachable']);
+  assert.deepEqual(healthOf(group), ['healthy', 'unreachable', 'healthy']);
 });

@@ -92,6 +92,11 @@ test('a lone member serves its commands, its queries and the calls of its group'
     await assert.rejects(call('missing'), { reason: 'NoSuchKey' });
   });
 
+  await t.test('a call that Raft refuses can be retried elsewhere', async (t) => {
+    t.mock.method(service.raft, 'submit', async () => ({ exception: new Error('it steps down') }));
+    await assert.rejects(call('missing'), { reason: 'Unavailable', message: /it steps down/ });
+  });
+
   await t.test('a fresh list of the members follows a barrier, and another does not', async () => {
     const barrier = t.mock.method(service, 'barrier');
     await call('getMembers');

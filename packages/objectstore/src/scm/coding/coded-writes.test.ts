@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Exclusions } from '../../model/blocks.js';
 import { isStoreError } from '../../model/errors.js';
@@ -10,6 +11,7 @@ import {
   type Scene,
   type Setting,
   SILENT,
+  scene,
   shards,
 } from '../review/scene.test-support.js';
 import { CodedWrites } from './coded-writes.js';
@@ -60,4 +62,16 @@ test('with a single replica small blocks are coded too, and a writer waits for s
     ['ClusterFull', [{ ...BARE, node: { disks: [disk, disk] } }], withReplicas(1)],
     ['[] open +0', [{ ...BARE, node: { disks: [disk] } }], withReplicas(1)],
   ]);
+});
+
+test('containers are opened at most twice in the interval of a heartbeat', () => {
+  const { view } = scene([BARE, BARE, BARE], withReplicas(3));
+  const writes = new CodedWrites(view);
+  const openAfter = (ms: number): number => {
+    view.nowMs += ms;
+    for (const { row } of view.sets.openCoded) view.closeContainer(row.id);
+    writes.maintain();
+    return view.sets.openCoded.size;
+  };
+  assert.deepEqual([0, 499, 1].map(openAfter), [2, 0, 2]);
 });

@@ -97,3 +97,25 @@ test('a conversion starts only from a settled encoding, with space for the new o
     ['rs-2-1', shards(DEAD, DEAD), { ...CODED, cluster: { replicas: 1 } }],
   ]);
 });
+
+test('an open container is closed for its conversion when it is idle, or has one replica', () => {
+  const stateAfter = (ms: number) => (holders: Scene) => {
+    const converter = new Converter(holders.view);
+    converter.plan();
+    holders.view.nowMs += ms;
+    converter.plan();
+    return holders.container.row.state;
+  };
+  const open = { state: 'open', members: 1 } as const;
+  const coding = { ...open, ...TO_SHARDS };
+  const single = { ...open, cluster: { policy: 'rs-2-1', replicas: 1 } } as const;
+  const large = { usedBytes: 64 * 1024 * 1024 };
+  assertDecisions(stateAfter(29_999), [['open', [{}], single]]);
+  assertDecisions(stateAfter(30_000), [['closing', [{}], single]]);
+  assertDecisions(stateAfter(3_599_999), [['open', [large], coding]]);
+  assertDecisions(stateAfter(3_600_000), [
+    ['closing', [large], coding],
+    ['open', [{ usedBytes: large.usedBytes - 1 }], coding],
+    ['open', [large], open],
+  ]);
+});

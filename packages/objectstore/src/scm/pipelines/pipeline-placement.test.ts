@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   assertDecisions,
@@ -11,6 +12,7 @@ import {
   type Scene,
   SILENT,
   STALE,
+  scene,
   UNREPORTED,
   WRITING,
 } from '../review/scene.test-support.js';
@@ -104,4 +106,10 @@ test('a closing pipeline is stopped when its running members have closed, or can
     [false, [closed, closed, UNREPORTED], OPEN],
   ]);
   assertDecisions(drainedAfter(10_000), [[true, [WRITING, WRITING, WRITING], OPEN]]);
+});
+
+test('no smaller pipeline is placed while a whole one works without a silent member', () => {
+  const holders = scene([WRITING, WRITING, member(SILENT)], OPEN);
+  pipelineOf(holders, 'open');
+  assert.deepEqual(placePipelines(holders.view), []);
 });

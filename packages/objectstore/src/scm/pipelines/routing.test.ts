@@ -57,6 +57,10 @@ test('a reader waits for reports only while too little of the container is known
   ]);
 });
 
+test('an unknown container has no location, also while a node has yet to report', () => {
+  assert.deepEqual(locate(scene([UNREPORTED]).view, 2), { containerId: 2, replicas: [] });
+});
+
 test('a pipeline is described with its leader, and the level of its oldest member', () => {
   const describe = ({ view }: Scene) => {
     const { leaderId, level } = describePipeline(view, view.pipelines.get('p')!);

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { review } from './container-review.js';
 import {
@@ -6,6 +7,8 @@ import {
   DEAD,
   type Scene,
   SET,
+  scene,
+  shard,
   shards,
   WRITING,
 } from './scene.test-support.js';
@@ -33,4 +36,24 @@ test('a container rests only when nothing is due, and waits if time may change t
     ['by time', [{}, {}, {}], { cluster: coded.cluster, plan: SET }],
     ['by time', shards(open, open, open), { ...coded, ...open }],
   ]);
+});
+
+test('a shard that was reported is never opened again', () => {
+  const { view, all } = scene([shard(0, { state: 'open' })], { ...CODED, state: 'open' });
+  const container = view.containers.get(1)!;
+  container.sinceMs = view.nowMs;
+  container.coding = { unopened: new Map([10, 11, 12].map((id) => [id, all[0]!.node])) };
+  const opened = review(view, 1).orders.map(
+    ({ command }) => command.kind === 'openShard' && command.containerId,
+  );
+  assert.deepEqual(opened, [11, 12]);
+});
+
+test('a sealed replica is finalized before anything is copied', () => {
+  const sealed = { state: 'sealed', logEnd: { term: 1, index: 20 } } as const;
+  const { orders, copies } = review(scene([sealed, sealed], { state: 'closing' }).view, 1);
+  assert.deepEqual(
+    [orders.map(({ command }) => command.kind), copies],
+    [['finalizeContainer'], []],
+  );
 });
