@@ -108,6 +108,11 @@ const SECOND_DEFENCES: readonly Exception[] = [
 /** They matter in states that no run produces, or one in thousands. */
 const OUT_OF_REACH: readonly Exception[] = [
   {
+    mutant: 'rule a commit trusts bytes',
+    reason: 'It needs a failed fsync, a restart, and a new leader that repeats that very commit.',
+    test: ['datanode/storage/open-block.test.ts', 'an earlier process'],
+  },
+  {
     mutant: 'guard datanode/datanode.ts removeUnaccounted:',
     reason: 'The operator of a run names only the paths that the node has listed.',
     test: ['datanode/rebuild/rebuild.test.ts', 'not among its orphans'],

@@ -71,6 +71,8 @@ export class OpenBlock {
   #generation = 0;
   /** The checksums of the data stream that may write to the file. */
   #stream: RunningChecksums | undefined;
+  /** A data stream of this process has created the file, so no fsync has failed unseen. */
+  #isCreatedHere = false;
   #hasDurableName = false;
   /** What a stream sends after the last commit is Ozone's trailer. */
   #isFinished = false;
@@ -128,6 +130,7 @@ export class OpenBlock {
     this.#stream = stream;
     try {
       await this.#run(() => this.#environment.files.use(this.path, 'new', async () => undefined));
+      this.#isCreatedHere = true;
     } catch (error) {
       if (this.#stream === stream) this.#stream = undefined;
       throw error;
@@ -153,16 +156,11 @@ export class OpenBlock {
     return this.#held.size === 0 && this.logged === undefined;
   }
 
-  /** A chunk of the file, verified, after the queued writes. */
-  read(chunk: Chunk): Promise<Buffer | undefined> {
-    return this.#run(() => readChunkAt(this.#environment, this.path, chunk.offset, chunk));
-  }
-
   /** Looks for these chunks in the file, so that `holds` knows those that are there. */
   async discover(chunks: readonly Chunk[]): Promise<void> {
     const generation = this.#generation;
     for (const chunk of chunks) {
-      if ((await this.read(chunk)) === undefined || generation !== this.#generation) return;
+      if (!(await this.#run(() => this.#recover(chunk))) || generation !== this.#generation) return;
       this.#hold(chunk);
     }
   }
@@ -174,7 +172,7 @@ export class OpenBlock {
     for (const chunk of added) this.#hold(chunk);
     return this.#run(async () => {
       for (const chunk of unknown) {
-        if (await readChunkAt(this.#environment, this.path, chunk.offset, chunk)) continue;
+        if (await this.#recover(chunk)) continue;
         this.#stream = undefined;
         const data = await fetch(chunk);
         if (data === undefined) return;
@@ -219,6 +217,17 @@ export class OpenBlock {
   /** Resolves when the queued operations are done. */
   settled(): Promise<void> {
     return this.#order.run(async () => undefined);
+  }
+
+  /**
+   * Whether the file has a chunk. One that an earlier process may have left is written again: if
+   * its fsync has failed, it can be read, and the next fsync would succeed without it (spec: O-3c).
+   */
+  async #recover(chunk: Chunk): Promise<boolean> {
+    const data = await readChunkAt(this.#environment, this.path, chunk.offset, chunk);
+    if (data !== undefined && !this.#isCreatedHere)
+      await this.#write([data], chunk.offset, 'existing');
+    return data !== undefined;
   }
 
   #hold(chunk: Chunk): void {

@@ -68,6 +68,12 @@ export const DATANODE_ROWS: readonly Row[] = [
     'member.isWaiting = isWaiting',
     'member.isWaiting = this.#absent(id).length > 0',
   ],
+  [
+    'a commit trusts bytes of an earlier process',
+    'datanode/storage/open-block.ts',
+    '!this.#isCreatedHere',
+    'false',
+  ],
   ['a removed pack takes writes', 'datanode/storage/packs.ts', 'active.isLost === true', 'false'],
   [
     'compaction trusts a removed pack',
