@@ -11,16 +11,17 @@ function add(cluster: ModelCluster, zone?: string): ModelDatanode {
   return Object.assign(cluster.addNode(), { capacityBytes: CAPACITY_BYTES, zone });
 }
 
-/** One node for each of `zones`, with 120 blocks among them. */
+/** One node for each of `zones`, with that many blocks among them. */
 function filled(
   zones: readonly (string | undefined)[],
   replicas = 3,
   settings?: Partial<ScmSettings>,
+  blocks = 120,
 ): ModelCluster {
   const cluster = new ModelCluster(1, 0, replicas, settings);
   for (const zone of zones) add(cluster, zone);
   cluster.run(5000);
-  while (cluster.blocks.size < 120) cluster.run(500, () => cluster.write());
+  while (cluster.blocks.size < blocks) cluster.run(500, () => cluster.write());
   cluster.run(30_000);
   cluster.assertSettled();
   cluster.executed.clear();
@@ -249,4 +250,16 @@ test('a node in maintenance that cannot be spared stays in its pipelines', () =>
   assert.deepEqual([...cluster.executed], []);
   cluster.call((scm) => scm.resumeNode({ nodeId: ref.id }));
   assert.deepEqual(findingsOf(cluster), []);
+});
+
+test('while the emptiest node is busy, a much fuller one gets no container to pass on', () => {
+  const cluster = filled([...THREE, undefined], 1, { balanceThresholdPercent: 2 }, 240);
+  cluster.nodes[3]!.capacityBytes = 1.3 * CAPACITY_BYTES;
+  const placesOf = () =>
+    [...new Set(cluster.blocks.values())].map((id) => holdersOf(cluster, id)[0]);
+  const before = placesOf();
+  add(cluster);
+  cluster.run(30_000);
+  const moved = placesOf().filter((node, n) => node !== before[n]);
+  assert.equal(copiesOf(cluster), moved.length, 'no container moved twice');
 });

@@ -114,3 +114,19 @@ for (const starts of [1, 3]) {
     assert.deepEqual(await readAll(), [...EXPECTED, ...added]);
   });
 }
+
+test('a migration closes every file that it opens', async (t) => {
+  const { readAll } = setUp(t);
+  const fileSystem = nodeFileSystem();
+  const open = fileSystem.open.bind(fileSystem);
+  const unclosed: string[] = [];
+  t.mock.method(fileSystem, 'open', async (path: string, mode: never) => {
+    const file = await open(path, mode);
+    const close = file.close.bind(file);
+    unclosed.push(path);
+    file.close = () => close().then(() => void unclosed.splice(unclosed.indexOf(path), 1));
+    return file;
+  });
+  await readAll(fileSystem);
+  assert.deepEqual(unclosed, []);
+});
