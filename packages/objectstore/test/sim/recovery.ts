@@ -134,10 +134,14 @@ export class Recovery {
       return `${unexcused} cannot be read, although no fault took its last copy`;
     }
     const named = JSON.stringify(report.lostKeys);
-    const unnamed = keys.find((key) => !named.includes(`"${split(key)[1]}"`));
+    // `fsck` compares ids and lengths. Two blocks share an id only where a fault has undone O-17.
+    const hasNamesake = (key: string): boolean =>
+      [...(run.history.written.get(key) ?? [])].some((value) => run.ledger.sharesId(value));
+    const due = keys.filter((key) => !hasNamesake(key));
+    const unnamed = due.find((key) => !named.includes(`"${split(key)[1]}"`));
     if (unnamed !== undefined) return this.#unreported(`fsck does not name ${unnamed}`);
-    if (!findings.some(({ severity }) => severity === 'error')) {
-      return this.#unreported(`status shows no error for ${keys[0]}`);
+    if (due.length > 0 && !findings.some(({ severity }) => severity === 'error')) {
+      return this.#unreported(`status shows no error for ${due[0]}`);
     }
     run.reach('loss reported');
     for (const key of keys) this.#checked.add(key);

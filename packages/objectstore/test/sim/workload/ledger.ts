@@ -155,6 +155,13 @@ export class Ledger {
     return all.some((block) => block.value === value && block.mayBeLost);
   }
 
+  /** Whether another history has given the id of one of its blocks to another block. */
+  sharesId(value: Value): boolean {
+    const all = [...this.#blocks.values()].flat();
+    const ids = new Set(all.filter((block) => block.value === value).map(idOf));
+    return all.some((block) => block.value !== value && ids.has(idOf(block)));
+  }
+
   /** After a restore, an id may have been deleted in a history that is gone. */
   #wasDeleted(block: Block): boolean {
     const atMs = this.#deletedAtMs.get(idOf(block));
