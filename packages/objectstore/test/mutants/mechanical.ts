@@ -20,12 +20,12 @@ function* descendants(node: ts.Node): Generator<ts.Node> {
   for (const child of node.getChildren()) yield* descendants(child);
 }
 
-/** To clean up its own temporary file is no deletion, nor to unlink a record in memory. */
+/** To clean up its own temporary file is no deletion, nor to remove a record or a row. */
 const deletes = (node: ts.Node): boolean =>
   [...descendants(node)].some(
     (one) =>
       DELETIONS.test(calleeOf(one)) &&
-      !one.getText().startsWith('this.#records.') &&
+      !/^(this\.#records\.|remove\()/.test(one.getText()) &&
       !/(\.new`|unfinished)\)$/.test(one.getText()),
   );
 

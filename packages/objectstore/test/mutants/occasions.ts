@@ -105,7 +105,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, ...BUSY },
   },
   {
-    title: /^rule a failed fsync is|compact: container\.(disk|row\.isUnsynced)/,
+    title: /^rule a failed fsync is|compact: container\.(disk|integrity)/,
     faults: ['failed disk in a compaction'],
     afterMs: 8000,
     shape: { ...THREE, ...BUSY },
@@ -313,7 +313,7 @@ const OCCASIONS: readonly Occasion[] = [
     shape: ONE,
   },
   {
-    title: /^guard .* compact: container\.row\.state/,
+    title: /^guard .* compact: container\.hasLostLog/,
     faults: ['lost logs beside a node that is down'],
     shape: THREE,
   },
@@ -374,6 +374,11 @@ const OCCASIONS: readonly Occasion[] = [
     title: /^rule (a retention|an event|guarantee, (retentions|event queues))/,
     faults: ['crash'],
     shape: { ...ONE, clients: 4, operations: ['put a locked version', 'delete a locked version'] },
+  },
+  {
+    title: /^rule rebuild: a cleanup removes/,
+    faults: ['restore of a directory'],
+    shape: { ...ONE, ...BUSY },
   },
   { title: /^rule the trash ignores a clock/, faults: ['clock step'], shape: TRASH },
   { title: /^rule the trash/, faults: ['freeze'], shape: TRASH },

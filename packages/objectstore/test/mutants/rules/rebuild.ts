@@ -61,6 +61,11 @@ export const REBUILD_EXCEPTIONS: readonly Exception[] = [
     test: [TESTS, 'syncContainer restores from orphans'],
   },
   {
+    mutant: 'rule rebuild: a readable block',
+    reason: 'It needs a rebuild in place after a failed fsync that leaves the disk in use.',
+    test: [TESTS, 'syncContainer writes an unlisted block again'],
+  },
+  {
     mutant: 'rule rebuild: a block of another history',
     reason: 'It needs two histories that give one id to two blocks of the same container.',
     test: [TESTS, 'syncContainer sets aside'],
