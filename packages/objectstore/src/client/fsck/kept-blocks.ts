@@ -42,6 +42,7 @@ export async function checkNoneKept(
     'a repair would delete bytes of lost keys, which the store cannot use by itself, in ' +
     `${named.map(({ path, address }) => `${path} on ${address}`).join(', ')}${more}`;
   const next =
+    'If one is a copy of the folder of container N, move it to set-aside/N on its disk. ' +
     'If they were put there while their node ran, restart it. If you still have a disk that you ' +
     'have written off, start its node with it as a further --disk. Otherwise move those folders ' +
     'elsewhere, and repeat the repair';

@@ -20,7 +20,14 @@ import type { Container } from '../storage/container.js';
 import { packsAmong } from '../storage/packs.js';
 import { adoptRecords, matchFolder } from './adoption.js';
 import { FileSearch } from './search.js';
-import { hasSetAside, mayBeOrphan, setAside, setAsideDirectoryOf, takeBack } from './set-aside.js';
+import {
+  hasSetAside,
+  isStray,
+  mayBeOrphan,
+  setAside,
+  setAsideDirectoryOf,
+  takeBack,
+} from './set-aside.js';
 
 /** Why nothing needs an orphan any more. */
 export type Proof =
@@ -117,7 +124,6 @@ export class Orphans {
     }
     const folders: string[] = [];
     for (const path of paths) {
-      if (!(await fs.exists(path)) || !(await fs.stat(path)).isDirectory) continue;
       const search = new FileSearch(this.#environment, [path]);
       if ((await search.namesAny(localIds)) || search.isIncomplete) folders.push(path);
     }
@@ -133,6 +139,13 @@ export class Orphans {
   async displace(container: Container, localId: number): Promise<void> {
     await container.distrustRows();
     await setAside(this.#environment, container, `${localId}.block`);
+  }
+
+  /**
+   * Sets aside a file that has the name of a container's folder, which could otherwise not be made.
+   */
+  vacate(disk: Disk, id: number): Promise<void> {
+    return setAside(this.#environment, { id, disk, directory: disk.containersDirectory }, `${id}`);
   }
 
   /** Returns the files that were set aside on a disk: the index that names them may be back. */
@@ -232,6 +245,10 @@ export class Orphans {
   async #removeReplaced(path: string, { copy, disk }: Replacement): Promise<void> {
     const { fs, logger } = this.#environment;
     try {
+      // The copy stands for the store's own files alone.
+      for (const name of (await namesIn(fs, path)).filter(isStray)) {
+        await setAside(this.#environment, { id: copy.id, disk, directory: path }, name);
+      }
       await fs.removeTree(path);
     } catch (error) {
       return this.#owners.disks.fail(disk, error);

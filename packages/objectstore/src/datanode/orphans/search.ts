@@ -1,7 +1,8 @@
 /** Looks for the bytes of blocks in files, where no row says that they are. It changes nothing. */
 
+import { basename } from 'node:path';
 import type { VirtualFileSystem } from 'kontiki';
-import { namesIn, readBuffer } from '../../common/files.js';
+import { namesIn, readBuffer, unlessMissing } from '../../common/files.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { matchesChunk } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
@@ -27,8 +28,12 @@ export interface Match {
 /** Where the bytes of a block may begin. */
 export type Place = readonly [path: string, offset: number];
 
-/** A file that is set aside gets a further number if its name was taken. */
-const FILE_NAME = /^(\d+)\.(block|pack)(?:\.\d+)?$/;
+/**
+ * Also `7.block.2`, as a file is set aside if its name is taken, and an operator's `7 copy.block`.
+ */
+const FILE_NAME = /^(\d+)\b.*?\.(block|pack)\b/;
+/** Deeper folders count as unreadable. */
+const MAX_DEPTH = 8;
 
 /** Stands for the local id of a record whose header is broken. */
 const UNKNOWN_ID = -1;
@@ -82,19 +87,19 @@ export async function findRecords(
 }
 
 /**
- * The block files and the pack records of some folders, which are listed at the first question.
+ * The block files and the pack records at or below some paths, listed at the first question.
  * They may be of another history, so a caller uses only bytes that match checksums which it trusts.
  */
 export class FileSearch {
   /** Whether a folder or a file could not be read, so that the search may have missed blocks. */
   isIncomplete = false;
   readonly #environment: Pick<Environment, 'fs' | 'logger'>;
-  readonly #folders: readonly string[];
+  readonly #paths: readonly string[];
   #places: Promise<Map<number, Place[]>> | undefined;
 
-  constructor(environment: Pick<Environment, 'fs' | 'logger'>, folders: readonly string[]) {
+  constructor(environment: Pick<Environment, 'fs' | 'logger'>, paths: readonly string[]) {
     this.#environment = environment;
-    this.#folders = folders;
+    this.#paths = paths;
   }
 
   /** Whether a file's name or a record's header has one of these ids. */
@@ -127,19 +132,23 @@ export class FileSearch {
     const { fs } = this.#environment;
     const places = new Map<number, Place[]>();
     const add = (id: number, place: Place) => places.set(id, [...(places.get(id) ?? []), place]);
-    for (const folder of this.#folders) {
-      const names = await namesIn(fs, folder).catch((error) => this.#skip(folder, error));
-      for (const name of names ?? []) {
-        const [, number, kind] = FILE_NAME.exec(name) ?? [];
-        const path = `${folder}/${name}`;
-        if (kind === 'block') add(Number(number), [path, 0]);
-        if (kind !== 'pack') continue;
-        const pack = await readPack(fs, path, 0).catch((error) => this.#skip(path, error));
-        const placeOf = ([, at]: PackPosition): Place => [path, at + RECORD_HEADER_BYTES];
-        for (const { localId, position } of pack?.records ?? []) add(localId, placeOf(position));
-        for (const position of pack?.broken ?? []) add(UNKNOWN_ID, placeOf(position));
+    const visit = async (path: string, depth: number): Promise<void> => {
+      if ((await unlessMissing(fs.stat(path)))?.isDirectory === true) {
+        if (depth === MAX_DEPTH) throw new Error(`it is more than ${MAX_DEPTH} folders deep`);
+        for (const name of await namesIn(fs, path)) await tryVisit(`${path}/${name}`, depth + 1);
+        return;
       }
-    }
+      const [, number, kind] = FILE_NAME.exec(basename(path)) ?? [];
+      if (kind === 'block') add(Number(number), [path, 0]);
+      if (kind !== 'pack') return;
+      const { records, broken } = await readPack(fs, path, 0);
+      const placeOf = ([, at]: PackPosition): Place => [path, at + RECORD_HEADER_BYTES];
+      for (const { localId, position } of records) add(localId, placeOf(position));
+      for (const position of broken) add(UNKNOWN_ID, placeOf(position));
+    };
+    const tryVisit = (path: string, depth: number): Promise<void> =>
+      visit(path, depth).catch((error) => this.#skip(path, error));
+    for (const path of this.#paths) await tryVisit(path, 0);
     return places;
   }
 

@@ -7,9 +7,13 @@ import { makeDirectory, namesIn } from '../../common/files.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
-import { MANIFEST, OWN_FILE } from '../storage/rows.js';
+import { OWN_FILE } from '../storage/rows.js';
 
 export const setAsideDirectoryOf = (disk: Disk): string => `${disk.path}/set-aside`;
+
+/** Whether the store cannot have written a file of this name into a container's folder. */
+export const isStray = (name: string): boolean =>
+  !OWN_FILE.test(name) && !/^(\d+\.block\.new|manifest(\.new)?)$/.test(name);
 
 /**
  * Whether a file of a container, which no row needs, may have bytes that no committed deletion has
@@ -17,8 +21,7 @@ export const setAsideDirectoryOf = (disk: Disk): string => `${disk.path}/set-asi
  * that the folder had when its rows became incomplete.
  */
 export function mayBeOrphan(container: Container, name: string): boolean {
-  if (name === MANIFEST || name === `${MANIFEST}.new`) return false;
-  if (!OWN_FILE.test(name)) return !/^\d+\.block\.new$/.test(name);
+  if (!OWN_FILE.test(name)) return isStray(name);
   const { preservedPacks } = container.row;
   const number = Number.parseInt(name, 10);
   if (preservedPacks === undefined) return false;

@@ -7,7 +7,7 @@
 
 import type { Throttle } from '../../common/tasks.js';
 import type { NodeRef } from '../../model/blocks.js';
-import { type Chunk, matchesChunk } from '../../model/checksums.js';
+import { type Chunk, matchesChunk, sliceChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import type { LocatedShardSet } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
@@ -82,7 +82,14 @@ export class BlockSources {
         failure = new StoreError('Unavailable', error.message, { cause: error });
       }
     }
-    throw failure;
+    // The sources may be corrupt in different parts of the slice.
+    const { offset, length, bytesPerChecksum: unit } = chunk;
+    if (failure.reason !== 'Corrupt' || chunk.checksums.length === 0 || length <= unit)
+      throw failure;
+    const middle = offset + unit * Math.ceil(length / unit / 2);
+    const first = await this.read(wanted, sliceChunk(chunk, offset, middle));
+    const second = await this.read(wanted, sliceChunk(chunk, middle, offset + length));
+    return { chunk, data: Buffer.concat([first.data, second.data]) };
   }
 
   /** An attempt resolves to undefined if its source lacks the bytes, and rejects if it is away. */

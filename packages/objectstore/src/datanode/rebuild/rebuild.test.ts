@@ -61,6 +61,17 @@ test('a sync takes what no replica has from the shards that it names (O-7c)', as
   await cluster.assertStored(blocks, [node]);
 });
 
+test('a rebuild joins a slice from the ranges that its sources have intact (O-7c)', async () => {
+  await using cluster = await Datanodes.start(2);
+  const [source, node] = [cluster.node(0), cluster.node(1)];
+  const { blocks, origin } = await closedOn(cluster, source);
+  await rebuild(node, ORDERS.syncContainer(origin, [source]));
+  await corrupt(cluster, source, blocks[1]!, 16 * KIB - 1);
+  await corrupt(cluster, node, blocks[1]!, 16 * KIB);
+  await rebuild(node, ORDERS.syncContainer(origin, [source]));
+  await cluster.assertStored(blocks, [node]);
+});
+
 test('a rebuild calls no block lost while a shard does not answer (O-7d)', async () => {
   await using cluster = await Datanodes.start(3);
   const [source, node] = [cluster.node(0), cluster.node(2)];

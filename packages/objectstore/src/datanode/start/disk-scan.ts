@@ -1,5 +1,6 @@
 /** At a start, looks at the folders of all disks, and does what `start-plan.ts` decides. */
 
+import type { DirectoryEntry } from 'kontiki';
 import { namesIn } from '../../common/files.js';
 import { logEvent } from '../../common/log-events.js';
 import { StoreError } from '../../model/errors.js';
@@ -18,8 +19,8 @@ interface Listing {
   readonly disk: Disk;
   readonly hasMatchingMark: boolean;
   /** The folders that rows name, and all other entries. */
-  readonly named: readonly string[];
-  readonly others: readonly string[];
+  readonly named: readonly DirectoryEntry[];
+  readonly others: readonly DirectoryEntry[];
 }
 
 /** Folders such as `007` or `7.removed` are no container's. */
@@ -41,13 +42,13 @@ export class DiskScan {
     for (const disk of this.#containers.disks.working) {
       await this.#on(disk, async () => {
         const listing = await this.#list(disk);
-        for (const name of listing.named) await this.#visit(listing, name);
+        for (const entry of listing.named) await this.#visit(listing, entry);
         listings.push(listing);
       });
     }
     for (const listing of listings) {
       await this.#on(listing.disk, async () => {
-        for (const name of listing.others) await this.#visit(listing, name);
+        for (const entry of listing.others) await this.#visit(listing, entry);
       });
     }
     for (const container of this.#containers.values()) {
@@ -77,22 +78,21 @@ export class DiskScan {
     await fs.removeTree(incomingDirectoryOf(disk));
     // The last process may have made a container's folder, and ended or failed before this fsync.
     await fs.syncDirectory(disk.containersDirectory);
-    const names = (await fs.list(disk.containersDirectory)).map(({ name }) => name);
-    const isNamed = (name: string): boolean => this.#containerOf(name)?.row.diskId === disk.id;
-    const others = names.filter((name) => !isNamed(name));
-    return { disk, hasMatchingMark: isMatching, named: names.filter(isNamed), others };
+    const entries = await fs.list(disk.containersDirectory);
+    const isNamed = ({ name }: DirectoryEntry) => this.#containerOf(name)?.row.diskId === disk.id;
+    const others = entries.filter((entry) => !isNamed(entry));
+    return { disk, hasMatchingMark: isMatching, named: entries.filter(isNamed), others };
   }
 
-  async #visit({ disk, hasMatchingMark }: Listing, name: string): Promise<void> {
+  async #visit({ disk, hasMatchingMark }: Listing, { name, isDirectory }: DirectoryEntry) {
     const { fs, logger } = this.#environment;
     const { orphans } = this.#containers;
     const path = `${disk.containersDirectory}/${name}`;
     const container = this.#containerOf(name);
     // A start of a healthy node reads no folder: it may have a million of them.
     const isRead = container?.row.diskId !== disk.id || !hasMatchingMark;
-    const isFolder = !isRead || (await fs.stat(path)).isDirectory;
-    const names = isRead && isFolder ? await namesIn(fs, path) : [];
-    const isUnknown = container === undefined && isFolder;
+    const names = isRead && isDirectory ? await namesIn(fs, path) : [];
+    const isUnknown = container === undefined && isDirectory;
     const manifest = isUnknown ? await readManifest(fs, path, idOf(name)) : undefined;
     const files = names.length === 0 ? 'nothing' : manifest === undefined ? 'files' : 'manifest';
     const action = judgeFolder({
@@ -100,10 +100,12 @@ export class DiskScan {
       hasMatchingMark,
       row: container?.row,
       home: this.#homeOf(container),
-      content: isFolder ? files : 'other',
+      content: isDirectory ? files : idOf(name) === undefined ? 'other file' : 'file with an id',
     });
     const lastPack = packsAmong(names).at(-1) ?? 0;
     switch (action) {
+      case 'set aside':
+        return await orphans.vacate(disk, Number(name));
       case 'use':
         return container?.place(disk);
       case 'use and verify':

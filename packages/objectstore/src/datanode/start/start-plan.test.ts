@@ -28,21 +28,23 @@ const FOLDERS: FoundFolder[] = combinations({
   hasMatchingMark: [true, false],
   row: [undefined, ...ROWS],
   home: ['found', 'missing', 'away'],
-  content: ['nothing', 'files', 'manifest', 'other'],
+  content: ['nothing', 'files', 'manifest', 'file with an id', 'other file'],
 });
 
 /** The condition of each line of the spec's table. The first line that applies counts. */
 const CONDITIONS: Record<string, (found: FoundFolder) => boolean> = {
-  F1: ({ row, hasMatchingMark }) => row?.diskId === 'this' && hasMatchingMark,
-  F2: ({ row }) => row?.diskId === 'this',
-  F3: ({ content }) => content === 'nothing',
-  F4: ({ content }) => content === 'other',
-  F5: ({ row, content }) => row === undefined && content === 'manifest',
-  F6: ({ row }) => row === undefined || ['copying', 'deleted'].includes(row.state),
-  F7: ({ row }) => row?.isWrittenOff === true,
-  F8: ({ home }) => home === 'missing',
-  F9: ({ row, home }) => home === 'found' && row?.replacedDiskId === 'this' && row.scrubbedAtMs > 0,
-  F10: () => true,
+  F1: ({ content }) => content === 'file with an id',
+  F2: ({ content }) => content === 'other file',
+  F3: ({ row, hasMatchingMark }) => row?.diskId === 'this' && hasMatchingMark,
+  F4: ({ row }) => row?.diskId === 'this',
+  F5: ({ content }) => content === 'nothing',
+  F6: ({ row, content }) => row === undefined && content === 'manifest',
+  F7: ({ row }) => row === undefined || ['copying', 'deleted'].includes(row.state),
+  F8: ({ row }) => row?.isWrittenOff === true,
+  F9: ({ home }) => home === 'missing',
+  F10: ({ row, home }) =>
+    home === 'found' && row?.replacedDiskId === 'this' && row.scrubbedAtMs > 0,
+  F11: () => true,
 };
 
 const spec = readFileSync(new URL('../../../../../spec/objectstore.md', import.meta.url), 'utf8');

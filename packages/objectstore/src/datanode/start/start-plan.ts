@@ -1,6 +1,6 @@
 /**
  * What a start does with each folder that it finds in `containers`, and with each row of the block
- * index. Pure. The spec has the same two tables, with the reason for each line (spec: O-13g).
+ * index. Pure. The spec has the same two tables, with the reason for each line (spec: O-13h).
  */
 import type { ContainerRow } from '../storage/rows.js';
 
@@ -12,11 +12,12 @@ export interface FoundFolder {
   readonly row: ContainerRow | undefined;
   /** Of the folder that the row names. `missing`: its disk works. `away`: its disk does not. */
   readonly home: 'found' | 'missing' | 'away';
-  /** `manifest`: one that is intact, and of this container. `other`: it is no folder. */
-  readonly content: 'nothing' | 'files' | 'manifest' | 'other';
+  /** `manifest`: one that is intact, and of this container. The last two are no folders. */
+  readonly content: 'nothing' | 'files' | 'manifest' | 'file with an id' | 'other file';
 }
 
 export type FolderAction =
+  | 'set aside'
   | 'use'
   | 'use and verify'
   | 'ignore'
@@ -27,9 +28,10 @@ export type FolderAction =
 
 export function judgeFolder(found: FoundFolder): FolderAction {
   const { diskId, row, home, content } = found;
+  if (content === 'file with an id') return 'set aside';
+  if (content === 'other file') return 'keep';
   if (row?.diskId === diskId) return found.hasMatchingMark ? 'use' : 'use and verify';
   if (content === 'nothing') return 'ignore';
-  if (content === 'other') return 'keep';
   if (row === undefined) return content === 'manifest' ? 'adopt by manifest' : 'keep';
   if (row.state === 'copying' || row.state === 'deleted') return 'keep';
   if (row.isWrittenOff === true) return 'adopt if it has blocks';

@@ -34,6 +34,24 @@ export const REBUILD_ROWS: readonly Row[] = [
     'undefined',
   ],
   [
+    'rebuild: a slice is never halved',
+    'datanode/rebuild/block-sources.ts',
+    'length <= unit',
+    'true',
+  ],
+  [
+    'rebuild: a stray file goes with a replaced folder',
+    'datanode/orphans/orphans.ts',
+    '(await namesIn(fs, path)).filter(isStray)',
+    '[]',
+  ],
+  [
+    'rebuild: a file stays in the place of a folder',
+    'datanode/start/disk-scan.ts',
+    'orphans.vacate(disk, Number(name))',
+    'undefined',
+  ],
+  [
     'rebuild: a cleanup removes orphans',
     'datanode/orphans/orphans.ts',
     'mayBeOrphan(container, name)',
@@ -64,6 +82,21 @@ export const REBUILD_EXCEPTIONS: readonly Exception[] = [
     mutant: 'rule rebuild: a readable block',
     reason: 'It needs a rebuild in place after a failed fsync that leaves the disk in use.',
     test: [TESTS, 'syncContainer writes an unlisted block again'],
+  },
+  {
+    mutant: 'rule rebuild: a slice is never',
+    reason: 'It needs a flipped bit in the same slice of every replica, in different ranges.',
+    test: [TESTS, 'joins a slice'],
+  },
+  {
+    mutant: 'rule rebuild: a stray file',
+    reason: 'The operator of a run leaves no file of their own in the folder of a container.',
+    test: ['datanode/orphans/strays.test.ts', 'outlives the replaced folder'],
+  },
+  {
+    mutant: 'rule rebuild: a file stays',
+    reason: "The operator of a run gives no file the name of a container's folder.",
+    test: ['datanode/orphans/strays.test.ts', 'in the place of'],
   },
   {
     mutant: 'rule rebuild: a block of another history',
