@@ -39,7 +39,7 @@ import type { Environment } from './environment.js';
 import { findingsOf } from './findings.js';
 import { Heartbeats } from './heartbeats.js';
 import { DATANODE_METRICS } from './metrics.js';
-import { LargeReads } from './read/large-reads.js';
+import { limitLargeReads } from './read/large-reads.js';
 import { LocalReads } from './read/local-reads.js';
 import { ReadRequests } from './read/read-requests.js';
 import { type ReadServiceDependencies, ReadStream } from './read/read-service.js';
@@ -149,7 +149,7 @@ export class Datanode implements DatanodeRole {
     const decoded = new DecodedReads(new Locations(context), { connect, suspects, signal });
     const coding = { decoded, writes: shardWrites };
     const requests = new ReadRequests(environment, containers, coding, pipelines);
-    const service = { requests, metrics, largeReads: new LargeReads(containers, MAX_LARGE_READS) };
+    const service = { requests, metrics, largeReads: limitLargeReads(containers, MAX_LARGE_READS) };
     this.#readServer = this.#createReadServer(service);
     this.reads = new LocalReads(service, { ...node, runtime, signal, timeoutMs: PEER_TIMEOUT_MS });
     this.writes = new LocalWrites(shared, this.raft);

@@ -61,9 +61,8 @@ function absentFindings(containers: ContainerSet, address: string): NodeFinding[
   return [...counts].map(([diskId, count]) => {
     const { path, failure } = containers.disks.describe(diskId);
     const what = `${address} lacks ${counted(count, 'container')} of its disk ${path}`;
-    const stays = containers.disks.isReplaced(diskId)
-      ? '. The disk now at that path stays in use'
-      : '';
+    const isReplaced = containers.disks.isReplaced(diskId);
+    const stays = isReplaced ? '. The disk now at that path stays in use' : '';
     const next =
       'Mount or restore the missing disk, at that path or as a further --disk, and restart the ' +
       'node. If it is permanently lost, run ' +

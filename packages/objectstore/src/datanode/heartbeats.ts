@@ -1,4 +1,5 @@
 import type { Timer } from 'kontiki';
+import { randomUuid } from '../common/ids.js';
 import { backoffMs } from '../common/time.js';
 import { RELEASE_LEVEL } from '../db/levels.js';
 import type { NodeRef } from '../model/blocks.js';
@@ -6,7 +7,6 @@ import { messageOf } from '../model/errors.js';
 import type { Heartbeat, HeartbeatReply, ScmClient } from '../rpc/api/scm-api.js';
 import { takeAbsent } from './absent-replicas.js';
 import type { Commands } from './commands.js';
-import { randomUuid } from './disk/disk-identity.js';
 import type { Environment } from './environment.js';
 import { ReplicaReporter } from './replica-reporter.js';
 import type { ContainerSet } from './storage/container-set.js';

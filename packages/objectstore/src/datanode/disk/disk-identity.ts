@@ -1,6 +1,6 @@
 /** `disk.json`: which cluster, node and block index a disk belongs to. */
 
-import { RaftGroupId, type Runtime, type VirtualFileSystem } from 'kontiki';
+import type { VirtualFileSystem } from 'kontiki';
 import { syncAncestors } from 'kontiki/internal';
 import * as v from 'valibot';
 import { codeOf, replaceFile } from '../../common/files.js';
@@ -24,10 +24,6 @@ const IDENTITY = v.object({
 });
 
 export type DiskIdentity = v.InferOutput<typeof IDENTITY>;
-
-export function randomUuid(runtime: Runtime): string {
-  return RaftGroupId.of(runtime.random.bytes(16)).uuid;
-}
 
 /** The error that keeps a disk out of use. `status` shows its problem and its next step. */
 export function unusable(problem: string, next: string, details: ErrorDetails = {}): Error {

@@ -9,10 +9,10 @@
  */
 
 import { readBuffer, replaceFile, unlessMissing } from '../../common/files.js';
+import { randomUuid } from '../../common/ids.js';
 import type { Environment } from '../environment.js';
 import { MARKS } from '../storage/rows.js';
 import type { Disk } from './disk.js';
-import { randomUuid } from './disk-identity.js';
 
 type Dependencies = Pick<Environment, 'fs' | 'index' | 'runtime'>;
 

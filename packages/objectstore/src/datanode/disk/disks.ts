@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { codeOf } from '../../common/files.js';
+import { randomUuid } from '../../common/ids.js';
 import { logEvent } from '../../common/log-events.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { createDirectory } from '../../rpc/file-system.js';
@@ -13,7 +14,6 @@ import {
   isEmptyDisk,
   isMounted,
   LOCK_FILE,
-  randomUuid,
   readDiskIdentity,
   unusable,
   writeDiskIdentity,

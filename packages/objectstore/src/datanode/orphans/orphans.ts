@@ -141,14 +141,12 @@ export class Orphans {
     await setAside(this.#environment, container, `${localId}.block`);
   }
 
-  /**
-   * Sets aside a file that has the name of a container's folder, which could otherwise not be made.
-   */
+  /** Sets aside a file that would keep the folder of a container from being made. */
   vacate(disk: Disk, id: number): Promise<void> {
     return setAside(this.#environment, { id, disk, directory: disk.containersDirectory }, `${id}`);
   }
 
-  /** Returns the files that were set aside on a disk: the index that names them may be back. */
+  /** Returns the files that were set aside on a disk (spec: O-13f). */
   takeBack(disk: Disk): Promise<void> {
     return takeBack(this.#environment, disk);
   }

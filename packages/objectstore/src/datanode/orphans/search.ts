@@ -28,9 +28,7 @@ export interface Match {
 /** Where the bytes of a block may begin. */
 export type Place = readonly [path: string, offset: number];
 
-/**
- * Also `7.block.2`, as a file is set aside if its name is taken, and an operator's `7 copy.block`.
- */
+/** Copies count too: `7.block.2` in `set-aside`, or an operator's `7 copy.block`. */
 const FILE_NAME = /^(\d+)\b.*?\.(block|pack)\b/;
 /** Deeper folders count as unreadable. */
 const MAX_DEPTH = 8;

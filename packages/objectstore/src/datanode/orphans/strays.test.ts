@@ -27,7 +27,7 @@ async function setUp(cluster: Datanodes) {
   return { node, disk: node.disks[0]!, blocks, rebuild };
 }
 
-test('a block's bytes are found in subfolders, and under the names of copies (O-29d)', async () => {
+test('a block is found in subfolders, and under the names of copies (O-29d)', async () => {
   await using cluster = await Datanodes.start(2);
   const { node, disk } = await setUp(cluster);
   const copies = {

@@ -10,13 +10,13 @@ import {
   type DatanodeResponse,
 } from '../../proto/datanode-types.js';
 import type { DatanodeMetrics } from '../metrics.js';
-import type { LargeReads } from './large-reads.js';
+import type { limitLargeReads } from './large-reads.js';
 import { failureOf, type ReadRequests } from './read-requests.js';
 
 export interface ReadServiceDependencies {
   readonly requests: ReadRequests;
   readonly metrics: DatanodeMetrics;
-  readonly largeReads: Pick<LargeReads, 'run'>;
+  readonly largeReads: ReturnType<typeof limitLargeReads>;
 }
 
 /** The requests of a stream in flight. A large read counts as several. */

@@ -84,8 +84,8 @@ export class BlockSources {
     }
     // The sources may be corrupt in different parts of the slice.
     const { offset, length, bytesPerChecksum: unit } = chunk;
-    if (failure.reason !== 'Corrupt' || chunk.checksums.length === 0 || length <= unit)
-      throw failure;
+    const isSmallest = chunk.checksums.length === 0 || length <= unit;
+    if (failure.reason !== 'Corrupt' || isSmallest) throw failure;
     const middle = offset + unit * Math.ceil(length / unit / 2);
     const first = await this.read(wanted, sliceChunk(chunk, offset, middle));
     const second = await this.read(wanted, sliceChunk(chunk, middle, offset + length));

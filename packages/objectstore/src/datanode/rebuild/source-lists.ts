@@ -130,10 +130,8 @@ export class SourceLists {
       else if (isStoreError(result.reason)) failures.push(messageOf(result.reason));
       else throw result.reason;
     }
-    const isAllThatIsLeft =
-      options.firstId !== undefined &&
-      failures.length === 0 &&
-      [...heads.values()].some(({ isClosed }) => isClosed);
+    const isAnyClosed = [...heads.values()].some(({ isClosed }) => isClosed);
+    const isAllThatIsLeft = options.firstId !== undefined && failures.length === 0 && isAnyClosed;
     if (isEnough(heads) || isAllThatIsLeft) return new SourceLists(options, heads, failures);
     throw new StoreError('Unavailable', `too few sources answer: ${failures.join('; ')}`);
   }

@@ -162,10 +162,8 @@ export abstract class ContainerState {
   }
 
   close(tx?: Transaction): void {
-    this.update(
-      { state: 'closed', logEnd: undefined, finalizedIds: undefined, isUntidy: true },
-      tx,
-    );
+    const ended = { logEnd: undefined, finalizedIds: undefined };
+    this.update({ state: 'closed', isUntidy: true, ...ended }, tx);
   }
 
   /** Gives up the rows of a container without a folder, so that a rebuild can start it again. */

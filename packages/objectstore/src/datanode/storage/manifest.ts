@@ -16,13 +16,10 @@ import { type BlockRow, type ContainerRow, MANIFEST, toBlockRow } from './rows.j
 
 const FORMAT_VERSION = 1;
 
-interface Head {
+export interface Manifest {
   readonly formatVersion: number;
   readonly id: number;
   readonly row: ContainerRow;
-}
-
-export interface Manifest extends Head {
   readonly blocks: readonly (readonly [localId: number, row: BlockRow])[];
 }
 
@@ -34,7 +31,7 @@ export async function writeManifest(
 ): Promise<void> {
   const lineOf = (value: unknown): Buffer => Buffer.from(`${JSON.stringify(value)}\n`);
   const row = { ...container.row, ...result, state: 'closed', logEnd: undefined } as const;
-  const head: Head = { formatVersion: FORMAT_VERSION, id: container.id, row };
+  const head = { formatVersion: FORMAT_VERSION, id: container.id, row };
   const lines = [lineOf(head)];
   for await (const one of container.blocks()) lines.push(lineOf([one.localId, toBlockRow(one)]));
   lines.push(lineOf(lines.reduce((crc, line) => crc32c(line, crc), 0)));
@@ -54,7 +51,7 @@ export async function readManifest(
     return undefined;
   }
   const lines = body.toString().trimEnd().split('\n');
-  const head = JSON.parse(lines[0] ?? '') as Head;
+  const head = JSON.parse(lines[0] ?? '') as Omit<Manifest, 'blocks'>;
   if (head.formatVersion !== FORMAT_VERSION || head.id !== id) return undefined;
   return { ...head, blocks: lines.slice(1).map((line) => JSON.parse(line)) };
 }

@@ -51,8 +51,10 @@ interface Write {
   /** `unseen`: it was stored by an earlier run. A promise: it is being stored. */
   data: 'unseen' | 'stored' | Promise<void>;
   /** Leader: the leadership whose pending bytes include it. */
-  leadership: object | undefined;
+  leadership?: object | undefined;
 }
+
+const newWrite = (request: DatanodeRequest): Write => ({ request, data: 'unseen' });
 
 const DONE = Promise.resolve();
 
@@ -153,7 +155,7 @@ export class PipelineMachine extends BaseStateMachine {
       }
       const request = decodeRequest(header);
       checkWrite(request, data);
-      context.stateMachineContext = this.#newWrite(request);
+      context.stateMachineContext = newWrite(request);
       context.stateMachineData = request.command === Command.PutBlock ? COMMIT_MARKER : data;
       if (request.command !== Command.PutBlock) return undefined;
       const container = writableContainer(containers, this.#id, request);
@@ -275,12 +277,8 @@ export class PipelineMachine extends BaseStateMachine {
     await this.#server.write(message);
   }
 
-  #newWrite(request: DatanodeRequest): Write {
-    return { request, data: 'unseen', leadership: undefined };
-  }
-
   #writeOf(context: TransactionContext): Write {
-    context.stateMachineContext ??= this.#newWrite(decodeRequest(context.logData));
+    context.stateMachineContext ??= newWrite(decodeRequest(context.logData));
     return context.stateMachineContext as Write;
   }
 

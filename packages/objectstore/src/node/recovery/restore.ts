@@ -8,6 +8,7 @@
  */
 import { join, resolve } from 'node:path';
 import type { TlsOptions } from 'kontiki';
+import { randomUuid } from '../../common/ids.js';
 import { INDEX_FORMAT, reconcileIndex } from '../../datanode/index.js';
 import { BackupReader, type DatabaseName, pagesOf } from '../../db/backup-file.js';
 import { isCorrupt } from '../../db/records.js';
@@ -17,7 +18,6 @@ import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/no
 import { Connections } from '../../rpc/control/connections.js';
 import { createDirectory } from '../../rpc/file-system.js';
 import type { Platform } from '../platform.js';
-import { newId } from '../startup/identity.js';
 import { NodeDirectory, type NodeRecord } from '../startup/node-file.js';
 import { createFrom, openDatabase, type Pages, type Seeded, seed, seedFromMember } from './seed.js';
 import { checkSameStore, namedBackup, newestBackup, ownerOf, type Source } from './sources.js';
@@ -122,7 +122,7 @@ class Restore {
       (role) => known.roles.includes(role) || this.#staged.some((name) => name === role),
     );
     const successor: ClusterDescription = {
-      id: newId(this.#platform.runtime),
+      id: randomUuid(this.#platform.runtime),
       formerIds,
       seedIndex: om?.appliedIndex ?? 0,
       founders: [{ id, address, roles }],
@@ -203,7 +203,7 @@ class Restore {
       const next = 'Give it an --address, or name the --disk directories of the node that it was';
       throw new StoreError('InvalidArgument', `${path} becomes a new node. ${next}`);
     }
-    const id = ownerId ?? newId(this.#platform.runtime);
+    const id = ownerId ?? randomUuid(this.#platform.runtime);
     return { id, address, roles: node?.roles ?? ROLE_NAMES, cluster };
   }
 

@@ -1,17 +1,10 @@
-import { OtherHistoryError, RaftGroupId, type Runtime, StorageCorruptedError } from 'kontiki';
+import { OtherHistoryError, type Runtime, StorageCorruptedError } from 'kontiki';
+import { randomUuid } from '../../common/ids.js';
 import { StoreError } from '../../model/errors.js';
 import { ROLE_NAMES } from '../../rpc/api/node-api.js';
 import type { NodeOptions } from '../config/options.js';
 import { pendingMoves } from '../recovery/moves.js';
 import type { NodeRecord } from './node-file.js';
-
-/** A random UUID, of version 4. */
-export function newId({ random }: Runtime): string {
-  const bytes = random.bytes(16);
-  bytes[6] = 0x40 | ((bytes[6] ?? 0) & 0x0f);
-  bytes[8] = 0x80 | ((bytes[8] ?? 0) & 0x3f);
-  return RaftGroupId.of(bytes).uuid;
-}
 
 /** The record for this start. Refuses changes that the rest of the cluster could not follow. */
 export function recordFor(
@@ -23,7 +16,7 @@ export function recordFor(
   const roles = ROLE_NAMES.filter((role) => (given ?? stored?.roles ?? ROLE_NAMES).includes(role));
   if (stored?.cluster === undefined) {
     return {
-      id: stored?.id ?? newId(runtime),
+      id: stored?.id ?? randomUuid(runtime),
       address,
       roles,
       startedRoles: [],
