@@ -132,8 +132,8 @@ export const CODING_ROWS: readonly Row[] = [
   [
     'coding: a build ignores the pieces that its node has kept',
     'datanode/rebuild/block-sources.ts',
-    'chunk.checksums.length === 0',
-    'row.shard !== undefined',
+    'await this.#orphans.placesOf(localId)',
+    'row.shard ? [] : await this.#orphans.placesOf(localId)',
   ],
   [
     'coding: a frozen store retires',
