@@ -20,15 +20,16 @@ test('all mutants compile, and a seed that passes without one finds a missing fs
 test('a failure is shrunk to the one fault that it needs', async () => {
   const mutants = fixMutants().filter(({ title }) => title.includes('fail their checksums'));
   const { shrinkScenario } = await loadProgram(mutants);
-  const names = ['restart', 'flipped bit in a block', 'pause', 'full disk'];
+  const names = ['restart', 'flipped bit in a committed block', 'pause', 'full disk'];
   const faults = names.map((name, n) => ({ name, atMs: 2000 + 300 * n, seed: n }));
   const shape = { founders: 1, joiners: 0, durationMs: 5000, startFaults: [], faults };
-  // In large blocks the bit is sure to hit data, whatever the other faults do to the timing.
-  const given = { ...drawScenario(1), ...shape, largePercent: 100, operations: ['put', 'get'] };
+  // Shrinking keeps the invariant, and a gateway's read would violate another one than a client's.
+  // So no key is read or deleted until the end of the run, when the store's client reads them all.
+  const given = { ...drawScenario(1), ...shape, largePercent: 100, operations: ['put'] };
   const { scenario, result } = await shrinkScenario(given, 0);
   assert.deepEqual(
     scenario.faults.map(({ name }) => name),
-    ['flipped bit in a block'],
+    ['flipped bit in a committed block'],
   );
   assert.ok(scenario.durationMs < given.durationMs);
   assert.ok(result.violation);

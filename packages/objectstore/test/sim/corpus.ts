@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import * as v from 'valibot';
 import { messageOf } from '#src/model/errors.js';
 import { parseRedundancy } from '#src/model/redundancy.js';
-import { FAULTS, START_FAULTS } from './faults/index.js';
+import { ALL_FAULTS } from './faults/index.js';
 import type { Scenario } from './scenario.js';
 import { OPERATIONS } from './workload/operations.js';
 import { ERRANDS } from './workload/visitors/crowd.js';
@@ -18,7 +18,7 @@ const named = (kind: string, known: readonly { readonly name: string }[]) =>
     ({ received }) => `there is no ${kind} ${received}`,
   );
 const PLANNED = v.array(
-  v.object({ name: named('fault', [...FAULTS, ...START_FAULTS]), atMs: from(0), seed: from(0) }),
+  v.object({ name: named('fault', ALL_FAULTS), atMs: from(0), seed: from(0) }),
 );
 
 /** Otherwise a mistake in an edited file would look like a violation, or pass unnoticed. */

@@ -1,3 +1,4 @@
+import { AIMED_FAULTS } from './aimed.js';
 import { CLUSTER_CHANGES } from './cluster-changes.js';
 import { CODING_FAULTS } from './coding.js';
 import { COINCIDENCES } from './coincidences.js';
@@ -10,11 +11,11 @@ import { INCIDENTS } from './incidents.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { PACK_FAULTS } from './pack-faults.js';
 import { PLANNED_WORK } from './planned-work.js';
-import { PROCESS_FAULTS } from './process-faults.js';
+import { PROCESS_FAULTS, START_FAULTS } from './process-faults.js';
 import { RESTORES } from './restores.js';
 import { UNTIMELY_WORK } from './untimely-work.js';
 
-export { START_FAULTS } from './process-faults.js';
+export { START_FAULTS };
 
 export const FAULTS: readonly Fault[] = [
   ...PROCESS_FAULTS,
@@ -32,3 +33,6 @@ export const FAULTS: readonly Fault[] = [
   ...DISASTERS,
   ...CODING_FAULTS,
 ];
+
+/** All that a scenario may name. */
+export const ALL_FAULTS: readonly Fault[] = [...FAULTS, ...START_FAULTS, ...AIMED_FAULTS];

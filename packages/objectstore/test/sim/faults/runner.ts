@@ -2,7 +2,7 @@ import { SeededRandom } from 'kontiki/internal/simulator';
 import { readStatus } from '../operator.js';
 import type { Run } from '../run.js';
 import { type PlannedFault, pick } from '../scenario.js';
-import { FAULTS, START_FAULTS } from './index.js';
+import { ALL_FAULTS } from './index.js';
 
 const DURATIONS_MS = [50, 500, 2000, 4000, 8000];
 const QUIET_WITHIN_MS = 8000;
@@ -31,7 +31,7 @@ export class FaultRunner {
 
   async #inject(planned: PlannedFault): Promise<void> {
     const run = this.#run;
-    const fault = [...FAULTS, ...START_FAULTS].find(({ name }) => name === planned.name);
+    const fault = ALL_FAULTS.find(({ name }) => name === planned.name);
     if (fault === undefined) throw new Error(`there is no fault "${planned.name}"`);
     await run.sleep(planned.atMs);
     while (this.isOneAlone) await run.sleep(100);
