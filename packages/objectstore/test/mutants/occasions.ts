@@ -105,13 +105,29 @@ const OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, ...BUSY },
   },
   {
-    title: /^rule a failed fsync is|compact: container\.(disk|integrity)/,
+    title: /compact: container\.integrity/,
+    faults: ['lone start after a failed compaction'],
+    afterMs: 8000,
+    shape: { ...THREE, ...BUSY },
+  },
+  {
+    title: /^rule a start trusts records/,
+    faults: ['kill at a failed fsync'],
+    shape: { ...ONE, syncWrites: false, operations: ['put'] },
+  },
+  {
+    title: /^rule a block above 256 KiB/,
+    faults: [],
+    shape: { ...ONE, syncWrites: true, largePercent: 100, operations: ['put'] },
+  },
+  {
+    title: /^rule a failed fsync is|compact: container\.disk/,
     faults: ['failed disk in a compaction'],
     afterMs: 8000,
     shape: { ...THREE, ...BUSY },
   },
   {
-    title: /^sync .* adoptRecords:|^rule a start trusts records/,
+    title: /^sync .* adoptRecords:/,
     faults: [
       'flipped bits on a node that is away',
       'flipped bits on a node that is away',
@@ -189,7 +205,12 @@ const OCCASIONS: readonly Occasion[] = [
   },
   { title: /#prune:/, faults: ['backups beside a full disk'], shape: { ...ONE, disks: 2 } },
   { title: /^rule a start asks only/, faults: ['return to a backup'], firstMs: 0, shape: JOINED },
-  { title: /^rule a move leaves out/, faults: ['move'], firstMs: 0, shape: JOINED },
+  {
+    title: /^rule a move leaves out/,
+    faults: ['move just after the joins'],
+    firstMs: 0,
+    shape: { ...JOINED, clients: 8, operations: ['put'] },
+  },
   {
     title: /^rule fsck names no lost part/,
     faults: ['return to an old backup'],
@@ -280,7 +301,7 @@ const OCCASIONS: readonly Occasion[] = [
   },
   { title: /^rule coding: |^\w+ \w+\/coding\//, faults: ['failing disk', 'crash'], shape: CODED },
   {
-    title: /#seal: directory/,
+    title: /#seal: (directory|index\.flush)/,
     faults: ['crash in the close of a pipeline'],
     afterMs: 8000,
     shape: THREE,
@@ -377,7 +398,7 @@ const OCCASIONS: readonly Occasion[] = [
   },
   {
     title: /^rule rebuild: a cleanup removes/,
-    faults: ['restore of a directory'],
+    faults: ['restore of all directories'],
     shape: { ...ONE, ...BUSY },
   },
   { title: /^rule the trash ignores a clock/, faults: ['clock step'], shape: TRASH },

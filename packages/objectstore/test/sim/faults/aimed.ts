@@ -1,10 +1,20 @@
 /** Faults that are certain to hit what a test or a mutant needs. No seed draws them. */
 
+import type { DiskFaults } from 'kontiki/internal/simulator';
 import { pick } from '../scenario.js';
 import { copiesOf, describeBlock, replicasAmong } from '../workload/copies.js';
-import type { Fault, FaultContext } from './fault.js';
+import type { Machine } from '../world/machine.js';
+import { fsyncsOf } from './coincidences.js';
+import { failing } from './disk-faults.js';
+import { type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
+import { giveNewAddresses } from './incidents.js';
+import { atWrite } from './pack-faults.js';
 
 const WAIT_MS = 8000;
+
+const nothing = (): void => undefined;
+const kill = (machine: Machine): void => machine.kill();
+const failPacks = fsyncsOf(/\.pack$/);
 
 /** Spares the headers of records, and the bytes of writes that no key uses. */
 async function rotCommittedBlock({ run, random, tell }: FaultContext): Promise<void> {
@@ -21,6 +31,70 @@ async function rotCommittedBlock({ run, random, tell }: FaultContext): Promise<v
   }
 }
 
+/** Without `syncWrites`, the log then has entries whose records can be read and are not durable. */
+async function killAtFailedFsync(context: FaultContext): Promise<void> {
+  const { run, machine, tell } = context;
+  const { volume } = (await atWrite(context, 'log')) ?? {};
+  if (volume === undefined) return;
+  await mishandling([machine], async () => {
+    const hasFailed = await new Promise<boolean>((resolve) => {
+      const settle = (result: boolean): void => {
+        volume.faults.delete(fault);
+        resolve(result);
+      };
+      const fault: DiskFaults = (use) => {
+        const code = failPacks(use);
+        if (code !== undefined) void run.sleep(0).then(() => settle(true));
+        return code;
+      };
+      volume.faults.add(fault);
+      void run.during(WAIT_MS).then(() => settle(false));
+    });
+    if (!hasFailed) return;
+    tell(`the fsync of a pack fails on ${volume.name}, and ${machine.host} is killed at once`);
+    await whileDown([machine], kill, nothing);
+  });
+}
+
+/** The disk works again after the restart, and the cleanup runs before any SCM orders a repair. */
+async function startAloneAfterCompaction(context: FaultContext): Promise<void> {
+  const { run, machine, tell } = context;
+  const { volume } = (await atWrite(context, 'other')) ?? {};
+  if (volume === undefined) return;
+  await mishandling(run.nodes, async () => {
+    tell(`the fsync of a compaction fails on ${volume.name}, and ${machine.host} restarts alone`);
+    await failing({ ...context, durationMs: 500 }, volume, failPacks);
+    const others = run.nodes.filter((other) => other !== machine);
+    await whileDown(others, kill, async () => {
+      await whileDown([machine], kill, nothing);
+      await run.during(2000);
+    });
+  });
+}
+
+/**
+ * The new members vote, and no node's file lists them yet. The founder outlives them, so it has the
+ * longest log and must reach them to be elected.
+ */
+async function moveAfterJoins({ run, tell }: FaultContext): Promise<void> {
+  const machines = run.nodes;
+  if (!(await run.until(() => machines.every(({ listensIn }) => listensIn.size === 0), WAIT_MS))) {
+    return;
+  }
+  await mishandling(machines, async () => {
+    tell('all nodes are killed as soon as they vote, and move to new addresses');
+    await whileDown(machines.slice(1), kill, async () => {
+      await run.sleep(300);
+      await whileDown(machines.slice(0, 1), kill, () => giveNewAddresses(run, machines));
+    });
+  });
+  const isDone = () => machines.every(({ isReady }) => isReady);
+  if (!(await run.until(isDone, 30_000))) run.fail('recovery', 'a move has not ended in 30 s');
+}
+
 export const AIMED_FAULTS: readonly Fault[] = [
   { name: 'flipped bit in a committed block', weight: 0, run: rotCommittedBlock },
+  { name: 'kill at a failed fsync', weight: 0, run: killAtFailedFsync },
+  { name: 'lone start after a failed compaction', weight: 0, run: startAloneAfterCompaction },
+  { name: 'move just after the joins', weight: 0, run: moveAfterJoins },
 ];

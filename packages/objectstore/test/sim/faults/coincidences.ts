@@ -50,7 +50,7 @@ async function crashInClose(context: FaultContext): Promise<void> {
   });
 }
 
-const fsyncsOf =
+export const fsyncsOf =
   (kind: RegExp): DiskFaults =>
   ({ operation, path }) =>
     operation === 'sync' && kind.test(path) ? 'EIO' : undefined;

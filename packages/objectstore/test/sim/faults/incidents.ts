@@ -81,7 +81,7 @@ async function repairOften({ run, random, tell }: FaultContext): Promise<void> {
   }
 }
 
-function giveNewAddresses(run: Run, machines: readonly Machine[]): void {
+export function giveNewAddresses(run: Run, machines: readonly Machine[]): void {
   const moved: Record<string, string> = {};
   for (const machine of machines) {
     const address = `${machine.host}:${PORT + PORTS_PER_NODE}`;

@@ -20,7 +20,10 @@ interface Pack {
 }
 
 /** Resolves just after a write to a pack. Compaction and repairs write records without a log. */
-async function atWrite(context: FaultContext, writer: 'log' | 'other'): Promise<Pack | undefined> {
+export async function atWrite(
+  context: FaultContext,
+  writer: 'log' | 'other',
+): Promise<Pack | undefined> {
   const { run, machine } = context;
   for (const endMs = run.nowMs + 8000; run.nowMs < endMs && !run.isHealing; ) {
     const { path } = (await atStep(context, machine, PACK_WRITE, 1)) ?? {};

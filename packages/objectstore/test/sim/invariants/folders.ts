@@ -62,6 +62,10 @@ function* unpreservedIn(machine: Machine, batch: Batch): Generator<number> {
   }
 }
 
+/** Such a pack may only be set aside. No restore excuses its removal, since it is kept for one. */
+const isPreserved = (path: string, preservedPacks = 0): boolean =>
+  path.endsWith('.pack') && Number(posix.basename(path, '.pack')) <= preservedPacks;
+
 /** A folder that is not its container's goes only for an intact replica that has replaced it. */
 export function folders(run: Run): Observer {
   return {
@@ -83,6 +87,9 @@ export function folders(run: Run): Observer {
         return own === volume && ownRoot === root;
       };
       const row = name === `${Number(name)}` ? rowOf(machine, Number(name)) : undefined;
+      if (isAt(row?.diskId) && isPreserved(path, row?.preservedPacks)) {
+        run.fail(NAME, `${machine.host} removes ${path}, which may have blocks that no row names`);
+      }
       if (isAt(row?.diskId) || machine.isDoomed) return;
       if (isAt(row?.replacedDiskId) && unreplacedIn(run, removal, Number(name)) === undefined)
         return;

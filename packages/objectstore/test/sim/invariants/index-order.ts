@@ -27,6 +27,7 @@ import { changesOf, durableRow, findDisk } from './index-rows.js';
 const NAME = 'order of writes';
 const BLOCK_FILE = /^(.*)\/containers\/(\d+)\/(\d+)\.(block|pack)$/;
 const CLOSED_SEGMENT = /\/(om|scm|datanode)\/raft\/([^/]+)\/current\/log_(\d+)-(\d+)$/;
+const PIPELINE_LOG = /\/datanode\/raft\/([^/]+)\/current\/(log_|raft-meta$)/;
 
 function hasDurably(
   volume: Volume,
@@ -56,7 +57,9 @@ function* batchProblems(machine: Machine, batch: Batch): Generator<string> {
     // The process that moves a block has made its new pack, and so knows of a failed fsync.
     const before = durableRow(machine, ['datanode', BLOCKS], key);
     const isMoved = !!before && before[2]?.[0] !== block.record?.[0];
-    const isKnownBad = isMoved && pack instanceof SimInode && pack.hasFailedSync;
+    // So does one that applies a log entry: it has written the record, at the latest at its start.
+    const isApplied = !before && container.state === 'open';
+    const isKnownBad = (isMoved || isApplied) && pack instanceof SimInode && pack.hasFailedSync;
     // A corrupt replica may have rows without bytes, but a repaired block needs a durable record.
     const isRepaired = isMoved && pack instanceof SimInode && container.isUnsynced !== true;
     const isExempt = container.isCorrupt ? !isRepaired : volume?.isHarmed && !isKnownBad;
@@ -163,14 +166,17 @@ function purgeProblem({ machine, volume, path }: Removal): string | undefined {
 }
 
 /** The log of a pipeline is all that can complete its open containers. */
-function openContainerOf({ machine, volume, path }: Removal): string | undefined {
-  const [, id] = /\/datanode\/raft\/([^/]+)\/current\/log_/.exec(path) ?? [];
+function openContainerOf({ machine, volume, path, replacement }: Removal): string | undefined {
+  const [, id, name] = PIPELINE_LOG.exec(path) ?? [];
   if (id === undefined || !machine.databases.has('datanode')) return undefined;
-  if (!durableRow(machine, ['datanode', PIPELINES], id)?.closingWith) return undefined;
+  // A running pipeline purges segments too, but its `raft-meta` goes only with the whole log.
+  const row = durableRow(machine, ['datanode', PIPELINES], id);
+  const isWhole = name === 'log_' ? row?.closingWith !== undefined : replacement === undefined;
+  if (row === undefined || !isWhole) return undefined;
   return [...new Set([volume, ...machine.volumes].flatMap((one) => one.containerNames))].find(
-    (name) => {
-      const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(name)));
-      return row?.state === 'open' && row.pipelineId === id;
+    (one) => {
+      const container = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(one)));
+      return container?.state === 'open' && container.pipelineId === id;
     },
   );
 }
