@@ -7,7 +7,8 @@ import { fixMutants } from './fixes.js';
 import { countsFor } from './guarantees.js';
 import { mechanicalMutants } from './mechanical.js';
 import type { Mutant } from './mutant.js';
-import { type Occasion, occasionOf, scenarioFor } from './occasions.js';
+import type { Occasion } from './occasions/occasion.js';
+import { occasionOf, scenarioFor } from './occasions.js';
 import { loadProgram, passes } from './program.js';
 
 interface Options {

@@ -1,0 +1,41 @@
+/** The occasions for the mutants of the disks of a datanode, their folders and their orphans. */
+import { BUSY, CODED_ONE, type Occasion, ONE, THREE } from './occasion.js';
+
+export const DISK_OCCASIONS: readonly Occasion[] = [
+  { title: /^sync .* setDiskEmptying/, faults: ['emptied disk'], shape: { ...ONE, disks: 2 } },
+  {
+    title: /#removeConfirmed: !this|^rule (an old index|a start removes any)/,
+    faults: ['meddling in a move'],
+    shape: { ...ONE, disks: 2, containerBlocks: 4 },
+  },
+  {
+    title: /^rule a replaced folder goes|^guard .* remove(Replaced)?:/,
+    faults: ['flipped bits in a replacement'],
+    afterMs: 8000,
+    shape: { ...CODED_ONE, redundancy: 'mirror-2', scrubIntervalMs: 600_000 },
+  },
+  { title: /^sync .* formatDisk:/, faults: ['added disk'], shape: ONE },
+  { title: /^sync .*disks\.ts.* #open:/, faults: ['disk replaced in use'], shape: ONE },
+  {
+    title: /^sync .* takeBack:/,
+    faults: ['restore of all directories', 'restore of all directories'],
+    gapMs: 6000,
+    shape: ONE,
+  },
+  { title: /^sync .*container-move/, faults: ['emptied disk'], shape: { ...ONE, disks: 2 } },
+  {
+    title: /^guard .*container-move/,
+    faults: ['failed disk in a move'],
+    shape: { ...ONE, disks: 2 },
+  },
+  {
+    title: /^rule a (read accepts|replica of another)/,
+    faults: ['restore with repeated ids'],
+    shape: THREE,
+  },
+  {
+    title: /^rule rebuild: a cleanup removes/,
+    faults: ['restore of all directories'],
+    shape: { ...ONE, ...BUSY },
+  },
+];

@@ -1,0 +1,35 @@
+/** The occasions for the mutants of the keys of the OM, and its clock. */
+import { SNAPSHOT_OPERATION, SYNC_OPERATION, TRASH_OPERATION } from '../../sim/settings.js';
+import { type Occasion, ONE, THREE } from './occasion.js';
+
+const TRASH = { ...ONE, clients: 4, operations: [TRASH_OPERATION] };
+
+export const OM_OCCASIONS: readonly Occasion[] = [
+  {
+    title: /^rule inline bytes are taken/,
+    faults: ['join'],
+    firstMs: 0,
+    afterMs: 14_000,
+    shape: ONE,
+  },
+  { title: /^rule a single node believes/, faults: ['clock step'], shape: ONE },
+  { title: /^rule the leader trusts/, faults: ['clock step'], shape: THREE },
+  {
+    title: /^rule status does not/,
+    faults: ['clock step'],
+    shape: { ...THREE, durationMs: 13_000 },
+  },
+  {
+    title: /^rule (a retention|an event|guarantee, (retentions|event queues))/,
+    faults: ['crash'],
+    shape: { ...ONE, clients: 4, operations: ['put a locked version', 'delete a locked version'] },
+  },
+  { title: /^rule the trash ignores a clock/, faults: ['clock step'], shape: TRASH },
+  { title: /^rule the trash/, faults: ['freeze'], shape: TRASH },
+  {
+    title: /^rule hsync/,
+    faults: [],
+    shape: { ...ONE, syncWrites: true, operations: [SYNC_OPERATION] },
+  },
+  { title: /^rule snapshots: /, faults: [], shape: { ...ONE, operations: [SNAPSHOT_OPERATION] } },
+];

@@ -1,0 +1,100 @@
+/** The occasions for the mutants of the writes, the compaction and the logs of a datanode. */
+import { BUSY, type Occasion, ONE, THREE, thrice } from './occasion.js';
+
+export const PACK_OCCASIONS: readonly Occasion[] = [
+  { title: /^sync .*database\.ts.* #commit:|compact: \(index/, faults: [], shape: ONE },
+  { title: /^sync .*scrubber/, faults: thrice('scrub'), shape: ONE },
+  {
+    title:
+      /^rule (a removed pack|compaction trusts a removed|a pack with the only)|compact: index\.get/,
+    faults: thrice('deleted pack that is open'),
+    shape: { ...ONE, ...BUSY },
+  },
+  {
+    title: /compact: container\.integrity/,
+    faults: ['lone start after a failed compaction'],
+    afterMs: 8000,
+    shape: { ...THREE, ...BUSY },
+  },
+  {
+    title: /^rule a start trusts records/,
+    faults: ['kill at a failed fsync'],
+    shape: { ...ONE, syncWrites: false, operations: ['put'] },
+  },
+  {
+    title: /^rule a block above 256 KiB/,
+    faults: [],
+    shape: { ...ONE, syncWrites: true, largePercent: 100, operations: ['put'] },
+  },
+  {
+    title: /^rule a failed fsync is|compact: container\.disk/,
+    faults: ['failed disk in a compaction'],
+    afterMs: 8000,
+    shape: { ...THREE, ...BUSY },
+  },
+  {
+    title: /^sync .* adoptRecords:/,
+    faults: [
+      'flipped bits on a node that is away',
+      'flipped bits on a node that is away',
+      'failed disk in a compaction',
+      'failed disk in a compaction',
+    ],
+    gapMs: 1200,
+    afterMs: 7000,
+    shape: { ...THREE, joiners: 1, containerBlocks: 30, scrubIntervalMs: 600_000, largePercent: 2 },
+  },
+  {
+    title: / recordCorruption:/,
+    faults: ['flipped bits on a node that is away'],
+    afterMs: 9000,
+    shape: { ...THREE, ...BUSY, containerBlocks: 30, scrubIntervalMs: 600_000 },
+  },
+  {
+    title: /compact: container\.row\.state === 'open'/,
+    faults: ['lost logs in a compaction'],
+    shape: { ...THREE, ...BUSY, containerBlocks: 30 },
+  },
+  {
+    title: /^rule a log goes for a seal/,
+    faults: ['late return without a disk'],
+    afterMs: 14_000,
+    shape: { ...THREE, disks: 2 },
+  },
+  {
+    title: /#seal: (directory|index\.flush)/,
+    faults: ['crash in the close of a pipeline'],
+    afterMs: 8000,
+    shape: THREE,
+  },
+  {
+    title: /^rule a write is repeated/,
+    faults: thrice('failed disk in a compaction'),
+    gapMs: 2500,
+    afterMs: 8000,
+    shape: { ...ONE, ...BUSY, containerBlocks: 30, syncWrites: true },
+  },
+  {
+    title: /^sync .* verify:/,
+    faults: thrice('kill after a write'),
+    shape: { ...ONE, syncWrites: false, largePercent: 50 },
+  },
+  {
+    title: /^guard .* compact: container\.hasLostLog/,
+    faults: ['lost logs beside a node that is down'],
+    shape: THREE,
+  },
+  { title: /^rule compaction ignores/, faults: ['failed fsync in a compaction'], shape: THREE },
+  {
+    title: /^rule (a datanode serves|compaction removes)/,
+    faults: thrice('flipped bit in a block'),
+    shape: { ...ONE, scrubIntervalMs: 600_000 },
+  },
+  { title: /^sync .* #list:/, faults: ['failed fsync of a new folder'], shape: ONE },
+  {
+    title: /^sync .* #putSmallFile:/,
+    faults: thrice('kill after a write'),
+    shape: { ...ONE, ...BUSY, syncWrites: false },
+  },
+  { title: /^rule the log goes/, faults: ['absent disk'], shape: THREE },
+];

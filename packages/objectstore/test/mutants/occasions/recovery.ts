@@ -1,0 +1,55 @@
+/** The occasions for the mutants of backups, restores and `fsck --repair`. */
+import { BUSY, CODED_ONE, JOINED, type Occasion, ONE, THREE, thrice } from './occasion.js';
+
+export const RECOVERY_OCCASIONS: readonly Occasion[] = [
+  {
+    title: /^rule a copy claims/,
+    faults: thrice('backup'),
+    shape: { ...ONE, ...BUSY, maxPendingChanges: 4, syncUs: 30_000 },
+  },
+  {
+    title: /^rule a pending deletion/,
+    faults: ['return to an old backup'],
+    shape: { ...ONE, containerBlocks: 30 },
+  },
+  {
+    title: /^rule a repair deletes bytes/,
+    faults: ['disk that misses a conversion'],
+    shape: CODED_ONE,
+  },
+  {
+    title: /^rule a block is denied/,
+    faults: ['repair beside copied folders'],
+    shape: { ...ONE, disks: 2, containerBlocks: 4 },
+  },
+  {
+    title: /^rule a repair does not wait/,
+    faults: ['repair after a start'],
+    shape: { ...THREE, ...BUSY },
+  },
+  {
+    title: /^rule a key that has returned/,
+    faults: ['return of a disk during a repair'],
+    shape: { ...ONE, disks: 2 },
+  },
+  { title: /#prune:/, faults: ['backups beside a full disk'], shape: { ...ONE, disks: 2 } },
+  { title: /^rule a start asks only/, faults: ['return to a backup'], firstMs: 0, shape: JOINED },
+  {
+    title: /^rule fsck names no lost part/,
+    faults: ['return to an old backup'],
+    shape: {
+      ...ONE,
+      clients: 4,
+      containerBlocks: 4,
+      operations: ['put in parts', 'delete', 'delete contended'],
+    },
+  },
+  {
+    title: /^guard .* discardStaged:|^rule a (recovery|restored OM)/,
+    faults: ['recovery from one member'],
+    shape: ONE,
+  },
+  { title: /^rule a former member/, faults: ['recovery from one member'], shape: THREE },
+  { title: /^rule each restored/, faults: ['restore from the disks'], shape: THREE },
+  { title: /^rule a repair removes/, faults: ['restore from the disks'], shape: ONE },
+];
