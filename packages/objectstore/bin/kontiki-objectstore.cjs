@@ -5,11 +5,13 @@ const { access, existsSync } = require('node:fs');
 const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 
-// With Node's four threads, a few fsyncs or one hung disk would hold up all reads.
+// A drive that hangs holds up to 32 threads, and a node must outlast several such drives.
 if (process.env.UV_THREADPOOL_SIZE === undefined) {
-  process.env.UV_THREADPOOL_SIZE = '32';
+  const threads = ['start', 'server'].includes(process.argv[2]) ? '160' : '32';
+  process.env.UV_THREADPOOL_SIZE = threads;
   access(__filename, () => undefined);
   delete process.env.UV_THREADPOOL_SIZE;
+  globalThis[Symbol.for('kontiki.fileThreads')] = threads;
 }
 
 const program = join(__dirname, '../dist/cli/run.js');

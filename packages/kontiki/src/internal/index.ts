@@ -25,7 +25,9 @@ export {
 export { unlessAborted } from '../runtime/abort.js';
 export { Semaphore } from '../runtime/semaphore.js';
 export { readDiskSpace } from '../runtime/vfs/disk-space.js';
+export { nonBlockingFileSystem } from '../runtime/vfs/node-file-system.js';
 export { NEVER, Watchdog } from '../runtime/watchdog.js';
+export { inspectStorage } from '../server/offline/inspect-storage.js';
 export { crc32c } from '../storage/crc32c.js';
 export { openLog, openStorage } from '../storage/index.js';
 export { syncAncestors } from '../storage/sync-ancestors.js';

@@ -5,6 +5,9 @@ export const BULK_BYTES = 256 * 1_024;
 
 const DEFAULT_POOL_THREADS = 4;
 
+/** The commands size the pool, and then hide `UV_THREADPOOL_SIZE` from the programs they start. */
+const STARTED_THREADS = Symbol.for('kontiki.fileThreads');
+
 /** A share of Node's thread pool, which runs its tasks in order. */
 export class BulkLane {
   readonly #waiting = new Deque<() => void>();
@@ -36,7 +39,8 @@ let lane: BulkLane | undefined;
 /** The lane that all files of this thread share. */
 export function bulkLane(): BulkLane {
   if (lane !== undefined) return lane;
-  const threads = Number.parseInt(process.env['UV_THREADPOOL_SIZE'] ?? '', 10);
+  const started = (globalThis as Record<symbol, string | undefined>)[STARTED_THREADS];
+  const threads = Number.parseInt(started ?? process.env['UV_THREADPOOL_SIZE'] ?? '', 10);
   lane = new BulkLane(Number.isNaN(threads) ? DEFAULT_POOL_THREADS : threads);
   return lane;
 }

@@ -2,11 +2,13 @@ import {
   close,
   closeSync,
   fdatasync,
+  fstat,
   fstatSync,
   fsync,
   ftruncate,
   open,
   read,
+  type Stats,
   write,
   writev,
 } from 'node:fs';
@@ -36,7 +38,7 @@ function withoutPrefix(buffers: readonly Uint8Array[], count: number): Uint8Arra
 /**
  * An open file. Uses callbacks, because a `FileHandle` costs twice as much and logs write
  * constantly. Operations that need not wait for the disk run synchronously, since a thread pool
- * task would cost more than the operation.
+ * task would cost more than the operation, unless the caller says that the disk may hang.
  */
 export class Descriptor {
   /**
@@ -68,9 +70,10 @@ export class Descriptor {
     return this.#fd;
   }
 
-  /** Throws when the file is closed. */
-  get sizeBytes(): number {
-    return fstatSync(this.#fd).size;
+  /** Rejects when the file is closed. */
+  async size(mayHang: boolean): Promise<number> {
+    if (!mayHang) return fstatSync(this.#fd).size;
+    return (await this.#run<Stats>(0, (done) => fstat(this.#fd, done))).size;
   }
 
   /** Writes all buffers, continuing after short writes. */
@@ -119,12 +122,12 @@ export class Descriptor {
   }
 
   /** Closes the file once no operation is pending. Idempotent. */
-  async close(): Promise<void> {
+  async close(mayHang = false): Promise<void> {
     if (this.#running > 0) await new Promise<void>((resolve) => this.#onIdle.push(resolve));
     const fd = this.#fd;
     this.#fd = -1;
     if (fd < 0) return;
-    if (this.#isWritten) await called<void>((done) => close(fd, done));
+    if (this.#isWritten || mayHang) await called<void>((done) => close(fd, done));
     else closeSync(fd);
   }
 

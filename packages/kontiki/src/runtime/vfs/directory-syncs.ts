@@ -1,4 +1,4 @@
-import { closeSync, fsync, openSync } from 'node:fs';
+import { closeSync, fsync, open, openSync } from 'node:fs';
 import { called } from './called.js';
 import { retryOnExhaustion } from './retry-on-exhaustion.js';
 
@@ -44,9 +44,12 @@ export class DirectorySyncs {
   }
 }
 
-async function syncNow(path: string): Promise<void> {
+/** One fsync of a directory. */
+export async function syncNow(path: string, mayHang = false): Promise<void> {
   // Opening synchronously is cheap: the directory has just changed, so it is cached.
-  const fd = await retryOnExhaustion(() => openSync(path, 'r'));
+  const fd = await retryOnExhaustion(() =>
+    mayHang ? called<number>((done) => open(path, 'r', done)) : openSync(path, 'r'),
+  );
   try {
     await called<void>((done) => fsync(fd, done));
   } finally {

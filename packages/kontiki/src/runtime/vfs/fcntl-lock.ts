@@ -78,7 +78,7 @@ class HeldLock implements FileLock {
     try {
       nativeLocks().unlock(this.#file.fd);
     } finally {
-      await this.#file.close();
+      await this.#file.close(true);
     }
   }
 }

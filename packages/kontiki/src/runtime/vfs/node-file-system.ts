@@ -15,7 +15,7 @@ import { isPageAligned } from '../page-aligned.js';
 import { AlignedCopies } from './aligned-copies.js';
 import { called } from './called.js';
 import { Descriptor } from './descriptor.js';
-import { DirectorySyncs } from './directory-syncs.js';
+import { DirectorySyncs, syncNow } from './directory-syncs.js';
 import { readDiskSpace } from './disk-space.js';
 import { systemCodeOf } from './errors.js';
 import { tryLockFile } from './fcntl-lock.js';
@@ -46,14 +46,16 @@ async function reopen(file: Descriptor, flag: number): Promise<Descriptor | unde
 
 class NodeFile implements VirtualFile {
   readonly #file: Descriptor;
+  readonly #mayHang: boolean;
   #synced: Promise<Descriptor | undefined> | undefined;
   /** What `#synced` has resolved to. */
   #syncedNow: Descriptor | undefined;
   #direct: Promise<Descriptor | undefined> | undefined;
   #refusesDirect = false;
 
-  constructor(file: Descriptor) {
+  constructor(file: Descriptor, mayHang: boolean) {
     this.#file = file;
+    this.#mayHang = mayHang;
   }
 
   writev(buffers: readonly Uint8Array[], position: number): Promise<void> {
@@ -122,15 +124,17 @@ class NodeFile implements VirtualFile {
     }
   }
 
-  async size(): Promise<number> {
-    return this.#file.sizeBytes;
+  size(): Promise<number> {
+    return this.#file.size(this.#mayHang);
   }
 
   async close(): Promise<void> {
     try {
-      await Promise.all([this.#synced, this.#direct].map(async (one) => (await one)?.close()));
+      await Promise.all(
+        [this.#synced, this.#direct].map(async (one) => (await one)?.close(this.#mayHang)),
+      );
     } finally {
-      await this.#file.close();
+      await this.#file.close(this.#mayHang);
     }
   }
 
@@ -153,19 +157,25 @@ class NodeFile implements VirtualFile {
 
 /** The file system of the machine. */
 class NodeFileSystem implements VirtualFileSystem {
-  readonly #directories = new DirectorySyncs();
+  readonly #mayHang: boolean;
+  readonly #directories: DirectorySyncs;
+
+  constructor(mayHang: boolean) {
+    this.#mayHang = mayHang;
+    this.#directories = new DirectorySyncs((path) => syncNow(path, mayHang));
+  }
 
   async open(path: string, flags: string): Promise<VirtualFile> {
-    return new NodeFile(await Descriptor.open(path, flags));
+    return new NodeFile(await Descriptor.open(path, flags), this.#mayHang);
   }
 
   async readFile(path: string): Promise<Uint8Array> {
     const file = await Descriptor.open(path, 'r');
     try {
-      const bytes = new Uint8Array(file.sizeBytes);
+      const bytes = new Uint8Array(await file.size(this.#mayHang));
       return bytes.subarray(0, await file.read(bytes, 0));
     } finally {
-      await file.close();
+      await file.close(this.#mayHang);
     }
   }
 
@@ -245,5 +255,10 @@ class NodeFileSystem implements VirtualFileSystem {
 
 /** The machine's file system, through `node:fs`. */
 export function nodeFileSystem(): VirtualFileSystem {
-  return new NodeFileSystem();
+  return new NodeFileSystem(false);
+}
+
+/** The same for a process that must outlast a disk which hangs: no call blocks its thread. */
+export function nonBlockingFileSystem(): VirtualFileSystem {
+  return new NodeFileSystem(true);
 }
