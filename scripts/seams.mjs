@@ -27,7 +27,7 @@ const FORBIDDEN = [
 const EXEMPT = [
   /^(cli|testing|ozone|console)\//,
   /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json)\.ts$/,
-  /^rpc\/(file-system|transport)\.ts$/,
+  /^rpc\/(devices|file-system|transport)\.ts$/,
   /^s3\/(http\/server|body\/hash-pool|body\/hash-worker)\.ts$/,
   /^db\/(storage|engine\/(?!types).*)\.ts$/,
 ];

@@ -44,7 +44,7 @@ export const STORE_TIERS = [
   ['common'],
   ['proto'],
   ['rpc'],
-  ['db'],
+  ['db', 'drive'],
   ['datanode', 'scm', 'om'],
   ['client'],
   ['ozone', 's3', 'console'],

@@ -1,7 +1,7 @@
 import { runCommand } from './program.js';
 
 const args = process.argv.slice(2);
-const isNode = args[0] === 'start';
+const isNode = args[0] === 'start' || args[0] === 'server';
 
 // A node goes on when nobody reads its output; a command ends with its reader, as in `ls | head`.
 process.stderr.on('error', () => undefined);
@@ -11,4 +11,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(error.code === 'EPIPE' ? 0 : 1);
 });
 process.exitCode = await runCommand(args);
+if (isNode || args[0] === 'restore' || args[0] === 'recover') {
+  (await import('./node/hang-watch.js')).endIfHung();
+}
 if (isNode) await (await import('kontiki/cli')).endProcess();

@@ -1,4 +1,4 @@
-import type { Runtime } from 'kontiki';
+import type { Runtime, Timer } from 'kontiki';
 
 /** Resolves after the delay; rejects with the signal's reason as soon as it aborts. */
 export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): Promise<void> {
@@ -19,4 +19,17 @@ export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): 
 /** The pause before retry number `attempt`, from 0: it doubles from 10 ms up to `maxMs`. */
 export function backoffMs(attempt: number, maxMs = 250): number {
   return Math.min(maxMs, 10 * 2 ** attempt);
+}
+
+/** The result of a task, or undefined if it has none in time. The task then goes on. */
+export async function within<Result>(
+  { timers }: Pick<Runtime, 'timers'>,
+  timeoutMs: number,
+  task: Promise<Result>,
+): Promise<Result | undefined> {
+  let timer: Timer | undefined;
+  const late = new Promise<undefined>((resolve) => {
+    timer = timers.schedule(timeoutMs, () => resolve(undefined));
+  });
+  return await Promise.race([task, late]).finally(() => timer?.cancel());
 }

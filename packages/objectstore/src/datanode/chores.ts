@@ -1,4 +1,5 @@
 /** The work that a datanode does at intervals, without a command. */
+import { within } from '../common/time.js';
 import type { DiskBalancer } from './disk/disk-balancer.js';
 import type { Environment } from './environment.js';
 import type { Inventory } from './repair/inventory.js';
@@ -26,9 +27,12 @@ export function startChores(environment: Environment, chores: Chores): void {
   const { diskCheckMs, idleBlockMs } = settings;
   let fullDisks = 0;
   tasks.every(diskCheckMs, 'check the disks', async () => {
-    await disks.check();
+    // A disk that hangs must not hold up the next check of the others.
+    const checked = disks.check();
+    tasks.add('check a disk', checked);
+    await within(runtime, diskCheckMs, Promise.allSettled([checked]));
     // A write to an open file succeeds even if the file was removed or replaced since.
-    for (const one of containers.unclosed().filter(({ isReplica }) => isReplica)) {
+    for (const one of containers.unclosed().filter(({ disk }) => disk?.isPrompt)) {
       await one.packs.checkActive().catch((error) => containers.onWriteError(one, error));
     }
     for (const { path } of disks.working) environment.files.forgetDirectory(path);

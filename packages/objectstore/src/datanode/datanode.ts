@@ -24,15 +24,16 @@ import { DecodedReads } from '../rpc/datanode/decoded-reads.js';
 import { Locations } from '../rpc/datanode/locations.js';
 import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.js';
 import { Suspects } from '../rpc/datanode/suspects.js';
-import type { StoreFileSystem } from '../rpc/file-system.js';
 import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { DatanodeRole, RoleContext } from '../rpc/role.js';
 import { transportOf } from '../rpc/transport.js';
 import { startChores } from './chores.js';
 import { ShardWrites } from './coding/shard-writes.js';
 import { Commands } from './commands.js';
+import type { Disk } from './disk/disk.js';
 import { DiskBackups } from './disk/disk-backups.js';
 import { DiskBalancer } from './disk/disk-balancer.js';
+import { DiskQueues, type DiskQueuesContext } from './disk/disk-queues.js';
 import type { DiskPaths } from './disk/disks.js';
 import { OpenFiles } from './disk/open-files.js';
 import type { Environment } from './environment.js';
@@ -49,14 +50,16 @@ import { Inventory } from './repair/inventory.js';
 import { Scrubber } from './repair/scrubber.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
 import { Cleanup } from './storage/cleanup.js';
-import { ContainerSet } from './storage/container-set.js';
+import { type ContainerEvents, ContainerSet } from './storage/container-set.js';
 import { INDEX_FORMAT } from './storage/rows.js';
 import { withRoutineRefusals } from './write/block-stream.js';
 import { LocalWrites } from './write/local-writes.js';
 import { Pipelines } from './write/pipelines.js';
 import type { LeaderMemory } from './write/state-machine.js';
 
-export interface DatanodeContext extends RoleContext, EngineChoice, DiskPaths {
+export interface DatanodeContext extends RoleContext, EngineChoice, DiskPaths, DiskQueuesContext {
+  /** Whether a disk has a copy of the node's metadata. */
+  readonly hasMetadata?: ((disk: string) => boolean) | undefined;
   /** The clusters that this one succeeds. Their disks are its own. */
   readonly formerClusterIds?: readonly string[] | undefined;
   /** See `Heartbeat.raisesReplicas`. */
@@ -68,6 +71,7 @@ export interface DatanodeContext extends RoleContext, EngineChoice, DiskPaths {
   readonly settings?: Partial<DatanodeSettings> | undefined;
 }
 
+const MAX_OTHER_REPLICAS = 2;
 const MAX_FETCHES = 4;
 const MAX_LARGE_READS = 16;
 const PEER_TIMEOUT_MS = 5000;
@@ -102,25 +106,27 @@ export class Datanode implements DatanodeRole {
 
   private constructor(
     context: DatanodeContext,
-    { settings, fs, index }: Pick<Environment, 'settings' | 'fs' | 'index'>,
+    { settings, index }: Pick<Environment, 'settings' | 'index'>,
   ) {
     const { node, clusterId, runtime, logger, tls } = context;
     const { signal } = this.#closer;
     setMaxListeners(0, signal);
     this.#context = context;
-    this.raft = this.#createServer(fs, settings);
+    this.raft = this.#createServer(context.fileSystem, settings);
+    const queues = new DiskQueues(context, settings);
+    const fs = queues.fileSystem;
     const registry = this.raft.metrics.acquireSet(DATANODE_METRICS, node.id, { server: node.id });
     const metrics = registry.instruments(DATANODE_METRICS);
     const files = new OpenFiles(fs, settings.maxOpenFiles, logger);
     const buffers = new MessagePool(runtime.timers);
     const tasks = new Tasks(runtime, logger, signal);
-    const io = { fs, files, buffers, index };
+    const io = { fs, queues, files, buffers, index };
     const environment: Environment = { settings, runtime, logger, metrics, tasks, signal, ...io };
     const onNews = (): void => this.#heartbeats.hurry();
     const containers = new ContainerSet(
       environment,
       { clusterId, nodeId: node.id, formerClusterIds: context.formerClusterIds ?? [] },
-      { onNews, onCleanupNeeded: (container) => this.#cleanup.request(container) },
+      this.#containerEvents(),
     );
     const cleanup = new Cleanup(environment, containers);
     const connections = new ReadConnections({ tls, runtime, timeoutMs: PEER_TIMEOUT_MS });
@@ -156,29 +162,25 @@ export class Datanode implements DatanodeRole {
     this.#observe(registry, memory);
   }
 
-  static async start(
-    context: DatanodeContext,
-    settings: DatanodeSettings,
-    fs: StoreFileSystem,
-  ): Promise<Datanode> {
+  static async start(context: DatanodeContext, settings: DatanodeSettings): Promise<Datanode> {
     try {
-      return await Datanode.#start(context, settings, fs, false);
+      return await Datanode.#start(context, settings, false);
     } catch (error) {
       const isOfLog =
         error instanceof StorageNotFormattedError || error instanceof RaftLogIOException;
       if (!isOfLog && !isCorruption(error)) throw error;
       const text = `a Raft log is broken, and is skipped: ${messageOf(error)}`;
       context.logger.log('error', text, logEvent({ code: 'raft-log-skipped' }));
-      return Datanode.#start(context, settings, fs, true);
+      return Datanode.#start(context, settings, true);
     }
   }
 
   static async #start(
     context: DatanodeContext,
     settings: DatanodeSettings,
-    fs: StoreFileSystem,
     opensGroupsLater: boolean,
   ): Promise<Datanode> {
+    const fs = context.fileSystem;
     await fs.mkdir(context.directory, { recursive: true });
     const hasLogs = await fs.exists(`${context.directory}/raft`);
     let datanode: Datanode | undefined;
@@ -193,7 +195,7 @@ export class Datanode implements DatanodeRole {
       onFailure: (error) => context.onFailure(error),
     });
     try {
-      datanode = new Datanode(context, { settings, fs, index });
+      datanode = new Datanode(context, { settings, index });
       await datanode.#open(opensGroupsLater);
       return datanode;
     } catch (error) {
@@ -209,6 +211,16 @@ export class Datanode implements DatanodeRole {
 
   get isCatchingUp(): boolean {
     return this.#heartbeats.isCatchingUp;
+  }
+
+  get lastingDisks(): readonly Disk[] {
+    return this.#containers.disks.lasting.filter(({ isEmptying }) => !isEmptying);
+  }
+
+  get parity(): DatanodeRole['parity'] {
+    const replicas = Math.min(MAX_OTHER_REPLICAS, this.partners.length);
+    const { most = 0, own = 0 } = this.#containers.shards.parity ?? {};
+    return most + replicas === 0 ? undefined : { most: Math.max(most, replicas), own };
   }
 
   get partners(): readonly NodeRef[] {
@@ -261,7 +273,7 @@ export class Datanode implements DatanodeRole {
   }
 
   async setDiskEmptying(path: string, isEmptying: boolean): Promise<void> {
-    this.#containers.disks.setEmptying(path, isEmptying);
+    this.#containers.setEmptying(path, isEmptying);
     await this.#environment.index.flush();
     this.#heartbeats.hurry();
   }
@@ -313,6 +325,16 @@ export class Datanode implements DatanodeRole {
       await this.#environment.files.close();
       await this.#containers.disks.close();
     }
+  }
+
+  #containerEvents(): ContainerEvents {
+    return {
+      onNews: () => this.#heartbeats.hurry(),
+      onCleanupNeeded: (container) => this.#cleanup.request(container),
+      onReturn: () => this.scrubber.hurry(),
+      hasMetadata: (path) => this.#context.hasMetadata?.(path) === true,
+      isAtRest: (pipelineId) => this.#pipelines.isAtRest(pipelineId),
+    };
   }
 
   #createServer(fileSystem: VirtualFileSystem, settings: DatanodeSettings): RaftServer {

@@ -3,6 +3,7 @@ import type { MessagePool } from 'kontiki/internal';
 import type { Tasks } from '../common/tasks.js';
 import type { Database } from '../db/database.js';
 import type { StoreFileSystem } from '../rpc/file-system.js';
+import type { DiskQueues } from './disk/disk-queues.js';
 import type { OpenFiles } from './disk/open-files.js';
 import type { DatanodeMetrics } from './metrics.js';
 import type { DatanodeSettings } from './settings.js';
@@ -13,7 +14,9 @@ export interface Environment {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly metrics: DatanodeMetrics;
+  /** That of `queues`. */
   readonly fs: StoreFileSystem;
+  readonly queues: DiskQueues;
   readonly files: OpenFiles;
   /** For large reads. */
   readonly buffers: MessagePool;

@@ -30,7 +30,7 @@ export async function startDatanode(context: DatanodeContext): Promise<DatanodeR
     throw new StoreError('InvalidConfiguration', 'a datanode needs at least one data directory');
   }
   const settings = settingsOf(context.settings);
-  return Datanode.start(context, settings, context.fileSystem);
+  return Datanode.start(context, settings);
 }
 export { listBackups } from './disk/backup-names.js';
 export { reconcileIndex } from './start/index-restore.js';

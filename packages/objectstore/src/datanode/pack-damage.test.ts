@@ -107,11 +107,12 @@ test('an fsync that fails after its disk has failed keeps the old pack at a rest
   const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
   for (let n = 0; n < 4; n++) await cluster.write(pipeline, 1, 4 * KIB);
   await cluster.closeContainer(pipeline, 1);
-  const identity = `${node.disks[0]}/disk.json`;
+  // With its mark, the disk would be recognized, and taken into use again.
+  const names = ['disk.json', 'mark'].map((name) => `${node.disks[0]}/${name}`);
   node.lossy.intercept = async (operation, path) => {
     if (operation !== 'sync' || !path.endsWith('/2.pack')) return;
     node.lossy.intercept = () => undefined;
-    renameSync(identity, `${identity}.away`);
+    for (const name of names) renameSync(name, `${name}.away`);
     await setTimeout(500);
     throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
   };
@@ -119,7 +120,7 @@ test('an fsync that fails after its disk has failed keeps the old pack at a rest
   const hasFailed = () => node.heartbeats.at(-1)?.disks[0]?.failure;
   await node.command({ kind: 'deleteBlocks', containerId: 1, deletions }, hasFailed);
   await node.stop();
-  renameSync(`${identity}.away`, identity);
+  for (const name of names) renameSync(`${name}.away`, name);
   await node.start();
   // This starts another compaction.
   await node.command(

@@ -11,6 +11,8 @@ export interface DatanodeSettings {
   readonly diskReserveBytes: number;
   /** How often the identity and the free space of each disk are checked. */
   readonly diskCheckMs: number;
+  /** A disk that has not finished an operation after this long is hung, and is taken out of use. */
+  readonly diskTimeoutMs: number;
   /** A pack file of this size takes no more blocks. */
   readonly packBytes: number;
   /** The time from a deletion to the compaction of its pack, which lets deletions gather. */
@@ -49,6 +51,7 @@ export const DEFAULT_DATANODE_SETTINGS: DatanodeSettings = {
   diskCapacityBytes: Number.POSITIVE_INFINITY,
   diskReserveBytes: 512 * MIB,
   diskCheckMs: 2000,
+  diskTimeoutMs: 15_000,
   packBytes: 16 * MIB,
   compactionDelayMs: 2000,
   maxOpenFiles: 256,

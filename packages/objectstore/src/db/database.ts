@@ -3,11 +3,12 @@ import type { Runtime, Timer } from 'kontiki';
 import { StoreError } from '../model/errors.js';
 import type { Change } from './cursor.js';
 import type { DatabaseStorage, StoredRow, StoredRows } from './engine/types.js';
+import { FLUSHES } from './flushes.js';
 import { FORMAT, isReadable } from './format.js';
 import { endOfPrefix, numberKey, numberOfKey } from './keys.js';
 import { PendingChanges } from './pending.js';
 import { corruption, DatabaseError, encodeRecord, unavailable } from './records.js';
-import { type Reader, type Table, type Transaction, table } from './types.js';
+import type { Reader, Table, Transaction } from './types.js';
 import { View, type ViewSource } from './view.js';
 
 export interface DatabaseOptions {
@@ -34,12 +35,6 @@ export interface Records {
   next(count: number): Promise<StoredRow[]>;
   close(): Promise<void>;
 }
-
-/**
- * One row, which each flush replaces by the next. LevelDB silently skips a corrupt batch of its
- * log; the row that this batch should have deleted gives it away.
- */
-const FLUSHES = table<true>('_flush');
 
 const FLUSH_DELAY_MS = 1000;
 const FLUSH_CHANGES = 4096;

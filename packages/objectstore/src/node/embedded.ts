@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ObjectStore } from '../client/object-store.js';
 import { StoreError } from '../model/errors.js';
-import { machineFileSystem } from '../rpc/file-system.js';
 import { GENERATED_KEY_FILE } from './config/master-keys.js';
 import type { NodeOptions } from './config/options.js';
 import { machinePlatform } from './platform.js';
 import { reservePorts } from './ports.js';
+import type { NodeDirectory } from './startup/node-file.js';
 import { type StoreNode, startNodeOn } from './store-node.js';
 
 export interface ObjectStoreOptions
@@ -83,10 +83,10 @@ export async function startObjectStore(options: ObjectStoreOptions = {}): Promis
 }
 
 /** Beside the data, it protects nothing. It is there so that a test can ask for encryption. */
-async function generateMasterKey(directory: string): Promise<void> {
-  const fs = machineFileSystem();
+async function generateMasterKey({ path: root, mirror }: NodeDirectory): Promise<void> {
+  if (await mirror.fileSystem.exists(join(root, GENERATED_KEY_FILE))) return;
+  const { fileSystem: fs, directory } = mirror.scratch;
   const path = join(directory, GENERATED_KEY_FILE);
-  if (await fs.exists(path)) return;
   const unfinished = `${path}.new`;
   await writeFile(unfinished, randomBytes(32).toString('base64'), { mode: 0o600, flush: true });
   await rename(unfinished, path);

@@ -3,16 +3,17 @@ import type { Logger, MetricRegistries, TlsOptions } from 'kontiki';
 import { ClusterClient } from '../client/cluster-client.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { logEvent } from '../common/log-events.js';
-import { backoffMs, sleep } from '../common/time.js';
+import { backoffMs, sleep, within } from '../common/time.js';
 import { parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
+import { codeOf } from '../model/redundancy.js';
 import { DEFAULT_OM_SETTINGS } from '../om/index.js';
 import type { ClusterDescription, NodeDescription, RoleName } from '../rpc/api/node-api.js';
 import { Connections } from '../rpc/control/connections.js';
 import { ControlServer } from '../rpc/control/control-server.js';
 import type { DatanodeRole, Role, ServiceRole } from '../rpc/role.js';
 import type { StoreRuntime } from '../rpc/transport.js';
-import { mirrorOfReplicas, setFirstPolicy } from './config/first-policy.js';
+import { defaultPolicyOf, mirrorOfReplicas, setFirstPolicy } from './config/first-policy.js';
 import { checkMasterKey } from './config/master-keys.js';
 import type { NodeOptions } from './config/options.js';
 import type { Addresses } from './config/own-address.js';
@@ -20,6 +21,8 @@ import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.j
 import { Auditor } from './health/auditor.js';
 import { observeCluster } from './health/cluster-metrics.js';
 import { membersOf } from './health/inspection.js';
+import { Upkeep } from './mirror/upkeep.js';
+import { wishOf } from './mirror/wish.js';
 import { NodeService } from './node-service.js';
 import type { Platform } from './platform.js';
 import { BackupRounds } from './recovery/backup-rounds.js';
@@ -31,7 +34,13 @@ import {
   watchSuccession,
 } from './recovery/succession.js';
 import type { Resources } from './resources.js';
-import { type RoleEnvironment, startDatanodeRole, startOmRole, startScmRole } from './roles.js';
+import {
+  datanodeSettingsOf,
+  type RoleEnvironment,
+  startDatanodeRole,
+  startOmRole,
+  startScmRole,
+} from './roles.js';
 import { checkCluster, checkMove, checkVacated, findCluster } from './startup/bootstrap.js';
 import { ensureMembership, MustRejoin } from './startup/membership.js';
 import type { NodeDirectory, NodeRecord } from './startup/node-file.js';
@@ -51,6 +60,7 @@ export interface NodeCoreDependencies {
   onFailure(error: Error): void;
 }
 
+const MIRROR_WAIT_MS = 5000;
 const SERVICES = ['scm', 'om'] as const;
 
 const leads = ({ raft }: ServiceRole): boolean =>
@@ -63,6 +73,9 @@ export class NodeCore {
   readonly #control: ControlServer;
   readonly #connections: Connections;
   readonly #startId: string;
+  readonly #upkeep: Upkeep;
+  /** That of the policy which this start has set, before any shard shows it. */
+  #firstParity = 0;
   #record: NodeRecord;
   #auditor: Auditor | undefined;
   #client: ClusterClient | undefined;
@@ -83,8 +96,20 @@ export class NodeCore {
         service === 'node' ? [] : afterMoves(this.#record, this.#record.cluster?.[service] ?? []),
     });
     this.#startId = Buffer.from(runtime.random.bytes(12)).toString('base64url');
+    const { diskCheckMs: checkMs, scrubIntervalMs } = datanodeSettingsOf(options);
+    this.#upkeep = new Upkeep({
+      mirror: deps.directory.mirror,
+      runtime,
+      logger,
+      checkMs,
+      scrubIntervalMs,
+      wish: () => wishOf(this.roles, options, this.#firstParity),
+      beforeSecondCopy: () => deps.directory.raiseFormat().then(() => this.#record.id),
+    });
+    deps.resources.add('watch of the metadata', this.#upkeep);
     const service = new NodeService({
-      directory: deps.directory.path,
+      mirror: deps.directory.mirror,
+      upkeep: this.#upkeep,
       platform: deps.platform,
       roles: this.roles,
       client: () => this.#client,
@@ -100,12 +125,14 @@ export class NodeCore {
   }
 
   /** Finds the cluster and starts the roles. Nothing in the cluster changes before `takePlace`. */
-  async start(prepareDirectory?: (path: string) => Promise<void>): Promise<RoleEnvironment> {
+  async start(
+    prepareDirectory?: (directory: NodeDirectory) => Promise<void>,
+  ): Promise<RoleEnvironment> {
     const { options, addresses, directory, resources, runtime, logger, signal } = this.#deps;
     resources.add('control connections', this.#connections);
     await resources.add('control port', this.#control).listen();
     if (directory.record === undefined) await this.#save({});
-    await prepareDirectory?.(directory.path);
+    await prepareDirectory?.(directory);
     const cluster = await this.#findCluster();
     const watched = { ...this.#succession(), learnMembers: () => this.#learnMembers() };
     resources.add('succession', watchSuccession(watched, this.#deps.onFailure));
@@ -124,7 +151,7 @@ export class NodeCore {
 
     const environment: RoleEnvironment = {
       options,
-      directory: directory.path,
+      directory,
       record: this.#record,
       cluster,
       bindHost: addresses.bindHost,
@@ -185,7 +212,21 @@ export class NodeCore {
     }
     const policy = options.redundancy ?? mirror;
     const isFirstStart = !isSetUp && cluster.founders.some((founder) => founder.id === id);
-    if (policy !== undefined) await setFirstPolicy(context, cluster, { policy, isFirstStart });
+    const isDefault = policy === undefined;
+    const wish = policy ?? defaultPolicyOf(options, cluster, this.#deps.directory.mirror);
+    if (wish === undefined) return;
+    const inForce = await setFirstPolicy(context, cluster, {
+      policy: wish,
+      isFirstStart,
+      isDefault,
+    });
+    if (cluster.om.length === 1) this.#firstParity = codeOf(inForce)?.m ?? 0;
+  }
+
+  /** Waits a little for the copies of the metadata, so that a new store takes no write without. */
+  async untilMirrored(): Promise<void> {
+    const twice = this.#upkeep.adjust().then(() => this.#upkeep.adjust());
+    await within(this.#deps.runtime, MIRROR_WAIT_MS, twice);
   }
 
   get running(): readonly (readonly [name: RaftRoleName, role: Role])[] {

@@ -2,9 +2,10 @@ import { resolve } from 'node:path';
 import * as v from 'valibot';
 import { metadataBackup } from '../client/admin/backup.js';
 import type { StatusSource } from '../client/status/status.js';
+import { within } from '../common/time.js';
 import { unknownMethod } from '../db/executor.js';
 import { StoreError } from '../model/errors.js';
-import type { Finding } from '../model/findings.js';
+import { type Finding, finding, type NodeFinding } from '../model/findings.js';
 import type {
   BackupOrder,
   DiskOrder,
@@ -18,9 +19,12 @@ import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import { parser } from '../rpc/control/parse.js';
 import type { DatanodeRole } from '../rpc/role.js';
 import { formerFolders, type Inspected, inspect } from './health/inspection.js';
+import { mirrorFindings, reportOf } from './mirror/findings.js';
+import type { Upkeep } from './mirror/upkeep.js';
 import type { Platform } from './platform.js';
 
-export interface NodeServiceDependencies extends Pick<Inspected, 'directory' | 'roles'> {
+export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'roles'> {
+  readonly upkeep: Pick<Upkeep, 'target' | 'requestScrub'>;
   readonly platform: Platform;
   readonly zone: string | undefined;
   readonly signal: AbortSignal;
@@ -33,6 +37,16 @@ export interface NodeServiceDependencies extends Pick<Inspected, 'directory' | '
 }
 
 const MAX_UNACCOUNTED = 1000;
+/**
+ * Below the time that `status` waits, so that a drive which hangs does not make the node seem down.
+ */
+const INSPECT_WAIT_MS = 2500;
+
+function busyFinding(node: string): NodeFinding {
+  const what = `${node} could not examine its drives in time`;
+  const next = 'Repeat the command. A drive that hangs is named within seconds';
+  return { ...finding('NodeBusy', { node }, what, next), blocksStop: true, blocksRepair: true };
+}
 
 const parsePath = parser<{ path: string }>(v.object({ path: v.pipe(v.string(), v.minLength(1)) }));
 
@@ -89,19 +103,17 @@ export class NodeService {
   }
 
   async #inspect(): Promise<NodeInspection> {
-    const { directory, platform, roles } = this.#deps;
+    const { mirror, upkeep, platform, roles } = this.#deps;
     const { id, address } = this.#deps.describe();
-    const hadLaterMetadata = this.#deps.hadLaterMetadata();
-    const findings = await inspect({ address, directory, platform, roles, hadLaterMetadata });
-    // A directory or a disk that cannot be read is among the findings.
-    const former = await this.#formerPaths().catch(() => []);
-    const backupMs = await roles.datanode?.backups.latestMs().catch(() => undefined);
-    const paths = [...former, ...((await roles.datanode?.unaccounted()) ?? [])];
+    const found = await within(platform.runtime, INSPECT_WAIT_MS, this.#examineDrives(address));
+    const { findings = [busyFinding(address)], paths = [], backupMs } = found ?? {};
+    const ofMirror = mirrorFindings(mirror, upkeep.target, address);
     return {
       id,
       wallTimeMs: platform.runtime.clock.wallTimeMs(),
-      findings: [...findings, ...this.#deps.findings()],
+      findings: [...findings, ...ofMirror, ...this.#deps.findings()],
       unaccounted: paths.slice(0, MAX_UNACCOUNTED),
+      metadata: reportOf(mirror),
       ...(backupMs !== undefined && { backupMs }),
       ...(this.#deps.zone !== undefined && { zone: this.#deps.zone }),
       ...(roles.datanode && { scrub: roles.datanode.scrubber.status }),
@@ -109,11 +121,22 @@ export class NodeService {
     };
   }
 
+  async #examineDrives(address: string) {
+    const { mirror, platform, roles } = this.#deps;
+    const hadLaterMetadata = this.#deps.hadLaterMetadata();
+    const findings = await inspect({ address, mirror, platform, roles, hadLaterMetadata });
+    // A directory or a disk that cannot be read is among the findings.
+    const former = await this.#formerPaths().catch(() => []);
+    const backupMs = await roles.datanode?.backups.latestMs().catch(() => undefined);
+    const paths = [...former, ...((await roles.datanode?.unaccounted()) ?? [])];
+    return { findings, paths, backupMs };
+  }
+
   /** What the node keeps of its former memberships and clusters. */
   async #formerPaths(): Promise<string[]> {
-    const { directory, platform, roles } = this.#deps;
+    const { mirror, roles } = this.#deps;
     const backups = (await roles.datanode?.backups.former()) ?? [];
-    return [...(await formerFolders(platform.fileSystem, directory)), ...backups];
+    return [...(await formerFolders(mirror.fileSystem, mirror.root)), ...backups];
   }
 
   async #storeBackup({ kind, isIndexOnly }: BackupOrder): Promise<object> {
@@ -151,6 +174,7 @@ export class NodeService {
   async #scrub(action: ScrubAction): Promise<ScrubStatus> {
     const { scrubber } = this.#datanode;
     if (action === 'start') await scrubber.request();
+    if (action === 'start') this.#deps.upkeep.requestScrub();
     if (action === 'cancel') await scrubber.cancel();
     return scrubber.status;
   }
@@ -166,11 +190,9 @@ export class NodeService {
   }
 
   async #removeUnaccounted(path: string): Promise<object> {
-    const { platform, roles } = this.#deps;
+    const { mirror, roles } = this.#deps;
     const isFormer = (await this.#formerPaths()).includes(path);
-    await (isFormer
-      ? platform.fileSystem.removeTree(path)
-      : roles.datanode?.removeUnaccounted(path));
+    await (isFormer ? mirror.fileSystem.removeTree(path) : roles.datanode?.removeUnaccounted(path));
     return {};
   }
 }

@@ -3,7 +3,11 @@ import { type Logger, withPrefix } from 'kontiki';
 import { checkDeclarations } from '../client/access/declarations.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { withDefaults } from '../common/options.js';
-import { DEFAULT_DATANODE_SETTINGS, startDatanode } from '../datanode/index.js';
+import {
+  type DatanodeSettings,
+  DEFAULT_DATANODE_SETTINGS,
+  startDatanode,
+} from '../datanode/index.js';
 import { RebuildingRole } from '../db/rebuilding-role.js';
 import type { ServiceContext } from '../db/replicated-service.js';
 import { parseMasterKeys } from '../model/master-keys.js';
@@ -22,12 +26,12 @@ import { masterKeysOf } from './config/master-keys.js';
 import type { NodeOptions } from './config/options.js';
 import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.js';
 import type { Platform } from './platform.js';
-import type { NodeRecord } from './startup/node-file.js';
+import type { NodeDirectory, NodeRecord } from './startup/node-file.js';
 
 /** What the roles of one node are started from. */
 export interface RoleEnvironment {
   readonly options: NodeOptions;
-  readonly directory: string;
+  readonly directory: NodeDirectory;
   readonly record: NodeRecord;
   readonly cluster: ClusterDescription;
   readonly bindHost: string;
@@ -50,9 +54,12 @@ export function checkRoleOptions(options: NodeOptions): void {
   omSettings(withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings));
   withDefaults('scm', DEFAULT_SCM_SETTINGS, options.scm?.settings);
   scmSettings(options.scm?.settings);
-  withDefaults('datanode', DEFAULT_DATANODE_SETTINGS, options.datanode?.settings);
+  datanodeSettingsOf(options);
   for (const role of ['om', 'scm', 'datanode'] as const) raftPropertiesFor(role, options);
 }
+
+export const datanodeSettingsOf = (options: NodeOptions): DatanodeSettings =>
+  withDefaults('datanode', DEFAULT_DATANODE_SETTINGS, options.datanode?.settings);
 
 export async function startScmRole(environment: RoleEnvironment): Promise<ServiceRole> {
   const settings = scmSettings(environment.options.scm?.settings);
@@ -62,8 +69,9 @@ export async function startScmRole(environment: RoleEnvironment): Promise<Servic
 export async function startOmRole(environment: RoleEnvironment): Promise<ServiceRole> {
   const { options, client } = environment;
   const settings = withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings);
-  const { fileSystem, postJson } = environment.platform;
-  const keys = await masterKeysOf(fileSystem, environment.directory, options);
+  const { postJson } = environment.platform;
+  const { mirror, path } = environment.directory;
+  const keys = await masterKeysOf(mirror.fileSystem, path, options);
   return await startService('om', environment, (context) =>
     startOm({
       ...context,
@@ -79,15 +87,27 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
 
 export async function startDatanodeRole(environment: RoleEnvironment): Promise<DatanodeRole> {
   const { options, client, directory } = environment;
-  const settings = withDefaults('datanode', DEFAULT_DATANODE_SETTINGS, options.datanode?.settings);
+  const settings = datanodeSettingsOf(options);
   const disks = (options.disks ?? []).map((disk) => resolve(disk));
-  const defaultDisk = options.disks?.length === 0 ? undefined : join(directory, 'blocks');
+  const defaultDisk = options.disks?.length === 0 ? undefined : join(directory.path, 'blocks');
   const isFounder = environment.cluster.founders.some(({ id }) => id === environment.record.id);
   const raisesReplicas = !isFounder && options.replicas === undefined;
   const context = await contextOf('datanode', environment);
   const formerClusterIds = environment.cluster.formerIds;
-  const own = { disks, defaultDisk, raisesReplicas, formerClusterIds, registersLater: true };
-  return await startDatanode({ ...context, ...own, zone: options.zone, scm: client.scm, settings });
+  const { mirror } = directory;
+  return await startDatanode({
+    ...context,
+    disks,
+    defaultDisk,
+    diskFileSystem: environment.platform.fileSystem,
+    hasMetadata: (disk) => mirror.copies.members.includes(mirror.places.ofDisk(disk)),
+    raisesReplicas,
+    formerClusterIds,
+    registersLater: true,
+    zone: options.zone,
+    scm: client.scm,
+    settings,
+  });
 }
 
 async function startService(
@@ -109,8 +129,8 @@ async function contextOf(
   environment: RoleEnvironment,
 ): Promise<ServiceContext> {
   const { options, record, cluster, bindHost, connections, runtime, onFailure } = environment;
-  const directory = join(environment.directory, role);
-  const { fileSystem, databaseEngine } = environment.platform;
+  const directory = join(environment.directory.path, role);
+  const { fileSystem, engine: databaseEngine } = environment.directory.mirror;
   await createDirectory(fileSystem, directory);
   const founders = cluster.founders
     .filter(({ roles }) => roles.includes(role))

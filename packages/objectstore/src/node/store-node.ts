@@ -24,14 +24,13 @@ import {
   startWebConsole,
 } from './front-ends/front-ends.js';
 import { checkOzoneOptions, type OzoneAddress } from './front-ends/ozone.js';
-import { watchDirectory } from './health/directory-watch.js';
 import { NodeLog } from './health/node-log.js';
 import { namesOf } from './health/node-names.js';
 import { NodeCore } from './node-core.js';
 import { machinePlatform, type Platform } from './platform.js';
 import { followingMoves } from './recovery/moves.js';
 import { Resources } from './resources.js';
-import { checkRoleOptions } from './roles.js';
+import { checkRoleOptions, datanodeSettingsOf } from './roles.js';
 import { recordFor, withStoreAdvice } from './startup/identity.js';
 import { MustRejoin } from './startup/membership.js';
 import { NodeDirectory } from './startup/node-file.js';
@@ -82,7 +81,7 @@ interface Embedding {
   /** Copies of its directory may run beside it, as separate stores. */
   readonly mayBeCopy?: boolean;
   /** Is called once the directory is known to be a node's, and before the roles start. */
-  readonly prepareDirectory?: ((path: string) => Promise<void>) | undefined;
+  readonly prepareDirectory?: ((directory: NodeDirectory) => Promise<void>) | undefined;
 }
 
 /** `startNode` on the given clock, network and disks. */
@@ -160,11 +159,18 @@ class NodeLife {
 }
 
 /** Finds out who the node is, and refuses what would fail later. It changes nothing. */
-async function prepare(platform: Platform, options: NodeOptions, { resources }: NodeLife) {
-  const directory = resources.add(
-    'directory',
-    await NodeDirectory.open(options.directory, platform),
-  );
+async function prepare(platform: Platform, options: NodeOptions, life: NodeLife) {
+  const { resources, logger, controller } = life;
+  const directory = await NodeDirectory.open({
+    platform,
+    directory: options.directory,
+    disks: options.disks ?? [],
+    timeoutMs: datanodeSettingsOf(options).diskTimeoutMs,
+    logger,
+    signal: controller.signal,
+    onFailure: (error) => life.fail(error),
+  });
+  resources.add('directory', directory);
   const addresses = await resolveAddresses(options, directory.record?.address, platform);
   const identity = recordFor(directory.record, addresses.address, options, platform.runtime);
   if (directory.record === undefined) await checkDisksAreUnused(platform, directory.path, options);
@@ -189,7 +195,6 @@ async function start(
   const { directory, addresses, identity, runtime } = await prepare(platform, options, life);
   const onFailure = (error: Error): void => life.fail(withStoreAdvice(error));
   const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };
-  resources.add('directory watch', await watchDirectory(platform, directory.path, onFailure));
   const core = new NodeCore({ ...deps, platform, mayBeCopy }, identity);
   logger.names = namesOf(identity, core.roles);
   const metrics = new MetricRegistries();
@@ -218,6 +223,7 @@ async function start(
   const { frontEnds, web } = early ?? (await listen());
   // The one node that is left of a larger store serves reads while it waits for others.
   if (cluster.formerIds === undefined || cluster.om.length > 1) await untilWritable(setUp);
+  await core.untilMirrored();
   signal.throwIfAborted();
   life.isReady = true;
   return {

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
-import { nodeFileSystem, type VirtualFileSystem } from 'kontiki';
-import { readDiskSpace } from 'kontiki/internal';
+import type { VirtualFileSystem } from 'kontiki';
+import { nonBlockingFileSystem, readDiskSpace } from 'kontiki/internal';
+import { type Device, deviceOf } from './devices.js';
 
 export interface DiskSpace {
   readonly totalBytes: number;
@@ -17,11 +18,12 @@ export interface StoreFileSystem extends VirtualFileSystem {
   ): Promise<void>;
   /** The space of the disk that holds `path`. */
   space(path: string): Promise<DiskSpace>;
+  deviceOf(path: string): Promise<Device>;
 }
 
 /** The file system of this machine. */
 export function machineFileSystem(): StoreFileSystem {
-  return Object.assign(nodeFileSystem(), { space: readDiskSpace });
+  return Object.assign(nonBlockingFileSystem(), { space: readDiskSpace, deviceOf });
 }
 
 /** Durably, with its parents, by default for this user only: it may hold secrets. */

@@ -75,6 +75,17 @@ export interface DatanodeRole extends Role {
   readonly isCatchingUp: boolean;
   /** The other members of its pipelines. */
   readonly partners: readonly NodeRef[];
+  /** The disks that take new data. */
+  readonly lastingDisks: readonly { readonly path: string; readonly freeBytes: number }[];
+  /** How many losses its data survives. Undefined while it has no shard and no partner. */
+  readonly parity:
+    | {
+        /** Of any of its data. */
+        readonly most: number;
+        /** Of the data that could not be decoded without this node. */
+        readonly own: number;
+      }
+    | undefined;
   /** Starts the heartbeats of a datanode that was started with `registersLater`. */
   register(): void;
   findings(): Promise<Finding[]>;

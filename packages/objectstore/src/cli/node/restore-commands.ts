@@ -1,13 +1,13 @@
 /** `restore` and `recover`, which work on the directory of a stopped node. */
 import type { Command } from 'commander';
-import { CliError, ExitCode, onStopSignal, type TlsFiles, tlsOf } from 'kontiki/cli';
+import { badArgument, CliError, ExitCode, onStopSignal, type TlsFiles, tlsOf } from 'kontiki/cli';
 import { counted, durationText } from '../../model/text.js';
 import type { RestorePlan, RestoreRequest } from '../../node/recovery/restore.js';
 import { addTlsOptions, repeated } from '../arguments.js';
 import { ProgressLine, printJson, printLine } from '../output.js';
 
 interface RestoreFlags extends TlsFiles {
-  readonly dir: string;
+  readonly dir?: string;
   readonly disk?: readonly string[];
   readonly from?: string;
   readonly address?: string;
@@ -21,7 +21,7 @@ export function addRestoreCommands(program: Command): void {
       program
         .command(name)
         .description(help)
-        .requiredOption('--dir <directory>', 'the directory of the stopped node')
+        .option('--dir <directory>', 'the directory of the stopped node, if it has one')
         .option('--disk <directory>', 'each of its directories for blocks; repeatable', repeated)
         .option('--address <host:port>', 'its address from now on (default: the one that it had)')
         .option('--yes', 'make the change; without it, only show what would change')
@@ -36,6 +36,9 @@ export function addRestoreCommands(program: Command): void {
 }
 
 async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promise<void> {
+  if (flags.dir === undefined && flags.disk === undefined) {
+    throw badArgument('name the node with --dir, or with each of its --disk directories');
+  }
   const { restoreNode } = await import('../../node/recovery/restore.js');
   const { machinePlatform } = await import('../../node/platform.js');
   const controller = new AbortController();

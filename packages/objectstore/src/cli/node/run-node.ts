@@ -12,10 +12,14 @@ import type { NodeOptions } from '../../node/config/options.js';
 import { type StoreNode, startNode } from '../../node/store-node.js';
 import { printJson, printLine, printTable } from '../output.js';
 import { openAccessLog } from './access-log.js';
+import { watchMainThread } from './hang-watch.js';
 import { declarationsOf, httpsOf, nodeOptionsOf, type StartFlags } from './start-options.js';
 
 /** Runs a node until a signal stops it, or it fails. */
-export async function runNode(flags: StartFlags, defaultDirectory: string): Promise<void> {
+export async function runNode(
+  flags: StartFlags,
+  defaultDirectory: string | undefined,
+): Promise<void> {
   const logger = createConsoleLogger({ level: flags.logLevel, stream: process.stderr });
   const declarations = await declarationsOf(flags, logger);
   const options = { ...nodeOptionsOf(flags, defaultDirectory, logger), declarations };
@@ -38,6 +42,7 @@ export async function runNode(flags: StartFlags, defaultDirectory: string): Prom
     await using node = await startNode({ ...options, s3, signal });
     watchFiles(node, flags, logger);
     tuneServerProcess();
+    if (options.disks?.length) watchMainThread();
     if (flags.json) printJson(readyLine(node, options));
     else printWelcome(node, options);
     const failure = await Promise.race([isStopped, node.stopped]);
@@ -96,7 +101,13 @@ function printWelcome(node: StoreNode, options: NodeOptions): void {
     ['  Ozone gRPC', ozone && formatAddress({ ...ozone, port: ozone.grpcPort })],
     ['  Node', `${address} (${node.roles.join(', ')})`],
     ['  Metrics', node.monitoringUrl && `${node.monitoringUrl}/metrics`],
-    ['  Data', resolve(options.directory)],
+    [
+      '  Data',
+      [options.directory ?? [], options.disks ?? []]
+        .flat()
+        .map((path) => resolve(path))
+        .join(', '),
+    ],
   ];
   printLine('The object store is ready.');
   printLine();

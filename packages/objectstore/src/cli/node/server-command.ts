@@ -1,9 +1,11 @@
 /** `server`: MinIO's command line for one node. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { badArgument } from 'kontiki/cli';
 import { list, repeated } from '../arguments.js';
+import { expandDrives, policyOfStorageClass } from './drive-paths.js';
 import { listVariable } from './minio-environment.js';
 import type { StartFlags } from './start-options.js';
 
@@ -28,11 +30,33 @@ interface ServerFlags extends Pick<StartFlags, SharedFlag | 'masterKeyFile' | 'm
   readonly certsDir?: string;
 }
 
+/** One directory holds the node. Several are its drives, and it then has no `--dir`. */
+function storageOf(
+  patterns: readonly string[],
+  flags: ServerFlags,
+): Pick<StartFlags, 'dir' | 'disk' | 'redundancy'> {
+  if (patterns.some((pattern) => /^https?:/.test(pattern))) {
+    throw badArgument('`server` runs one node on its own drives. For several nodes use `start`');
+  }
+  const paths = expandDrives(patterns);
+  const taken = paths.find((path) => existsSync(join(path, '.minio.sys')));
+  if (taken !== undefined) {
+    const next = 'Use an empty directory, and copy the objects with `mc mirror`';
+    throw badArgument(`${taken} holds the data of MinIO, which this store cannot read. ${next}`);
+  }
+  if (paths.length === 1) return { dir: paths[0] as string };
+  const disk = [...paths, ...(flags.disk ?? [])];
+  const storageClass = process.env['MINIO_STORAGE_CLASS_STANDARD'];
+  const redundancy =
+    flags.redundancy ?? (storageClass && policyOfStorageClass(storageClass, disk.length));
+  return { disk, ...(redundancy && { redundancy }) };
+}
+
 export function addServerCommand(program: Command, port: (text: string) => number): void {
   program
     .command('server')
     .description("run one node with MinIO's command line; S3 listens on all interfaces")
-    .argument('<directory...>', 'where the node keeps its data')
+    .argument('<directory...>', 'where the node keeps its data, or its drives, as in /data{1...4}')
     .addOption(
       new Option('--address <host:port>', 'the interface and port for S3')
         .env('MINIO_ADDRESS')
@@ -56,16 +80,8 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     .option('--quiet', 'has no effect')
     .option('--anonymous', 'has no effect')
     .option('--json', 'print one line of JSON when the node is ready')
-    .action(async ([dir = '', another]: string[], flags: ServerFlags) => {
-      if (another !== undefined || /\{\d+\.\.\.\d+\}|^https?:/.test(dir)) {
-        const next =
-          'For several disks add --disk and --redundancy, and for several nodes use `start`';
-        throw badArgument(`\`server\` takes one directory. ${next}`);
-      }
-      if (existsSync(join(dir, '.minio.sys'))) {
-        const next = 'Use an empty directory, and copy the objects with `mc mirror`';
-        throw badArgument(`${dir} holds the data of MinIO, which this store cannot read. ${next}`);
-      }
+    .action(async (patterns: string[], flags: ServerFlags) => {
+      const storage = storageOf(patterns, flags);
       if (/^(on|true|yes|1)$/i.test(process.env['MINIO_KMS_AUTO_ENCRYPTION'] ?? '')) {
         const next = 'Remove it, and give each bucket a default with `mc encrypt set sse-s3`';
         throw badArgument(`MINIO_KMS_AUTO_ENCRYPTION is not supported. ${next}`);
@@ -83,8 +99,11 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
           httpsCert: join(certsDir, 'public.crt'),
           httpsKey: join(certsDir, 'private.key'),
         }),
-        usedVariables: ['MINIO_ADDRESS', 'MINIO_CONSOLE_ADDRESS'],
+        usedVariables: ['MINIO_ADDRESS', 'MINIO_CONSOLE_ADDRESS', 'MINIO_STORAGE_CLASS_STANDARD'],
       };
-      await runNode({ ...rest, ...listeners, dir, allowedOrigins, logLevel: 'warn' }, dir);
+      await runNode(
+        { ...rest, ...listeners, ...storage, allowedOrigins, logLevel: 'warn' },
+        undefined,
+      );
     });
 }

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { LOG_LEVELS } from 'kontiki';
 import { addTlsOptions, integer, list, pairs, port, repeated } from '../arguments.js';
@@ -14,7 +15,10 @@ export function addStartCommand(program: Command): void {
   const command = program
     .command('start')
     .description('run a node; without options, a durable store on this machine')
-    .option('--dir <directory>', `where the node keeps its data (default: ./${DEFAULT_DIRECTORY})`)
+    .option(
+      '--dir <directory>',
+      `where the node keeps its metadata (default: on the disks, or ./${DEFAULT_DIRECTORY})`,
+    )
     .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
     .option('--zone <name>', 'the rack or site of the node; data is spread over zones')
     .option('--bucket <names>', 'create these buckets if they are missing', list)
@@ -63,7 +67,9 @@ export function addStartCommand(program: Command): void {
     .addHelpText('after', ENVIRONMENT_HELP)
     .action(async (flags: StartFlags) => {
       const { runNode } = await import('./run-node.js');
-      await runNode(flags, DEFAULT_DIRECTORY);
+      // A node that has begun in the default directory stays there.
+      const hasOnlyDisks = flags.disk !== undefined && !existsSync(DEFAULT_DIRECTORY);
+      await runNode(flags, hasOnlyDisks ? undefined : DEFAULT_DIRECTORY);
     });
   addTlsOptions(command);
   addServerCommand(program, integer(1, 65_529));

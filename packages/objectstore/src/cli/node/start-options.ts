@@ -70,7 +70,7 @@ const SETTING = /^(om|scm|datanode|s3|transfer|ozone(?=\.[a-z]+[A-Z]))\.(\w+)$/;
 
 export function nodeOptionsOf(
   flags: StartFlags,
-  defaultDirectory: string,
+  defaultDirectory: string | undefined,
   logger: Logger,
 ): NodeOptions {
   const entries = [...readConfiguration(flags.conf ?? [], logger), ...(flags.set ?? [])];

@@ -9,6 +9,7 @@
  * 3. The row names the target as its disk, and the source as `replacedDiskId`. A start verifies
  *    the replica on the target, and then removes the folder on the source.
  */
+import { crc32c } from 'kontiki/internal';
 import { contentOf, makeDirectory, writeFile } from '../../common/files.js';
 import type { Throttle } from '../../common/tasks.js';
 import { StoreError } from '../../model/errors.js';
@@ -22,16 +23,20 @@ import { assertMounted } from './disk-identity.js';
 
 export const incomingDirectoryOf = (disk: Disk): string => `${disk.path}/incoming`;
 
-/** Nothing writes to it, and it is not known or suspected to be corrupt. */
-export function isMovable({ isReplica, integrity, row }: Container): boolean {
-  return isReplica && row.state === 'closed' && integrity === 'intact' && !row.isUntidy;
+/**
+ * Nothing writes to it. A corrupt one moves only to empty its disk, and then as it is, so that a
+ * block which is lost for good does not keep the others there.
+ */
+export function isMovable({ isReplica, integrity, row, disk }: Container): boolean {
+  if (!isReplica || row.state !== 'closed' || (row.isUntidy && disk?.isWritable)) return false;
+  return integrity === 'intact' || (integrity !== 'unverified' && disk?.isEmptying === true);
 }
 
 export interface MoveOrder {
   readonly container: Container;
   readonly target: Disk;
   readonly throttle: Throttle;
-  readonly orphans: Pick<Orphans, 'rescue'>;
+  readonly orphans: Pick<Orphans, 'rescue' | 'leave'>;
   /** Is asked again before anything is removed. */
   isAllowed(): boolean;
 }
@@ -43,16 +48,16 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
   const { disk: source, directory: from } = container;
   const incoming = incomingDirectoryOf(target);
   const to = `${target.containersDirectory}/${container.id}`;
-  const mayGoOn = (): boolean =>
-    isMovable(container) && target.failure === undefined && order.isAllowed();
+  const mayGoOn = (): boolean => isMovable(container) && target.isWritable && order.isAllowed();
   if (source === undefined || !mayGoOn()) return false;
   await container.settled();
   await assertMounted(fs, target);
   try {
     await fs.removeTree(incoming);
     await makeDirectory(fs, incoming);
-    await copyFiles(environment, order, incoming);
-    await verifyCopy(environment, container, incoming);
+    const checksums = await copyFiles(environment, order, incoming);
+    if (container.isCorrupt) await compareFiles(environment, checksums);
+    else await verifyCopy(environment, container, incoming);
     await assertMounted(fs, target);
     if (!mayGoOn()) return false;
     container.beginMove(target);
@@ -72,6 +77,10 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
   metrics.moved.increment(container.row.usedBytes);
   if (!container.isReplica) return true;
   await assertMounted(fs, source);
+  if (source.isReadOnly) {
+    await order.orphans.leave(from, { copy: container, disk: source });
+    return true;
+  }
   await fs.removeTree(from);
   files.forgetDirectory(from);
   await fs.syncDirectory(source.containersDirectory);
@@ -79,22 +88,39 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
   return true;
 }
 
+/** Returns the checksum of each new file, by its path. */
 async function copyFiles({ fs, signal }: Environment, order: MoveOrder, folder: string) {
   const { container, target, throttle, orphans } = order;
+  const checksums = new Map<string, number>();
   for (const { name } of await fs.list(container.directory)) {
     if (!OWN_FILE.test(name) && name !== MANIFEST) {
-      await orphans.rescue(container, name);
+      if (container.disk?.isWritable) await orphans.rescue(container, name);
       continue;
     }
-    await writeFile(fs, `${folder}/${name}`, async (append) => {
+    const path = `${folder}/${name}`;
+    checksums.set(path, 0);
+    await writeFile(fs, path, async (append) => {
       for await (const part of contentOf(fs, `${container.directory}/${name}`)) {
         await throttle.take(part.length, signal);
         target.take(part.length);
+        checksums.set(path, crc32c(part, checksums.get(path)));
         await append(part);
       }
     });
   }
   await fs.syncDirectory(folder);
+  return checksums;
+}
+
+/**
+ * Every byte of a corrupt container counts, since a repair may yet put a block together from it.
+ */
+async function compareFiles({ fs }: Environment, checksums: ReadonlyMap<string, number>) {
+  for (const [path, expected] of checksums) {
+    let checksum = 0;
+    for await (const part of contentOf(fs, path)) checksum = crc32c(part, checksum);
+    if (checksum !== expected) throw new StoreError('Corrupt', `${path} differs from its original`);
+  }
 }
 
 /** Reads every block from the copy. If one is bad, the original is read too, which may mark it. */

@@ -77,9 +77,11 @@ export class DiskBalancer {
     if (disks.working.length < 2 || !this.#isAllowed()) return undefined;
     const rankOf = (disk: Disk): number => (disk.isEmptying ? 2 : shareOf(usageOf(disk)));
     const ranked = disks.working.sort((a, b) => rankOf(a) - rankOf(b));
-    const usable = ranked.filter(({ isEmptying }) => !isEmptying);
+    const usable = ranked.filter((one) => one.isWritable && one.isPrompt && !one.isEmptying);
     const named = usable.filter(({ isNamed }) => isNamed);
     for (const source of ranked.toReversed()) {
+      // A move would free no space there.
+      if (source.isReadOnly && !source.isEmptying) continue;
       const fits = (target: Disk, bytes: number): boolean =>
         target.freeBytes >= bytes + packBytes &&
         (source.isEmptying || isWorthMoving(usageOf(source), usageOf(target), bytes, threshold));

@@ -12,8 +12,8 @@ import type { Disk } from './disk.js';
 const FORMAT_VERSION = 1;
 const IDENTITY_FILE = 'disk.json';
 export const LOCK_FILE = 'in_use.lock';
-/** What a disk may hold before it is formatted. */
-const LEFTOVERS = new Set(['lost+found', `${IDENTITY_FILE}.new`, LOCK_FILE]);
+/** What a disk may hold before it is formatted. A node without `--dir` begins in `metadata`. */
+const LEFTOVERS = new Set(['lost+found', `${IDENTITY_FILE}.new`, LOCK_FILE, 'metadata']);
 
 const VERSIONED = v.object({ version: v.number() });
 const IDENTITY = v.object({

@@ -1,11 +1,23 @@
+/**
+ * A disk, and its state (spec: O-88). `Disks` makes the transitions.
+ *
+ * - `healthy` and `slow` follow from how long its operations take. A slow disk is used last.
+ * - `read-only`: it has refused a write. It serves reads, and can be emptied.
+ * - `hung`, `failing` and `absent`: it is not used, and its containers are absent. Such an object
+ *   stays failed, so that whatever still refers to it stops. A disk that returns is a new object.
+ */
 import type { FileLock } from 'kontiki';
+import { isTimeout } from '../../drive/errors.js';
 import { isStoreError, problemOf, StoreError, textDetailOf } from '../../model/errors.js';
-import type { DiskReport } from '../../rpc/api/scm-api.js';
+import type { DiskReport, DiskState } from '../../rpc/api/scm-api.js';
+import type { Device } from '../../rpc/devices.js';
 import type { Environment } from '../environment.js';
+import type { DiskQueue } from './disk-queues.js';
 
 /** Why a disk is not in use. */
 export type DiskFailure = NonNullable<DiskReport['failureParts']> & {
   readonly state: 'failed' | 'missing' | 'replaced';
+  readonly isHung?: true;
 };
 
 export function diskFailureOf(error: unknown): DiskFailure {
@@ -16,16 +28,18 @@ export function diskFailureOf(error: unknown): DiskFailure {
     problem: problemOf(error),
     ...(next && { next }),
     ...(ownerId && { ownerId }),
+    ...(isTimeout(error) && { isHung: true }),
   };
 }
 
-/** A data directory. Once it has failed it stays so; a repaired one is a new object. */
 export class Disk {
   readonly id: string;
   readonly path: string;
+  readonly queue: DiskQueue;
   /** The size of its blocks. */
   usedBytes = 0;
   failure: DiskFailure | undefined;
+  isReadOnly = false;
   /** False for one that holds containers and that the node's options leave out. */
   isNamed = true;
   /** An operator wants its containers moved to other disks. */
@@ -34,14 +48,39 @@ export class Disk {
   keepsData = true;
   /** Keeps another process from using it. */
   lock: FileLock | undefined;
+  /** Unknown for a disk that could not be opened. */
+  device: Device | undefined;
+  /** How many disks of the node divide the space of its file system. */
+  shares = 1;
   readonly #settings: Environment['settings'];
   #totalBytes = 0;
   #availableBytes = 0;
 
-  constructor(id: string, path: string, settings: Environment['settings']) {
+  constructor(
+    id: string,
+    path: string,
+    { settings, queues }: Pick<Environment, 'settings' | 'queues'>,
+  ) {
     this.id = id;
     this.path = path;
+    this.queue = queues.at(path);
     this.#settings = settings;
+  }
+
+  get state(): DiskState {
+    const { failure } = this;
+    if (failure === undefined) {
+      return this.isReadOnly ? 'read-only' : this.isPrompt ? 'healthy' : 'slow';
+    }
+    return failure.isHung ? 'hung' : failure.state === 'failed' ? 'failing' : 'absent';
+  }
+
+  get isPrompt(): boolean {
+    return this.queue.drive.pace === 'prompt';
+  }
+
+  get isWritable(): boolean {
+    return this.failure === undefined && !this.isReadOnly;
   }
 
   get containersDirectory(): string {
@@ -50,9 +89,10 @@ export class Disk {
 
   /** What new blocks may use. */
   get freeBytes(): number {
-    if (this.failure !== undefined) return 0;
+    if (!this.isWritable) return 0;
     const belowCapacity = this.#settings.diskCapacityBytes - this.usedBytes;
-    return Math.max(0, Math.min(belowCapacity, this.#availableBytes - this.#reserveBytes));
+    const share = Math.floor((this.#availableBytes - this.#reserveBytes) / this.shares);
+    return Math.max(0, Math.min(belowCapacity, share));
   }
 
   /** Until its containers are closed, a follower may use half of the reserve. */
@@ -61,11 +101,12 @@ export class Disk {
   }
 
   get report(): DiskReport {
-    const { id, path, freeBytes, usedBytes, failure } = this;
-    const capacityBytes = Math.min(this.#totalBytes, this.#settings.diskCapacityBytes);
-    const report = { id, path, capacityBytes, freeBytes, usedBytes };
-    if (failure === undefined) return report;
-    const { state: _state, ...failureParts } = failure;
+    const { id, path, state, freeBytes, usedBytes, failure, device } = this;
+    const share = Math.floor(this.#totalBytes / this.shares);
+    const capacityBytes = Math.min(share, this.#settings.diskCapacityBytes);
+    const report = { id, path, state, capacityBytes, freeBytes, usedBytes };
+    if (failure === undefined) return { ...report, ...(device && { device: device.drive }) };
+    const { state: _state, isHung: _isHung, ...failureParts } = failure;
     const { problem, next } = failure;
     return { ...report, failure: next ? `${problem}. ${next}` : problem, failureParts };
   }
@@ -85,8 +126,8 @@ export class Disk {
     if (this.isExhausted) throw new StoreError('ClusterFull', `${this.path} is full`);
   }
 
-  async measure(fs: Pick<Environment['fs'], 'space'>): Promise<void> {
-    const { totalBytes, availableBytes } = await fs.space(this.path);
+  async measure(): Promise<void> {
+    const { totalBytes, availableBytes } = await this.queue.fs.space(this.path);
     this.#totalBytes = totalBytes;
     this.#availableBytes = availableBytes;
   }

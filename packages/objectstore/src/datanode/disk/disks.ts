@@ -2,29 +2,15 @@ import { resolve } from 'node:path';
 import { codeOf } from '../../common/files.js';
 import { randomUuid } from '../../common/ids.js';
 import { logEvent } from '../../common/log-events.js';
-import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
-import { createDirectory } from '../../rpc/file-system.js';
+import { allFinished } from '../../common/tasks.js';
+import { isDriveError, isOutOfSpace, isReadOnly } from '../../drive/errors.js';
+import { messageOf, StoreError } from '../../model/errors.js';
 import type { Environment } from '../environment.js';
-import { DISKS, EMPTYING, INDEX_ID } from '../storage/rows.js';
+import { DISKS, EMPTYING } from '../storage/rows.js';
 import { Disk, type DiskFailure, diskFailureOf } from './disk.js';
-import {
-  checkOwner,
-  type DiskIdentity,
-  formatDisk,
-  isEmptyDisk,
-  isMounted,
-  LOCK_FILE,
-  readDiskIdentity,
-  unusable,
-  writeDiskIdentity,
-} from './disk-identity.js';
-import { diskIdByMark, renewMark } from './disk-marks.js';
-
-export interface DiskOwner {
-  readonly clusterId: string;
-  readonly nodeId: string;
-  readonly formerClusterIds: readonly string[];
-}
+import { isEmptyDisk, isMounted } from './disk-identity.js';
+import { renewMark } from './disk-marks.js';
+import { DiskOpener, type DiskOwner } from './disk-opener.js';
 
 const MISSING: DiskFailure = { state: 'missing', problem: 'it is missing' };
 const REPLACED: DiskFailure = { state: 'replaced', problem: 'another disk is at its path' };
@@ -37,35 +23,55 @@ export interface DiskPaths {
   readonly defaultDisk?: string | undefined;
 }
 
-/** The disks of a datanode: their identities, health and space. */
+export interface DiskEvents {
+  /** It has failed or returned, or has become read-only or ceased to be. */
+  onChange(disk: Disk): void;
+  /** A disk has become slow, or has ceased to be. */
+  onPace(): void;
+  /** Whether nothing still works on what the disk with this id had when it failed. */
+  mayReturn(id: string): boolean;
+  /** Takes in the folders of a disk that has returned. Nothing else uses the disk before that. */
+  scan(disk: Disk): Promise<void>;
+}
+
+/** The disks of a datanode, and the changes of their states; see `disk.ts`. */
 export class Disks {
   readonly all: Disk[] = [];
   readonly #environment: Environment;
-  readonly #owner: Omit<DiskIdentity, 'id'>;
-  readonly #formerClusterIds: readonly string[];
-  readonly #onChange: (disk: Disk) => void;
+  readonly #opener: DiskOpener;
+  readonly #events: DiskEvents;
   /** Why each disk that holds containers and is not named could not be opened, by its id. */
   readonly #unnamedFailures = new Map<string, DiskFailure>();
+  /** The paths that are being checked. */
+  readonly #checking = new Set<string>();
+  /** The paths that are getting a new mark. */
+  readonly #marking = new Set<string>();
+  /** The disks whose folders are being taken in. */
+  readonly #returning = new Set<Disk>();
 
-  /** `onChange` is called when a disk has failed, or has replaced one that had. */
-  constructor(environment: Environment, owner: DiskOwner, onChange: (disk: Disk) => void) {
-    const { index, runtime } = environment;
-    const indexId = index.get(INDEX_ID, '') ?? randomUuid(runtime);
-    index.write((tx) => tx.put(INDEX_ID, '', indexId));
+  constructor(environment: Environment, owner: DiskOwner, events: DiskEvents) {
     this.#environment = environment;
-    this.#owner = { clusterId: owner.clusterId, nodeId: owner.nodeId, indexId };
-    this.#formerClusterIds = owner.formerClusterIds;
-    this.#onChange = onChange;
+    this.#opener = new DiskOpener(environment, owner);
+    this.#events = events;
+    environment.queues.onPace = (path) => {
+      for (const disk of [...this.working, ...this.#returning].filter((one) => one.path === path)) {
+        const { drive } = disk.queue;
+        if (drive.pace === 'hung') this.fail(disk, drive.timeout);
+        else events.onPace();
+      }
+    };
   }
 
+  /** Those that can be read. */
   get working(): Disk[] {
     return this.all.filter(({ failure }) => failure === undefined);
   }
 
-  /** The disks for new data: those that work and are not being emptied, if there are any. */
+  /** The disks for new data: those that take writes and are not being emptied, if there are any. */
   get lasting(): Disk[] {
-    const lasting = this.working.filter(({ isEmptying }) => !isEmptying);
-    return lasting.length > 0 ? lasting : this.working;
+    const writable = this.all.filter(({ isWritable }) => isWritable);
+    const lasting = writable.filter(({ isEmptying }) => !isEmptying);
+    return lasting.length > 0 ? lasting : writable;
   }
 
   /**
@@ -73,19 +79,22 @@ export class Disks {
    * opens the disks in `usedIds` that no path has led to, so that an omission drops no disk.
    */
   async open(paths: DiskPaths, usedIds: ReadonlySet<string>): Promise<void> {
-    const { index, settings, runtime } = this.#environment;
+    const { index, runtime, queues } = this.#environment;
     const known = await index.all(DISKS);
     const used = known.filter(([id]) => usedIds.has(id));
     await index.flush();
     const fallback = paths.defaultDisk === undefined ? [] : [resolve(paths.defaultDisk)];
     const usesDefault = used.length === 0 || used.some(([, path]) => fallback.includes(path));
-    const named = paths.disks.length === 0 && usesDefault ? fallback : paths.disks;
-    for (const path of new Set(named.map((given) => resolve(given)))) {
+    const given = paths.disks.length === 0 && usesDefault ? fallback : paths.disks;
+    const named = [...new Set(given.map((path) => resolve(path)))];
+    // Several disks that hang then take no longer than one. The errors recur below.
+    await Promise.allSettled(named.map((path) => queues.at(path).fs.exists(`${path}/disk.json`)));
+    for (const path of named) {
       const formerId = known.findLast(([, formerPath]) => formerPath === path)?.[0];
       try {
         this.all.push(await this.#open(path, formerId !== undefined));
       } catch (error) {
-        const disk = new Disk(formerId ?? randomUuid(runtime), path, settings);
+        const disk = new Disk(formerId ?? randomUuid(runtime), path, this.#environment);
         disk.isEmptying = index.get(EMPTYING, disk.id) === true;
         this.all.push(disk);
         this.#markFailed(disk, error);
@@ -94,6 +103,7 @@ export class Disks {
     for (const [id, path] of used) {
       if (this.find(id) === undefined) await this.#openUnnamed(id, [...fallback, path]);
     }
+    this.#divideSpace();
   }
 
   /** The disk with this id, if it works. */
@@ -118,12 +128,14 @@ export class Disks {
     return this.working.some((other) => other.path === path && other.id !== id);
   }
 
-  /** The disk for a new container: the one with the most space for each open container. */
+  /** The disk for a new container: a prompt one with the most space for each open container. */
   choose(openContainersOn: (disk: Disk) => number): Disk | undefined {
     const score = (disk: Disk): number => disk.freeBytes / (1 + openContainersOn(disk));
     const enoughBytes = 2 * this.#environment.settings.packBytes;
-    const named = this.lasting.filter((disk) => disk.isNamed && disk.freeBytes >= enoughBytes);
-    return (named.length > 0 ? named : this.lasting).sort((a, b) => score(b) - score(a))[0];
+    const best = this.lasting.filter(
+      ({ isNamed, isPrompt, freeBytes }) => isNamed && isPrompt && freeBytes >= enoughBytes,
+    );
+    return (best.length > 0 ? best : this.lasting).sort((a, b) => score(b) - score(a))[0];
   }
 
   /** The disk that an operator names. */
@@ -137,75 +149,47 @@ export class Disks {
     );
   }
 
-  /** Begins or ends the emptying of the disk at `path`. It is durable with the next flush. */
-  setEmptying(path: string, isEmptying: boolean): void {
-    const disk = this.at(path);
-    const refuse = (why: string): StoreError => new StoreError('InvalidArgument', why);
-    if (isEmptying && !disk.isEmptying && disk.failure !== undefined) {
-      throw refuse(
-        `${path} has failed, so nothing can be moved from it. \`status\` says what to do`,
-      );
-    }
-    if (isEmptying && this.working.every((one) => one === disk || one.isEmptying)) {
-      const next = 'Restart it with another --disk first, or decommission it';
-      throw refuse(`the node would have no working disk besides ${path}. ${next}`);
-    }
+  /** Begins or ends the emptying of a disk. It is durable with the next flush. */
+  setEmptying(disk: Disk, isEmptying: boolean): void {
     this.#environment.index.write((tx) =>
       isEmptying ? tx.put(EMPTYING, disk.id, true) : tx.delete(EMPTYING, disk.id),
     );
     disk.isEmptying = isEmptying;
   }
 
+  /** Draws the consequences of a failed write or fsync. */
+  onWriteError(disk: Disk, error: unknown): void {
+    if (isOutOfSpace(error)) disk.consume(Number.MAX_SAFE_INTEGER);
+    else if (isReadOnly(error)) this.#markReadOnly(disk, error);
+    else if (isDriveError(error)) this.fail(disk, error);
+  }
+
   fail(disk: Disk, cause: unknown): void {
     if (disk.failure !== undefined) return;
     this.#markFailed(disk, cause);
     this.#environment.files.forgetDirectory(disk.path);
-    this.#onChange(disk);
+    this.#divideSpace();
+    this.#events.onChange(disk);
   }
 
-  /** Measures each disk, fails one that is gone or swapped, and formats an empty replacement. */
-  async check(): Promise<void> {
-    const { fs } = this.#environment;
-    for (const [n, disk] of this.all.entries()) {
-      if (disk.failure !== undefined) {
-        await this.#unlock(disk);
-        // The reason why it cannot be used has been reported.
-        if (!disk.isNamed || !(await isEmptyDisk(fs, disk.path).catch(() => false))) continue;
-        // It was taken out on purpose, and its mount point is no new disk.
-        if (disk.isEmptying) continue;
-        const replacement = await this.#open(disk.path, true).catch(() => undefined);
-        if (replacement === undefined) continue;
-        this.all[n] = replacement;
-        this.#onChange(replacement);
-        continue;
-      }
-      try {
-        const identity = await readDiskIdentity(fs, disk.path);
-        if (identity !== undefined) checkOwner(identity, this.#owner, this.#formerClusterIds);
-        if (identity?.id !== disk.id) {
-          const next = 'Put it back and restart the node, or create an empty directory there';
-          throw unusable('it was removed, wiped or swapped', next);
-        }
-        await disk.measure(fs);
-      } catch (error) {
-        if (codeOf(error) !== 'EMFILE' && codeOf(error) !== 'ENFILE') this.fail(disk, error);
-      }
-    }
+  /**
+   * Measures each disk, notices one that is gone, swapped or read-only, and takes one into use that
+   * has recovered or was replaced. A disk whose last check has not ended is left out.
+   */
+  check(): Promise<void> {
+    const due = this.all.filter(({ path }) => !this.#checking.has(path));
+    const checks = due.map((disk) => {
+      this.#checking.add(disk.path);
+      const checked = disk.failure === undefined ? this.#checkWorking(disk) : this.#tryAgain(disk);
+      return checked.finally(() => this.#checking.delete(disk.path));
+    });
+    return allFinished(checks);
   }
 
   /** See `disk-marks.ts`. A disk that cannot be marked now, as a full one, keeps its old mark. */
   async renewMarks(): Promise<void> {
-    const { fs, logger } = this.#environment;
-    for (const disk of this.working) {
-      try {
-        if (await isMounted(fs, disk)) await renewMark(this.#environment, disk);
-      } catch (error) {
-        const code = codeOf(error);
-        if (code === 'EIO') this.fail(disk, error);
-        const level = code === 'ENOSPC' || code === 'EDQUOT' ? 'debug' : 'warn';
-        logger.log(level, `the disk ${disk.path} was not marked: ${messageOf(error)}`);
-      }
-    }
+    const idle = this.all.filter(({ isWritable, path }) => isWritable && !this.#marking.has(path));
+    await Promise.all(idle.map((disk) => this.#renewMark(disk)));
   }
 
   /** Stops reporting a failed disk that no option names. */
@@ -216,24 +200,113 @@ export class Disks {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.all.map((disk) => this.#unlock(disk)));
+    await Promise.all(this.all.map((disk) => this.#opener.unlock(disk)));
   }
 
-  async #unlock(disk: Disk): Promise<void> {
-    const { lock } = disk;
-    disk.lock = undefined;
-    await lock?.release().catch((error) => {
-      const text = `the lock of the disk ${disk.path} was not released: ${messageOf(error)}`;
-      this.#environment.logger.log(disk.failure === undefined ? 'warn' : 'debug', text);
-    });
+  async #renewMark(disk: Disk): Promise<void> {
+    const { fs, logger } = this.#environment;
+    this.#marking.add(disk.path);
+    try {
+      if (await isMounted(fs, disk)) await renewMark(this.#environment, disk);
+    } catch (error) {
+      if (!isOutOfSpace(error)) this.onWriteError(disk, error);
+      const level = isOutOfSpace(error) ? 'debug' : 'warn';
+      logger.log(level, `the disk ${disk.path} was not marked: ${messageOf(error)}`);
+    }
+    this.#marking.delete(disk.path);
+  }
+
+  async #checkWorking(disk: Disk): Promise<void> {
+    const { fs, backoff } = disk.queue;
+    try {
+      await this.#opener.checkIdentity(disk);
+      await disk.measure();
+      if (!(await fs.isWritable(disk.path))) {
+        // That call also says no when the disk has just gone, which this one tells apart.
+        await this.#opener.checkIdentity(disk);
+        return this.#markReadOnly(disk, new Error('its file system refuses writes'));
+      }
+      if (!disk.isReadOnly || !backoff.isOver) return;
+      await this.#opener.lock(disk);
+      await this.#opener.probe(disk);
+      disk.isReadOnly = false;
+      this.#environment.logger.log('warn', `the disk ${disk.path} takes writes again`);
+      this.#events.onChange(disk);
+    } catch (error) {
+      if (codeOf(error) === 'EMFILE' || codeOf(error) === 'ENFILE') return;
+      if (disk.isReadOnly && isReadOnly(error)) backoff.noteFailure(error);
+      else this.fail(disk, error);
+    }
+  }
+
+  /** Opens what is at the path of a failed disk: that disk again, a former one, or an empty one. */
+  async #tryAgain(failed: Disk): Promise<void> {
+    const { fs, logger, signal } = this.#environment;
+    const { path, queue } = failed;
+    await this.#opener.unlock(failed);
+    if (!queue.drive.isIdle) return;
+    let disk: Disk | undefined;
+    try {
+      if (await isEmptyDisk(fs, path)) {
+        // One that was emptied was taken out on purpose, and its mount point is no new disk.
+        if (!failed.isNamed || failed.isEmptying) return;
+      } else if (!queue.backoff.isOver) return;
+      const identity = await this.#opener.identify(path);
+      if (identity !== undefined && !this.#events.mayReturn(identity.id)) return;
+      disk = await this.#open(path, true);
+      disk.isNamed = failed.isNamed;
+      if (!disk.isReadOnly) await this.#opener.probe(disk);
+      this.#returning.add(disk);
+      await this.#events.scan(disk);
+    } catch (error) {
+      signal.throwIfAborted();
+      // Why it has failed is reported, unless it gets further now.
+      if (disk !== undefined) this.fail(disk, error);
+      else logger.log('debug', `the disk ${path} still cannot be used: ${messageOf(error)}`);
+    }
+    if (disk === undefined) return;
+    this.#returning.delete(disk);
+    const n = this.all.indexOf(failed);
+    this.all.splice(n < 0 ? this.all.length : n, 1, disk);
+    if (disk.failure !== undefined) return;
+    const isBack = disk.id === failed.id;
+    if (isBack)
+      logger.log('warn', `the disk ${path} is in use again`, logEvent({ code: 'disk-back' }));
+    this.#divideSpace();
+    this.#events.onChange(disk);
+    if (disk.isWritable) await this.#renewMark(disk);
+  }
+
+  #markReadOnly(disk: Disk, cause: unknown): void {
+    if (!disk.isWritable) return;
+    disk.isReadOnly = true;
+    disk.queue.backoff.noteFailure(cause);
+    const text = `the disk ${disk.path} is only read from now on: ${messageOf(cause)}`;
+    this.#environment.logger.log('error', text, logEvent({ code: 'disk-read-only' }));
+    this.#events.onChange(disk);
   }
 
   #markFailed(disk: Disk, cause: unknown): void {
     disk.failure = diskFailureOf(cause);
+    disk.queue.backoff.noteFailure(cause);
     const { path } = disk;
-    const event = logEvent({ code: 'disk-failed', path, isIoError: codeOf(cause) === 'EIO' });
+    const event = logEvent({ code: 'disk-failed', path, isIoError: isDriveError(cause) });
     const text = `the disk ${path} is not used: ${messageOf(cause)}`;
     this.#environment.logger.log('error', text, event);
+  }
+
+  /** Folders on one file system have its space once, and not once each. */
+  #divideSpace(): void {
+    const { working } = this;
+    for (const disk of working) {
+      const { fileSystem } = disk.device ?? {};
+      disk.shares = working.filter(({ device }) => device?.fileSystem === fileSystem).length;
+    }
+  }
+
+  #open(path: string, wasUsed: boolean): Promise<Disk> {
+    const isReturning = (id: string) => [...this.#returning].find((disk) => disk.id === id);
+    return this.#opener.open(path, wasUsed, (id) => this.find(id) ?? isReturning(id));
   }
 
   async #openUnnamed(id: string, paths: readonly string[]): Promise<void> {
@@ -241,7 +314,7 @@ export class Disks {
     for (const path of paths) {
       if (this.all.some((disk) => disk.path === path)) continue;
       try {
-        if ((await this.#identify(path))?.id !== id) continue;
+        if ((await this.#opener.identify(path))?.id !== id) continue;
         const disk = await this.#open(path, true);
         disk.isNamed = false;
         this.all.push(disk);
@@ -251,66 +324,5 @@ export class Disks {
         this.#unnamedFailures.set(id, diskFailureOf(error));
       }
     }
-  }
-
-  async #open(path: string, wasUsed: boolean): Promise<Disk> {
-    const { fs, index, settings } = this.#environment;
-    const identity = (await this.#identify(path)) ?? (await this.#format(path, wasUsed));
-    checkOwner(identity, this.#owner, this.#formerClusterIds);
-    const twin = this.find(identity.id);
-    if (twin !== undefined) {
-      const next =
-        'Remove one of the two --disk flags, keep the current disk, and restart the node';
-      throw unusable(`it is the same disk as ${twin.path}, or a copy of it`, next);
-    }
-    const disk = new Disk(identity.id, path, settings);
-    disk.isEmptying = index.get(EMPTYING, disk.id) === true;
-    disk.lock = await fs.tryLock(`${path}/${LOCK_FILE}`, '');
-    if (disk.lock === undefined) {
-      throw unusable('a running copy of this node uses it', 'Stop one of the two');
-    }
-    try {
-      if (!(await fs.exists(disk.containersDirectory))) {
-        await fs.mkdir(disk.containersDirectory, { recursive: false });
-        await fs.syncDirectory(path);
-      }
-      await disk.measure(fs);
-    } catch (error) {
-      await this.#unlock(disk);
-      throw error;
-    }
-    index.write((tx) => tx.put(DISKS, disk.id, path));
-    return disk;
-  }
-
-  /** A lost or corrupt `disk.json` is written again if the disk's mark proves which disk it is. */
-  async #identify(path: string): Promise<DiskIdentity | undefined> {
-    const { fs, logger } = this.#environment;
-    const [read] = await Promise.allSettled([readDiskIdentity(fs, path)]);
-    const isLost = read.status === 'fulfilled' ? !read.value : isStoreError(read.reason, 'Corrupt');
-    const id = isLost ? await diskIdByMark(this.#environment, path) : undefined;
-    if (id === undefined) {
-      if (read.status === 'rejected') throw read.reason;
-      return read.value;
-    }
-    const identity = { id, ...this.#owner };
-    await writeDiskIdentity(fs, path, identity);
-    logger.log('warn', `the file disk.json of ${path} was lost or corrupt, and is written again`);
-    return identity;
-  }
-
-  async #format(path: string, wasUsed: boolean): Promise<DiskIdentity> {
-    const { fs, runtime, logger } = this.#environment;
-    if (!(await fs.exists(path))) {
-      if (wasUsed) {
-        const next = 'Mount it and restart, or create an empty directory there';
-        throw unusable('it is missing', next, { isMissing: true });
-      }
-      await createDirectory(fs, path, 0o777);
-    }
-    const identity = { id: randomUuid(runtime), ...this.#owner };
-    await formatDisk(this.#environment, path, identity);
-    if (wasUsed) logger.log('warn', `the disk ${path} is empty, and is used as a new one`);
-    return identity;
   }
 }

@@ -1,5 +1,6 @@
 import type { Logger, VirtualFile, VirtualFileSystem } from 'kontiki';
 import { codeOf, unlessMissing } from '../../common/files.js';
+import { isReadOnly } from '../../drive/errors.js';
 import { messageOf } from '../../model/errors.js';
 
 /** Whether a file must exist, is created if it does not, or must not exist. */
@@ -53,6 +54,17 @@ export class OpenFiles {
     } finally {
       if (--entry.users === 0 && entry.isForgotten) this.#close(path, entry);
     }
+  }
+
+  /** Reads from a file. One that cannot be opened for writing is opened for this read alone. */
+  read(path: string, buffer: Uint8Array, position: number): Promise<number> {
+    return this.use(path, 'existing', (file) => file.read(buffer, position)).catch(
+      async (error) => {
+        if (!isReadOnly(error)) throw error;
+        const file = await this.#fs.open(path, 'r');
+        return await file.read(buffer, position).finally(() => file.close());
+      },
+    );
   }
 
   /** Removes a file that may not exist. */

@@ -10,6 +10,7 @@
  * Only this class removes or adopts an orphan. Rebuilds read them through `find`.
  */
 
+import { dirname } from 'node:path';
 import { namesIn, unlessMissing } from '../../common/files.js';
 import { logEvent } from '../../common/log-events.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
@@ -72,12 +73,26 @@ export class Orphans {
 
   /** The folders that go without an operator, unless their copies turn out to be corrupt. */
   get replacedPaths(): string[] {
-    return [...this.#folders.keys()].filter((path) => this.#dueReplacement(path) !== undefined);
+    return [...this.#folders.keys()].filter((path) => this.#dueReplacement(path)?.disk.isWritable);
   }
 
   /** Takes note of a folder that no container uses, and that has these files. */
   addFolder(path: string, names: readonly string[], replacement?: Replacement): void {
     this.#folders.set(path, { lastPack: packsAmong(names).at(-1) ?? 0, replacement });
+  }
+
+  /** Takes note of the folder that a move had to leave on a read-only disk. */
+  async leave(path: string, replacement: Replacement): Promise<void> {
+    const names = await namesIn(this.#environment.fs, path);
+    // The copy stands for the store's own files alone.
+    this.addFolder(path, names, names.some(isStray) ? undefined : replacement);
+  }
+
+  /** The folders of a disk that has failed are found again when it returns. */
+  forget({ containersDirectory }: Disk): void {
+    for (const path of this.#folders.keys()) {
+      if (dirname(path) === containersDirectory) this.#folders.delete(path);
+    }
   }
 
   /** The working disks that have a folder with this id which its container does not use. */
@@ -93,6 +108,8 @@ export class Orphans {
       if (await hasSetAside(this.#environment, disk)) paths.push(setAsideDirectoryOf(disk));
     }
     for (const path of [...this.#folders.keys()]) {
+      // It cannot be removed, and nothing needs it.
+      if (this.#dueReplacement(path)?.disk.isReadOnly === true) continue;
       if (await this.#environment.fs.exists(path)) paths.push(path);
     }
     for (const disk of this.#owners.disks.working) {
@@ -220,7 +237,8 @@ export class Orphans {
   async removeReplaced(verify: (copy: Container) => Promise<boolean>): Promise<void> {
     for (const [path, folder] of [...this.#folders]) {
       const replacement = this.#dueReplacement(path);
-      await replacement?.copy.exclusive(async () => {
+      if (replacement?.disk.isWritable !== true) continue;
+      await replacement.copy.exclusive(async () => {
         const isIntact = await verify(replacement.copy).catch((error) => {
           // The folder is left to the operator, so that the error does not recur without end.
           folder.replacement = undefined;
@@ -249,7 +267,7 @@ export class Orphans {
       }
       await fs.removeTree(path);
     } catch (error) {
-      return this.#owners.disks.fail(disk, error);
+      return this.#owners.disks.onWriteError(disk, error);
     }
     this.#folders.delete(path);
     logger.log('info', `${path} is removed, since its copy ${copy.directory} is intact`);
@@ -279,9 +297,10 @@ export class Orphans {
    */
   async #checkCopiesDurable(path: string): Promise<void> {
     await this.#environment.index.flush();
-    const hasAnyId = this.#owners.disks.working.map(setAsideDirectoryOf).includes(path);
-    for (const { id, isReplica, integrity } of this.#owners.values()) {
-      if (!isReplica || integrity !== 'unsynced') continue;
+    const hasAnyId = this.#owners.disks.all.map(setAsideDirectoryOf).includes(path);
+    for (const { id, isReplica, isAbsent, integrity } of this.#owners.values()) {
+      // That fsync may have taken the container's disk out of use.
+      if (!(isReplica || isAbsent) || integrity !== 'unsynced') continue;
       if (!hasAnyId && !path.endsWith(`/containers/${id}`)) continue;
       const what = `${path} is kept, because an fsync of container ${id} has failed`;
       const next = 'Repeat the repair when `status` shows no corrupt replica';

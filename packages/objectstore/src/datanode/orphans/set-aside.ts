@@ -4,6 +4,7 @@
  */
 
 import { makeDirectory, namesIn } from '../../common/files.js';
+import { StoreError } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
@@ -35,7 +36,9 @@ export async function setAside(
   name: string,
 ): Promise<void> {
   const path = `${directory}/${name}`;
-  if (disk === undefined || !(await fs.exists(path))) return;
+  // The caller would go on to remove or overwrite the file.
+  if (disk === undefined) throw new StoreError('Unavailable', `the disk of ${path} has failed`);
+  if (!(await fs.exists(path))) return;
   const folder = `${setAsideDirectoryOf(disk)}/${id}`;
   await makeDirectory(fs, setAsideDirectoryOf(disk));
   await makeDirectory(fs, folder);

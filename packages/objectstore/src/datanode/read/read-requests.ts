@@ -151,6 +151,9 @@ export class ReadRequests {
     }
     const block = this.#block(container, request);
     checkWholeLength(request, block);
+    if (container.disk?.isPrompt === false && this.#containers.shards.canSpare(container)) {
+      throw new StoreError('Unavailable', `the disk of the shard ${containerId} is slow`);
+    }
     return { block, read: (slice) => readSlice(this.#environment, container, block, slice) };
   }
 

@@ -1,5 +1,5 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
-import { cpSync } from 'node:fs';
+import { cpSync, readdirSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Datanodes, KIB, until } from '../datanodes.test-support.js';
@@ -48,7 +48,7 @@ test('a restored block whose fsync fails is not called restored', async (t) => {
   const { node } = await withOrphan(t, cluster);
   node.lossy.intercept = (operation, path) => {
     if (operation !== 'sync' || !path.endsWith('.pack')) return;
-    throw Object.assign(new Error('the server of the disk does not answer'), { code: 'ETIMEDOUT' });
+    throw Object.assign(new Error('the server of the disk is full'), { code: 'ENOSPC' });
   };
   await rejects(node.role!.restoreBlocks(1), { message: /an fsync of container 1 has failed/ });
 });
@@ -84,7 +84,7 @@ test('orphans stay until the fsync of a block from them has ended (O-29)', async
   };
   await rejects(node.role!.restoreBlocks(1));
   equal(await removal, 'PreconditionFailed');
-  deepEqual(await node.role?.unaccounted(), [folder]);
+  equal(readdirSync(folder).length, 1);
 });
 
 test('a block of an open container is neither restored nor denied', async (t) => {

@@ -1,4 +1,6 @@
-/** At a start, looks at the folders of all disks, and does what `start-plan.ts` decides. */
+/**
+ * At a start, and when a disk returns, looks at its folders and does what `start-plan.ts` decides.
+ */
 
 import type { DirectoryEntry } from 'kontiki';
 import { namesIn } from '../../common/files.js';
@@ -58,6 +60,26 @@ export class DiskScan {
     }
   }
 
+  /**
+   * For a disk that returns while the node runs. Rebuilds may be at work on its containers, so each
+   * folder waits for its turn. No folder is adopted by its manifest, since a rebuild could be about
+   * to create that container.
+   */
+  async rescan(disk: Disk): Promise<void> {
+    this.#containers.orphans.forget(disk);
+    const listing = await this.#list(disk);
+    for (const entry of [...listing.named, ...listing.others]) {
+      const visit = async (): Promise<void> => {
+        const container = this.#containerOf(entry.name);
+        const isAway = container?.row.diskId === disk.id && container.disk === undefined;
+        if (isAway) container.forgetFiles();
+        if (isAway && judgeRow(container.row) === 'close') container.close();
+        await this.#visit(listing, entry, false);
+      };
+      await (this.#containerOf(entry.name)?.exclusive(visit) ?? visit());
+    }
+  }
+
   /** An error of the file system takes that disk out of use, and the node starts without it. */
   async #on(disk: Disk, task: () => Promise<void>): Promise<void> {
     await task().catch((error) => {
@@ -73,18 +95,27 @@ export class DiskScan {
       const what = `the disk ${disk.path} and the block index are from different times`;
       const text = `${what}: its containers are verified, and no unknown file is removed`;
       logger.log('warn', text, logEvent({ code: 'mark-mismatched' }));
-      await this.#containers.orphans.takeBack(disk);
     }
+    if (disk.isReadOnly) return await this.#listFolders(disk, isMatching);
+    if (!isMatching) await this.#containers.orphans.takeBack(disk);
     await fs.removeTree(incomingDirectoryOf(disk));
     // The last process may have made a container's folder, and ended or failed before this fsync.
     await fs.syncDirectory(disk.containersDirectory);
-    const entries = await fs.list(disk.containersDirectory);
+    return await this.#listFolders(disk, isMatching);
+  }
+
+  async #listFolders(disk: Disk, isMatching: boolean): Promise<Listing> {
+    const entries = await this.#environment.fs.list(disk.containersDirectory);
     const isNamed = ({ name }: DirectoryEntry) => this.#containerOf(name)?.row.diskId === disk.id;
     const others = entries.filter((entry) => !isNamed(entry));
     return { disk, hasMatchingMark: isMatching, named: entries.filter(isNamed), others };
   }
 
-  async #visit({ disk, hasMatchingMark }: Listing, { name, isDirectory }: DirectoryEntry) {
+  async #visit(
+    { disk, hasMatchingMark }: Listing,
+    { name, isDirectory }: DirectoryEntry,
+    mayAdopt = true,
+  ) {
     const { fs, logger } = this.#environment;
     const { orphans } = this.#containers;
     const path = `${disk.containersDirectory}/${name}`;
@@ -92,7 +123,7 @@ export class DiskScan {
     // A start of a healthy node reads no folder: it may have a million of them.
     const isRead = container?.row.diskId !== disk.id || !hasMatchingMark;
     const names = isRead && isDirectory ? await namesIn(fs, path) : [];
-    const isUnknown = container === undefined && isDirectory;
+    const isUnknown = container === undefined && isDirectory && mayAdopt;
     const manifest = isUnknown ? await readManifest(fs, path, idOf(name)) : undefined;
     const files = names.length === 0 ? 'nothing' : manifest === undefined ? 'files' : 'manifest';
     const action = judgeFolder({
@@ -105,7 +136,7 @@ export class DiskScan {
     const lastPack = packsAmong(names).at(-1) ?? 0;
     switch (action) {
       case 'set aside':
-        return await orphans.vacate(disk, Number(name));
+        return disk.isReadOnly ? undefined : await orphans.vacate(disk, Number(name));
       case 'use':
         return container?.place(disk);
       case 'use and verify':

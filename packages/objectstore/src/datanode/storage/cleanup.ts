@@ -67,6 +67,7 @@ export class Cleanup {
     const { state, pipelineId } = container.row;
     try {
       if (state === 'deleted') await this.#containers.purge(container);
+      else if (container.disk?.isReadOnly === true) this.resweep(container);
       else if (container.isReplica) {
         if (this.#swept.get(container) !== state) await sweep(environment, orphans, container);
         this.#swept.set(container, state);

@@ -6,7 +6,8 @@ import { messageOf, StoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { Disk } from '../disk/disk.js';
-import { type DiskOwner, type DiskPaths, Disks } from '../disk/disks.js';
+import type { DiskOwner } from '../disk/disk-opener.js';
+import { type DiskPaths, Disks } from '../disk/disks.js';
 import type { Environment } from '../environment.js';
 import { Orphans } from '../orphans/orphans.js';
 import { DiskScan } from '../start/disk-scan.js';
@@ -19,6 +20,12 @@ export interface ContainerEvents {
   /** The SCM should hear of it at once. */
   onNews(): void;
   onCleanupNeeded(container: Container): void;
+  /** A disk has returned with containers that may have to be verified. */
+  onReturn(): void;
+  /** Whether a disk has a copy of the node's metadata. */
+  hasMetadata(path: string): boolean;
+  /** See `Pipelines.isAtRest`. */
+  isAtRest(pipelineId: string): boolean;
 }
 
 /** The containers of a datanode, on its disks. */
@@ -46,7 +53,16 @@ export class ContainerSet {
   constructor(environment: Environment, owner: DiskOwner, events: ContainerEvents) {
     this.#environment = environment;
     this.#events = events;
-    this.disks = new Disks(environment, owner, (disk) => this.#onDiskChange(disk));
+    this.disks = new Disks(environment, owner, {
+      onChange: (disk) => this.#onDiskChange(disk),
+      onPace: () => events.onNews(),
+      mayReturn: (id) =>
+        this.unclosed().every(
+          ({ row }) =>
+            row.diskId !== id || row.state !== 'open' || events.isAtRest(row.pipelineId ?? ''),
+        ),
+      scan: (disk) => new DiskScan(environment, this).rescan(disk).then(events.onReturn),
+    });
     this.orphans = new Orphans(environment, this);
     this.#listener = {
       changed: (container, before) => this.#onChange(container, before),
@@ -108,11 +124,40 @@ export class ContainerSet {
     return absent.length;
   }
 
-  reportOf({ id, isEmptying, keepsData, report }: Disk): DiskReport {
+  /** Refuses to begin the emptying of a disk that could not end. */
+  setEmptying(path: string, isEmptying: boolean): void {
+    const disk = this.disks.at(path);
+    const others = this.disks.all.filter(
+      (one) => one !== disk && one.isWritable && !one.isEmptying,
+    );
+    const refuse = (why: string): StoreError => new StoreError('InvalidArgument', why);
+    if (isEmptying && !disk.isEmptying && disk.failure !== undefined) {
+      throw refuse(
+        `${path} has failed, so nothing can be moved from it. \`status\` says what to do`,
+      );
+    }
+    if (isEmptying && others.length === 0) {
+      const next = 'Restart it with another --disk first, or decommission it';
+      throw refuse(`the node would have no working disk besides ${path}. ${next}`);
+    }
+    const lack = isEmptying ? this.shards.lackWithout(disk, others) : undefined;
+    if (lack !== undefined) {
+      const { policy, needed, available } = lack;
+      const what = `${policy} needs ${needed} drives besides ${path}, and there are ${available}`;
+      const next = 'Restart the node with another --disk first, on a drive of its own';
+      throw refuse(`${what}. ${next}`);
+    }
+    this.disks.setEmptying(disk, isEmptying);
+  }
+
+  reportOf({ id, path, isEmptying, keepsData, report }: Disk): DiskReport {
     if (!isEmptying) return report;
-    const containersLeft = [...this.values()].filter(
-      ({ row }) => row.diskId === id && row.state !== 'deleted' && !row.isWrittenOff,
-    ).length;
+    const hasMetadata = this.#events.hasMetadata(path);
+    const containersLeft =
+      Number(hasMetadata) +
+      [...this.values()].filter(
+        ({ row }) => row.diskId === id && row.state !== 'deleted' && !row.isWrittenOff,
+      ).length;
     const hasOrphans = keepsData && !report.failure;
     return { ...report, isEmptying, containersLeft, ...(hasOrphans && { keepsData }) };
   }
@@ -219,7 +264,8 @@ export class ContainerSet {
     const violation = `the files of the ${state} container ${container.id} would be removed`;
     assertRule(state === 'deleted' || state === 'copying', 'O-8', violation);
     const { disk, directory } = container;
-    if (disk !== undefined) {
+    // On a disk that cannot be changed, the folder becomes an orphan.
+    if (disk?.isWritable === true) {
       for (const name of await namesIn(fs, directory)) await this.orphans.rescue(container, name);
       await fs.removeTree(directory);
       files.forgetDirectory(directory);
@@ -230,10 +276,8 @@ export class ContainerSet {
 
   /** Draws the consequences of a failed write or fsync. */
   onWriteError({ disk }: Container, error: unknown): void {
-    const code = codeOf(error);
     if (disk === undefined) return;
-    if (code === 'EIO' || code === 'EROFS' || code === 'EACCES') this.disks.fail(disk, error);
-    if (code === 'ENOSPC' || code === 'EDQUOT') disk.consume(Number.MAX_SAFE_INTEGER);
+    this.disks.onWriteError(disk, error);
     this.#events.onNews();
   }
 
@@ -290,10 +334,18 @@ export class ContainerSet {
   }
 
   #onDiskChange(disk: Disk): void {
+    if (disk.failure !== undefined) this.orphans.forget(disk);
     for (const container of this.#containers.values()) {
-      if (container.row.diskId === disk.id) this.#onUnavailable(container);
+      if (container.row.diskId !== disk.id) continue;
+      if (disk.failure !== undefined || container.isAbsent) this.#onUnavailable(container);
+      else this.#onAvailable(container);
     }
     this.#events.onNews();
+  }
+
+  #onAvailable(container: Container): void {
+    this.changed.add(container.id);
+    if (container.row.isUntidy === true) this.#events.onCleanupNeeded(container);
   }
 
   /**

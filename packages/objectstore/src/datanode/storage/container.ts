@@ -63,6 +63,14 @@ export class Container extends ContainerState {
     return this.#packs;
   }
 
+  /** Its disk has been away, so nothing that this process knows of its files still holds. */
+  forgetFiles(): void {
+    for (const block of this.openBlocks.values()) block.forget();
+    this.openBlocks.clear();
+    this.ready = Promise.resolve();
+    this.needsRecovery = this.row.shard === undefined;
+  }
+
   /** Has the files that it has now, and that no row names, set aside instead of removed. */
   async distrustRows(): Promise<void> {
     this.markIncompleteRows((await this.packs.list()).at(-1) ?? 0);

@@ -53,7 +53,8 @@ export async function removeBlockFiles(
   container: Container,
   localIds: readonly number[],
 ): Promise<void> {
-  if (localIds.length === 0) return;
+  // The cleanup removes them if the disk takes writes again.
+  if (localIds.length === 0 || container.disk?.isReadOnly === true) return;
   await environment.index.flush();
   for (const localId of localIds) {
     environment.signal.throwIfAborted();

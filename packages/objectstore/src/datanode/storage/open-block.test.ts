@@ -11,7 +11,6 @@ const chunk = chunkOf(0, bytes);
 function blockWithFile() {
   const steps: string[] = [];
   const file = {
-    read: async (into: Buffer) => bytes.copy(into),
     writev: async () => void steps.push('write'),
     datasync: async () => void steps.push('fsync'),
   };
@@ -20,6 +19,7 @@ function blockWithFile() {
     settings: { syncWrites: true },
     fs: { syncDirectory() {} },
     files: {
+      read: async (_path: string, into: Buffer) => bytes.copy(into),
       use: (_path: string, _mode: string, action: (one: object) => unknown) => action(file),
     },
   };

@@ -1,5 +1,6 @@
 import { Semaphore } from 'kontiki/internal';
 import { codeOf } from '../../common/files.js';
+import { isDriveError } from '../../drive/errors.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import {
   ChecksumType,
@@ -31,8 +32,8 @@ export interface LoggedCommit {
 export type FetchChunk = (chunk: Chunk) => Promise<Uint8Array | undefined>;
 
 /**
- * The bytes of a chunk in a file, or undefined if they are absent or fail their checksums. Large
- * ones are lent: a caller that reads many releases their `loanOf`.
+ * The bytes of a chunk in a file, or undefined if they are absent, unreadable or fail their
+ * checksums. Large ones are lent: a caller that reads many releases their `loanOf`.
  */
 export async function readChunkAt(
   { files, buffers }: Pick<Environment, 'files' | 'buffers'>,
@@ -43,10 +44,10 @@ export async function readChunkAt(
   const lent = chunk.length > SMALL_BLOCK_BYTES ? buffers.lend(chunk.length) : undefined;
   const data = lent === undefined ? Buffer.allocUnsafe(chunk.length) : asBuffer(lent);
   try {
-    const count = await files.use(path, 'existing', (file) => file.read(data, position));
+    const count = await files.read(path, data, position);
     return count === data.length && matchesChunk(chunk, data) ? data : undefined;
   } catch (error) {
-    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'EIO') return undefined;
+    if (codeOf(error) === 'ENOENT' || isDriveError(error)) return undefined;
     throw error;
   }
 }

@@ -26,6 +26,9 @@ export const DISKS = table<string>('d');
 /** The marks that each disk may bear, by its id; see `disk-marks.ts`. */
 export const MARKS = table<readonly string[]>('m');
 
+/** The paths of disks that were mount points when they were last opened. */
+export const MOUNT_POINTS = table<true>('o');
+
 /** The disks that are being emptied, by their ids. */
 export const EMPTYING = table<true>('e');
 

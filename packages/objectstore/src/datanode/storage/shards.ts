@@ -1,22 +1,39 @@
-/** A node's shards by their owner, and the disks that they belong on (spec: O-53). */
+/** Gives the disks that fail together the same name. */
+type DomainOf = (disk: Disk) => string;
+
+const itself: DomainOf = ({ id }) => id;
+const driveOf: DomainOf = ({ device, id }) => device?.drive ?? id;
+
+/** Folders on one drive count once, unless there is no other drive. */
+const domainsAmong = (disks: readonly Disk[]): DomainOf =>
+  new Set(disks.map(driveOf)).size > 1 ? driveOf : itself;
+
 import type { ShardOf } from '../../model/pieces.js';
+/** A node's shards by their owner, and the disks that they belong on (spec: O-53). */
+import { policyOf } from '../../model/redundancy.js';
 import type { Disk } from '../disk/disk.js';
 import type { Container } from './container.js';
 
 export class Shards {
   readonly #byOwner = new Map<number, Set<Container>>();
+  /** By the first id of each shard set: its parity, and how many of its shards are here. */
+  readonly #codes = new Map<number, { readonly m: number; readonly count: number }>();
 
   /** Both ignore a container that is no shard. */
   add(container: Container): void {
-    const ownerId = container.row.shard?.ownerId;
-    if (ownerId === undefined) return;
-    this.#byOwner.set(ownerId, (this.#byOwner.get(ownerId) ?? new Set()).add(container));
+    const { shard } = container.row;
+    if (shard === undefined) return;
+    const shards = this.#byOwner.get(shard.ownerId) ?? new Set();
+    if (!shards.has(container)) this.#count(shard, 1);
+    this.#byOwner.set(shard.ownerId, shards.add(container));
   }
 
   delete(container: Container): void {
-    const ownerId = container.row.shard?.ownerId ?? 0;
-    const shards = this.#byOwner.get(ownerId);
-    if (shards?.delete(container) && shards.size === 0) this.#byOwner.delete(ownerId);
+    const { shard } = container.row;
+    const shards = shard && this.#byOwner.get(shard.ownerId);
+    if (shard === undefined || shards?.delete(container) !== true) return;
+    this.#count(shard, -1);
+    if (shards.size === 0) this.#byOwner.delete(shard.ownerId);
   }
 
   /** Those that serve reads. */
@@ -29,25 +46,78 @@ export class Shards {
     return [...(this.#byOwner.get(ownerId) ?? [])];
   }
 
-  /** The shards of one shard set on a disk, also those that are being built. */
-  countOn(disk: Disk, { ownerId, firstId }: ShardOf): number {
-    const isThere = ({ row, disk: own }: Container): boolean =>
-      own === disk && row.state !== 'deleted' && row.shard?.firstId === firstId;
-    return this.allOf(ownerId).filter(isThere).length;
+  /** The most parity of any shard, and of a shard set that could not do without this node. */
+  get parity(): { readonly most: number; readonly own: number } | undefined {
+    const parity = { most: 0, own: 0 };
+    for (const { m, count } of this.#codes.values()) {
+      parity.most = Math.max(parity.most, m);
+      if (count > m) parity.own = Math.max(parity.own, m);
+    }
+    return this.#codes.size === 0 ? undefined : parity;
   }
 
   /** A full disk is passed over only for one whose loss the code would still survive. */
   chooseDisk(shard: ShardOf, disks: readonly Disk[]): Disk | undefined {
-    const count = (disk: Disk): number => this.countOn(disk, shard);
-    const ranked = disks.toSorted((a, b) => count(a) - count(b) || b.freeBytes - a.freeBytes);
+    const domainOf = domainsAmong(disks);
+    const count = (disk: Disk): number => this.#countIn(domainOf, disk, shard);
+    const ranked = disks.toSorted(
+      (a, b) =>
+        count(a) - count(b) ||
+        this.#countIn(itself, a, shard) - this.#countIn(itself, b, shard) ||
+        Number(b.isPrompt) - Number(a.isPrompt) ||
+        b.freeBytes - a.freeBytes,
+    );
     return ranked.find((disk) => disk.freeBytes > 0 && count(disk) < shard.m) ?? ranked[0];
   }
 
   /** Whether a container may move to another disk, and whether that would spread its shard set. */
   judgeMove({ row: { shard }, disk }: Container, target: Disk): 'spreads' | 'allowed' | 'crowds' {
     if (shard === undefined || disk === undefined) return 'allowed';
-    const [here, there] = [this.countOn(disk, shard), this.countOn(target, shard) + 1];
+    const isOneDrive = driveOf(disk) === driveOf(target);
+    const domainOf = isOneDrive ? itself : driveOf;
+    const here = this.#countIn(domainOf, disk, shard);
+    const there = this.#countIn(domainOf, target, shard) + 1;
     if (there < here) return 'spreads';
     return there === here || (disk.isEmptying && there <= shard.m) ? 'allowed' : 'crowds';
+  }
+
+  /** What the other disks lack to take the shards of one. */
+  lackWithout(disk: Disk, others: readonly Disk[]) {
+    const domainOf = domainsAmong([disk, ...others]);
+    const available = new Set(others.map(domainOf)).size;
+    for (const shards of this.#byOwner.values()) {
+      for (const { row, disk: own } of shards) {
+        if (own !== disk || row.shard === undefined || row.state === 'deleted') continue;
+        const each = Math.max(row.shard.m, this.#countIn(domainOf, disk, row.shard));
+        const needed = Math.ceil(this.#inSet(row.shard).length / each);
+        if (needed > available) return { policy: policyOf(row.shard), needed, available };
+      }
+    }
+    return undefined;
+  }
+
+  /** Whether this node's other shards of a set are enough to decode it without a slow disk. */
+  canSpare({ row: { shard } }: Container): boolean {
+    const isReady = ({ isReplica, isCorrupt, disk }: Container): boolean =>
+      isReplica && !isCorrupt && disk?.isPrompt === true;
+    return shard !== undefined && this.#inSet(shard).filter(isReady).length >= shard.k;
+  }
+
+  /** The shards of one shard set that have a disk, also those that are being built. */
+  #inSet({ ownerId, firstId }: ShardOf): Container[] {
+    return this.allOf(ownerId).filter(
+      ({ row, disk }) =>
+        disk !== undefined && row.state !== 'deleted' && row.shard?.firstId === firstId,
+    );
+  }
+
+  #countIn(domainOf: DomainOf, disk: Disk, shard: ShardOf): number {
+    return this.#inSet(shard).filter((one) => domainOf(one.disk as Disk) === domainOf(disk)).length;
+  }
+
+  #count({ firstId, m }: ShardOf, change: 1 | -1): void {
+    const count = (this.#codes.get(firstId)?.count ?? 0) + change;
+    if (count === 0) this.#codes.delete(firstId);
+    else this.#codes.set(firstId, { m, count });
   }
 }

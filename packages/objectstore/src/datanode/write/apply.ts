@@ -109,11 +109,14 @@ export class Applier {
       if (data === undefined) return false;
       const path = container.blockPath(block.localId);
       // A full disk must not keep the entry from being applied.
-      await environment.files.writeAgain(path, slice.offset, data).catch((error) => {
+      try {
+        await environment.files.writeAgain(path, slice.offset, data);
+        // A write that has timed out may still read the buffer.
+        loanOf(data)?.release();
+      } catch (error) {
         environment.logger.log('warn', `cannot write ${path} again: ${messageOf(error)}`);
         containers.onWriteError(container, error);
-      });
-      loanOf(data)?.release();
+      }
     }
     return true;
   }

@@ -1,7 +1,7 @@
 import { type LogEntry, NoSpaceError } from 'kontiki';
 import type { Semaphore } from 'kontiki/internal';
-import { codeOf } from '../../common/files.js';
 import { backoffMs, sleep } from '../../common/time.js';
+import { isDriveError } from '../../drive/errors.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { ChecksumType, type Chunk, matchesChunk } from '../../model/checksums.js';
 import { messageOf, StoreError } from '../../model/errors.js';
@@ -58,7 +58,7 @@ export class EntryData {
       else await this.#store(container, entry, request, isVerified);
     } catch (error) {
       // After a failed fsync the bytes can still be read, and a later fsync succeeds without them.
-      if (codeOf(error) === 'EIO' && container.row.state === 'open') container.markUnsynced();
+      if (isDriveError(error) && container.row.state === 'open') container.markUnsynced();
       containers.onWriteError(container, error);
       throw error;
     }

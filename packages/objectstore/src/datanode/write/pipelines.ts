@@ -126,6 +126,14 @@ export class Pipelines {
     return member !== undefined && !member.isNew && member.failure === undefined;
   }
 
+  /**
+   * Whether this member has stopped for good, and applies nothing until the SCM closes it again.
+   */
+  isAtRest(id: string): boolean {
+    const member = this.#members.get(id);
+    return member === undefined || member.isWaiting === true;
+  }
+
   async create(pipeline: Pipeline): Promise<void> {
     if (this.#members.has(pipeline.id)) return;
     const { environment, nodeId, onNews } = this.#deps;
@@ -236,6 +244,7 @@ export class Pipelines {
     const { index, fs, tasks } = environment;
     const { id, closingWith = [] } = member.row;
     member.failure ??= 'it is closing';
+    member.isWaiting = false;
     const directory = await this.#logDirectory(id);
     const logEnd = directory === undefined ? undefined : await this.#applyRest(id, directory);
     for (const containerId of logEnd === undefined ? [] : closingWith) {

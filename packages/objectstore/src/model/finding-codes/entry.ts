@@ -21,7 +21,7 @@ export interface FindingFields {
   readonly foreignContainers?: number;
   readonly blocks?: number;
   readonly objects?: number;
-  /** How many datanodes are needed, or how many disks if the store has one node. */
+  /** How many datanodes, disks or copies are needed. */
   readonly needed?: number;
   /** How many of those there are. */
   readonly available?: number;

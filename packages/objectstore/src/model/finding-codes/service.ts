@@ -75,6 +75,30 @@ export const SERVICE_FINDINGS = {
     meaning: "The file system of a node's `--dir` has less than 8 MiB left.",
     remedy: 'Free space there at once: the node stops when it is full.',
   },
+  DirectoryUnused: {
+    severity: 'warning',
+    fields: ['node', 'path'],
+    meaning: 'A node cannot use its `--dir`, and runs from the copies on its disks.',
+    remedy: 'Repair or replace that drive. The directory is filled again by itself.',
+  },
+  MetadataCopiesLacking: {
+    severity: 'warning',
+    fields: ['node', 'available', 'needed'],
+    meaning: "A node's metadata survives the loss of fewer drives than its policy does.",
+    remedy: 'Wait while a copy is made. If none is, repair or replace the drive that has failed.',
+  },
+  MetadataSetAside: {
+    severity: 'warning',
+    fields: ['node', 'path'],
+    meaning: 'A drive had metadata that may have changes which the current copies lack.',
+    remedy: 'If no bucket or key is missing, move that folder out of the store.',
+  },
+  NodeBusy: {
+    severity: 'warning',
+    fields: ['node'],
+    meaning: 'A node could not examine its drives in time.',
+    remedy: 'Repeat the command. A drive that hangs is named within seconds.',
+  },
   FormerMetadata: {
     severity: 'warning',
     fields: ['node', 'path'],

@@ -1,4 +1,5 @@
 /** The redundancy policy that a start asks for. */
+
 import { resolve } from 'node:path';
 import { sleep } from '../../common/time.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
@@ -9,8 +10,10 @@ import {
   type Redundancy,
 } from '../../model/redundancy.js';
 import type { ClusterDescription } from '../../rpc/api/node-api.js';
+import type { Mirror } from '../mirror/mirror.js';
 import type { NodeRecord } from '../startup/node-file.js';
 import { type SetUpContext, untilAvailable } from '../startup/set-up.js';
+import { countDrives, policyForDrives } from './default-policy.js';
 import type { NodeOptions } from './options.js';
 
 type Options = Pick<NodeOptions, 'redundancy' | 'replicas' | 'disks'>;
@@ -54,12 +57,27 @@ export async function mirrorOfReplicas(
   return isAlone && replicas > status.replicas ? `mirror-${replicas}` : undefined;
 }
 
+/** For a node that is the whole store, and has neither `--dir` nor options for its redundancy. */
+export function defaultPolicyOf(
+  { directory, replicas, disks = [] }: NodeOptions,
+  { om, founders }: ClusterDescription,
+  { places }: Mirror,
+): Redundancy | undefined {
+  const isAlone = founders.length === 1 && om.length === 1;
+  if (directory !== undefined || replicas !== undefined || !isAlone) return undefined;
+  return policyForDrives(countDrives(disks, (disk) => places.ofDisk(disk).device));
+}
+
 /** Sets the policy unless one was ever set, so that an old command line never recodes a store. */
 export async function setFirstPolicy(
   context: SetUpContext,
   { founders }: ClusterDescription,
-  wish: { readonly policy: Redundancy; readonly isFirstStart: boolean },
-): Promise<void> {
+  wish: {
+    readonly policy: Redundancy;
+    readonly isFirstStart: boolean;
+    readonly isDefault: boolean;
+  },
+): Promise<Redundancy> {
   const { client, runtime, logger, signal } = context;
   const policy = parseRedundancy(wish.policy);
   const datanodes = founders.filter(({ roles }) => roles.includes('datanode'));
@@ -84,7 +102,8 @@ export async function setFirstPolicy(
     if (!isStoreError(cause, 'InvalidArgument')) throw cause;
     throw new StoreError('InvalidConfiguration', cause.message, { cause });
   });
-  if (inForce.policy === policy) return;
+  if (inForce.policy === policy || wish.isDefault) return inForce.policy;
   const what = `the redundancy policy stays ${inForce.policy}, because a start never changes it`;
   logger.log('warn', `${what}. To change it, run \`kontiki-objectstore redundancy ${policy}\``);
+  return inForce.policy;
 }

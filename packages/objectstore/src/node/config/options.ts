@@ -87,8 +87,12 @@ export interface OzoneOptions {
 }
 
 export interface NodeOptions {
-  /** Holds the node's identity, metadata and Raft logs, and by default its blocks. */
-  readonly directory: string;
+  /**
+   * Holds the node's identity, metadata and Raft logs, and by default its blocks. With `disks` it
+   * is optional, and belongs on the fastest drive: the disks then have copies of the metadata, as
+   * many as the policy needs.
+   */
+  readonly directory?: string | undefined;
   /**
    * A directory on each disk for blocks. One that holds containers is used even if it is left out.
    */
@@ -126,7 +130,8 @@ export interface NodeOptions {
   readonly replicas?: number | undefined;
   /**
    * The policy of a store that has never been given one, such as `rs-2-1`. A start does not change
-   * an earlier choice. Default: `replicas`.
+   * an earlier choice. Default: `replicas`, but a new single node with several `disks` and no
+   * `directory` gets as much parity as MinIO would give it.
    */
   readonly redundancy?: Redundancy | undefined;
   /** Mutual TLS for the cluster's ports. Without it they listen on loopback only. */
@@ -171,7 +176,7 @@ const origin = v.optional(v.pipe(v.string(), v.url(), v.regex(/^https?:\/\/[^/?#
 const role = v.optional(v.strictObject({ compose: flag, raft: anyObject, settings: anyObject }));
 
 const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
-  directory: v.pipe(v.string(), v.minLength(1)),
+  directory: v.optional(v.pipe(v.string(), v.minLength(1))),
   disks: texts,
   zone: text,
   address: text,
@@ -226,6 +231,9 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
 
 export function checkNodeOptions(options: NodeOptions): void {
   checkOptions('startNode', options, NODE_OPTIONS);
+  if (options.directory === undefined && !options.disks?.length) {
+    throw new StoreError('InvalidArgument', 'startNode needs a `directory`, or `disks`');
+  }
   if (options.disks?.some((disk) => disk.trim() === '')) {
     throw new StoreError('InvalidArgument', 'a directory in `disks` (--disk) is empty: name one');
   }

@@ -64,7 +64,7 @@ async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<Fr
     trustedProxies,
     allowedOrigins,
     allowAnonymousWrites,
-    spool: { fileSystem: platform.fileSystem, directory },
+    spool: directory.mirror.scratch,
     health: { checkReady, isSafeToStop: stopGateOf(client, record) },
     platform: platform.s3,
     metrics,

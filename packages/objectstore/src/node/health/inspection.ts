@@ -7,14 +7,16 @@ import { sizeText } from '../../model/text.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { DatanodeRole, Role, ServiceRole } from '../../rpc/role.js';
 import { masterKeyFindings } from '../config/master-keys.js';
+import { setAsideFinding } from '../mirror/findings.js';
+import type { Mirror } from '../mirror/mirror.js';
 import type { Platform } from '../platform.js';
 import { FORMER_MEMBER } from '../startup/node-file.js';
 
 export interface Inspected {
   readonly address: string;
-  readonly directory: string;
+  readonly mirror: Mirror;
   readonly hadLaterMetadata: boolean;
-  readonly platform: Pick<Platform, 'fileSystem' | 'reachPort'>;
+  readonly platform: Pick<Platform, 'reachPort'>;
   readonly roles: {
     readonly om?: ServiceRole;
     readonly scm?: Role;
@@ -59,11 +61,12 @@ function laterMetadata(address: string, path: string): NodeFinding {
 }
 
 async function directoryFindings(node: Inspected): Promise<Finding[]> {
-  const { address, directory, platform, hadLaterMetadata } = node;
-  const { fileSystem } = platform;
+  const { address, mirror, hadLaterMetadata } = node;
+  const { fileSystem, root } = mirror;
+  const { directory } = mirror.scratch;
   const findings: Finding[] = [];
   try {
-    const { totalBytes, availableBytes } = await fileSystem.space(directory);
+    const { totalBytes, availableBytes } = await fileSystem.space(root);
     // Blocks on the same file system stop at a reserve of 512 MiB, which is no reason to warn.
     if (availableBytes < Math.max(32 * MIB, Math.min(384 * MIB, totalBytes / 10))) {
       const what = `${address} has only ${sizeText(availableBytes)} of space left for its metadata`;
@@ -71,13 +74,14 @@ async function directoryFindings(node: Inspected): Promise<Finding[]> {
       const code = availableBytes < 8 * MIB ? 'DirectoryFull' : 'DirectoryNearlyFull';
       findings.push(finding(code, { node: address, path: directory, availableBytes }, what, next));
     }
-    for (const path of await formerFolders(fileSystem, directory)) {
+    for (const path of await formerFolders(fileSystem, root)) {
       const what = `${address} keeps the metadata of its former membership: ${path}`;
       const next = 'If no bucket or key is missing, delete that folder or run `fsck --repair`';
       const isLater = hadLaterMetadata && /\/om\.former-\d+$/.test(path);
       if (isLater) findings.push(laterMetadata(address, path));
       else findings.push(finding('FormerMetadata', { node: address, path }, what, next));
     }
+    for (const path of await mirror.formerCopies()) findings.push(setAsideFinding(address, path));
   } catch (cause) {
     const what = `${address} cannot read its directory ${directory}: ${messageOf(cause)}`;
     const next = 'Mount or repair it, and restart the node';

@@ -7,9 +7,9 @@
  * current, and the former ones are renamed. An interruption before that write changes nothing.
  */
 import { join, resolve } from 'node:path';
-import type { TlsOptions } from 'kontiki';
+import { NULL_LOGGER, type TlsOptions } from 'kontiki';
 import { randomUuid } from '../../common/ids.js';
-import { INDEX_FORMAT, reconcileIndex } from '../../datanode/index.js';
+import { DEFAULT_DATANODE_SETTINGS, INDEX_FORMAT, reconcileIndex } from '../../datanode/index.js';
 import { BackupReader, type DatabaseName, pagesOf } from '../../db/backup-file.js';
 import { isCorrupt } from '../../db/records.js';
 import { formatAddress, parseAddress } from '../../model/address.js';
@@ -26,7 +26,8 @@ import { checkFormerIsDown } from './succession.js';
 export interface RestoreRequest {
   /** `restore` takes the metadata from a `backup`, and `recover` from the `member` on this node. */
   readonly source: 'backup' | 'member';
-  readonly directory: string;
+  /** Optional for a node that has only disks. */
+  readonly directory?: string | undefined;
   readonly disks?: readonly string[] | undefined;
   /** Default: the newest backup on the disks. */
   readonly from?: string | undefined;
@@ -65,10 +66,20 @@ export async function restoreNode(
   platform: Platform,
   request: RestoreRequest,
 ): Promise<RestorePlan & { readonly isDone: boolean }> {
-  const directory = await NodeDirectory.open(request.directory, platform, { mayBeBroken: true });
+  const directory = await NodeDirectory.open({
+    platform,
+    directory: request.directory,
+    disks: request.disks ?? [],
+    timeoutMs: DEFAULT_DATANODE_SETTINGS.diskTimeoutMs,
+    logger: NULL_LOGGER,
+    signal: request.signal,
+    // The call that meets the failure rejects.
+    onFailure: () => undefined,
+    mayBeBroken: true,
+  });
   try {
     await directory.discardStaged();
-    return await new Restore(platform, request, directory).run();
+    return await new Restore(directory.view(platform), request, directory).run();
   } finally {
     await directory.discardStaged().finally(() => directory.close());
   }

@@ -3,15 +3,27 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { LossyFileSystem } from '../../datanode/lossy-file-system.test-support.js';
 import { NodeDirectory } from './node-file.js';
+
+const openOn = ({ fs: fileSystem }: LossyFileSystem, directory: string) =>
+  NodeDirectory.open({
+    platform: { fileSystem, processId: 1, runtime: nodeRuntime() },
+    directory,
+    disks: [],
+    timeoutMs: 15_000,
+    logger: NULL_LOGGER,
+    signal: new AbortController().signal,
+    onFailure: assert.ifError,
+  });
 
 test('the record that a start reads survives a power failure', async (t) => {
   const path = mkdtempSync(join(tmpdir(), 'kontiki-node-file-'));
   t.after(() => rmSync(path, { recursive: true }));
   const lossy = new LossyFileSystem();
   const reopen = async (): Promise<NodeDirectory> => {
-    const directory = await NodeDirectory.open(path, { fileSystem: lossy.fs, processId: 1 });
+    const directory = await openOn(lossy, path);
     await directory.close();
     return directory;
   };
@@ -33,8 +45,7 @@ test('a first start fsyncs the folders that a killed one has made', async (t) =>
   const root = mkdtempSync(join(tmpdir(), 'kontiki-node-file-'));
   t.after(() => rmSync(root, { recursive: true }));
   const lossy = new LossyFileSystem();
-  const open = () =>
-    NodeDirectory.open(join(root, 'a', 'b'), { fileSystem: lossy.fs, processId: 1 });
+  const open = () => openOn(lossy, join(root, 'a', 'b'));
   lossy.intercept = () => {
     throw new Error('killed');
   };

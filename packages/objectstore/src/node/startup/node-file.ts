@@ -1,9 +1,9 @@
 /** `node.json`: who this node is, and which cluster it belongs to. */
-import { join, resolve } from 'node:path';
-import { type FileLock, NULL_LOGGER } from 'kontiki';
-import { syncAncestors } from 'kontiki/internal';
+
+import { join } from 'node:path';
+import { crc32c } from 'kontiki/internal';
 import * as v from 'valibot';
-import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
 import {
   CLUSTER_SCHEMA,
   type ClusterDescription,
@@ -13,10 +13,17 @@ import {
   type RoleName,
   type Succession,
 } from '../../rpc/api/node-api.js';
-import { createDirectory, type StoreFileSystem } from '../../rpc/file-system.js';
+import type { StoreFileSystem } from '../../rpc/file-system.js';
+import { Mirror, type MirrorOptions } from '../mirror/mirror.js';
+import type { Place } from '../mirror/place.js';
+import type { Identity } from '../mirror/survey.js';
 import type { Platform } from '../platform.js';
 
-const FORMAT_VERSION = 1;
+/**
+ * Version 2 has a checksum. A node gets it with the second copy of its metadata, because an earlier
+ * release would change one copy and not the others.
+ */
+const FORMAT_VERSIONS = [1, 2] as const;
 const FILE_NAME = 'node.json';
 
 export interface NodeRecord {
@@ -64,57 +71,54 @@ const REJOIN =
   'If the cluster has other nodes, move the whole directory away and start again with --join: ' +
   'the node then gets its data back from them. Otherwise run `kontiki-objectstore restore`';
 
-/** A node's directory, locked against other processes. */
+export type DirectoryOptions = Omit<MirrorOptions, 'identify' | 'isForced'> & {
+  /** Lost folders are no error, an unreadable record counts as none, and any copy will do. */
+  readonly mayBeBroken?: boolean;
+};
+
+/** A node's directory in all its copies, locked against other processes. */
 export class NodeDirectory {
   readonly path: string;
+  readonly mirror: Mirror;
   readonly #fs: StoreFileSystem;
-  readonly #lock: FileLock;
   #record: NodeRecord | undefined;
+  #version: Stored['version'] = 1;
   #writing: Promise<unknown> = Promise.resolve();
 
-  private constructor(fs: StoreFileSystem, path: string, lock: FileLock) {
-    this.#fs = fs;
-    this.path = path;
-    this.#lock = lock;
+  private constructor(mirror: Mirror) {
+    this.mirror = mirror;
+    this.path = mirror.root;
+    this.#fs = mirror.fileSystem;
   }
 
-  /** With `mayBeBroken`, lost folders are no error, and an unreadable record counts as none. */
-  static async open(
-    given: string,
-    { fileSystem: fs, processId }: Pick<Platform, 'fileSystem' | 'processId'>,
-    { mayBeBroken = false } = {},
-  ): Promise<NodeDirectory> {
-    const path = resolve(given);
-    let lock: FileLock | undefined;
+  static async open(options: DirectoryOptions): Promise<NodeDirectory> {
+    const { mayBeBroken = false } = options;
+    const mirror = await Mirror.open({ ...options, identify, isForced: mayBeBroken });
+    const directory = new NodeDirectory(mirror);
+    const { fileSystem: fs, root: path, copies } = mirror;
     try {
-      await createDirectory(fs, path);
-      lock = await fs.tryLock(join(path, 'in_use.lock'), String(processId));
-    } catch (cause) {
-      const what = `cannot use the directory ${path}: ${messageOf(cause)}`;
-      throw new StoreError('InvalidConfiguration', `${what}. Name a writable one`, { cause });
-    }
-    if (lock === undefined) {
-      const next = mayBeBroken
-        ? 'Stop it first'
-        : 'Stop it, or give this node a directory of its own';
-      throw new StoreError('InvalidConfiguration', `another node is using ${path}. ${next}`);
-    }
-    const directory = new NodeDirectory(fs, path, lock);
-    try {
-      directory.#record = await readRecord(fs, path, mayBeBroken).catch((error) => {
+      const stored = await readRecord(fs, path, mayBeBroken).catch((error) => {
         if (mayBeBroken && isStoreError(error, 'Corrupt')) return undefined;
         throw error;
       });
+      directory.#record = stored?.record;
+      directory.#version = stored?.version ?? (copies.stamp === undefined ? 1 : 2);
       // The last process may have renamed the file into place, or made the folders that lead to
       // it, and ended before the fsync.
-      if (directory.#record !== undefined) await fs.syncDirectory(path);
-      else await syncAncestors(fs, join(path, FILE_NAME), NULL_LOGGER);
+      if (stored !== undefined) await fs.syncDirectory(path);
+      else await copies.change((place) => place.syncPath());
       await directory.#finishSwap();
     } catch (error) {
-      await lock.release();
+      await mirror.close();
       throw error;
     }
     return directory;
+  }
+
+  /** The platform on which the roles see the copies as one directory. */
+  view(platform: Platform): Platform {
+    const { fileSystem, engine: databaseEngine } = this.mirror;
+    return { ...platform, fileSystem, databaseEngine };
   }
 
   /** Undefined before the first start. */
@@ -127,7 +131,8 @@ export class NodeDirectory {
     this.#record = record;
     const write = async (): Promise<void> => {
       const path = join(this.path, FILE_NAME);
-      const content = { formatVersion: FORMAT_VERSION, ...record };
+      const fields = { formatVersion: this.#version, ...record };
+      const content = this.#version === 1 ? fields : { ...fields, checksum: checksumOf(fields) };
       const file = await this.#fs.open(`${path}.tmp`, 'w');
       try {
         await file.writev([Buffer.from(`${JSON.stringify(content, undefined, 2)}\n`)], 0);
@@ -141,6 +146,12 @@ export class NodeDirectory {
     const written = this.#writing.then(write, write);
     this.#writing = written;
     return written;
+  }
+
+  /** Makes earlier releases refuse the directory. */
+  async raiseFormat(): Promise<void> {
+    this.#version = 2;
+    if (this.#record !== undefined) await this.save(this.#record);
   }
 
   /** Renames the folder of a role, so that the role starts empty. Nothing is deleted. */
@@ -168,6 +179,9 @@ export class NodeDirectory {
    * Stores a record with `stagedRoles`, and puts their folders in place. A later `open` can too.
    */
   async swap(record: NodeRecord): Promise<void> {
+    const isMirror = this.mirror.places.all.some(({ stamp }) => stamp !== undefined);
+    if (isMirror) this.#version = 2;
+    await this.mirror.prevail(record.id);
     await this.save(record);
     await this.#finishSwap();
   }
@@ -186,7 +200,29 @@ export class NodeDirectory {
 
   async close(): Promise<void> {
     await Promise.allSettled([this.#writing]);
-    await this.#lock.release();
+    await this.mirror.close();
+  }
+}
+
+interface Stored {
+  readonly version: (typeof FORMAT_VERSIONS)[number];
+  readonly record: NodeRecord;
+}
+
+const checksumOf = (fields: object): number => crc32c(Buffer.from(JSON.stringify(fields)));
+
+async function identify({ fs, path }: Place): Promise<Identity | undefined> {
+  const file = join(path, FILE_NAME);
+  try {
+    const { id, cluster } = parseRecord(
+      file,
+      Buffer.from(await fs.readFile(file)).toString(),
+    ).record;
+    return { id, clusterId: cluster?.id, formerIds: cluster?.formerIds ?? [] };
+  } catch (error) {
+    if (isStoreError(error, 'UnsupportedFormat')) throw error;
+    // If no other copy has the file, the start reads it again, and reports this.
+    return undefined;
   }
 }
 
@@ -194,28 +230,28 @@ async function readRecord(
   fs: StoreFileSystem,
   directory: string,
   mayBeBroken: boolean,
-): Promise<NodeRecord | undefined> {
+): Promise<Stored | undefined> {
   const path = join(directory, FILE_NAME);
   const exists = await Promise.all(ROLE_NAMES.map((role) => fs.exists(join(directory, role))));
   const present = ROLE_NAMES.filter((_, index) => exists[index]);
   if (!(await fs.exists(path))) {
-    const stored = present.filter((role) => role !== 's3');
-    if (stored.length === 0) return undefined;
-    const what = `${directory} has the data of a node (${stored.join(', ')}), but no ${FILE_NAME}`;
+    const roles = present.filter((role) => role !== 's3');
+    if (roles.length === 0) return undefined;
+    const what = `${directory} has the data of a node (${roles.join(', ')}), but no ${FILE_NAME}`;
     throw new StoreError('Corrupt', `${what}. Restore that file. ${REJOIN}`);
   }
-  const record = parseRecord(path, Buffer.from(await fs.readFile(path)).toString());
-  const lost = record.startedRoles.filter((role) => !present.includes(role));
-  if (lost.length === 0 || mayBeBroken) return record;
+  const stored = parseRecord(path, Buffer.from(await fs.readFile(path)).toString());
+  const lost = stored.record.startedRoles.filter((role) => !present.includes(role));
+  if (lost.length === 0 || mayBeBroken) return stored;
   // A member that forgot its votes and acknowledgements could make the cluster lose writes.
   const what = `${directory} has lost its folder ${lost.join(', ')}`;
   throw new StoreError('Corrupt', `${what}. Mount or restore it. ${REJOIN}`);
 }
 
-function parseRecord(path: string, text: string): NodeRecord {
+function parseRecord(path: string, text: string): Stored {
   const corrupt = (why: string): StoreError =>
     new StoreError('Corrupt', `${path} is unreadable: ${why}. Restore it. ${REJOIN}`);
-  let content: { formatVersion?: unknown } | null;
+  let content: { formatVersion?: unknown; checksum?: unknown } | null;
   try {
     content = JSON.parse(text.replace(/^\uFEFF/, ''));
   } catch {
@@ -223,11 +259,16 @@ function parseRecord(path: string, text: string): NodeRecord {
   }
   const version = content?.formatVersion;
   if (typeof version !== 'number') throw corrupt('it has no formatVersion');
-  if (version !== FORMAT_VERSION) {
-    const what = `${path} has format version ${version}, and this release reads ${FORMAT_VERSION}`;
+  const { checksum, ...fields } = content ?? {};
+  if ((version === 2 || checksum !== undefined) && checksum !== checksumOf(fields)) {
+    throw corrupt('it fails its checksum');
+  }
+  if (version !== 1 && version !== 2) {
+    const known = FORMAT_VERSIONS.join(' and ');
+    const what = `${path} has format version ${version}, and this release reads ${known}`;
     throw new StoreError('UnsupportedFormat', `${what}. Start the release that wrote it`);
   }
   const parsed = v.safeParse(SCHEMA, content);
   if (!parsed.success) throw corrupt(`${v.getDotPath(parsed.issues[0])} is invalid`);
-  return parsed.output as NodeRecord;
+  return { version, record: parsed.output as NodeRecord };
 }

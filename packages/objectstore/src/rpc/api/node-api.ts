@@ -88,6 +88,13 @@ export interface ScrubStatus {
 
 export type ScrubAction = 'start' | 'cancel' | 'show';
 
+/** The current copies of a node's metadata. */
+export interface MetadataReport {
+  readonly paths: readonly string[];
+  /** How many drives they are on. */
+  readonly devices: number;
+}
+
 /** What a node finds wrong with itself. */
 export interface NodeInspection {
   readonly id: string;
@@ -102,6 +109,7 @@ export interface NodeInspection {
   readonly zone?: string;
   /** Of its datanode. */
   readonly scrub?: ScrubStatus;
+  readonly metadata?: MetadataReport;
 }
 
 interface NodeCall {

@@ -72,9 +72,16 @@ export type AbsentReplica = Pick<
   'containerId' | 'origin' | 'shard' | 'blockCount' | 'commitSequenceId'
 >;
 
+/** A disk that is `hung`, `failing` or `absent` is not used, and has a `failure`. */
+export type DiskState = 'healthy' | 'slow' | 'read-only' | 'hung' | 'failing' | 'absent';
+
 export interface DiskReport {
   readonly id: string;
   readonly path: string;
+  /** Earlier releases do not send it. */
+  readonly state?: DiskState;
+  /** The same for the disks of a node that are folders on one drive. */
+  readonly device?: string;
   readonly capacityBytes: number;
   /** What the store may still use, after the reserve. */
   readonly freeBytes: number;
@@ -89,7 +96,7 @@ export interface DiskReport {
   };
   /** It gets no new containers, and those that it has are moved away. */
   readonly isEmptying?: boolean;
-  /** Of a disk that is being emptied. */
+  /** Of a disk that is being emptied. A copy of the node's metadata counts as one. */
   readonly containersLeft?: number;
   /** Of such a disk: it has data that its node does not account for, and that does not move. */
   readonly keepsData?: boolean;

@@ -84,6 +84,11 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
         await fs.stat(path);
         return { totalBytes: VOLUME_BYTES, availableBytes: volume.availableBytes };
       }),
+    deviceOf: (given) =>
+      at(given, async (fs, path, { name }) => {
+        await fs.stat(path);
+        return { drive: name, fileSystem: name };
+      }),
     freeBytes: (given) =>
       at(given, (fs, path, volume) => fs.stat(path).then(() => volume.availableBytes)),
     readFile: (given) => at(given, (fs, path) => fs.readFile(path)),

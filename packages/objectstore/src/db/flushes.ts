@@ -1,0 +1,46 @@
+/**
+ * The row that numbers the batches of a database, and lets one copy of it catch up with another.
+ */
+import type { Batch, StoredRows } from './engine/types.js';
+import { endOfPrefix, numberOfKey } from './keys.js';
+import { decodeRecord, encodeRecord } from './records.js';
+import { table } from './types.js';
+
+/**
+ * One row, which each flush replaces by the next. LevelDB silently skips a corrupt batch of its
+ * log; the row that this batch should have deleted gives it away. In a database that has a second
+ * copy on its node, the row lists the other keys of its batch.
+ */
+export const FLUSHES = table<true | readonly string[]>('_flush');
+
+/** A longer list is left out, and a copy that lacks its batch is then made anew. */
+const MAX_LIST_CHARACTERS = 2 * 1024 * 1024;
+
+export interface LastFlush {
+  readonly number: number;
+  /** The keys that it has changed, its own among them. Undefined if they were not stored. */
+  readonly keys: readonly string[] | undefined;
+}
+
+/** The same batch, whose row in `FLUSHES` lists its keys. */
+export function withKeyList(batch: Batch): Batch {
+  const keys = [...batch.keys()];
+  const marker = keys.findLast((key) => key.startsWith(FLUSHES.prefix) && batch.get(key));
+  if (marker === undefined) return batch;
+  const record = encodeRecord(marker, keys);
+  return record.length > MAX_LIST_CHARACTERS ? batch : new Map(batch).set(marker, record);
+}
+
+export async function lastFlushOf(rows: StoredRows, where: string): Promise<LastFlush> {
+  const snapshot = rows.snapshot();
+  try {
+    const range = { from: FLUSHES.prefix, end: endOfPrefix(FLUSHES.prefix) };
+    const [found] = await snapshot.scan(range).next(1);
+    if (found === undefined) return { number: 0, keys: undefined };
+    const row = decodeRecord(...found, where);
+    const number = numberOfKey(found[0], FLUSHES.prefix.length);
+    return { number, keys: Array.isArray(row) ? row : undefined };
+  } finally {
+    await snapshot.close();
+  }
+}

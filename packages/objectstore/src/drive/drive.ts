@@ -1,0 +1,152 @@
+/**
+ * The queue of one drive's file operations, each of which has a deadline (spec: O-80).
+ *
+ * An operation that hangs keeps one of Node's file threads, and cannot be cancelled. So a drive
+ * runs only a few at a time, which leaves threads for the other drives. Once one is overdue, all
+ * callers get `ETIMEDOUT`, and the drive takes nothing new until the last of them has ended: an
+ * operation that its caller has given up must not overtake a later one.
+ */
+import type { Runtime, Timer } from 'kontiki';
+import { durationText } from '../model/text.js';
+
+export interface DriveOptions {
+  readonly path: string;
+  readonly runtime: Pick<Runtime, 'timers'>;
+  readonly timeoutMs: number;
+  /** While this holds, operations wait for as long as it takes. */
+  isIndispensable?(): boolean;
+  /** The drive has become slow or hung, or has ceased to be. */
+  onPace?(): void;
+}
+
+export type Pace = 'prompt' | 'slow' | 'hung';
+
+export interface OperationOptions<Result> {
+  /** It may take so many times as long as others. */
+  readonly patience?: number;
+  /** Releases a result that comes after its caller has given up. */
+  undo?(late: Result): Promise<unknown> | undefined;
+}
+
+interface Operation {
+  start(): Promise<unknown>;
+  resolve(result: unknown): void;
+  reject(error: unknown): void;
+  readonly options: OperationOptions<unknown> | undefined;
+  /** It closes something, so it still runs after a hang, and its caller does not wait for that. */
+  readonly isRelease: boolean;
+  startTick: number;
+}
+
+const MAX_RUNNING = 16;
+/**
+ * Time is counted in ticks of a timer, so that a pause of the process is not held against a drive.
+ */
+const TICKS_TO_HUNG = 15;
+const TICKS_TO_SLOW = 3;
+
+let hungDrives = 0;
+
+/** Node cannot exit while one of its file threads is stuck. */
+export const isAnyDriveHung = (): boolean => hungDrives > 0;
+
+export class Drive {
+  readonly #options: DriveOptions;
+  readonly #running = new Set<Operation>();
+  #waiting: Operation[] = [];
+  #pace: Pace = 'prompt';
+  #tick = 0;
+  #timer: Timer | undefined;
+
+  constructor(options: DriveOptions) {
+    this.#options = options;
+  }
+
+  get pace(): Pace {
+    return this.#pace;
+  }
+
+  get isIdle(): boolean {
+    return this.#running.size === 0;
+  }
+
+  /** What the operations of a hung drive fail with. */
+  get timeout(): Error {
+    const text = `it has not answered for ${durationText(this.#options.timeoutMs)}`;
+    return Object.assign(new Error(text), { code: 'ETIMEDOUT', path: this.#options.path });
+  }
+
+  run<Result>(start: () => Promise<Result>, options?: OperationOptions<Result>): Promise<Result> {
+    if (this.#pace === 'hung') return Promise.reject(this.timeout);
+    return this.#enqueue(start, options as OperationOptions<unknown>, false) as Promise<Result>;
+  }
+
+  /** Closes a file, a lock or a database. On a hung drive that happens when it answers again. */
+  async release(start: () => Promise<unknown>): Promise<void> {
+    await this.#enqueue(start, undefined, true);
+  }
+
+  #enqueue(start: Operation['start'], options: Operation['options'], isRelease: boolean) {
+    return new Promise<unknown>((resolve, reject) => {
+      const operation = { start, resolve, reject, options, isRelease, startTick: 0 };
+      if (this.#pace === 'hung') resolve(undefined);
+      if (this.#pace !== 'hung' && this.#running.size < MAX_RUNNING) void this.#execute(operation);
+      else this.#waiting.push(operation);
+    });
+  }
+
+  async #execute(operation: Operation): Promise<void> {
+    operation.startTick = this.#tick;
+    this.#running.add(operation);
+    this.#timer ??= this.#schedule();
+    try {
+      const result = await operation.start();
+      if (this.#pace === 'hung') await operation.options?.undo?.(result);
+      else operation.resolve(result);
+    } catch (error) {
+      operation.reject(error);
+    }
+    this.#running.delete(operation);
+    if (this.#pace === 'hung') {
+      if (this.#running.size > 0) return;
+      this.#setPace('slow');
+    }
+    while (this.#waiting.length > 0 && this.#running.size < MAX_RUNNING) {
+      void this.#execute(this.#waiting.shift() as Operation);
+    }
+  }
+
+  #schedule(): Timer {
+    const { runtime, timeoutMs } = this.#options;
+    return runtime.timers.schedule(timeoutMs / TICKS_TO_HUNG, () => this.#onTick(), true);
+  }
+
+  #onTick(): void {
+    this.#tick++;
+    this.#timer = this.isIdle ? undefined : this.#schedule();
+    if (this.#pace === 'hung') return;
+    let age = 0;
+    for (const { startTick, options } of this.#running) {
+      age = Math.max(age, (this.#tick - startTick) / (options?.patience ?? 1));
+    }
+    if (age > TICKS_TO_HUNG && this.#options.isIndispensable?.() !== true) this.#giveUp();
+    else this.#setPace(age >= TICKS_TO_SLOW ? 'slow' : 'prompt');
+  }
+
+  #giveUp(): void {
+    const { timeout } = this;
+    for (const operation of [...this.#running, ...this.#waiting]) {
+      if (operation.isRelease) operation.resolve(undefined);
+      else operation.reject(timeout);
+    }
+    this.#waiting = this.#waiting.filter(({ isRelease }) => isRelease);
+    this.#setPace('hung');
+  }
+
+  #setPace(pace: Pace): void {
+    if (pace === this.#pace) return;
+    hungDrives += Number(pace === 'hung') - Number(this.#pace === 'hung');
+    this.#pace = pace;
+    this.#options.onPace?.();
+  }
+}

@@ -1,0 +1,34 @@
+/** What the error of a file operation says about its drive. */
+import { codeOf } from '../common/files.js';
+
+/** These concern one name, the space or the process. */
+const HARMLESS = new Set([
+  'ENOENT',
+  'EEXIST',
+  'ENOTEMPTY',
+  'ENOSPC',
+  'EDQUOT',
+  'EMFILE',
+  'ENFILE',
+  'ENOMEM',
+]);
+
+/**
+ * Whether a file or its drive is broken. File systems differ in the codes that they use for that,
+ * so every system error counts that is not known to mean something else.
+ */
+export function isDriveError(error: unknown): boolean {
+  const code = codeOf(error);
+  // Node has no name for some numbers, such as that of EUCLEAN.
+  const isOfSystem = typeof code === 'string' && /^(E[A-Z\d]+$|unknown)/i.test(code);
+  return isOfSystem && !HARMLESS.has(code);
+}
+
+export const isOutOfSpace = (error: unknown): boolean =>
+  codeOf(error) === 'ENOSPC' || codeOf(error) === 'EDQUOT';
+
+/** Whether the drive refuses writes, and may well be read. */
+export const isReadOnly = (error: unknown): boolean =>
+  codeOf(error) === 'EROFS' || codeOf(error) === 'EACCES' || codeOf(error) === 'EPERM';
+
+export const isTimeout = (error: unknown): boolean => codeOf(error) === 'ETIMEDOUT';

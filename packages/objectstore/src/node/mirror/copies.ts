@@ -1,0 +1,299 @@
+/**
+ * The places that have a current copy of the node's metadata, and the rule by which an operation
+ * runs on them (spec: O-81, O-82).
+ *
+ * A change is made on all copies side by side. If it fails on some and succeeds on others, the
+ * former are dropped, and the caller gets its result only when the roster without them is durable.
+ * If it fails on all, the caller gets the error, as it would from a single disk. So every copy that
+ * a roster names has all that was acknowledged under it.
+ */
+
+import type { Logger, Runtime } from 'kontiki';
+import { Semaphore } from 'kontiki/internal';
+import { codeOf } from '../../common/files.js';
+import { randomUuid } from '../../common/ids.js';
+import { logEvent } from '../../common/log-events.js';
+import { within } from '../../common/time.js';
+import { messageOf, problemOf, StoreError } from '../../model/errors.js';
+import type { Place } from './place.js';
+import { historyOf, type Roster, type Stamp } from './roster.js';
+
+export interface CopiesDependencies {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** The last copy has failed. */
+  onFailure(error: Error): void;
+}
+
+/** What has files or databases open in each copy. */
+export interface Holder {
+  /** Opens in a new copy what is open in the others. Nothing changes meanwhile. */
+  attach(place: Place): Promise<void>;
+  detach(place: Place): void;
+}
+
+/** How long a new roster waits for the places without a copy, which only help a later start. */
+const WITNESS_WAIT_MS = 1000;
+
+/** A name that one copy has and another lacks was lost by the latter, whichever call has failed. */
+const isTaken = (error: unknown): boolean =>
+  codeOf(error) === 'EEXIST' || codeOf(error) === 'ENOTEMPTY';
+
+const rankOf = (error: unknown): number =>
+  isTaken(error) ? 2 : Number(codeOf(error) === 'ENOENT');
+
+export class Copies {
+  /** The places that store the roster, and have no current copy. */
+  readonly witnesses = new Set<Place>();
+  readonly holders = new Set<Holder>();
+  readonly #deps: CopiesDependencies;
+  readonly #pauses = new Semaphore(1);
+  #members: readonly Place[];
+  /** That of any member. Undefined for a node that has never had a second copy. */
+  #stamp: Omit<Stamp, 'placeId'> | undefined;
+  #wanted: number;
+  /** Settles when the stored roster has the present members. */
+  #storing: Promise<void> | undefined;
+  #isStored = true;
+  #failure: Error | undefined;
+  #changes = 0;
+  #onIdle: (() => void) | undefined;
+  #pause: Promise<void> | undefined;
+
+  constructor(deps: CopiesDependencies, members: readonly Place[], stamp: Stamp | undefined) {
+    this.#deps = deps;
+    this.#members = members;
+    this.#stamp = stamp;
+    this.#wanted = stamp?.roster.wanted ?? 1;
+  }
+
+  /** Never empty. `--dir` comes first, since it is meant to be the fastest. */
+  get members(): readonly Place[] {
+    return this.#members;
+  }
+
+  /** The members in the order in which they are read. */
+  get readable(): readonly Place[] {
+    const members = this.#members;
+    if (members[0]?.drive.pace === 'prompt') return members;
+    const isSlow = ({ drive }: Place): number => Number(drive.pace !== 'prompt');
+    return members.toSorted((a, b) => isSlow(a) - isSlow(b));
+  }
+
+  get stamp(): Omit<Stamp, 'placeId'> | undefined {
+    return this.#stamp;
+  }
+
+  get wanted(): number {
+    return this.#wanted;
+  }
+
+  /** Runs a change, which no pause may interrupt. */
+  async gated<Result>(change: () => Promise<Result>): Promise<Result> {
+    while (this.#pause !== undefined) await this.#pause;
+    if (this.#failure !== undefined) throw this.#failure;
+    this.#changes++;
+    try {
+      const result = await change();
+      if (this.#storing !== undefined) await this.#storing;
+      return result;
+    } finally {
+      if (--this.#changes === 0) this.#onIdle?.();
+    }
+  }
+
+  change(operation: (place: Place) => Promise<unknown> | undefined): Promise<void> {
+    return this.gated(() => this.onEach(operation));
+  }
+
+  /** Runs an operation on every member, and drops those that disagree. See `gated`. */
+  async onEach(operation: (place: Place) => Promise<unknown> | undefined): Promise<void> {
+    const places = this.#members;
+    if (places.length === 1) return void (await operation(places[0] as Place));
+    const results = await Promise.allSettled(places.map(async (place) => operation(place)));
+    const errors = new Map<Place, unknown>();
+    for (const [n, result] of results.entries()) {
+      const place = places[n] as Place;
+      if (result.status === 'rejected' && this.#members.includes(place)) {
+        errors.set(place, result.reason);
+      }
+    }
+    if (errors.size === 0) return;
+    const [error] = [...errors.values()].sort((a, b) => rankOf(b) - rankOf(a));
+    if (errors.size < this.#members.length && !isTaken(error)) {
+      for (const [place, cause] of errors) this.drop(place, cause);
+      return;
+    }
+    for (const place of this.#members) {
+      if (!errors.has(place)) this.drop(place, new Error('it has lost a file'));
+    }
+    throw error;
+  }
+
+  /** Reads from the first copy that can. Those that have failed before it are dropped. */
+  async read<Result>(
+    operation: (place: Place) => Promise<Result>,
+    places = this.readable,
+  ): Promise<Result> {
+    const failures = new Map<Place, unknown>();
+    for (const place of places) {
+      try {
+        const result = await operation(place);
+        for (const [other, cause] of failures) this.drop(other, cause);
+        return result;
+      } catch (error) {
+        failures.set(place, error);
+      }
+    }
+    throw [...failures.values()].sort((a, b) => rankOf(b) - rankOf(a))[0];
+  }
+
+  /** Takes a copy out of use. False for the last one, which stays. */
+  drop(place: Place, cause: unknown): boolean {
+    if (!this.#members.includes(place)) return true;
+    if (this.#members.length === 1) return false;
+    place.problem = cause;
+    const text = `the copy of the metadata in ${place.path} is not used: ${problemOf(cause)}`;
+    this.#deps.logger.log('error', text, logEvent({ code: 'metadata-copy-dropped' }));
+    this.#remove(place);
+    return true;
+  }
+
+  /** Gives up a copy that is not needed. */
+  async retire(place: Place): Promise<void> {
+    if (this.#members.length > 1) this.#remove(place);
+    await this.#storing;
+  }
+
+  /** Runs a task while no change is in progress. */
+  paused<Result>(task: () => Promise<Result>): Promise<Result> {
+    return this.#pauses.run(async () => {
+      let resume = (): void => undefined;
+      this.#pause = new Promise((resolve) => {
+        resume = resolve;
+      });
+      try {
+        if (this.#changes > 0) {
+          await new Promise<void>((resolve) => {
+            this.#onIdle = resolve;
+          });
+        }
+        return await task();
+      } finally {
+        this.#onIdle = undefined;
+        this.#pause = undefined;
+        resume();
+      }
+    });
+  }
+
+  /** In a pause: makes a witness a member, whose copy is whole and durable. */
+  async admit(place: Place): Promise<void> {
+    this.witnesses.delete(place);
+    place.problem = undefined;
+    this.#members = place.isDirectory ? [place, ...this.#members] : [...this.#members, place];
+    await this.store();
+  }
+
+  /** Gives the only copy its first roster. */
+  async begin(nodeId: string): Promise<void> {
+    const placeId = randomUuid(this.#deps.runtime);
+    const [place] = this.#members as [Place];
+    const generation = this.#nextGeneration();
+    const places = [this.#entryOf(place, placeId)];
+    const roster = { generation, members: [placeId], wanted: this.#wanted, places };
+    const stamp = { nodeId, placeId, roster, history: [generation] };
+    await place.write(stamp);
+    this.#stamp = stamp;
+  }
+
+  /** Stores a new roster, unless the node has none. */
+  store(wanted = this.#wanted): Promise<void> {
+    this.#wanted = wanted;
+    if (this.#stamp === undefined) return Promise.resolve();
+    this.#isStored = false;
+    if (this.#storing !== undefined) return this.#storing;
+    this.#storing = this.#storeLatest();
+    // Each change that waits for it gets the error, and so does `onFailure`.
+    this.#storing.catch(() => undefined);
+    return this.#storing;
+  }
+
+  /** Ends all changes, because the last copy is lost. */
+  fail(place: Place, cause: unknown): Error {
+    if (this.#failure !== undefined) return this.#failure;
+    const what = `${place.path} has failed, or was removed or replaced while the node ran`;
+    const next = 'Repair its drive or put the original back, and start the node';
+    const text = `${what} (${messageOf(cause)}). ${next}`;
+    this.#failure = new StoreError('Unavailable', text, { cause });
+    this.#deps.onFailure(this.#failure);
+    return this.#failure;
+  }
+
+  async settled(): Promise<void> {
+    await Promise.allSettled([this.#storing]);
+  }
+
+  #remove(place: Place): void {
+    this.#members = this.#members.filter((other) => other !== place);
+    for (const holder of this.holders) holder.detach(place);
+    void this.store();
+  }
+
+  async #storeLatest(): Promise<void> {
+    // `store` must have set `#storing` before a failure below leads to another call of it.
+    await undefined;
+    try {
+      while (!this.#isStored) {
+        this.#isStored = true;
+        await this.#storeOnce();
+      }
+      this.#storing = undefined;
+    } catch (error) {
+      throw this.fail(this.#members[0] as Place, error);
+    }
+  }
+
+  async #storeOnce(): Promise<void> {
+    const before = this.#stamp as Omit<Stamp, 'placeId'>;
+    const members = this.#members;
+    const roster: Roster = {
+      generation: this.#nextGeneration(),
+      members: members.map(({ id }) => id as string),
+      wanted: this.#wanted,
+      places: [...members, ...this.witnesses].map((one) => this.#entryOf(one, one.id as string)),
+    };
+    const history = historyOf(before.history, [roster.generation]);
+    const write = (place: Place, stamp: Omit<Stamp, 'placeId'>): Promise<void> =>
+      place.write({ ...stamp, placeId: place.id as string });
+    const announced = { ...before, history };
+    this.#stamp = announced;
+    // A copy that has lost its stamp may have lost more, and must not be the reason to drop
+    // another.
+    await this.onEach((place) => place.check().then(() => write(place, announced)));
+    if (this.#members !== members) return;
+    const stamp = { ...announced, roster };
+    this.#stamp = stamp;
+    await this.onEach((place) => write(place, stamp));
+    const told = [...this.witnesses].map((place) =>
+      write(place, stamp).catch((error) => {
+        place.problem = error;
+        this.witnesses.delete(place);
+      }),
+    );
+    await within(this.#deps.runtime, WITNESS_WAIT_MS, Promise.all(told));
+  }
+
+  #entryOf({ device, path, isDirectory }: Place, id: string): Roster['places'][number] {
+    return isDirectory ? { id, device } : { id, device, path };
+  }
+
+  /**
+   * The random part keeps two histories from drawing the same number after a clock was set back.
+   */
+  #nextGeneration(): number {
+    const { clock, random } = this.#deps.runtime;
+    const last = this.#stamp?.history.at(-1) ?? 0;
+    return Math.max(1000 * Math.floor(clock.wallTimeMs()), last + 1) + (random.nextUint32() % 1000);
+  }
+}

@@ -1,0 +1,55 @@
+/** What a node tells `status` about the copies of its metadata. */
+import { problemOf } from '../../model/errors.js';
+import { finding, type NodeFinding } from '../../model/findings.js';
+import type { MetadataReport } from '../../rpc/api/node-api.js';
+import type { Mirror } from './mirror.js';
+import type { Place } from './place.js';
+import { domainsOf } from './placement.js';
+
+export function reportOf({ copies }: Mirror): MetadataReport {
+  const { members } = copies;
+  const devices = new Set(members.map(({ device }) => device)).size;
+  return { paths: members.map(({ path }) => path), devices };
+}
+
+/** `target` is the place that is getting a copy. */
+export function mirrorFindings(
+  { copies, places }: Mirror,
+  target: Place | undefined,
+  node: string,
+): NodeFinding[] {
+  const { members, wanted } = copies;
+  const known = places.all.filter(({ device }) => device !== '');
+  const possible = Math.min(wanted, new Set(domainsOf(known)).size);
+  const failed = places.all.find((place) => place.problem && !members.includes(place));
+  const cause = (place: Place): string =>
+    `${place.path} on ${node} cannot be used: ${problemOf(place.problem)}`;
+  const findings: NodeFinding[] = [];
+  if (members.length < possible) {
+    const count = `has ${members.length} of the ${possible} copies of its metadata`;
+    const what = failed ? `${cause(failed)}. The node ${count}` : `${node} ${count}`;
+    const next = target
+      ? `Wait while ${target.path} gets a copy`
+      : 'Repair or replace the drive that has failed, or add a disk. A copy is then made by itself';
+    const fields = { node, available: members.length, needed: possible };
+    const lacking = finding('MetadataCopiesLacking', fields, what, next);
+    findings.push(lacking);
+  }
+  const { directory } = places;
+  if (directory?.problem !== undefined && !members.includes(directory) && target !== directory) {
+    const what = `${cause(directory)}. The node runs from its copy in ${members[0]?.path}`;
+    const next = 'Repair or replace that drive. The directory is then filled again by itself';
+    findings.push(finding('DirectoryUnused', { node, path: directory.path }, what, next));
+  }
+  return findings;
+}
+
+/** A repair would free the blocks of the keys that only such a copy names. */
+export function setAsideFinding(node: string, path: string): NodeFinding {
+  const what = `${node} keeps metadata that may have changes which its own lacks: ${path}`;
+  const next =
+    'It comes from a drive that has run apart from the others, or from a backup. If a bucket or ' +
+    'a key is missing, see "Metadata that was set aside" in the runbook. Otherwise move that ' +
+    'folder out of the store';
+  return { ...finding('MetadataSetAside', { node, path }, what, next), blocksRepair: true };
+}

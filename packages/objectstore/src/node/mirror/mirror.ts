@@ -1,0 +1,214 @@
+/**
+ * The metadata of a node, on several of its drives: its identity, its Raft logs and its databases.
+ *
+ * Each copy is a whole node's directory, with databases of its own, and gets every write before
+ * that is acknowledged. The roles see one directory, through `fileSystem` and `engine`. So a drive
+ * that fails costs no restart and no replay, however large the store is, and whichever copy is left
+ * can start the node. A node with a single copy runs the same code.
+ *
+ * - `survey.ts` and `reconcile.ts` find the current copies at a start, and make them equal.
+ * - `copies.ts` runs each operation on them, and drops those that fail. `roster.ts` records that.
+ * - `upkeep.ts` makes new copies while the node runs.
+ */
+import { resolve } from 'node:path';
+import type { Logger } from 'kontiki';
+import { namesIn } from '../../common/files.js';
+import type { DatabaseEngine } from '../../db/engine/types.js';
+import { storageOf } from '../../db/storage.js';
+import { isWithin, routedFileSystem } from '../../drive/file-systems.js';
+import { problemOf } from '../../model/errors.js';
+import type { StoreFileSystem } from '../../rpc/file-system.js';
+import type { Platform } from '../platform.js';
+import { Copies } from './copies.js';
+import { MirroredFileSystem } from './mirrored-files.js';
+import { mirroredEngine } from './mirrored-rows.js';
+import { FORMER_COPY, Place, type PlacePlatform } from './place.js';
+import { reconcile } from './reconcile.js';
+import { isOfCopy } from './roster.js';
+import { placeOfDisk, type SurveyRequest, survey } from './survey.js';
+import { isMirrored } from './trees.js';
+
+export interface MirrorOptions extends Pick<SurveyRequest, 'identify' | 'isForced'> {
+  readonly platform: PlacePlatform & Pick<Platform, 'databaseEngine'>;
+  /** `--dir`. Without it there is at least one disk. */
+  readonly directory: string | undefined;
+  readonly disks: readonly string[];
+  readonly timeoutMs: number;
+  readonly logger: Logger;
+  /** Aborts when the node stops. */
+  readonly signal: AbortSignal;
+  /** The last copy has failed. */
+  onFailure(error: Error): void;
+}
+
+/** The places of a node, each made when it is first asked for. */
+export class Places {
+  readonly directory: Place | undefined;
+  /** Set once the current copies are known. */
+  copies: Copies | undefined;
+  readonly #options: MirrorOptions;
+  readonly #byPath = new Map<string, Place>();
+
+  constructor(options: MirrorOptions) {
+    this.#options = options;
+    const { directory } = options;
+    this.directory = directory === undefined ? undefined : this.#add(resolve(directory), true);
+  }
+
+  get all(): Place[] {
+    return [...this.#byPath.values()];
+  }
+
+  at(path: string): Place {
+    return this.#byPath.get(path) ?? this.#add(path, false);
+  }
+
+  ofDisk(disk: string): Place {
+    return this.at(placeOfDisk(resolve(disk)));
+  }
+
+  async unlock(): Promise<void> {
+    await Promise.all(this.all.map((place) => place.unlock()));
+  }
+
+  #add(path: string, isDirectory: boolean): Place {
+    const { platform, timeoutMs, signal } = this.#options;
+    const place = new Place(path, isDirectory, {
+      platform,
+      timeoutMs,
+      // A node that keeps one copy could only stop, whereas its drive may yet answer.
+      isIndispensable: (one) =>
+        !signal.aborted && this.copies?.wanted === 1 && this.copies.members[0] === one,
+      onHung: (one) => this.copies?.drop(one, one.drive.timeout),
+    });
+    this.#byPath.set(path, place);
+    return place;
+  }
+}
+
+export class Mirror {
+  /** The directory as the roles name it: `--dir`, or else the place of the first disk. */
+  readonly root: string;
+  readonly fileSystem: StoreFileSystem;
+  readonly engine: DatabaseEngine;
+  readonly places: Places;
+  readonly copies: Copies;
+  readonly hasRecord: (place: Place) => Promise<boolean>;
+
+  private constructor(options: MirrorOptions, places: Places, copies: Copies) {
+    const { platform, disks, identify } = options;
+    const root = (places.directory ?? places.ofDisk(disks[0] as string)).path;
+    const mirrored = new MirroredFileSystem(copies, root);
+    const isMetadata = (path: string): boolean => {
+      if (!isWithin(path, root)) return false;
+      const [name = ''] = path.slice(root.length + 1).split('/', 1);
+      return name === '' || isMirrored(name.replace(/\.former-\d+$/, ''));
+    };
+    // Raft fsyncs the folders that lead to a new log. Each place has done that for its own path,
+    // and the drive of `root` may be gone.
+    const above = { ...routedFileSystem(() => platform.fileSystem), syncDirectory: async () => {} };
+    const choose = (path: string): StoreFileSystem => {
+      if (isMetadata(path)) return mirrored;
+      const isAbove = path === '/' || isWithin(root, path);
+      return isAbove && copies.stamp !== undefined ? above : platform.fileSystem;
+    };
+    this.root = root;
+    this.places = places;
+    this.copies = copies;
+    this.fileSystem = routedFileSystem(choose);
+    this.engine = mirroredEngine(storageOf(platform).engine, copies, root);
+    this.hasRecord = async (place) => (await identify(place)) !== undefined;
+  }
+
+  static async open(options: MirrorOptions): Promise<Mirror> {
+    const { platform, logger, onFailure } = options;
+    const places = new Places(options);
+    try {
+      const { members, stamp } = await survey({
+        ...options,
+        directory: places.directory,
+        disks: [...new Set(options.disks.map((disk) => places.ofDisk(disk)))],
+        placeAt: (path) => places.at(path),
+      });
+      const copies = new Copies({ runtime: platform.runtime, logger, onFailure }, members, stamp);
+      const mirror = new Mirror(options, places, copies);
+      places.copies = copies;
+      await mirror.#reconcile(logger);
+      if (!options.isForced) await mirror.#renewRoster();
+      return mirror;
+    } catch (error) {
+      await places.copies?.settled();
+      await places.unlock();
+      throw error;
+    }
+  }
+
+  /** Where files go that nothing needs after a restart. */
+  get scratch(): { readonly fileSystem: StoreFileSystem; readonly directory: string } {
+    const first = (): Place => this.copies.readable[0] as Place;
+    return {
+      get fileSystem() {
+        return first().fs;
+      },
+      get directory() {
+        return first().path;
+      },
+    };
+  }
+
+  /** The folders with copies that were set aside, in the places that answer. */
+  async formerCopies(): Promise<string[]> {
+    const { members, witnesses } = this.copies;
+    const paths: string[] = [];
+    for (const { fs, path, drive } of [...members, ...witnesses]) {
+      const names = drive.pace === 'prompt' ? await namesIn(fs, path) : [];
+      paths.push(...names.filter((name) => FORMER_COPY.test(name)).map((one) => `${path}/${one}`));
+    }
+    return paths;
+  }
+
+  /**
+   * After a forced start: makes its copies the current ones, whatever the drives that are away
+   * have.
+   */
+  async prevail(nodeId: string): Promise<void> {
+    const isMirror = this.places.all.some(({ stamp }) => stamp !== undefined);
+    if (isMirror && this.copies.stamp === undefined) await this.copies.begin(nodeId);
+    await this.#renewRoster();
+  }
+
+  async close(): Promise<void> {
+    await this.copies.settled();
+    await this.places.unlock();
+  }
+
+  async #reconcile(logger: Logger): Promise<void> {
+    const { copies, places } = this;
+    const { directory } = places;
+    if (copies.stamp === undefined) return;
+    if (directory !== undefined && !copies.members.includes(directory)) {
+      const why = directory.problem === undefined ? '' : ` (${problemOf(directory.problem)})`;
+      const what = `${directory.path} does not have the current metadata${why}`;
+      logger.log('warn', `${what}, so the node starts from ${copies.members[0]?.path}`);
+    }
+    await reconcile(copies, this.hasRecord);
+  }
+
+  /** A new roster tells this run's copies from older images of them. */
+  async #renewRoster(): Promise<void> {
+    const { copies, places } = this;
+    if (copies.stamp === undefined) return;
+    for (const place of places.all) {
+      const { stamp } = place;
+      const isWitness = stamp?.nodeId === copies.stamp.nodeId && !isOfCopy(stamp);
+      if (!isWitness || copies.members.includes(place) || place.problem !== undefined) continue;
+      await place.lock().then(
+        () => copies.witnesses.add(place),
+        (error) => {
+          place.problem = error;
+        },
+      );
+    }
+    await copies.store();
+  }
+}

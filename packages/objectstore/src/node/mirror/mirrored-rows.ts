@@ -1,0 +1,323 @@
+/** A database of which each copy of the node's metadata has an instance of its own. */
+import { Semaphore } from 'kontiki/internal';
+import type {
+  Batch,
+  DatabaseEngine,
+  StoredCursor,
+  StoredRange,
+  StoredRow,
+  StoredRows,
+  StoredSnapshot,
+} from '../../db/engine/types.js';
+import { type LastFlush, lastFlushOf, withKeyList } from '../../db/flushes.js';
+import { endOfPrefix } from '../../db/keys.js';
+import { createDirectory } from '../../rpc/file-system.js';
+import type { Copies, Holder } from './copies.js';
+import type { Place } from './place.js';
+
+/** An engine verifies all its files as it opens, and a write may wait for a compaction. */
+const OPENING = { patience: 1000, undo: (rows: StoredRows) => rows.close() };
+const WRITING = { patience: 3 };
+const PAGE_ROWS = 2048;
+const EVERYTHING: StoredRange = { from: '', end: endOfPrefix(''), isBulk: true };
+
+/** Directories are below `root`, which stands for each copy's own folder. */
+export function mirroredEngine(
+  engine: DatabaseEngine,
+  copies: Copies,
+  root: string,
+): DatabaseEngine {
+  const open = async (how: 'create' | 'open', directory: string): Promise<StoredRows> => {
+    const rows = new MirroredRows(engine, copies, directory.slice(root.length));
+    await copies
+      .gated(() => rows.open(how))
+      .catch((error) => {
+        for (const place of copies.members) rows.detach(place);
+        copies.holders.delete(rows);
+        throw error;
+      });
+    return rows;
+  };
+  return {
+    maxPendingChanges: engine.maxPendingChanges,
+    create: (directory) => open('create', directory),
+    open: (directory) => open('open', directory),
+  };
+}
+
+/** Runs a synchronous read on the first copy that can. See `Copies.read`. */
+function readFirst<Source, Result>(
+  copies: Copies,
+  sources: ReadonlyMap<Place, Source>,
+  read: (source: Source) => Result,
+): Result {
+  let failures: [Place, unknown][] | undefined;
+  for (const place of copies.readable) {
+    const source = sources.get(place);
+    if (source === undefined) continue;
+    try {
+      const result = read(source);
+      for (const [other, cause] of failures ?? []) copies.drop(other, cause);
+      return result;
+    } catch (error) {
+      failures = [...(failures ?? []), [place, error]];
+    }
+  }
+  throw failures?.[0]?.[1] ?? noCopyLeft();
+}
+
+const noCopyLeft = (): Error => new Error('no copy of the metadata has this state any more');
+
+/** The same state in each copy, so that a scan can go on in another when one fails. */
+class MirroredSnapshot implements StoredSnapshot {
+  readonly #copies: Copies;
+  readonly #snapshots = new Map<Place, StoredSnapshot>();
+  #users = 1;
+
+  constructor(copies: Copies, instances: ReadonlyMap<Place, StoredRows>) {
+    this.#copies = copies;
+    for (const [place, rows] of instances) this.#snapshots.set(place, rows.snapshot());
+  }
+
+  share(): this {
+    this.#users++;
+    return this;
+  }
+
+  get(key: string): string | undefined {
+    return readFirst(this.#copies, this.#snapshots, (snapshot) => snapshot.get(key));
+  }
+
+  scan(range: StoredRange): StoredCursor {
+    let { from } = range;
+    let open: { readonly place: Place; readonly cursor: StoredCursor } | undefined;
+    const read = (place: Place, count: number): Promise<StoredRow[]> => {
+      const snapshot = this.#snapshots.get(place) as StoredSnapshot;
+      if (open?.place !== place) open = { place, cursor: snapshot.scan({ ...range, from }) };
+      const { cursor } = open;
+      return place.drive.run(() => cursor.next(count));
+    };
+    return {
+      next: async (count) => {
+        const places = this.#copies.readable.filter((place) => this.#snapshots.has(place));
+        if (places.length === 0) throw noCopyLeft();
+        const page = await this.#copies.read((place) => read(place, count), places);
+        if (page.length > 0) from = `${page.at(-1)?.[0]}\0`;
+        return page;
+      },
+      seek: (key) => {
+        from = key;
+        if (open !== undefined && this.#copies.members.includes(open.place)) open.cursor.seek(key);
+      },
+    };
+  }
+
+  async close(): Promise<void> {
+    if (--this.#users > 0) return;
+    const closes = [...this.#snapshots].flatMap(([place, snapshot]) =>
+      // The instance of a dropped copy is closed with its snapshots.
+      this.#copies.members.includes(place) ? place.drive.release(() => snapshot.close()) : [],
+    );
+    await Promise.all(closes);
+  }
+}
+
+/** An instance in a copy that is being made. It gets every write, and is not read. */
+interface Pupil {
+  readonly place: Place;
+  readonly rows: StoredRows;
+  isComplete: boolean;
+  failure?: unknown;
+}
+
+export class MirroredRows implements StoredRows, Holder {
+  /** Of its folder, below the root of a copy. */
+  readonly name: string;
+  readonly #engine: DatabaseEngine;
+  readonly #copies: Copies;
+  readonly #instances = new Map<Place, StoredRows>();
+  /** Writes, the pages of a new copy and closes take turns. */
+  readonly #order = new Semaphore(1);
+  /** While a batch is in only some copies, scans use the state before it. */
+  #before: MirroredSnapshot | undefined;
+  #pupil: Pupil | undefined;
+
+  constructor(engine: DatabaseEngine, copies: Copies, name: string) {
+    this.#engine = engine;
+    this.#copies = copies;
+    this.name = name;
+  }
+
+  async open(how: 'create' | 'open'): Promise<void> {
+    const copies = this.#copies;
+    copies.holders.add(this);
+    await copies.onEach(async (place) => {
+      this.#instances.set(place, await this.#openIn(place, how));
+      if (!copies.members.includes(place)) this.detach(place);
+    });
+    if (how === 'open' && this.#instances.size > 1) await this.#catchUp();
+  }
+
+  get(key: string): string | undefined {
+    return readFirst(this.#copies, this.#instances, (rows) => rows.get(key));
+  }
+
+  snapshot(): StoredSnapshot {
+    return this.#before?.share() ?? new MirroredSnapshot(this.#copies, this.#instances);
+  }
+
+  write(batch: Batch): Promise<void> {
+    return this.#order.run(() => this.#copies.gated(() => this.#write(batch)));
+  }
+
+  close(): Promise<void> {
+    const close = async (): Promise<void> => {
+      const instances = new Map(this.#instances);
+      this.#copies.holders.delete(this);
+      this.#instances.clear();
+      if (this.#pupil !== undefined) this.#dismiss(this.#pupil);
+      const closes = [...instances].map(([place, rows]) => place.drive.release(() => rows.close()));
+      const results = await Promise.allSettled(closes);
+      const [first] = results;
+      if (first?.status === 'rejected' && results.every(({ status }) => status === 'rejected')) {
+        throw first.reason;
+      }
+    };
+    return this.#order.run(close);
+  }
+
+  /** Fills an instance in a new copy, page by page between the writes, which it gets too. */
+  async copyTo(place: Place, beforePage: () => Promise<void>): Promise<void> {
+    await createDirectory(place.fs, place.path + this.name);
+    const pupil: Pupil = { place, rows: await this.#openIn(place, 'create'), isComplete: false };
+    await this.#order.run(async () => {
+      this.#pupil = pupil;
+    });
+    for (let from = ''; !pupil.isComplete; ) {
+      await beforePage();
+      await this.#order.run(async () => {
+        if (this.#instances.size === 0) this.#dismiss(pupil);
+        if (this.#pupil !== pupil) throw pupil.failure ?? new Error('a database was closed');
+        const snapshot = this.snapshot();
+        const reading = snapshot.scan({ ...EVERYTHING, from }).next(PAGE_ROWS);
+        const page = await reading.finally(() => snapshot.close());
+        pupil.isComplete = page.length === 0;
+        if (pupil.isComplete) return;
+        from = `${page.at(-1)?.[0]}\0`;
+        await place.drive.run(() => pupil.rows.write(new Map(page)), WRITING);
+      });
+    }
+  }
+
+  async attach(place: Place): Promise<void> {
+    const pupil = this.#pupil;
+    if (pupil?.place !== place || !pupil.isComplete) {
+      throw new Error(`the database ${place.path}${this.name} was not copied to its end`);
+    }
+    this.#pupil = undefined;
+    this.#instances.set(place, pupil.rows);
+  }
+
+  detach(place: Place): void {
+    const rows = this.#instances.get(place);
+    this.#instances.delete(place);
+    if (rows !== undefined) this.#closeLater(place, rows);
+    if (this.#pupil?.place === place) this.#dismiss(this.#pupil);
+  }
+
+  /** Resolves when the instances that were detached are closed. */
+  settled(): Promise<void> {
+    return this.#order.run(async () => undefined);
+  }
+
+  /** Reads every row of one copy, which makes the engine verify it. */
+  async verify(place: Place, afterPage: () => Promise<void>): Promise<void> {
+    const rows = this.#instances.get(place);
+    const snapshot = rows?.snapshot();
+    if (snapshot === undefined) return;
+    const cursor = snapshot.scan(EVERYTHING);
+    const isOpen = (): boolean => this.#instances.get(place) === rows;
+    const next = (): Promise<StoredRow[]> =>
+      place.drive
+        .run(() => cursor.next(PAGE_ROWS))
+        .catch((error) => {
+          if (isOpen()) this.#copies.drop(place, error);
+          return [];
+        });
+    try {
+      while (isOpen() && (await next()).length > 0) await afterPage();
+    } finally {
+      if (isOpen()) await place.drive.release(() => snapshot.close());
+    }
+  }
+
+  #openIn(place: Place, how: 'create' | 'open'): Promise<StoredRows> {
+    return place.drive.run(() => this.#engine[how](place.path + this.name, place.fs), OPENING);
+  }
+
+  async #write(given: Batch): Promise<void> {
+    const isAlone = this.#instances.size === 1 && this.#pupil === undefined;
+    const batch = isAlone ? given : withKeyList(given);
+    const writeTo = (place: Place): Promise<void> => {
+      const rows = this.#instances.get(place);
+      if (rows === undefined) return Promise.reject(noCopyLeft());
+      return place.drive.run(() => rows.write(batch), WRITING);
+    };
+    if (isAlone) return await this.#copies.onEach(writeTo);
+    const before = new MirroredSnapshot(this.#copies, this.#instances);
+    this.#before = before;
+    const taught = this.#teach(batch);
+    try {
+      await this.#copies.onEach(writeTo);
+    } finally {
+      this.#before = undefined;
+      await Promise.all([taught, before.close()]);
+    }
+  }
+
+  /** A failure ends the new copy, and not the write. */
+  async #teach(batch: Batch): Promise<void> {
+    const pupil = this.#pupil;
+    await pupil?.place.drive
+      .run(() => pupil.rows.write(batch), WRITING)
+      .catch((error) => {
+        pupil.failure = error;
+        this.#dismiss(pupil);
+      });
+  }
+
+  #dismiss(pupil: Pupil): void {
+    if (this.#pupil !== pupil) return;
+    this.#pupil = undefined;
+    this.#closeLater(pupil.place, pupil.rows);
+  }
+
+  /** An instance must not be closed during a write. Its copy is dropped, and the log says why. */
+  #closeLater(place: Place, rows: StoredRows): void {
+    this.#order.run(() => place.drive.release(() => rows.close())).catch(() => undefined);
+  }
+
+  /** A crash may have left the last batch in only some copies. The others get it now. */
+  async #catchUp(): Promise<void> {
+    const copies = this.#copies;
+    const flushes = new Map<Place, LastFlush>();
+    await copies.onEach(async (place) => {
+      const rows = this.#instances.get(place) as StoredRows;
+      flushes.set(place, await place.drive.run(() => lastFlushOf(rows, place.path + this.name)));
+    });
+    const numberOf = (place: Place): number => flushes.get(place)?.number ?? 0;
+    const [ahead] = copies.members.toSorted((a, b) => numberOf(b) - numberOf(a)) as [Place];
+    const source = this.#instances.get(ahead) as StoredRows;
+    const { keys } = flushes.get(ahead) as LastFlush;
+    await copies.onEach((place) => {
+      const lag = numberOf(ahead) - numberOf(place);
+      if (lag === 0) return undefined;
+      if (lag > 1 || keys === undefined) {
+        throw new Error(`its database ${this.name.slice(1)} is older than that in ${ahead.path}`);
+      }
+      const batch = new Map(keys.map((key) => [key, source.get(key)]));
+      const rows = this.#instances.get(place) as StoredRows;
+      return place.drive.run(() => rows.write(batch), WRITING);
+    });
+  }
+}

@@ -1,0 +1,82 @@
+/** Prepares a place for the node's use, and fills it with a copy while the node runs. */
+import type { Logger, Runtime } from 'kontiki';
+import { randomUuid } from '../../common/ids.js';
+import { logEvent } from '../../common/log-events.js';
+import { assertRule } from '../../model/rules.js';
+import type { Copies } from './copies.js';
+import { MirroredRows } from './mirrored-rows.js';
+import type { Place } from './place.js';
+import { isCovered, type Stamp } from './roster.js';
+import { copyTree, treeOf } from './trees.js';
+
+export interface CopyContext {
+  readonly copies: Copies;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly signal: AbortSignal;
+}
+
+/** A copy leaves this much of its drive to the logs and databases that are there already. */
+const MIN_FREE_BYTES = 2 * 1024 * 1024;
+
+/**
+ * Makes a place a witness, without any copy. What it has is removed if the current copies are known
+ * to have all of that, and is set aside otherwise (spec: O-85).
+ */
+export async function claim({ copies, runtime, logger }: CopyContext, place: Place): Promise<void> {
+  assertRule(!copies.members.includes(place), 'O-85', `the copy in ${place.path} is in use`);
+  copies.witnesses.delete(place);
+  await place.lock();
+  await place.read();
+  const own = copies.stamp as Omit<Stamp, 'placeId'>;
+  const { stamp } = place;
+  if (stamp?.nodeId !== own.nodeId || !isCovered(stamp, own.history)) {
+    const folder = await place.setAside();
+    const text = `${place.path} had metadata of another history, which is kept in ${folder}`;
+    if (folder !== undefined) logger.log('warn', text, logEvent({ code: 'metadata-set-aside' }));
+  }
+  await place.syncPath();
+  // With a new id, no roster that a crash may bring back names this place as a member.
+  await place.write({ ...own, placeId: randomUuid(runtime) });
+  await place.clear();
+  place.problem = undefined;
+  copies.witnesses.add(place);
+}
+
+/**
+ * The databases are copied while the node goes on. The logs and the other files are small, and are
+ * copied while all changes wait. A crash before the new roster leaves a witness with some files.
+ */
+export async function makeCopy(context: CopyContext, place: Place): Promise<void> {
+  const { copies, signal } = context;
+  const databases = (): MirroredRows[] =>
+    [...copies.holders].filter((holder) => holder instanceof MirroredRows);
+  const checkSpace = async (): Promise<void> => {
+    signal.throwIfAborted();
+    const { availableBytes } = await place.fs.space(place.path);
+    if (availableBytes < MIN_FREE_BYTES) throw new Error('it has no space for a copy');
+  };
+  await claim(context, place);
+  place.isClean = false;
+  try {
+    for (const rows of databases()) await rows.copyTo(place, checkSpace);
+    await copies.paused(async () => {
+      const open = databases().map(({ name }) => name);
+      const source = copies.readable[0] as Place;
+      const tree = await treeOf(source, { isOpaque: (name) => open.includes(name) });
+      await copyTree(source, tree, place);
+      // A source that was emptied or unmounted meanwhile would have given too few files.
+      await source.check();
+      for (const holder of [...copies.holders]) await holder.attach(place);
+      if (!copies.members.includes(source)) throw new Error(`its source ${source.path} has failed`);
+      await copies.admit(place);
+    });
+  } catch (error) {
+    if (copies.members.includes(place)) throw error;
+    for (const holder of copies.holders) holder.detach(place);
+    await Promise.all(databases().map((rows) => rows.settled()));
+    // Half a copy may have filled the drive. If this fails too, the next claim removes it.
+    if (!signal.aborted) await Promise.allSettled([place.clear()]);
+    throw error;
+  }
+}

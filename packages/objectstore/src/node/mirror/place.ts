@@ -1,0 +1,172 @@
+import { dirname, join } from 'node:path';
+import { type FileLock, NULL_LOGGER } from 'kontiki';
+import { Semaphore, syncAncestors } from 'kontiki/internal';
+import { namesIn, replaceFile, unlessMissing } from '../../common/files.js';
+import { Drive } from '../../drive/drive.js';
+import { queuedFileSystem } from '../../drive/file-systems.js';
+import { StoreError } from '../../model/errors.js';
+import { createDirectory, type StoreFileSystem } from '../../rpc/file-system.js';
+import type { Platform } from '../platform.js';
+import { decodeStamp, encodeStamp, STAMP_FILE, type Stamp } from './roster.js';
+import { isMirrored, UPDATE_FOLDER } from './trees.js';
+
+export type PlacePlatform = Pick<Platform, 'fileSystem' | 'runtime' | 'processId' | 'identityOf'>;
+
+export interface PlaceOptions {
+  readonly platform: PlacePlatform;
+  readonly timeoutMs: number;
+  isIndispensable(place: Place): boolean;
+  onHung(place: Place): void;
+}
+
+/** The name of a folder in a place that has a copy which was set aside. */
+export const FORMER_COPY = /^copy\.former-\d+$/;
+
+/** Another process has the lock of a place. */
+export class PlaceInUse extends StoreError {
+  constructor(path: string) {
+    const next = 'Stop it, or give this node a directory and disks of its own';
+    super('InvalidConfiguration', `another node is using ${path}. ${next}`);
+  }
+}
+
+/** A folder that may hold a copy of the node's metadata, with a queue of its own. */
+export class Place {
+  readonly path: string;
+  /** It is `--dir`, and not the folder `metadata` of a disk. */
+  readonly isDirectory: boolean;
+  readonly drive: Drive;
+  readonly fs: StoreFileSystem;
+  /** As it was last read or written. */
+  stamp: Stamp | undefined;
+  /** Known after `read`. */
+  device = '';
+  /** Why it has lost its copy, or has not got one. */
+  problem: unknown;
+  /** This process has removed whatever it had, and has put nothing there since. */
+  isClean = false;
+  readonly #platform: PlacePlatform;
+  readonly #stampOrder = new Semaphore(1);
+  #lock: FileLock | undefined;
+  /** What told the folder from a copy of it when it was locked. */
+  #identity: string | undefined;
+
+  constructor(path: string, isDirectory: boolean, options: PlaceOptions) {
+    const { platform, timeoutMs } = options;
+    this.path = path;
+    this.isDirectory = isDirectory;
+    this.#platform = platform;
+    this.drive = new Drive({
+      path,
+      runtime: platform.runtime,
+      timeoutMs,
+      isIndispensable: () => options.isIndispensable(this),
+      onPace: () => (this.drive.pace === 'hung' ? options.onHung(this) : undefined),
+    });
+    this.fs = queuedFileSystem(this.drive, platform.fileSystem);
+  }
+
+  get id(): string | undefined {
+    return this.stamp?.placeId;
+  }
+
+  /** Finds its stamp and its device. The folder need not exist. */
+  read(): Promise<void> {
+    return this.#stampOrder.run(async () => {
+      this.stamp = await this.#readStamp();
+      let existing = this.path;
+      while (!(await this.fs.exists(existing)) && existing !== dirname(existing)) {
+        existing = dirname(existing);
+      }
+      this.device = (await this.fs.deviceOf(existing)).drive;
+    });
+  }
+
+  write(stamp: Stamp): Promise<void> {
+    return this.#stampOrder.run(async () => {
+      await this.#checkIdentity();
+      await replaceFile(this.fs, join(this.path, STAMP_FILE), encodeStamp(stamp));
+      this.stamp = stamp;
+    });
+  }
+
+  /** Rejects if the folder was removed, unmounted, emptied or replaced by a copy. */
+  check(): Promise<void> {
+    return this.#stampOrder.run(async () => {
+      await this.#checkIdentity();
+      const { stamp } = this;
+      if (stamp === undefined) return;
+      const found = await this.#readStamp();
+      // After a write that has failed, either of two stamps may be there.
+      const isOwn = found?.placeId === stamp.placeId;
+      if (!isOwn || found.roster.generation < stamp.roster.generation) {
+        throw new Error(`its file ${STAMP_FILE} is gone, corrupt or replaced`);
+      }
+    });
+  }
+
+  /** Creates the folder if need be, and keeps other processes out of it. */
+  async lock(): Promise<void> {
+    const { fs, path } = this;
+    await this.unlock();
+    await createDirectory(fs, path);
+    this.#lock = await fs.tryLock(join(path, 'in_use.lock'), String(this.#platform.processId));
+    if (this.#lock === undefined) throw new PlaceInUse(path);
+    this.#identity = await this.#identify();
+  }
+
+  /** An earlier process may have made the folders that lead to it, and ended before their fsync. */
+  syncPath(): Promise<void> {
+    return syncAncestors(this.fs, join(this.path, STAMP_FILE), NULL_LOGGER);
+  }
+
+  async unlock(): Promise<void> {
+    const lock = this.#lock;
+    this.#lock = undefined;
+    await lock?.release();
+  }
+
+  /** The names of the files and folders that make up its copy. */
+  async contents(): Promise<string[]> {
+    const names = await namesIn(this.fs, this.path);
+    return names.filter((name) => isMirrored(name) || name === UPDATE_FOLDER);
+  }
+
+  /** Removes a copy that its stamp no longer claims. */
+  async clear(): Promise<void> {
+    const names = await this.contents();
+    for (const name of names) await this.fs.removeTree(join(this.path, name));
+    if (names.length > 0) await this.fs.syncDirectory(this.path);
+    this.isClean = true;
+  }
+
+  /** Moves its copy into a new folder, which is then a node's directory. Returns that folder. */
+  async setAside(): Promise<string | undefined> {
+    const { fs, path } = this;
+    const names = await this.contents();
+    if (names.length === 0) return undefined;
+    let number = 1;
+    while (await fs.exists(`${path}/copy.former-${number}`)) number++;
+    const folder = `${path}/copy.former-${number}`;
+    await createDirectory(fs, folder);
+    for (const name of names) await fs.rename(join(path, name), join(folder, name));
+    await fs.syncDirectory(folder);
+    await fs.syncDirectory(path);
+    return folder;
+  }
+
+  async #readStamp(): Promise<Stamp | undefined> {
+    const path = join(this.path, STAMP_FILE);
+    const bytes = await unlessMissing(this.fs.readFile(path));
+    return bytes && decodeStamp(path, bytes);
+  }
+
+  async #identify(): Promise<string | undefined> {
+    const { identityOf } = this.#platform;
+    return identityOf && (await this.drive.run(() => identityOf(this.path)));
+  }
+
+  async #checkIdentity(): Promise<void> {
+    if ((await this.#identify()) !== this.#identity) throw new Error('another directory is there');
+  }
+}

@@ -1,0 +1,182 @@
+/** At a start, reads all places, and finds the current copies of the node's metadata. */
+import { join } from 'node:path';
+import { isStoreError, messageOf, problemOf, StoreError } from '../../model/errors.js';
+import { type Place, PlaceInUse } from './place.js';
+import {
+  historyOf,
+  isCurrent,
+  isOfCopy,
+  mayBeOutdated,
+  type Roster,
+  type Stamp,
+} from './roster.js';
+
+/** What `node.json` says of the metadata in a place. */
+export interface Identity {
+  readonly id: string;
+  readonly clusterId: string | undefined;
+  /** The clusters that its own succeeds. */
+  readonly formerIds: readonly string[];
+}
+
+export interface SurveyRequest {
+  readonly directory: Place | undefined;
+  readonly disks: readonly Place[];
+  /** Takes the latest copy that is here, even if a later one is away. */
+  readonly isForced: boolean;
+  placeAt(path: string): Place;
+  /** Undefined if the place has no `node.json` that can be read. */
+  identify(place: Place): Promise<Identity | undefined>;
+}
+
+export interface Survey {
+  /** They are locked. */
+  readonly members: readonly Place[];
+  /** With the history of all of them. Undefined for a single copy that has never had a roster. */
+  readonly stamp: Stamp | undefined;
+}
+
+export const placeOfDisk = (disk: string): string => join(disk, 'metadata');
+
+type Stamped = Place & { readonly stamp: Stamp };
+
+const generationOf = ({ stamp }: Stamped): number => stamp.roster.generation;
+
+export async function survey(request: SurveyRequest): Promise<Survey> {
+  const { directory, disks, identify } = request;
+  const places = [...(directory ? [directory] : []), ...disks];
+  await Promise.all(places.map(read));
+  if (directory !== undefined) await lock(directory);
+  const own =
+    directory?.problem === undefined ? directory && (await identify(directory)) : undefined;
+  const nodeId = directory?.stamp?.nodeId ?? own?.id ?? ownerOf(disks);
+  const stamped = await withUnnamed(request, places, nodeId);
+  const [latest] = stamped;
+  if (latest === undefined) return { members: [await soleCopy(request)], stamp: undefined };
+  if (directory !== undefined && own !== undefined && directory.stamp === undefined) {
+    // The store was restored in that directory without these disks.
+    const former = await identify(stamped.find(({ stamp }) => isOfCopy(stamp)) ?? latest);
+    const isSuccessor = own.formerIds.includes(former?.clusterId ?? '');
+    if (isSuccessor) return { members: [directory], stamp: undefined };
+  }
+  return await currentCopies(request, stamped, latest.stamp.roster);
+}
+
+/** A place that cannot be read is left out, with its problem. */
+async function read(place: Place): Promise<void> {
+  await place.read().catch((error) => {
+    if (isStoreError(error, 'UnsupportedFormat')) throw error;
+    place.problem = error;
+  });
+}
+
+async function lock(place: Place): Promise<void> {
+  if (place.problem !== undefined) return;
+  await place.lock().catch((error) => {
+    if (error instanceof PlaceInUse) throw error;
+    place.problem = error;
+  });
+}
+
+function ownerOf(disks: readonly Place[]): string | undefined {
+  const [first, ...others] = disks.filter((place): place is Stamped => place.stamp !== undefined);
+  const other = others.find(({ stamp }) => stamp.nodeId !== first?.stamp.nodeId);
+  if (first === undefined || other === undefined) return first?.stamp.nodeId;
+  const what = `${first.path} and ${other.path} belong to different nodes`;
+  throw new StoreError('InvalidConfiguration', `${what}. Give each node only its own disks`);
+}
+
+/** The places with a stamp of the node, the latest first. A start need not name every disk. */
+async function withUnnamed(
+  { placeAt }: SurveyRequest,
+  named: readonly Place[],
+  nodeId: string | undefined,
+): Promise<Stamped[]> {
+  const places = new Set(named);
+  for (;;) {
+    const stamped = [...places]
+      .filter((place): place is Stamped => nodeId !== undefined && place.stamp?.nodeId === nodeId)
+      .sort((a, b) => generationOf(b) - generationOf(a));
+    const unnamed = (stamped[0]?.stamp.roster.places ?? [])
+      .filter(({ id }) => !stamped.some((place) => place.id === id))
+      .flatMap(({ path }) => (path === undefined ? [] : placeAt(path)))
+      .filter((place) => !places.has(place));
+    // Of two places with one id, one was copied from the other.
+    const isFirst = ({ id }: Place, n: number) => stamped.findIndex((one) => one.id === id) === n;
+    if (unnamed.length === 0) return stamped.filter(isFirst);
+    await Promise.all(unnamed.map(read));
+    for (const place of unnamed) places.add(place);
+  }
+}
+
+/** The place of a node that has never had a second copy, or that is new. */
+async function soleCopy({ directory, disks }: SurveyRequest): Promise<Place> {
+  let sole = directory;
+  for (const place of directory === undefined ? disks : []) {
+    // The node may be on a disk that cannot be read, and must not be founded a second time.
+    if (place.problem === undefined && (await place.contents()).length === 0) continue;
+    if (sole === undefined || sole.problem !== undefined) sole = place;
+  }
+  sole ??= disks[0] as Place;
+  if (sole !== directory) await lock(sole);
+  if (sole.problem === undefined) return sole;
+  const what = `cannot use the directory ${sole.path}: ${messageOf(sole.problem)}`;
+  const cause = sole.problem;
+  throw new StoreError('InvalidConfiguration', `${what}. Name a writable one`, { cause });
+}
+
+async function currentCopies(
+  request: SurveyRequest,
+  stamped: readonly Stamped[],
+  latest: Roster,
+): Promise<Survey> {
+  const { directory, isForced } = request;
+  const stamps = stamped.map(({ stamp }) => stamp);
+  if (!isForced && mayBeOutdated(latest, stamps)) throw tooFew(request, stamped, latest);
+  const here = isForced ? stamps.find(isOfCopy)?.roster : undefined;
+  const roster = stamps.some((stamp) => isCurrent(stamp, latest)) ? latest : (here ?? latest);
+  const current = stamped.filter(({ stamp }) => isCurrent(stamp, roster));
+  await Promise.all(current.filter((place) => place !== directory).map(lock));
+  const members = current
+    .filter(({ problem }) => problem === undefined)
+    .sort((a, b) => Number(b.isDirectory) - Number(a.isDirectory));
+  const [first] = members;
+  if (first === undefined) {
+    const isFree = isForced && directory !== undefined && directory.problem === undefined;
+    if (isFree && current.length === 0) return { members: [directory], stamp: undefined };
+    throw noCopy(request, current, latest);
+  }
+  const history = historyOf(...members.map(({ stamp }) => stamp.history));
+  return { members, stamp: { ...first.stamp, roster, history } };
+}
+
+function pathsOf({ directory }: SurveyRequest, latest: Roster, ids: readonly string[]): string {
+  const places = latest.places.filter(({ id }) => ids.includes(id));
+  return places.map(({ path }) => path ?? directory?.path ?? 'the former --dir').join(', ');
+}
+
+const RECOVER =
+  'If they are lost for good, `kontiki-objectstore recover` goes on from the latest copy that is ' +
+  'left, and `kontiki-objectstore restore` from a backup';
+
+function tooFew(request: SurveyRequest, stamped: readonly Stamped[], latest: Roster): StoreError {
+  const away = latest.places
+    .map(({ id }) => id)
+    .filter((id) => !stamped.some((one) => one.id === id));
+  const what = `too many drives of this node are missing: ${pathsOf(request, latest, away)}`;
+  const why = 'They may have later metadata than those that are here. Mount them';
+  return new StoreError('Unavailable', `${what}. ${why}. ${RECOVER}`);
+}
+
+function noCopy(request: SurveyRequest, current: readonly Place[], latest: Roster): StoreError {
+  const [found] = current;
+  if (found !== undefined) {
+    const what = `the metadata in ${found.path} cannot be written: ${problemOf(found.problem)}`;
+    const next = 'Repair that drive, or copy that folder to another and name it with --dir';
+    return new StoreError('Unavailable', `${what}. ${next}`, { cause: found.problem });
+  }
+  const where = pathsOf(request, latest, latest.members);
+  const what = `no drive has the current metadata of this node, which was in ${where}`;
+  const details = { isMetadataLost: true };
+  return new StoreError('Unavailable', `${what}. Mount them. ${RECOVER}`, { details });
+}

@@ -1,0 +1,215 @@
+/** Watches the copies of the metadata while a node runs, and keeps as many as it should have. */
+import type { Logger, Runtime } from 'kontiki';
+import { codeOf } from '../../common/files.js';
+import { logEvent } from '../../common/log-events.js';
+import { Tasks } from '../../common/tasks.js';
+import { sleep } from '../../common/time.js';
+import { Backoff } from '../../drive/backoff.js';
+import { messageOf } from '../../model/errors.js';
+import type { Mirror } from './mirror.js';
+import { MirroredRows } from './mirrored-rows.js';
+import { type CopyContext, claim, makeCopy } from './new-copy.js';
+import type { Place } from './place.js';
+import { type Candidate, choosePlaces } from './placement.js';
+import { dropDiffering } from './reconcile.js';
+
+/** What the node wants of its mirror. */
+export interface Wish {
+  readonly copies: number;
+  /** The disks that take new data. */
+  readonly disks: readonly { readonly path: string; readonly freeBytes: number }[];
+}
+
+export interface UpkeepDependencies {
+  readonly mirror: Mirror;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly checkMs: number;
+  readonly scrubIntervalMs: number;
+  /** Undefined until the datanode runs. */
+  wish(): Wish | undefined;
+  /**
+   * Keeps older releases out, which would change one copy and not the others. Returns the node's
+   * id.
+   */
+  beforeSecondCopy(): Promise<string>;
+}
+
+/** The names of the files in all copies are compared at every so many checks. */
+const CHECKS_PER_COMPARISON = 30;
+const SCRUB_PAUSE_MS = 20;
+
+type Choice = Candidate & { readonly place: Place };
+
+export class Upkeep {
+  /** The place that is being filled. */
+  target: Place | undefined;
+  readonly #deps: UpkeepDependencies;
+  readonly #context: CopyContext;
+  readonly #closer = new AbortController();
+  readonly #tasks: Tasks;
+  readonly #backoffs = new Map<Place, Backoff>();
+  #adjusting: Promise<void> | undefined;
+
+  constructor(deps: UpkeepDependencies) {
+    const { mirror, runtime, logger, checkMs, scrubIntervalMs } = deps;
+    const { signal } = this.#closer;
+    this.#deps = deps;
+    this.#context = { copies: mirror.copies, runtime, logger, signal };
+    const tasks = new Tasks(runtime, logger, signal);
+    tasks.every(checkMs / 2, 'check the metadata', () => this.#check());
+    tasks.every(checkMs / 2, 'copy the metadata', () => this.adjust());
+    tasks.every(CHECKS_PER_COMPARISON * checkMs, 'compare the metadata', () =>
+      this.#compare(false),
+    );
+    tasks.every(scrubIntervalMs, 'verify the metadata', () => this.scrub());
+    this.#tasks = tasks;
+  }
+
+  /** Makes and removes the copies that are due. */
+  adjust(): Promise<void> {
+    if (this.#adjusting === undefined) {
+      this.#adjusting = this.#adjust().finally(() => {
+        this.#adjusting = undefined;
+      });
+      this.#tasks.add('copy the metadata', Promise.allSettled([this.#adjusting]));
+    }
+    return this.#adjusting;
+  }
+
+  /** Reads every copy. Only one is read otherwise, and the others could become corrupt unseen. */
+  async scrub(): Promise<void> {
+    const { copies, runtime, signal } = this.#context;
+    await this.#compare(true);
+    for (const place of copies.members.length > 1 ? copies.members : []) {
+      for (const rows of [...copies.holders].filter((one) => one instanceof MirroredRows)) {
+        await rows.verify(place, () => sleep(runtime, SCRUB_PAUSE_MS, signal));
+      }
+    }
+  }
+
+  requestScrub(): void {
+    this.#tasks.add('verify the metadata', this.scrub());
+  }
+
+  async close(): Promise<void> {
+    this.#closer.abort();
+    await this.#tasks.settled();
+  }
+
+  /**
+   * Open logs and databases take writes even when their folder is gone, and no start finds those.
+   */
+  async #check(): Promise<void> {
+    const { copies } = this.#context;
+    const check = (place: Place): Promise<void> =>
+      place.check().catch((error) => {
+        if (codeOf(error) === 'EMFILE' || codeOf(error) === 'ENFILE') return;
+        if (!copies.drop(place, error)) copies.fail(place, error);
+      });
+    await Promise.all(copies.members.map(check));
+  }
+
+  async #compare(hasDigests: boolean): Promise<void> {
+    const { copies, hasRecord } = this.#deps.mirror;
+    if (copies.members.length < 2) return;
+    await copies.paused(() => dropDiffering(copies, hasRecord, hasDigests));
+  }
+
+  async #adjust(): Promise<void> {
+    const { copies } = this.#context;
+    const wish = this.#deps.wish();
+    if (wish === undefined || (wish.copies === 1 && copies.stamp === undefined)) return;
+    const candidates = await this.#candidates(wish);
+    const chosen = choosePlaces(candidates, wish.copies).map(({ place }) => place);
+    if (copies.stamp === undefined) {
+      if (chosen.length < 2) return;
+      await copies.begin(await this.#deps.beforeSecondCopy());
+    }
+    if (wish.copies !== copies.wanted) await copies.store(wish.copies);
+    for (const place of chosen.filter((one) => !copies.members.includes(one))) {
+      this.target = place;
+      await this.#attempt(place, () => this.#fill(place));
+      this.target = undefined;
+    }
+    // An outdated copy is better than none, so it stays until all that are wanted are there.
+    if (!chosen.every((place) => copies.members.includes(place))) return;
+    for (const place of copies.members.filter((one) => !chosen.includes(one))) {
+      await copies.retire(place);
+      await this.#attempt(place, () => claim(this.#context, place));
+    }
+    await this.#enlist(candidates.map(({ place }) => place));
+  }
+
+  /** The places that have a copy, and those that could take one now. */
+  async #candidates({ disks }: Wish): Promise<Choice[]> {
+    const { places, copies } = this.#deps.mirror;
+    const offered = new Map(disks.map(({ path, freeBytes }) => [places.ofDisk(path), freeBytes]));
+    if (places.directory !== undefined) offered.set(places.directory, 0);
+    const choices = [...new Set([...copies.members, ...offered.keys()])].map(async (place) => {
+      const isMember = copies.members.includes(place);
+      if (!isMember && !(await this.#isUsable(place))) return [];
+      const { device, isDirectory } = place;
+      const freeBytes = offered.get(place) ?? 0;
+      return [{ place, device, isDirectory, isMember, isLeaving: !offered.has(place), freeBytes }];
+    });
+    return (await Promise.all(choices)).flat();
+  }
+
+  async #isUsable(place: Place): Promise<boolean> {
+    const { witnesses } = this.#context.copies;
+    const backoff = this.#backoffOf(place);
+    if (place.problem !== undefined) backoff.noteFailure(place.problem);
+    // Until a dropped copy's last operations have ended, they could change the new one.
+    if (!backoff.isOver || (!place.drive.isIdle && !witnesses.has(place))) return false;
+    if (place.drive.pace !== 'prompt') return false;
+    try {
+      // The witness may have been swapped for another drive.
+      if (witnesses.has(place)) await place.check().catch(() => witnesses.delete(place));
+      if (!witnesses.has(place)) await place.read();
+      return true;
+    } catch (error) {
+      place.problem = error;
+      return false;
+    }
+  }
+
+  async #fill(place: Place): Promise<void> {
+    await makeCopy(this.#context, place);
+    if (!this.#context.copies.members.includes(place)) return;
+    const text = `${place.path} has a copy of the metadata`;
+    this.#deps.logger.log('info', text, logEvent({ code: 'metadata-copied' }));
+  }
+
+  /** Has every other place store the roster, so that a start can tell an outdated copy. */
+  async #enlist(places: readonly Place[]): Promise<void> {
+    const { copies } = this.#context;
+    for (const place of places) {
+      if (copies.members.includes(place)) continue;
+      if (!copies.witnesses.has(place))
+        await this.#attempt(place, () => claim(this.#context, place));
+      else if (!place.isClean) await this.#attempt(place, () => place.clear());
+    }
+    const listed = copies.stamp?.roster.places.map(({ id }) => id) ?? [];
+    if ([...copies.witnesses].some(({ id }) => !listed.includes(id as string)))
+      await copies.store();
+  }
+
+  async #attempt(place: Place, task: () => Promise<void>): Promise<void> {
+    const { copies, signal, logger } = this.#context;
+    signal.throwIfAborted();
+    await task().catch((error) => {
+      signal.throwIfAborted();
+      place.problem = error;
+      copies.witnesses.delete(place);
+      logger.log('warn', `${place.path} cannot be used for the metadata: ${messageOf(error)}`);
+    });
+  }
+
+  #backoffOf(place: Place): Backoff {
+    const { runtime, checkMs } = this.#deps;
+    const backoff = this.#backoffs.get(place) ?? new Backoff(runtime.clock, checkMs / 2);
+    this.#backoffs.set(place, backoff);
+    return backoff;
+  }
+}

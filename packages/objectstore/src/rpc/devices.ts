@@ -1,0 +1,74 @@
+/** Finds out which paths of this machine fail together, and which share their free space. */
+import { readdir, readFile, realpath, stat } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { unlessMissing } from '../common/files.js';
+
+/** Both names are only compared with those of other paths, and may change at a reboot. */
+export interface Device {
+  /** The same for all partitions and logical volumes of one drive. */
+  readonly drive: string;
+  /** The same for all subvolumes of one Btrfs, and all datasets of one ZFS pool. */
+  readonly fileSystem: string;
+}
+
+interface Mount {
+  readonly number: string;
+  readonly point: string;
+  readonly type: string;
+  readonly source: string;
+}
+
+/** The mount that holds a path, from the text of `/proc/self/mountinfo`. */
+export function mountOf(mountinfo: string, path: string): Mount | undefined {
+  let found: Mount | undefined;
+  for (const line of mountinfo.split('\n')) {
+    const fields = line.split(' ');
+    const [, , number = '', , escaped = ''] = fields;
+    const [type = '', source = ''] = fields.slice(fields.indexOf('-', 6) + 1);
+    const point = escaped.replace(/\\(\d{3})/g, (_, digits) =>
+      String.fromCharCode(Number.parseInt(digits, 8)),
+    );
+    // A later mount hides the earlier ones at and below its mount point.
+    if (point === '/' ? found === undefined || found.point === '/' : isWithin(path, point)) {
+      found = { number, point, type, source };
+    }
+  }
+  return found;
+}
+
+const isWithin = (path: string, point: string): boolean =>
+  point !== '' && `${path}/`.startsWith(`${point}/`);
+
+/** The whole drives below a block device, which is given by any of its links in `/sys`. */
+export async function drivesBelow(link: string): Promise<string[]> {
+  const folder = await unlessMissing(realpath(link));
+  if (folder === undefined) return [];
+  const names = await readdir(folder);
+  if (names.includes('partition')) return await drivesBelow(dirname(folder));
+  const parts = names.includes('slaves') ? await readdir(`${folder}/slaves`) : [];
+  if (parts.length === 0) return [basename(folder)];
+  const drives = await Promise.all(parts.map((name) => drivesBelow(`${folder}/slaves/${name}`)));
+  return [...new Set(drives.flat())].sort();
+}
+
+/** Without Linux's `/proc` and `/sys`, each file system counts as a drive. */
+export async function deviceOf(path: string): Promise<Device> {
+  const { dev } = await stat(path, { bigint: true });
+  const unknown = { drive: `${dev}`, fileSystem: `${dev}` };
+  if (process.platform !== 'linux') return unknown;
+  const real = await realpath(path);
+  try {
+    const mount = mountOf(await readFile('/proc/self/mountinfo', 'utf8'), real);
+    if (mount === undefined) return unknown;
+    const { number, type, source } = mount;
+    const fileSystem = type === 'zfs' ? `zfs:${source.split('/')[0]}` : number;
+    // Btrfs has a number of its own, and names its device only as the source.
+    const named = type === 'btrfs' ? await unlessMissing(realpath(source)) : undefined;
+    const link =
+      type === 'btrfs' ? `class/block/${basename(named ?? source)}` : `dev/block/${number}`;
+    return { drive: (await drivesBelow(`/sys/${link}`)).join('+') || fileSystem, fileSystem };
+  } catch {
+    // A sandbox may hide or forbid these files, which says nothing about the drive.
+    return unknown;
+  }
+}
