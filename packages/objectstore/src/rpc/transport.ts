@@ -22,6 +22,8 @@ export interface StoreRuntime extends Runtime {
   readonly observeApply?: (group: ServiceGroup, index: number) => void;
   /** Shows it that a query has arrived. The result gets the last entry of the answering state. */
   readonly observeQuery?: (group: ServiceGroup) => (index: number) => void;
+  /** Shows it the folders that have the node's current metadata, whenever they change. */
+  readonly observeCopies?: (paths: readonly string[]) => void;
   /** Draws the random offsets of the SCM's ids, so that the simulator can repeat them. */
   readonly idRandom?: Pick<Runtime['random'], 'nextUint32'>;
 }

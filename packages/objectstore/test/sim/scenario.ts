@@ -1,7 +1,9 @@
 /** What a run consists of. A scenario is JSON, so that it can be shrunk, printed and kept. */
+
 import { mix, SeededRandom } from 'kontiki/internal/simulator';
 import type { Redundancy } from '#src/model/redundancy.js';
 import { CODING_FAULTS } from './faults/coding.js';
+import { DRIVE_FAULTS, MIRROR_FAULTS } from './faults/drive-faults.js';
 import { FAULTS, START_FAULTS } from './faults/index.js';
 import { OPERATIONS } from './workload/operations.js';
 
@@ -112,7 +114,7 @@ export function drawReplicated(seed: number): Scenario {
   const { founders, joiners } = pickByWeight(random, SHAPES);
   const durationMs = 4000 + random.below(7000);
   const kinds = random
-    .shuffle(FAULTS.filter((one) => !CODING_FAULTS.includes(one)))
+    .shuffle(FAULTS.filter((one) => ![...CODING_FAULTS, ...MIRROR_FAULTS].includes(one)))
     .slice(0, 3 + random.below(12));
   const operations = OPERATIONS.filter(({ weight }) => weight >= 10 || random.chance(60));
   return {
@@ -147,7 +149,9 @@ const CODED_SHAPES: readonly (Partial<Scenario> & { readonly weight: number })[]
   { weight: 2, founders: 3, joiners: 0, disks: 2, redundancy: 'rs-3-2' },
   { weight: 1, founders: 3, joiners: 0, redundancy: 'mirror-2' },
   { weight: 4, founders: 1, joiners: 0, disks: 3, redundancy: 'rs-2-1' },
-  { weight: 2, founders: 1, joiners: 0, disks: 2, redundancy: 'mirror-2' },
+  { weight: 3, founders: 1, joiners: 0, disks: 2, redundancy: 'mirror-2' },
+  { weight: 3, founders: 1, joiners: 0, disks: 4, redundancy: 'rs-3-1' },
+  { weight: 3, founders: 1, joiners: 0, disks: 4, redundancy: 'rs-2-2' },
 ];
 
 /** The scenario of a seed with erasure coding, whose policy may change among its other faults. */
@@ -156,7 +160,9 @@ export function drawCoded(seed: number): Scenario {
   const random = new SeededRandom(mix(seed, 0xc0ded));
   const { weight: _, ...shape } = pickByWeight(random, CODED_SHAPES);
   const changes = plan(random, CODING_FAULTS, random.below(4), base.durationMs);
-  const faults = [...base.faults, ...changes].sort((a, b) => a.atMs - b.atMs);
+  const count = shape.founders === 1 ? 1 + random.below(3) : 0;
+  const ofDrives = plan(random, [...DRIVE_FAULTS, ...MIRROR_FAULTS], count, base.durationMs);
+  const faults = [...base.faults, ...changes, ...ofDrives].sort((a, b) => a.atMs - b.atMs);
   return { ...base, ...shape, largePercent: pick(random, [2, 10, 20]), faults };
 }
 

@@ -114,6 +114,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     syncWrites,
     diskReserveBytes: 4_000_000,
     diskCheckMs: 1000,
+    diskTimeoutMs: 3000,
     packBytes: isCrowded(scenario) ? 20 * PACK_BYTES : PACK_BYTES,
     compactionDelayMs: 300,
     maxOpenFiles: 8,

@@ -8,18 +8,19 @@
  * a roster names has all that was acknowledged under it.
  */
 
-import type { Logger, Runtime } from 'kontiki';
+import type { Logger } from 'kontiki';
 import { Semaphore } from 'kontiki/internal';
 import { codeOf } from '../../common/files.js';
 import { randomUuid } from '../../common/ids.js';
 import { logEvent } from '../../common/log-events.js';
 import { within } from '../../common/time.js';
 import { messageOf, problemOf, StoreError } from '../../model/errors.js';
+import type { StoreRuntime } from '../../rpc/transport.js';
 import type { Place } from './place.js';
 import { historyOf, type Roster, type Stamp } from './roster.js';
 
 export interface CopiesDependencies {
-  readonly runtime: Runtime;
+  readonly runtime: StoreRuntime;
   readonly logger: Logger;
   /** The last copy has failed. */
   onFailure(error: Error): void;
@@ -48,7 +49,7 @@ export class Copies {
   readonly holders = new Set<Holder>();
   readonly #deps: CopiesDependencies;
   readonly #pauses = new Semaphore(1);
-  #members: readonly Place[];
+  #members: readonly Place[] = [];
   /** That of any member. Undefined for a node that has never had a second copy. */
   #stamp: Omit<Stamp, 'placeId'> | undefined;
   #wanted: number;
@@ -62,7 +63,7 @@ export class Copies {
 
   constructor(deps: CopiesDependencies, members: readonly Place[], stamp: Stamp | undefined) {
     this.#deps = deps;
-    this.#members = members;
+    this.#setMembers(members);
     this.#stamp = stamp;
     this.#wanted = stamp?.roster.wanted ?? 1;
   }
@@ -191,7 +192,7 @@ export class Copies {
   async admit(place: Place): Promise<void> {
     this.witnesses.delete(place);
     place.problem = undefined;
-    this.#members = place.isDirectory ? [place, ...this.#members] : [...this.#members, place];
+    this.#setMembers(place.isDirectory ? [place, ...this.#members] : [...this.#members, place]);
     await this.store();
   }
 
@@ -234,8 +235,13 @@ export class Copies {
     await Promise.allSettled([this.#storing]);
   }
 
+  #setMembers(members: readonly Place[]): void {
+    this.#members = members;
+    this.#deps.runtime.observeCopies?.(members.map(({ path }) => path));
+  }
+
   #remove(place: Place): void {
-    this.#members = this.#members.filter((other) => other !== place);
+    this.#setMembers(this.#members.filter((other) => other !== place));
     for (const holder of this.holders) holder.detach(place);
     void this.store();
   }

@@ -19,7 +19,7 @@ export function mirrorFindings(
   node: string,
 ): NodeFinding[] {
   const { members, wanted } = copies;
-  const known = places.all.filter(({ device }) => device !== '');
+  const known = places.all.filter((place) => place.stamp ?? place.problem ?? place === target);
   const possible = Math.min(wanted, new Set(domainsOf(known)).size);
   const failed = places.all.find((place) => place.problem && !members.includes(place));
   const cause = (place: Place): string =>

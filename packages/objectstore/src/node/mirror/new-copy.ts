@@ -1,7 +1,9 @@
 /** Prepares a place for the node's use, and fills it with a copy while the node runs. */
+import { dirname } from 'node:path';
 import type { Logger, Runtime } from 'kontiki';
 import { randomUuid } from '../../common/ids.js';
 import { logEvent } from '../../common/log-events.js';
+import { readDiskIdentity } from '../../datanode/index.js';
 import { assertRule } from '../../model/rules.js';
 import type { Copies } from './copies.js';
 import { MirroredRows } from './mirrored-rows.js';
@@ -26,6 +28,10 @@ const MIN_FREE_BYTES = 2 * 1024 * 1024;
 export async function claim({ copies, runtime, logger }: CopyContext, place: Place): Promise<void> {
   assertRule(!copies.members.includes(place), 'O-85', `the copy in ${place.path} is in use`);
   copies.witnesses.delete(place);
+  // The datanode may not have noticed yet that the drive is gone from its mount point.
+  if (!place.isDirectory && !(await readDiskIdentity(place.fs, dirname(place.path)))) {
+    throw new Error('its disk is missing');
+  }
   await place.lock();
   await place.read();
   const own = copies.stamp as Omit<Stamp, 'placeId'>;

@@ -26,7 +26,7 @@ const PLAN = 'plan';
 
 /** Whether a name at the top of the node's directory belongs to its metadata. */
 export const isMirrored = (name: string): boolean =>
-  /^(node\.json(\.tmp)?|master\.key|(om|scm|datanode)(\.staged)?)$/.test(name);
+  /^(node\.json(\.tmp)?|master\.key|(om|scm|datanode|s3)(\.staged)?)$/.test(name);
 
 /** What the store only keeps for an operator stays in the copies in which it was set aside. */
 const isSetAside = (name: string): boolean => /\.(former|corrupt)-\d+$/.test(name);

@@ -12,6 +12,7 @@ import { type CopyContext, claim, makeCopy } from './new-copy.js';
 import type { Place } from './place.js';
 import { type Candidate, choosePlaces } from './placement.js';
 import { dropDiffering } from './reconcile.js';
+import { placeOfDisk } from './survey.js';
 
 /** What the node wants of its mirror. */
 export interface Wish {
@@ -144,12 +145,16 @@ export class Upkeep {
   /** The places that have a copy, and those that could take one now. */
   async #candidates({ disks }: Wish): Promise<Choice[]> {
     const { places, copies } = this.#deps.mirror;
+    const { directory } = places;
     const offered = new Map(disks.map(({ path, freeBytes }) => [places.ofDisk(path), freeBytes]));
-    if (places.directory !== undefined) offered.set(places.directory, 0);
+    if (directory !== undefined) offered.set(directory, 0);
     const choices = [...new Set([...copies.members, ...offered.keys()])].map(async (place) => {
       const isMember = copies.members.includes(place);
       if (!isMember && !(await this.#isUsable(place))) return [];
       const { device, isDirectory } = place;
+      // Whatever happens to the directory happens to the default disk in it too.
+      const isDefault = place.path === placeOfDisk(`${directory?.path}/blocks`);
+      if (isDefault && device === directory?.device && !isMember) return [];
       const freeBytes = offered.get(place) ?? 0;
       return [{ place, device, isDirectory, isMember, isLeaving: !offered.has(place), freeBytes }];
     });

@@ -123,14 +123,16 @@ function deleteLog({ run, random, machine, tell }: FaultContext): Promise<void> 
   return mishandling([machine], async () => {
     if (!machine.node?.roles.includes('om') || !run.tolerance.canSpare(machine)) return;
     run.tolerance.damage(machine);
+    let isMirrored = false;
     await whileDown([machine], anyEnd(random), () => {
+      isMirrored = machine.copies.length > 1;
       const path = HOME + ((random.chance(60) && lastSegment()) || folder);
       tell(`${path} of ${machine.host} is deleted`);
       machine.delete(path);
     });
     await run.until(() => machine.failures > 0 || machine.isReady || run.isHealing, 3000);
     const hasRejoined = machine.has(`${HOME}/om.former-1`) || machine.has(`${HOME}/scm.former-1`);
-    if (machine.isReady && !hasRejoined) {
+    if (machine.isReady && !hasRejoined && !isMirrored) {
       run.fail('one history', `${machine.host} runs although it has lost a part of its log`);
     }
   });

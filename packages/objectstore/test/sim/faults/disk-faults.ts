@@ -1,9 +1,11 @@
 /** Disks that are full, slow, failing, absent or corrupt. */
+
 import type { DiskFaults } from 'kontiki/internal/simulator';
 import { writeOff } from '../operator.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
 import type { Machine } from '../world/machine.js';
+import { outlasts } from '../world/places.js';
 import { VOLUME_BYTES, type Volume } from '../world/volume.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 
@@ -105,7 +107,9 @@ function startWithoutDisk(context: FaultContext): Promise<void> {
 function replaceDisk({ run, random, machine, tell }: FaultContext): Promise<void> {
   const volume = random.pick(machine.blockVolumes.filter((one) => machine.disks.includes(one)));
   if (volume === undefined) return Promise.resolve();
-  const replace = (): void => run.tolerance.harm(machine, [volume], () => volume.wipe());
+  const replace = (): void => {
+    if (outlasts(machine, [volume])) run.tolerance.harm(machine, [volume], () => volume.wipe());
+  };
   return mishandling([machine], async () => {
     tell(`${volume.name} is replaced`);
     await whileDown([machine], anyEnd(random), replace);
@@ -130,7 +134,9 @@ function replaceDiskInUse({ run, random, machine, tell }: FaultContext): Promise
     volume.faults.add(fault);
     await run.until(() => isNoticed, 2000);
     await run.during(500);
-    if (isNoticed) run.tolerance.harm(machine, [volume], () => volume.wipe());
+    if (isNoticed && outlasts(machine, [volume])) {
+      run.tolerance.harm(machine, [volume], () => volume.wipe());
+    }
     volume.faults.delete(fault);
   });
 }

@@ -5,6 +5,7 @@ import { COINCIDENCES } from './coincidences.js';
 import { DATA_MISTAKES } from './data-mistakes.js';
 import { DISASTERS } from './disasters.js';
 import { DISK_FAULTS } from './disk-faults.js';
+import { DRIVE_FAULTS, MIRROR_FAULTS } from './drive-faults.js';
 import type { Fault } from './fault.js';
 import { FOLDER_FAULTS } from './folder-faults.js';
 import { INCIDENTS } from './incidents.js';
@@ -21,6 +22,7 @@ export const FAULTS: readonly Fault[] = [
   ...PROCESS_FAULTS,
   ...NETWORK_FAULTS,
   ...DISK_FAULTS,
+  ...DRIVE_FAULTS,
   ...DATA_MISTAKES,
   ...RESTORES,
   ...CLUSTER_CHANGES,
@@ -32,6 +34,7 @@ export const FAULTS: readonly Fault[] = [
   ...INCIDENTS,
   ...DISASTERS,
   ...CODING_FAULTS,
+  ...MIRROR_FAULTS,
 ];
 
 /** All that a scenario may name. */

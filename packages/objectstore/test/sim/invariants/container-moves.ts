@@ -53,6 +53,7 @@ export function containerMoves(run: Run): Observer {
       }
     },
     onLog(machine, _level, _message, _error, event) {
+      if (event?.code === 'disk-back') givenUp.delete(machine.process ?? run);
       if (event?.code !== 'disk-failed' || machine.process === undefined) return;
       const disks = givenUp.get(machine.process) ?? new Map();
       givenUp.set(machine.process, disks.set(machine.diskIdAt(event.path), run.nowMs));

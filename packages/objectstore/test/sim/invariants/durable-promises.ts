@@ -160,7 +160,7 @@ export function identities(run: Run): Observer {
       run.fail(NAME, `${machine.host} stores its id before the fsync of its directory's name`);
     },
     onReady(machine) {
-      const [volume, path] = machine.locate(`${HOME}/node.json`);
+      const [volume, path] = machine.locate(`${machine.metadata}/node.json`);
       const file = volume.tree.findDurable(path);
       const text = file instanceof SimInode ? Buffer.from(file.durable).toString() : '';
       if (
@@ -178,7 +178,12 @@ export function identities(run: Run): Observer {
     onCreate(machine, path) {
       if (writers.get(machine) === machine.process || !writers.has(machine)) return;
       const [volume, record] = machine.locate(`${HOME}/node.json`);
-      if (/\.lock$|\/node\.json/.test(path) || !volume.tree.find(record) || volume.isHarmed) return;
+      if (
+        /\.lock$|\/(node|mirror)\.json|\/update\//.test(path) ||
+        !volume.tree.find(record) ||
+        volume.isHarmed
+      )
+        return;
       if (volume.isDurable(record)) return;
       run.fail(NAME, `${machine.host} creates ${path}, and its node.json is not durable`);
     },

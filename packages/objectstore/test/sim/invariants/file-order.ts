@@ -20,7 +20,7 @@ const FSYNC_WITHIN_MS = 50;
  * folder that a repair renames is about to be removed.
  */
 const isStoreFile = (path: string): boolean =>
-  !/\/raft\/|\.block\.new$|\/containers\/\d+(\.removed)*$/.test(path);
+  !/\/raft\/|\/update\/\d+$|\.block\.new$|\/containers\/\d+(\.removed)*$/.test(path);
 
 /** A node fsyncs the folder into which it has renamed a file, before it creates another there. */
 export function renames(run: Run): Observer {
@@ -34,7 +34,7 @@ export function renames(run: Run): Observer {
   return {
     onRenamed(machine, from, to) {
       const { process } = machine;
-      if (process === undefined || !isStoreFile(from)) return;
+      if (process === undefined || !isStoreFile(from) || to.includes('/copy.former-')) return;
       const folder = posix.dirname(to);
       const targets = unsynced.get(process) ?? new Map<string, { readonly to: string }>();
       // A later rename to the same path has its own time.
@@ -58,10 +58,11 @@ export function rowsBeforeFiles(run: Run): Observer {
       if (!machine.databases.has('datanode')) return;
       const [, containerId] = /\/containers\/(\d+)\/[^/]+$/.exec(path) ?? [];
       const [, pipelineId] = /\/datanode\/raft\/([^/]+)\/current\//.exec(path) ?? [];
+      const isOwn = path.startsWith(`${machine.metadata}/datanode/`);
       if (containerId !== undefined && machine.has(posix.dirname(path))) {
         const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(containerId)));
         if (row === undefined) fail(machine, path, 'that container');
-      } else if (pipelineId && !durableRow(machine, ['datanode', PIPELINES], pipelineId)) {
+      } else if (pipelineId && isOwn && !durableRow(machine, ['datanode', PIPELINES], pipelineId)) {
         fail(machine, path, 'that pipeline');
       } else if (path.endsWith('/disk.json.new')) {
         if (!durableRow(machine, ['datanode', INDEX_ID], '')) fail(machine, path, 'an id');
@@ -72,7 +73,7 @@ export function rowsBeforeFiles(run: Run): Observer {
       const { index } = event;
       const group = event.group?.slice('group-'.length);
       if (group === undefined) return;
-      const [volume, path] = machine.locate(`${HOME}/datanode/raft`);
+      const [volume, path] = machine.locate(`${machine.metadata}/datanode/raft`);
       const names = volume.tree.find(path) ? [...volume.tree.folder(path).entries.keys()] : [];
       const id = names.find((name) => name.endsWith(group.toLowerCase()));
       if (id === undefined) return;
@@ -143,7 +144,7 @@ export function awaitedLogs(run: Run): Observer {
     },
     onRemoval({ machine, volume, path }) {
       const [, role] = /^(.*\/(?:om|scm))\/awaits-log$/.exec(path) ?? [];
-      if (role === undefined) return;
+      if (role === undefined || machine.locate(machine.metadata)[0] !== volume) return;
       const isLog = ([name]: readonly [string, unknown]): boolean =>
         name.startsWith(`${role}/raft/`) &&
         name.includes('/current/') &&

@@ -20,7 +20,7 @@ import { APPLIED as SERVICE_APPLIED } from '#src/db/executor.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import type { DatabaseName, Observer, Removal } from '../observer.js';
 import type { Run } from '../run.js';
-import { HOME, type Machine } from '../world/machine.js';
+import type { Machine } from '../world/machine.js';
 import type { Volume } from '../world/volume.js';
 import { changesOf, durableRow, findDisk } from './index-rows.js';
 
@@ -80,7 +80,7 @@ function* batchProblems(machine: Machine, batch: Batch): Generator<string> {
     yield `forgets container ${numberOfKey(key)} before its directory is durably gone`;
   }
   for (const [id, row] of changesOf(batch, PIPELINES)) {
-    const [volume, path] = machine.locate(`${HOME}/datanode/raft/${id}`);
+    const [volume, path] = machine.locate(`${machine.metadata}/datanode/raft/${id}`);
     if (row !== undefined || volume.tree.findDurable(path) === undefined) continue;
     yield `forgets the pipeline ${id} before its log is durably gone`;
   }
@@ -123,7 +123,9 @@ function isOfLostLog({ machine, path }: Removal): boolean {
   if (kind !== 'pack') return false;
   const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(Number(id)));
   if (row?.state !== 'open') return row?.state === 'sealed' && row.logEnd === undefined;
-  return row.shard === undefined && !machine.has(`${HOME}/datanode/raft/${row.pipelineId}`);
+  return (
+    row.shard === undefined && !machine.has(`${machine.metadata}/datanode/raft/${row.pipelineId}`)
+  );
 }
 
 function isNamedByRow({ machine, volume, path, keptBytes, replacement }: Removal): boolean {
@@ -140,6 +142,12 @@ function isNamedByRow({ machine, volume, path, keptBytes, replacement }: Removal
   return block !== undefined && block.record === undefined && block.length > keptBytes;
 }
 
+/** The other copies get the same operations. What happens to them besides has its own invariant. */
+function isOfMetadata(machine: Machine, volume: Volume, path: string): boolean {
+  const [own, root] = machine.locate(machine.metadata);
+  return own === volume && /^\/(om|scm|datanode)\//.test(path.slice(root.length));
+}
+
 /**
  * A purge takes the oldest segment, whose entries the database must have. A truncation does not.
  */
@@ -147,6 +155,7 @@ function purgeProblem({ machine, volume, path }: Removal): string | undefined {
   const [, role, group = '', first, last] = CLOSED_SEGMENT.exec(path) ?? [];
   const database = machine.databases.get(role as DatabaseName);
   if (database === undefined || machine.isDoomed) return undefined;
+  if (!isOfMetadata(machine, volume, path)) return undefined;
   const folder = volume.tree.folder(path.slice(0, path.lastIndexOf('/')));
   const starts = [...folder.entries.keys()].map(
     (name) => /^log_(?:inprogress_)?(\d+)/.exec(name)?.[1],
@@ -169,6 +178,7 @@ function purgeProblem({ machine, volume, path }: Removal): string | undefined {
 function openContainerOf({ machine, volume, path, replacement }: Removal): string | undefined {
   const [, id, name] = PIPELINE_LOG.exec(path) ?? [];
   if (id === undefined || !machine.databases.has('datanode')) return undefined;
+  if (!isOfMetadata(machine, volume, path)) return undefined;
   // A running pipeline purges segments too, but its `raft-meta` goes only with the whole log.
   const row = durableRow(machine, ['datanode', PIPELINES], id);
   const isWhole = name === 'log_' ? row?.closingWith !== undefined : replacement === undefined;

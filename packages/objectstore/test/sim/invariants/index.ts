@@ -13,6 +13,7 @@ import { inlineBytes } from './inline-bytes.js';
 import { keptBlocks } from './kept-blocks.js';
 import { linearizability } from './linearizability.js';
 import { committedReplies, freshLookups } from './log-order.js';
+import { metadataCopies } from './metadata-copies.js';
 import { listeners, nodes } from './nodes.js';
 import { oneState } from './one-state.js';
 import { orders } from './orders.js';
@@ -54,6 +55,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   flushes,
   oneState,
   committedReplies,
+  metadataCopies,
   freshLookups,
   servedBytes,
   reportedCorruption,

@@ -3,11 +3,13 @@
  * lookup only from a state that has every such entry. A history shows a breach of either rule only
  * if a client happens to read that very key at that moment. These checks need no such luck.
  */
+
 import { SimFolder } from 'kontiki/internal/simulator';
 import type { GroupMembers } from '#src/rpc/api/group-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Machine } from '../world/machine.js';
+import { currentPlaces, type StampedPlace } from '../world/places.js';
 
 /** A lookup is answered from a state with all commands that any member had applied on arrival. */
 export function freshLookups(run: Run): Observer {
@@ -34,7 +36,7 @@ export function freshLookups(run: Run): Observer {
 }
 
 /** Commands of the OM that are logged under the id of their request. */
-const WRITES = new Set([
+export const WRITES = new Set([
   'commitKey',
   'commitPart',
   'copyKey',
@@ -48,8 +50,12 @@ const MEMBER_CHANGES = new Set(['addMember', 'removeMember']);
 const CHANGE_ENDS_WITHIN_MS = 5000;
 
 /** Whether the log has the request's entry, or the database its result, on the disk. */
-function hasDurably({ home: { tree } }: Machine, service: string, requestId: string): boolean {
-  const folder = tree.find(`/${service}`);
+export function hasRequest(
+  { volume: { tree }, path }: Pick<StampedPlace, 'volume' | 'path'>,
+  service: string,
+  requestId: string,
+): boolean {
+  const folder = tree.find(`${path}/${service}`);
   if (!(folder instanceof SimFolder)) return false;
   for (const [, { durable }] of tree.files(folder, '')) {
     const bytes = Buffer.from(durable.buffer, durable.byteOffset, durable.length);
@@ -57,6 +63,9 @@ function hasDurably({ home: { tree } }: Machine, service: string, requestId: str
   }
   return false;
 }
+
+const hasDurably = (machine: Machine, service: string, requestId: string): boolean =>
+  currentPlaces(machine).some((place) => hasRequest(place, service, requestId));
 
 /** The reply to a write leaves only when its entry is durable on a majority of the voters. */
 export function committedReplies(run: Run): Observer {

@@ -7,7 +7,6 @@ import { decodeRecord } from '#src/db/records.js';
 import { isReplicated, withSortedFields } from '#src/db/state-digest.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
-import { HOME } from '../world/machine.js';
 import { durableRow } from './index-rows.js';
 
 function hashOf(key: string, record: string | undefined): number {
@@ -31,8 +30,8 @@ export function oneState(run: Run): Observer {
       for (const [key, record] of batch) sum += hashOf(key, record) - hashOf(key, rows.get(key));
       sums.set(rows, sum);
       const applied = durableRow(machine, [database, APPLIED], '', batch);
-      const [volume, logs] = machine.locate(`${HOME}/${database}/raft`);
-      if (applied === undefined || directory !== `${HOME}/${database}/db`) return;
+      const [volume, logs] = machine.locate(`${machine.metadata}/${database}/raft`);
+      if (applied === undefined || directory !== `${machine.metadata}/${database}/db`) return;
       if (machine.isClone) return;
       const groups = volume.tree.find(logs) ? [...volume.tree.folder(logs).entries.keys()] : [];
       const name = `${groups} ${applied.term} ${applied.index}`;

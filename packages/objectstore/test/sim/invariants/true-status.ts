@@ -7,7 +7,7 @@ import type { Run } from '../run.js';
 import { copiesOf, describeBlock, holdersOf } from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
 import { isFullyCoded, survivesOne } from '../workload/pieces.js';
-import { HOME, type Machine } from '../world/machine.js';
+import type { Machine } from '../world/machine.js';
 import { VOLUME_BYTES } from '../world/volume.js';
 import { freedBlocks } from './freed-blocks.js';
 import { durableRow } from './index-rows.js';
@@ -25,7 +25,7 @@ function* machineProblems(run: Run, machine: Machine): Generator<string> {
   else if (process.wallShiftMs !== 0 && run.nodes.filter((one) => one.isMember).length > 1) {
     if (machine.isMember) yield `the clock of ${host} is wrong`;
   }
-  if (machine.isReady && machine.locate(HOME)[0].availableBytes < VOLUME_BYTES) {
+  if (machine.isReady && machine.locate(machine.metadata)[0].availableBytes < VOLUME_BYTES) {
     yield `the directory of ${host} is nearly full`;
   }
 }

@@ -33,7 +33,7 @@ export interface Operation {
 
 const LARGE_BYTES = 257 * 1024;
 /** The keys that are written once, so that at any time it is known what they must hold. */
-const ONCE = '/once/';
+export const ONCE = '/once/';
 
 const drawSize = (run: Run, random: SeededRandom): number =>
   random.chance(run.scenario.largePercent) ? LARGE_BYTES + random.below(8000) : random.below(1500);

@@ -9,6 +9,9 @@ import { VOLUME_BYTES, type Volume } from './volume.js';
 /** The library names the real process and host, whose length would decide how the write tears. */
 const ownerFor = (content: string): string => (content.includes('@') ? '1@simulated' : content);
 
+const refuse = (code: string, path: string): Promise<never> =>
+  Promise.reject(Object.assign(new Error(`${code}: ${path}`), { code }));
+
 type Place = Pick<Removal, 'machine' | 'volume' | 'path'>;
 
 function shortens(run: Run, place: Place, keptBytes: number, replacement?: SimInode): void {
@@ -59,6 +62,7 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
   return {
     open: (given, flags) =>
       at(given, (fs, path, volume) => {
+        if (volume.isReadOnly && flags === 'r+') return refuse('EROFS', given);
         if (!flags.startsWith('r')) run.emit((observer) => observer.onCreate?.(machine, given));
         if (!path.includes('/containers/')) return fs.open(path, flags);
         if (flags.startsWith('w') && !flags.includes('x'))
@@ -68,9 +72,7 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
     rename: (from, to) =>
       at(from, (fs, path, volume) => {
         const [target, targetPath] = machine.locate(to);
-        if (target !== volume) {
-          return Promise.reject(Object.assign(new Error(`EXDEV: ${from}`), { code: 'EXDEV' }));
-        }
+        if (target !== volume) return refuse('EXDEV', from);
         const file = volume.tree.find(path);
         if (file instanceof SimInode) {
           run.emit((observer) => observer.onRename?.(machine, from, file));
@@ -98,7 +100,8 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
     list: (given) => at(given, (fs, path) => fs.list(path)),
     exists: (given) => at(given, (fs, path) => fs.exists(path)),
     stat: (given) => at(given, (fs, path) => fs.stat(path)),
-    isWritable: (given) => at(given, (fs, path) => fs.isWritable(path)),
+    isWritable: (given) =>
+      at(given, async (fs, path, volume) => (await fs.isWritable(path)) && !volume.isReadOnly),
     syncDirectory(given) {
       run.emit((observer) => observer.onDirectorySync?.(machine, given));
       return at(given, (fs, path) => fs.syncDirectory(path));

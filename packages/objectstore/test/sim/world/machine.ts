@@ -15,8 +15,14 @@ import { Volume } from './volume.js';
 export const HOME = '/srv/node';
 export const PORT = 9854;
 export const DISK_PATHS = ['/mnt/a', '/mnt/b'] as const;
-/** Only a scenario that uses the third has it. */
-export const ALL_DISK_PATHS = [...DISK_PATHS, '/mnt/c'];
+/** Only a scenario that uses the others has them. */
+export const ALL_DISK_PATHS = [...DISK_PATHS, '/mnt/c', '/mnt/d'];
+
+const DATABASE_FOLDERS = [
+  ['om', 'om/db'],
+  ['scm', 'scm/db'],
+  ['datanode', 'datanode/index'],
+] as const;
 
 const RESTART_MS = 700;
 
@@ -31,7 +37,11 @@ export class Machine {
   readonly disks: readonly Volume[];
   readonly #diskPaths: readonly string[];
   readonly mounts = new Map<string, Volume>();
-  /** The open databases. Their engines have only rows that are durable. */
+  /** The folders in which its process keeps the metadata. */
+  copies: readonly string[] = [HOME];
+  /** The databases that its process has opened, in any copy, by their folders. */
+  readonly instances = new Map<string, StoredRows>();
+  /** Those in `metadata`. Their engines have only rows that are durable. */
   readonly databases = new Map<DatabaseName, { directory: string; rows: StoredRows }>();
   flags: Partial<NodeOptions> = {};
   /** Override the flags while a mistake lasts. */
@@ -117,9 +127,26 @@ export class Machine {
     return this.isMember !== false;
   }
 
+  /** The first of its copies, which the invariants take for the node's directory. */
+  get metadata(): string {
+    return this.copies[0] ?? HOME;
+  }
+
+  /** Its process has opened a database, or has other copies now. */
+  updateDatabases(): void {
+    for (const [name, folder] of DATABASE_FOLDERS) {
+      const directory = `${this.metadata}/${folder}`;
+      const rows = this.instances.get(directory);
+      if (rows === undefined) this.databases.delete(name);
+      else this.databases.set(name, { directory, rows });
+    }
+  }
+
   /** The id in its `node.json`. */
   get nodeId(): string | undefined {
-    return this.node?.id ?? /"id": *"([^"]+)"/.exec(this.textOf(`${HOME}/node.json`) ?? '')?.[1];
+    return (
+      this.node?.id ?? /"id": *"([^"]+)"/.exec(this.textOf(`${this.metadata}/node.json`) ?? '')?.[1]
+    );
   }
 
   diskIdAt(path: string): string | undefined {
@@ -306,6 +333,7 @@ export class Machine {
     this.node = undefined;
     this.gateway = undefined;
     this.databases.clear();
+    this.instances.clear();
     void this.#run.sleep(RESTART_MS * (1 + Math.min(this.failures, 4))).then(() => this.#start());
   }
 }

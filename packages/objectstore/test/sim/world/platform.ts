@@ -37,6 +37,13 @@ function nodeRuntimeOf(run: Run, process: SimProcess, machine: Machine): StoreRu
     ...runtime,
     transport: withWatchedReads(run, machine, transportOf(runtime)),
     observeApply: (group, index) => run.emit((one) => one.onApply?.(machine, group, index)),
+    observeCopies(paths) {
+      for (const path of paths.filter((one) => !machine.copies.includes(one))) {
+        machine.locate(path)[0].hasLostMetadata = false;
+      }
+      machine.copies = paths;
+      machine.updateDatabases();
+    },
     observeQuery(group) {
       let answer: (index: number) => void = () => undefined;
       const answered = new Promise<number>((resolve) => {
@@ -69,10 +76,13 @@ function engineOf(run: Run, machine: Machine): DatabaseEngine {
     run.emit((observer) => observer.onOpen?.(machine, directory, rows));
     const name = DATABASE_PATH.exec(directory)?.[1] as DatabaseName | undefined;
     if (name === undefined) return rows;
-    machine.databases.set(name, { directory, rows });
+    machine.instances.set(directory, rows);
+    machine.updateDatabases();
     const write = rows.write.bind(rows);
     rows.write = (batch) => {
-      run.emit((observer) => observer.onBatch?.(machine, name, batch));
+      if (machine.databases.get(name)?.rows === rows) {
+        run.emit((observer) => observer.onBatch?.(machine, name, batch));
+      }
       return write(batch);
     };
     return rows;

@@ -17,6 +17,13 @@ export class Volume extends SimDisk {
   availableBytes = VOLUME_BYTES;
   /** A fault has changed or failed its files, so they may not be what the index says. */
   isHarmed = false;
+  /** No operation ends before this time. */
+  hungUntilMs = 0;
+  isReadOnly = false;
+  /** A fault of the whole drive is in progress. */
+  isBroken = false;
+  /** A fault has changed its copy of the metadata, and the node has not made that anew yet. */
+  hasLostMetadata = false;
   /** The files of blocks that an operator has deleted. */
   readonly deletedPaths = new Set<string>();
   /** Called for each operation that succeeds, just before it takes effect. */
@@ -34,6 +41,15 @@ export class Volume extends SimDisk {
     if (code !== undefined) this.isHarmed = true;
     else for (const watcher of this.watchers) watcher(use);
     return code;
+  }
+
+  override drawUs(use: DiskUse): number {
+    return super.drawUs(use) + Math.max(0, Math.ceil(this.hungUntilMs * 1000) - this.loop.nowUs);
+  }
+
+  /** Its copy of the metadata may be dropped at any moment. */
+  get isUnreliable(): boolean {
+    return this.isBroken || this.faults.size > 0 || this.availableBytes < VOLUME_BYTES;
   }
 
   /** The paths of the folders that hold containers. */
