@@ -1,6 +1,7 @@
 import type { NodeRef } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
 import { GroupLeader } from './group-leader.js';
+import { RELEASE_LEVEL } from './levels.js';
 import { loggerInto, ManualRuntime } from './manual-runtime.test-support.js';
 import type { Probe } from './member-probes.js';
 import type { Roster } from './roster.js';
@@ -96,6 +97,12 @@ export class FakeGroup {
   #replyOf(nodeId: string): Probe {
     const reply = this.replies[nodeId];
     if (reply instanceof Error) throw reply;
-    return { nodeId, level: 2, wallTimeMs: 0, appliedIndex: this.commitIndex, ...reply };
+    return {
+      nodeId,
+      level: RELEASE_LEVEL,
+      wallTimeMs: 0,
+      appliedIndex: this.commitIndex,
+      ...reply,
+    };
   }
 }

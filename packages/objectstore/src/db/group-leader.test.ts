@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { DOWN, FakeGroup, UNKNOWN_CALL } from './fake-group.test-support.js';
+import { RELEASE_LEVEL } from './levels.js';
 
 /** Runs the leadership while `body` does. */
 async function whileLeading({ leader }: FakeGroup, body: () => Promise<void>): Promise<void> {
@@ -22,7 +23,8 @@ test('the level rises when every member knows it, and never falls', async () => 
   };
   group.storedLevel = 1;
   assert.deepEqual([await levelWith(DOWN), await levelWith(UNKNOWN_CALL)], [1, 1]);
-  assert.deepEqual([await levelWith({ level: 3 }), await levelWith(UNKNOWN_CALL)], [2, 2]);
+  assert.deepEqual([await levelWith({ level: 2 }), await levelWith(UNKNOWN_CALL)], [2, 2]);
+  assert.equal(await levelWith({ level: RELEASE_LEVEL + 1 }), RELEASE_LEVEL);
   assert.equal(new FakeGroup('ab').leader.level, 2);
 });
 
@@ -68,7 +70,7 @@ test("a leadership fails with its service's work, and otherwise outlasts that wo
 
 test('probes come each second, but the first 20 faster while the level is low', async () => {
   for (const [storedLevel, probes] of [
-    [2, 1 + 3],
+    [RELEASE_LEVEL, 1 + 3],
     [1, 1 + 20 + 1],
   ] as const) {
     const group = new FakeGroup('ab');

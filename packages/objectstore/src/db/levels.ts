@@ -6,8 +6,8 @@
  */
 import { type Reader, table } from './types.js';
 
-/** The highest level that this release knows. Release 0.1.0 knows only 1. */
-export const RELEASE_LEVEL = 2;
+/** The highest level that this release knows. Release 0.1.0 knows 1, and 0.2.0 knows 2. */
+export const RELEASE_LEVEL = 3;
 
 /** The highest level of an applied entry. Absent while that is 1. */
 export const LEVEL = table<number>('_level', { isCached: true });

@@ -9,6 +9,7 @@ import { machineFileSystem } from '../rpc/file-system.js';
 import { simulatedEngine } from './engine/simulated-engine.test-support.js';
 import { roleFolder } from './folder.test-support.js';
 import type { Leadership } from './group-leader.js';
+import { RELEASE_LEVEL } from './levels.js';
 import { ManualRuntime } from './manual-runtime.test-support.js';
 import type { Probe } from './member-probes.js';
 import { corruption } from './records.js';
@@ -28,7 +29,7 @@ const definition = {
       apply: (_tx: unknown, args: unknown, { timeMs, prepared }: never) => [args, prepared, timeMs],
     },
     present: { parse, since: 2, apply: fail(new StoreError('NoSuchKey', 'it is refused')) },
-    future: { parse, since: 3, apply: () => ({}) },
+    future: { parse, since: RELEASE_LEVEL + 1, apply: () => ({}) },
   },
   queries: {
     corrupt: { parse, run: fail(corruption('db', 'a bit has flipped')) },
@@ -82,7 +83,7 @@ test('a lone member serves its commands, its queries and the calls of its group'
   });
 
   await t.test('a command of a later level is refused, as is an unknown one', async () => {
-    await assert.rejects(call('echo', { level: 3 }), { message: /this echo/ });
+    await assert.rejects(call('echo', { level: RELEASE_LEVEL + 1 }), { message: /this echo/ });
     await assert.rejects(call('future'), { reason: 'NotSupported', message: /(?<!this )future/ });
     await assert.rejects(call('toString'), /has no method "toString"/);
   });

@@ -6,7 +6,7 @@ import { problemOf } from '../model/errors.js';
 import { installCopy, receiveCopy } from './copy.js';
 import { APPLIED, type LoggedCommand, RESULTS } from './executor.js';
 import { copyAt, roleFolder } from './folder.test-support.js';
-import { levelOf } from './levels.js';
+import { levelOf, RELEASE_LEVEL } from './levels.js';
 import { DatabaseStateMachine } from './state-machine.js';
 
 const PERIOD_MS = 10 * 60_000;
@@ -96,7 +96,7 @@ test('a member that cannot apply an entry reports that once, and serves nothing'
   const unknown = { reason: 'UnsupportedFormat' };
   for (const [change, error] of [
     [{ version: 0 }, unknown],
-    [{ version: 3 }, unknown],
+    [{ version: RELEASE_LEVEL + 1 }, unknown],
     [{ version: '2' }, unknown],
     [{ method: 'toString' }, unknown],
     [{ method: 'fail' }, BUG],

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RELEASE_LEVEL } from '../db/levels.js';
 import { newBucket, refused, START_MS, stillOm, written } from './fixture.test-support.js';
 
 const owner = 'ann';
@@ -119,13 +120,13 @@ test('access keys are created once, listed without secrets, and revoked at once'
   const lookup = () => om.call('lookup', { volume: 's3v', accessKeyId: 'AK1', bucket: 'none' });
   assert.deepEqual(await lookup(), {
     accessKey: { ...key, createdMs: START_MS, serial: 1 },
-    level: 2,
+    level: RELEASE_LEVEL,
   });
   const bucket = await newBucket(om);
   await bucket.put('k', { accessKeyId: 'AK1' });
   await om.call('revokeAccessKey', key);
   await refused(bucket.put('k', { accessKeyId: 'AK1' }), 'NoSuchAccessKey');
   await refused(om.call('revokeAccessKey', key), 'NoSuchAccessKey');
-  assert.deepEqual(await lookup(), { level: 2 });
+  assert.deepEqual(await lookup(), { level: RELEASE_LEVEL });
   assert.deepEqual(await create('AK2', true), { isCreated: false });
 });

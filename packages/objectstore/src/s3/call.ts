@@ -113,9 +113,9 @@ export async function hold(call: Call, slots: Slots): Promise<void> {
   call.held = slots;
 }
 
-/** A member of 0.1.0 would drop what it does not know, and report success. */
-export function requireCurrent({ level }: Call, feature: string): void {
-  if (level < 2) throw notImplemented(`${feature} until every member of its OM is upgraded`);
+/** A member below the level `since` would drop what it does not know, and report success. */
+export function requireCurrent({ level }: Call, feature: string, since = 2): void {
+  if (level < since) throw notImplemented(`${feature} until every member of its OM is upgraded`);
 }
 
 /** Changes settings that 0.1.0 lacks. */

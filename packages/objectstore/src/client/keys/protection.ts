@@ -9,9 +9,9 @@ import type { ServiceClient } from '../../rpc/control/service.js';
 import { type Encryption, newStoreCipher } from '../data/encryption.js';
 import type { BucketDefaults } from './bucket-defaults.js';
 
-/** A member of 0.1.0 would drop what it does not know, and report success. */
-export async function requireCurrentOm(om: OmClient, feature: string): Promise<void> {
-  if (((await om.call('lookup', { volume: S3_VOLUME })).level ?? 1) >= 2) return;
+/** A member below `level` would drop what it does not know, and report success. */
+export async function requireCurrentOm(om: OmClient, feature: string, level = 2): Promise<void> {
+  if (((await om.call('lookup', { volume: S3_VOLUME })).level ?? 1) >= level) return;
   throw upgradeNeeded('om', feature);
 }
 

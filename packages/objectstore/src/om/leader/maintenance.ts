@@ -2,6 +2,7 @@
 import type { Logger, Runtime } from 'kontiki';
 import { sleep } from '../../common/time.js';
 import { numberKey } from '../../db/keys.js';
+import { levelOf } from '../../db/levels.js';
 import type { Reader } from '../../db/types.js';
 import { isStoreError } from '../../model/errors.js';
 import type { ClockDoubt } from '../../rpc/api/om-api.js';
@@ -71,11 +72,13 @@ export function isFrozen(work: Maintenance): boolean {
 }
 
 /** Keeps the time in the log within a third of what counts as a jump. */
-export async function noteTime(work: Maintenance): Promise<void> {
+export async function noteTime(work: Maintenance, level: number): Promise<void> {
   const timeMs = work.now();
   const storedMs = work.read((reader) => reader.get(TRUSTED_TIME, '')) ?? 0;
   const isCurrent = Math.abs(timeMs - storedMs) < work.settings.clockJumpMs / 3;
-  if (!isCurrent && work.doubt() === undefined) await work.om.call('noteTime', { timeMs });
+  // Gateways and clients learn of a new level from the rows, which only an entry changes.
+  const isDue = !isCurrent || work.read(levelOf) < level;
+  if (isDue && work.doubt() === undefined) await work.om.call('noteTime', { timeMs });
 }
 
 export async function expireAllocations(work: Maintenance): Promise<void> {

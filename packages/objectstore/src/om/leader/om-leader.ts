@@ -141,7 +141,8 @@ export class OmLeader {
       this.#deps.context.logger.log('warn', `${what}. ${next}`);
     }
     this.#doubtKind = doubt?.kind;
-    if (this.#deps.leadership.level >= 2) await noteTime(this.#work);
+    const { level } = this.#deps.leadership;
+    if (level >= 2) await noteTime(this.#work, level);
   }
 
   async #masterKeyIdsOf({ id, address }: NodeRef): Promise<readonly string[]> {
