@@ -62,6 +62,8 @@ export interface DatanodeContext extends RoleContext, EngineChoice, DiskPaths, D
   readonly hasMetadata?: ((disk: string) => boolean) | undefined;
   /** The clusters that this one succeeds. Their disks are its own. */
   readonly formerClusterIds?: readonly string[] | undefined;
+  /** The id that its disks name, if that is not its own. */
+  readonly diskOwnerId?: string | undefined;
   /** See `Heartbeat.raisesReplicas`. */
   readonly raisesReplicas?: boolean | undefined;
   readonly zone?: string | undefined;
@@ -108,7 +110,7 @@ export class Datanode implements DatanodeRole {
     context: DatanodeContext,
     { settings, index }: Pick<Environment, 'settings' | 'index'>,
   ) {
-    const { node, clusterId, runtime, logger, tls } = context;
+    const { node, clusterId, runtime, logger, tls, diskOwnerId = node.id } = context;
     const { signal } = this.#closer;
     setMaxListeners(0, signal);
     this.#context = context;
@@ -125,7 +127,7 @@ export class Datanode implements DatanodeRole {
     const onNews = (): void => this.#heartbeats.hurry();
     const containers = new ContainerSet(
       environment,
-      { clusterId, nodeId: node.id, formerClusterIds: context.formerClusterIds ?? [] },
+      { clusterId, nodeId: diskOwnerId, formerClusterIds: context.formerClusterIds ?? [] },
       this.#containerEvents(),
     );
     const cleanup = new Cleanup(environment, containers);

@@ -4,7 +4,7 @@ import { Datanode, type DatanodeContext } from './datanode.js';
 import { type DatanodeSettings, DEFAULT_DATANODE_SETTINGS } from './settings.js';
 
 export type { DatanodeContext } from './datanode.js';
-export { readDiskIdentity } from './disk/disk-identity.js';
+export { type DiskIdentity, isEmptyDisk, readDiskIdentity } from './disk/disk-identity.js';
 export { DATANODE_METRICS } from './metrics.js';
 export { type DatanodeSettings, DEFAULT_DATANODE_SETTINGS } from './settings.js';
 
@@ -34,4 +34,4 @@ export async function startDatanode(context: DatanodeContext): Promise<DatanodeR
 }
 export { listBackups } from './disk/backup-names.js';
 export { reconcileIndex } from './start/index-restore.js';
-export { INDEX_FORMAT } from './storage/rows.js';
+export { INDEX_FORMAT, INDEX_ID } from './storage/rows.js';

@@ -6,8 +6,13 @@
 import type { VirtualFileSystem } from 'kontiki';
 import { StoreError } from '../model/errors.js';
 import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
+import { RESTORE_ADVICE } from './records.js';
 
 const AWAITS_LOG = 'awaits-log';
+
+export function isLogAwaited(fs: VirtualFileSystem, directory: string): Promise<boolean> {
+  return fs.exists(`${directory}/${AWAITS_LOG}`);
+}
 
 /** `directory` is that of the role, and `logs` are the places where its Raft directory may be. */
 export async function refuseWithoutLog(
@@ -15,7 +20,7 @@ export async function refuseWithoutLog(
   directory: string,
   logs: readonly string[],
 ): Promise<void> {
-  if (await fs.exists(`${directory}/${AWAITS_LOG}`)) return;
+  if (await isLogAwaited(fs, directory)) return;
   for (const log of logs) {
     if ((await fs.exists(`${log}/current`)) && (await fs.list(`${log}/current`)).length > 0) return;
   }
@@ -25,9 +30,7 @@ export async function refuseWithoutLog(
   }
   throw new StoreError(
     'Corrupt',
-    `the Raft log ${logs.join(' or ')} is missing. Put it back. If the cluster has other nodes, ` +
-      'you can instead start this one on an empty directory and empty disks. Otherwise run ' +
-      '`kontiki-objectstore recover`, which goes on without the last second of changes',
+    `the Raft log ${logs.join(' or ')} is missing. Put it back if you can. ${RESTORE_ADVICE}`,
   );
 }
 
@@ -42,7 +45,7 @@ export async function noteLogCreated(
   directory: string,
   logs: readonly string[],
 ): Promise<void> {
-  if (!(await fs.exists(`${directory}/${AWAITS_LOG}`))) return;
+  if (!(await isLogAwaited(fs, directory))) return;
   for (const log of logs) {
     if (await fs.exists(`${log}/current`)) await fs.syncDirectory(`${log}/current`);
   }

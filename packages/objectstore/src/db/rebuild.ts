@@ -9,7 +9,7 @@ import { messageOf, problemOf, StoreError } from '../model/errors.js';
 import { type CopyPage, installCopy, receiveCopy, recoverCopy } from './copy.js';
 import type { DatabaseStorage } from './engine/types.js';
 import type { LogStart } from './log-start.js';
-import { corruption, type DatabaseError } from './records.js';
+import { corruption, type DatabaseError, RESTORE_ADVICE } from './records.js';
 
 export interface RebuildDependencies {
   readonly directory: string;
@@ -66,12 +66,13 @@ export async function rebuild(deps: RebuildDependencies, request: RebuildRequest
   const { fileSystem } = deps.storage;
   const { cause, sources } = request;
   if (sources.length === 0) {
-    const next = 'Check the disk, and restore the directory of the node from a backup';
+    const next = `Check the disk. ${RESTORE_ADVICE}`;
     throw refusal(cause, `No other member can supply a copy. ${next}`);
   }
   const aside = await freeName(fileSystem, directory);
   if (aside === undefined) {
-    const next = `Replace the disk, or remove ${directory}.corrupt-*, and start the node again`;
+    const move = `move ${directory}.corrupt-* to another place`;
+    const next = `Replace the disk, or ${move}, and start the node again`;
     throw refusal(cause, `It has been rebuilt ${MAX_KEPT} times already. ${next}`);
   }
   logger.log(

@@ -27,10 +27,13 @@ export function decodeRecord(key: string, record: string, where: string): unknow
 /** A database cannot be read or written. Unlike other StoreErrors, never a command's result. */
 export class DatabaseError extends StoreError {}
 
+/** The next step for a node whose files are lost or corrupt. That command checks what is safe. */
+export const RESTORE_ADVICE =
+  'To replace what is lost, run `kontiki-objectstore restore` with the --dir and each --disk of ' +
+  'this node, while any other nodes run. It keeps what is intact, and deletes nothing';
+
 export function corruption(where: string, what: string, cause?: unknown): DatabaseError {
-  const next =
-    "Nothing was deleted. Check the disk. If other nodes have all data, move this node's " +
-    'directory and disks aside and start it empty; otherwise restore its directory from a backup';
+  const next = `Nothing was deleted. Check the disk. ${RESTORE_ADVICE}`;
   const problem = `the database ${where} is corrupt: ${what}`;
   const details = { problem, next, what };
   return new DatabaseError('Corrupt', `${problem}. ${next}`, { cause, details });

@@ -103,6 +103,7 @@ export async function startDatanodeRole(environment: RoleEnvironment): Promise<D
     hasMetadata: (disk) => mirror.copies.members.includes(mirror.places.ofDisk(disk)),
     raisesReplicas,
     formerClusterIds,
+    diskOwnerId: environment.record.diskOwnerId,
     registersLater: true,
     zone: options.zone,
     scm: client.scm,

@@ -31,7 +31,7 @@ test('a single node keeps its data and its key over restarts, also on another po
 
   const [file, om] = ['node.json', 'om'].map((name) => join(cluster.directoryOf(0), name));
   await rename(om!, `${om}.away`);
-  await assert.rejects(cluster.start(0), /has lost its folder om\. Mount or restore it/);
+  await assert.rejects(cluster.start(0), /has lost its folder om\. Mount it if you can/);
   await rename(`${om}.away`, om!);
   await assert.rejects(
     cluster.start(0, { roles: ['s3'] }),

@@ -33,8 +33,9 @@ import { Resources } from './resources.js';
 import { checkRoleOptions, datanodeSettingsOf } from './roles.js';
 import { recordFor, withStoreAdvice } from './startup/identity.js';
 import { MustRejoin } from './startup/membership.js';
-import { NodeDirectory } from './startup/node-file.js';
-import { checkDisksAreUnused, checkFrontEndPorts } from './startup/preflight.js';
+import type { NodeDirectory } from './startup/node-file.js';
+import { checkFrontEndPorts } from './startup/preflight.js';
+import { openForStart, rejoinWithDisks } from './startup/rejoin.js';
 import { type FirstKey, setUpContent, untilWritable } from './startup/set-up.js';
 
 /** A running node. */
@@ -158,10 +159,10 @@ class NodeLife {
   }
 }
 
-/** Finds out who the node is, and refuses what would fail later. It changes nothing. */
+/** Finds out who the node is, and refuses what would fail later. The cluster stays as it is. */
 async function prepare(platform: Platform, options: NodeOptions, life: NodeLife) {
   const { resources, logger, controller } = life;
-  const directory = await NodeDirectory.open({
+  const directory = await openForStart({
     platform,
     directory: options.directory,
     disks: options.disks ?? [],
@@ -171,9 +172,11 @@ async function prepare(platform: Platform, options: NodeOptions, life: NodeLife)
     onFailure: (error) => life.fail(error),
   });
   resources.add('directory', directory);
+  if (directory.record === undefined) {
+    await rejoinWithDisks({ platform, options, logger, signal: controller.signal }, directory);
+  }
   const addresses = await resolveAddresses(options, directory.record?.address, platform);
   const identity = recordFor(directory.record, addresses.address, options, platform.runtime);
-  if (directory.record === undefined) await checkDisksAreUnused(platform, directory.path, options);
   const isAlone = addresses.peers.length <= 1 && addresses.join.length === 0;
   if (directory.record === undefined && isAlone) checkDisksHoldPolicy(options);
   await checkFrontEndPorts(platform, options, { ...identity, bindHost: addresses.bindHost });

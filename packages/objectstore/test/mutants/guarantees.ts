@@ -69,10 +69,10 @@ export const GUARANTEE_ROWS: readonly Row[] = [
   ],
   [
     'guarantee, restored rows: a restore drops the results of recent requests',
-    'node/recovery/restore.ts',
-    'seed(this.#platform, target, pages)',
-    `seed(this.#platform, target, async () =>
-      (await pages()).filter(([key]) => !key.startsWith('_outcome/')))`,
+    'node/recovery/staging.ts',
+    'seed(this.#deps.platform, target, pages, log)',
+    `seed(this.#deps.platform, target, async () =>
+      (await pages()).filter(([key]) => !key.startsWith('_outcome/')), log)`,
   ],
   [
     'guarantee, reported losses: a corrupt block in a pack is refused, and not reported',

@@ -11,6 +11,7 @@ interface RestoreFlags extends TlsFiles {
   readonly disk?: readonly string[];
   readonly from?: string;
   readonly address?: string;
+  readonly join?: readonly string[];
   readonly yes?: boolean;
   readonly json?: boolean;
 }
@@ -28,10 +29,9 @@ export function addRestoreCommands(program: Command): void {
         .option('--json', 'print JSON')
         .action((flags: RestoreFlags) => run(source, flags)),
     );
-  add('restore', 'backup', 'bring a store back from a backup of its metadata').option(
-    '--from <file>',
-    'a file of `backup` (default: the newest backup on the disks)',
-  );
+  add('restore', 'backup', "replace what is lost of a node's metadata, or go back to a backup")
+    .option('--from <file>', 'go back to this backup, even if the metadata is intact')
+    .option('--join <host:port>', 'a node on which the store may still run; repeatable', repeated);
   add('recover', 'member', 'bring a store that has lost its majority back from one member');
 }
 
@@ -50,6 +50,7 @@ async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promi
     disks: flags.disk,
     from: flags.from,
     address: flags.address,
+    join: flags.join?.flatMap((list) => list.split(',')),
     tls: tlsOf(flags),
     signal: controller.signal,
     onProgress: (text) => progress.show(text),
@@ -62,8 +63,12 @@ async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promi
   if (!result.isDone) process.exitCode = ExitCode.FAILURE;
   if (flags.json) return printJson(result);
   if (!result.isDone) return printLine('Nothing was changed. Repeat the command with --yes.');
-  printLine('Done. Start this node and the others, and run `kontiki-objectstore fsck`.');
-  printLine('Nothing is deleted or expired until you run `kontiki-objectstore unfreeze`.');
+  progress.end();
+  if (result.action === 'none') printPlan(result);
+  else if (result.action === 'new-cluster' || result.action === 'await-cluster') {
+    printLine('Done. Start this node and the others, and run `kontiki-objectstore fsck`.');
+    printLine('Nothing is deleted or expired until you run `kontiki-objectstore unfreeze`.');
+  } else printLine('Done. Start this node, and run `kontiki-objectstore fsck`.');
 }
 
 function backupText({ path, createdMs }: { path: string; createdMs: number }): string {
@@ -71,17 +76,32 @@ function backupText({ path, createdMs }: { path: string; createdMs: number }): s
   return `${path}, made at ${new Date(createdMs).toISOString()} (${age} ago)`;
 }
 
-function printPlan({ address, metadata, index, setAside, warnings }: RestorePlan): void {
-  if (metadata === undefined) {
-    printLine(`${address} has no backup of the OM and the SCM. Restore a node that has one too.`);
-  } else {
-    const { backup, buckets, keys, appliedIndex } = metadata;
-    printLine(`${address} becomes the only member of the OM and the SCM, until others join it.`);
-    printLine(`Their metadata comes from ${backup ? backupText(backup) : "this node's members"}.`);
-    const content = `${counted(buckets, 'bucket')} and ${counted(keys, 'key')}`;
-    printLine(`It has ${content}, up to the log entry ${appliedIndex}. Later changes are lost.`);
+const ACTIONS: Readonly<Record<RestorePlan['action'], string>> = {
+  none:
+    'has intact metadata, so nothing is restored. Start it. To go back to a backup, name that ' +
+    'with --from.',
+  'keep-cluster': 'stays in its cluster, whose OM and SCM are kept as they are.',
+  rejoin: 'joins its running cluster again with its disks, and gets the OM and the SCM from there.',
+  'new-cluster': 'becomes the only member of the OM and the SCM, until others join it.',
+  'await-cluster': 'has no backup of the OM and the SCM. Restore a node that has one too.',
+};
+
+function printMetadata(metadata: NonNullable<RestorePlan['metadata']>): void {
+  const { backup, scmBackup, buckets, keys, appliedIndex } = metadata;
+  const textOf = (one: typeof backup): string => (one ? backupText(one) : "this node's members");
+  if (backup?.path === scmBackup?.path) printLine(`Their metadata comes from ${textOf(backup)}.`);
+  else printLine(`The OM comes from ${textOf(backup)}, and the SCM from ${textOf(scmBackup)}.`);
+  const content = `${counted(buckets, 'bucket')} and ${counted(keys, 'key')}`;
+  printLine(`It has ${content}, up to the log entry ${appliedIndex}. Any later changes are lost.`);
+}
+
+function printPlan({ action, address, metadata, index, setAside, warnings }: RestorePlan): void {
+  printLine(`${address} ${ACTIONS[action]}`);
+  if (metadata !== undefined) printMetadata(metadata);
+  if (index !== undefined) {
+    printLine(`The block index comes from ${backupText(index)}.`);
+    printLine('Later blocks stay on the disks, but can be read only if another node has them.');
   }
-  if (index !== undefined) printLine(`The block index comes from ${backupText(index)}.`);
   for (const path of setAside) printLine(`${path} is renamed, and kept.`);
   for (const text of warnings) printLine(`warning: ${text}`);
 }

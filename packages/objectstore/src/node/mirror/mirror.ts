@@ -93,6 +93,8 @@ export class Mirror {
   readonly engine: DatabaseEngine;
   readonly places: Places;
   readonly copies: Copies;
+  /** After a forced start: drives that are away may have later copies than these. */
+  mayBeOutdated = false;
   readonly hasRecord: (place: Place) => Promise<boolean>;
 
   private constructor(options: MirrorOptions, places: Places, copies: Copies) {
@@ -124,7 +126,11 @@ export class Mirror {
     const { platform, logger, onFailure } = options;
     const places = new Places(options);
     try {
-      const { members, stamp } = await survey({
+      const {
+        members,
+        stamp,
+        mayBeOutdated = false,
+      } = await survey({
         ...options,
         directory: places.directory,
         disks: [...new Set(options.disks.map((disk) => places.ofDisk(disk)))],
@@ -133,6 +139,7 @@ export class Mirror {
       const copies = new Copies({ runtime: platform.runtime, logger, onFailure }, members, stamp);
       const mirror = new Mirror(options, places, copies);
       places.copies = copies;
+      mirror.mayBeOutdated = mayBeOutdated;
       await mirror.#reconcile(logger);
       if (!options.isForced) await mirror.#renewRoster();
       return mirror;

@@ -34,6 +34,8 @@ export interface Survey {
   readonly members: readonly Place[];
   /** With the history of all of them. Undefined for a single copy that has never had a roster. */
   readonly stamp: Stamp | undefined;
+  /** Only a forced survey takes these copies, since later ones may be away. */
+  readonly mayBeOutdated?: boolean;
 }
 
 export const placeOfDisk = (disk: string): string => join(disk, 'metadata');
@@ -147,7 +149,8 @@ async function currentCopies(
     throw noCopy(request, current, latest);
   }
   const history = historyOf(...members.map(({ stamp }) => stamp.history));
-  return { members, stamp: { ...first.stamp, roster, history } };
+  const isDoubtful = roster !== latest || mayBeOutdated(latest, stamps);
+  return { members, stamp: { ...first.stamp, roster, history }, mayBeOutdated: isDoubtful };
 }
 
 function pathsOf({ directory }: SurveyRequest, latest: Roster, ids: readonly string[]): string {
@@ -156,8 +159,8 @@ function pathsOf({ directory }: SurveyRequest, latest: Roster, ids: readonly str
 }
 
 const RECOVER =
-  'If they are lost for good, `kontiki-objectstore recover` goes on from the latest copy that is ' +
-  'left, and `kontiki-objectstore restore` from a backup';
+  'If they are permanently lost, `kontiki-objectstore restore` goes on from the latest copy or ' +
+  'backup that is left';
 
 function tooFew(request: SurveyRequest, stamped: readonly Stamped[], latest: Roster): StoreError {
   const away = latest.places
@@ -165,7 +168,8 @@ function tooFew(request: SurveyRequest, stamped: readonly Stamped[], latest: Ros
     .filter((id) => !stamped.some((one) => one.id === id));
   const what = `too many drives of this node are missing: ${pathsOf(request, latest, away)}`;
   const why = 'They may have later metadata than those that are here. Mount them';
-  return new StoreError('Unavailable', `${what}. ${why}. ${RECOVER}`);
+  const details = { isMetadataLost: !stamped.some(({ stamp }) => isOfCopy(stamp)) };
+  return new StoreError('Unavailable', `${what}. ${why}. ${RECOVER}`, { details });
 }
 
 function noCopy(request: SurveyRequest, current: readonly Place[], latest: Roster): StoreError {

@@ -1,7 +1,10 @@
 /**
- * `restore` and `recover`, on the directory of a stopped node. Both make it the only member of a
- * new cluster that succeeds the former one (`succession.ts`). They differ in where the OM and the
- * SCM come from: a backup, or this node's own members.
+ * `restore` and `recover`, on the directory of a stopped node.
+ *
+ * `recover` and `restore --from` make the node the only member of a new cluster that succeeds the
+ * former one (`succession.ts`), with its own OM and SCM or with those of a backup. A plain
+ * `restore` takes the smallest step that lets the node start, and keeps whatever is intact, here or
+ * on other nodes (spec: O-90). `RestoreAction` lists the steps.
  *
  * All new folders are first built under other names. One write of `node.json` then makes them
  * current, and the former ones are renamed. An interruption before that write changes nothing.
@@ -9,59 +12,114 @@
 import { join, resolve } from 'node:path';
 import { NULL_LOGGER, type TlsOptions } from 'kontiki';
 import { randomUuid } from '../../common/ids.js';
-import { DEFAULT_DATANODE_SETTINGS, INDEX_FORMAT, reconcileIndex } from '../../datanode/index.js';
-import { BackupReader, type DatabaseName, pagesOf } from '../../db/backup-file.js';
-import { isCorrupt } from '../../db/records.js';
+import { DEFAULT_DATANODE_SETTINGS } from '../../datanode/index.js';
 import { formatAddress, parseAddress } from '../../model/address.js';
 import { StoreError } from '../../model/errors.js';
 import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/node-api.js';
 import { Connections } from '../../rpc/control/connections.js';
-import { createDirectory } from '../../rpc/file-system.js';
 import type { Platform } from '../platform.js';
+import type { ServiceName } from '../startup/membership.js';
 import { NodeDirectory, type NodeRecord } from '../startup/node-file.js';
-import { createFrom, openDatabase, type Pages, type Seeded, seed, seedFromMember } from './seed.js';
-import { checkSameStore, namedBackup, newestBackup, ownerOf, type Source } from './sources.js';
-import { checkFormerIsDown } from './succession.js';
+import { rejoinedRecord } from '../startup/rejoin.js';
+import { examineIndex, examineMember, type MemberCondition } from './condition.js';
+import { type Caller, clientOf, lookFor, type Member } from './running.js';
+import {
+  checkSameStore,
+  findDisks,
+  namedBackup,
+  newestBackup,
+  positionIn,
+  type Source,
+  type StoreDisks,
+} from './sources.js';
+import { type Origin, Staging } from './staging.js';
+import { checkFormerIsDown, isSameStore } from './succession.js';
 
 export interface RestoreRequest {
-  /** `restore` takes the metadata from a `backup`, and `recover` from the `member` on this node. */
+  /** `restore` may take metadata from a `backup`, and `recover` takes the `member` on this node. */
   readonly source: 'backup' | 'member';
   /** Optional for a node that has only disks. */
   readonly directory?: string | undefined;
   readonly disks?: readonly string[] | undefined;
-  /** Default: the newest backup on the disks. */
+  /** The backup to go back to. Without it, only what is broken is replaced. */
   readonly from?: string | undefined;
   /** Default: the address that the node had. */
   readonly address?: string | undefined;
+  /** Where the store may still run, besides the members that the node and its backups name. */
+  readonly join?: readonly string[] | undefined;
   readonly tls?: TlsOptions | undefined;
   readonly signal: AbortSignal;
   onProgress(text: string): void;
-  /** Is called when all is prepared. Nothing changes unless it returns true. */
+  /** Is called when a change is prepared. Nothing changes unless it returns true. */
   confirm(plan: RestorePlan): boolean;
+}
+
+/**
+ * - `none`: the node can start as it is.
+ * - `keep-cluster`: it stays what it is in its cluster, and at most its block index is replaced.
+ * - `rejoin`: its cluster runs, and gives it the OM and the SCM when it starts.
+ * - `new-cluster`: it founds a cluster that succeeds the former one.
+ * - `await-cluster`: it gets its block index back, and waits for another node that founds one.
+ */
+export type RestoreAction = 'none' | 'keep-cluster' | 'rejoin' | 'new-cluster' | 'await-cluster';
+
+export interface PlannedBackup {
+  readonly path: string;
+  readonly createdMs: number;
 }
 
 export interface RestorePlan {
   readonly schema: 'kontiki.objectstore.restore/1';
+  readonly action: RestoreAction;
   readonly address: string;
   readonly formerClusterId: string;
-  /** Absent if the node only gets its block index back, and waits for another that is restored. */
+  /** Present with the action `new-cluster`. */
   readonly metadata?: {
-    /** Absent if it is this node's own. */
-    readonly backup?: { readonly path: string; readonly createdMs: number };
+    /** Where the OM comes from. Absent if it is this node's own. */
+    readonly backup?: PlannedBackup;
+    /** The same for the SCM. */
+    readonly scmBackup?: PlannedBackup;
     readonly appliedIndex: number;
     readonly buckets: number;
     readonly keys: number;
   };
-  /** Absent if the node's block index is intact, or it has no disks. */
-  readonly index?: { readonly path: string; readonly createdMs: number };
+  /** Absent if the node's block index does not come from a backup. */
+  readonly index?: PlannedBackup;
   /** The folders that get another name, and are kept. */
   readonly setAside: readonly string[];
   readonly warnings: readonly string[];
 }
 
+/** What the node is, by its directory or else by its disks, and what it has left. */
+interface Remains {
+  readonly node: Pick<NodeRecord, 'id' | 'address' | 'roles'> & {
+    readonly cluster: ClusterDescription;
+  };
+  readonly disks: StoreDisks;
+  /** The backup of the OM and the SCM that was named, or else the newest. */
+  readonly backup: Source | undefined;
+  /** Where its block index is best taken from. Undefined if it needs none. */
+  readonly index: Origin | undefined;
+  /** Of the members of the former clusters. */
+  readonly addresses: readonly string[];
+  readonly formerIds: readonly string[];
+}
+
+type Members = Readonly<Record<ServiceName, MemberCondition>>;
+
+/** A change whose folders are staged. */
+interface Change extends Pick<RestorePlan, 'action' | 'metadata'> {
+  /** Absent if nothing changes. */
+  readonly record?: NodeRecord;
+  /** Runs after the confirmation, and before the record is stored. */
+  readonly prepare?: () => Promise<void>;
+}
+
 const SERVICES = ['om', 'scm'] as const;
 
-/** Resolves to the plan, and to whether it was confirmed. */
+const describe = ({ path, createdMs }: Source): PlannedBackup => ({ path, createdMs });
+
+/** Resolves to the plan, and to whether it was carried out. */
 export async function restoreNode(
   platform: Platform,
   request: RestoreRequest,
@@ -77,10 +135,12 @@ export async function restoreNode(
     onFailure: () => undefined,
     mayBeBroken: true,
   });
+  const connections = new Connections({ tls: request.tls, runtime: platform.runtime });
   try {
     await directory.discardStaged();
-    return await new Restore(directory.view(platform), request, directory).run();
+    return await new Restore(directory.view(platform), request, directory, connections).run();
   } finally {
+    await connections.close();
     await directory.discardStaged().finally(() => directory.close());
   }
 }
@@ -89,115 +149,250 @@ class Restore {
   readonly #platform: Platform;
   readonly #request: RestoreRequest;
   readonly #directory: NodeDirectory;
+  readonly #caller: Caller;
+  readonly #staging: Staging;
   readonly #warnings: string[] = [];
-  readonly #staged: DatabaseName[] = [];
+  readonly #warn = (text: string): void => void this.#warnings.push(text);
 
-  constructor(platform: Platform, request: RestoreRequest, directory: NodeDirectory) {
+  constructor(
+    platform: Platform,
+    request: RestoreRequest,
+    directory: NodeDirectory,
+    connections: Connections,
+  ) {
+    const { signal, onProgress } = request;
     this.#platform = platform;
     this.#request = request;
     this.#directory = directory;
+    this.#caller = { connections, signal };
+    this.#staging = new Staging({ platform, directory, signal, onProgress, warn: this.#warn });
   }
 
   async run(): Promise<RestorePlan & { readonly isDone: boolean }> {
     const request = this.#request;
-    const directory = this.#directory;
-    const disks = await this.#disks();
-    const ownerId = await ownerOf(this.#platform.fileSystem, disks, directory.record);
-    request.onProgress('Verifying the backups');
-    const needsIndex = disks.length > 0 && !(await this.#hasIndex());
-    const index = needsIndex || !directory.record ? await this.#newest(disks, 'index') : undefined;
-    const backup = await this.#metadataBackup(disks);
-    const known = this.#identity(index, backup, ownerId);
-    if (backup !== undefined) checkSameStore(backup, known);
-    if (needsIndex && index === undefined) throw noIndex(disks);
-    const formers = [known.cluster, ...(backup ? [backup.cluster] : [])];
-    const addresses = [...new Set(formers.flatMap(({ om, scm }) => [...om, ...scm]))];
-    const formerIds = [...new Set(formers.flatMap(lineageOf))];
-    await this.#checkDown(addresses, formerIds);
-
-    const hasMetadata = request.source === 'member' || backup !== undefined;
-    if (!hasMetadata && !needsIndex) {
-      if (directory.record?.succession === undefined)
-        throw noBackup('of the OM and the SCM', disks);
-      // An earlier run has restored the block index, which is all that these disks have.
-      return { ...(await this.#plan(known, undefined, undefined)), isDone: true };
-    }
-    const om = hasMetadata ? await this.#stageServices(backup, known.cluster.id) : undefined;
-    if (needsIndex && index !== undefined) await this.#stageIndex(index, disks);
-    const plan = await this.#plan(known, om && { om, backup }, needsIndex ? index : undefined);
+    const remains = await this.#findRemains();
+    const isRepair = request.source === 'backup' && request.from === undefined;
+    const change = await (isRepair ? this.#repair(remains) : this.#replace(remains));
+    const plan = await this.#plan(remains, change);
     request.signal.throwIfAborted();
+    if (change.record === undefined) return { ...plan, isDone: true };
     if (!request.confirm(plan)) return { ...plan, isDone: false };
+    await change.prepare?.();
+    await this.#directory.swap(change.record, this.#staging.roles);
+    return { ...plan, isDone: true };
+  }
 
-    const { id, address } = known;
-    const roles = ROLE_NAMES.filter(
-      (role) => known.roles.includes(role) || this.#staged.some((name) => name === role),
+  /** `recover` and `restore --from`: the operator has chosen the metadata. */
+  async #replace(remains: Remains): Promise<Change> {
+    const { backup, addresses, formerIds } = remains;
+    await checkFormerIsDown(this.#caller, addresses, formerIds);
+    if (backup !== undefined) return await this.#found(remains, { om: [backup], scm: [backup] });
+    const { om, scm } = await this.#examineMembers(remains);
+    return await this.#found(remains, { om: ['own', om.log], scm: ['own', scm.log] });
+  }
+
+  async #repair(remains: Remains): Promise<Change> {
+    const { record, mirror } = this.#directory;
+    const { node, index, addresses } = remains;
+    const members = await this.#examineMembers(remains);
+    const isRestored = record?.succession !== undefined;
+    const broken = SERVICES.filter(
+      (name) =>
+        record?.startedRoles.includes(name) && (!members[name].isIntact || mirror.mayBeOutdated),
     );
-    const successor: ClusterDescription = {
+    const isSound = broken.length === 0 && (index ?? 'own') === 'own' && !mirror.mayBeOutdated;
+    if (record?.cluster !== undefined && isSound && !isRestored) return { action: 'none' };
+
+    // A restored node that has not run yet joins another restored one by itself.
+    const { nodes, leader } = await lookFor(this.#caller, addresses, ({ cluster }) =>
+      isRestored ? remains.formerIds.includes(cluster.id) : isSameStore(cluster, node.cluster),
+    );
+    if (record?.cluster !== undefined && !isRestored) {
+      if (broken.length === 0 || leader?.cluster.id === record.cluster.id) {
+        return await this.#keep(remains, record, broken, leader);
+      }
+      if (leader === undefined) checkIsAlone(remains, broken);
+    }
+    if (leader !== undefined) return await this.#rejoin(remains, leader);
+    if (isSound && record?.succession?.lastIndex !== undefined) return { action: 'none' };
+    checkNoSurvivor(nodes, node.cluster);
+    return await this.#foundFromLatest(remains, members, isSound && isRestored);
+  }
+
+  /** The groups must forget a member that has lost its log, since it has forgotten its votes. */
+  async #keep(
+    remains: Remains,
+    record: NodeRecord,
+    broken: readonly ServiceName[],
+    leader: Member | undefined,
+  ): Promise<Change> {
+    await this.#stageIndex(remains, leader !== undefined);
+    if (leader === undefined || broken.length === 0) return { action: 'keep-cluster', record };
+    const { runtime } = this.#platform;
+    const startedRoles = record.startedRoles.filter((role) => !broken.some((one) => one === role));
+    const formerRoles = [...new Set([...(record.formerRoles ?? []), ...broken])];
+    return {
+      action: 'rejoin',
+      record: { ...record, cluster: leader.cluster, startedRoles, formerRoles, hasRejoined: true },
+      prepare: async () => {
+        const { signal } = this.#request;
+        for (const name of broken) {
+          const group = clientOf({ ...this.#caller, runtime }, name, leader.cluster);
+          await group.call('removeMember', { nodeId: record.id }, { signal });
+        }
+      },
+    };
+  }
+
+  async #rejoin(remains: Remains, { cluster }: Member): Promise<Change> {
+    const { node, disks, index } = remains;
+    // The logs of the pipelines belong to the former id.
+    if (index === 'own') await this.#staging.addIndex(index, disks);
+    else await this.#stageIndex(remains, true);
+    const record = rejoinedRecord(this.#platform.runtime, node, cluster, disks);
+    return { action: 'rejoin', record };
+  }
+
+  /** Each service begins with the later of its database and the backup, and applies its log. */
+  async #foundFromLatest(remains: Remains, members: Members, isAwaiting: boolean): Promise<Change> {
+    const { node, backup, addresses, disks, index } = remains;
+    const { fileSystem } = this.#platform;
+    // Positions in the logs of two clusters say nothing about each other.
+    const isOfLog = backup?.cluster.id === node.cluster.id;
+    const choose = async (name: ServiceName): Promise<Start | undefined> => {
+      const { appliedIndex, log } = members[name];
+      if (appliedIndex !== undefined) {
+        const isBehind = isOfLog && (await positionIn(fileSystem, backup, name)) > appliedIndex;
+        return [isBehind ? backup : 'own', log];
+      }
+      const ownLog = log !== undefined && (await fileSystem.exists(log)) ? log : undefined;
+      if (backup !== undefined) return [backup, isOfLog ? ownLog : undefined];
+      return ownLog === undefined ? undefined : ['empty', ownLog];
+    };
+    const om = await choose('om');
+    const scm = await choose('scm');
+    if (om !== undefined && scm !== undefined) {
+      const others = addresses.filter((address) => address !== node.address);
+      if (others.length > 0) this.#warn(survivorWarning(others));
+      return await this.#found(remains, { om, scm });
+    }
+    if (isAwaiting) return { action: 'none' };
+    if (index === undefined || index === 'own')
+      throw noBackup('of the OM and the SCM', disks.paths);
+    await this.#stageIndex(remains, false);
+    return { action: 'await-cluster', record: restoredRecord(remains, { addresses }) };
+  }
+
+  async #found(remains: Remains, starts: Readonly<Record<ServiceName, Start>>): Promise<Change> {
+    const { node, addresses, formerIds } = remains;
+    const { appliedIndex, statistics } = await this.#stageService(remains, 'om', starts.om);
+    await this.#stageService(remains, 'scm', starts.scm);
+    await this.#stageIndex(remains, false);
+    const { id, address } = node;
+    const roles = ROLE_NAMES.filter(
+      (role) => node.roles.includes(role) || this.#staging.roles.some((name) => name === role),
+    );
+    const cluster: ClusterDescription = {
       id: randomUuid(this.#platform.runtime),
       formerIds,
-      seedIndex: om?.appliedIndex ?? 0,
+      seedIndex: appliedIndex,
       founders: [{ id, address, roles }],
       om: [address],
       scm: [address],
     };
-    await directory.swap({
-      id,
-      address,
-      roles,
-      cluster: om ? successor : known.cluster,
-      isSetUp: false,
-      startedRoles: [],
-      stagedRoles: this.#staged,
-      succession: { addresses, ...(om && { lastIndex: om.appliedIndex }) },
-    });
-    return { ...plan, isDone: true };
+    const succession = { addresses, lastIndex: appliedIndex };
+    const { buckets = 0, keys = 0 } = statistics ?? {};
+    const [om] = starts.om;
+    const [scm] = starts.scm;
+    return {
+      action: 'new-cluster',
+      record: { ...restoredRecord(remains, succession), roles, cluster },
+      metadata: {
+        ...(typeof om === 'object' && { backup: describe(om) }),
+        ...(typeof scm === 'object' && { scmBackup: describe(scm) }),
+        appliedIndex,
+        buckets,
+        keys,
+      },
+    };
   }
 
-  async #disks(): Promise<string[]> {
-    const given = (this.#request.disks ?? []).map((disk) => resolve(disk));
-    const inside = join(this.#directory.path, 'blocks');
-    const hasInside = await this.#platform.fileSystem.exists(join(inside, 'disk.json'));
-    return [...new Set([...given, ...(hasInside ? [inside] : [])])];
+  async #stageService({ disks }: Remains, name: ServiceName, [origin, log]: Start) {
+    const seeded = await this.#staging.addService(name, origin, log);
+    if (seeded.logProblem === undefined) return seeded;
+    if (origin === 'empty') throw noBackup('of the OM and the SCM', disks.paths);
+    const usually = origin === 'own' ? ': usually the changes of the last second' : '';
+    const lost = `What only that log had is lost${usually}`;
+    this.#warn(`the log in ${log} cannot be used (${seeded.logProblem}). ${lost}`);
+    return seeded;
   }
 
-  /** Whether the node has a block index of which every row can be read. */
-  async #hasIndex(): Promise<boolean> {
-    const path = join(this.#directory.path, 'datanode/index');
-    if (!(await this.#platform.fileSystem.exists(path))) return false;
-    try {
-      const index = await openDatabase(this.#platform, path, INDEX_FORMAT);
-      const records = index.records();
-      try {
-        while ((await records.next(4096)).length > 0) this.#request.signal.throwIfAborted();
-      } finally {
-        await records.close();
-        await index.close();
-      }
-      return true;
-    } catch (error) {
-      if (!isCorrupt(error)) throw error;
-      return false;
+  /** Without a backup of its index, a node is of use only beside others that have the data. */
+  async #stageIndex({ index, disks }: Remains, hasOthers: boolean): Promise<void> {
+    if (index === undefined || index === 'own') return;
+    if (index === 'empty' && (!hasOthers || disks.owner === undefined)) throw noIndex(disks.paths);
+    if (index === 'empty') {
+      const kept = 'The files on the disks are kept, and the other nodes supply the blocks';
+      this.#warn(`there is no backup of the block index, so it begins empty. ${kept}`);
     }
+    await this.#staging.addIndex(index, disks);
   }
 
-  #newest(disks: readonly string[], kind: 'index' | 'metadata'): Promise<Source | undefined> {
-    return newestBackup(this.#platform.fileSystem, { disks, kind }, (why) => {
-      this.#warnings.push(why);
-    });
+  async #examineMembers({ node: { cluster } }: Remains): Promise<Members> {
+    const { signal, onProgress } = this.#request;
+    const examination = { platform: this.#platform, path: this.#directory.path, signal };
+    onProgress('Verifying the OM and the SCM');
+    const om = await examineMember(examination, 'om', cluster.id);
+    return { om, scm: await examineMember(examination, 'scm', cluster.id) };
   }
 
-  async #metadataBackup(disks: readonly string[]): Promise<Source | undefined> {
-    const { source, from } = this.#request;
-    if (source === 'member') return undefined;
-    if (from === undefined) return await this.#newest(disks, 'metadata');
-    return await namedBackup(this.#platform.fileSystem, resolve(from));
+  async #findRemains(): Promise<Remains> {
+    const { fileSystem: fs } = this.#platform;
+    const { source, from, disks: named = [], join: seeds = [], onProgress } = this.#request;
+    const { record, path } = this.#directory;
+    const disks = await findDisks(fs, { named, directory: path, record }, this.#warn);
+    onProgress('Verifying the backups');
+    const where = { disks: disks.paths };
+    const indexBackup = await newestBackup(fs, { ...where, kind: 'index' }, this.#warn);
+    let backup: Source | undefined;
+    if (from !== undefined) backup = await namedBackup(fs, resolve(from));
+    else if (source === 'backup') {
+      backup = await newestBackup(fs, { ...where, kind: 'metadata' }, this.#warn);
+    }
+    const node = this.#identify(indexBackup, backup, disks);
+    if (backup !== undefined) checkSameStore(backup, node);
+    const formers = [node.cluster, ...(backup ? [backup.cluster] : [])];
+    const addresses = [
+      ...formers.flatMap(({ om, scm }) => [...om, ...scm]),
+      ...(record?.succession?.addresses ?? []),
+      ...seeds.map((text) => formatAddress(parseAddress(text))),
+    ];
+    return {
+      node,
+      disks,
+      backup,
+      index: await this.#chooseIndex(disks, indexBackup),
+      addresses: [...new Set(addresses)],
+      formerIds: [...new Set(formers.flatMap(lineageOf))],
+    };
   }
 
-  /**
-   * Finds the node's identity in its directory, or else on its disks. Without either, it becomes a
-   * new node.
-   */
-  #identity(index: Source | undefined, backup: Source | undefined, ownerId: string | undefined) {
+  async #chooseIndex(disks: StoreDisks, backup: Source | undefined): Promise<Origin | undefined> {
+    const { record, path, mirror } = this.#directory;
+    const { source, from, signal, onProgress } = this.#request;
+    const isRepair = source === 'backup' && from === undefined;
+    const isChecked = isRepair && record?.startedRoles.includes('datanode') === true;
+    if (disks.owner === undefined && !isChecked) return undefined;
+    onProgress('Verifying the block index');
+    const platform = this.#platform;
+    const flush = await examineIndex({ platform, path, signal }, disks.owner?.indexId);
+    if (flush === undefined) return backup ?? 'empty';
+    if (!mirror.mayBeOutdated || backup === undefined) return 'own';
+    return (await positionIn(platform.fileSystem, backup, 'datanode')) > flush ? backup : 'own';
+  }
+
+  /** Without a record in its directory or a backup on its disks, it becomes a new node. */
+  #identify(index: Source | undefined, backup: Source | undefined, disks: StoreDisks) {
     const { record, path } = this.#directory;
     const { source, address: given } = this.#request;
     const isMember = SERVICES.every((name) => record?.roles.includes(name));
@@ -206,123 +401,102 @@ class Restore {
       const what = `${path} holds no member of both the OM and the SCM`;
       throw new StoreError('InvalidArgument', `${what}. ${next}`);
     }
-    const cluster = record?.cluster ?? index?.cluster ?? backup?.cluster;
-    if (cluster === undefined) throw noBackup('at all', this.#request.disks ?? []);
+    const cluster = record?.cluster ?? index?.cluster ?? backup?.cluster ?? disks.cluster;
+    const isLookedFor = this.#request.join !== undefined;
+    if (cluster === undefined || (cluster === disks.cluster && !isLookedFor)) {
+      throw noBackup('at all', this.#request.disks ?? []);
+    }
     const node = record ?? index?.node;
     const address = given === undefined ? node?.address : formatAddress(parseAddress(given));
     if (address === undefined) {
       const next = 'Give it an --address, or name the --disk directories of the node that it was';
       throw new StoreError('InvalidArgument', `${path} becomes a new node. ${next}`);
     }
-    const id = ownerId ?? randomUuid(this.#platform.runtime);
+    const id = node?.id ?? disks.owner?.nodeId ?? randomUuid(this.#platform.runtime);
     return { id, address, roles: node?.roles ?? ROLE_NAMES, cluster };
   }
 
-  async #checkDown(addresses: readonly string[], formerIds: readonly string[]): Promise<void> {
-    const { tls, signal } = this.#request;
-    const connections = new Connections({ tls, runtime: this.#platform.runtime });
-    await checkFormerIsDown({ connections, signal }, addresses, formerIds).finally(() =>
-      connections.close(),
-    );
-  }
-
-  /** Builds the OM and the SCM in their staged folders, and resolves to what the OM holds. */
-  async #stageServices(backup: Source | undefined, clusterId: string): Promise<Seeded> {
-    const results: Seeded[] = [];
-    for (const name of SERVICES) {
-      const target = { name, folder: await this.#stage(name) };
-      const own = { folder: join(this.#directory.path, name), clusterId };
-      this.#request.onProgress(`Copying the ${name.toUpperCase()}`);
-      results.push(
-        await (backup === undefined
-          ? seedFromMember(this.#platform, target, own, (text) => this.#warnings.push(text))
-          : this.#read(backup, name, (pages) => seed(this.#platform, target, pages))),
-      );
+  async #plan({ node, index }: Remains, change: Change): Promise<RestorePlan> {
+    const { action, metadata, record = this.#directory.record } = change;
+    const { address = node.address } = record ?? {};
+    if (address !== node.address) {
+      this.#warn(`the node keeps its address. Start it with --moved ${address}=${node.address}`);
     }
-    return results[0] as Seeded;
-  }
-
-  async #stageIndex(backup: Source, disks: readonly string[]): Promise<void> {
-    const platform = this.#platform;
-    const { signal, onProgress } = this.#request;
-    const path = `${await this.#stage('datanode')}/index`;
-    await this.#read(backup, 'datanode', (pages) => createFrom(platform, path, pages));
-    const index = await openDatabase(platform, path, INDEX_FORMAT);
-    const missing = await reconcileIndex({
-      index,
-      fs: platform.fileSystem,
-      disks,
-      onProgress(done, total) {
-        signal.throwIfAborted();
-        onProgress(`Compared ${done} of ${total} containers with the disks`);
-      },
-    }).finally(() => index.close());
-    for (const disk of missing) {
-      const next = 'If it still exists, mount it and name it with --disk before you go on';
-      this.#warnings.push(`the disk that was at ${disk} had containers, and is missing. ${next}`);
-    }
-  }
-
-  async #stage(name: DatabaseName): Promise<string> {
-    const folder = this.#directory.stagedFolderOf(name);
-    await createDirectory(this.#platform.fileSystem, folder);
-    this.#staged.push(name);
-    return folder;
-  }
-
-  async #read<Result>(
-    { path }: Source,
-    name: DatabaseName,
-    use: (pages: Pages) => Promise<Result>,
-  ): Promise<Result> {
-    const { fileSystem } = this.#platform;
-    const { sizeBytes } = await fileSystem.stat(path);
-    await using reader = await BackupReader.open(fileSystem, path);
-    await reader.header();
-    const pages = pagesOf(reader, name);
-    return await use(() => {
-      this.#request.signal.throwIfAborted();
-      const percent = Math.floor((100 * reader.position) / sizeBytes);
-      this.#request.onProgress(`Reading the ${name} from ${path}: ${percent} %`);
-      return pages();
-    });
-  }
-
-  async #plan(
-    { address, cluster }: Pick<NodeRecord, 'address'> & { readonly cluster: ClusterDescription },
-    metadata: { readonly om: Seeded; readonly backup: Source | undefined } | undefined,
-    index: Source | undefined,
-  ): Promise<RestorePlan> {
-    const describe = ({ path, createdMs }: Source) => ({ path, createdMs });
+    const replaced = [...(change.record?.formerRoles ?? []), ...this.#staging.roles];
     const setAside: string[] = [];
-    for (const path of this.#staged.map((name) => join(this.#directory.path, name))) {
+    for (const path of replaced.map((name) => join(this.#directory.path, name))) {
       if (await this.#platform.fileSystem.exists(path)) setAside.push(path);
     }
-    const { buckets = 0, keys = 0 } = metadata?.om.statistics ?? {};
-    const backup = metadata?.backup && { backup: describe(metadata.backup) };
     return {
       schema: 'kontiki.objectstore.restore/1',
+      action,
       address,
-      formerClusterId: cluster.id,
-      ...(metadata && {
-        metadata: { ...backup, appliedIndex: metadata.om.appliedIndex, buckets, keys },
-      }),
-      ...(index && { index: describe(index) }),
+      formerClusterId: node.cluster.id,
+      ...(metadata && { metadata }),
+      ...(typeof index === 'object' && { index: describe(index) }),
       setAside,
       warnings: this.#warnings,
     };
   }
 }
 
+/** What a service begins with, and the log whose later entries it applies. */
+type Start = readonly [origin: Origin, log?: string | undefined];
+
+function restoredRecord(
+  { node, disks }: Remains,
+  succession: NodeRecord['succession'],
+): NodeRecord {
+  const diskOwnerId = disks.owner?.nodeId ?? node.id;
+  const record = { ...node, isSetUp: false, startedRoles: [], succession };
+  return diskOwnerId === node.id ? record : { ...record, diskOwnerId };
+}
+
+/** The other members would follow a new cluster, and give up metadata that may be later. */
+function checkIsAlone({ node, backup }: Remains, broken: readonly ServiceName[]): void {
+  const { om, scm } = node.cluster;
+  const others = [...new Set([...om, ...scm])].filter((address) => address !== node.address);
+  if (others.length === 0) return;
+  const names = broken.map((name) => name.toUpperCase()).join(' and the ');
+  throw new StoreError(
+    'PreconditionFailed',
+    `the ${names} of this node cannot be used, and no leader answers at ${others.join(', ')}. ` +
+      'Start those nodes, and repeat the command. If too few of them are left, run `recover` on ' +
+      `one that is. If none is, go back to a backup with --from ${backup?.path ?? 'FILE'}`,
+  );
+}
+
+function checkNoSurvivor(nodes: readonly Member[], { id }: ClusterDescription): void {
+  const survivor = nodes.find(
+    ({ address, cluster, succession }) =>
+      cluster.id === id && succession === undefined && cluster.om.includes(address),
+  );
+  if (survivor === undefined) return;
+  throw new StoreError(
+    'PreconditionFailed',
+    `${survivor.address} still has the OM, which a backup would replace with an earlier state. ` +
+      'Start the other members. If too few of them are left, stop that node, run `recover` on ' +
+      'it, and start it. Then start this node',
+  );
+}
+
+function survivorWarning(others: readonly string[]): string {
+  const what = `if any of ${others.join(', ')} still has its metadata, that is later than a backup`;
+  return `${what}. Start those nodes or run \`recover\` on one, and then repeat this command`;
+}
+
 function noIndex(disks: readonly string[]): StoreError {
   const what = 'the block index of this node is missing or corrupt';
-  const why = `there is no backup of it on ${disks.join(', ')}`;
-  const next = 'Name every --disk of the node, or run the command on another node';
+  const why =
+    disks.length === 0 ? 'no --disk was named' : `there is no backup of it on ${disks.join(', ')}`;
+  const next = 'Name every --disk of the node. If the store has other nodes, bring them up first';
   return new StoreError('InvalidArgument', `${what}, and ${why}. ${next}`);
 }
 
 function noBackup(what: string, disks: readonly string[]): StoreError {
   const where = disks.length === 0 ? 'no --disk was named' : `it is not on ${disks.join(', ')}`;
-  const next = 'Name every --disk of the node, and a backup that was made elsewhere with --from';
+  const next =
+    'Name every --disk of the node, a running node of the store with --join, or a backup that ' +
+    'was made elsewhere with --from';
   return new StoreError('InvalidArgument', `there is no backup ${what}: ${where}. ${next}`);
 }

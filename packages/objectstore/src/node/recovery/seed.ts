@@ -1,5 +1,7 @@
 /** Prepares the databases from which a restored or recovered cluster starts. */
 import { isCorruption, readStoredLog, type StoredEntry } from 'kontiki';
+import { INDEX_FORMAT } from '../../datanode/index.js';
+import type { DatabaseName } from '../../db/backup-file.js';
 import { type CopyPage, installCopy, receiveCopy } from '../../db/copy.js';
 import { Database } from '../../db/database.js';
 import type { ServiceDefinition } from '../../db/definition.js';
@@ -10,9 +12,9 @@ import {
   findMethod,
   type LoggedCommand,
 } from '../../db/executor.js';
+import type { Format } from '../../db/format.js';
 import { isKnownLevel, LEVEL, RELEASE_LEVEL } from '../../db/levels.js';
 import { noteLogAwaited } from '../../db/lost-log.js';
-import { groupIdOf } from '../../db/raft-member.js';
 import { refuseIfMarked } from '../../db/rebuild.js';
 import { storageOf } from '../../db/storage.js';
 import { messageOf, StoreError } from '../../model/errors.js';
@@ -29,6 +31,8 @@ export interface Seeded {
   /** The last entry of the former log whose changes it has. */
   readonly appliedIndex: number;
   readonly statistics?: OmStatistics;
+  /** Why its log could not be applied to the end. */
+  readonly logProblem: string | undefined;
 }
 
 const PAGE_ROWS = 4096;
@@ -38,11 +42,16 @@ function definitionOf(name: ServiceName, { runtime }: Platform): ServiceDefiniti
   return name === 'om' ? omDefinition({ scm: { call }, runtime }) : SCM_DEFINITION;
 }
 
+export function formatOf(name: DatabaseName, platform: Platform): Format {
+  if (name === 'datanode') return INDEX_FORMAT;
+  return { name, version: definitionOf(name, platform).formatVersion };
+}
+
 /** Every failure of the database also rejects the call that met it. */
 export function openDatabase(
   platform: Platform,
   directory: string,
-  format: { readonly name: string; readonly version: number },
+  format: Format,
 ): Promise<Database> {
   const storage = storageOf(platform);
   const { runtime } = platform;
@@ -59,61 +68,51 @@ export async function createFrom(platform: Platform, directory: string, pages: P
 /**
  * Fills `folder` with a role's database, for a Raft group with a new, empty log. The database keeps
  * a position, so the log begins after it, and a member that joins gets a copy of the database.
+ *
+ * The later entries of a stopped member's `log` are all applied, because one that the member does
+ * not know to be committed may have been acknowledged.
  */
 export async function seed(
   platform: Platform,
   { name, folder }: { readonly name: ServiceName; readonly folder: string },
   pages: Pages,
-  replay?: (database: Database) => Promise<void>,
+  log?: string,
 ): Promise<Seeded> {
-  const { formatVersion: version } = definitionOf(name, platform);
+  const definition = definitionOf(name, platform);
   await createFrom(platform, `${folder}/db`, pages);
   await noteLogAwaited(platform.fileSystem, folder);
-  const database = await openDatabase(platform, `${folder}/db`, { name, version });
+  const database = await openDatabase(platform, `${folder}/db`, formatOf(name, platform));
   try {
     if (!isKnownLevel(database.get(LEVEL, '') ?? 1)) throw laterRelease(name);
-    await replay?.(database);
+    const logProblem =
+      log === undefined ? undefined : await replayLog(platform, definition, database, log);
     const appliedIndex = database.get(APPLIED, '')?.index ?? -1;
     database.write((tx) => {
       tx.put(APPLIED, '', { term: 0, index: Math.max(1, appliedIndex) });
       tx.put(LEVEL, '', RELEASE_LEVEL);
     });
-    if (name === 'om') return { appliedIndex, statistics: database.write(prepareRestoredOm) };
+    const seeded = { appliedIndex, logProblem };
+    if (name === 'om') return { ...seeded, statistics: database.write(prepareRestoredOm) };
     await prepareRestoredScm(database);
-    return { appliedIndex };
+    return seeded;
   } finally {
     await database.close();
   }
 }
 
-/**
- * Runs `seed` with a stopped member's own database and its whole log. An entry that it does not
- * know to be committed may have been acknowledged, so all are applied. If the log is lost or
- * corrupt, the database is taken as it is, and `warn` is called.
- */
-export async function seedFromMember(
+/** Gives `use` the rows of the database in the folder of a role. */
+export async function pagesIn<Result>(
   platform: Platform,
-  target: { readonly name: ServiceName; readonly folder: string },
-  { folder, clusterId }: { readonly folder: string; readonly clusterId: string },
-  warn: (text: string) => void,
-): Promise<Seeded> {
-  const { name } = target;
-  const definition = definitionOf(name, platform);
-  await refuseIfMarked(platform.fileSystem, `${folder}/db`);
-  const source = await openDatabase(platform, `${folder}/db`, {
-    name,
-    version: definition.formatVersion,
-  });
+  folder: string,
+  name: DatabaseName,
+  use: (pages: Pages) => Promise<Result>,
+): Promise<Result> {
+  const path = `${folder}/${name === 'datanode' ? 'index' : 'db'}`;
+  await refuseIfMarked(platform.fileSystem, path);
+  const source = await openDatabase(platform, path, formatOf(name, platform));
   const records = source.records();
-  const log = `${folder}/raft/${groupIdOf(name, clusterId).uuid}`;
   try {
-    const replay = async (database: Database): Promise<void> => {
-      const why = await replayLog(platform, definition, database, log);
-      if (why === undefined) return;
-      const lost = 'What only that log had is lost: usually the changes of the last second';
-      warn(`the log in ${log} cannot be used (${why}). ${lost}`);
-    };
-    return await seed(platform, target, () => records.next(PAGE_ROWS), replay);
+    return await use(() => records.next(PAGE_ROWS));
   } finally {
     await records.close();
     await source.close();
@@ -127,7 +126,8 @@ async function replayLog(
   database: Database,
   directory: string,
 ): Promise<string | undefined> {
-  const from = (database.get(APPLIED, '')?.index ?? -1) + 1;
+  const applied = database.get(APPLIED, '');
+  const from = (applied?.index ?? -1) + 1;
   if (!(await fileSystem.exists(`${directory}/current`))) return 'it is missing';
   let entries: readonly StoredEntry[];
   try {
@@ -138,6 +138,8 @@ async function replayLog(
   }
   for (const [n, { term, index, logData }] of entries.entries()) {
     if (index !== from + n) return `it lacks the entry ${from + n}`;
+    // A backup may be ahead of a member whose last entries a later leader has replaced.
+    if (term < (applied?.term ?? 0)) return 'it ends with entries that were never committed';
     if (logData === undefined) continue;
     const logged = decodeJson(logData) as LoggedCommand;
     const command = findMethod<AnyCommand>(commands, logged.method);

@@ -1,11 +1,36 @@
 /** Finds the backups that a stopped node is restored from, and checks that they belong together. */
 
-import { listBackups, readDiskIdentity } from '../../datanode/index.js';
-import { type BackupHeader, verifyBackup } from '../../db/backup-file.js';
+import { join, resolve } from 'node:path';
+import {
+  type DiskIdentity,
+  isEmptyDisk,
+  listBackups,
+  readDiskIdentity,
+} from '../../datanode/index.js';
+import {
+  type BackupHeader,
+  BackupReader,
+  type DatabaseName,
+  pagesOf,
+  verifyBackup,
+} from '../../db/backup-file.js';
+import { APPLIED } from '../../db/executor.js';
+import { FLUSHES } from '../../db/flushes.js';
+import { numberOfKey } from '../../db/keys.js';
+import { decodeRecord } from '../../db/records.js';
 import { isStoreError, problemOf, StoreError } from '../../model/errors.js';
-import { type BackupKind, lineageOf } from '../../rpc/api/node-api.js';
+import { type BackupKind, type ClusterDescription, lineageOf } from '../../rpc/api/node-api.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { NodeRecord } from '../startup/node-file.js';
+
+/** The disks that a node has formatted. */
+export interface StoreDisks {
+  readonly paths: readonly string[];
+  /** What they name. Undefined if there are none. */
+  readonly owner?: Omit<DiskIdentity, 'id'>;
+  /** Their cluster, of which they know only the id. */
+  readonly cluster?: ClusterDescription;
+}
 
 export interface Source extends BackupHeader {
   readonly path: string;
@@ -37,25 +62,73 @@ export async function namedBackup(fs: StoreFileSystem, path: string): Promise<So
   throw new StoreError('InvalidArgument', `${path} is the backup of a block index. ${next}`);
 }
 
-/** Refuses disks that are none, or that belong to different nodes. Returns the id of their node. */
-export async function ownerOf(
+/** How far a database in a backup has come: the entry of a log, or the flush of a block index. */
+export async function positionIn(
   fs: StoreFileSystem,
-  disks: readonly string[],
-  record: NodeRecord | undefined,
-): Promise<string | undefined> {
-  let owner = record?.id;
-  for (const path of disks) {
-    const identity = await readDiskIdentity(fs, path);
-    if (identity === undefined) {
-      const next = 'Mount it, and give the path that the node had as its --disk';
+  { path }: Source,
+  name: DatabaseName,
+): Promise<number> {
+  await using reader = await BackupReader.open(fs, path);
+  await reader.header();
+  const pages = pagesOf(reader, name);
+  const { prefix } = name === 'datanode' ? FLUSHES : APPLIED;
+  for (let page = await pages(); page.length > 0; page = await pages()) {
+    const row = page.find(([key]) => key.startsWith(prefix));
+    if (row === undefined) continue;
+    if (name === 'datanode') return numberOfKey(row[0], prefix.length);
+    return (decodeRecord(...row, path) as { index: number }).index;
+  }
+  return -1;
+}
+
+interface NamedDisks {
+  readonly named: readonly string[];
+  /** It may have the default disk. */
+  readonly directory: string;
+  readonly record: NodeRecord | undefined;
+}
+
+/** The disks for a restore. Refuses a path that is neither a disk nor an empty replacement. */
+export async function findDisks(
+  fs: StoreFileSystem,
+  { named, directory, record }: NamedDisks,
+  warn: (text: string) => void,
+): Promise<StoreDisks> {
+  for (const path of named.map((one) => resolve(one))) {
+    if ((await readDiskIdentity(fs, path)) !== undefined) continue;
+    if (!(await fs.exists(path)) || !(await isEmptyDisk(fs, path))) {
+      const next =
+        'Mount it, and give the path that the node had as its --disk. Leave out a lost one';
       throw new StoreError('InvalidArgument', `${path} is not a disk of the store. ${next}`);
     }
-    owner ??= identity.nodeId;
-    if (identity.nodeId === owner) continue;
-    const what = `${path} belongs to the node ${identity.nodeId}, and not to ${owner}`;
-    throw new StoreError('InvalidArgument', `${what}. Restore each node with its own disks`);
+    warn(`${path} is empty, and is taken for a new disk. If its drive is not mounted, mount it`);
   }
-  return owner;
+  const ownerId = record?.diskOwnerId ?? record?.id;
+  return await disksInUse(fs, [...named, join(directory, 'blocks')], ownerId);
+}
+
+/** Those of the paths that are disks. Refuses disks of different nodes. */
+export async function disksInUse(
+  fs: StoreFileSystem,
+  given: readonly string[],
+  ownerId?: string,
+): Promise<StoreDisks> {
+  const paths: string[] = [];
+  let owner: DiskIdentity | undefined;
+  for (const path of new Set(given.map((one) => resolve(one)))) {
+    // The datanode reports a disk that it cannot read.
+    const identity = await readDiskIdentity(fs, path).catch(() => undefined);
+    if (identity === undefined) continue;
+    owner ??= identity;
+    const wanted = ownerId ?? owner.nodeId;
+    if (identity.nodeId !== wanted) {
+      const what = `${path} belongs to the node ${identity.nodeId}, and not to ${wanted}`;
+      throw new StoreError('InvalidArgument', `${what}. Give each node only its own disks`);
+    }
+    paths.push(path);
+  }
+  if (owner === undefined) return { paths };
+  return { paths, owner, cluster: { id: owner.clusterId, founders: [], om: [], scm: [] } };
 }
 
 export function checkSameStore(backup: Source, record: Pick<NodeRecord, 'cluster'>): void {

@@ -11,20 +11,10 @@ import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime } from 'kontiki';
 import { backoffMs, sleep } from '../../common/time.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
-import {
-  type ClusterDescription,
-  describeNode,
-  lineageOf,
-  type NodeDescription,
-} from '../../rpc/api/node-api.js';
-import type { Connections } from '../../rpc/control/connections.js';
+import { type ClusterDescription, lineageOf } from '../../rpc/api/node-api.js';
 import { MustRejoin } from '../startup/membership.js';
 import type { NodeRecord } from '../startup/node-file.js';
-
-interface Caller {
-  readonly connections: Pick<Connections, 'send'>;
-  readonly signal: AbortSignal;
-}
+import { type Caller, describeAll, lookFor, type Member } from './running.js';
 
 export interface SuccessionContext extends Caller {
   readonly runtime: Runtime;
@@ -35,9 +25,6 @@ export interface SuccessionContext extends Caller {
   save(changes: Partial<NodeRecord>): Promise<void>;
 }
 
-type Other = NodeDescription & { readonly cluster: ClusterDescription };
-
-const TIMEOUT_MS = 2000;
 const WATCH_MS = 5000;
 /** How long a restored node waits for others that do not reply. One of them may be restarting. */
 const PATIENCE_MS = 5000;
@@ -45,26 +32,18 @@ const REPORT_EVERY_MS = 10_000;
 
 /** Refuses while the OM of a former cluster has a leader, and so still takes writes. */
 export async function checkFormerIsDown(
-  { connections, signal }: Caller,
+  caller: Caller,
   addresses: readonly string[],
   formerIds: readonly string[],
 ): Promise<void> {
-  const leads = async (address: string): Promise<boolean> => {
-    const { cluster } = await describeNode(connections, address, { timeoutMs: TIMEOUT_MS, signal });
-    if (cluster === undefined || !formerIds.includes(cluster.id)) return false;
-    const call = { service: 'om', method: 'getMembers', args: { isFresh: true } } as const;
-    await connections.send(address, { ...call, requestId: '-' }, TIMEOUT_MS, signal);
-    return true;
-  };
-  const replies = await Promise.allSettled(addresses.map(leads));
-  signal.throwIfAborted();
-  const at = replies.findIndex((reply) => reply.status === 'fulfilled' && reply.value);
-  if (at < 0) return;
+  const isFormer = ({ cluster }: Member): boolean => formerIds.includes(cluster.id);
+  const { leader } = await lookFor(caller, addresses, isFormer);
+  if (leader === undefined) return;
   throw new StoreError(
     'PreconditionFailed',
-    `the cluster is running, and ${addresses[at]} leads its OM. To go back to an earlier state, ` +
-      'stop all its nodes first. If only this node has lost data, empty its directory and disks, ' +
-      'and start it with --join',
+    `the cluster is running, and ${leader.address} leads its OM. To go back to an earlier state, ` +
+      'stop all its nodes first. If only this node has lost data, run `kontiki-objectstore ' +
+      `restore --join ${leader.address}\` without --from: it then joins again with its disks`,
   );
 }
 
@@ -93,7 +72,7 @@ export async function settleSuccession(context: SuccessionContext): Promise<void
     ) {
       await context.save({ succession: { addresses } });
     } else if (lastIndex !== undefined && restored.length === 0) {
-      await checkFormerIsDown(context, addresses, cluster.formerIds ?? []);
+      await checkFormerIsDown(context, [...addresses, ...context.seeds], cluster.formerIds ?? []);
       const isHeard = (address: string): boolean =>
         address === record.address || others.some((other) => other.address === address);
       if (addresses.every(isHeard) || runtime.clock.nowMs() - startMs >= PATIENCE_MS) {
@@ -154,7 +133,7 @@ export async function checkNotSucceeded(context: SuccessionContext): Promise<voi
  */
 function reportSecondCluster(
   { record, logger }: SuccessionContext,
-  others: readonly Other[],
+  others: readonly Member[],
 ): void {
   const { cluster } = record();
   if (cluster === undefined) return;
@@ -167,25 +146,22 @@ function reportSecondCluster(
   if (founder === undefined) return;
   const what = `the store was also restored on ${founder.address}, which runs as a second cluster`;
   const next =
-    'Stop the nodes of one of the two, restore them again, and start them beside the other';
+    'Stop the nodes of one of the two, run `restore --from` with a backup on each, and start ' +
+    'them beside the other. They keep their metadata under other names';
   logger.log('error', `${what}. ${next}`);
 }
 
 /** The nodes that reply, and belong to this store in any of its clusters. */
-async function askOthers(context: SuccessionContext): Promise<Other[]> {
-  const { connections, seeds, signal } = context;
+async function askOthers(context: SuccessionContext): Promise<Member[]> {
+  const { seeds } = context;
   const { id, address, cluster, succession } = context.record();
   if (cluster === undefined) return [];
   const all = [...cluster.om, ...cluster.scm, ...(succession?.addresses ?? []), ...seeds];
-  const replies = await Promise.allSettled(
-    [...new Set(all)]
-      .filter((other) => other !== address)
-      .map((other) => describeNode(connections, other, { timeoutMs: TIMEOUT_MS, signal })),
+  const others = await describeAll(
+    context,
+    all.filter((other) => other !== address),
   );
-  signal.throwIfAborted();
-  return replies
-    .flatMap((reply) => (reply.status === 'fulfilled' ? [reply.value] : []))
-    .filter((other): other is Other => other.id !== id && isSameStore(other.cluster, cluster));
+  return others.filter((other) => other.id !== id && isSameStore(other.cluster, cluster));
 }
 
 export function isSameStore(a: ClusterDescription | undefined, b: ClusterDescription): boolean {
@@ -196,7 +172,7 @@ export function isSameStore(a: ClusterDescription | undefined, b: ClusterDescrip
  * A node that has run follows only a descendant of its cluster. One that was restored and has not
  * run follows any restored cluster that is not among its own ancestors.
  */
-function successorOf({ cluster, succession }: NodeRecord, others: readonly Other[]) {
+function successorOf({ cluster, succession }: NodeRecord, others: readonly Member[]) {
   if (cluster === undefined) return undefined;
   return others.find(({ cluster: { id, formerIds = [] }, succession: unsettled }) => {
     if (unsettled !== undefined || formerIds.length === 0) return false;
@@ -205,12 +181,12 @@ function successorOf({ cluster, succession }: NodeRecord, others: readonly Other
 }
 
 /** Of two nodes with the same last index, the lower id counts as later. */
-function hasLaterMetadata(other: Other, lastIndex: number, id: string): boolean {
+function hasLaterMetadata(other: Member, lastIndex: number, id: string): boolean {
   const theirs = other.succession?.lastIndex ?? -1;
   return theirs > lastIndex || (theirs === lastIndex && other.id < id);
 }
 
-async function follow(context: SuccessionContext, { address, cluster }: Other): Promise<void> {
+async function follow(context: SuccessionContext, { address, cluster }: Member): Promise<void> {
   const { roles, startedRoles, succession } = context.record();
   const hadLaterMetadata = (succession?.lastIndex ?? -1) > (cluster.seedIndex ?? Infinity);
   const formerRoles = roles.filter((role) => role === 'om' || role === 'scm');

@@ -64,7 +64,7 @@ export async function checkCluster(
   throw new StoreError(
     'WrongCluster',
     `this node belongs to the cluster ${cluster.id}, and ${other.address} to another. ` +
-      'Clusters cannot be merged: correct the address, or start this node on an empty directory',
+      'Clusters cannot be merged: correct the address, or add a node with a new --dir',
   );
 }
 
@@ -106,8 +106,8 @@ export async function checkVacated(context: BootstrapContext, address: string): 
 function copyError(evidence: string): StoreError {
   return new StoreError(
     'InvalidConfiguration',
-    `this directory is a copy of a node: ${evidence}. To add a node, start it with --join on an ` +
-      'empty directory and empty disks',
+    `this directory is a copy of a node: ${evidence}. To add a node, start it with --join, and ` +
+      'with a new --dir and disks of its own',
   );
 }
 

@@ -1,5 +1,6 @@
 import { OtherHistoryError, type Runtime, StorageCorruptedError } from 'kontiki';
 import { randomUuid } from '../../common/ids.js';
+import { RESTORE_ADVICE } from '../../db/records.js';
 import { StoreError } from '../../model/errors.js';
 import { ROLE_NAMES } from '../../rpc/api/node-api.js';
 import type { NodeOptions } from '../config/options.js';
@@ -36,7 +37,7 @@ export function recordFor(
     throw new StoreError(
       'InvalidConfiguration',
       `this node has data for the role ${dropped.join(', ')}, which --roles leaves out. To give ` +
-        'it up, decommission and remove the node, and join again on an empty directory',
+        'it up, decommission and remove the node, and join again with a new --dir',
     );
   }
   const hasNewRole = roles.some((role) => !stored.roles.includes(role));
@@ -70,9 +71,7 @@ export function recordFor(
 /** The library's next steps for another history and for a corrupt log do not apply to a node. */
 export function withStoreAdvice<Thrown>(error: Thrown): Thrown | StoreError {
   if (error instanceof StorageCorruptedError) {
-    const next =
-      'Nothing was changed. If the cluster has other nodes, start this one on an empty directory ' +
-      'and empty disks. Otherwise run `kontiki-objectstore recover`';
+    const next = `Nothing was changed. ${RESTORE_ADVICE}`;
     return new StoreError('Corrupt', `${error.message}. ${next}`, { cause: error });
   }
   if (!(error instanceof OtherHistoryError)) return error;

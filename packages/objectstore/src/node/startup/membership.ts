@@ -51,7 +51,7 @@ export async function ensureMembership(
     throw new StoreError(
       'InvalidConfiguration',
       `this node has moved to ${own.address}, so this directory is an old copy of it. To add a ` +
-        `node, start it on an empty one. To move it here, give --moved ${own.address}=${address}`,
+        `node, give it a new --dir. To move it here, give --moved ${own.address}=${address}`,
     );
   }
   if (own?.address !== address) {

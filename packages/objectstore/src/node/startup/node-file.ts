@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { crc32c } from 'kontiki/internal';
 import * as v from 'valibot';
+import { RESTORE_ADVICE } from '../../db/records.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import {
   CLUSTER_SCHEMA,
@@ -44,6 +45,8 @@ export interface NodeRecord {
   readonly succession?: Succession | undefined;
   /** It was restored to a later state than the cluster that it then had to join. */
   readonly hadLaterMetadata?: boolean | undefined;
+  /** The id that its disks name: the one that it had before it first lost its directory. */
+  readonly diskOwnerId?: string | undefined;
   /** New addresses by old ones, until the OM and the SCM know their members by the new. */
   readonly moves?: Readonly<Record<string, string>> | undefined;
 }
@@ -64,12 +67,9 @@ const SCHEMA = v.object({
     v.object({ addresses: v.array(v.string()), lastIndex: v.optional(v.number()) }),
   ),
   hadLaterMetadata: v.optional(v.boolean()),
+  diskOwnerId: v.optional(v.string()),
   moves: v.optional(v.record(v.string(), v.string())),
 });
-
-const REJOIN =
-  'If the cluster has other nodes, move the whole directory away and start again with --join: ' +
-  'the node then gets its data back from them. Otherwise run `kontiki-objectstore restore`';
 
 export type DirectoryOptions = Omit<MirrorOptions, 'identify' | 'isForced'> & {
   /** Lost folders are no error, an unreadable record counts as none, and any copy will do. */
@@ -175,14 +175,14 @@ export class NodeDirectory {
     for (const role of ROLE_NAMES) await this.#fs.removeTree(this.stagedFolderOf(role));
   }
 
-  /**
-   * Stores a record with `stagedRoles`, and puts their folders in place. A later `open` can too.
-   */
-  async swap(record: NodeRecord): Promise<void> {
+  /** Stores a record, and puts the staged folders in place. A later `open` can finish that. */
+  async swap(record: NodeRecord, stagedRoles: readonly RoleName[]): Promise<void> {
     const isMirror = this.mirror.places.all.some(({ stamp }) => stamp !== undefined);
-    if (isMirror) this.#version = 2;
+    // An earlier release would refuse the disks of a former id, and call them another node's.
+    if (isMirror || record.diskOwnerId !== undefined) this.#version = 2;
     await this.mirror.prevail(record.id);
-    await this.save(record);
+    const startedRoles = record.startedRoles.filter((role) => !stagedRoles.includes(role));
+    await this.save({ ...record, startedRoles, stagedRoles });
     await this.#finishSwap();
   }
 
@@ -195,7 +195,8 @@ export class NodeDirectory {
       await this.#fs.rename(this.stagedFolderOf(role), join(this.path, role));
     }
     await this.#fs.syncDirectory(this.path);
-    await this.save({ ...record, startedRoles: record.stagedRoles, stagedRoles: undefined });
+    const startedRoles = [...record.startedRoles, ...record.stagedRoles];
+    await this.save({ ...record, startedRoles, stagedRoles: undefined });
   }
 
   async close(): Promise<void> {
@@ -238,19 +239,19 @@ async function readRecord(
     const roles = present.filter((role) => role !== 's3');
     if (roles.length === 0) return undefined;
     const what = `${directory} has the data of a node (${roles.join(', ')}), but no ${FILE_NAME}`;
-    throw new StoreError('Corrupt', `${what}. Restore that file. ${REJOIN}`);
+    throw new StoreError('Corrupt', `${what}. Put that file back if you can. ${RESTORE_ADVICE}`);
   }
   const stored = parseRecord(path, Buffer.from(await fs.readFile(path)).toString());
   const lost = stored.record.startedRoles.filter((role) => !present.includes(role));
   if (lost.length === 0 || mayBeBroken) return stored;
   // A member that forgot its votes and acknowledgements could make the cluster lose writes.
   const what = `${directory} has lost its folder ${lost.join(', ')}`;
-  throw new StoreError('Corrupt', `${what}. Mount or restore it. ${REJOIN}`);
+  throw new StoreError('Corrupt', `${what}. Mount it if you can. ${RESTORE_ADVICE}`);
 }
 
 function parseRecord(path: string, text: string): Stored {
   const corrupt = (why: string): StoreError =>
-    new StoreError('Corrupt', `${path} is unreadable: ${why}. Restore it. ${REJOIN}`);
+    new StoreError('Corrupt', `${path} is unreadable: ${why}. ${RESTORE_ADVICE}`);
   let content: { formatVersion?: unknown; checksum?: unknown } | null;
   try {
     content = JSON.parse(text.replace(/^\uFEFF/, ''));

@@ -1,6 +1,4 @@
 /** The checks with which a start fails before it has changed anything, here or in the cluster. */
-import { resolve } from 'node:path';
-import { readDiskIdentity } from '../../datanode/index.js';
 import { formatAddress, parseAddress } from '../../model/address.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import type { NodeOptions } from '../config/options.js';
@@ -38,28 +36,5 @@ export async function checkFrontEndPorts(
       const next = `Stop what uses that port, or choose another with ${flag}`;
       throw new StoreError('InvalidConfiguration', `${text}. ${next}`, { cause });
     });
-  }
-}
-
-/**
- * A directory without a node, beside a disk that belongs to one, is most often a volume that is not
- * mounted yet. Starting would found an empty store, or take the place of the node in its cluster.
- */
-export async function checkDisksAreUnused(
-  { fileSystem }: Pick<Platform, 'fileSystem'>,
-  directory: string,
-  { disks = [] }: NodeOptions,
-): Promise<void> {
-  for (const disk of disks.map((path) => resolve(path))) {
-    // The datanode reports a disk that it cannot read.
-    const identity = await readDiskIdentity(fileSystem, disk).catch(() => undefined);
-    if (identity === undefined) continue;
-    throw new StoreError(
-      'InvalidConfiguration',
-      `${directory} holds no node, but the disk ${disk} belongs to the node ${identity.nodeId}. ` +
-        "Mount that node's directory. If it is permanently lost and the store still runs, empty " +
-        'the disk to start as a new node. If all directories are lost, run ' +
-        '`kontiki-objectstore restore`',
-    );
   }
 }

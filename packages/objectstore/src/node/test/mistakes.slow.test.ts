@@ -344,7 +344,7 @@ test('a deleted Raft log is refused, and a deleted disk.json is written again', 
   const names = await readdir(pathOf('om/raft'), { recursive: true });
   const segment = `om/raft/${names.find((name) => name.includes('log_inprogress'))}`;
   for (const [name, message] of [
-    [segment, /was deleted or emptied.*kontiki-objectstore recover/],
+    [segment, /was deleted or emptied.*kontiki-objectstore restore/],
     ['scm/raft', /the Raft log .* is missing/],
   ] as const) {
     await rename(pathOf(name), pathOf('away'));

@@ -29,7 +29,7 @@ export const NODE_ROWS: readonly Row[] = [
   [
     'a recovery ignores the log of its member',
     'node/recovery/seed.ts',
-    'await replay?.(database)',
+    'await replayLog(platform, definition, database, log)',
     'undefined',
   ],
   [

@@ -3,9 +3,10 @@
  * holding for everything else (O-30), and the nodes must end up in one new cluster (O-31).
  */
 import type { DiskFaults } from 'kontiki/internal/simulator';
+import { listBackups } from '#src/datanode/index.js';
 import type { FsckProblem, ObjectStore } from '#src/index.js';
 import { type RestoreRequest, restoreNode } from '#src/node/recovery/restore.js';
-import { noteFrozen, retire } from '../operator.js';
+import { joinFlags, noteFrozen, retire } from '../operator.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
 import { FLAT } from '../workload/buckets.js';
@@ -26,13 +27,19 @@ async function runCommand(
   context: FaultContext,
   machine: Machine,
   source: RestoreRequest['source'],
+  goesBack = false,
 ): Promise<void> {
   const { run, random, tell } = context;
   const request: RestoreRequest = {
     ...{ source, directory: HOME, disks: machine.flags.disks, address: machine.address },
     ...{ signal: new AbortController().signal, onProgress: () => undefined, confirm: () => true },
   };
-  const start = () => machine.command((platform) => restoreNode(platform, request));
+  const start = () =>
+    machine.command(async (platform) => {
+      const backups = goesBack ? await listBackups(platform.fileSystem, machine.diskPaths) : [];
+      const from = backups.find(({ kind }) => kind === 'metadata')?.path;
+      return await restoreNode(platform, { ...request, from });
+    });
   run.operator.hasRestored = true;
   run.emit((observer) => observer.onRestoreCommand?.(machine, source));
   const first = start();
@@ -97,6 +104,47 @@ async function stopAll({ random }: FaultContext, machines: readonly Machine[]): 
   await Promise.all(machines.map(anyEnd(random)));
 }
 
+/** The directory is lost, and so is each copy of it on a disk. */
+function loseMetadata(machine: Machine): void {
+  machine.home.wipe();
+  machine.home.isHarmed = true;
+  for (const path of machine.diskPaths) machine.delete(`${path}/metadata`);
+}
+
+/** A node of a healthy cluster loses its metadata, and must be back without an operator (O-91). */
+async function loseDirectory(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  if (run.nodes.length < 3 || !(await context.alone()) || !run.tolerance.canSpare(machine)) return;
+  const hasOwnDisks = run.scenario.disks > 0 && !machine.blockVolumes.includes(machine.home);
+  if (!hasOwnDisks || run.tolerance.replicasSince(run.nowMs) < 2) return;
+  if (random.chance(70)) await command(run, ({ store }) => store.admin.backUpToDisks());
+  await run.sleep(context.durationMs / 4);
+  await mishandling([machine], async () => {
+    const { nodeId } = machine;
+    const diskIds = () => `${machine.blockPaths.map((path) => machine.diskIdAt(path))}`;
+    const before = diskIds();
+    await whileDown([machine], anyEnd(random), () => {
+      tell(`${machine.host} loses its directory, and keeps its disks`);
+      run.tolerance.damage(machine);
+      run.tolerance.harm(machine, [machine.home], () => loseMetadata(machine));
+      machine.flags = joinFlags(run, machine);
+      machine.mayLeak = true;
+      run.emit((observer) => observer.onRestore?.(machine));
+    });
+    if (random.chance(30) && (await atStep(context, machine, /./, 100))) {
+      tell(`${machine.host} dies as it starts`);
+      await whileDown([machine], anyEnd(random), () => undefined);
+    }
+    if (!(await run.until(() => machine.isReady, READY_WITHIN_MS))) {
+      return run.fail('recovery', `${machine.host} has not joined its cluster again`);
+    }
+    if (machine.nodeId === nodeId) run.fail('one history', `${machine.host} has its former id`);
+    if (diskIds() !== before) run.fail('safe removals', `${machine.host} has formatted a disk`);
+    machine.isDoomed = false;
+    run.tolerance.repaired(machine);
+  });
+}
+
 /** Most or all directories are lost, and the store comes back from the backups on its disks. */
 async function restoreFromDisks(context: FaultContext): Promise<void> {
   const { run, random, durationMs, tell } = context;
@@ -114,10 +162,7 @@ async function restoreFromDisks(context: FaultContext): Promise<void> {
     const lost = machines.filter((machine) => machine !== spared);
     tell(`${lost.map(({ host }) => host)} lose their directories, and are restored from disks`);
     run.tolerance.undoSince(sinceMs);
-    for (const { home } of lost) {
-      home.wipe();
-      home.isHarmed = true;
-    }
+    for (const machine of lost) loseMetadata(machine);
     await Promise.all(lost.map((machine) => runCommand(context, machine, 'backup')));
     run.tolerance.undoSince(sinceMs);
     noteFrozen(run);
@@ -170,7 +215,7 @@ async function goBack(context: FaultContext, isOld = false): Promise<void> {
     await stopAll(context, machines);
     tell(`all nodes are stopped, and ${first.host} goes back to a backup`);
     run.tolerance.undoSince(sinceMs);
-    await runCommand(context, first, 'backup');
+    await runCommand(context, first, 'backup', true);
     run.tolerance.undoSince(sinceMs);
     noteFrozen(run);
     for (const group of [[first], machines.filter((machine) => machine !== first)]) {
@@ -245,6 +290,7 @@ async function recoverFromMember(context: FaultContext): Promise<void> {
 
 export const DISASTERS: readonly Fault[] = [
   { name: 'restore from the disks', weight: 14, run: restoreFromDisks },
+  { name: 'lost directory', weight: 8, run: loseDirectory },
   { name: 'return to a backup', weight: 8, run: goBack },
   { name: 'return to an old backup', weight: 4, run: (context) => goBack(context, true) },
   { name: 'recovery from one member', weight: 12, run: recoverFromMember },

@@ -1,0 +1,159 @@
+/**
+ * A node that has lost its directory returns to its running cluster with its disks (spec: O-91).
+ *
+ * It takes a new id, because its former members have lost their votes and their logs: the groups
+ * replace them, as they do those of a wiped node. Its disks go on naming the former id, so the real
+ * directory can use them again if it was only unmounted. The block index comes from its newest
+ * backup. Files that this does not name are kept, and the other nodes supply their blocks.
+ */
+import type { Logger, Runtime } from 'kontiki';
+import { randomUuid } from '../../common/ids.js';
+import { logEvent } from '../../common/log-events.js';
+import { backoffMs, sleep } from '../../common/time.js';
+import { isStoreError, type StoreError, withNextStep } from '../../model/errors.js';
+import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/node-api.js';
+import { Connections } from '../../rpc/control/connections.js';
+import type { NodeOptions } from '../config/options.js';
+import { resolveAddresses } from '../config/own-address.js';
+import type { Platform } from '../platform.js';
+import { type Caller, clientOf, lookFor } from '../recovery/running.js';
+import { disksInUse, newestBackup, type StoreDisks } from '../recovery/sources.js';
+import { Staging } from '../recovery/staging.js';
+import { type DirectoryOptions, NodeDirectory, type NodeRecord } from './node-file.js';
+import { FULL_SIZE } from './set-up.js';
+
+export interface RejoinContext {
+  readonly platform: Platform;
+  readonly options: NodeOptions;
+  readonly logger: Logger;
+  readonly signal: AbortSignal;
+}
+
+/** Long enough for nodes that are started together to elect a leader. */
+const PATIENCE_MS = 15_000;
+
+const MOUNT = "Mount that node's directory";
+const RESTORE = '`kontiki-objectstore restore`';
+
+/** It keeps a role in the OM or the SCM if that group has its address, or too few members. */
+export function rejoinedRecord(
+  runtime: Runtime,
+  { address, roles }: Pick<NodeRecord, 'address' | 'roles'>,
+  cluster: ClusterDescription,
+  { owner }: StoreDisks,
+): NodeRecord {
+  const isNeeded = (members: readonly string[]): boolean =>
+    members.length < FULL_SIZE || members.includes(address);
+  return {
+    id: randomUuid(runtime),
+    address,
+    roles: roles.filter((role) =>
+      role === 'om' || role === 'scm' ? isNeeded(cluster[role]) : true,
+    ),
+    cluster,
+    startedRoles: [],
+    isSetUp: false,
+    formerRoles: ['om', 'scm'],
+    ...(owner && { diskOwnerId: owner.nodeId }),
+  };
+}
+
+/** Also opens a directory of which no copy is left, as an empty one. Its disks then decide. */
+export async function openForStart(options: DirectoryOptions): Promise<NodeDirectory> {
+  try {
+    return await NodeDirectory.open(options);
+  } catch (error) {
+    const mayBeLost = isStoreError(error) && error.details['isMetadataLost'] === true;
+    if (!mayBeLost || options.directory === undefined) throw error;
+    const directory = await NodeDirectory.open({ ...options, mayBeBroken: true });
+    const { directory: place } = directory.mirror.places;
+    const isEmpty = directory.record === undefined && directory.mirror.copies.stamp === undefined;
+    if (isEmpty && place?.stamp === undefined) return directory;
+    await directory.close();
+    throw error;
+  }
+}
+
+/** Gives a directory without a node its record, if its disks belong to one. Otherwise refuses. */
+export async function rejoinWithDisks(
+  context: RejoinContext,
+  directory: NodeDirectory,
+): Promise<void> {
+  const { options, logger, signal } = context;
+  const platform = directory.view(context.platform);
+  const { fileSystem: fs, runtime } = platform;
+  const disks = await disksInUse(fs, options.disks ?? []);
+  const { owner, paths } = disks;
+  const what = `${directory.path} holds no node, but the disk ${paths[0]} belongs to the node`;
+  const refuse = (why: string, next: string): StoreError =>
+    withNextStep('InvalidConfiguration', `${what} ${owner?.nodeId}, ${why}`, next);
+  if (owner === undefined) return checkNoStamp(directory);
+  if (options.roles?.includes('datanode') === false) {
+    throw refuse('and --roles leaves out the datanode', `${MOUNT}, or leave out --disk`);
+  }
+  const warn = (text: string): void => logger.log('warn', text);
+  const backup = await newestBackup(fs, { disks: paths, kind: 'index' }, warn);
+  const { address, peers, join } = await resolveAddresses(options, backup?.node?.address, platform);
+  const { om = [], scm = [] } = backup?.cluster ?? {};
+  const seeds = [...new Set([...peers, ...join, ...om, ...scm])].filter((one) => one !== address);
+  const connections = new Connections({ tls: options.tls, runtime });
+  const caller = { connections, runtime, logger, signal };
+  const found = await ask(caller, seeds, owner.clusterId).finally(() => connections.close());
+  if (found === undefined) {
+    const others = 'If it is lost, start the other nodes of the store, and name one with --join';
+    const next = `${MOUNT}. ${others}. If there are none, run ${RESTORE}`;
+    const where =
+      seeds.length === 0 ? 'no other node is known' : `none of ${seeds.join(', ')} leads`;
+    throw refuse(`and ${where}`, next);
+  }
+  const { cluster, replicas, nodes } = found;
+  const former = nodes.find(({ id }) => id === owner.nodeId)?.address ?? backup?.node?.address;
+  if (former !== undefined && former !== address) {
+    const next = `Check --disk and --address. If it has moved here, run ${RESTORE} --address`;
+    throw refuse(`whose address is ${former}`, next);
+  }
+  if (replicas === 1) {
+    // No other node has its latest blocks, and only the real directory has their checksums.
+    throw refuse('and the store keeps one replica', `${MOUNT}. If it is lost, run ${RESTORE}`);
+  }
+  const text = `${directory.path} holds no node, so it joins its cluster again with its disks`;
+  logger.log('warn', text, logEvent({ code: 'member-rejoining' }));
+  await directory.discardStaged();
+  const staging = new Staging({ platform, directory, signal, warn, onProgress: () => undefined });
+  await staging.addIndex(backup ?? 'empty', disks);
+  const roles = backup?.node?.roles ?? ROLE_NAMES;
+  await directory.swap(rejoinedRecord(runtime, { address, roles }, cluster, disks), staging.roles);
+}
+
+/** A stamp proves that a node has been here, even if no disk says which. */
+function checkNoStamp({ path, mirror }: NodeDirectory): void {
+  const stamped = mirror.places.all.find(({ stamp }) => stamp !== undefined);
+  if (stamped === undefined) return;
+  const what = `${path} holds no node, but ${stamped.path} belongs to one`;
+  const next = `${MOUNT} and its disks. If they are lost, run ${RESTORE}`;
+  throw withNextStep('InvalidConfiguration', what, next);
+}
+
+/** The running cluster that has this id or has succeeded it, with its datanodes. */
+async function ask(
+  caller: Caller & { readonly runtime: Runtime; readonly logger: Logger },
+  seeds: readonly string[],
+  clusterId: string,
+) {
+  const { runtime, logger, signal } = caller;
+  const deadlineMs = runtime.clock.nowMs() + PATIENCE_MS;
+  for (let attempt = 0; seeds.length > 0 && runtime.clock.nowMs() < deadlineMs; attempt++) {
+    const { leader } = await lookFor(caller, seeds, ({ cluster }) =>
+      lineageOf(cluster).includes(clusterId),
+    );
+    if (leader !== undefined) {
+      const { cluster } = leader;
+      const status = await clientOf(caller, 'scm', cluster).call('getStatus', {}, { signal });
+      return { cluster, replicas: status.replicas, nodes: status.nodes };
+    }
+    if (attempt === 0)
+      logger.log('warn', `the directory is empty: waiting for ${seeds.join(', ')}`);
+    await sleep(runtime, backoffMs(attempt), signal);
+  }
+  return undefined;
+}
