@@ -13,6 +13,8 @@ export type NodeHealth = 'healthy' | 'silent' | 'stale' | 'dead';
 
 export interface DiskStatus {
   readonly path: string;
+  /** Absent if its node runs 0.2.0 or earlier. */
+  readonly state?: 'healthy' | 'slow' | 'read-only' | 'hung' | 'failing' | 'absent';
   readonly capacityBytes: number;
   readonly usedBytes: number;
   /** What the store may still use. */

@@ -117,7 +117,9 @@ function Datanode({ node, canChange }: { node: DatanodeStatus; canChange: boolea
 function Disk(props: { node: DatanodeStatus; disk: DiskStatus; canChange: boolean }) {
   const { node, disk, canChange } = props;
   const { path, usedBytes, freeBytes, capacityBytes, failure, isEmptying, containersLeft } = disk;
-  const hasOther = node.disks.some((one) => one !== disk && !one.failure && !one.isEmptying);
+  const hasOther = node.disks.some(
+    (one) => one !== disk && !one.failure && !one.isEmptying && one.state !== 'read-only',
+  );
   const left = containersLeft === undefined ? '' : `, ${plural(containersLeft, 'container')} left`;
   const done = disk.keepsData ? 'Emptying, unaccounted data left' : 'Emptied';
   return (
@@ -132,6 +134,8 @@ function Disk(props: { node: DatanodeStatus; disk: DiskStatus; canChange: boolea
             <p class="detail">
               {bytes(usedBytes)} used, {bytes(freeBytes)} free of {bytes(capacityBytes)}
             </p>
+            {disk.state === 'slow' && <Badge tone="warning">Slow</Badge>}
+            {disk.state === 'read-only' && <Badge tone="error">Read-only</Badge>}
             {isEmptying && (
               <Badge tone="warning">{containersLeft === 0 ? done : `Emptying${left}`}</Badge>
             )}
@@ -145,7 +149,8 @@ function Disk(props: { node: DatanodeStatus; disk: DiskStatus; canChange: boolea
         </>
       ) : (
         <p class="problem">
-          Failed: <Name text={failure} />
+          {disk.state === 'hung' ? 'Hung' : disk.state === 'absent' ? 'Absent' : 'Failed'}:{' '}
+          <Name text={failure} />
         </p>
       )}
     </div>

@@ -13,8 +13,8 @@ export function policyText({ redundancy, replicas }: StorageStatus): string {
   return policy === 'replicas' ? plural(replicas, 'replica') : policy;
 }
 
-function Survives({ survives, domain }: Pick<RedundancyStatus, 'survives' | 'domain'>) {
-  const label = 'Data survives the loss of';
+function Survives({ survives }: Pick<RedundancyStatus, 'survives'>) {
+  const label = 'May fail without a loss of data';
   if (survives === undefined)
     return (
       <Stat label={label} value={NONE}>
@@ -24,14 +24,14 @@ function Survives({ survives, domain }: Pick<RedundancyStatus, 'survives' | 'dom
   const { nodes, disks } = survives;
   if (disks === 0 && nodes === 0)
     return (
-      <Stat label={label} value="Nothing" tone="warning">
-        right now
+      <Stat label={label} value="No drive" tone="warning">
+        right now, one failure can lose data
       </Stat>
     );
-  const more = nodes > 0 && disks > nodes ? `or ${plural(disks, 'disk')}, ` : '';
+  const more = nodes > 0 && disks > nodes ? `or ${plural(disks, 'drive')}, ` : '';
   return (
-    <Stat label={label} value={nodes > 0 ? plural(nodes, 'node') : plural(disks, 'disk')}>
-      {domain === 'disk' ? 'right now; the metadata in --dir has only backups' : `${more}right now`}
+    <Stat label={label} value={nodes > 0 ? plural(nodes, 'node') : plural(disks, 'drive')}>
+      {more}right now
     </Stat>
   );
 }

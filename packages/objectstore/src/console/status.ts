@@ -9,10 +9,11 @@ import type {
   StoreStatus,
 } from 'kontiki-console';
 import type { ClusterClient } from '../client/cluster-client.js';
+import { foldEffects } from '../client/status/causes.js';
 import { type ClusterStatus, type NodeSummary, readStatus } from '../client/status/status.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
-import { finding } from '../model/findings.js';
+import { type Finding, finding } from '../model/findings.js';
 import { policyOf } from '../model/redundancy.js';
 import type { GroupMembers } from '../rpc/api/group-api.js';
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/api/scm-api.js';
@@ -31,7 +32,11 @@ export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
   const { clusterId, om, scm, storage, losses, backupMs, webhooks = [] } = status;
   const replies = new Map(status.nodes?.map((node) => [node.id, node]));
   const isFrozen = Boolean(om?.isFrozen || storage?.isFrozen);
-  const findings = [...status.findings];
+  const findings: Finding[] = foldEffects(status.findings).map(({ effects, ...one }) =>
+    effects.length === 0
+      ? one
+      : { ...one, next: `${one.next}. Its effects: ${effects.join('; ')}` },
+  );
   if (storage !== undefined && listed.status === 'rejected') {
     const what = messageOf(listed.reason);
     findings.unshift(finding('ServiceUnavailable', { service: 'scm' }, what, 'check the SCM'));
@@ -151,7 +156,10 @@ function datanodeOf(node: NodeStatus, reply: NodeSummary | undefined): DatanodeS
     service,
     heartbeatAgoMs: node.lastHeartbeatAgoMs ?? null,
     containers: node.containerCount,
-    disks: node.disks.map(({ id: _, failure = null, ...disk }) => ({ ...disk, failure })),
+    disks: node.disks.map(({ id: _, device: _device, failure = null, ...disk }) => ({
+      ...disk,
+      failure,
+    })),
     bytesWritten,
     bytesRead,
     ...(zone !== undefined && { zone }),

@@ -39,7 +39,7 @@ import { OpenFiles } from './disk/open-files.js';
 import type { Environment } from './environment.js';
 import { findingsOf } from './findings.js';
 import { Heartbeats } from './heartbeats.js';
-import { DATANODE_METRICS } from './metrics.js';
+import { DATANODE_METRICS, DISK_GAUGES } from './metrics.js';
 import { limitLargeReads } from './read/large-reads.js';
 import { LocalReads } from './read/local-reads.js';
 import { ReadRequests } from './read/read-requests.js';
@@ -381,6 +381,7 @@ export class Datanode implements DatanodeRole {
     const { disks } = containers;
     const working = () => disks.working;
     registry.gauge('containers', () => [...containers.values()].filter((c) => c.isReplica).length);
+    registry.observe(DISK_GAUGES, containers);
     registry.gauge('pipelines', () => this.#pipelines.size);
     registry.gauge('failedDisks', () => disks.all.length - working().length);
     registry.gauge('used', () => working().reduce((sum, disk) => sum + disk.usedBytes, 0));

@@ -50,26 +50,34 @@ export function findingsOf(
 }
 
 function absentFindings(containers: ContainerSet, address: string): NodeFinding[] {
-  const counts = new Map<string, number>();
+  const counts = new Map<string, { count: number; bytes: number }>();
   for (const { isAbsent, row } of containers.values()) {
     // The SCM deletes an empty shard set instead of rebuilding it, so nothing would end the
     // finding.
     const isEmptyShard = row.shard !== undefined && row.blockCount === 0;
     if (!isAbsent || (isEmptyShard && containers.disks.isReplaced(row.diskId))) continue;
-    counts.set(row.diskId, (counts.get(row.diskId) ?? 0) + 1);
+    const { count = 0, bytes = 0 } = counts.get(row.diskId) ?? {};
+    counts.set(row.diskId, { count: count + 1, bytes: bytes + row.usedBytes });
   }
-  return [...counts].map(([diskId, count]) => {
+  return [...counts].map(([diskId, { count, bytes }]) => {
     const { path, failure } = containers.disks.describe(diskId);
     const what = `${address} lacks ${counted(count, 'container')} of its disk ${path}`;
     const isReplaced = containers.disks.isReplaced(diskId);
     const stays = isReplaced ? '. The disk now at that path stays in use' : '';
+    let bring = 'Put the disk or its folders back at that path, and restart the node';
+    if (isReplaced) {
+      bring =
+        'Wait while they are rebuilt. If the number stays, restart the node with the former ' +
+        'disk as a further --disk';
+    } else if (containers.disks.all.some((disk) => disk.path === path && disk.failure)) {
+      bring = 'Bring that disk back, or swap it for an empty one';
+    }
     const next =
-      'Mount or restore the missing disk, at that path or as a further --disk, and restart the ' +
-      'node. If it is permanently lost, run ' +
+      `${bring}. If it is permanently lost, run ` +
       `\`kontiki-objectstore disk write-off ${address} ${path}\`${stays}`;
     const why = failure?.problem ?? 'their folders are gone';
     const diskState = failure?.state ?? 'working';
-    const fields = { node: address, path, containers: count, diskState } as const;
+    const fields = { node: address, path, containers: count, diskState, bytes } as const;
     return { ...finding('ContainersAbsent', fields, `${what}: ${why}`, next), blocksRepair: true };
   });
 }

@@ -1,4 +1,5 @@
-import { counter, defineMetrics, gauge, type Instruments, timer } from 'kontiki';
+import { counter, defineMetrics, gauge, type Instruments, type Readers, timer } from 'kontiki';
+import type { DiskState } from '../rpc/api/scm-api.js';
 
 export const DATANODE_METRICS = defineMetrics({
   application: 'objectstore',
@@ -21,6 +22,10 @@ export const DATANODE_METRICS = defineMetrics({
     containers: gauge('Container replicas'),
     pipelines: gauge('Pipelines with this member'),
     failedDisks: gauge('Disks that cannot be used'),
+    diskState: gauge('1 for each disk, with the labels path and state'),
+    absent: gauge('Size of the containers that are absent, until they are rebuilt', {
+      unit: 'bytes',
+    }),
     used: gauge('Size of all blocks', { unit: 'bytes' }),
     free: gauge('Space that blocks may still use', { unit: 'bytes' }),
     unverified: gauge('Age of the oldest verification of a container', { unit: 'milliseconds' }),
@@ -29,3 +34,15 @@ export const DATANODE_METRICS = defineMetrics({
 });
 
 export type DatanodeMetrics = Instruments<typeof DATANODE_METRICS.metrics>;
+
+interface DiskSource {
+  readonly disks: { readonly all: readonly { readonly path: string; readonly state: DiskState }[] };
+  values(): Iterable<{ readonly isAbsent: boolean; readonly row: { readonly usedBytes: number } }>;
+}
+
+export const DISK_GAUGES: Readers<DiskSource> = {
+  diskState: ({ disks }) =>
+    disks.all.map(({ path, state }) => ({ labels: { path, state }, value: 1 })),
+  absent: (containers) =>
+    [...containers.values()].reduce((sum, one) => sum + (one.isAbsent ? one.row.usedBytes : 0), 0),
+};

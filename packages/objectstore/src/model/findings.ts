@@ -22,6 +22,8 @@ export interface Finding {
   readonly code?: string;
   /** Present whenever `code` is. */
   readonly fields?: FindingFields;
+  /** It follows from a disk that an earlier finding names, and ends when that is dealt with. */
+  readonly isEffect?: true;
 }
 
 /** A problem that a node finds with itself. */
@@ -59,6 +61,13 @@ export function hasCode<Code extends FindingCode>(
 ): one is Finding & { readonly fields: FieldsOf<Code> } {
   return codes.some((code) => code === one.code);
 }
+
+export const FIND_KEYS = '`kontiki-objectstore fsck` names the keys';
+
+/** A repair proves that a key is lost before it deletes it, which an operator cannot. */
+export const REPAIR_KEYS = `${FIND_KEYS}: upload them again, or run \`fsck --repair\``;
+
+export const OWN_OBJECTS = 'Objects that you no longer need can still be deleted';
 
 /** For an error about corrupt blocks, which outlasts the deletion of their keys. */
 export const END_OF_LOSS =

@@ -65,3 +65,18 @@ export const domainsFor = (code: Code): number => Math.ceil(widthOf(code) / code
 /** What a policy needs when it is chosen. Two copies of a mirror in one place protect nothing. */
 export const domainsToChoose = (code: Code): number =>
   code.k === 1 ? widthOf(code) : domainsFor(code);
+
+/** The pieces that each of some places gets from an even spread, most first. */
+export const spreadEvenly = (pieces: number, places: number): number[] =>
+  Array.from({ length: places }, (_, index) => Math.ceil((pieces - index) / places));
+
+/** How many of the fullest places may be lost. */
+export function lossesWithin({ m }: Code, loads: readonly number[]): number {
+  let lost = 0;
+  return loads
+    .toSorted((a, b) => b - a)
+    .filter((load) => {
+      lost += load;
+      return lost <= m;
+    }).length;
+}

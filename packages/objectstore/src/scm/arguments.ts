@@ -35,6 +35,9 @@ const address = v.pipe(
 const disk = v.object({
   id: text,
   path: text,
+  // A later release may have more states, and must not be silenced for that.
+  state: v.optional(text),
+  device: v.optional(text),
   capacityBytes: amount,
   freeBytes: amount,
   usedBytes: amount,

@@ -4,6 +4,7 @@ import type { Finding } from '#src/index.js';
 import { isStoreError } from '#src/model/errors.js';
 import type { FieldsOf, FindingCode } from '#src/model/findings.js';
 import { parseRedundancy } from '#src/model/redundancy.js';
+import { whileDown } from './faults/fault.js';
 import { giveZone } from './faults/planned-work.js';
 import type { Observer } from './observer.js';
 import { joinFlags, repair, setRedundancy, unfreeze, writeOff } from './operator.js';
@@ -34,7 +35,27 @@ async function cancelEmptying(run: Run, { node, path }: FieldsOf<'DiskEmptied'>)
   return true;
 }
 
-const ADVICE: { readonly [Code in FindingCode]?: Advice<Code> } = {
+/** The store ends the finding by itself. The recovery fails if it does not. */
+const wait = async (): Promise<boolean> => false;
+/** The end of the faults has started the nodes, and given back their disks, space and clocks. */
+const healed = wait;
+/** `repairs.ts` adds machines and puts nodes back into service, from the status as a whole. */
+const tended = wait;
+/** No run has the cause, so the recovery fails on such a finding. */
+const unexpected = wait;
+
+/** The advice is for a node that is permanently lost, which the operator knows of a retired one. */
+async function removeIfLost(
+  run: Run,
+  { node, isRemovable }: FieldsOf<'NodeSilent'>,
+  machine: Machine | undefined,
+) {
+  if (!isRemovable || machine !== undefined) return false;
+  return (await command(run, ({ store }) => store.admin.removeNode(node))).error === undefined;
+}
+
+/** It has every code, so that no new advice goes untried. */
+const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   async ContainersAbsent(run, { node, path, diskState }, machine) {
     if (diskState === 'failed' || machine === undefined || !isExplained(machine)) return false;
     await writeOff(run, node, path);
@@ -52,7 +73,9 @@ const ADVICE: { readonly [Code in FindingCode]?: Advice<Code> } = {
   // The folder of a container that was deleted while its disk was away is an orphan (O-13).
   Orphans: async (_run, _fields, machine) => mayHaveOrphans(machine) && 'repair',
   NoReplica: repairIfRestored,
+  TooFewShards: repairIfRestored,
   BlocksLost: repairIfRestored,
+  KeysUseUnknownContainers: repairIfRestored,
   async UnknownContainers(run, { foreignContainers }, machine) {
     if (foreignContainers > 0) return false;
     // A disk that was away may have unacknowledged blocks of a container that is deleted (O-11).
@@ -79,6 +102,74 @@ const ADVICE: { readonly [Code in FindingCode]?: Advice<Code> } = {
     await command(run, ({ store }) => store.admin.setReplicas(3));
     return true;
   },
+  NodeSilent: removeIfLost,
+  NodeUnreachable: removeIfLost,
+  async NodeInMaintenance(run, { node }) {
+    await command(run, ({ store }) => store.admin.resumeNode(node));
+    return true;
+  },
+  async ClockJumped(run) {
+    await command(run, ({ store }) => store.admin.acceptClock());
+    return true;
+  },
+  async ScmOutdated(run, _fields, machine) {
+    if (machine === undefined || !run.operator.hasRestored) return false;
+    await whileDown(
+      [machine],
+      (one) => one.stop(),
+      () => undefined,
+    );
+    return true;
+  },
+  // The recovery must first see that the loss is reported. It runs the repair after that.
+  ReplicasCorrupt: wait,
+  ShardsCorrupt: wait,
+  ReplicasLacking: wait,
+  ShardsLacking: wait,
+  ShardsCrowded: wait,
+  ZonesUnderused: wait,
+  NotCodedYet: wait,
+  ReviewPending: wait,
+  AuditPending: wait,
+  NodeNotReported: wait,
+  NodeBusy: wait,
+  MemberUnhealthy: wait,
+  CopyFailed: wait,
+  DiskMoveFailed: wait,
+  DiskRebuilding: wait,
+  ContainersUnverified: wait,
+  FilesUnchecked: wait,
+  FilesLost: wait,
+  FormerFolders: wait,
+  FormerMasterKeyMissing: wait,
+  MetadataCopiesLacking: wait,
+  MetadataSetAside: wait,
+  DirectoryUnused: wait,
+  ServiceUnavailable: healed,
+  PortsUnreachable: healed,
+  TooFewWritableNodes: healed,
+  TooFewWorkingDisks: healed,
+  ClusterFull: healed,
+  NodeFull: healed,
+  CopyLacksSpace: healed,
+  DiskFailed: healed,
+  DiskReadOnly: healed,
+  DiskSlow: healed,
+  DirectoryUnreadable: healed,
+  DirectoryNearlyFull: healed,
+  DirectoryFull: healed,
+  ClockOff: healed,
+  ClocksDisagree: healed,
+  WebhookBehind: healed,
+  WebhookFull: healed,
+  MasterKeyUnused: healed,
+  FewerNodesThanReplicas: tended,
+  TooFewVoters: tended,
+  NodeDecommissioning: tended,
+  NodeDecommissioned: tended,
+  NodeOutdated: unexpected,
+  MasterKeyMissing: unexpected,
+  FormerMasterKeyNeeded: unexpected,
 };
 
 /** A datanode on which the store was restored does not start with its former flags. */
@@ -95,7 +186,9 @@ export function startAdvice(run: Run): Observer {
 /** One repair deals with all the findings that advise it. */
 export async function followAdvice(run: Run, findings: readonly Finding[]): Promise<void> {
   let needsRepair = false;
-  for (const { code, fields = {}, what } of findings) {
+  for (const { code, fields = {}, what, isEffect } of findings) {
+    // Its advice is to deal with the disk, which has a finding of its own.
+    if (isEffect && code !== 'ContainersAbsent') continue;
     const machine = run.nodes.find(({ address }) => address === fields.node);
     const follow = ADVICE[code as FindingCode] as Advice<never> | undefined;
     const result = await follow?.(run, fields as never, machine);

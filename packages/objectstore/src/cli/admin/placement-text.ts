@@ -3,7 +3,7 @@
 import type { LossOutcome } from '../../client/status/losses.js';
 import type { ClusterStatus } from '../../client/status/status.js';
 import { counted, sizeText } from '../../model/text.js';
-import type { BalancerStatus } from '../../rpc/api/scm-api.js';
+import type { BalancerStatus, StorageStatus } from '../../rpc/api/scm-api.js';
 import { usesCoding } from './redundancy-text.js';
 
 export function placementLines({ storage, nodes = [], losses = [] }: ClusterStatus): string[] {
@@ -15,12 +15,21 @@ export function placementLines({ storage, nodes = [], losses = [] }: ClusterStat
   const verified = isKnown ? `since ${new Date(sinceMs).toISOString()}` : 'except for some';
   const hasSeveral = (storage?.nodes.length ?? 0) > 1;
   return [
+    ...(storage?.repairs.length ? [copyLine(storage)] : []),
     ...(scrubs.length > 0 ? [`Scrub: all blocks written or verified ${verified}${busy}`] : []),
     ...(storage?.balancer && hasSeveral
       ? [balancerLine(storage.balancer, usesCoding(storage) ? 'container' : 'replica')]
       : []),
     ...(hasSeveral ? losses.map(lossLine) : []),
   ];
+}
+
+function copyLine({ repairs, containers }: StorageStatus): string {
+  const sum = (field: 'copiedBytes' | 'totalBytes'): string =>
+    sizeText(repairs.reduce((total, repair) => total + repair[field], 0));
+  const progress = `${sum('copiedBytes')} of ${sum('totalBytes')} done`;
+  const left = `${counted(containers.underReplicated, 'container')} left to repair`;
+  return `Copies in progress: ${repairs.length}, with ${progress}; ${left}`;
 }
 
 function balancerLine(

@@ -1,16 +1,14 @@
 /** The lines of `status` and `redundancy` on the policy, and on the losses that it survives. */
 
 import { toleranceOf } from '../../client/admin/redundancy.js';
+import { soleVoterOf } from '../../client/status/losses.js';
 import { votersOf } from '../../client/status/member-findings.js';
 import type { ClusterStatus } from '../../client/status/status.js';
 import { codeOf, type Redundancy, widthOf } from '../../model/redundancy.js';
 import { counted, sizeText } from '../../model/text.js';
 import type { RedundancyStatus, Tolerance } from '../../rpc/api/coding-api.js';
+import { sharingDrives } from '../../rpc/api/drives.js';
 import type { StorageStatus } from '../../rpc/api/scm-api.js';
-
-const DIRECTORY_NOTE =
-  'The policy does not cover the metadata in --dir. If that is lost, `restore` brings back its ' +
-  'last backup from the disks.';
 
 export const usesCoding = ({ redundancy }: StorageStatus): boolean =>
   redundancy !== undefined &&
@@ -26,27 +24,56 @@ function policyText(policy: Redundancy, { replicas, redundancy }: StorageStatus)
   return `${policy} (${pieces}; ${factor} times the space)`;
 }
 
-function toleranceText({ nodes, disks }: Tolerance): string {
+/** Undefined if it survives no failure. */
+function toleranceText({ nodes, disks }: Tolerance): string | undefined {
   const any = (count: number, noun: string): string =>
     count === 1 ? `any one ${noun}` : `any ${count} ${noun}s`;
   const losses = [
     ...(nodes > 0 ? [any(nodes, 'node')] : []),
-    ...(disks > nodes ? [any(disks, 'disk')] : []),
+    ...(disks > nodes ? [any(disks, 'drive')] : []),
   ];
-  return losses.length === 0
-    ? 'no loss of a disk or a node'
-    : `the loss of ${losses.join(', or of ')}`;
+  return losses.length === 0 ? undefined : losses.join(' or ');
+}
+
+/** The set-up that makes a node survive less than its number of disks suggests. */
+function folderNotes({ nodes }: StorageStatus): string[] {
+  const [first, ...others] = nodes.filter(({ disks }) => sharingDrives(disks).length > 0);
+  if (first === undefined) return [];
+  const paths = sharingDrives(first.disks).map(({ path }) => path);
+  const more = others.length > 0 ? `, and some of ${counted(others.length, 'other node')}` : '';
+  return [
+    `Folders on one drive fail together, and count once: ${paths.join(', ')} of ` +
+      `${first.address}${more}.`,
+  ];
 }
 
 /** The code may survive more than the OM and the SCM do, without which no block is found. */
-function metadataLines({ om, scm }: ClusterStatus, { nodes, disks }: Tolerance): string[] {
+function metadataNotes(status: ClusterStatus, { nodes }: Tolerance): string[] {
+  const { om, scm } = status;
   if (om === undefined || scm === undefined) return [];
+  const sole = soleVoterOf([om, scm]);
+  if (sole !== undefined) {
+    const drives = status.nodes?.find(({ id }) => id === sole.id)?.metadata?.devices ?? 1;
+    return [`The metadata is on ${counted(drives, 'drive')} of ${sole.address}.`];
+  }
   const voters = Math.min(votersOf(om).length, votersOf(scm).length);
-  if (voters === 1) return disks > 0 ? [DIRECTORY_NOTE] : [];
   const most = Math.floor((voters - 1) / 2);
   return most < nodes
     ? [`The OM and the SCM survive the loss of only ${most} of their ${voters} nodes.`]
     : [];
+}
+
+function survivalLine(status: ClusterStatus, storage: StorageStatus): string {
+  const survives = storage.redundancy?.survives;
+  if (survives === undefined) {
+    return 'Right now some data is missing, or is not yet known to be complete.';
+  }
+  const failures = toleranceText(survives);
+  const claim = failures
+    ? `Right now ${failures} may fail without a loss of data.`
+    : 'Right now the failure of a single drive can lose data.';
+  const folders = survives.nodes > 0 ? [] : folderNotes(storage);
+  return [claim, ...folders, ...metadataNotes(status, survives)].join(' ');
 }
 
 function conversionText({ codedContainers, unconverted, converting }: RedundancyStatus): string {
@@ -72,14 +99,12 @@ export function redundancyLines(status: ClusterStatus): string[] {
   const { redundancy } = storage;
   const head = `Redundancy: ${policyText(redundancy?.policy ?? 'replicas', storage)}`;
   if (redundancy === undefined) return [head];
-  const { survives, codedBytes } = redundancy;
-  const unknown = 'not known, because some data is missing, or is not yet known to be complete';
+  const { codedBytes } = redundancy;
   return [
     head,
     ...(usesCoding(storage) ? [`Conversion: ${conversionText(redundancy)}`] : []),
     ...(codedBytes > 0 ? [`Coded data: ${spaceText(redundancy, storage.replicas)}`] : []),
-    `Right now all data survives: ${survives ? toleranceText(survives) : unknown}`,
-    ...(survives ? metadataLines(status, survives) : []),
+    survivalLine(status, storage),
   ];
 }
 
@@ -89,11 +114,13 @@ export function promiseLines(policy: Redundancy, status: ClusterStatus): string[
   if (storage === undefined) return [];
   const tolerance = toleranceOf(policy, storage);
   const isWeaker = codeOf(policy)?.m === 1 && storage.replicas === 3;
+  const failures = toleranceText(tolerance);
+  const claim = failures ? `survives the loss of ${failures}` : 'can be lost with a single drive';
   return [
-    `Data with the policy ${policyText(policy, storage)} survives ${toleranceText(tolerance)}.`,
+    `Data with the policy ${policyText(policy, storage)} ${claim}.`,
     ...(isWeaker
       ? ['That is weaker than three replicas: while a node is gone, one bad sector loses a block.']
       : []),
-    ...metadataLines(status, tolerance),
+    ...(tolerance.nodes > 0 ? metadataNotes(status, tolerance) : folderNotes(storage)),
   ];
 }

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { ExitCode } from 'kontiki/cli';
 import type { ObjectStore } from '../../client/object-store.js';
+import { foldEffects } from '../../client/status/causes.js';
 import type { ClusterStatus } from '../../client/status/status.js';
 import { counted } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
@@ -126,8 +127,9 @@ function printStatus(status: ClusterStatus): void {
   const titles = ['NODE', 'ID', 'OM', 'SCM', 'DATANODE', 'USED', 'FREE', 'LAG', 'CLOCK', 'RELEASE'];
   printTable([hasZones ? [...titles, 'ZONE'] : titles, ...rows.sort()]);
   printLine();
-  for (const { severity, what, next } of findings) {
+  for (const { severity, what, next, effects } of foldEffects(findings)) {
     printLine(`${severity}: ${what}`);
+    for (const effect of effects) printLine(`  effect: ${effect}`);
     printLine(`  next: ${next}`);
   }
   if (findings.length === 0) printLine('No problems found.');

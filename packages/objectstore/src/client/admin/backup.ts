@@ -88,7 +88,7 @@ export async function backUpToDisks(
     .filter(({ health, service }) => health !== 'healthy' && service !== 'decommissioned')
     .map(({ address, health }) => ({
       node: address,
-      message: `the node is ${health}, so it has stored no backup: start it, or remove it`,
+      message: `the node is ${health}, so it has stored no backup: \`status\` says what to do`,
     }));
   const asked = new Set<string>();
   const store = async (address: string, kind: BackupKind): Promise<void> => {

@@ -8,7 +8,7 @@ const hardware = (nodes: number, disks: number, replicas = Math.min(3, nodes)): 
     id: `n${index}`,
     service: 'inService',
     health: 'healthy',
-    disks: Array.from({ length: disks }, () => ({})),
+    disks: Array.from({ length: disks }, (_, id) => ({ id: `${id}` })),
   })),
 });
 

@@ -1,20 +1,22 @@
 /** Checks redundancy policies, and says what they mean on the nodes and disks of a cluster. */
 import {
-  type Code,
   codeOf,
   domainsFor,
+  lossesWithin,
   parseRedundancy,
   policyOf,
   type Redundancy,
+  spreadEvenly,
   widthOf,
 } from '../../model/redundancy.js';
 import type { Tolerance } from '../../rpc/api/coding-api.js';
+import { countDrives, type DiskFacts, takesNewData } from '../../rpc/api/drives.js';
 import type { OmClient } from '../../rpc/api/om-api.js';
 import type { NodeStatus, ScmClient, StorageStatus } from '../../rpc/api/scm-api.js';
 import { requireCurrentOm } from '../keys/protection.js';
 
 type Node = Pick<NodeStatus, 'id' | 'service' | 'health'> & {
-  readonly disks: readonly Pick<NodeStatus['disks'][number], 'failure' | 'isEmptying'>[];
+  readonly disks: readonly DiskFacts[];
 };
 export type Hardware = Pick<StorageStatus, 'replicas'> & { readonly nodes: readonly Node[] };
 
@@ -31,42 +33,31 @@ export async function checkedBucketPolicy(
   return policy;
 }
 
-/** For each node that can take data, the number of its disks that can. */
-function diskCounts({ nodes }: Hardware, withoutId?: string): number[] {
+/** For each node that can take data, its disks that can. */
+function usableDisks({ nodes }: Hardware, withoutId?: string): DiskFacts[][] {
   return nodes
     .filter(
       ({ id, service, health }) => id !== withoutId && service === 'inService' && health !== 'dead',
     )
-    .map(
-      ({ disks }) => disks.filter((disk) => disk.failure === undefined && !disk.isEmptying).length,
-    );
+    .map(({ disks }) => disks.filter(takesNewData));
 }
 
-/** The pieces that each of some places gets from an even spread, most first. */
-const spread = (pieces: number, places: number): number[] =>
-  Array.from({ length: places }, (_, index) => Math.ceil((pieces - index) / places));
-
-/** How many of the fullest places may be lost. */
-function lossesWithin({ m }: Code, loads: readonly number[]): number {
-  let lost = 0;
-  return loads
-    .toSorted((a, b) => b - a)
-    .filter((load) => {
-      lost += load;
-      return lost <= m;
-    }).length;
-}
+/** To choose a policy, folders count. What it survives depends on the drives. */
+const diskCounts = (hardware: Hardware, withoutId?: string): number[] =>
+  usableDisks(hardware, withoutId).map(({ length }) => length);
 
 /** What data survives once it has this policy, if its pieces are spread evenly. */
 export function toleranceOf(policy: Redundancy, hardware: Hardware): Tolerance {
-  const disks = diskCounts(hardware).sort((a, b) => a - b);
+  const disks = usableDisks(hardware)
+    .map(countDrives)
+    .sort((a, b) => a - b);
   const code = codeOf(policy);
   if (code === undefined) {
     const margin = Math.max(0, Math.min(hardware.replicas, disks.length) - 1);
     return { nodes: margin, disks: margin };
   }
-  const onNodes = spread(widthOf(code), disks.length);
-  const onDisks = onNodes.flatMap((pieces, node) => spread(pieces, disks[node] || 1));
+  const onNodes = spreadEvenly(widthOf(code), disks.length);
+  const onDisks = onNodes.flatMap((pieces, node) => spreadEvenly(pieces, disks[node] || 1));
   return { nodes: lossesWithin(code, onNodes), disks: lossesWithin(code, onDisks) };
 }
 

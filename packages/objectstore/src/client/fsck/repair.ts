@@ -182,8 +182,8 @@ async function checkAllPresent(
     const failed = disks.find(({ failure }) => failure !== undefined);
     if (failed === undefined) continue;
     const next =
-      'Bring it back, or give it up: put an empty directory at its path, or restart the node ' +
-      'without that --disk';
+      'Bring it back. If it is permanently lost, put an empty directory at its path, or restart ' +
+      'the node without that --disk';
     throw refusal(`the disk ${failed.path} of ${address} has failed`, next);
   }
   return replies.flatMap(({ node, failure, isOutdated, findings = [], unaccounted = [] }) => {
@@ -200,7 +200,7 @@ async function checkAllPresent(
 
 function refusal(
   why: string,
-  next = 'Bring it back, or give it up with `node remove` or `disk write-off`',
+  next = 'Bring it back. `status` says what else can be done',
 ): StoreError {
   return new StoreError(
     'PreconditionFailed',

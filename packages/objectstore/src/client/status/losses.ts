@@ -1,4 +1,5 @@
 /** Which losses the store would survive as it is now. Pure. */
+import type { NodeRef } from '../../model/blocks.js';
 import { counted } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
 import type { StorageStatus } from '../../rpc/api/scm-api.js';
@@ -53,6 +54,31 @@ export function lossesOf(placement: Placement): LossOutcome[] | undefined {
   };
   const ofNode = outages(placement, (ids) => Math.max(0, ids.length - 1));
   return [resultOf([...already, ...single], ofNode), ...[...names].sort().map(ofZone)];
+}
+
+/** The node that is the only voter of the OM or the SCM, if there is one. */
+export function soleVoterOf(groups: readonly (GroupMembers | undefined)[]): NodeRef | undefined {
+  return groups
+    .map((group) => (group ? votersOf(group) : []))
+    .find(({ length }) => length === 1)?.[0];
+}
+
+/**
+ * No block is found without the metadata, so the data survives no more than the copies of a node
+ * that alone has it (spec: O-95b). Nothing is promised while that node does not reply.
+ */
+export function boundByMetadata(
+  storage: StorageStatus,
+  groups: readonly (GroupMembers | undefined)[],
+  replies: readonly NodeReply[],
+): StorageStatus {
+  const sole = soleVoterOf(groups);
+  if (sole === undefined || storage.redundancy?.survives === undefined) return storage;
+  const { survives, ...rest } = storage.redundancy;
+  const reply = replies.find(({ node }) => node.id === sole.id);
+  if (reply === undefined || reply.failure !== undefined) return { ...storage, redundancy: rest };
+  const disks = Math.min(survives.disks, (reply.metadata?.devices ?? 1) - 1);
+  return { ...storage, redundancy: { ...rest, survives: { nodes: 0, disks } } };
 }
 
 function resultOf(losses: readonly string[], stops: readonly string[]): LossOutcome {

@@ -26,8 +26,31 @@ test('a datanode that does not reply is named unless the SCM says that it is awa
   const codesBeside = (ofScm: Finding) =>
     findingsOf({ node, failure: 'refused' }, [ofScm]).map(({ code }) => code);
   const about = { node: node.address };
-  assert.deepEqual(codesBeside(finding('NodeSilent', about, '', '')), []);
+  assert.deepEqual(
+    codesBeside(finding('NodeSilent', { ...about, isRemovable: false }, '', '')),
+    [],
+  );
   assert.deepEqual(codesBeside(finding('NodeFull', about, '', '')), ['NodeUnreachable']);
-  const other = finding('NodeSilent', { node: 'host2:9000' }, '', '');
+  const other = finding('NodeSilent', { node: 'host2:9000', isRemovable: false }, '', '');
   assert.deepEqual(codesBeside(other), ['NodeUnreachable']);
+});
+
+test('a member that does not reply is offered for removal only if nothing depends on it', () => {
+  const offers = (leaderId: string, nodes: readonly object[], isRemovable: boolean): boolean => {
+    const group = { members: [node], leaderId };
+    const findings = [finding('NodeSilent', { node: node.address, isRemovable }, '', '')];
+    const storage = { nodes, findings } as never;
+    const replies = [{ node, failure: 'timeout' }];
+    const [first] = memberFindings({ om: group, scm: group, storage, clock: undefined, replies });
+    return first?.next.includes('node remove') === true;
+  };
+  assert.deepEqual(
+    [
+      offers('n2', [node], true),
+      offers('n2', [node], false),
+      offers('n2', [], false),
+      offers('n1', [], false),
+    ],
+    [true, false, true, false],
+  );
 });

@@ -5,7 +5,7 @@ import { type Finding, finding, hasCode } from '../../model/findings.js';
 import { durationText } from '../../model/text.js';
 import { describeDoubt } from '../../rpc/api/clock-doubt.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
-import type { NodeInspection, ScrubStatus } from '../../rpc/api/node-api.js';
+import type { MetadataReport, NodeInspection, ScrubStatus } from '../../rpc/api/node-api.js';
 import type { ClockDoubt, OmClock } from '../../rpc/api/om-api.js';
 import type { StorageStatus } from '../../rpc/api/scm-api.js';
 import type { ResultOf } from '../../rpc/control/service.js';
@@ -28,6 +28,7 @@ export interface NodeReply {
   readonly backupMs?: number;
   readonly zone?: string;
   readonly scrub?: ScrubStatus;
+  readonly metadata?: MetadataReport;
 }
 
 export interface Observations {
@@ -72,6 +73,20 @@ function isReportedAway(storage: StorageStatus | undefined, address: string): bo
   );
 }
 
+/**
+ * Both groups have answered without it, and the SCM vouches for its blocks, if it has any
+ * (spec: O-96).
+ */
+function mayBeRemoved(observed: Observations, { id, address }: NodeRef): boolean {
+  const { om, scm, storage } = observed;
+  if (om === undefined || scm === undefined || storage === undefined) return false;
+  if (om.leaderId === id || scm.leaderId === id) return false;
+  if (!storage.nodes.some((node) => node.id === id)) return true;
+  return storage.findings.some(
+    (one) => hasCode(one, 'NodeSilent') && one.fields.node === address && one.fields.isRemovable,
+  );
+}
+
 function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string>): Finding[] {
   const { id, address } = reply.node;
   const groups = groupsOf(observed).filter(([, { members }]) =>
@@ -82,9 +97,12 @@ function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string
     const names = groups.map(([service]) => service.toUpperCase()).join(' and the ');
     const who = groups.length === 0 ? address : `${address}, a member of the ${names},`;
     const remove = `kontiki-objectstore node remove ${address}`;
-    const next = `Start it. If it is permanently lost, run \`${remove}\``;
+    const isRemovable = mayBeRemoved(observed, reply.node);
+    const next = isRemovable
+      ? `Start it. The others have all its data. If it is permanently lost, run \`${remove}\``
+      : 'Start it, or check its network and its log';
     const what = `${who} does not answer: ${reply.failure}`;
-    return [finding('NodeUnreachable', { node: address }, what, next)];
+    return [finding('NodeUnreachable', { node: address, isRemovable }, what, next)];
   }
   const findings: Finding[] = (reply.findings ?? [])
     .filter(({ peer }) => peer === undefined || !down.has(peer))

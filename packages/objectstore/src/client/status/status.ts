@@ -5,13 +5,14 @@ import type { Finding } from '../../model/findings.js';
 import { finding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
-import { inspectNode, type ScrubStatus } from '../../rpc/api/node-api.js';
+import { inspectNode, type MetadataReport, type ScrubStatus } from '../../rpc/api/node-api.js';
 import type { OmStatistics } from '../../rpc/api/om-api.js';
 import type { WebhookStatus } from '../../rpc/api/protection-api.js';
 import type { StorageStatus } from '../../rpc/api/scm-api.js';
 import type { CallOptions } from '../../rpc/control/service.js';
 import type { ClusterClient } from '../cluster-client.js';
-import { type LossOutcome, lossesOf } from './losses.js';
+import { causesFirst } from './causes.js';
+import { boundByMetadata, type LossOutcome, lossesOf } from './losses.js';
 import { type Clock, memberFindings, type NodeReply } from './member-findings.js';
 
 export type { Finding, FindingFields } from '../../model/findings.js';
@@ -31,7 +32,7 @@ export interface ClusterStatus {
   readonly losses?: readonly LossOutcome[];
   /** Absent if there are none. */
   readonly webhooks?: readonly WebhookStatus[];
-  /** All of them, errors first. Empty if all is well. */
+  /** All of them: errors first, and among equals those that name a disk. Empty if all is well. */
   readonly findings: readonly Finding[];
 }
 
@@ -44,6 +45,8 @@ export interface NodeSummary extends NodeRef {
   readonly zone?: string;
   /** Of its datanode. */
   readonly scrub?: ScrubStatus;
+  /** Absent if it runs 0.2.0 or earlier, which keeps its metadata in `--dir` alone. */
+  readonly metadata?: MetadataReport;
 }
 
 export type StatusSource = Pick<
@@ -62,7 +65,8 @@ const FROZEN = finding(
   {},
   'Deletion and expiry are frozen, so no space is freed',
   'After a restore, `kontiki-objectstore fsck` names the lost keys and the leaked blocks. When ' +
-    'the incident is over, run `kontiki-objectstore unfreeze`',
+    'the incident is over, run `kontiki-objectstore unfreeze`, after which no backup brings ' +
+    'deleted keys back',
 );
 
 export async function readStatus(
@@ -117,18 +121,22 @@ export async function examineCluster(
     schema: 'kontiki.objectstore.status/1',
     clusterId,
     ...(omGroup && statistics && { om: { ...omGroup, ...statistics } }),
-    ...(scmGroup && storage && { scm: scmGroup, storage }),
+    ...(scmGroup &&
+      storage && {
+        scm: scmGroup,
+        storage: boundByMetadata(storage, [omGroup, scmGroup], replies),
+      }),
     ...summaryOf(replies, clock),
     ...(webhooks.length > 0 && { webhooks }),
     ...(losses && { losses }),
-    findings: findings.sort((a, b) => a.severity.localeCompare(b.severity)),
+    findings: causesFirst(findings, storage),
   };
   return { status, replies };
 }
 
 function summaryOf(replies: readonly NodeReply[], clock: Clock | undefined) {
   const reached = replies.filter(({ failure }) => failure === undefined);
-  const nodes = reached.map(({ node, release, offsetMs, zone, scrub }): NodeSummary => {
+  const nodes = reached.map(({ node, release, offsetMs, zone, scrub, metadata }): NodeSummary => {
     const isKnown = offsetMs !== undefined && clock !== undefined;
     const offset = isKnown && { clockOffsetMs: Math.round(offsetMs - clock.offsetMs) };
     return {
@@ -137,6 +145,7 @@ function summaryOf(replies: readonly NodeReply[], clock: Clock | undefined) {
       ...offset,
       ...(zone && { zone }),
       ...(scrub && { scrub }),
+      ...(metadata && { metadata }),
     };
   });
   const times = reached.flatMap(({ backupMs }) => backupMs ?? []);
@@ -219,6 +228,6 @@ async function ask(
 function silent(service: 'om' | 'scm', error: unknown): Finding {
   const next =
     `start the nodes that are down: the ${service.toUpperCase()} needs a majority of its ` +
-    'members. If they are gone for good, run `kontiki-objectstore recover` on one that is left';
+    'members. If they are permanently lost, run `kontiki-objectstore recover` on one that is left';
   return finding('ServiceUnavailable', { service }, problemOf(error), next);
 }

@@ -15,6 +15,11 @@ export const LOCK_FILE = 'in_use.lock';
 /** What a disk may hold before it is formatted. A node without `--dir` begins in `metadata`. */
 const LEFTOVERS = new Set(['lost+found', `${IDENTITY_FILE}.new`, LOCK_FILE, 'metadata']);
 
+/** A node cannot tell what a disk that it cannot open has, so it never advises to empty one. */
+const KEEP_IT =
+  'It may have the only copy of some objects, so keep it as it is. To go on without it, put an ' +
+  'empty drive or directory in its place';
+
 const VERSIONED = v.object({ version: v.number() });
 const IDENTITY = v.object({
   id: v.string(),
@@ -51,8 +56,7 @@ export async function readDiskIdentity(
     );
   }
   if (v.is(VERSIONED, json) && v.is(IDENTITY, json)) return json;
-  const next =
-    'Restore that file, or empty the disk if `kontiki-objectstore fsck` finds no lost key';
+  const next = `Restore that file. ${KEEP_IT}`;
   throw withNextStep('Corrupt', `${file} is corrupt`, next);
 }
 
@@ -71,19 +75,17 @@ export function checkOwner(
   owner: Omit<DiskIdentity, 'id'>,
   formerClusterIds: readonly string[],
 ): void {
-  const unless = 'It may have the only copy of some objects, so empty it only if';
   if (found.clusterId !== owner.clusterId && !formerClusterIds.includes(found.clusterId)) {
-    const next = `Check the path. ${unless} that cluster is given up`;
+    const next = `Check the path. ${KEEP_IT}`;
     throw unusable(`it belongs to the cluster ${found.clusterId}`, next);
   }
-  const isSafe = '`kontiki-objectstore fsck` finds no lost key';
   if (found.nodeId !== owner.nodeId) {
-    const next = `Give it back to that node, and restart both. ${unless} that node is gone and`;
+    const next = `Give it back to that node. ${KEEP_IT}`;
     const ownerId = found.nodeId;
-    throw unusable(`it belongs to the node ${ownerId}`, `${next} ${isSafe}`, { ownerId });
+    throw unusable(`it belongs to the node ${ownerId}`, next, { ownerId });
   }
   if (found.indexId !== owner.indexId) {
-    const next = `Restore the directory of this node. ${unless} ${isSafe}`;
+    const next = `Restore the directory of this node. ${KEEP_IT}`;
     throw unusable('it belongs to a block index that this node has lost', next);
   }
 }

@@ -20,7 +20,7 @@ export const DATA_FINDINGS = {
     meaning: 'Keys use blocks that their containers lack on every running node.',
     remedy:
       'Start the nodes that are down, with their disks. `fsck` names the keys: upload them ' +
-      'again, or delete them.',
+      'again, or run `fsck --repair`.',
   },
   ReplicasCorrupt: {
     severity: 'error',
@@ -28,7 +28,7 @@ export const DATA_FINDINGS = {
     meaning: 'Every replica of some containers has a corrupt block, so objects may be lost.',
     remedy:
       'Bring back every node and disk that is away. `fsck` names the keys: upload them again, ' +
-      'or delete them.',
+      'or run `fsck --repair`.',
   },
   ShardsCorrupt: {
     severity: 'error',
@@ -36,7 +36,7 @@ export const DATA_FINDINGS = {
     meaning: 'Too few shards of some containers are intact, so objects may be lost.',
     remedy:
       'Start the nodes that are down, with their disks. `fsck` names the keys: upload them ' +
-      'again, or delete them.',
+      'again, or run `fsck --repair`.',
   },
   ReplicasLacking: {
     severity: 'warning',
@@ -49,6 +49,12 @@ export const DATA_FINDINGS = {
     fields: ['containers'],
     meaning: 'Some coded containers can be read, but lack shards.',
     remedy: 'Wait while they are rebuilt. If there is nowhere to put them, add a node or a disk.',
+  },
+  CopyLacksSpace: {
+    severity: 'warning',
+    fields: ['containerId', 'neededBytes', 'availableBytes'],
+    meaning: 'No node that could take a copy of a container has the space for it.',
+    remedy: 'Add a node or a disk, or free disk space.',
   },
   ReviewPending: {
     severity: 'warning',
@@ -80,25 +86,25 @@ export const DATA_FINDINGS = {
     severity: 'error',
     fields: [],
     meaning: 'Too few datanodes have free space, so uploads are refused.',
-    remedy: 'Delete objects, free disk space, or add nodes.',
+    remedy: 'Free disk space, or add nodes.',
   },
   TooFewWorkingDisks: {
     severity: 'error',
     fields: [],
-    meaning: 'Disks have failed and too few datanodes have free space, so uploads are refused.',
-    remedy: 'Repair or replace the disks that have failed.',
+    meaning: 'Too few datanodes have a writable disk with free space, so uploads are refused.',
+    remedy: 'Deal with the disks that have failed or are read-only.',
   },
   TooFewWritableNodes: {
     severity: 'error',
     fields: ['needed', 'available'],
     meaning: 'Fewer datanodes take writes than an upload needs.',
-    remedy: 'Start the nodes that are down, add nodes, or lower the replica count.',
+    remedy: 'Start the nodes that are down, or add nodes.',
   },
   FewerNodesThanReplicas: {
     severity: 'warning',
     fields: ['needed', 'available'],
     meaning: 'The cluster has fewer datanodes than its replica count.',
-    remedy: 'Add a node, or lower the replica count.',
+    remedy: 'Add a node.',
   },
   SingleReplica: {
     severity: 'warning',

@@ -10,7 +10,14 @@ export interface FindingFields {
   readonly paths?: number;
   /** Whether the disk at `path` is in use, has failed, is not there, or has been replaced. */
   readonly diskState?: 'working' | 'failed' | 'missing' | 'replaced';
+  /** The state of the disk at `path`, as in its report. */
+  readonly state?: string;
   readonly availableBytes?: number;
+  readonly neededBytes?: number;
+  /** The size of `containers`. */
+  readonly bytes?: number;
+  /** Whether `node` counts as dead, and the other nodes have all its data. */
+  readonly isRemovable?: boolean;
   readonly backup?: 'metadata' | 'index';
   /** The address of the node that `node` cannot reach. */
   readonly peer?: string;

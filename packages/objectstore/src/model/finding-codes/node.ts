@@ -4,9 +4,9 @@ import type { Catalogue } from './entry.js';
 export const NODE_FINDINGS = {
   NodeSilent: {
     severity: 'warning',
-    fields: ['node'],
+    fields: ['node', 'isRemovable'],
     meaning: 'A datanode sends no heartbeats to the SCM.',
-    remedy: 'Start it. If it is permanently lost, run `node remove`.',
+    remedy: 'Start it. If it is permanently lost and `isRemovable`, run `node remove`.',
   },
   NodeNotReported: {
     severity: 'warning',
@@ -36,7 +36,7 @@ export const NODE_FINDINGS = {
     severity: 'warning',
     fields: ['node'],
     meaning: 'A datanode has no space for new containers.',
-    remedy: 'Delete objects, or free or add disk space.',
+    remedy: 'Free or add disk space.',
   },
   CopyFailed: {
     severity: 'warning',
@@ -52,9 +52,27 @@ export const NODE_FINDINGS = {
   },
   DiskFailed: {
     severity: 'error',
-    fields: ['node', 'path'],
-    meaning: 'A datanode cannot use one of its disks.',
+    fields: ['node', 'path', 'state'],
+    meaning: 'A datanode cannot use one of its disks, which is `hung`, `failing` or `absent`.',
     remedy: 'Follow `next`, which depends on the cause.',
+  },
+  DiskReadOnly: {
+    severity: 'error',
+    fields: ['node', 'path'],
+    meaning: 'A disk refuses writes. It serves reads, and gets no new data.',
+    remedy: 'Check its file system and mount it writable. `next` says how it can be replaced.',
+  },
+  DiskSlow: {
+    severity: 'warning',
+    fields: ['node', 'path'],
+    meaning: 'A disk takes seconds for an operation, and is used last.',
+    remedy: 'If this lasts, check the health, the cable and the load of that drive.',
+  },
+  DiskRebuilding: {
+    severity: 'warning',
+    fields: ['node', 'path', 'containers', 'bytes'],
+    meaning: 'A disk was replaced, and the containers of the former one are being rebuilt.',
+    remedy: 'Wait, and keep the former drive until this ends.',
   },
   DiskEmptying: {
     severity: 'warning',
@@ -83,7 +101,7 @@ export const NODE_FINDINGS = {
   },
   ContainersAbsent: {
     severity: 'error',
-    fields: ['node', 'path', 'containers', 'diskState'],
+    fields: ['node', 'path', 'containers', 'diskState', 'bytes'],
     meaning:
       'The disk or the folders of some containers are gone, and their datanode waits for them.',
     remedy: 'Bring the disk back. If it is permanently lost, run `disk write-off`.',

@@ -10,9 +10,9 @@ export const SERVICE_FINDINGS = {
   },
   NodeUnreachable: {
     severity: 'warning',
-    fields: ['node'],
+    fields: ['node', 'isRemovable'],
     meaning: 'A node does not reply to `status`.',
-    remedy: 'Start it. If it is permanently lost, run `node remove`.',
+    remedy: 'Start it. If it is permanently lost and `isRemovable`, run `node remove`.',
   },
   NodeOutdated: {
     severity: 'warning',
@@ -103,13 +103,13 @@ export const SERVICE_FINDINGS = {
     severity: 'warning',
     fields: ['node', 'path'],
     meaning: 'A node keeps the metadata that it had before it joined the OM or the SCM again.',
-    remedy: 'If no bucket or key is missing, delete that folder or run `fsck --repair`.',
+    remedy: 'If no bucket or key is missing, move that folder out of the store.',
   },
   LaterMetadata: {
     severity: 'error',
     fields: ['node', 'path'],
     meaning: 'A node has later metadata than the cluster was restored from.',
-    remedy: 'Restore from the later backup. To give the later changes up, delete that folder.',
+    remedy: 'Restore from the later backup, or move that folder out of the store.',
   },
   MasterKeyUnused: {
     severity: 'warning',

@@ -56,7 +56,7 @@ function laterMetadata(address: string, path: string): NodeFinding {
   const what = `${address} has later metadata than the cluster started from: ${path}`;
   const next =
     'Later changes may be missing. To get them back, stop all nodes, and `restore --from` the ' +
-    'later backup on that node. To give them up, delete that folder';
+    'later backup on that node. To go on without them, move that folder out of the store';
   return { ...finding('LaterMetadata', { node: address, path }, what, next), blocksRepair: true };
 }
 
@@ -76,7 +76,7 @@ async function directoryFindings(node: Inspected): Promise<Finding[]> {
     }
     for (const path of await formerFolders(fileSystem, root)) {
       const what = `${address} keeps the metadata of its former membership: ${path}`;
-      const next = 'If no bucket or key is missing, delete that folder or run `fsck --repair`';
+      const next = 'If no bucket or key is missing, move that folder out of the store';
       const isLater = hadLaterMetadata && /\/om\.former-\d+$/.test(path);
       if (isLater) findings.push(laterMetadata(address, path));
       else findings.push(finding('FormerMetadata', { node: address, path }, what, next));

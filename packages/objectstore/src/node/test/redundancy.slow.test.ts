@@ -65,27 +65,27 @@ test('a single node with rs-3-1 serves without a disk, and rebuilds it on a new 
   const node = cluster.nodes[0]!;
   await using store = await ObjectStore.connect(node.address);
   const objects = objectsIn(store);
-  const survives = (count: number) =>
+  const untilDegraded = (isDegraded: boolean) =>
     untilStorage(
       store,
-      `${count} disks may be lost`,
-      ({ redundancy }) => redundancy?.survives?.disks === count,
+      `${isDegraded ? 'some' : 'no'} container is degraded`,
+      ({ containers }) => containers.underReplicated > 0 === isDegraded,
     );
   await untilCoded(store, await objects.add(1, 4096, 300_000, 6 * MIB), 1.45);
-  await survives(1);
+  await untilDegraded(false);
   assert.match(
     await command(node.address, 'status'),
-    /survives: the loss of any one disk\n.*--dir/,
+    /^Right now the failure of a single drive can lose data. Folders on one drive fail together/m,
   );
 
   rmSync(disks[0]!, { recursive: true, maxRetries: 5 });
   await objects.verify();
-  await survives(0);
+  await untilDegraded(true);
   await objects.add(4096, 3 * MIB);
   await objects.verify();
 
   mkdirSync(disks[0]!);
-  await survives(1);
+  await untilDegraded(false);
   await untilHealthy(store, 1);
   await node.kill();
   rmSync(disks[1]!, { recursive: true });
@@ -148,7 +148,7 @@ test('two replicas on a single node are a mirror of its disks', async (t) => {
   const { address } = embedded.node;
   const policy = async () => (await embedded.client.admin.status()).storage?.redundancy?.policy;
   assert.equal(await policy(), 'mirror-2');
-  assert.match(await command(address, 'replicas', '3'), /survives the loss of any 2 disks/);
+  assert.match(await command(address, 'replicas', '3'), /can be lost with a single drive/);
   assert.equal(await policy(), 'mirror-3');
   await command(address, 'replicas', '1');
   assert.equal(await policy(), 'replicas');

@@ -48,6 +48,7 @@ export type CodingCommand =
 /** How many further losses all data survives right now. */
 export interface Tolerance {
   readonly nodes: number;
+  /** Disks that are folders on one drive count once. */
   readonly disks: number;
 }
 

@@ -59,7 +59,7 @@ test('with a single replica small blocks are coded too, and a writer waits for s
     ['[] open +0', openShards(), withReplicas(3)],
     ['[1] open +0', openShards(), withReplicas(1)],
     ['Unavailable', openShards(CORRUPT), withReplicas(1)],
-    ['ClusterFull', [{ ...BARE, node: { disks: [disk, disk] } }], withReplicas(1)],
+    ['ClusterFull', [{ ...BARE, node: { disks: [disk, { ...disk, id: 'e' }] } }], withReplicas(1)],
     ['[] open +0', [{ ...BARE, node: { disks: [disk] } }], withReplicas(1)],
   ]);
 });

@@ -1,6 +1,7 @@
 /** Opens containers as shards, without a pipeline, for writers who encode (spec: O-52). */
 import type { Exclusions } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
+import { OWN_OBJECTS } from '../../model/findings.js';
 import { shardIdsOf, shardSetOf } from '../../model/pieces.js';
 import { type Code, codeOf, type Redundancy, sameCode, widthOf } from '../../model/redundancy.js';
 import type { WriteWish } from '../../rpc/api/coding-api.js';
@@ -23,7 +24,7 @@ import {
   type Order,
   refOf,
 } from '../state/state.js';
-import { countDisks, writeCodeOf } from './domains.js';
+import { countDomains, writeCodeOf } from './domains.js';
 
 /** The most open containers of one policy. */
 const MAX_OPEN = 32;
@@ -152,13 +153,16 @@ export class CodedWrites {
   }
 }
 
-/** Only a node that is down to one working disk stores a block once, as a degraded mirror does. */
+/**
+ * Only a node that is down to one writable drive stores a block once, as a degraded mirror does.
+ */
 function refuseUnprotected(view: ClusterView, code: Code | undefined): void {
   if (code !== undefined || view.census.awaitsReports) {
     throw new StoreError('Unavailable', 'no shards are open for writes yet');
   }
   const [only, another] = [...view.nodes.values()].filter(isInService);
-  if (only === undefined || another !== undefined || !isLive(only) || countDisks(only) < 2) return;
-  const next = 'Delete objects, free disk space, or add a disk';
+  if (only === undefined || another !== undefined || !isLive(only) || countDomains(only) < 2)
+    return;
+  const next = `Free disk space, or add a disk. ${OWN_OBJECTS}`;
   throw new StoreError('ClusterFull', `too few disks have free space for the parity. ${next}`);
 }

@@ -5,7 +5,7 @@ import { candidatesFor, placeShards, shardBytesOf } from '../placement/shard-pla
 import { isWhole, plannedSetOf, suffices, wholeBytesOf } from '../review/encodings.js';
 import { disagree, type Holders, holdersOf, reportedOf } from '../review/holders.js';
 import { type ClusterView, type ContainerState, isInService } from '../state/state.js';
-import { canPlace, countDisks, wantedCodeOf } from './domains.js';
+import { canPlace, countDomains, wantedCodeOf } from './domains.js';
 
 /** The waiting containers that one round looks at. */
 const MAX_CANDIDATES = 64;
@@ -76,7 +76,7 @@ export class Converter {
   #noteShape(): void {
     const { sets, census, reviews } = this.#cluster;
     if (sets.coded.size === 0) return;
-    const disks = census.eligible.reduce((sum, node) => sum + countDisks(node), 0);
+    const disks = census.eligible.reduce((sum, node) => sum + countDomains(node), 0);
     // Beyond this, one more node is no better a place for any shard.
     const nodes = census.eligible.length > MAX_CANDIDATES ? '' : [census.eligible.length, disks];
     const shape = `${nodes} ${census.zoneCount} ${census.isEveryNodeZoned}`;

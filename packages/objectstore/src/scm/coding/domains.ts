@@ -13,6 +13,7 @@ import {
   widthOf,
 } from '../../model/redundancy.js';
 import { counted } from '../../model/text.js';
+import { domainsAmong, takesNewData } from '../../rpc/api/drives.js';
 import type { ContainerRow } from '../state/rows.js';
 import {
   type ClusterView,
@@ -29,17 +30,37 @@ export const wantedCodeOf = (view: ClusterView, { policy }: ContainerRow): Code 
 export const domainOf = (view: ClusterView, code: Code): 'node' | 'disk' =>
   view.census.inServiceCount >= domainsFor(code) ? 'node' : 'disk';
 
-/** The disks that work, are not being emptied, and have this much space. */
-export function countDisks({ disks }: NodeState, freeBytes = 0): number {
-  return disks.filter((one) => !one.failure && !one.isEmptying && one.freeBytes >= freeBytes)
-    .length;
-}
+/** The disks that take new data, and have this much space. */
+const usableDisks = ({ disks }: NodeState, freeBytes: number) =>
+  disks.filter((one) => takesNewData(one) && one.freeBytes >= freeBytes);
 
-/** The most shards of one shard set that a node may hold. */
-export function capacityOf(view: ClusterView, code: Code, node: NodeState): number {
+export const countDisks = (node: NodeState, freeBytes = 0): number =>
+  usableDisks(node, freeBytes).length;
+
+/** Like `countDisks`, where folders on one drive count once unless there is no other drive. */
+export const countDomains = (node: NodeState, freeBytes = 0): number =>
+  new Set(usableDisks(node, freeBytes).map(domainsAmong(node.disks))).size;
+
+/**
+ * How many more shards of one shard set a node may get. `held` has the disk of each that it has, or
+ * undefined where that is not known yet. One on a drive that takes no new data, or that is crowded
+ * already, takes no capacity from the other drives.
+ */
+export function capacityOf(
+  view: ClusterView,
+  code: Code,
+  node: NodeState,
+  held: readonly (string | undefined)[] = [],
+): number {
   if (!node.knowsShards) return 0;
-  if (domainOf(view, code) === 'node') return code.m;
-  return code.m * countDisks(node, view.settings.minFreeBytes);
+  if (domainOf(view, code) === 'node') return code.m - held.length;
+  const nameOf = domainsAmong(node.disks);
+  const names = held.flatMap((id) => node.disks.filter((disk) => disk.id === id).map(nameOf));
+  let capacity = names.length - held.length;
+  for (const name of new Set(usableDisks(node, view.settings.minFreeBytes).map(nameOf))) {
+    capacity += Math.max(0, code.m - names.filter((one) => one === name).length);
+  }
+  return capacity;
 }
 
 /**
@@ -68,26 +89,31 @@ export function writeCodeOf(view: ClusterView, policy: Redundancy | undefined): 
   return undefined;
 }
 
-/** What the cluster lacks for a code, with the next step. Undefined if it can hold it. */
+/**
+ * What the cluster lacks for a code, with the next step. Undefined if it can hold it. To choose a
+ * code, folders count, so that a node whose folders share drives still starts with it.
+ */
 export function lackOf(
   view: ClusterView,
   code: Code,
-  needed = domainsFor(code),
+  purpose: 'use' | 'choice' = 'use',
 ): { what: string; next: string; fields: FieldsOf<'PolicyUnmet'> } | undefined {
   const nodes = [...view.nodes.values()].filter(isInService);
   const [only] = nodes;
   const isSingle = only !== undefined && nodes.length === 1 && view.replicas === 1;
-  const count = isSingle ? countDisks(only) : nodes.length;
+  const needed = (purpose === 'choice' ? domainsToChoose : domainsFor)(code);
+  const count = isSingle ? (purpose === 'choice' ? countDisks : countDomains)(only) : nodes.length;
   if (count >= needed) return undefined;
   const name = policyOf(code);
-  const unit = isSingle ? 'working disk' : 'datanode';
+  const disk = isSingle && count < countDisks(only) ? 'drive' : 'disk';
+  const unit = isSingle ? `working ${disk}` : 'datanode';
   const why =
     needed > domainsFor(code)
       ? 'one for each copy'
       : `so that none holds more than ${code.m} of its ${widthOf(code)} pieces`;
   const has = `the ${isSingle ? 'node' : 'cluster'} has ${count}`;
   const what = `${name} needs ${counted(needed, unit)}, ${why}, and ${has}`;
-  const add = `Add ${counted(needed - count, isSingle ? 'disk' : 'node')}`;
+  const add = `Add ${counted(needed - count, isSingle ? disk : 'node')}`;
   const narrower = code.k === 1 ? { k: 1, m: count - 1 } : { k: (count - 1) * code.m, m: code.m };
   const fields = { policy: name, needed, available: count };
   if (count < 2) return { what, next: add, fields };
@@ -112,7 +138,7 @@ export function checkPolicy(view: ClusterView, policy: Redundancy): void {
     const what = `${outdated.row.address} runs a release without erasure coding`;
     throw new StoreError('PreconditionFailed', `${what}. Upgrade every node first`);
   }
-  const lack = lackOf(view, code, domainsToChoose(code));
+  const lack = lackOf(view, code, 'choice');
   if (lack !== undefined) throw new StoreError('InvalidArgument', `${lack.what}. ${lack.next}`);
 }
 

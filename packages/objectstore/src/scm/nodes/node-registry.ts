@@ -98,7 +98,7 @@ export class NodeRegistry {
       throw new StoreError(
         'InvalidArgument',
         `without ${node.row.address}, ${remaining.length} datanodes would remain for ${replicas} ` +
-          'replicas. Add a node first, or lower the replica count',
+          'replicas. Add a node first. With a lower replica count, data would survive fewer losses',
       );
     }
     checkShardsFit(this.#cluster, node, remaining);

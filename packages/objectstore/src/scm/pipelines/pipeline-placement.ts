@@ -1,5 +1,6 @@
 /** Decides which pipelines to create and which to close. Pure. */
 
+import { isWritable as takesWrites } from '../../rpc/api/drives.js';
 import { countZones, spread } from '../placement/zones.js';
 import { MAX_PIPELINES_PER_NODE } from '../settings.js';
 import {
@@ -186,10 +187,9 @@ export function isDrained(view: ClusterView, pipeline: PipelineState): boolean {
   );
 }
 
-/** A running node whose disks have all failed. It counts as full, but no deletion helps. */
+/** A running node without a disk that takes writes. It counts as full, but no deletion helps. */
 export function nodeWithoutDisks(view: ClusterView): NodeState | undefined {
-  const hasNoDisk = ({ disks }: NodeState): boolean =>
-    disks.length > 0 && disks.every(({ failure }) => failure !== undefined);
+  const hasNoDisk = ({ disks }: NodeState): boolean => disks.length > 0 && !disks.some(takesWrites);
   return [...view.nodes.values()].find(
     (node) => isHealthy(node) && isInService(node) && hasNoDisk(node),
   );

@@ -1,6 +1,7 @@
 /** Tells clients where to write and where to read. Pure. */
 import type { ContainerLocation, Exclusions, Pipeline } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
+import { OWN_OBJECTS } from '../../model/findings.js';
 import type { Redundancy } from '../../model/redundancy.js';
 import { scatter } from '../nodes/census.js';
 import { closedAmong, inEncoding, locateShardSets, suffices } from '../review/encodings.js';
@@ -84,11 +85,11 @@ export function notWritable(view: ClusterView): StoreError {
     const diskless = nodeWithoutDisks(view);
     if (diskless !== undefined) {
       const what = 'too few datanodes have a working disk with free space';
-      const why = `each disk of ${diskless.row.address} has failed`;
+      const why = `each disk of ${diskless.row.address} has failed or is read-only`;
       const next = '`kontiki-objectstore status` says what to do';
       return new StoreError('ClusterFull', `${what}: ${why}. ${next}`);
     }
-    const next = 'Delete objects, free disk space, or add nodes';
+    const next = `Free disk space, or add nodes. ${OWN_OBJECTS}`;
     return new StoreError('ClusterFull', `too few datanodes have free space. ${next}`);
   }
   const available = eligibleNodes(view).length;

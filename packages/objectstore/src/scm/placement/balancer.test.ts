@@ -70,7 +70,7 @@ test('a full cluster that gets one new node takes uploads again', () => {
   assert.throws(() => cluster.write(), isFull);
   assert.equal(
     cluster.status().findings[0]?.next,
-    'Delete objects, free disk space, or add a node',
+    'Free disk space, or add a node. Objects that you no longer need can still be deleted',
   );
   add(cluster);
   cluster.run(30_000);

@@ -26,19 +26,24 @@ export class Spread {
   readonly #view: ClusterView;
   readonly #code: Code;
   readonly #nodes: NodeState[];
+  /** The disk of each of them, where it is known. */
+  readonly #diskIds: (string | undefined)[];
 
   constructor(view: ClusterView, code: Code, nodes: readonly NodeState[] = []) {
     this.#view = view;
     this.#code = code;
     this.#nodes = [...nodes];
+    this.#diskIds = nodes.map(() => undefined);
   }
 
-  add(node: NodeState): void {
+  add(node: NodeState, diskId?: string): void {
     this.#nodes.push(node);
+    this.#diskIds.push(diskId);
   }
 
   fits(node: NodeState): boolean {
-    return this.#countOn(node) < capacityOf(this.#view, this.#code, node);
+    const held = this.#diskIds.filter((_, n) => this.#nodes[n] === node);
+    return capacityOf(this.#view, this.#code, node, held) > 0;
   }
 
   /**
@@ -114,7 +119,7 @@ export function placeShards(
     const [holder] = builder === undefined ? withId(awaited, id) : [];
     const node = (builder ?? holder)?.node;
     if (node === undefined) homeless.push(id);
-    else spread.add(node);
+    else spread.add(node, node.replicas.get(id)?.diskId);
     if (holder === undefined) continue;
     const isRepairable = sources.includes(holder) && mayCopy(view, holder.node, id, 0);
     if (isRepairable && holder.node.knowsShards) targets.push({ node: holder.node, id });
@@ -143,7 +148,7 @@ export function chooseShards(view: ClusterView, spread: Spread, all: readonly Ho
     const [best] = holders.toSorted(
       (a, b) => spread.costOf(a.node) - spread.costOf(b.node) || isLeaving(a) - isLeaving(b),
     );
-    if (best !== undefined) spread.add(best.node);
+    if (best !== undefined) spread.add(best.node, best.report.diskId);
     return best ?? [];
   });
 }

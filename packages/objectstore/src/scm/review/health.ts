@@ -1,5 +1,6 @@
 /** Decides how healthy a container is, and which losses a coded one would survive. Pure. */
 import type { ShardSet } from '../../model/pieces.js';
+import { driveOf } from '../../rpc/api/drives.js';
 import type { ContainerStatus } from '../../rpc/api/scm-api.js';
 import { groupBy } from '../nodes/census.js';
 import {
@@ -128,8 +129,13 @@ export function codedConditionOf(
     [...groups].flatMap(([key, { length }]) => (key !== undefined && length > margin ? [key] : []));
   const byNode = groupBy(shards, nodeOf);
   const byDisk = groupBy(shards, ({ node, report }) => `${node.row.id} ${report.diskId}`);
+  const byDrive = groupBy(shards, ({ node, report }) => {
+    const disk = node.disks.find(({ id }) => id === report.diskId);
+    return `${node.row.id} ${disk ? driveOf(disk) : report.diskId}`;
+  });
   return {
-    survives: { nodes: survived(byNode), disks: survived(byDisk) },
+    survives: { nodes: survived(byNode), disks: survived(byDrive) },
+    isCrowded: survived(byNode) === 0 && survived(byDisk) > 0,
     neededNodes: needed(byNode),
     neededZones: needed(groupBy(shards, ({ node }) => node.row.zone)),
     builders,

@@ -68,6 +68,19 @@ const REPLICA: ReplicaReport = {
 };
 const DISK = { id: 'd', path: '/d', capacityBytes: 2e9, usedBytes: 0, freeBytes: FREE_BYTES };
 
+/**
+ * A node with the disks 0, 1 and so on, each on the drive of its letter. Capitals are read-only.
+ */
+export function onDrives(letters: string): Member {
+  const disks = [...letters].map((letter, n) => {
+    const device = letter.toLowerCase();
+    const state = letter === device ? ('healthy' as const) : ('read-only' as const);
+    const freeBytes = state === 'healthy' ? FREE_BYTES : 0;
+    return { ...DISK, id: `${n}`, path: `/${n}`, device, state, freeBytes };
+  });
+  return { node: { disks, freeBytes: Math.max(...disks.map(({ freeBytes }) => freeBytes)) } };
+}
+
 const refAt = (position: number) => {
   const id = String.fromCharCode(97 + position);
   return { id, address: `${id}:1` };

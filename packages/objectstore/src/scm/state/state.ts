@@ -122,6 +122,8 @@ export interface Move {
 export interface CodedCondition {
   /** -1 if it cannot be read now, and infinite if it has no block. */
   readonly survives: Tolerance;
+  /** It would survive the loss of any folder, and not that of any node. */
+  readonly isCrowded: boolean;
   /** Those without which it could not be read. */
   readonly neededNodes: readonly NodeState[];
   readonly neededZones: readonly string[];

@@ -1,8 +1,16 @@
 /** Describes erasure coding to the operator. Pure. */
-import { END_OF_LOSS, type Finding, finding } from '../../model/findings.js';
-import { codeOf, policyOf, sameCode } from '../../model/redundancy.js';
+import { END_OF_LOSS, type Finding, finding, REPAIR_KEYS } from '../../model/findings.js';
+import {
+  codeOf,
+  lossesWithin,
+  policyOf,
+  sameCode,
+  spreadEvenly,
+  widthOf,
+} from '../../model/redundancy.js';
 import { counted } from '../../model/text.js';
 import type { ContainerCoding, RedundancyStatus, Tolerance } from '../../rpc/api/coding-api.js';
+import { countDrives, takesNewData } from '../../rpc/api/drives.js';
 import type { Cluster } from '../cluster.js';
 import { usedToCode } from '../coding/converter.js';
 import { domainOf, lackOf, writeCodeOf } from '../coding/domains.js';
@@ -65,7 +73,12 @@ export function redundancyStatusOf(cluster: Cluster, fewestReplicas?: number): R
 function toleranceOfNewData(cluster: Cluster): Tolerance {
   const code = writeCodeOf(cluster, undefined);
   if (code === undefined) return { nodes: cluster.replicas - 1, disks: cluster.replicas - 1 };
-  return { nodes: Number(domainOf(cluster, code) === 'node'), disks: 1 };
+  if (domainOf(cluster, code) === 'node') return { nodes: 1, disks: 1 };
+  const drives = cluster.census.eligible.map(({ disks }) =>
+    countDrives(disks.filter(takesNewData)),
+  );
+  const loads = spreadEvenly(widthOf(code), Math.min(...drives));
+  return { nodes: 0, disks: lossesWithin(code, loads) };
 }
 
 export function codingFindings(cluster: Cluster): Finding[] {
@@ -75,9 +88,8 @@ export function codingFindings(cluster: Cluster): Finding[] {
   if (corrupt > 0) {
     const containers = counted(corrupt, 'container');
     const what = `Too few shards of ${containers} are intact, so objects may be lost`;
-    const next = '`kontiki-objectstore fsck` names the keys: upload them again, or delete them';
     const first = 'Start the nodes that are down, with their disks';
-    const steps = `${first}. ${next}. ${END_OF_LOSS}`;
+    const steps = `${first}. ${REPAIR_KEYS}. ${END_OF_LOSS}`;
     findings.push(finding('ShardsCorrupt', { containers: corrupt }, what, steps));
   }
   const degraded = lacking.filter(({ isCorrupt }) => !isCorrupt);
@@ -85,8 +97,7 @@ export function codingFindings(cluster: Cluster): Finding[] {
     const isRebuilt = degraded.every(({ coding }) => coding?.condition?.builders.length);
     const next = isRebuilt
       ? 'Wait while they are rebuilt'
-      : 'Start the nodes that are down, replace failed disks, or add a node. Otherwise choose a ' +
-        'code with fewer pieces with `kontiki-objectstore redundancy`';
+      : 'Start the nodes that are down, replace failed disks, or add a node or a disk';
     const what = `Shards are lacking for ${counted(degraded.length, 'container')}`;
     findings.push(finding('ShardsLacking', { containers: degraded.length }, what, next));
   }
@@ -109,7 +120,7 @@ function policyFindings(cluster: Cluster): Finding[] {
   }
   const findings: Finding[] = [];
   const conditions = replicas > 1 ? [...codedConditions(cluster)] : [];
-  const crowded = conditions.filter(({ survives }) => survives.nodes === 0 && survives.disks > 0);
+  const crowded = conditions.filter(({ isCrowded }) => isCrowded);
   if (crowded.length > 0 && cluster.sets.lacking.size === 0) {
     const what = `One node has too many shards of ${counted(crowded.length, 'container')}`;
     const next = 'Wait while they are moved. If the number stays, add a node';

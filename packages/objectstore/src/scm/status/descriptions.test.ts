@@ -11,6 +11,7 @@ import {
   FREE_BYTES,
   LEAVING,
   type Member,
+  onDrives,
   PAUSED,
   type Scene,
   SET,
@@ -26,7 +27,7 @@ import { listContainers, statusOf } from './status.js';
 const FULL: Member = { node: { freeBytes: 0 } };
 const DISK = { id: 'd', path: '/d', capacityBytes: 2e9, usedBytes: 0, freeBytes: FREE_BYTES };
 const withDisks = (...changes: Partial<DiskReport>[]): Member => ({
-  node: { disks: changes.map((change) => ({ ...DISK, ...change })) },
+  node: { disks: changes.map((change, n) => ({ ...DISK, id: `${n}`, ...change })) },
 });
 
 /** The code of each finding, with the values of its fields. */
@@ -67,7 +68,7 @@ test('a cluster that cannot give what its settings ask for says what it lacks', 
     ],
     [['NodeFull c:1'], [{}, {}, FULL]],
     [
-      ['TooFewWritableNodes 2 1', 'NodeSilent b:1', 'NodeSilent c:1'],
+      ['TooFewWritableNodes 2 1', 'NodeSilent b:1 false', 'NodeSilent c:1 false'],
       [{}, SILENT, SILENT],
     ],
     [
@@ -94,11 +95,65 @@ test('each state of a node or a disk has its finding', () => {
     [['NodeDecommissioning d:1 1'], beside({ ...LEAVING, copies: 1 })],
     [['NodeInMaintenance d:1 1000000000'], beside({ ...PAUSED, ...DEAD })],
     [['NodeInMaintenance d:1 1000000000', 'NodeFull d:1'], beside({ ...PAUSED, ...FULL })],
-    [['DiskFailed d:1 /d'], beside(withDisks({ ...emptying(2), failure: 'x' }))],
+    [['DiskFailed d:1 /d failing'], beside(withDisks({ ...emptying(2), failure: 'x' }))],
+    [['DiskFailed d:1 /d hung'], beside(withDisks({ state: 'hung', failure: 'x' }))],
+    [['DiskSlow d:1 /d'], beside(withDisks({ state: 'slow' }))],
+    [['DiskReadOnly d:1 /0'], beside(onDrives('X'))],
+    [['TooFewWorkingDisks', 'DiskReadOnly a:1 /0'], [onDrives('X')], { cluster: { replicas: 1 } }],
     [['DiskEmptied d:1 /d'], beside(withDisks({ ...emptying(0), failure: 'x' }))],
     [['DiskEmptying d:1 /d 2 false'], beside(withDisks({ ...emptying(2), keepsData: true }))],
     [['DiskEmptyingHasOrphans d:1 /d'], beside(withDisks({ ...emptying(0), keepsData: true }))],
     [['UnknownContainers d:1 1 1'], beside({ node: { foreign: new Set([7]) } })],
+  ]);
+});
+
+test('only a dead node whose data the others have is offered for removal (O-96)', () => {
+  const offersRemoval = (holders: Scene) => {
+    findingsOf(holders);
+    return statusOf(holders.view).findings.some(({ next }) => /remove|replicas \d/.test(next));
+  };
+  assertDecisions(offersRemoval, [
+    [true, [{}, {}, DEAD]],
+    [false, [{}, {}, STALE]],
+    [false, [{}, {}, { ...PAUSED, ...DEAD }]],
+    [false, [{}, {}, DEAD], { needsAudit: true }],
+    [false, [BARE, BARE, DEAD]],
+    [false, [CORRUPT, CORRUPT, DEAD]],
+    [false, [DEAD], { cluster: { replicas: 1 } }],
+    [true, shards(DEAD), CODED],
+    [false, shards(DEAD, DEAD), CODED],
+  ]);
+});
+
+test('a drive is offered for a swap only when the data survives without it (O-96)', () => {
+  const offersSwap = (holders: Scene) => {
+    findingsOf(holders);
+    return statusOf(holders.view).findings.some(({ next }) => /swap it/.test(next));
+  };
+  const more = [1, 2].map((n) => shard(n, { diskId: `${n}` }));
+  const holding = (drives: string) => shard(0, { ...onDrives(drives), diskId: '0', more });
+  const setting = { ...CODED, cluster: { replicas: 1, policy: 'rs-2-1' } } as const;
+  const failed = { ...BARE, ...withDisks({ failure: 'x' }) };
+  assertDecisions(offersSwap, [
+    [true, [holding('xyZ')], setting],
+    [false, [holding('xYZ')], setting],
+    [true, [failed, {}, {}]],
+    [false, [failed, BARE, BARE]],
+  ]);
+});
+
+test('a copy for which no node has the space is named', () => {
+  const small = (freeBytes: number): Member => ({ ...BARE, node: { freeBytes } });
+  const large = { usedBytes: 5e8, wholeBytes: 1e9 };
+  const isNamed = (holders: Scene) => findingsOf(holders).some((one) => /^CopyLacks/.test(one));
+  const leaving = { ...large, ...LEAVING };
+  assertDecisions(isNamed, [
+    [true, [large, large, leaving, small(4e8)]],
+    [false, [large, large, leaving, small(4e8), small(2e9)]],
+    [false, [large, large, { ...large, ...CORRUPT }, small(4e8)]],
+    [false, [large, large]],
+    [true, [...shards(large, large, leaving), small(4e8)], CODED],
+    [false, [...shards(large, large, leaving), small(2e9)], CODED],
   ]);
 });
 

@@ -1,9 +1,17 @@
 /** The problems of datanodes and containers, each with a next step that works. Pure. */
 
 import { BALANCER_OFF_PERCENT } from '../../model/balance.js';
-import { END_OF_LOSS, type Finding, finding } from '../../model/findings.js';
+import {
+  END_OF_LOSS,
+  FIND_KEYS,
+  type Finding,
+  finding,
+  OWN_OBJECTS,
+  REPAIR_KEYS,
+} from '../../model/findings.js';
 import { counted } from '../../model/text.js';
-import type { DiskReport } from '../../rpc/api/scm-api.js';
+import type { Tolerance } from '../../rpc/api/coding-api.js';
+import { isWritable } from '../../rpc/api/drives.js';
 import type { Cluster } from '../cluster.js';
 import { eligibleNodes, isClusterFull, nodeWithoutDisks } from '../pipelines/pipeline-placement.js';
 import { isMissed } from '../review/audits.js';
@@ -18,16 +26,29 @@ import {
   type NodeState,
 } from '../state/state.js';
 import { codingFindings } from './coding-status.js';
+import { diskFindings } from './disk-findings.js';
+import { spaceFindings } from './space-findings.js';
 
-const FIND_KEYS = '`kontiki-objectstore fsck` names the keys';
-
-export function findingsOf(cluster: Cluster, nodes: readonly NodeState[]): Finding[] {
+/**
+ * `survives` is what the containers survive without the nodes and disks that are away. No advice
+ * gives one of those up unless that is known, and no audit has found or may find a loss
+ * (spec: O-96).
+ */
+export function findingsOf(
+  cluster: Cluster,
+  nodes: readonly NodeState[],
+  survives: Tolerance | undefined,
+): Finding[] {
+  const hasDoubts = [...cluster.sets.suspects].some(({ audit }) => audit?.lostBlocks !== 0);
+  const margin = hasDoubts || !cluster.reviews.isCurrent ? undefined : survives;
+  const ofSpace = spaceFindings(cluster);
   return [
-    ...lossFindings(cluster),
+    ...ofSpace,
+    ...lossFindings(cluster, ofSpace.length > 0),
     ...codingFindings(cluster),
     ...capacityFindings(cluster),
     ...zoneFindings(cluster, nodes),
-    ...nodes.flatMap((node) => nodeFindings(cluster, node)),
+    ...nodes.flatMap((node) => nodeFindings(cluster, node, margin)),
   ];
 }
 
@@ -36,7 +57,7 @@ export function pendingAudits({ sets }: Cluster): number {
   return [...sets.suspects].filter(({ audit, health }) => !audit && health !== 'missing').length;
 }
 
-function lossFindings(cluster: Cluster): Finding[] {
+function lossFindings(cluster: Cluster, lacksSpace: boolean): Finding[] {
   const findings: Finding[] = [];
   const suspects = [...cluster.sets.suspects];
   const missing = suspects.filter(isMissed);
@@ -55,7 +76,7 @@ function lossFindings(cluster: Cluster): Finding[] {
   if (lostBlocks > 0) {
     const what = `No running node has ${counted(lostBlocks, 'block')} of stored objects`;
     const first = 'Start the nodes that are down, with their current directories and disks';
-    const next = `${first}. ${FIND_KEYS}: upload them again, or delete them`;
+    const next = `${first}. ${REPAIR_KEYS}`;
     findings.push(finding('BlocksLost', { blocks: lostBlocks }, what, next));
   }
   const replicated = [...cluster.sets.lacking].filter(({ row }) => row.layout === undefined);
@@ -64,14 +85,14 @@ function lossFindings(cluster: Cluster): Finding[] {
     const which = counted(corrupt, 'container');
     const what = `Every replica of ${which} is corrupt, so objects may be lost`;
     const first = 'First bring back any node or disk that is away, which may have an intact one';
-    const next = `${first}. ${FIND_KEYS}: upload them again, or delete them. ${END_OF_LOSS}`;
+    const next = `${first}. ${REPAIR_KEYS}. ${END_OF_LOSS}`;
     findings.push(finding('ReplicasCorrupt', { containers: corrupt }, what, next));
   }
   const lacking = replicated.length - corrupt;
   if (lacking > 0) {
     const away = cluster.census.paused.find((node) => !isLive(node));
     let next =
-      eligibleNodes(cluster).length < cluster.replicas
+      lacksSpace || eligibleNodes(cluster).length < cluster.replicas
         ? 'Start the nodes that are down, free disk space, or add a node'
         : 'Wait while they are copied';
     if (away) next = `Start ${away.row.address}: during its maintenance they are not replaced`;
@@ -100,8 +121,8 @@ function capacityFindings(cluster: Cluster): Finding[] {
   const needed = majorityOf(replicas);
   if (isClusterFull(cluster)) {
     if (nodeWithoutDisks(cluster) !== undefined) {
-      const what = 'Too few datanodes have a working disk with free space, so uploads are refused';
-      return [finding('TooFewWorkingDisks', {}, what, 'Deal with the disks that have failed')];
+      const what = 'Too few datanodes have a writable disk with free space, so uploads are refused';
+      return [finding('TooFewWorkingDisks', {}, what, 'Deal with the disks that `status` names')];
     }
     const what = 'The cluster is full, and refuses uploads';
     return [finding('ClusterFull', {}, what, adviceWhenFull(cluster))];
@@ -109,17 +130,13 @@ function capacityFindings(cluster: Cluster): Finding[] {
   if (available < needed && nowMs > settings.silentAfterMs) {
     const need = `Uploads need ${counted(needed, 'datanode')} with free space`;
     const what = `${need}, and the cluster has ${available}`;
-    const next =
-      'Start the nodes that are down, or add nodes. To go on with fewer copies meanwhile, ' +
-      `run \`kontiki-objectstore replicas ${Math.max(1, available)}\``;
+    const next = 'Start the nodes that are down, or add nodes';
     return [finding('TooFewWritableNodes', { needed, available }, what, next)];
   }
   if (registered < replicas) {
     const what = `The cluster has fewer datanodes (${registered}) than replicas (${replicas})`;
     const fields = { needed: replicas, available: registered };
-    return [
-      finding('FewerNodesThanReplicas', fields, what, 'Add a node, or lower the replica count'),
-    ];
+    return [finding('FewerNodesThanReplicas', fields, what, 'Add a node')];
   }
   if (
     replicas === 1 &&
@@ -140,7 +157,7 @@ function adviceWhenFull(cluster: Cluster): string {
   const isOn = settings.balanceThresholdPercent < BALANCER_OFF_PERCENT && row.isFrozen !== true;
   const isOneEnough = isOn && available === 0 && census.inServiceCount >= replicas;
   const count = isOneEnough && census.zoneCount < 2 ? 1 : majorityOf(replicas) - available;
-  return `Delete objects, free disk space, or add ${count > 1 ? `${count} nodes` : 'a node'}`;
+  return `Free disk space, or add ${count > 1 ? `${count} nodes` : 'a node'}. ${OWN_OBJECTS}`;
 }
 
 function zoneFindings({ census, sets }: Cluster, nodes: readonly NodeState[]): Finding[] {
@@ -159,73 +176,55 @@ function zoneFindings({ census, sets }: Cluster, nodes: readonly NodeState[]): F
   return [finding('ZonesUnderused', { containers: misplaced.size }, what, next)];
 }
 
-function emptyingFinding(cluster: Cluster, address: string, disk: DiskReport): Finding {
-  const name = `The disk ${disk.path} of ${address}`;
-  const { containersLeft = 0 } = disk;
-  const fields = { node: address, path: disk.path };
-  if (containersLeft === 0 && disk.keepsData === true) {
-    const what = `${name} is being emptied, and keeps data that its node does not account for`;
-    const next = 'Leave the disk in, and deal with that data first: it may be a last copy';
-    return finding('DiskEmptyingHasOrphans', fields, what, next);
-  }
-  if (containersLeft === 0) {
-    const next = 'Restart the node without that --disk, and take the disk out';
-    return finding('DiskEmptied', fields, `${name} is empty`, next);
-  }
-  const isFrozen = cluster.row.isFrozen === true;
-  const next = isFrozen
-    ? 'Nothing moves until you run `kontiki-objectstore unfreeze`'
-    : 'Wait. If the number stays, free or add disk space';
-  const what = `${name} is being emptied: ${counted(containersLeft, 'container')} left`;
-  return finding('DiskEmptying', { ...fields, containers: containersLeft, isFrozen }, what, next);
-}
-
-function diskFindings(cluster: Cluster, address: string, disk: DiskReport): Finding[] {
-  const { path, failure, isEmptying, containersLeft } = disk;
-  if (isEmptying && (!failure || containersLeft === 0)) {
-    return [emptyingFinding(cluster, address, disk)];
-  }
-  if (!failure) return [];
-  const usual = 'Mount or repair it and restart the node, or put an empty disk at that path';
-  const { problem = failure, next = usual, ownerId } = disk.failureParts ?? {};
-  // The datanode knows the disk's owner only by its id, and an operator knows it by its address.
-  const owner = ownerId === undefined ? undefined : cluster.nodes.get(ownerId)?.row;
-  const why = owner === undefined ? problem : problem.replace(owner.id, owner.address);
-  const what = `The disk ${path} of ${address} failed: ${why}`;
-  return [finding('DiskFailed', { node: address, path }, what, next)];
-}
-
-function nodeFindings(cluster: Cluster, node: NodeState): Finding[] {
+function nodeFindings(cluster: Cluster, node: NodeState, margin: Tolerance | undefined): Finding[] {
   const { address, maintenance } = node.row;
-  if (maintenance === undefined) return stateFindings(cluster, node);
+  if (maintenance === undefined) return stateFindings(cluster, node, margin);
   const what = `${address} is in maintenance until ${new Date(maintenance.untilMs).toISOString()}`;
   const next = `When the work is done, run \`kontiki-objectstore node resume ${address}\``;
   const fields = { node: address, untilMs: maintenance.untilMs };
   return [
     finding('NodeInMaintenance', fields, what, next),
-    ...(isLive(node) ? stateFindings(cluster, node) : []),
+    ...(isLive(node) ? stateFindings(cluster, node, margin) : []),
   ];
 }
 
-function stateFindings(cluster: Cluster, node: NodeState): Finding[] {
+/** A node that has only been slow or paused for a while is no candidate for a removal. */
+function silenceFinding({ row, liveness }: NodeState, margin: Tolerance | undefined): Finding {
+  const { address } = row;
+  const isRemovable = liveness === 'dead' && margin !== undefined;
+  let next = 'Start it. Once it counts as dead, `status` says whether the others have all its data';
+  if (margin === undefined)
+    next = 'Start it with its disks, which may have the only copy of some data';
+  if (isRemovable) {
+    const remove = `kontiki-objectstore node remove ${address}`;
+    next = `Start it. The others have all its data. If it is permanently lost, run \`${remove}\``;
+  }
+  const what = `${address} sends no heartbeats`;
+  return finding('NodeSilent', { node: address, isRemovable }, what, next);
+}
+
+function stateFindings(
+  cluster: Cluster,
+  node: NodeState,
+  margin: Tolerance | undefined,
+): Finding[] {
   const { address, service } = node.row;
   const about = { node: address };
   if (service === 'decommissioned') {
-    const next = 'Remove it from the cluster, and stop it';
+    const keep = '. Keep its disks: they have containers that the SCM does not know';
+    const hasUnknown = countUnknown(cluster, node) > 0;
+    const next = `Remove it from the cluster, and stop it${hasUnknown ? keep : ''}`;
     return [finding('NodeDecommissioned', about, `${address} is decommissioned`, next)];
   }
-  if (node.liveness !== 'responsive') {
-    const next = 'Start it. If it is permanently lost, remove it from the cluster';
-    return [finding('NodeSilent', about, `${address} sends no heartbeats`, next)];
-  }
+  if (node.liveness !== 'responsive') return [silenceFinding(node, margin)];
   if (!node.hasReported) {
     return [
       finding('NodeNotReported', about, `${address} has not reported yet`, 'Wait a few seconds'),
     ];
   }
-  const findings = node.disks.flatMap((disk) => diskFindings(cluster, address, disk));
-  if (isFull(cluster, node) && node.disks.some(({ failure }) => failure === undefined)) {
-    const next = 'Delete objects, or free or add disk space';
+  const findings = node.disks.flatMap((disk) => diskFindings(cluster, address, disk, margin));
+  if (isFull(cluster, node) && node.disks.some(isWritable)) {
+    const next = `Free or add disk space. ${OWN_OBJECTS}`;
     findings.push(finding('NodeFull', about, `${address} is full`, next));
   }
   if (service === 'decommissioning') {
@@ -245,21 +244,26 @@ function stateFindings(cluster: Cluster, node: NodeState): Finding[] {
     findings.push(finding('CopyFailed', { ...about, containerId: id }, what, next));
     break;
   }
-  const unknown = [...node.unknown].filter((id) => {
-    const report = node.replicas.get(id);
-    if (report === undefined || cluster.containers.has(ownerIdOf(report))) return false;
-    return !isDeletable(cluster.tombstones.get(ownerIdOf(report)), report);
-  });
-  const containers = unknown.length + node.foreign.size;
+  const containers = countUnknown(cluster, node);
   if (containers > 0) {
     const what = `${address} has ${counted(containers, 'container')} unknown to the SCM`;
     const next =
       'They are kept: the SCM may be an old copy, and its current directories would know them. ' +
       (node.foreign.size > 0
-        ? 'To give them up, decommission and remove the node, and join it again on empty ones'
+        ? 'Otherwise, if `kontiki-objectstore fsck` finds no lost key, decommission the ' +
+          'node, and join another in its place'
         : 'Otherwise `kontiki-objectstore fsck --repair` keeps what keys use, and frees the rest');
     const fields = { ...about, containers, foreignContainers: node.foreign.size };
     findings.push(finding('UnknownContainers', fields, what, next));
   }
   return findings;
+}
+
+function countUnknown(cluster: Cluster, node: NodeState): number {
+  const unknown = [...node.unknown].filter((id) => {
+    const report = node.replicas.get(id);
+    if (report === undefined || cluster.containers.has(ownerIdOf(report))) return false;
+    return !isDeletable(cluster.tombstones.get(ownerIdOf(report)), report);
+  });
+  return unknown.length + node.foreign.size;
 }

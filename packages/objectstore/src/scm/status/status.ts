@@ -51,7 +51,9 @@ export function statusOf(cluster: Cluster): StorageStatus {
     cluster.sets.openCoded.size,
   );
   const isReviewed = !cluster.reviews.isAllDue && !cluster.reviews.isSweeping;
-  const findings = findingsOf(cluster, nodes);
+  const fewest = isReviewed ? fewestOfReplicated(cluster) : undefined;
+  const redundancy = redundancyStatusOf(cluster, fewest);
+  const findings = findingsOf(cluster, nodes, redundancy.survives);
   return {
     replicas: cluster.replicas,
     nodes: nodes.map((node) => describeNode(cluster, node)),
@@ -65,7 +67,7 @@ export function statusOf(cluster: Cluster): StorageStatus {
       misplaced: cluster.sets.misplaced.size,
     },
     ...(isReviewed && redundancyOf(cluster)),
-    redundancy: redundancyStatusOf(cluster, isReviewed ? fewestOfReplicated(cluster) : undefined),
+    redundancy,
     repairs: nodes.filter(isHealthy).flatMap((node) =>
       [...node.replications].map(([containerId, copiedBytes]) => ({
         containerId,
