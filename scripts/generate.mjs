@@ -1,7 +1,8 @@
 /**
  * Generates the code of our `.proto` files, those of the wire protocol, the examples, the recipes
  * and the object store, the WebAssembly kernel of the Reed-Solomon codec, the reference of
- * configuration keys in `docs`, and the fields of the root `package.json` that mirror the library.
+ * configuration keys in `docs`, the list of what the object store stores, and the fields of the
+ * root `package.json` that mirror the library.
  * Works without a network: the plugin and the assembler are dev dependencies.
  *
  *   node scripts/generate.mjs             writes
@@ -17,6 +18,7 @@ import { generateKernel } from './lib/codec-kernel.mjs';
 import { listFiles, REPOSITORY, report, rootArgument } from './lib/files.mjs';
 import { generateReference } from './lib/reference.mjs';
 import { generateManifests } from './lib/root-manifest.mjs';
+import { generateStoredFields } from './lib/stored-fields.mjs';
 
 /**
  * Where `.proto` files are, each with its own template, and where the code goes. The paths are in
@@ -110,8 +112,9 @@ if (!modules.includes(MODULES[0])) {
     }
     const reference = await generateReference(root, { check });
     const kernel = await generateKernel(root, { check });
-    count += reference.count + kernel.count;
-    problems.push(...kernel.problems);
+    const stored = await generateStoredFields(root, { check });
+    count += reference.count + kernel.count + stored.count;
+    problems.push(...kernel.problems, ...stored.problems);
     problems.push(...reference.problems, ...generateManifests(root, { check }));
     if (check) {
       report('generated files', problems, `${count} in step`);

@@ -99,7 +99,10 @@ test('only the SCM and the block index are read at the version of erasure coding
   const reads = (name: string, version: number, wanted = name) =>
     isReadable({ name, version }, { name: wanted, version: 1 });
   assert.deepEqual([reads('om', 1), reads('scm', 2), reads('datanode', 2)], [true, true, true]);
-  assert.deepEqual([reads('om', 2), reads('scm', 3), reads('scm', 1, 'om')], [false, false, false]);
+  assert.deepEqual(
+    [reads('om', 2), reads('scm', 99), reads('scm', 1, 'om')],
+    [false, false, false],
+  );
   const database = await roleFolder(t).open();
   database.write((tx) => markCoded(tx, 'scm'));
   assert.deepEqual(database.get(FORMAT, ''), { name: 'scm', version: 2 });

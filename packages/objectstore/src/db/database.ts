@@ -6,6 +6,7 @@ import type { DatabaseStorage, StoredRow, StoredRows } from './engine/types.js';
 import { FLUSHES } from './flushes.js';
 import { FORMAT, isReadable } from './format.js';
 import { endOfPrefix, numberKey, numberOfKey } from './keys.js';
+import { RELEASE_LEVEL } from './levels.js';
 import { PendingChanges } from './pending.js';
 import { corruption, DatabaseError, encodeRecord, unavailable } from './records.js';
 import type { Reader, Table, Transaction } from './types.js';
@@ -265,7 +266,8 @@ export class Database {
       throw new StoreError(
         'UnsupportedFormat',
         `${directory} holds ${found.name} data of version ${found.version}, and this release ` +
-          `reads ${format.name} data of version ${format.version}. Start the release that wrote it`,
+          `reads ${format.name} data of version ${format.version}, up to level ${RELEASE_LEVEL}. ` +
+          'Start the release that wrote it',
       );
     }
     const flushes = await this.read((reader) => reader.scan(FLUSHES).take(2));

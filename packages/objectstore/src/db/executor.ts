@@ -1,8 +1,8 @@
 import { type ErrorRecord, isStoreError, StoreError, toErrorRecord } from '../model/errors.js';
 import type { Database } from './database.js';
 import type { Command, CommandContext } from './definition.js';
+import { noteLevel } from './format.js';
 import { numberKey } from './keys.js';
-import { LEVEL, levelOf } from './levels.js';
 import { DatabaseError } from './records.js';
 import { type Reader, type Transaction, table } from './types.js';
 
@@ -42,7 +42,7 @@ export function execute(
   const { args, timeMs, prepared, version: level } = logged;
   const context: CommandContext<unknown> = { timeMs, level, index: position.index, prepared };
   const record = (tx: Transaction, reply: CommandResult): CommandResult => {
-    if (level > levelOf(tx)) tx.put(LEVEL, '', level);
+    noteLevel(tx, level);
     tx.put(RESULTS, numberKey(advancePeriod(tx, timeMs)) + logged.requestId, reply);
     tx.put(APPLIED, '', position);
     return reply;

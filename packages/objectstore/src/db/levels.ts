@@ -2,7 +2,8 @@
  * Members of different releases apply one log during a rolling upgrade, and must reach the same
  * state. Each log entry therefore names the level of the rules by which it is applied. The leader
  * raises the level once every member runs a release that knows it, and it never falls again. A
- * member of an earlier release stops at the first entry of a level that it does not know.
+ * member of an earlier release stops at the first entry of a level that it does not know, and
+ * refuses a database that has applied one; see `format.ts`.
  */
 import { type Reader, table } from './types.js';
 

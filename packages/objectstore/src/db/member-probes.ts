@@ -121,7 +121,7 @@ export class MemberProbes {
       isVoter: voters.includes(member),
       ...this.#healthOf(member),
       ...this.#lagOf(member),
-      ...(this.#observations.get(member.id)?.level === 1 && { isOutdated: true }),
+      ...(this.#isOutdated(member) && { isOutdated: true }),
     }));
   }
 
@@ -133,6 +133,10 @@ export class MemberProbes {
   /** Whether a listener could vote without delaying a commit. */
   isCaughtUp(member: NodeRef): boolean {
     return this.isHealthy(member) && this.#observations.get(member.id)?.hasLog === true;
+  }
+
+  #isOutdated({ id }: NodeRef): boolean {
+    return (this.#observations.get(id)?.level ?? RELEASE_LEVEL) < RELEASE_LEVEL;
   }
 
   #others(): NodeRef[] {

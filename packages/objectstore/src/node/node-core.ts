@@ -42,6 +42,7 @@ import {
   startScmRole,
 } from './roles.js';
 import { checkCluster, checkMove, checkVacated, findCluster } from './startup/bootstrap.js';
+import { watchLevel } from './startup/level-watch.js';
 import { ensureMembership, MustRejoin } from './startup/membership.js';
 import type { NodeDirectory, NodeRecord } from './startup/node-file.js';
 import { isMemberNeeded, raiseReplicas } from './startup/set-up.js';
@@ -312,6 +313,9 @@ export class NodeCore {
     const { options, resources, runtime, logger } = this.#deps;
     const { om, scm, datanode } = this.roles;
     const shared = { client, runtime, logger };
+    if (om === undefined) {
+      resources.add('level watch', watchLevel({ ...shared, directory: this.#deps.directory }));
+    }
     if (scm !== undefined) {
       const auditor = new Auditor({ ...shared, isLeader: () => leads(scm) });
       this.#auditor = resources.add('auditor', auditor);

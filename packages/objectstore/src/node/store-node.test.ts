@@ -38,7 +38,7 @@ test('a single node keeps its data and its key over restarts, also on another po
     /has data for the role om, scm, datanode/,
   );
   const text = await readFile(file!, 'utf8');
-  await writeFile(file!, text.replace('"formatVersion": 1', '"formatVersion": 3'));
+  await writeFile(file!, text.replace('"formatVersion": 1', '"formatVersion": 99'));
   await assert.rejects(cluster.start(0), { reason: 'UnsupportedFormat' });
   await rename(file!, `${file}.away`);
   await assert.rejects(cluster.start(0), /but no node\.json/);

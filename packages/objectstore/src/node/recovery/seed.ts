@@ -12,7 +12,7 @@ import {
   findMethod,
   type LoggedCommand,
 } from '../../db/executor.js';
-import type { Format } from '../../db/format.js';
+import { type Format, noteLevel } from '../../db/format.js';
 import { isKnownLevel, LEVEL, RELEASE_LEVEL } from '../../db/levels.js';
 import { noteLogAwaited } from '../../db/lost-log.js';
 import { refuseIfMarked } from '../../db/rebuild.js';
@@ -89,7 +89,7 @@ export async function seed(
     const appliedIndex = database.get(APPLIED, '')?.index ?? -1;
     database.write((tx) => {
       tx.put(APPLIED, '', { term: 0, index: Math.max(1, appliedIndex) });
-      tx.put(LEVEL, '', RELEASE_LEVEL);
+      noteLevel(tx, RELEASE_LEVEL);
     });
     const seeded = { appliedIndex, logProblem };
     if (name === 'om') return { ...seeded, statistics: database.write(prepareRestoredOm) };

@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { crc32c } from 'kontiki/internal';
 import * as v from 'valibot';
+import { isKnownLevel, RELEASE_LEVEL } from '../../db/levels.js';
 import { RESTORE_ADVICE } from '../../db/records.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import {
@@ -21,10 +22,11 @@ import type { Identity } from '../mirror/survey.js';
 import type { Platform } from '../platform.js';
 
 /**
- * Version 2 has a checksum. A node gets it with the second copy of its metadata, because an earlier
- * release would change one copy and not the others.
+ * From this version on, the file has a checksum. A node gets it with the second copy of its
+ * metadata, because an earlier release would change one copy and not the others. Each later version
+ * is a level of the store; see `level-watch.ts`.
  */
-const FORMAT_VERSIONS = [1, 2] as const;
+const CHECKED_VERSION = 2;
 const FILE_NAME = 'node.json';
 
 export interface NodeRecord {
@@ -82,7 +84,7 @@ export class NodeDirectory {
   readonly mirror: Mirror;
   readonly #fs: StoreFileSystem;
   #record: NodeRecord | undefined;
-  #version: Stored['version'] = 1;
+  #version = 1;
   #writing: Promise<unknown> = Promise.resolve();
 
   private constructor(mirror: Mirror) {
@@ -102,7 +104,7 @@ export class NodeDirectory {
         throw error;
       });
       directory.#record = stored?.record;
-      directory.#version = stored?.version ?? (copies.stamp === undefined ? 1 : 2);
+      directory.#version = stored?.version ?? (copies.stamp === undefined ? 1 : CHECKED_VERSION);
       // The last process may have renamed the file into place, or made the folders that lead to
       // it, and ended before the fsync.
       if (stored !== undefined) await fs.syncDirectory(path);
@@ -148,9 +150,13 @@ export class NodeDirectory {
     return written;
   }
 
-  /** Makes earlier releases refuse the directory. */
-  async raiseFormat(): Promise<void> {
-    this.#version = 2;
+  get formatVersion(): number {
+    return this.#version;
+  }
+
+  /** Makes the releases that do not know this version refuse the directory. */
+  async raiseFormat(version = CHECKED_VERSION): Promise<void> {
+    this.#version = Math.max(this.#version, version);
     if (this.#record !== undefined) await this.save(this.#record);
   }
 
@@ -179,7 +185,8 @@ export class NodeDirectory {
   async swap(record: NodeRecord, stagedRoles: readonly RoleName[]): Promise<void> {
     const isMirror = this.mirror.places.all.some(({ stamp }) => stamp !== undefined);
     // An earlier release would refuse the disks of a former id, and call them another node's.
-    if (isMirror || record.diskOwnerId !== undefined) this.#version = 2;
+    const isGuarded = isMirror || record.diskOwnerId !== undefined;
+    if (isGuarded) this.#version = Math.max(this.#version, CHECKED_VERSION);
     await this.mirror.prevail(record.id);
     const startedRoles = record.startedRoles.filter((role) => !stagedRoles.includes(role));
     await this.save({ ...record, startedRoles, stagedRoles });
@@ -206,7 +213,7 @@ export class NodeDirectory {
 }
 
 interface Stored {
-  readonly version: (typeof FORMAT_VERSIONS)[number];
+  readonly version: number;
   readonly record: NodeRecord;
 }
 
@@ -261,12 +268,12 @@ function parseRecord(path: string, text: string): Stored {
   const version = content?.formatVersion;
   if (typeof version !== 'number') throw corrupt('it has no formatVersion');
   const { checksum, ...fields } = content ?? {};
-  if ((version === 2 || checksum !== undefined) && checksum !== checksumOf(fields)) {
-    throw corrupt('it fails its checksum');
-  }
-  if (version !== 1 && version !== 2) {
-    const known = FORMAT_VERSIONS.join(' and ');
-    const what = `${path} has format version ${version}, and this release reads ${known}`;
+  const isKnown = Number.isInteger(version) && isKnownLevel(version);
+  const isChecked = checksum !== undefined || (isKnown && version >= CHECKED_VERSION);
+  if (isChecked && checksum !== checksumOf(fields)) throw corrupt('it fails its checksum');
+  if (!isKnown) {
+    const known = `this release reads 1 to ${RELEASE_LEVEL}`;
+    const what = `${path} has format version ${version}, and ${known}`;
     throw new StoreError('UnsupportedFormat', `${what}. Start the release that wrote it`);
   }
   const parsed = v.safeParse(SCHEMA, content);

@@ -7,6 +7,8 @@ import { inflateRawSync } from 'node:zlib';
 import { everyRowOf } from '#src/db/engine/simulated-engine.test-support.js';
 import type { StoredRow, StoredRows } from '#src/db/engine/types.js';
 import { APPLIED } from '#src/db/executor.js';
+import { FLUSHES } from '#src/db/flushes.js';
+import { FORMAT } from '#src/db/format.js';
 import { LEVEL } from '#src/db/levels.js';
 import { decodeRecord } from '#src/db/records.js';
 import { withSortedFields } from '#src/db/state-digest.js';
@@ -21,7 +23,7 @@ const METADATA_BACKUP = /\/backups\/(\d+)-metadata-\w+\.backup$/;
 const FRAME_HEADER_BYTES = 8;
 
 /** The rows that a restore sets for the new cluster, and those that count its flushes. */
-const REWRITTEN_ROWS = [APPLIED.prefix, LEVEL.prefix, FROZEN.prefix, TERM.prefix, '_flush/'];
+const REWRITTEN_ROWS = [APPLIED, FORMAT, LEVEL, FROZEN, TERM, FLUSHES].map(({ prefix }) => prefix);
 /** The fields that it changes in other rows. */
 const REWRITTEN_FIELDS: readonly (readonly [prefix: string, fields: readonly string[]])[] = [
   [COUNTERS.prefix, ['lastId']],
