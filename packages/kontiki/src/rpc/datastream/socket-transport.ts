@@ -20,7 +20,7 @@ import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import { RaftIOException } from '../../protocol/exceptions.js';
 import type { BufferPool } from '../buffer-pool.js';
-import { addressOf, RefusalLog } from '../grpc/refusal-log.js';
+import { addressOf, isPortProbe, RefusalLog } from '../grpc/refusal-log.js';
 import { parseTarget } from '../grpc/target.js';
 import { ListenError } from '../listen-error.js';
 import { installOnRead } from '../on-read.js';
@@ -186,7 +186,8 @@ export class SocketTransport implements OwnedStreamTransport {
     };
     return createTlsServer(options, onSocket).on('tlsClientError', (error, socket: TLSSocket) => {
       const reason = socket.authorizationError ?? (error as { reason?: string }).reason ?? error;
-      this.#refusals.warn(addressOf(socket), `TLS handshake of a data stream failed: ${reason}`);
+      const text = `TLS handshake of a data stream failed: ${reason}`;
+      if (!isPortProbe(error, socket)) this.#refusals.warn(addressOf(socket), text);
       socket.destroy();
     });
   }

@@ -13,6 +13,21 @@ export function addressOf(socket: Pick<Partial<Socket>, 'remoteAddress' | 'remot
   return formatAddress(remoteAddress, remotePort);
 }
 
+/**
+ * The TCP socket below a TLS socket. Node does not document it, so callers must tolerate undefined.
+ */
+export function tcpSocketOf(socket: Socket): Socket | undefined {
+  return (socket as { readonly _parent?: Socket | null })._parent ?? undefined;
+}
+
+/**
+ * Whether a TLS handshake has failed because the peer left without sending a byte. That is how
+ * health checks and load balancers test a port, and nothing was refused.
+ */
+export function isPortProbe(error: Error, socket: Socket): boolean {
+  return (error as { code?: string }).code === 'ECONNRESET' && tcpSocketOf(socket)?.bytesRead === 0;
+}
+
 /** Logs why connections or calls were refused, rate-limited per host and reason. */
 export class RefusalLog {
   readonly #warnings: SparseWarnings;

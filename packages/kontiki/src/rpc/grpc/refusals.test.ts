@@ -98,6 +98,23 @@ async function assertRefused(
 }
 
 describe('a mismatched connection', () => {
+  it('is not logged if it only tests the port, and is if it leaves during the handshake', () =>
+    withServer(slot(true), async ({ server, warnings, warned }) => {
+      const visit = async (...bytes: number[]): Promise<number | undefined> => {
+        const socket = connect(server.address.port, '127.0.0.1').resume();
+        await once(socket, 'connect');
+        const { localPort } = socket;
+        await once(socket.end(Buffer.from(bytes)), 'close');
+        return localPort;
+      };
+      await visit();
+      const port = await visit(22, 3, 1);
+      await warned();
+      assert.deepEqual(warnings, [
+        `connection from 127.0.0.1:${port} refused: TLS handshake failed: socket hang up`,
+      ]);
+    }));
+
   it('is reported to a TLS client of a plaintext server, and logged there', () =>
     assertRefused(undefined, slot(true), /TLS handshake failed: /, /does not speak HTTP\/2/));
 

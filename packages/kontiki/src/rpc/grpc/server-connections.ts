@@ -14,7 +14,7 @@ import { threadStreamBudget } from './http2/stream-budget.js';
 import { type ConnectionMemory, InboundMemory } from './inbound-memory.js';
 import { Keepalive, type KeepaliveTimes, keepaliveTimes } from './keepalive.js';
 import { type ConnectionOutput, OutboundMemory } from './outbound-memory.js';
-import { addressOf, RefusalLog, UNKNOWN_ADDRESS } from './refusal-log.js';
+import { addressOf, isPortProbe, RefusalLog, tcpSocketOf, UNKNOWN_ADDRESS } from './refusal-log.js';
 
 /**
  * A connection that did not finish TLS and the HTTP/2 preface in this time is closed, milliseconds.
@@ -92,10 +92,8 @@ export class ServerConnections {
     });
     server.on('secureConnection', (socket: TLSSocket) => this.#onSecure(socket));
     server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
-      this.#refusals.warn(
-        this.#addressOfTls(socket),
-        `TLS handshake failed: ${describeTls(error, socket)}`,
-      );
+      const reason = `TLS handshake failed: ${describeTls(error, socket)}`;
+      if (!isPortProbe(error, socket)) this.#refusals.warn(this.#addressOfTls(socket), reason);
       socket.destroy();
     });
   }
@@ -246,13 +244,6 @@ export class ServerConnections {
     if (address !== UNKNOWN_ADDRESS) return address;
     return this.#addresses.get(tcpSocketOf(socket) ?? socket) ?? UNKNOWN_ADDRESS;
   }
-}
-
-/**
- * The TCP socket below a TLS socket. Node does not document it, so callers must tolerate undefined.
- */
-function tcpSocketOf(socket: Socket): Socket | undefined {
-  return (socket as { readonly _parent?: Socket | null })._parent ?? undefined;
 }
 
 function describeTls(error: Error, socket: TLSSocket): string {
