@@ -1,5 +1,6 @@
 /**
- * Runs the compiled tests with Node's test runner. Finding no test is a failure.
+ * Runs the compiled tests with Node's test runner. Finding no test is a failure, and so is a
+ * `MaxListenersExceededWarning` in any process.
  *
  *   node scripts/test.mjs [FILE_FILTER ...] [--name PATTERN] [--unit | --long | --slow]
  *                         [--skip FILE_FILTER] [--half 0|1] [--list]
@@ -13,7 +14,7 @@
  * A file filter is a part of the path, such as `core/` or `storage/segment`. A filter or a name
  * also finds long tests, except those named `*.slow.test.*`, and turns on source maps.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run } from 'node:test';
@@ -98,7 +99,18 @@ if (values.long) process.env.KONTIKI_TEST_LONG = '1';
 if (isFiltered) process.execArgv.push('--enable-source-maps');
 
 const folder = mkdtempSync(join(tmpdir(), 'kontiki-tests-'));
-process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
+const warnings = join(folder, 'warnings');
+writeFileSync(warnings, '');
+const preload = JSON.stringify(join(REPOSITORY, 'scripts/lib/listener-warnings.cjs'));
+process.env.KONTIKI_TEST_WARNINGS = warnings;
+process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ''} --require ${preload}`.trim();
+process.on('exit', () => {
+  const text = readFileSync(warnings, 'utf8');
+  rmSync(folder, { recursive: true, force: true });
+  if (text === '') return;
+  console.error(`test: a process has warned of too many listeners:\n${text}`);
+  process.exitCode = 1;
+});
 const batched = values.long ? [] : files.filter(isUnit);
 const alone = files.filter((path) => !batched.includes(path));
 const results = run({

@@ -1,4 +1,5 @@
 import type { Runtime, Timer } from 'kontiki';
+import { addAbortListener, removeAbortListener } from './signals.js';
 
 /** Resolves after the delay; rejects with the signal's reason as soon as it aborts. */
 export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): Promise<void> {
@@ -9,10 +10,10 @@ export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): 
       reject(signal?.reason);
     };
     const timer = runtime.timers.schedule(delayMs, () => {
-      signal?.removeEventListener('abort', abort);
+      removeAbortListener(signal, abort);
       resolve();
     });
-    signal?.addEventListener('abort', abort, { once: true });
+    addAbortListener(signal, abort);
   });
 }
 

@@ -1,5 +1,6 @@
 import type { Logger, Runtime } from 'kontiki';
 import { MessagePool } from 'kontiki/internal';
+import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { backoffMs, sleep } from '../../common/time.js';
 import type { BlockRef, ContainerLocation, NodeRef } from '../../model/blocks.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
@@ -93,7 +94,7 @@ export class DataReader {
     outer?.throwIfAborted();
     const controller = new AbortController();
     const abort = (): void => controller.abort(outer?.reason);
-    outer?.addEventListener('abort', abort);
+    addAbortListener(outer, abort);
     const start = (slice: Slice | undefined) => {
       if (slice === undefined) return undefined;
       const rest = this.#readSlice(slice, controller.signal);
@@ -113,7 +114,7 @@ export class DataReader {
         current = next;
       }
     } finally {
-      outer?.removeEventListener('abort', abort);
+      removeAbortListener(outer, abort);
       controller.abort(READ_ENDED);
       await Promise.allSettled([current?.rest.return(undefined), next?.rest.return(undefined)]);
     }

@@ -1,3 +1,4 @@
+import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { type BlockRef, MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { storedSizeOf } from '../../model/segments.js';
@@ -152,7 +153,7 @@ export class DataWriter {
     const allocate = () => leases.take(() => this.#writer.exclusions, undefined);
     let early: Promise<{ block?: LeasedBlock; ref?: BlockRef | undefined }> | undefined;
     this.#heldBytes += expectedBytes;
-    options.signal?.addEventListener('abort', abandon);
+    addAbortListener(options.signal, abandon);
     try {
       for await (const chunk of source instanceof Uint8Array ? [source] : source) {
         options.signal?.throwIfAborted();
@@ -173,7 +174,7 @@ export class DataWriter {
       options.onProgress?.(ref.length);
       return { size: ref.length, blocks: [ref], leaseId: block.leaseId };
     } finally {
-      options.signal?.removeEventListener('abort', abandon);
+      removeAbortListener(options.signal, abandon);
       abandon();
       await early;
       buffer.release();

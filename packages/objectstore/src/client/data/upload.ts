@@ -1,4 +1,6 @@
+import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime, Timer } from 'kontiki';
+import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import type { AllocatedBlock, BlockRef } from '../../model/blocks.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import type { OmClient, WrittenData } from '../../rpc/api/om-api.js';
@@ -34,8 +36,10 @@ export class Upload {
   constructor(deps: UploadDependencies, options: WriteDataOptions) {
     this.#deps = deps;
     this.#options = options;
+    // The Raft client adds listeners of its own, for each block in flight.
+    setMaxListeners(0, this.#controller.signal);
     if (options.signal?.aborted) this.#onAbort();
-    options.signal?.addEventListener('abort', this.#onAbort);
+    addAbortListener(options.signal, this.#onAbort);
   }
 
   /** Starts to write the next block. */
@@ -84,7 +88,7 @@ export class Upload {
   #end(): void {
     this.#hasEnded = true;
     this.#renewal?.cancel();
-    this.#options.signal?.removeEventListener('abort', this.#onAbort);
+    removeAbortListener(this.#options.signal, this.#onAbort);
   }
 
   async #allocate(length: number): Promise<AllocatedBlock> {

@@ -1,6 +1,7 @@
 /** What `ObjectStore.put` and the parts of a multipart upload have in common. */
 
 import { Readable } from 'node:stream';
+import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { BucketSettings, KeyAttributes } from '../../model/namespace.js';
@@ -48,7 +49,7 @@ export async function writeBody<Result>(
   // The iteration rethrows the stream's error; until it begins, there must be a listener.
   stream?.on('error', () => undefined);
   const destroy = (): void => void stream?.destroy(signal?.reason);
-  signal?.addEventListener('abort', destroy);
+  addAbortListener(signal, destroy);
   let data: WrittenData | undefined;
   try {
     if (totalBytes === undefined || totalBytes > SMALL_BLOCK_BYTES) await steps.check();
@@ -74,7 +75,7 @@ export async function writeBody<Result>(
     if (data !== undefined) access.discard(data);
     throw error;
   } finally {
-    signal?.removeEventListener('abort', destroy);
+    removeAbortListener(signal, destroy);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { ClientStream, RpcChannel, RpcTransport, TlsOptions } from 'kontiki';
+import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { fromErrorRecord, StoreError } from '../../model/errors.js';
 import { CONTROL_LIMITS, type StoreRuntime, transportOf } from '../transport.js';
 import {
@@ -105,7 +106,7 @@ export class Connections {
       let abandon: (() => void) | undefined;
       const settle: Settle = (error, result) => {
         timer.cancel();
-        signal?.removeEventListener('abort', abort);
+        removeAbortListener(signal, abort);
         abandon?.();
         if (error === undefined) resolve(result);
         else reject(error);
@@ -119,7 +120,7 @@ export class Connections {
       const timer = runtime.timers.schedule(timeoutMs, () =>
         settle(unreachable(address, `no reply within ${Math.round(timeoutMs)} ms`)),
       );
-      signal?.addEventListener('abort', abort);
+      addAbortListener(signal, abort);
     });
     runtime.observeCall?.(request, reply);
     return reply;

@@ -7,6 +7,7 @@ import type {
   TransportLimits,
 } from 'kontiki';
 import { MessagePool } from 'kontiki/internal';
+import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { StallWatch } from '../../common/stall-watch.js';
 import { addressOf } from '../../model/address.js';
 import type { NodeRef } from '../../model/blocks.js';
@@ -109,12 +110,12 @@ class ReadConnection {
       this.#pending.set(traceId, (reply) => {
         this.#pending.delete(traceId);
         this.#stallWatch.end();
-        signal?.removeEventListener('abort', abort);
+        removeAbortListener(signal, abort);
         if (reply instanceof StoreError) reject(reply);
         else if (reply.result === Result.SUCCESS) resolve(reply);
         else reject(refusalOf(this.channel.target, reply));
       });
-      signal?.addEventListener('abort', abort);
+      addAbortListener(signal, abort);
       this.#stallWatch.begin();
       request.traceId = traceId;
       this.#shared ??= this.#openShared();
@@ -148,7 +149,7 @@ class ReadConnection {
     };
     const stream = this.channel.openStream(READ_SERVICE_PATH, listener, { pool: this.#pool });
     this.#ownStreams++;
-    signal?.addEventListener('abort', wake);
+    addAbortListener(signal, wake);
     try {
       stream.send(encodeRequest(request));
       stream.halfClose();
@@ -169,7 +170,7 @@ class ReadConnection {
       }
     } finally {
       this.#ownStreams--;
-      signal?.removeEventListener('abort', wake);
+      removeAbortListener(signal, wake);
       stallWatch.cancel();
       stream.cancel();
     }
