@@ -65,6 +65,7 @@ export async function runCommand(args: readonly string[]): Promise<number> {
 
 function exitCodeOf(error: unknown): number {
   if (error instanceof CliError) return error.exitCode;
+  if (isStoreError(error) && error.details['mayPass'] === true) return ExitCode.FAILURE;
   const isUsage =
     isStoreError(error, 'InvalidArgument', 'InvalidName', 'InvalidConfiguration') ||
     error instanceof ConfigurationError ||

@@ -124,6 +124,14 @@ export function withNextStep(
   return new StoreError(reason, `${problem}. ${next}`, { ...options, details });
 }
 
+/**
+ * A setting that fails now, and may work later by itself: a port that is taken, an address, a name
+ * or a mount that is not there yet. The command ends with status 1, so that a supervisor retries.
+ */
+export function notYetUsable(message: string, cause?: unknown): StoreError {
+  return new StoreError('InvalidConfiguration', message, { cause, details: { mayPass: true } });
+}
+
 /** The message of an error, without the next step if it keeps one apart. */
 export function problemOf(thrown: unknown): string {
   return textDetailOf(thrown, 'problem') ?? messageOf(thrown);

@@ -13,7 +13,7 @@ import {
   StatusCode,
 } from 'kontiki';
 import { formatAddress } from '../model/address.js';
-import { messageOf, StoreError } from '../model/errors.js';
+import { messageOf, notYetUsable } from '../model/errors.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { ScmClient } from '../rpc/api/scm-api.js';
 import { CONTROL_LIMITS } from '../rpc/transport.js';
@@ -66,7 +66,7 @@ export async function startOzoneFrontEnd(options: OzoneFrontEndOptions): Promise
     await close();
     const what = `cannot listen on ${formatAddress({ host, port })} for Ozone's clients`;
     const message = `${what} (${messageOf(cause)}): choose another port with ${flag}`;
-    throw new StoreError('InvalidConfiguration', message, { cause });
+    throw notYetUsable(message, cause);
   };
   const rpcPort = await hadoop
     .listen(host, options.rpcPort)

@@ -5,7 +5,7 @@ import {
   PORTS_PER_NODE,
   parseAddress,
 } from '../../model/address.js';
-import { StoreError } from '../../model/errors.js';
+import { notYetUsable, StoreError } from '../../model/errors.js';
 import type { Platform } from '../platform.js';
 import type { NodeOptions } from './options.js';
 
@@ -98,5 +98,7 @@ async function ownAddress(
   const isOwn = await Promise.all(candidates.map((peer) => isOwnHost(parseAddress(peer).host)));
   const [own, ...others] = candidates.filter((_, index) => isOwn[index]);
   if (own !== undefined && others.length === 0) return own;
-  throw invalid(`which of ${peers.join(', ')} is this node? Name it with --address or --port`);
+  const message = `which of ${peers.join(', ')} is this node? Name it with --address or --port`;
+  // Its name may not resolve yet, or the machine may not have its address yet.
+  throw own === undefined && candidates.length > 0 ? notYetUsable(message) : invalid(message);
 }

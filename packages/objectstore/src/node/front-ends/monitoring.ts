@@ -1,7 +1,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type MetricRegistry, PROMETHEUS_CONTENT_TYPE, prometheusText } from 'kontiki';
-import { messageOf, StoreError } from '../../model/errors.js';
+import { messageOf, notYetUsable } from '../../model/errors.js';
 
 export interface MonitoringOptions {
   readonly host: string;
@@ -32,7 +32,7 @@ export async function startMonitoring(options: MonitoringOptions): Promise<Monit
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause) => {
       const what = `cannot serve metrics on ${host}:${port}: ${cause.message}`;
-      reject(new StoreError('InvalidConfiguration', `${what}. Choose another port`, { cause }));
+      reject(notYetUsable(`${what}. Choose another port`, cause));
     });
     server.listen(port, host, resolve);
   });

@@ -1,6 +1,6 @@
 /** The checks with which a start fails before it has changed anything, here or in the cluster. */
 import { formatAddress, parseAddress } from '../../model/address.js';
-import { messageOf, StoreError } from '../../model/errors.js';
+import { messageOf, notYetUsable } from '../../model/errors.js';
 import type { NodeOptions } from '../config/options.js';
 import { CONSOLE_PORT_OFFSET } from '../front-ends/console.js';
 import { DEFAULT_HOST, DEFAULT_S3_PORT } from '../front-ends/front-ends.js';
@@ -34,7 +34,7 @@ export async function checkFrontEndPorts(
     await tryPort?.(host, port).catch((cause) => {
       const text = `cannot serve ${what} on ${formatAddress({ host, port })}: ${messageOf(cause)}`;
       const next = `Stop what uses that port, or choose another with ${flag}`;
-      throw new StoreError('InvalidConfiguration', `${text}. ${next}`, { cause });
+      throw notYetUsable(`${text}. ${next}`, cause);
     });
   }
 }

@@ -7,7 +7,7 @@ import type { SecureContextOptions } from 'node:tls';
 import type { Logger, Runtime } from 'kontiki';
 import { loadHttpsIdentity } from 'kontiki/internal';
 import { formatAddress } from '../../model/address.js';
-import { messageOf, StoreError } from '../../model/errors.js';
+import { messageOf, notYetUsable, StoreError } from '../../model/errors.js';
 import { S3Error } from '../errors.js';
 import type { S3Settings } from '../settings.js';
 import { XML_DECLARATION } from '../xml/write.js';
@@ -85,11 +85,10 @@ export class HttpServer {
     try {
       await once(server.listen({ host, port, backlog: 4096 }), 'listening');
     } catch (cause) {
-      throw new StoreError(
-        'InvalidConfiguration',
+      throw notYetUsable(
         `the S3 gateway cannot listen on ${formatAddress({ host, port })} (${messageOf(cause)}). ` +
           'Stop the program that uses the port, or choose another address',
-        { cause },
+        cause,
       );
     }
     server.on('error', (error) => logger.log('warn', 'S3 connection not accepted', { error }));
