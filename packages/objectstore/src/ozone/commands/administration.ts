@@ -1,6 +1,6 @@
 /** The properties of a volume, safe mode, open files and leases. */
 import { isFieldSet } from '@bufbuild/protobuf';
-import { StoreError } from '../../model/errors.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
 import { SafeMode, SetVolumePropertyRequestSchema } from '../../proto/gen/om_commands_pb.js';
 import { Status } from '../../proto/gen/om_pb.js';
 import { nameOf, required, unsupported } from '../refusals.js';
@@ -82,14 +82,19 @@ export const administrationCommands: Commands = {
     },
   },
   RecoverLease: {
-    statuses: { InvalidName: Status.INVALID_KEY_NAME },
     // The OM does all of the recovery, and the client takes this status as success.
     async run({ RecoverLeaseRequest }, { om }) {
       const request = required(RecoverLeaseRequest, 'RecoverLeaseRequest');
       const { volumeName: volume, bucketName: bucket, keyName: key, force } = request;
-      if (key === '') throw new StoreError('InvalidName', 'a bucket has no lease: name a file');
+      if (key === '') throw new StoreError('NotAFile', 'a bucket has no lease: name a file');
       const name = JSON.stringify(key);
-      await om.call('recoverLease', { volume, bucket, key, force });
+      await om.call('recoverLease', { volume, bucket, key, force }).catch(async (error) => {
+        if (!isStoreError(error, 'NoSuchKey')) throw error;
+        // For this status the client says "Path is not a file", as Hadoop's contract demands.
+        const found = await om.call('getKey', { volume, bucket, key, withBlocks: false });
+        if (!found.isDirectory) throw error;
+        throw new StoreError('NotAFile', `${name} is a directory, and has no lease: name a file`);
+      });
       return { status: Status.KEY_ALREADY_CLOSED, message: `${name} is closed, and has no lease` };
     },
   },
