@@ -37,9 +37,10 @@ test('declarations take secrets from files, and their errors quote none', async 
   const declared = await readDeclarations(fileOf('keys: [{ id: a, secretFile: secret }]'));
   assert.deepEqual(declared, { keys: [{ id: 'a', secret: 'hush' }] });
   for (const [text, message] of [
-    ['keys:\n  - secret: hush\n    secret: hush', /unique at line 3, column 5$/],
+    ['keys:\n  - secret: hush\n    secret: hush', /line 3, column 5: a name is repeated/],
     ['keys: [{ id: a, secretEnv: KONTIKI_TEST_UNSET }]', /KONTIKI_TEST_UNSET, which is not set/],
     [`keys: [{ id: a, secret: "\${HUSH}" }]`, /Write secretEnv/],
+    ['keys: [{ id: a, secretFile: null }]', /take a name/],
     ['', /is empty/],
   ] as const) {
     await assert.rejects(readDeclarations(fileOf(text)), message);

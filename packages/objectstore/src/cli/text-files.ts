@@ -1,7 +1,7 @@
 /** The small files that commands read: master keys, policies, secrets and declarations. */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { badArgument, lineOf } from 'kontiki/cli';
+import { badArgument } from 'kontiki/cli';
 import type { Declarations } from '../client/access/declarations.js';
 
 const MAX_FILE_BYTES = 1024 * 1024;
@@ -48,16 +48,11 @@ export function masterKeysIn(name: string, text: string): string[] {
  * `token`.
  */
 export async function readDeclarations(path: string): Promise<Declarations> {
-  const { parseDocument } = await import('yaml');
-  const document = parseDocument(readTextFile('--declare', path), { prettyErrors: true });
-  const [problem] = [...document.errors, ...document.warnings];
-  if (problem !== undefined) {
-    // The lines after the first quote the file, which has secrets.
-    throw badArgument(
-      `${path} is not valid YAML or JSON: ${lineOf(problem.message.replace(/:?\n.*/s, ''))}`,
-    );
-  }
-  const declared: Record<string, unknown> | null = document.toJS();
+  const { parseYaml } = await import('./yaml.js');
+  const declared = parseYaml(readTextFile('--declare', path), path) as Record<
+    string,
+    unknown
+  > | null;
   if (declared === null) throw badArgument(`${path} is empty: declare keys, buckets or webhooks`);
   for (const [list, field] of [
     ['keys', 'secret'],
@@ -74,6 +69,9 @@ function withSecret(item: Record<string, unknown> | null, field: string, path: s
   const { [`${field}Env`]: variable, [`${field}File`]: file, ...rest } = item;
   if ([rest[field], variable, file].filter((one) => one !== undefined).length > 1) {
     throw badArgument(`${path}: give only one of ${field}, ${field}Env and ${field}File`);
+  }
+  if ([variable, file].some((one) => one !== undefined && (typeof one !== 'string' || !one))) {
+    throw badArgument(`${path}: ${field}Env and ${field}File take a name. Write one`);
   }
   if (/^\$\{\w+.*\}$/.test(`${rest[field]}`)) {
     throw badArgument(`${path}: variables are not replaced in a ${field}. Write ${field}Env: NAME`);
