@@ -59,6 +59,7 @@ export type {
   KeyAttributes,
   KeyInfo,
   KeySummary,
+  KmsEncryption,
   LifecycleRule,
   NotificationRule,
   ObjectChecksum,
@@ -103,7 +104,12 @@ export type { RedundancyStatus, Tolerance } from './rpc/api/coding-api.js';
 export type { GroupMembers, MemberState } from './rpc/api/group-api.js';
 export type { RoleName, ScrubResult, ScrubStatus } from './rpc/api/node-api.js';
 export type { OmStatistics, Written } from './rpc/api/om-api.js';
-export type { Webhook, WebhookStatus } from './rpc/api/protection-api.js';
+export type {
+  EventFailure,
+  WaitingEvent,
+  Webhook,
+  WebhookStatus,
+} from './rpc/api/protection-api.js';
 export type {
   BalancerStatus,
   DiskReport,

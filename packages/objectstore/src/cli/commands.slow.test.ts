@@ -3,6 +3,8 @@ import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -11,6 +13,7 @@ import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { type EmbeddedStore, startObjectStore } from '../node/embedded.js';
 import { reservePorts } from '../node/ports.js';
 import { Connections } from '../rpc/control/connections.js';
+import { eventually } from '../s3/test/store.test-support.js';
 import { COMMAND_PATH } from '../testing/node-process.js';
 
 let folder: string;
@@ -182,4 +185,49 @@ test('ls says where a link leads, and that it is broken', async (t) => {
     'real 0 keys 0 B',
     '',
   ]);
+});
+
+test('webhook backlog shows the refused events, and drop gives up those of one key', async (t) => {
+  const server = createServer((_request, response) => response.writeHead(422).end());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close().closeAllConnections());
+  const { client } = store;
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  await client.admin.declare({
+    webhooks: [{ name: 'hook', url }],
+    buckets: [
+      { name: 'hooked', notifications: [{ webhook: 'hook', events: ['s3:ObjectCreated:*'] }] },
+    ],
+  });
+  for (const key of ['a', 'a', 'a.xmp']) await client.put('hooked', key, '');
+  await eventually('both keys have failed', async () => {
+    for await (const { failure } of client.admin.listWaitingEvents('hook'))
+      if (!failure) return false;
+    return true;
+  });
+  const [shown, unconfirmed] = await Promise.all([
+    run('webhook', 'backlog', 'hook', '--limit', '1'),
+    run('webhook', 'drop', 'hook', 'hooked'),
+  ]);
+  assert.match(shown.out, /\n\S+ +ObjectCreated:Put +hooked\/a +\d+ +.* status 422\nMore events/);
+  assert.match(unconfirmed.err, /would drop 3 events/);
+  assert.deepEqual(await json('webhook', 'drop', 'hook', 'hooked/a', '--yes'), [
+    { name: 'hook', dropped: 2 },
+  ]);
+  const left = await json('webhook', 'backlog', 'hook', '--failed');
+  assert.deepEqual(
+    left.map(({ key }) => key),
+    ['a.xmp'],
+  );
+});
+
+test('a start that may succeed later ends with 1, and one that never can with 2', async (t) => {
+  const { port, release } = await reservePorts();
+  t.after(release);
+  const taken = new URL(store.endpoint).port;
+  const statusOf = async (...args: string[]) =>
+    (await run('start', '--dir', 'unstarted', '--port', `${port}`, '--no-console', ...args)).status;
+  assert.equal(await statusOf('--s3-port', taken), 1);
+  assert.equal(await statusOf('--s3-port', '0', '--metrics-port', taken), 1);
+  assert.equal(await statusOf('--peers', '127.0.0.1:1,127.0.0.1:20'), 2);
 });

@@ -4,7 +4,7 @@ import { messageOf, StoreError } from '../model/errors.js';
 import type { GroupApi } from '../rpc/api/group-api.js';
 import { type ClusterDescription, describeNode } from '../rpc/api/node-api.js';
 import type { OmApi, OmClock } from '../rpc/api/om-api.js';
-import type { OmKeys } from '../rpc/api/protection-api.js';
+import type { OmDelivery, OmKeys } from '../rpc/api/protection-api.js';
 import type { ScmApi } from '../rpc/api/scm-api.js';
 import type { Connections } from '../rpc/control/connections.js';
 import { LeaderClient } from '../rpc/control/leader-client.js';
@@ -40,7 +40,7 @@ export class ClusterClient {
   readonly clusterId: string;
   readonly runtime: StoreRuntime;
   readonly connections: Pick<Connections, 'send'>;
-  readonly om: LeaderClient<OmApi & OmClock & OmKeys & GroupApi>;
+  readonly om: LeaderClient<OmApi & OmClock & OmKeys & OmDelivery & GroupApi>;
   readonly scm: LeaderClient<ScmApi & GroupApi>;
   readonly blocks: ReturnType<typeof createBlockClient>;
   readonly data: DataAccess;

@@ -24,13 +24,19 @@ const KEYS_PER_PAGE = 100;
 const digestOf = (text: string): Buffer =>
   createHash('sha256').update(withoutStraySpace(text)).digest();
 
-export function storeSourceOf(cluster: ClusterClient, presign: Presign | undefined): StoreSource {
+/** What the console takes from its node's S3 gateway. */
+interface Gateway {
+  readonly presign: Presign | undefined;
+  readonly autoEncrypt: boolean | undefined;
+}
+
+export function storeSourceOf(cluster: ClusterClient, gateway: Gateway): StoreSource {
   return {
     async authenticate({ id, secret }, timeoutMs, client) {
       const args = { accessKeyId: withoutStraySpace(id), volume: S3_VOLUME, ...CURRENT };
       const { accessKey } = await shown(cluster.om.call('lookup', args, { timeoutMs }));
       const isRight = accessKey && timingSafeEqual(digestOf(secret), digestOf(accessKey.secret));
-      return isRight ? accountOf(cluster, accessKey, client ?? {}, presign) : undefined;
+      return isRight ? accountOf(cluster, accessKey, client ?? {}, gateway) : undefined;
     },
   };
 }
@@ -39,7 +45,7 @@ function accountOf(
   cluster: ClusterClient,
   key: AccessKey,
   client: Client,
-  presign?: Presign,
+  { presign, autoEncrypt }: Gateway,
 ): StoreAccount {
   const access = new Authorizer(cluster, key, client);
   const objects = new Objects(cluster, access);
@@ -68,7 +74,7 @@ function accountOf(
     listObjects: (query) => shown(objects.list(query)),
     describeObject: (name) => shown(objects.describe(name)),
     locateObject: (name) => shown(objects.locate(name)),
-    upload: (request, signal) => shown(objects.upload(request, signal)),
+    upload: (request, signal) => shown(objects.upload(request, signal, autoEncrypt)),
     download: (name, signal) => shown(objects.download(name, signal)),
     deleteObject: (name) => shown(objects.delete(name)),
     share: (request) => shown(objects.share(request, presign)),

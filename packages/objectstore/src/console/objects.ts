@@ -190,11 +190,12 @@ export class Objects {
     return { containerCount: bytesIn.size, containers };
   }
 
-  async upload(request: UploadRequest, signal: AbortSignal): Promise<void> {
+  async upload(request: UploadRequest, signal: AbortSignal, encrypts = false): Promise<void> {
     const { key, body, contentType, replace } = request;
     const { om, data: access, runtime } = this.#cluster;
     const { ref, object, bucket } = await this.#access.open('PutObject', request);
-    const made = bucket.isEncrypted ? newStoreCipher(runtime.random) : undefined;
+    if (encrypts) await om.call('prepareEncryption', {});
+    const made = encrypts || bucket.isEncrypted ? newStoreCipher(runtime.random) : undefined;
     if (object !== undefined && !replace) {
       throw new StoreError('KeyExists', `the key ${key} exists: replace it, or use another name`);
     }

@@ -1,5 +1,5 @@
-/** What has happened to a key, and the documents that tell of it. */
-import type { NotificationRule } from './namespace.js';
+/** What has happened to a key, and who wants to know. */
+import type { NotificationRule, Pairs } from './namespace.js';
 
 export type EventName =
   | 'ObjectCreated:Put'
@@ -52,7 +52,12 @@ export interface BucketEvent {
   readonly size?: number | undefined;
   readonly etag?: string | undefined;
   readonly contentType?: string | undefined;
+  /** The object's other standard headers, and its metadata. Each is absent above 4 KiB. */
+  readonly headers?: Pairs | undefined;
+  readonly metadata?: Pairs | undefined;
 }
+
+export const WEBHOOK_FORMATS = ['by-arn', 'amazon', 'minio'] as const;
 
 export type EventFilter = Pick<NotificationRule, 'events' | 'prefix' | 'suffix'>;
 
@@ -66,36 +71,4 @@ export function isWanted(filter: EventFilter, { name, key }: { name: string; key
   return (
     key.startsWith(prefix) && key.endsWith(suffix) && events.some((one) => namesEvent(one, name))
   );
-}
-
-/** The message of a webhook: Amazon's, with the two fields that MinIO adds around it. */
-export function eventMessage(event: BucketEvent, ruleId: string): object {
-  const key = encodeURIComponent(event.key).replaceAll('%20', '+').replaceAll('%2F', '/');
-  const Records = [eventRecord({ ...event, key }, ruleId)];
-  return { EventName: `s3:${event.name}`, Key: `${event.bucket}/${event.key}`, Records };
-}
-
-export function eventRecord(event: BucketEvent, configurationId: string) {
-  const { bucket, key, size, etag: eTag, versionId, contentType } = event;
-  const sequencer = event.sequence.toString(16).toUpperCase().padStart(16, '0');
-  return {
-    eventVersion: '2.1',
-    eventSource: 'aws:s3',
-    awsRegion: 'us-east-1',
-    eventTime: new Date(event.timeMs).toISOString(),
-    eventName: event.name as string,
-    userIdentity: { principalId: event.user },
-    requestParameters: { sourceIPAddress: event.sourceIp ?? '' },
-    responseElements: { 'x-amz-request-id': sequencer },
-    s3: {
-      s3SchemaVersion: '1.0',
-      configurationId,
-      bucket: {
-        name: bucket,
-        ownerIdentity: { principalId: event.bucketOwner },
-        arn: `arn:aws:s3:::${bucket}`,
-      },
-      object: { key, size, eTag, versionId, contentType, sequencer },
-    },
-  };
 }

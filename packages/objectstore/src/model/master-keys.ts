@@ -7,6 +7,8 @@ const MAX_MASTER_KEYS = 8;
 export interface MasterKey {
   /** Names the key without revealing it. */
   readonly id: string;
+  /** What stands before its colon, or else its id. Requests for SSE-KMS name it so. */
+  readonly name: string;
   readonly bytes: Buffer;
 }
 
@@ -18,12 +20,13 @@ export function parseMasterKeys(texts: readonly string[]): MasterKey[] {
     throw new StoreError('InvalidConfiguration', `give at most ${MAX_MASTER_KEYS} master keys`);
   }
   return texts.map((text, index) => {
-    const bare = withoutStraySpace(text).replace(/^[\w.-]+:/, '');
+    const [, name, bare = ''] = /^(?:([\w.-]+):)?(.*)$/s.exec(withoutStraySpace(text)) ?? [];
     const isHex = /^[\da-f]{64}$/i.test(bare);
     if (!isHex && !/^[\w+/-]{43}=?$/.test(bare)) {
       throw refuse(`master key number ${index + 1} is not 32 bytes in base64 or hex`);
     }
     const bytes = Buffer.from(bare, isHex ? 'hex' : 'base64');
-    return { bytes, id: createHmac('sha256', bytes).update('id').digest('hex').slice(0, 12) };
+    const id = createHmac('sha256', bytes).update('id').digest('hex').slice(0, 12);
+    return { bytes, id, name: name ?? id };
   });
 }

@@ -135,6 +135,13 @@ export interface ObjectLock {
   readonly hasLegalHold?: boolean;
 }
 
+/** How SSE-KMS was asked for. The bytes are encrypted as for SSE-S3. */
+export interface KmsEncryption {
+  /** A name of the master key, as the request or the bucket's default spelled it. */
+  readonly keyId: string;
+  readonly hasBucketKey?: boolean;
+}
+
 /** Sends some events of a bucket to a webhook. */
 export interface NotificationRule {
   readonly id: string;
@@ -177,6 +184,12 @@ export interface BucketSettings {
   };
   /** Every new object is encrypted. */
   readonly isEncrypted?: boolean;
+  /** What S3 has said of that default besides. Any other change of `isEncrypted` removes it. */
+  readonly encryptionRule?: {
+    readonly isKms?: boolean;
+    readonly keyId?: string;
+    readonly hasBucketKey?: boolean;
+  };
   readonly notifications?: readonly NotificationRule[];
   /** How new objects are stored, in place of the cluster's policy. A change moves no data. */
   readonly redundancy?: Redundancy;
@@ -268,6 +281,8 @@ export interface KeyInfo extends KeySummary, KeyAttributes {
   readonly lock?: ObjectLock;
   /** Whose key its bytes are encrypted with: the store's (SSE-S3) or the client's (SSE-C). */
   readonly encryption?: 'store' | 'customer';
+  /** Present if the store's key was asked for as SSE-KMS. */
+  readonly kms?: KmsEncryption;
   /** Present while one of Ozone's clients has synced it and not closed it. @internal */
   readonly openId?: number;
 }

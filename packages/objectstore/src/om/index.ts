@@ -18,6 +18,7 @@ import type { PostJson } from './leader/event-delivery.js';
 import { OmLeader } from './leader/om-leader.js';
 import { LockedOutSearch } from './locked-out.js';
 import { statisticsOf } from './methods/accounting.js';
+import { parseEventPage } from './methods/events.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
 import { OM_METRICS, observeOm } from './metrics.js';
 import { type OmSettings, omSettings } from './settings.js';
@@ -45,7 +46,10 @@ export interface OmContext extends ServiceContext {
 
 type OmService = ReplicatedService<OmCommands & InternalCommands, OmQueries>;
 
-/** Starts this node's member of the OM. It serves `OmApi`, `OmClock`, `OmKeys` and `GroupApi`. */
+/**
+ * Starts this node's member of the OM. It serves `OmApi`, `OmClock`, `OmKeys`, `OmDelivery` and
+ * `GroupApi`.
+ */
 export async function startOm(context: OmContext): Promise<ServiceRole> {
   const { scm, runtime, node } = context;
   const settings = omSettings(context.settings);
@@ -73,7 +77,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     logger: context.logger,
   });
 
-  async function handleWithoutLog(method: string): Promise<unknown> {
+  async function handleWithoutLog({ method, args }: ControlRequest): Promise<unknown> {
     if (method === 'describeMasterKeys') {
       return {
         ids: keyring.ids,
@@ -84,7 +88,8 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
       };
     }
     if (leader === undefined || leader.hasEnded) throw service.notLeader();
-    if (method === 'prepareEncryption') return await leader.keys.prepare().then(() => ({}));
+    if (method === 'prepareEncryption') return await prepareEncryption(leader, keyring);
+    if (method === 'listWaitingEvents') return await listWaitingEvents(leader, args);
     if (method === 'acceptClock') leader.time.accept();
     return describeTime(leader.time, settings);
   }
@@ -98,7 +103,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   return {
     raft: service.raft,
     handle(request) {
-      if (WITHOUT_LOG.has(request.method)) return handleWithoutLog(request.method);
+      if (WITHOUT_LOG.has(request.method)) return handleWithoutLog(request);
       if (request.method !== 'probeMember') counters.requests.increment();
       if (KEY_READS.has(request.method)) return readKeys(request, service, context.access, files);
       if (request.method === 'recoverLease') return recoverLease(request, service, files);
@@ -112,6 +117,16 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     updateTls: (tls) => service.raft.updateTls({ default: tls }),
     close: () => service.close(),
   };
+}
+
+async function prepareEncryption(leader: OmLeader, keyring: Keyring) {
+  await leader.keys.prepare();
+  return { keyNames: keyring.names };
+}
+
+function listWaitingEvents({ events }: OmLeader, args: unknown) {
+  if (events === undefined) throw unknownMethod('om', 'listWaitingEvents');
+  return events.list(parseEventPage(args));
 }
 
 function statisticsIfOpen(service: OmService) {
@@ -164,7 +179,13 @@ function readKeys(
   return files.read(read, (request.args ?? {}) as ReadOptions);
 }
 
-const WITHOUT_LOG = new Set(['getTime', 'acceptClock', 'describeMasterKeys', 'prepareEncryption']);
+const WITHOUT_LOG = new Set([
+  'getTime',
+  'acceptClock',
+  'describeMasterKeys',
+  'prepareEncryption',
+  'listWaitingEvents',
+]);
 
 const KEY_READS = new Set(['getKey', 'lookup', 'listDirectory']);
 

@@ -42,3 +42,30 @@ test('while an older member may apply the log, its rules for names and quotas ho
   await om.call('renameKey', { ...tree.ref, key: '.snapshot', to: 'kept' });
   assert.equal((await tree.get('kept/old')).size, 10);
 });
+
+test('an older webhook keeps its format, and new fields wait for level 3', async () => {
+  let level = 2;
+  await using om = await localOm({ level: () => level });
+  const put = (name: string, more: { format?: 'minio' } = {}) =>
+    om.call('putWebhook', { webhook: { name, url: 'http://hook.invalid/', ...more } });
+  const formats = async () => (await om.call('listWebhooks', {})).items.map(({ format }) => format);
+  const { ref, put: putKey } = await newBucket(om);
+  const kms = { keyId: 'k' };
+  await put('a-old');
+  for (const call of [
+    () => put('b-new', { format: 'minio' }),
+    () => om.call('dropEvents', { name: 'a-old', sequences: [] }),
+    () => om.call('updateBucket', { ...ref, set: { encryptionRule: { isKms: true } } }),
+    () => om.call('copyKey', { ...ref, key: 'k', owner: 'ann', source: { ...ref, key: 'k' }, kms }),
+    () => putKey('k', { cipher: { kind: 'store', key: '', kms }, ifRevision: 0 }),
+  ]) {
+    assert.equal((await refused(call(), 'NotSupported')).details['needsUpgrade'], true);
+  }
+
+  level = 3;
+  for (const name of ['a-old', 'b-new']) await put(name);
+  assert.deepEqual(await formats(), ['amazon', 'by-arn']);
+  await put('a-old', { format: 'minio' });
+  await put('a-old');
+  assert.deepEqual(await formats(), ['minio', 'by-arn']);
+});

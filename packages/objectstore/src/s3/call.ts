@@ -65,8 +65,10 @@ export interface Services extends IntakeServices {
   readonly allowsAnonymousWrites: boolean;
   /** The CORS rules of buckets that have none. */
   readonly defaultCors: readonly CorsRule[] | undefined;
-  /** Rejects, with the next step, unless the store can encrypt. */
-  prepareEncryption(): Promise<unknown>;
+  /** Every write is encrypted, also if neither the request nor its bucket asks for that. */
+  readonly encryptsAll: boolean;
+  /** Resolves to the names of the master keys. Rejects, with the next step, if there is none. */
+  prepareEncryption(): Promise<readonly string[]>;
   isClosing(): boolean;
   checkReady?: (() => Promise<void>) | undefined;
   isSafeToStop?: (() => Promise<boolean>) | undefined;

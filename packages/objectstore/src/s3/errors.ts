@@ -27,6 +27,7 @@ const STATUSES = {
   InvalidTag: 400,
   InvalidURI: 400,
   KeyTooLongError: 400,
+  'KMS.NotFoundException': 400,
   MalformedPolicy: 400,
   MalformedPolicyDocument: 400,
   MalformedPOSTRequest: 400,

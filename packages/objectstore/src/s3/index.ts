@@ -37,6 +37,7 @@ export interface S3GatewayOptions {
   /** Origins that may use the buckets without CORS rules. */
   readonly allowedOrigins?: readonly string[] | undefined;
   readonly allowAnonymousWrites?: boolean | undefined;
+  readonly autoEncrypt?: boolean | undefined;
   /** For MinIO's health checks. */
   readonly health?: Pick<Services, 'checkReady' | 'isSafeToStop'> | undefined;
   readonly data: DataAccess;
@@ -72,6 +73,7 @@ const RANGES = 64;
 const SLOW_RANGES = 32;
 /** Of the slow uploads and of the slow downloads, this many go on in one tick of the event loop. */
 const SLOW_PER_TICK = 2;
+const KEY_NAMES_MS = 10_000;
 
 /** Throws for options that the gateway would refuse. */
 export function checkS3Options(
@@ -114,6 +116,20 @@ function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, timers: Timers)
   } satisfies Partial<Services>;
 }
 
+/** The names are asked for again after a while, because a rotation changes them. */
+function keyNamesOf(om: S3GatewayOptions['om'], { clock }: Runtime): Services['prepareEncryption'] {
+  let names: readonly string[] = [];
+  let untilMs = Number.NEGATIVE_INFINITY;
+  return async () => {
+    if (clock.nowMs() < untilMs) return names;
+    const { keyNames } = await om.call('prepareEncryption', {});
+    names = keyNames ?? [];
+    // A leader of 0.2.0 has none, and SSE-KMS needs them as soon as the upgrade is finished.
+    if (keyNames !== undefined) untilMs = clock.nowMs() + KEY_NAMES_MS;
+    return names;
+  };
+}
+
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
   const { om, data, host, tls, accessLog, metrics, runtime, logger } = options;
   const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
@@ -123,7 +139,6 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const requests = limiter(settings.maxRequests);
   const transfers = limiter(settings.maxTransfers);
   const spool = new Spool(options.spool, settings.maxSpoolBytes, runtime.random);
-  let canEncrypt = false;
   let isClosing = false;
   const services: Services = {
     om,
@@ -140,10 +155,8 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     allowsAnonymousWrites: options.allowAnonymousWrites ?? false,
     defaultCors: corsOfOrigins(options.allowedOrigins),
     isClosing: () => isClosing,
-    async prepareEncryption() {
-      if (!canEncrypt) await om.call('prepareEncryption', {});
-      canEncrypt = true;
-    },
+    encryptsAll: options.autoEncrypt ?? false,
+    prepareEncryption: keyNamesOf(om, runtime),
   };
   const proxies = parseProxies(options.trustedProxies);
   const registry = metrics.acquireSet(S3_METRICS, 'gateway');

@@ -28,8 +28,10 @@ const customerKey = (prefix: string): string =>
     .map((end) => `${prefix}server-side-encryption-customer-${end}`)
     .join(' ');
 const CUSTOMER_KEY = customerKey('x-amz-');
-const ATTRIBUTES = `${HABITUAL} x-amz-tagging ${GRANTS} ${CUSTOMER_KEY} x-amz-server-side-encryption
-  x-amz-server-side-encryption-bucket-key-enabled x-amz-object-lock-mode
+const STORE_KEY = `x-amz-server-side-encryption x-amz-server-side-encryption-aws-kms-key-id
+  x-amz-server-side-encryption-context x-amz-server-side-encryption-bucket-key-enabled`;
+const ATTRIBUTES = `${HABITUAL} x-amz-tagging ${GRANTS} ${CUSTOMER_KEY} ${STORE_KEY}
+  x-amz-object-lock-mode
   x-amz-object-lock-retain-until-date x-amz-object-lock-legal-hold`;
 const CHECKSUMS = 'x-amz-checksum-* x-amz-trailer';
 const WRITE_CONDITIONS = 'if-match if-none-match if-unmodified-since';
@@ -68,7 +70,7 @@ const LISTING = 'prefix delimiter encoding-type metadata allow-unordered';
 const OBJECT_READ = read(
   `versionId partNumber response-content-type response-content-language response-expires
   response-cache-control response-content-disposition response-content-encoding`,
-  `${READ_CONDITIONS} ${CUSTOMER_KEY} x-amz-server-side-encryption x-amz-tagging-directive`,
+  `${READ_CONDITIONS} ${CUSTOMER_KEY} ${STORE_KEY} x-amz-tagging-directive`,
 );
 
 export const INPUTS = {

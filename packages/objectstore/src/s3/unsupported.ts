@@ -9,7 +9,6 @@ export const UNSUPPORTED_SUBRESOURCES: readonly string[] = `abac analytics annot
 
 const UNSUPPORTED_HEADER = new RegExp(
   `^x-amz-(${[
-    'server-side-encryption-(aws-kms|context)',
     'website-redirect-location',
     'write-offset-bytes',
     'rename-source',
@@ -25,7 +24,6 @@ const OTHER_STORAGE_CLASS = /^(GLACIER|DEEP_ARCHIVE|OUTPOSTS|SNOW|EXPRESS_ONEZON
 
 /** Headers of which only one value can be served, and what the others ask for. */
 const ONLY_VALUES = new Map<string, readonly [value: string, otherwise: string]>([
-  ['x-amz-server-side-encryption-bucket-key-enabled', ['false', 'an external key service']],
   ['x-amz-bucket-namespace', ['global', 'namespaces of buckets']],
   ['x-amz-meta-snowball-auto-extract', ['false', 'unpacking archives. Upload each object']],
   [

@@ -90,10 +90,8 @@ export const GUARANTEE_ROWS: readonly Row[] = [
   [
     'guarantee, event queues: a delivered event confirms the earlier ones of other keys',
     'om/leader/event-delivery.ts',
-    '{ name: webhook.name, id, sequences }',
-    `({ name: webhook.name, id, sequences: [...byKey.values()].flat()
-      .map(({ event }) => event.sequence)
-      .filter((one) => one <= Math.max(...sequences)) })`,
+    'this.#delivered.push(sequence)',
+    'this.#delivered.push(...[...Array(sequence + 1).keys()].slice(-64))',
   ],
   [
     'guarantee, saved rows: a key that returns after a deletion appears in a snapshot',

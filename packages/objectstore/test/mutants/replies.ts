@@ -82,9 +82,9 @@ export const REPLY_ROWS: readonly Row[] = [
   ],
   [
     'reply: the events of a key are sent in reverse',
-    'om/leader/event-delivery.ts',
-    '[...(byKey.get(name) ?? []), row]',
-    '[row, ...(byKey.get(name) ?? [])]',
+    'om/leader/event-schedule.ts',
+    'known.sequences.push(event.sequence)',
+    'known.sequences.unshift(event.sequence)',
   ],
   [
     'reply: an event ignores the suffix of its rule',

@@ -1,13 +1,13 @@
-/** `policy`, `explain`, `declare` and `webhook`. */
+/** `policy`, `explain` and `declare`. */
 import type { Command } from 'commander';
-import { badArgument, ExitCode } from 'kontiki/cli';
+import { ExitCode } from 'kontiki/cli';
 import { parseKeyPath } from '../../client/paths.js';
 import { bucketPolicyText } from '../../model/access/named-policies.js';
-import { counted } from '../../model/text.js';
-import { integer, pairs } from '../arguments.js';
+import { pairs } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
-import { printJson, printLine, printTable } from '../output.js';
+import { printJson, printLine, printWarning } from '../output.js';
 import { readDeclarations, readTextFile } from '../text-files.js';
+import { addWebhookCommands } from './webhook-commands.js';
 
 export function addAccessCommands(program: Command): void {
   addPolicyCommands(program.command('policy').description("show and change a bucket's policy"));
@@ -27,7 +27,7 @@ export function addAccessCommands(program: Command): void {
     .action(async (file: string, flags: ClientFlags) => {
       const declared = await readDeclarations(file);
       await withStore(flags, async ({ admin }) => {
-        const changed = await admin.declare(declared);
+        const changed = await admin.declare(declared, { onWarning: printWarning });
         report(
           flags,
           { changed },
@@ -93,59 +93,6 @@ function addPolicyCommands(policy: Command): void {
       withStore(flags, async (store, signal) => {
         await store.updateBucket(bucket, { unset: ['policy'], signal });
         report(flags, { bucket }, `${bucket} has no policy`);
-      }),
-    );
-}
-
-interface WebhookFlags extends ClientFlags {
-  readonly tokenFile?: string;
-  readonly maxBacklog?: number;
-  readonly dropWhenFull?: boolean;
-  readonly yes?: boolean;
-}
-
-function addWebhookCommands(webhook: Command): void {
-  clientCommand(webhook, 'add', 'add a webhook, or change the one of this name')
-    .argument('<name>')
-    .argument('<url>')
-    .option('--token-file <file>', 'holds the bearer token that is sent with each event')
-    .option('--max-backlog <events>', 'the most that may wait (default: 1000000)', integer(1, 1e8))
-    .option('--drop-when-full', 'with a full backlog, drop events instead of refusing changes')
-    .action((name: string, url: string, flags: WebhookFlags) =>
-      withStore(flags, async ({ admin }) => {
-        const { tokenFile, maxBacklog, dropWhenFull: dropsWhenFull } = flags;
-        const token = tokenFile && readTextFile('--token-file', tokenFile).trim();
-        if (token === '') throw badArgument(`${tokenFile} is empty: write the token into it`);
-        await admin.putWebhook({ name, url, token, maxBacklog, dropsWhenFull });
-        const arn = `arn:minio:sqs::${name}:webhook`;
-        report(flags, { name, arn }, `Buckets can now send their events to ${arn}`);
-      }),
-    );
-  clientCommand(webhook, 'list', 'list the webhooks and their backlogs').action(
-    (flags: ClientFlags) =>
-      withStore(flags, async ({ admin }) => {
-        const all = await admin.listWebhooks();
-        const rows = all.map(({ name, url, backlog, dropped }) => [
-          name,
-          url,
-          `${backlog}`,
-          `${dropped}`,
-        ]);
-        if (flags.json) for (const one of all) printJson(one);
-        else printTable([['NAME', 'URL', 'BACKLOG', 'DROPPED'], ...rows]);
-      }),
-  );
-  clientCommand(webhook, 'remove', 'remove a webhook; the rules that name it send nothing')
-    .argument('<name>')
-    .option('--yes', 'drop the events that still wait for it')
-    .action((name: string, flags: WebhookFlags) =>
-      withStore(flags, async ({ admin }) => {
-        const dropped = await admin.removeWebhook(name, { dropsBacklog: flags.yes });
-        report(
-          flags,
-          { name, dropped },
-          `removed ${name}, and dropped ${counted(dropped, 'event')}`,
-        );
       }),
     );
 }

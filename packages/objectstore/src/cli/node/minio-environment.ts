@@ -7,7 +7,7 @@ import { readTextFile } from '../text-files.js';
 const WEBHOOK =
   /^MINIO_NOTIFY_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN|QUEUE_DIR|QUEUE_LIMIT)(?:_(.+))?$/;
 const SECRET = /^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|(KMS_)?SECRET_KEY)(_FILE)?$/;
-const OTHER = /^MINIO_(DOMAIN|API_CORS_ALLOW_ORIGIN|DEFAULT_BUCKETS)$/;
+const OTHER = /^MINIO_(DOMAIN|API_CORS_ALLOW_ORIGIN|DEFAULT_BUCKETS|KMS_AUTO_ENCRYPTION)$/;
 
 /** The value of a variable, or the content of the file that `NAME_FILE` names. */
 export function variable(name: string): string | undefined {
@@ -17,6 +17,14 @@ export function variable(name: string): string | undefined {
 
 export const listVariable = (name: string): string[] | undefined =>
   process.env[name]?.match(/[^\s,]+/g) ?? undefined;
+
+/** A misspelt value must not leave objects unencrypted. */
+export function isAutoEncryptionOn(): boolean {
+  const value = process.env['MINIO_KMS_AUTO_ENCRYPTION']?.trim() ?? '';
+  if (/^(on|true|yes|enabled|t|1)$/i.test(value)) return true;
+  if (/^(off|false|no|disabled|f|0|)$/i.test(value)) return false;
+  throw badArgument(`MINIO_KMS_AUTO_ENCRYPTION must be on or off, and not ${value}`);
+}
 
 export function minioRoot(): Credentials | undefined {
   for (const names of [

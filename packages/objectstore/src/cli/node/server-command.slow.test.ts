@@ -47,9 +47,9 @@ test("`server` takes MinIO's addresses, certificates and default buckets", async
 });
 
 test('`server` refuses to run without the encryption that a variable asks for', () => {
-  const args = [COMMAND_PATH, 'server', join(tmpdir(), 'unused'), '--address', 'no port'];
+  const args = [COMMAND_PATH, 'server', join(tmpdir(), 'unused'), '--address', '127.0.0.1:0'];
   const env = { ...process.env, MINIO_KMS_AUTO_ENCRYPTION: 'on' };
   const { status, stderr } = spawnSync(process.execPath, [...args, '--master-key-lost'], { env });
   assert.equal(status, 2);
-  assert.match(`${stderr}`, /MINIO_KMS_AUTO_ENCRYPTION is not supported.*mc encrypt set/);
+  assert.match(`${stderr}`, /MINIO_KMS_AUTO_ENCRYPTION needs a master key/);
 });

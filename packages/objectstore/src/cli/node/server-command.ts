@@ -82,10 +82,6 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     .option('--json', 'print one line of JSON when the node is ready')
     .action(async (patterns: string[], flags: ServerFlags) => {
       const storage = storageOf(patterns, flags);
-      if (/^(on|true|yes|1)$/i.test(process.env['MINIO_KMS_AUTO_ENCRYPTION'] ?? '')) {
-        const next = 'Remove it, and give each bucket a default with `mc encrypt set sse-s3`';
-        throw badArgument(`MINIO_KMS_AUTO_ENCRYPTION is not supported. ${next}`);
-      }
       const { address, consoleAddress, certsDir, ...rest } = flags;
       const [s3Host, s3Port] = listenerOf('--address', address);
       const web = consoleAddress && listenerOf('--console-address', consoleAddress);

@@ -25,6 +25,7 @@ export function addStartCommand(program: Command): void {
     .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')
     .option('--master-key-file <file>', 'the keys for encryption at rest, the current one first')
     .option('--master-key-lost', 'start without the master key, and without what it protects')
+    .option('--auto-encrypt', "encrypt all that is written through this node's S3 and console")
     .option('--trusted-proxies <networks>', 'believe X-Forwarded-For and -Proto from these', list)
     .option('--allowed-origins <origins>', 'CORS for the buckets without rules; * is any', list)
     .option('--allow-anonymous-writes', 'let policies and ACLs allow writes without credentials')

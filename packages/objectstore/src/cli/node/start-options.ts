@@ -12,6 +12,7 @@ import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
 import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
 import {
   ignoredVariables,
+  isAutoEncryptionOn,
   listVariable,
   minioDeclarations,
   minioRoot,
@@ -26,6 +27,7 @@ export interface StartFlags extends TlsFiles {
   readonly declare?: string;
   readonly masterKeyFile?: string;
   readonly masterKeyLost?: boolean;
+  readonly autoEncrypt?: boolean;
   readonly trustedProxies?: readonly string[];
   readonly allowedOrigins?: readonly string[];
   readonly allowAnonymousWrites?: boolean;
@@ -82,6 +84,7 @@ export function nodeOptionsOf(
       }),
     );
   const properties = Object.fromEntries(entries.filter(([key]) => !SETTING.test(key)));
+  const masterKeys = masterKeysOf(flags);
   return {
     directory: flags.dir ?? directoryIn(properties) ?? defaultDirectory,
     disks: flags.disk,
@@ -99,7 +102,7 @@ export function nodeOptionsOf(
     insecure: flags.insecure,
     accessKey: presetKey(logger),
     buckets: flags.bucket,
-    masterKeys: masterKeysOf(flags),
+    masterKeys,
     masterKeyLost: flags.masterKeyLost,
     s3: {
       host: flags.s3Host,
@@ -108,6 +111,7 @@ export function nodeOptionsOf(
       trustedProxies: flags.trustedProxies,
       allowedOrigins: flags.allowedOrigins ?? listVariable('MINIO_API_CORS_ALLOW_ORIGIN'),
       allowAnonymousWrites: flags.allowAnonymousWrites,
+      autoEncrypt: autoEncryptOf(flags, masterKeys),
       tls: httpsOf(flags),
       settings: settingsOf('s3'),
     },
@@ -212,6 +216,14 @@ function masterKeysOf({ masterKeyFile: file }: StartFlags): string[] | undefined
   if (file !== undefined) return masterKeysIn(file, readTextFile('--master-key-file', file));
   const text = variable('KONTIKI_MASTER_KEY') ?? variable('MINIO_KMS_SECRET_KEY');
   return text === undefined ? undefined : masterKeysIn('KONTIKI_MASTER_KEY', text);
+}
+
+/** A node without the OM needs no master key of its own. */
+function autoEncryptOf(flags: StartFlags, masterKeys: string[] | undefined): true | undefined {
+  if (!flags.autoEncrypt && !isAutoEncryptionOn()) return undefined;
+  if (masterKeys !== undefined || flags.roles?.includes('om') === false) return true;
+  const what = flags.autoEncrypt ? '--auto-encrypt' : 'MINIO_KMS_AUTO_ENCRYPTION';
+  throw badArgument(`${what} needs a master key: give --master-key-file or MINIO_KMS_SECRET_KEY`);
 }
 
 /** Those of the file, and those of MinIO's variables. */

@@ -1,4 +1,7 @@
-/** Makes the store have what is declared. It creates and changes, and never deletes. */
+/**
+ * Makes the store have what is declared. It creates and changes, and never deletes. A setting of a
+ * bucket or a limit of a key ends only if the declaration says so, and not because it is left out.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import { checkOptions, filledText, flag, texts, whole } from '../../common/options.js';
@@ -10,11 +13,18 @@ import {
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { cleanCredential } from '../../model/credentials.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import { type BucketSettings, S3_VOLUME } from '../../model/namespace.js';
+import { WEBHOOK_FORMATS } from '../../model/events.js';
+import {
+  type AccessKey,
+  type BucketSettings,
+  type RetentionMode,
+  S3_VOLUME,
+} from '../../model/namespace.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
 import type { Webhook } from '../../rpc/api/protection-api.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { requireCurrentOm } from '../keys/protection.js';
+import { itemsOf, PAGE_SIZE } from '../pages.js';
 import { checkKeyCanWork } from './explain.js';
 
 /** A policy is a document, or the name of one in `policies` or of one that the store has. */
@@ -25,6 +35,7 @@ export interface Declarations {
   readonly keys?: readonly DeclaredKey[] | undefined;
 }
 
+/** A limit that is left out stays as it is. `false` and `all` remove one. */
 export interface DeclaredKey {
   readonly id: string;
   readonly secret: string;
@@ -32,17 +43,23 @@ export interface DeclaredKey {
   readonly user?: string | undefined;
   readonly admin?: boolean | undefined;
   readonly readOnly?: boolean | undefined;
-  readonly buckets?: readonly string[] | undefined;
-  readonly policy?: string | object | undefined;
+  readonly buckets?: readonly string[] | 'all' | undefined;
+  readonly policy?: string | object | false | undefined;
 }
 
-/** A setting that is left out stays as it is. */
-export interface DeclaredBucket extends Pick<BucketSettings, 'objectLock' | 'quota'> {
+/** A setting that is left out stays as it is, and so does a part of one. `false` removes a part. */
+export interface DeclaredBucket {
   readonly name: string;
   /** Default: `admin`. */
   readonly owner?: string | undefined;
   readonly versioning?: boolean | undefined;
   readonly encrypted?: boolean | undefined;
+  readonly objectLock?: {
+    readonly defaultRetention?:
+      | { readonly mode: RetentionMode; readonly days?: number; readonly years?: number }
+      | false;
+  };
+  readonly quota?: { readonly bytes?: number | false; readonly keys?: number | false };
   readonly policy?: string | object | undefined;
   readonly notifications?:
     | readonly { webhook: string; events: readonly string[]; prefix?: string; suffix?: string }[]
@@ -51,6 +68,9 @@ export interface DeclaredBucket extends Pick<BucketSettings, 'objectLock' | 'quo
 
 const required = v.pipe(v.string(), v.regex(/\S/, 'not be empty'));
 const policy = v.optional(v.union([required, v.looseObject({})]));
+/** The word that removes a setting, or else the setting, whose own errors are then reported. */
+const removable = (word: false | 'all', setting: v.GenericSchema) =>
+  v.optional(v.lazy((given) => (given === word ? v.literal(word) : setting)));
 const listOf = (entries: v.ObjectEntries) =>
   v.optional(v.pipe(v.array(v.strictObject(entries)), v.maxLength(10_000)));
 const retention = v.strictObject({
@@ -67,6 +87,7 @@ const SHAPE = {
     token: filledText,
     maxBacklog: whole,
     dropsWhenFull: flag,
+    format: v.optional(v.picklist(WEBHOOK_FORMATS)),
   }),
   buckets: listOf({
     name: required,
@@ -74,8 +95,10 @@ const SHAPE = {
     versioning: flag,
     encrypted: flag,
     policy,
-    objectLock: v.optional(v.strictObject({ defaultRetention: v.optional(retention) })),
-    quota: v.optional(v.strictObject({ bytes: whole, keys: whole })),
+    objectLock: v.optional(v.strictObject({ defaultRetention: removable(false, retention) })),
+    quota: v.optional(
+      v.strictObject({ bytes: removable(false, whole), keys: removable(false, whole) }),
+    ),
     notifications: listOf({
       webhook: required,
       events: v.array(required),
@@ -89,8 +112,8 @@ const SHAPE = {
     user: filledText,
     admin: flag,
     readOnly: flag,
-    buckets: texts,
-    policy,
+    buckets: removable('all', texts),
+    policy: removable(false, policy),
   }),
 };
 
@@ -102,9 +125,12 @@ export function checkDeclarations(declared: Declarations): void {
     keys.map(({ id }) => id),
     ...[buckets, webhooks].map((list) => list.map(({ name }) => name)),
   ];
-  const [twice] = lists.flatMap((names) => names.filter((name, at) => names.indexOf(name) < at));
-  if (twice !== undefined)
+  for (const names of lists) {
+    const seen = new Set<string>();
+    const twice = names.find((name) => seen.size === seen.add(name).size);
+    if (twice === undefined) continue;
     throw new StoreError('InvalidArgument', `${twice} is declared twice: merge the two`);
+  }
   for (const key of keys) about(`the key ${key.id}`, () => keyOf(declared, key));
   for (const bucket of buckets)
     about(`the bucket ${bucket.name}`, () => settingsOf(declared, bucket));
@@ -148,12 +174,17 @@ function keyOf(
     user,
     ...(admin && { isAdmin: true }),
     ...(readOnly && { isReadOnly: true }),
-    ...(buckets && { buckets }),
+    ...(buckets && buckets !== 'all' && { buckets }),
     ...(text && { policy: text }),
   };
 }
 
-function settingsOf(declared: Declarations, bucket: DeclaredBucket): BucketSettings {
+/** `present` supplies the parts that the declaration leaves out. */
+function settingsOf(
+  declared: Declarations,
+  bucket: DeclaredBucket,
+  present: BucketSettings = {},
+): BucketSettings {
   const {
     name,
     objectLock,
@@ -168,13 +199,22 @@ function settingsOf(declared: Declarations, bucket: DeclaredBucket): BucketSetti
   return {
     ...(versioning !== undefined && { versioning: versioning ? 'enabled' : 'suspended' }),
     ...(encrypted !== undefined && { isEncrypted: encrypted }),
-    ...(objectLock && { objectLock }),
-    ...(quota && { quota }),
+    ...(objectLock && { objectLock: merged(present.objectLock, objectLock) }),
+    ...(quota && { quota: merged(present.quota, quota) }),
     ...(policy && { policy }),
     ...(notifications && {
       notifications: notifications.map((rule, at) => ({ id: `rule-${at + 1}`, ...rule })),
     }),
   };
+}
+
+function merged<Setting extends object>(
+  present: Setting | undefined,
+  given: { readonly [Name in keyof Setting]?: Setting[Name] | false },
+): Setting {
+  const named = Object.entries(given).filter(([, value]) => value !== undefined);
+  const all = Object.entries({ ...present, ...Object.fromEntries(named) });
+  return Object.fromEntries(all.filter(([, value]) => value !== false)) as Setting;
 }
 
 type Om = ClusterClient['om'];
@@ -183,7 +223,11 @@ type Om = ClusterClient['om'];
  * Resolves to what it has created or changed, except for a webhook's token, which cannot be read
  * back. Several nodes may run it at once.
  */
-export async function applyDeclarations(om: Om, declared: Declarations): Promise<string[]> {
+export async function applyDeclarations(
+  om: Om,
+  declared: Declarations,
+  warn?: (text: string) => void,
+): Promise<string[]> {
   checkDeclarations(declared);
   await requireCurrentOm(om, 'a declaration');
   const changed: string[] = [];
@@ -195,10 +239,10 @@ export async function applyDeclarations(om: Om, declared: Declarations): Promise
     await step(`the webhook ${webhook.name}`, applyWebhook(om, webhook));
   }
   for (const bucket of declared.buckets ?? []) {
-    await step(`the bucket ${bucket.name}`, applyBucket(om, bucket, settingsOf(declared, bucket)));
+    await step(`the bucket ${bucket.name}`, applyBucket(om, declared, bucket));
   }
   for (const key of declared.keys ?? [])
-    await step(`the key ${key.id}`, applyKey(om, keyOf(declared, key)));
+    await step(`the key ${key.id}`, applyKey(om, declared, key, warn));
   return changed;
 }
 
@@ -206,8 +250,9 @@ async function applyWebhook(om: Om, webhook: Webhook): Promise<boolean> {
   const stored = async (): Promise<unknown[]> => {
     const { items } = await om.call('listWebhooks', {});
     const found = items.find(({ name }) => name === webhook.name);
-    return [found?.url, found?.maxBacklog, found?.dropsWhenFull === true];
+    return [found?.url, found?.maxBacklog, found?.dropsWhenFull === true, found?.format];
   };
+  if (webhook.format !== undefined) await requireCurrentOm(om, 'the format of a webhook', 3);
   const before = await stored();
   await om.call('putWebhook', { webhook });
   return !isDeepStrictEqual(before, await stored());
@@ -215,12 +260,14 @@ async function applyWebhook(om: Om, webhook: Webhook): Promise<boolean> {
 
 async function applyBucket(
   om: Om,
-  { name, owner }: DeclaredBucket,
-  wanted: BucketSettings,
+  declared: Declarations,
+  given: DeclaredBucket,
 ): Promise<boolean> {
+  const { name, owner } = given;
   const ref = { volume: S3_VOLUME, bucket: name };
-  if (wanted.isEncrypted) await om.call('prepareEncryption', {});
+  if (given.encrypted) await om.call('prepareEncryption', {});
   const { bucket } = await om.call('lookup', { ...ref, ...CURRENT });
+  const wanted = settingsOf(declared, given, bucket);
   const { versioning, ...rest } = wanted;
   // A bucket that never had versions keeps none.
   const set = versioning === 'suspended' && !bucket?.versioning ? rest : wanted;
@@ -236,7 +283,7 @@ async function applyBucket(
     } catch (error) {
       // A link that leads nowhere is not found, and keeps its name.
       if (!isStoreError(error, 'BucketExists') || error.details['isLink'] === true) throw error;
-      return await applyBucket(om, { name, owner }, wanted);
+      return await applyBucket(om, declared, given);
     }
   }
   if ((owner ?? bucket.owner) !== bucket.owner) {
@@ -245,17 +292,45 @@ async function applyBucket(
       `it belongs to ${bucket.owner}, which cannot change: name that owner`,
     );
   }
-  if (isDeepStrictEqual({ ...bucket, ...set }, bucket)) return false;
-  await om.call('updateBucket', { ...ref, bucketId: bucket.id, set });
+  // Sending only these leaves alone what somebody has changed since the lookup.
+  const changes = Object.entries(set).filter(
+    ([setting, value]) => !isDeepStrictEqual(value, bucket[setting as keyof BucketSettings]),
+  );
+  if (changes.length === 0) return false;
+  await om.call('updateBucket', { ...ref, bucketId: bucket.id, set: Object.fromEntries(changes) });
   return true;
 }
 
-async function applyKey(om: Om, key: ReturnType<typeof keyOf>): Promise<boolean> {
-  const args = { volume: S3_VOLUME, accessKeyId: key.id, ...CURRENT };
+/** The limits of a key that its declaration leaves out, with the words that would remove them. */
+function omittedLimits(given: DeclaredKey, stored: Partial<AccessKey> = {}) {
+  const { isReadOnly, buckets, policy } = stored;
+  return [
+    isReadOnly && given.readOnly === undefined && ([{ isReadOnly }, 'readOnly: false'] as const),
+    buckets && given.buckets === undefined && ([{ buckets }, 'buckets: all'] as const),
+    policy && given.policy === undefined && ([{ policy }, 'policy: false'] as const),
+  ].filter((limit) => typeof limit === 'object');
+}
+
+async function applyKey(
+  om: Om,
+  declared: Declarations,
+  given: DeclaredKey,
+  warn: ((text: string) => void) | undefined,
+): Promise<boolean> {
+  const named = keyOf(declared, given);
+  const args = { volume: S3_VOLUME, accessKeyId: named.id, ...CURRENT };
   const found = await om.call('lookup', args).catch((error) => {
     if (!isStoreError(error) || !error.details['lacksMasterKey']) throw error;
     return undefined;
   });
+  // A key whose secret cannot be read is still listed with its limits.
+  const kept = omittedLimits(given, found ? found.accessKey : await listedKey(om, named.id));
+  const key: typeof named = Object.assign({}, named, ...kept.map(([limit]) => limit));
+  if (kept.length > 0) {
+    const words = kept.map(([, removal]) => `\`${removal}\``).join(' and ');
+    const what = `the key ${key.id} keeps a limit that its declaration leaves out`;
+    warn?.(`${what}. Declare that limit, or remove it with ${words}`);
+  }
   const { createdMs: _ms, serial: _serial, ...stored } = found?.accessKey ?? {};
   if (isDeepStrictEqual(stored, key)) return false;
   if (found?.accessKey?.isAdmin && !key.isAdmin && key.user !== found.accessKey.user) {
@@ -266,4 +341,12 @@ async function applyKey(om: Om, key: ReturnType<typeof keyOf>): Promise<boolean>
   await checkKeyCanWork(om, key);
   await om.call('createAccessKey', { key, replaces: true });
   return true;
+}
+
+async function listedKey(om: Om, id: string): Promise<Partial<AccessKey> | undefined> {
+  const keys = itemsOf<Omit<AccessKey, 'secret'>>((last) =>
+    om.call('listAccessKeys', { after: last?.id ?? '', limit: PAGE_SIZE }),
+  );
+  for await (const key of keys) if (key.id === id) return key;
+  return undefined;
 }

@@ -15,7 +15,7 @@ import {
   writeOffDisk,
 } from '../../rpc/api/node-api.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
-import type { Webhook, WebhookStatus } from '../../rpc/api/protection-api.js';
+import type { WaitingEvent, Webhook, WebhookStatus } from '../../rpc/api/protection-api.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { LeaderClient } from '../../rpc/control/leader-client.js';
 import { generateCredentials } from '../access/access-keys.js';
@@ -31,7 +31,7 @@ import { type FsckOptions, type FsckReport, fsck } from '../fsck/fsck.js';
 import { type RepairOptions, type RepairReport, repair } from '../fsck/repair.js';
 import { requireCurrentOm } from '../keys/protection.js';
 import { ABORTABLE, type Abortable } from '../object-options.js';
-import { allPages, PAGE_SIZE } from '../pages.js';
+import { allPages, itemsOf, PAGE_SIZE } from '../pages.js';
 import { type ClusterStatus, readStatus } from '../status/status.js';
 import { checkStop, type StopCheck } from '../status/stop-check.js';
 import { backUpToDisks, type DiskBackupReport, metadataBackup } from './backup.js';
@@ -189,9 +189,16 @@ export class ClusterAdmin {
     );
   }
 
-  /** Creates and updates what is declared, and returns the keys and buckets that have changed. */
-  async declare(declarations: Declarations): Promise<string[]> {
-    return await applyDeclarations(this.#cluster.om, declarations);
+  /**
+   * Creates and updates what is declared, and returns the keys and buckets that have changed.
+   * `onWarning` is told of each key that keeps a limit which its declaration leaves out.
+   */
+  async declare(
+    declarations: Declarations,
+    options: { readonly onWarning?: ((text: string) => void) | undefined } = {},
+  ): Promise<string[]> {
+    checkOptions('declare', options, { onWarning: callback });
+    return await applyDeclarations(this.#cluster.om, declarations, options.onWarning);
   }
 
   /** Adds a webhook, or changes the one of this name, which keeps its backlog. */
@@ -201,6 +208,28 @@ export class ClusterAdmin {
 
   async listWebhooks(): Promise<readonly WebhookStatus[]> {
     return (await this.#cluster.om.call('listWebhooks', {})).items;
+  }
+
+  /** The backlog of a webhook, oldest first. The events of a key that fails have a `failure`. */
+  listWaitingEvents(name: string, options: Abortable = {}): AsyncGenerator<WaitingEvent> {
+    checkOptions('listWaitingEvents', options, ABORTABLE);
+    return itemsOf((last) => {
+      const page = { name, after: last?.sequence ?? 0, limit: PAGE_SIZE };
+      return this.#cluster.om.call('listWaitingEvents', page, options);
+    });
+  }
+
+  /**
+   * Takes up to 10,000 events out of a webhook's backlog, and returns how many were still in it.
+   * The next event of each key is sent within 30 seconds.
+   */
+  async dropEvents(
+    name: string,
+    sequences: readonly number[],
+    options: Abortable = {},
+  ): Promise<number> {
+    checkOptions('dropEvents', options, ABORTABLE);
+    return (await this.#cluster.om.call('dropEvents', { name, sequences }, options)).dropped;
   }
 
   /** Is refused while events wait, unless they are to be dropped. Returns their number. */

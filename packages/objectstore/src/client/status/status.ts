@@ -188,7 +188,8 @@ function webhookFindings(webhook: WebhookStatus, nowMs: number): Finding[] {
   const behind = `The webhook ${name} is ${counted(backlog, 'event')} behind`;
   const what = isFull ? `${behind}, so ${effect}` : behind;
   const next =
-    "The log of the OM's leader says why. Start the receiver, or correct it with `webhook add`";
+    `\`kontiki-objectstore webhook backlog ${name}\` says why. Start the receiver, correct it ` +
+    'with `webhook add`, or give up the events that it refuses with `webhook drop`';
   const code = isFull ? 'WebhookFull' : 'WebhookBehind';
   return [finding(code, { webhook: name, events: backlog }, what, next)];
 }

@@ -139,13 +139,13 @@ export const SERVICE_FINDINGS = {
     severity: 'warning',
     fields: ['webhook', 'events'],
     meaning: 'An event has waited for its webhook for a minute or more.',
-    remedy: 'Start the receiver, or correct it with `webhook add`.',
+    remedy: 'See `webhook backlog`. Repair the receiver, or run `webhook drop`.',
   },
   WebhookFull: {
     severity: 'error',
     fields: ['webhook', 'events'],
     meaning: "A webhook's queue is full, so events are dropped or changes are refused.",
-    remedy: 'Start the receiver, or correct it with `webhook add`.',
+    remedy: 'See `webhook backlog`. Repair the receiver, or run `webhook drop`.',
   },
   Frozen: {
     severity: 'warning',

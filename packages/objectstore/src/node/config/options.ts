@@ -70,6 +70,8 @@ export interface S3Options extends ListenOptions {
   readonly allowedOrigins?: readonly string[] | undefined;
   /** Lets policies and ACLs allow writes without credentials. Default: false. */
   readonly allowAnonymousWrites?: boolean | undefined;
+  /** Encrypts all that is written through this node's S3 and console. Default: false. */
+  readonly autoEncrypt?: boolean | undefined;
   /** Gets one line for each request. */
   readonly accessLog?: ((line: string) => void) | undefined;
   readonly settings?: Partial<S3Settings> | undefined;
@@ -203,6 +205,7 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
       trustedProxies: texts,
       allowedOrigins: texts,
       allowAnonymousWrites: flag,
+      autoEncrypt: flag,
       accessLog: callback,
       settings: anyObject,
     }),

@@ -17,6 +17,7 @@ export interface ConsoleEnvironment {
   readonly s3EndpointFor: ((hostname: string) => string) | undefined;
   /** Those of the S3 gateway, so that a policy sees the same client in both. */
   readonly trustedProxies?: readonly string[] | undefined;
+  readonly autoEncrypt?: boolean | undefined;
 }
 
 function browserOf(connection: Connection, proxies: readonly IpRange[]): Connection {
@@ -30,7 +31,7 @@ function browserOf(connection: Connection, proxies: readonly IpRange[]): Connect
 /** Until the first login, only the console's listener is loaded. */
 export async function startConsole(
   { s3Url, tls: https, ...options }: ConsoleOptions,
-  { client, logger, s3EndpointFor, trustedProxies }: ConsoleEnvironment,
+  { client, logger, s3EndpointFor, trustedProxies, autoEncrypt }: ConsoleEnvironment,
 ): Promise<RunningConsole> {
   const endpointFor = s3Url === undefined ? s3EndpointFor : () => s3Url;
   const presign: Presign | undefined =
@@ -47,7 +48,8 @@ export async function startConsole(
     async authenticate(credentials, timeoutMs, connection) {
       const browser = connection && browserOf(connection, proxies);
       const { storeSourceOf } = await import('../../console/index.js');
-      return await storeSourceOf(client, presign).authenticate(credentials, timeoutMs, browser);
+      const source = storeSourceOf(client, { presign, autoEncrypt });
+      return await source.authenticate(credentials, timeoutMs, browser);
     },
   };
   const { startStoreConsole } = await import('kontiki-console');

@@ -48,7 +48,7 @@ export function localUrl(isSecure: boolean, host: string, port: number): string 
 async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<FrontEnds['s3']>> {
   const { options, client, metrics, runtime, logger, resources } = environment;
   const { host = DEFAULT_HOST, port = DEFAULT_S3_PORT, tls, domains, accessLog } = options.s3 ?? {};
-  const { trustedProxies, allowedOrigins, allowAnonymousWrites } = options.s3 ?? {};
+  const { trustedProxies, allowedOrigins, allowAnonymousWrites, autoEncrypt } = options.s3 ?? {};
   const { directory, record, platform, checkReady } = environment;
   const clock = new SharedClock(client.om, runtime.clock, logger);
   await clock.refresh();
@@ -64,6 +64,7 @@ async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<Fr
     trustedProxies,
     allowedOrigins,
     allowAnonymousWrites,
+    autoEncrypt,
     spool: directory.mirror.scratch,
     health: { checkReady, isSafeToStop: stopGateOf(client, record) },
     platform: platform.s3,
@@ -102,7 +103,13 @@ export async function startWebConsole(
       isEverywhere ? s3.endpoint.replace(DEFAULT_HOST, hostname) : s3.endpoint);
   const running = await startConsole(
     { ...options.console, port },
-    { client, logger, s3EndpointFor, trustedProxies: options.s3?.trustedProxies },
+    {
+      client,
+      logger,
+      s3EndpointFor,
+      trustedProxies: options.s3?.trustedProxies,
+      autoEncrypt: options.s3?.autoEncrypt,
+    },
   );
   return resources.add('console', running);
 }

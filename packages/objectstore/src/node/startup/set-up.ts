@@ -94,8 +94,10 @@ export async function setUpContent(
   if (options.accessKey !== undefined && accessKey?.isNew) {
     await warnOfFormerKeys(context, store, accessKey.id);
   }
-  if (declarations !== undefined)
-    await untilAvailable(context, () => applyDeclarations(client.om, declarations));
+  if (declarations !== undefined) {
+    const warn = (text: string): void => context.logger.log('warn', text);
+    await untilAvailable(context, () => applyDeclarations(client.om, declarations, warn));
+  }
   for (const bucket of options.buckets ?? []) {
     await untilAvailable(context, () => store.createBucket(bucket, { ifMissing: true, signal }));
   }

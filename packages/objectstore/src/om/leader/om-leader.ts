@@ -53,6 +53,8 @@ export class OmLeader {
   readonly time: ClusterTime;
   readonly keys: KeyRotation;
   readonly inline: InlineQueue | undefined;
+  /** Absent on a platform that cannot send events. */
+  readonly events: EventDelivery | undefined;
   readonly #deps: OmLeaderDependencies;
   readonly #work: Maintenance;
   #doubtKind: ClockDoubt['kind'] | undefined;
@@ -78,7 +80,8 @@ export class OmLeader {
       now: () => Math.floor(time.nowMs()),
       doubt: () => time.doubt(),
     };
-    const { access, runtime, logger } = context;
+    const { access, runtime, logger, postJson } = context;
+    this.events = postJson && new EventDelivery(this.#work, { keyring, runtime, logger, postJson });
     const voters = () => service.voters.length;
     this.inline = access && new InlineQueue(this.#work, { access, runtime, logger, voters });
     this.keys = new KeyRotation(this.#work, {
@@ -97,14 +100,12 @@ export class OmLeader {
   /** Does the background work until the leadership ends. */
   async run(): Promise<void> {
     const work = this.#work;
-    const { context, leadership, keyring } = this.#deps;
+    const { context, leadership } = this.#deps;
     const { maintenanceIntervalMs: intervalMs, lifecycleIntervalMs, dayMs } = work.settings;
-    const { postJson, runtime, logger } = context;
-    const events = postJson && new EventDelivery(work, { keyring, runtime, logger, postJson });
     const watchClock = () => this.#watchClock();
     const keepKeysAndWebhooks = async (): Promise<void> => {
       if (leadership.level < 2) return;
-      await events?.maintain();
+      await this.events?.maintain();
       await this.keys.maintain();
     };
     const watchPipelines = async () => await this.inline?.watchPipelines();
@@ -131,7 +132,7 @@ export class OmLeader {
       repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
       trash && repeat(work, context, trashPauseMs(work.settings, trash), emptyTrash),
     ]);
-    await events?.ended();
+    await this.events?.ended();
   }
 
   async #watchClock(): Promise<void> {

@@ -23,6 +23,7 @@ const SINCE_LEVEL_2 = [
 ] as const;
 
 export function levelOfSettings(settings: BucketSettings = {}): number {
+  if (settings.encryptionRule !== undefined) return 3;
   const isNew = SINCE_LEVEL_2.some((name) => settings[name] !== undefined);
   return isNew || settings.objectOwnership === 'BucketOwnerEnforced' ? 2 : 1;
 }

@@ -129,6 +129,7 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       const kept = { ...before };
       for (const setting of unset) delete kept[setting];
       if (set?.isPublic !== undefined) delete kept.grants;
+      if (set?.isEncrypted !== undefined || !kept.isEncrypted) delete kept.encryptionRule;
       const bucket = { ...kept, ...set };
       if (before.objectLock !== undefined && bucket.objectLock === undefined) {
         throw new StoreError(

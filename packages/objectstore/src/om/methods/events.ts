@@ -3,24 +3,34 @@ import * as v from 'valibot';
 import { numberKey, textKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
-import type { BucketEvent } from '../../model/events.js';
+import { type BucketEvent, WEBHOOK_FORMATS } from '../../model/events.js';
 import type { BucketRef } from '../../rpc/api/om-api.js';
 import type { WebhookStatus } from '../../rpc/api/protection-api.js';
 import { count } from '../../rpc/control/parse.js';
 import { requireBucket, STORE_ID } from '../state/buckets.js';
 import { addGarbage } from '../state/content.js';
 import { nextId } from '../state/counters.js';
-import { FEED_EVENTS, noteChange, queueOf } from '../state/events.js';
+import { dequeue, FEED_EVENTS, noteChange, queueOf } from '../state/events.js';
 import { withVersion } from '../state/key-writes.js';
 import type { Keyring } from '../state/keyring.js';
-import { MAX_WATCHED_BUCKETS, MAX_WEBHOOKS, quoted } from '../state/limits.js';
+import { MAX_PAGE_ITEMS, MAX_WATCHED_BUCKETS, MAX_WEBHOOKS, quoted } from '../state/limits.js';
 import { EVENTS, FEED, FEED_STATE, QUEUES, WEBHOOKS } from '../state/tables.js';
 import { fields, type SomeCommands, type SomeQueries } from './method-types.js';
-import { between, bucketRef, flag, name, text, versionRef, webhookName } from './schemas.js';
+import {
+  between,
+  bucketRef,
+  flag,
+  listOf,
+  name,
+  text,
+  versionRef,
+  webhookName,
+} from './schemas.js';
 
 const DEFAULT_MAX_BACKLOG = 1_000_000;
 const WATCH_MS = 120_000;
 const EVENTS_PER_READ = 500;
+const EVENTS_PER_DROP = 10_000;
 
 const isWebhookUrl = (url: string): boolean =>
   /^https?:\/\/[^\s@/]+(\/\S*)?$/i.test(url) && URL.canParse(url);
@@ -36,26 +46,36 @@ const webhook = v.object({
   ),
   maxBacklog: v.optional(between(1, 100_000_000)),
   dropsWhenFull: flag,
+  format: v.optional(v.picklist(WEBHOOK_FORMATS)),
+});
+
+export const parseEventPage = fields<{ name: string; after: number; limit: number }>({
+  name,
+  after: count,
+  limit: between(1, MAX_PAGE_ITEMS),
 });
 
 export function eventCommands(
   keyring: Keyring,
-): SomeCommands<'putWebhook' | 'removeWebhook' | 'noteAccess' | 'watchEvents'> {
+): SomeCommands<'putWebhook' | 'removeWebhook' | 'dropEvents' | 'noteAccess' | 'watchEvents'> {
   return {
     putWebhook: {
-      since: 2,
+      since: ({ webhook }) => (webhook.format === undefined ? 2 : 3),
       parse: fields({ webhook }),
       conceal({ webhook: { token, ...rest } }, rows) {
         const isSealed = token !== undefined && keyring.canSeal(rows);
         const kept = isSealed ? { sealedToken: keyring.seal(rows, 'token', token) } : { token };
         return { webhook: { ...rest, ...kept } };
       },
-      async apply(tx, { webhook: { maxBacklog = DEFAULT_MAX_BACKLOG, ...given } }) {
+      async apply(tx, { webhook: { maxBacklog = DEFAULT_MAX_BACKLOG, ...given } }, { level }) {
         const known = tx.get(WEBHOOKS, given.name);
         if (!known && (await tx.scan(WEBHOOKS).take(MAX_WEBHOOKS)).length === MAX_WEBHOOKS) {
           throw new StoreError('LimitExceeded', `there are ${MAX_WEBHOOKS} webhooks: remove one`);
         }
-        tx.put(WEBHOOKS, given.name, { ...given, id: known?.id ?? nextId(tx), maxBacklog });
+        const row = { ...given, id: known?.id ?? nextId(tx), maxBacklog };
+        // One from before level 3 has none, and its receiver expects Amazon's records.
+        const format = given.format ?? (known || level < 3 ? known?.format : 'by-arn');
+        tx.put(WEBHOOKS, given.name, { ...row, ...(format && { format }) });
         return {};
       },
     },
@@ -74,6 +94,13 @@ export function eventCommands(
         if (length > 0) addGarbage(tx, id, 'events');
         return { dropped: length };
       },
+    },
+    dropEvents: {
+      since: 3,
+      parse: fields({ name, sequences: listOf(count, EVENTS_PER_DROP) }),
+      apply: (tx, { name, sequences }) => ({
+        dropped: dequeue(tx, requireWebhook(tx, name).id, sequences, 'dropped'),
+      }),
     },
     ...listenerCommands,
   };
@@ -120,6 +147,7 @@ export const eventQueries: SomeQueries<'listWebhooks' | 'readEvents'> = {
         const oldest = backlog > 0 && (await reader.scan(EVENTS, { prefix: numberKey(id) }).next());
         items.push({
           ...shown,
+          format: row.format ?? 'amazon',
           backlog,
           dropped,
           ...(oldest && { oldestMs: oldest[1].event.timeMs }),

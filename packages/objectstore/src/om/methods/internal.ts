@@ -1,7 +1,6 @@
 /** The commands of the leader's background work. The network cannot call them. */
 
 import type { Commands } from '../../db/definition.js';
-import { numberKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import {
   type Expiration,
@@ -19,7 +18,7 @@ import { expireOverdue } from '../state/allocations.js';
 import { requireBucket } from '../state/buckets.js';
 import { addCount } from '../state/counters.js';
 import { findSlot } from '../state/entries.js';
-import { noteChange, queueOf } from '../state/events.js';
+import { dequeue, noteChange } from '../state/events.js';
 import { collectGarbage } from '../state/garbage.js';
 import { storeKeysOf } from '../state/keyring.js';
 import { protectionOf } from '../state/locks.js';
@@ -27,13 +26,11 @@ import {
   ACCESS_KEYS,
   BLOCKS,
   type Bucket,
-  EVENTS,
   FREED,
   FROZEN,
   KEYRING,
   type KeyRow,
   pairKey,
-  QUEUES,
   type StoreKeyRow,
   TRUSTED_TIME,
   UPLOADS,
@@ -147,11 +144,7 @@ export const internalCommands: Commands<InternalCommands> = {
     since: 2,
     parse: trusted,
     apply(tx, { name, id, sequences }) {
-      if (tx.get(WEBHOOKS, name)?.id !== id) return {};
-      const keys = sequences.map((one) => pairKey(id, one)).filter((key) => tx.get(EVENTS, key));
-      for (const key of keys) tx.delete(EVENTS, key);
-      const queue = queueOf(tx, id);
-      tx.put(QUEUES, numberKey(id), { ...queue, length: queue.length - keys.length });
+      if (tx.get(WEBHOOKS, name)?.id === id) dequeue(tx, id, sequences, 'delivered');
       return {};
     },
   },

@@ -8,7 +8,7 @@ import { count } from '../../rpc/control/parse.js';
 import { targetOf } from '../snapshots/paths.js';
 import { commitData, discardData, openKeyOf } from '../state/allocations.js';
 import { requireBucket, requireRevision, withinQuota } from '../state/buckets.js';
-import { checkDefaultEncryption, concealCipher, sizeOf } from '../state/ciphers.js';
+import { checkDefaultEncryption, cipherOfCopy, concealCipher, sizeOf } from '../state/ciphers.js';
 import { retainContent } from '../state/content.js';
 import { checkParent, findSlot, namesDirectory, notAFile } from '../state/entries.js';
 import { noteChange } from '../state/events.js';
@@ -28,6 +28,7 @@ import { closeByWriter } from './synced-files.js';
 const { attributes, checksum, conditions, flag, keyRef, owner, protection, versionRef } = schema;
 
 export function levelOfWrite(args: Protection & { readonly attributes?: KeyAttributes }): number {
+  if (args.cipher?.kms !== undefined) return 3;
   return (args.lock ?? args.cipher ?? args.attributes?.grants) ? 2 : 1;
 }
 
@@ -50,7 +51,8 @@ export function keyCommands(
 }
 
 const commitKey: PreparedCommand<'commitKey', undefined> = {
-  since: (args) => (args.data.inline || args.ifRevision !== undefined ? 2 : levelOfWrite(args)),
+  since: (args) =>
+    Math.max(args.data.inline || args.ifRevision !== undefined ? 2 : 1, levelOfWrite(args)),
   parse: fields({
     ...keyRef,
     ...protection,
@@ -99,7 +101,7 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
 };
 
 const copyKey: PreparedCommand<'copyKey', undefined> = {
-  since: levelOfWrite,
+  since: (args) => (args.kms === undefined ? levelOfWrite(args) : 3),
   parse: fields({
     ...keyRef,
     ...protection,
@@ -109,6 +111,7 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
     conditions,
     source: v.object(versionRef),
     sourceObjectId: v.optional(count),
+    kms: v.nullish(schema.kms),
   }),
   apply(tx, args, { timeMs }) {
     const bucket = requireBucket(tx, args);
@@ -137,7 +140,7 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
         sum: storedChecksum(args.checksum) ?? source.sum,
         attrs: compact(args.attributes ?? source.attrs),
         lock: args.lock,
-        cipher: args.cipher ?? source.cipher,
+        cipher: args.cipher ?? cipherOfCopy(source.cipher, args.kms),
       };
       const write = { ...args, event: 'ObjectCreated:Copy', by: args } as const;
       return withinQuota(tx, bucket, () => writeKey(tx, bucket, write, version, timeMs));

@@ -2,6 +2,12 @@ import * as v from 'valibot';
 import { numberKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
+import {
+  defaultType,
+  multipartChecksum,
+  multipartEtag,
+  supportsType,
+} from '../../model/multipart-checksums.js';
 import type { MultipartUploadInfo, ObjectChecksum, PartInfo } from '../../model/namespace.js';
 import type { OmCommands, Written } from '../../rpc/api/om-api.js';
 import { count } from '../../rpc/control/parse.js';
@@ -13,12 +19,6 @@ import { findSlot } from '../state/entries.js';
 import { storedChecksum, writtenOf } from '../state/key-rows.js';
 import { writeKey } from '../state/key-writes.js';
 import { MAX_BLOCKS_PER_KEY, MAX_PARTS } from '../state/limits.js';
-import {
-  defaultType,
-  multipartChecksum,
-  multipartEtag,
-  supportsType,
-} from '../state/multipart-checksums.js';
 import { type Bucket, PARTS, type PartRow, type StoredBlock, UPLOADS } from '../state/tables.js';
 import { noSuchUpload, removeUpload, uploadKey } from '../state/uploads.js';
 import { fields, type PreparedCommand } from './method-types.js';

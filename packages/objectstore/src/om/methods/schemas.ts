@@ -5,6 +5,7 @@ import { MAX_POLICY_BYTES } from '../../model/access/policy.js';
 import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
 import { EVENT_NAMES, namesEvent } from '../../model/events.js';
 import { decodeInline, MAX_INLINE_BYTES } from '../../model/inline.js';
+import { CHECKSUM_BYTES } from '../../model/multipart-checksums.js';
 import { MAX_SCHEDULED_SNAPSHOTS, MIN_SNAPSHOT_INTERVAL_MS } from '../../model/snapshots.js';
 import type { WrittenData } from '../../rpc/api/om-api.js';
 import { count, redundancy } from '../../rpc/control/parse.js';
@@ -15,7 +16,6 @@ import {
   MAX_PAIRS_CHARACTERS,
   MAX_RULES_CHARACTERS,
 } from '../state/limits.js';
-import { CHECKSUM_BYTES } from '../state/multipart-checksums.js';
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
@@ -79,9 +79,12 @@ export const policy = v.optional(text(MAX_POLICY_BYTES));
 
 const retentionMode = v.picklist(['GOVERNANCE', 'COMPLIANCE']);
 export const retention = v.object({ mode: retentionMode, untilMs: instant });
+export const kms = v.object({ keyId: text(2048), hasBucketKey: flag });
 export const protection = {
   lock: v.optional(v.object({ retention: v.optional(retention), hasLegalHold: flag })),
-  cipher: v.optional(v.object({ kind: v.picklist(['store', 'customer']), key: text(256) })),
+  cipher: v.optional(
+    v.object({ kind: v.picklist(['store', 'customer']), key: text(256), kms: v.optional(kms) }),
+  ),
 };
 
 export const attributes = v.optional(
@@ -251,6 +254,9 @@ export const bucketSettings = v.object({
   ),
   objectLock: v.optional(v.object({ defaultRetention: v.optional(defaultRetention) })),
   isEncrypted: flag,
+  encryptionRule: v.optional(
+    v.object({ isKms: flag, keyId: v.optional(text(2048)), hasBucketKey: flag }),
+  ),
   notifications: v.optional(listOf(notificationRule, 100)),
   redundancy: v.optional(redundancy),
   snapshotSchedule: v.optional(

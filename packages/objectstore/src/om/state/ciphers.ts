@@ -1,6 +1,7 @@
 /** The rules for encrypted objects. */
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
+import type { KmsEncryption } from '../../model/namespace.js';
 import { plainSizeOf, storedSizeOf } from '../../model/segments.js';
 import type { Cipher } from '../../rpc/api/protection-api.js';
 import type { Keyring } from './keyring.js';
@@ -13,13 +14,19 @@ export function concealCipher(keyring: Keyring) {
   return <Args extends { readonly cipher?: Cipher }>(args: Args, rows: Rows): Args => {
     if (args.cipher?.kind !== 'store') return args;
     const key = keyring.seal(rows, 'object', args.cipher.key);
-    return { ...args, cipher: { kind: 'store', key } };
+    return { ...args, cipher: { ...args.cipher, key } };
   };
 }
 
 export function revealCipher(keyring: Keyring, rows: Rows, cipher: Cipher): Cipher {
   if (cipher.kind !== 'store') return cipher;
-  return { kind: 'store', key: keyring.unseal(rows, 'object', cipher.key) };
+  return { ...cipher, key: keyring.unseal(rows, 'object', cipher.key) };
+}
+
+/** A copy shares the key of its source, whether it asks for SSE-KMS or, with null, for SSE-S3. */
+export function cipherOfCopy(source: Cipher | undefined, kms: KmsEncryption | null | undefined) {
+  if (source?.kind !== 'store' || kms === undefined) return source;
+  return { kind: source.kind, key: source.key, ...(kms && { kms }) };
 }
 
 /** The size of an object or a part, from that of its blocks. */

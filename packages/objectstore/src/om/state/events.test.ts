@@ -100,7 +100,22 @@ test('an event has the fields that its change, its caller and its bucket have', 
     size: 3,
     etag: 'e',
     contentType: 'a/b',
+    headers: [['expires', '0']],
   });
   const directory = eventOf({ row: { ...row, kind: 'directory' }, by: { owner: 'di' } });
   assert.deepEqual([directory?.key, directory?.user], ['k/', 'di']);
+});
+
+test("an event has its metadata and its rule's kind of ARN only from level 3", () => {
+  const queued = (level: number, value: string) => {
+    const rows = new MemoryRows(level);
+    rows.put(WEBHOOKS, 'hook', HOOK);
+    const rule = { ...ruleOf('a'), target: ['Queue', 'arn:minio:sqs::hook:webhook'] as const };
+    const row = { ...CHANGE.row, attrs: { metadata: [['n', value] as const] } };
+    noteChange(rows, rows.newBucket({ notifications: [rule] }), { ...CHANGE, row });
+    return rows.all(EVENTS).flatMap(({ event, hasMinioArn }) => [hasMinioArn, event.metadata]);
+  };
+  assert.deepEqual(queued(2, 'v'), [undefined, undefined]);
+  assert.deepEqual(queued(3, 'v'), [true, [['n', 'v']]]);
+  assert.deepEqual(queued(3, 'v'.repeat(4096)), [true, undefined]);
 });

@@ -1,8 +1,10 @@
 /** Queues an event in the log entry of its change (spec: O-33, O-33a). */
 import { numberKey, textKey } from '../../db/keys.js';
+import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { type BucketEvent, type EventName, isWanted } from '../../model/events.js';
+import type { Pairs } from '../../model/namespace.js';
 import type { Caller } from '../../rpc/api/om-api.js';
 import { STORE_ID } from './buckets.js';
 import { nextId } from './counters.js';
@@ -11,6 +13,7 @@ import {
   ACCESS_KEYS,
   type Bucket,
   EVENTS,
+  type EventRow,
   FEED,
   FEED_STATE,
   type KeyRow,
@@ -24,6 +27,9 @@ import { versionIdOf } from './versions.js';
 
 /** How far a listener may fall behind. */
 export const FEED_EVENTS = 10_000;
+
+/** Bounds the feed, the backlogs and their pages. Over S3, metadata has at most 2 KiB. */
+const MAX_EVENT_PAIRS_CHARACTERS = 4096;
 
 export interface Change {
   readonly name: EventName;
@@ -47,10 +53,12 @@ export function noteChange(tx: Transaction, bucket: Bucket, change: Change): voi
   if (!rules?.length && !isWatched) return;
   const event = eventOf(tx, bucket, change);
   const served = new Set<string>();
-  for (const { webhook: name, id: ruleId } of rules ?? []) {
+  for (const { webhook: name, id: ruleId, target } of rules ?? []) {
     const webhook = served.has(name) ? undefined : tx.get(WEBHOOKS, textKey(name));
     served.add(name);
-    if (webhook !== undefined) enqueue(tx, webhook, event, ruleId);
+    if (webhook === undefined) continue;
+    const hasMinioArn = levelOf(tx) >= 3 && target?.[1].startsWith('arn:minio:');
+    enqueue(tx, webhook, { event, ruleId, ...(hasMinioArn && { hasMinioArn }) });
   }
   if (feed === undefined || !isWatched) return;
   tx.put(FEED, numberKey(feed.end), { bucketId: bucket.id, event });
@@ -58,11 +66,12 @@ export function noteChange(tx: Transaction, bucket: Bucket, change: Change): voi
   tx.put(FEED_STATE, '', { ...feed, end: feed.end + 1 });
 }
 
-function enqueue(tx: Transaction, webhook: WebhookRow, event: BucketEvent, ruleId: string): void {
+function enqueue(tx: Transaction, webhook: WebhookRow, row: EventRow): void {
+  const { event } = row;
   const { id, name, maxBacklog } = webhook;
   const { length, dropped } = queueOf(tx, id);
   if (length < maxBacklog) {
-    tx.put(EVENTS, pairKey(id, event.sequence), { event, ruleId });
+    tx.put(EVENTS, pairKey(id, event.sequence), row);
     tx.put(QUEUES, numberKey(id), { length: length + 1, dropped });
   } else if (webhook.dropsWhenFull || event.name.startsWith('ObjectAccessed')) {
     tx.put(QUEUES, numberKey(id), { length, dropped: dropped + 1 });
@@ -74,6 +83,24 @@ function enqueue(tx: Transaction, webhook: WebhookRow, event: BucketEvent, ruleI
       { details: { s3Code: 'SlowDown' } },
     );
   }
+}
+
+/** Takes those of the events out of a webhook's queue that are still in it, and counts them. */
+export function dequeue(
+  tx: Transaction,
+  id: number,
+  sequences: readonly number[],
+  why: 'delivered' | 'dropped',
+): number {
+  const keys = [...new Set(sequences)].map((one) => pairKey(id, one));
+  const queued = keys.filter((key) => tx.get(EVENTS, key));
+  for (const key of queued) tx.delete(EVENTS, key);
+  const { length, dropped } = queueOf(tx, id);
+  tx.put(QUEUES, numberKey(id), {
+    length: length - queued.length,
+    dropped: dropped + (why === 'dropped' ? queued.length : 0),
+  });
+  return queued.length;
 }
 
 function eventOf(tx: Transaction, bucket: Bucket, change: Change): BucketEvent {
@@ -93,5 +120,14 @@ function eventOf(tx: Transaction, bucket: Bucket, change: Change): BucketEvent {
     ...(by.sourceIp !== undefined && { sourceIp: by.sourceIp }),
     ...(bucket.versioning && { versionId: versionIdOf(row) }),
     ...(!isRemoval && { size: row.size, etag: etagOf(row), ...(contentType && { contentType }) }),
+    ...(!isRemoval && levelOf(tx) >= 3 && attributesOf(row)),
   };
+}
+
+function attributesOf({ attrs }: KeyRow): Pick<BucketEvent, 'headers' | 'metadata'> {
+  const isShown = (pairs: Pairs): boolean =>
+    pairs.length > 0 && pairs.flat().join('').length <= MAX_EVENT_PAIRS_CHARACTERS;
+  const headers = attrs?.headers?.filter(([name]) => name !== 'content-type') ?? [];
+  const metadata = attrs?.metadata ?? [];
+  return { ...(isShown(headers) && { headers }), ...(isShown(metadata) && { metadata }) };
 }

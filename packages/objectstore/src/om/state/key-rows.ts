@@ -79,6 +79,7 @@ export function describeKey(key: string, row: KeyRow): Omit<KeyInfo, 'blocks'> {
   const protection = [
     row.lock && { lock: row.lock },
     row.cipher && { encryption: row.cipher.kind },
+    row.cipher?.kms && { kms: row.cipher.kms },
   ];
   return Object.assign(summaryOf(key, row), details, row.attrs, ...protection);
 }

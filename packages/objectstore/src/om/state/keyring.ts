@@ -36,6 +36,10 @@ export class Keyring {
     return this.#masterKeys.map(({ id }) => id);
   }
 
+  get names(): string[] {
+    return this.#masterKeys.map(({ name }) => name);
+  }
+
   /** Those after the first that a rotation has yet to replace, such as a lost one that is back. */
   neededIds(rows: Rows): string[] {
     const used = storeKeysOf(rows).map(({ masterKeyId }) => masterKeyId);

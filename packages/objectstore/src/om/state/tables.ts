@@ -148,6 +148,8 @@ export interface QueueRow {
 export interface EventRow {
   readonly event: BucketEvent;
   readonly ruleId: string;
+  /** How its rule names the webhook. From level 3. */
+  readonly hasMinioArn?: true;
 }
 
 export interface PartRow {

@@ -1,8 +1,8 @@
-/** The methods of the OM for object lock, encryption and events. They all need level 2. */
+/** The methods of the OM for object lock, encryption and events. They need level 2 or more. */
 import type { BucketEvent } from '../../model/events.js';
-import type { ObjectLock } from '../../model/namespace.js';
+import type { KmsEncryption, ObjectLock } from '../../model/namespace.js';
 import type { Empty } from '../control/service.js';
-import type { BucketRef, VersionRef } from './om-api.js';
+import type { BucketRef, Page, VersionRef } from './om-api.js';
 
 /** The key of an object's bytes. */
 export interface Cipher {
@@ -12,6 +12,8 @@ export interface Cipher {
    * and the OM seals it before it is logged.
    */
   readonly key: string;
+  /** From level 3. */
+  readonly kms?: KmsEncryption;
 }
 
 /** Where events go. Only an administrator can define one. */
@@ -25,6 +27,25 @@ export interface Webhook {
   readonly maxBacklog?: number | undefined;
   /** With a full backlog, events are dropped. By default the changes are refused instead. */
   readonly dropsWhenFull?: boolean | undefined;
+  /**
+   * The records that it gets. With `by-arn`, a rule with MinIO's ARN sends MinIO's, and any other
+   * Amazon's. Default: its present format, which is `by-arn` for a new webhook and `amazon` for one
+   * from 0.2.0.
+   */
+  readonly format?: 'by-arn' | 'amazon' | 'minio' | undefined;
+}
+
+/** Why the events of a key wait: the webhook has not taken the first of them. */
+export interface EventFailure {
+  /** Since the OM's leader was elected. */
+  readonly attempts: number;
+  /** Of the last attempt. */
+  readonly reason: string;
+}
+
+/** An event in the backlog of a webhook. */
+export interface WaitingEvent extends BucketEvent {
+  readonly failure?: EventFailure;
 }
 
 export interface WebhookStatus extends Omit<Webhook, 'token' | 'maxBacklog'> {
@@ -48,6 +69,8 @@ export interface ProtectionCommands {
   putWebhook(args: { webhook: Webhook }): Empty;
   /** Fails with `PreconditionFailed` while events wait, unless they are to be dropped. */
   removeWebhook(args: { name: string; dropsBacklog?: boolean }): { dropped: number };
+  /** Takes events out of a backlog, and counts them as dropped. From level 3. */
+  dropEvents(args: { name: string; sequences: readonly number[] }): { dropped: number };
   /** Queues the event of a read. */
   noteAccess(args: VersionRef & { method: 'Get' | 'Head' }): Empty;
   /**
@@ -89,6 +112,15 @@ export interface OmKeys {
     neededIds?: readonly string[];
     lockedOut?: LockedOut | undefined;
   };
-  /** Fails, with the next step, unless the store can encrypt. Only the leader replies. */
-  prepareEncryption(args: Empty): Empty;
+  /**
+   * Fails, with the next step, unless the store can encrypt. Only the leader replies, from level 3
+   * on with the names of its master keys, the current one first.
+   */
+  prepareEncryption(args: Empty): { keyNames?: readonly string[] };
+}
+
+/** What the leader replies without the log. */
+export interface OmDelivery {
+  /** The backlog of a webhook, from the event after the sequence `after` on. */
+  listWaitingEvents(args: { name: string; after: number; limit: number }): Page<WaitingEvent>;
 }

@@ -5,6 +5,7 @@ import type { InlineBytes } from '../../model/inline.js';
 import type {
   Grant,
   KeyAttributes,
+  KmsEncryption,
   ObjectChecksum,
   ObjectLock,
   Pairs,
@@ -161,6 +162,8 @@ export interface WriteCommands {
       Protection & {
         source: VersionRef;
         sourceObjectId?: number;
+        /** For a source under the store's key. Default: that of the source. From level 3. */
+        kms?: KmsEncryption | null;
         owner: string;
         /** Default: those of the source. */
         attributes?: KeyAttributes;

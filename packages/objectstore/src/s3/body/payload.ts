@@ -63,6 +63,10 @@ export class RequestPayload implements Payload {
     if (mode.startsWith('STREAMING-')) {
       this.#decoder = decoderFor(mode, options.verifier);
       this.length = countOf(headers, 'x-amz-decoded-content-length');
+      if (this.length === undefined) {
+        const message = 'An aws-chunked body needs the header x-amz-decoded-content-length.';
+        throw new S3Error('MissingContentLength', message);
+      }
     } else {
       this.length = countOf(headers, 'content-length');
       if (mode !== 'UNSIGNED-PAYLOAD') this.#sha256 = mode.toLowerCase();

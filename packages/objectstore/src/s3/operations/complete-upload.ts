@@ -67,10 +67,9 @@ export async function completeMultipartUpload(call: BucketCall): Promise<Reply> 
     etagXml(written.etag),
     checksumXml(written.checksum),
   );
-  return {
-    headers: [...writtenHeaders(bucket, key, written), ...storeHeaders(call.upload?.cipher?.kind)],
-    xml,
-  };
+  const cipher = call.upload?.cipher;
+  const ofCipher = cipher?.kind === 'store' ? storeHeaders(cipher.kms) : [];
+  return { headers: [...writtenHeaders(bucket, key, written), ...ofCipher], xml };
 }
 
 /** Readers verify the checksum of each part by its number, so such an upload has no gaps. */
@@ -127,7 +126,7 @@ async function contentOf(call: BucketCall, parts: Completion['parts']) {
   }
   const [missing] = etags.keys();
   if (missing === undefined) {
-    const dataKey = openCipher(call, call.upload?.cipher)?.dataKey;
+    const dataKey = openCipher(call, call.upload?.cipher, 'upload')?.dataKey;
     return { blocks, parts: sizes, dataKey, size: sizes.reduce((sum, { size }) => sum + size, 0) };
   }
   throw new S3Error('InvalidPart', `Part ${missing} cannot be verified. Upload it again.`);

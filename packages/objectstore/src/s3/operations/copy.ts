@@ -1,13 +1,8 @@
 /** CopyObject, which shares the blocks of its source where it can, and UploadPartCopy. */
 import { forVersion } from '../../model/access/actions.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import {
-  type BucketInfo,
-  type ChecksumAlgorithm,
-  NULL_VERSION,
-  S3_VOLUME,
-  STORAGE_CLASS,
-} from '../../model/namespace.js';
+import { multipartChecksum, supportsType } from '../../model/multipart-checksums.js';
+import { type BucketInfo, NULL_VERSION, S3_VOLUME, STORAGE_CLASS } from '../../model/namespace.js';
 import { CURRENT, type FoundKey, type ReadOptions, type Written } from '../../rpc/api/om-api.js';
 import { authorizeRead, may, type Subject } from '../access.js';
 import { checksumValueXml, checksumXml, requestedAlgorithm } from '../body/checksums.js';
@@ -19,7 +14,7 @@ import type { Reply } from '../http/reply.js';
 import { checkKey, type Headers, splitBucket, versionIdOf } from '../http/request.js';
 import { etagXml, leaf, root } from '../xml/write.js';
 import { checkCopyConditions, writeConditions } from './conditions.js';
-import { openCipher, SOURCE_SSE, SSE } from './encryption.js';
+import { encryptsByDefault, openCipher, SOURCE_SSE, SSE } from './encryption.js';
 import { writePart } from './multipart.js';
 import { missingObject, writtenHeaders } from './object-headers.js';
 import { argumentsOf, describeNewObject, type NewObject, writeObject } from './put-object.js';
@@ -93,7 +88,7 @@ async function findSource(call: BucketCall, wanted: ReadOptions): Promise<Source
   }
   if (object === undefined || object.isDeleteMarker) throw missingObject(key, versionId);
   checkCopyConditions(request.headers, object);
-  const dataKey = openCipher(call, object.cipher, SOURCE_SSE)?.dataKey;
+  const dataKey = openCipher(call, object.cipher, 'source')?.dataKey;
   return { bucket, object: { ...object, dataKey }, subject, key, versionId };
 }
 
@@ -115,15 +110,32 @@ function isReplaced(headers: Headers, name: string): boolean {
   throw invalidArgument(name, `${name} must be COPY or REPLACE.`);
 }
 
-async function newChecksum(call: BucketCall, source: Source, algorithm: ChecksumAlgorithm) {
-  const { object } = source;
-  const { checksum } = object;
-  if (checksum?.algorithm === algorithm && checksum.type === 'FULL_OBJECT') return checksum;
-  return await withHeartbeat(
-    call,
-    sourceHeaders(source),
-    calculateChecksum(call, object, algorithm),
-  );
+/** The source once more, with its blocks and all its parts. */
+async function wholeSource(call: BucketCall, named: Source): Promise<Source['object']> {
+  const { object } = await findSource(call, { withBlocks: true });
+  if (object.objectId === named.object.objectId) return object;
+  throw new StoreError('PreconditionFailed', 'the source was overwritten', {
+    details: { sourceChanged: true },
+  });
+}
+
+/**
+ * Undefined if the copy has the checksum of its source. A copy is one write, so its checksum is
+ * that of all its bytes. A CRC follows from those of the parts, and the others need the bytes.
+ */
+async function newChecksum(call: BucketCall, source: Source) {
+  const { checksum } = source.object;
+  const algorithm = requestedAlgorithm(call.request.headers) ?? checksum?.algorithm;
+  if (algorithm === undefined) return undefined;
+  if (checksum?.algorithm === algorithm && checksum.type === 'FULL_OBJECT') return undefined;
+  const object = await wholeSource(call, source);
+  const combined =
+    object.parts && supportsType(algorithm, 'FULL_OBJECT')
+      ? multipartChecksum(algorithm, 'FULL_OBJECT', object.parts)
+      : undefined;
+  if (combined !== undefined) return combined;
+  const work = calculateChecksum(call, object, algorithm);
+  return await withHeartbeat(call, sourceHeaders(source), work);
 }
 
 export async function copyObject(call: BucketCall): Promise<Reply> {
@@ -144,7 +156,7 @@ async function copyOnce(call: BucketCall): Promise<Reply> {
   const hasMetadata = isReplaced(headers, 'x-amz-metadata-directive');
   const hasTags = isReplaced(headers, 'x-amz-tagging-directive');
   const algorithm = requestedAlgorithm(headers);
-  const source = await findSource(call, algorithm ? { withBlocks: true } : { select: {} });
+  const source = await findSource(call, { select: {} });
   const { object, versionId } = source;
   const isItself = source.bucket.id === call.bucket.id && source.key === key && !versionId;
   const changesMore = [
@@ -153,7 +165,8 @@ async function copyOnce(call: BucketCall): Promise<Reply> {
     `${SSE}-customer-key`,
     `${SOURCE_SSE}-customer-key`,
   ].some((name) => headers.has(name));
-  if (isItself && !hasMetadata && !hasTags && !algorithm && !changesMore) {
+  const isChange = hasMetadata || hasTags || algorithm || changesMore || encryptsByDefault(call);
+  if (isItself && !isChange) {
     const message = 'A copy of an object onto itself must change something, such as its metadata.';
     throw new S3Error('InvalidRequest', message);
   }
@@ -197,12 +210,12 @@ function withMetadataOf({ headers = [], metadata = [] }: FoundKey, target: NewOb
 
 async function shareBlocks(call: BucketCall, source: Source, target: NewObject): Promise<Written> {
   const { headers } = call.request;
-  const algorithm = requestedAlgorithm(headers);
-  const checksum = algorithm && (await newChecksum(call, source, algorithm));
+  const checksum = await newChecksum(call, source);
+  const kms = target.encryption?.cipher.kms ?? (source.object.kms && null);
   const encryption = source.object.encryption === 'customer' ? target.encryption : undefined;
   return await call.services.om.call('copyKey', {
     ...argumentsOf(call, { ...target, encryption }),
-    ...compact({ checksum, conditions: writeConditions(headers) }),
+    ...compact({ checksum, kms, conditions: writeConditions(headers) }),
     source: compact({
       ...bucketRef(call, source.bucket),
       key: source.key,
@@ -215,12 +228,7 @@ async function shareBlocks(call: BucketCall, source: Source, target: NewObject):
 /** For a copy that is encrypted in another way than its source, or has another redundancy. */
 async function copyBytes(call: BucketCall, named: Source, target: NewObject): Promise<Written> {
   const { headers } = call.request;
-  const { object } = await findSource(call, { withBlocks: true });
-  if (object.objectId !== named.object.objectId) {
-    throw new StoreError('PreconditionFailed', 'the source was overwritten', {
-      details: { sourceChanged: true },
-    });
-  }
+  const object = await wholeSource(call, named);
   // A copy onto itself must not undo a write that came in between.
   const isItself =
     named.bucket.id === call.bucket.id && named.key === target.key && !named.versionId;

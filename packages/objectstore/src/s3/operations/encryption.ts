@@ -1,21 +1,36 @@
-/** Encryption at rest: with the store's key (SSE-S3), or with one that the client sends (SSE-C). */
+/** Encryption at rest: with the store's key (SSE-S3, SSE-KMS), or with the client's (SSE-C). */
 import { hash } from 'node:crypto';
 import { newStoreCipher } from '../../client/data/encryption.js';
 import { isLoopback } from '../../model/address.js';
+import type { KmsEncryption } from '../../model/namespace.js';
 import { KEY_BYTES, seal, unseal } from '../../model/sealing.js';
 import type { Cipher } from '../../rpc/api/protection-api.js';
 import { readXml } from '../body/transfer.js';
 import { type BucketCall, type Call, changeBucket, requireCurrent } from '../call.js';
+import { compact } from '../compact.js';
 import { invalidArgument, notImplemented, S3Error } from '../errors.js';
 import { isForwardedSecurely } from '../http/client-address.js';
 import type { Reply } from '../http/reply.js';
 import type { Headers } from '../http/request.js';
 import { ENCRYPTION } from '../xml/documents.js';
 import { element, leaf, root } from '../xml/write.js';
+import {
+  CONTEXT,
+  checkedKeyId,
+  contextHeaders,
+  isBucketKeyAsked,
+  KEY_ID,
+  KMS,
+  kmsHeaders,
+} from './kms.js';
 
 export const SSE = 'x-amz-server-side-encryption';
 export const SOURCE_SSE = 'x-amz-copy-source-server-side-encryption';
 const PURPOSE = 'object';
+/** The level of the OM that stores how the store's key was asked for. */
+const KMS_LEVEL = 3;
+/** The headers that ask for the store's key. */
+export const STORE_KEY_HEADERS = [SSE, KEY_ID, CONTEXT];
 
 /** An object's key, ready for use, with the headers that tell the client of it. */
 export interface OpenCipher {
@@ -23,9 +38,6 @@ export interface OpenCipher {
   readonly dataKey: Buffer;
   readonly headers: readonly string[];
 }
-
-const STORE_HEADERS = [SSE, 'AES256'];
-const noKeyService = (): S3Error => notImplemented('an external key service (aws:kms). Use AES256');
 
 /** The client's key, if the request has one. */
 function customerKeyOf(call: Call, headers: Headers, prefix: string) {
@@ -48,6 +60,37 @@ function customerKeyOf(call: Call, headers: Headers, prefix: string) {
   return { key, headers: [`${SSE}-customer-algorithm`, algorithm, `${SSE}-customer-key-MD5`, md5] };
 }
 
+const noDoubleEncryption = (): S3Error => notImplemented('aws:kms:dsse. Use aws:kms or AES256');
+
+/** The algorithm that the headers ask for, if they do not contradict each other. */
+function askedAlgorithm(headers: Headers, hasCustomerKey: boolean): string | undefined {
+  const asked = headers.get(SSE);
+  if (asked !== undefined && hasCustomerKey) {
+    throw invalidArgument(SSE, "Ask for the store's key or send your own, and not both.");
+  }
+  if (asked === `${KMS}:dsse`) throw noDoubleEncryption();
+  if (asked !== undefined && asked !== 'AES256' && asked !== KMS) {
+    throw invalidArgument(SSE, `${SSE} must be AES256 or ${KMS}.`);
+  }
+  const ofKms = [KEY_ID, CONTEXT].find((name) => headers.has(name));
+  if (ofKms === undefined || asked === KMS) return asked;
+  throw invalidArgument(SSE, `${ofKms} needs the header ${SSE}: ${KMS}.`);
+}
+
+/** The request comes first, then the bucket's default, and then the gateway's. */
+async function kmsOfWrite(call: BucketCall, headers: Headers): Promise<KmsEncryption | undefined> {
+  const { isEncrypted, encryptionRule: rule = {} } = call.bucket;
+  const asked = headers.get(SSE);
+  const hasBucketKey = isBucketKeyAsked(headers) ?? rule.hasBucketKey;
+  const isDefault = isEncrypted ? rule.isKms : call.level >= KMS_LEVEL;
+  if (asked === undefined ? !isDefault : asked !== KMS) return undefined;
+  requireCurrent(call, KMS, KMS_LEVEL);
+  // The key of a default was checked when that was set, and may have been rotated out since.
+  const ofDefault = asked === undefined ? rule.keyId : undefined;
+  const keyId = ofDefault ?? (await checkedKeyId(call, headers.get(KEY_ID)));
+  return { keyId, ...(hasBucketKey && { hasBucketKey }) };
+}
+
 /**
  * How a new object is to be encrypted. With `dataKey`, a client's key seals that and no new one.
  */
@@ -56,25 +99,28 @@ export async function cipherOfWrite(
   headers: Headers,
   dataKey?: Buffer,
 ): Promise<OpenCipher | undefined> {
-  const asked = headers.get(SSE);
   const customer = customerKeyOf(call, headers, SSE);
-  if (asked === undefined && customer === undefined && !call.bucket.isEncrypted) return undefined;
-  if (asked !== undefined && customer !== undefined) {
-    throw invalidArgument(SSE, "Ask for the store's key or send your own, and not both.");
-  }
-  if (asked?.startsWith('aws:kms')) throw noKeyService();
-  if (asked !== undefined && asked !== 'AES256')
-    throw invalidArgument(SSE, `${SSE} must be AES256.`);
+  const asked = askedAlgorithm(headers, customer !== undefined);
+  if (asked === undefined && customer === undefined && !encryptsByDefault(call)) return undefined;
   requireCurrent(call, 'encryption');
   const { random } = call.services.runtime;
   const fresh = newStoreCipher(random);
   if (customer === undefined) {
     await call.services.prepareEncryption();
-    return { ...fresh, headers: STORE_HEADERS };
+    const kms = await kmsOfWrite(call, headers);
+    return {
+      cipher: { ...fresh.cipher, ...(kms && { kms }) },
+      dataKey: fresh.dataKey,
+      headers: [...storeHeaders(kms), ...contextHeaders(headers)],
+    };
   }
   const kept = dataKey ?? fresh.dataKey;
   const cipher = { kind: 'customer', key: seal(customer.key, PURPOSE, kept, random) } as const;
   return { cipher, dataKey: kept, headers: customer.headers };
+}
+
+export function encryptsByDefault({ bucket, services }: BucketCall): boolean {
+  return bucket.isEncrypted === true || services.encryptsAll;
 }
 
 /**
@@ -84,13 +130,18 @@ export async function cipherOfWrite(
 export function openCipher(
   call: Call,
   cipher: Cipher | undefined,
-  prefix = SSE,
+  subject: 'object' | 'source' | 'upload' = 'object',
 ): OpenCipher | undefined {
+  const prefix = subject === 'source' ? SOURCE_SSE : SSE;
   const customer = customerKeyOf(call, call.request.headers, prefix);
   if (cipher?.kind !== 'customer') {
     if (customer === undefined) {
       return (
-        cipher && { cipher, dataKey: Buffer.from(cipher.key, 'base64'), headers: STORE_HEADERS }
+        cipher && {
+          cipher,
+          dataKey: Buffer.from(cipher.key, 'base64'),
+          headers: storeHeaders(cipher.kms),
+        }
       );
     }
     throw new S3Error(
@@ -106,11 +157,15 @@ export function openCipher(
   }
   const dataKey = unseal(customer.key, PURPOSE, cipher.key);
   if (dataKey !== undefined) return { cipher, dataKey, headers: customer.headers };
-  throw invalidArgument(`${prefix}-customer-key`, 'The object is encrypted with another key.');
+  if (subject === 'upload') {
+    throw new S3Error('InvalidRequest', 'The upload was started with another key. Send that one.');
+  }
+  throw new S3Error('AccessDenied', 'The object is encrypted with another key. Send that one.');
 }
 
-export function storeHeaders(kind: Cipher['kind'] | undefined): readonly string[] {
-  return kind === 'store' ? STORE_HEADERS : [];
+/** The headers of an object that is encrypted with the store's key. */
+export function storeHeaders(kms: KmsEncryption | undefined): string[] {
+  return kms === undefined ? [SSE, 'AES256'] : [SSE, KMS, ...kmsHeaders(kms)];
 }
 
 export function getBucketEncryption({ bucket }: BucketCall): Reply {
@@ -118,23 +173,38 @@ export function getBucketEncryption({ bucket }: BucketCall): Reply {
     const message = 'The server side encryption configuration was not found';
     throw new S3Error('ServerSideEncryptionConfigurationNotFoundError', message);
   }
-  const rule = element('ApplyServerSideEncryptionByDefault', leaf('SSEAlgorithm', 'AES256'));
+  const { isKms, keyId, hasBucketKey = false } = bucket.encryptionRule ?? {};
+  const rule = element(
+    'ApplyServerSideEncryptionByDefault',
+    leaf('SSEAlgorithm', isKms ? KMS : 'AES256'),
+    leaf('KMSMasterKeyID', keyId),
+  );
   return {
     xml: root(
       'ServerSideEncryptionConfiguration',
-      element('Rule', rule, leaf('BucketKeyEnabled', false)),
+      element('Rule', rule, leaf('BucketKeyEnabled', hasBucketKey)),
     ),
   };
 }
 
 export async function putBucketEncryption(call: BucketCall): Promise<Reply> {
   const { Rule } = await readXml(call, ENCRYPTION);
-  const { SSEAlgorithm: algorithm, KMSMasterKeyID: keyId } =
-    Rule.ApplyServerSideEncryptionByDefault;
-  if (algorithm !== 'AES256') throw noKeyService();
-  if (keyId) throw invalidArgument('KMSMasterKeyID', 'AES256 takes no KMSMasterKeyID.');
+  const { SSEAlgorithm: algorithm, KMSMasterKeyID } = Rule.ApplyServerSideEncryptionByDefault;
+  // Tools send an empty element for no key.
+  const keyId = KMSMasterKeyID?.trim() || undefined;
+  const isKms = algorithm === KMS || undefined;
+  if (algorithm === `${KMS}:dsse`) throw noDoubleEncryption();
+  if (keyId && !isKms) throw invalidArgument('KMSMasterKeyID', 'AES256 takes no KMSMasterKeyID.');
   requireCurrent(call, 'encryption');
-  await call.services.prepareEncryption();
-  await changeBucket(call, 'encryption', { isEncrypted: true });
+  if (isKms) requireCurrent(call, KMS, KMS_LEVEL);
+  await checkedKeyId(call, keyId);
+  const encryptionRule = compact({
+    isKms,
+    keyId,
+    hasBucketKey: Rule.BucketKeyEnabled || undefined,
+  });
+  // During an upgrade, BucketKeyEnabled is accepted and not stored, as by 0.2.0.
+  const hasRule = call.level >= KMS_LEVEL && Object.keys(encryptionRule).length > 0;
+  await changeBucket(call, 'encryption', { isEncrypted: true, ...(hasRule && { encryptionRule }) });
   return {};
 }

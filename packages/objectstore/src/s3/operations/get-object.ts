@@ -13,7 +13,7 @@ import type { Reply } from '../http/reply.js';
 import { countOf, type Headers } from '../http/request.js';
 import { element, leaf, root } from '../xml/write.js';
 import { checkReadConditions, READ_CONDITIONS } from './conditions.js';
-import { openCipher, SSE, storeHeaders } from './encryption.js';
+import { openCipher, STORE_KEY_HEADERS, storeHeaders } from './encryption.js';
 import { MAX_PAGE_ENTRIES, storageClassXml } from './listing.js';
 import {
   addMetadata,
@@ -47,7 +47,8 @@ function overridesOf({ request, accessKey }: BucketCall): Headers | undefined {
 export async function getObject(call: BucketCall): Promise<Reply | undefined> {
   const { request, bucket, exchange } = call;
   const object = objectOf(call);
-  if (request.headers.has(SSE)) throw invalidArgument(SSE, `A read takes no ${SSE}.`);
+  const ofWrite = STORE_KEY_HEADERS.find((name) => request.headers.has(name));
+  if (ofWrite !== undefined) throw invalidArgument(ofWrite, `A read takes no ${ofWrite}.`);
   const encryption = openCipher(call, object.cipher);
   const headers = versionHeaders(bucket, object.versionId);
   headers.push('ETag', `"${object.etag}"`, 'Last-Modified', httpDate(object.modifiedMs));
@@ -61,7 +62,7 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
   if (isPartial) headers.push('Content-Range', `bytes ${start}-${end - 1}/${object.size}`);
   headers.push(...tagHeaders(call, object));
   if (object.storageClass) headers.push(STORAGE_CLASS, object.storageClass);
-  if (object.encryption) headers.push(...(encryption?.headers ?? storeHeaders(object.encryption)));
+  if (object.encryption) headers.push(...(encryption?.headers ?? storeHeaders(object.kms)));
   if (object.lock) headers.push(...lockHeaders(call, object));
   if (request.query.has('partNumber') && partCountOf(object) > 0) {
     headers.push('x-amz-mp-parts-count', String(partCountOf(object)));

@@ -17,7 +17,7 @@ import { httpDate, isoDate } from '../http/encoding.js';
 import { NO_CONTENT, type Reply } from '../http/reply.js';
 import { countOf, partNumberOf } from '../http/request.js';
 import { element, etagXml, leaf, root, userXml } from '../xml/write.js';
-import { openCipher, SSE } from './encryption.js';
+import { openCipher, SSE, STORE_KEY_HEADERS } from './encryption.js';
 import { MAX_PAGE_ENTRIES, STORAGE_CLASS_XML } from './listing.js';
 import { ruleIdText } from './object-headers.js';
 import { argumentsOf, describeNewObject } from './put-object.js';
@@ -69,8 +69,11 @@ export async function writePart(
   if (partNumber === undefined) throw invalidArgument('partNumber', 'A part needs a partNumber.');
   const ref = uploadRef(call);
   const upload: FoundUpload = call.upload ?? (await om.call('getMultipartUpload', ref));
-  const encryption = openCipher(call, upload.cipher);
-  if (encryption === undefined && call.request.headers.has(SSE)) {
+  const encryption = openCipher(call, upload.cipher, 'upload');
+  if (
+    encryption === undefined &&
+    STORE_KEY_HEADERS.some((name) => call.request.headers.has(name))
+  ) {
     throw invalidArgument(SSE, 'Ask for encryption when the upload starts.');
   }
   const algorithm = upload.checksumAlgorithm ?? payload.algorithm;

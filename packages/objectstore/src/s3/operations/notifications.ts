@@ -1,6 +1,6 @@
 /** The rules that send a bucket's events to webhooks, and MinIO's call that listens to them. */
 import { isEventPattern, listen } from '../../client/keys/listening.js';
-import { eventRecord } from '../../model/events.js';
+import { minioRecord } from '../../model/event-records.js';
 import { type NotificationRule, S3_VOLUME } from '../../model/namespace.js';
 import { callerOf } from '../../rpc/api/om-api.js';
 import { authorize } from '../access.js';
@@ -75,12 +75,19 @@ export async function putBucketNotification(call: BucketCall): Promise<Reply> {
     if (webhook === undefined)
       throw invalidArgument(kind, 'Name a webhook as arn:minio:sqs::NAME:webhook.');
     const id = rule.Id || `rule-${index + 1}`;
+    // Tools write back the rules that they have read. A declared one is shown with MinIO's ARN, and
+    // must not get MinIO's records by that.
+    const isDeclared =
+      arn === `arn:minio:sqs::${webhook}:webhook` &&
+      call.bucket.notifications?.some(
+        (one) => one.id === rule.Id && one.webhook === webhook && one.target === undefined,
+      );
     return {
       id,
       webhook,
       events: checkedEvents(rule.Event),
       ...filterOf(rule.Filter),
-      target: [kind, arn],
+      ...(!isDeclared && { target: [kind, arn] }),
     };
   });
   if (notifications.length > MAX_RULES)
@@ -129,9 +136,7 @@ export async function listenToEvents(call: Call): Promise<undefined> {
     let sentMs = Number.NEGATIVE_INFINITY;
     for await (const events of batches) {
       if (services.isClosing()) break;
-      const Records = events
-        .filter(({ volume }) => volume === S3_VOLUME)
-        .map((event) => ({ ...eventRecord(event, 'Config'), eventName: `s3:${event.name}` }));
+      const Records = events.filter(({ volume }) => volume === S3_VOLUME).map(minioRecord);
       if (Records.length === 0 && clock.nowMs() - sentMs < services.settings.heartbeatMs) continue;
       // MinIO's clients take a line without records for a sign of life.
       const lines = Records.map((record) => JSON.stringify({ Records: [record] }));

@@ -52,6 +52,10 @@ export function getPublicAccessBlock({ bucket: { publicAccessBlock: block } }: B
 
 export async function putPublicAccessBlock(call: BucketCall): Promise<Reply> {
   const xml = await readXml(call, PUBLIC_ACCESS_BLOCK);
+  if (Object.values(xml).every((value) => value === undefined)) {
+    const message = 'Must specify at least one configuration. DeletePublicAccessBlock removes all.';
+    throw new S3Error('InvalidRequest', message);
+  }
   const publicAccessBlock = {
     blockPublicAcls: xml.BlockPublicAcls ?? false,
     ignorePublicAcls: xml.IgnorePublicAcls ?? false,

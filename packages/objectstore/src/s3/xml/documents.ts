@@ -168,7 +168,8 @@ export const OBJECT_LOCK = {
   roots: ['ObjectLockConfiguration'],
   shape: elements({
     ObjectLockEnabled: required(oneOf('Enabled')),
-    Rule: optional(elements({ DefaultRetention: optional(DEFAULT_RETENTION) })),
+    // Only a document without a Rule removes the default.
+    Rule: optional(elements({ DefaultRetention: required(DEFAULT_RETENTION) })),
   }),
 };
 
@@ -194,7 +195,7 @@ export const ENCRYPTION = {
       elements({
         BlockedEncryptionTypes: unsupported('blocking types of encryption. Use a policy'),
         ApplyServerSideEncryptionByDefault: required(DEFAULT_ENCRYPTION),
-        // It saves calls to a key service, and so means nothing for AES256.
+        // It saves calls to a key service. Here it is only stored and shown.
         BucketKeyEnabled: optional(boolean),
       }),
     ),

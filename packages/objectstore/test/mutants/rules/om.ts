@@ -6,8 +6,8 @@ export const OM_ROWS: readonly Row[] = [
   [
     'an event is forgotten although its webhook has failed',
     'om/leader/event-delivery.ts',
-    'this.#deps.postJson({ url, body, ...authorization }, signal)',
-    'this.#deps.postJson({ url, body, ...authorization }, signal).catch(() => undefined)',
+    'this.#post(webhook, row)',
+    'this.#post(webhook, row).catch(() => undefined)',
   ],
   [
     'the leader trusts its own clock alone',

@@ -226,7 +226,7 @@ export class Change {
       bucket: bucket.name,
       key: kind === 'directory' ? `${key}/` : key,
       name,
-      ruleId: rule?.id,
+      ruleId: rule?.isMinio ? 'Config' : rule?.id,
       user: this.user ?? bucket.owner,
       timeMs: this.entry.timeMs,
       versionId: bucket.settings.versioning && version.versionId,

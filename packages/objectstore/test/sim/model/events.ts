@@ -6,7 +6,9 @@ export const WEBHOOK = { name: 'model', url: 'http://model.invalid/' };
 export type ReceivedEvent = BucketEvent & { readonly sequence: number };
 
 function textOf(event: BucketEvent): string {
-  const { bucket, key, name, ruleId, user, timeMs, versionId, size, contentType } = event;
+  const { bucket, key, name, ruleId, user, timeMs, versionId, size } = event;
+  const isDescribed = ruleId === 'Config' && size !== undefined;
+  const contentType = event.contentType ?? (isDescribed ? 'binary/octet-stream' : undefined);
   // The ETag of a directory is opaque.
   const etag = key.endsWith('/') ? undefined : event.etag;
   return JSON.stringify([
@@ -29,7 +31,7 @@ export function eventOfMessage(message: string): ReceivedEvent {
     ...s3.object,
     bucket: s3.bucket.name,
     key: decodeURIComponent(s3.object.key.replaceAll('+', ' ')),
-    name: eventName,
+    name: s3.configurationId === 'Config' ? eventName.slice('s3:'.length) : eventName,
     ruleId: s3.configurationId,
     user: userIdentity.principalId,
     timeMs: Date.parse(eventTime),

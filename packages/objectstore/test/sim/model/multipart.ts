@@ -165,7 +165,7 @@ function writePart(
 ): Plan {
   const { found, headers } = call;
   const { description, algorithm } = requireUpload(found, nameOf(call));
-  checkCustomerKey(description, headers[`${SSE}-customer-key`]);
+  checkCustomerKey(description, headers[`${SSE}-customer-key`], '400 InvalidRequest');
   const sent = ALGORITHMS.find((one) => checksumHeader(one) in headers);
   if (sent && algorithm && sent !== algorithm) refuse('400 InvalidRequest');
   const checksum: Checksum | undefined =
@@ -216,7 +216,8 @@ function complete(call: BucketCall): Plan {
     if (later && (later.algorithm || parts.some(({ checksum }) => checksum)))
       refuse('400 InvalidPartOrder');
   }
-  const isEncrypted = findUpload(found, nameOf(call))?.description.encryption === 'store';
+  const described = findUpload(found, nameOf(call))?.description;
+  const ofCipher = described?.encryption === 'store' && encryptionHeaders(described);
   return {
     method: 'completeMultipartUpload',
     commit(change) {
@@ -240,7 +241,7 @@ function complete(call: BucketCall): Plan {
       const headers = writtenHeaders(found, { ...version, tags: {} });
       return {
         status: '200',
-        headers: { ...headers, [SSE]: isEncrypted ? 'AES256' : undefined },
+        headers: { ...headers, ...ofCipher },
         body: xml({ CompleteMultipartUploadResult: result }),
       };
     },

@@ -25,6 +25,7 @@ import {
 } from './state.js';
 
 export const SSE = 'x-amz-server-side-encryption';
+export const KMS_KEY_ID = `${SSE}-aws-kms-key-id`;
 
 export function etagsOf(header: string | undefined): string[] | undefined {
   return header?.split(',').map((one) => one.trim().replaceAll('"', ''));
@@ -35,7 +36,8 @@ export function versionHeaders({ settings }: Bucket, versionId: string | undefin
   return isShown ? { 'x-amz-version-id': versionId } : {};
 }
 
-export function encryptionHeaders({ encryption, customerKey }: Description): Fields {
+export function encryptionHeaders({ encryption, customerKey, kmsKeyId }: Description): Fields {
+  if (kmsKeyId !== undefined) return { [SSE]: 'aws:kms', [KMS_KEY_ID]: kmsKeyId };
   if (customerKey === undefined) return encryption ? { [SSE]: 'AES256' } : {};
   return {
     [`${SSE}-customer-algorithm`]: 'AES256',
@@ -44,9 +46,13 @@ export function encryptionHeaders({ encryption, customerKey }: Description): Fie
 }
 
 /** A request brings a client's key exactly if the object has one, and then the same. */
-export function checkCustomerKey({ customerKey }: Description, given: string | undefined): void {
+export function checkCustomerKey(
+  { customerKey }: Description,
+  given: string | undefined,
+  ifOther = '403 AccessDenied',
+): void {
   if (customerKey === given) return;
-  refuse(customerKey && given ? '400 InvalidArgument' : '400 InvalidRequest');
+  refuse(customerKey && given ? ifOther : '400 InvalidRequest');
 }
 
 /** The object that the request names, unless that is missing or a delete marker. */

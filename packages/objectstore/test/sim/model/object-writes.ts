@@ -28,6 +28,7 @@ import {
   encryptionHeaders,
   etagsOf,
   isUnmodified,
+  KMS_KEY_ID,
   namedObject,
   SSE,
   versionHeaders,
@@ -113,6 +114,7 @@ export function describe(call: BucketCall, copiedTags?: Fields): Description {
     ...lockOf(call),
     encryption: customerKey ? 'customer' : isEncrypted ? 'store' : undefined,
     customerKey,
+    kmsKeyId: headers[KMS_KEY_ID],
   };
 }
 
@@ -220,7 +222,8 @@ function describeCopy(call: BucketCall, source: Source, isItself: boolean): Desc
     `${SSE}-customer-key`,
     SOURCE_KEY,
   ];
-  if (isItself && !hasMetadata && !hasTags && !changes.some((name) => name in headers)) {
+  const isChange = changes.some((name) => name in headers) || call.found.settings.isEncrypted;
+  if (isItself && !hasMetadata && !hasTags && !isChange) {
     refuse('400 InvalidRequest');
   }
   const copiesTags = !hasTags && Object.keys(object.tags).length > 0;
@@ -245,9 +248,8 @@ function copyObject(call: BucketCall): Plan {
     source.bucket.identity === found.identity && source.key === key && !source.versionId;
   const description = describeCopy(call, source, isItself);
   const isShared = description.encryption === object.encryption;
-  const algorithm =
-    call.headers['x-amz-checksum-algorithm'] ?? (isShared ? undefined : object.checksum?.algorithm);
-  const checksum = algorithm ? checksumOf(algorithm, bytes) : object.checksum;
+  const algorithm = call.headers['x-amz-checksum-algorithm'] ?? object.checksum?.algorithm;
+  const checksum = algorithm ? checksumOf(algorithm, bytes) : undefined;
   const hasBytes = (args: Logged): boolean =>
     args.cipher?.kind === description.encryption &&
     args.checksum?.value === checksum?.value &&

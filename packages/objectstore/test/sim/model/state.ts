@@ -35,6 +35,8 @@ export interface Description {
   readonly legalHold?: string | undefined;
   readonly encryption?: 'store' | 'customer' | undefined;
   readonly customerKey?: string | undefined;
+  /** The id of its key, if the store's was asked for as SSE-KMS. */
+  readonly kmsKeyId?: string | undefined;
 }
 
 export interface Content {
@@ -135,6 +137,8 @@ export interface CorsRule {
 
 export interface NotificationRule {
   readonly id: string;
+  /** It names the webhook by MinIO's ARN, and so sends MinIO's records. */
+  readonly isMinio: boolean;
   /** Without `s3:`. One may end with `*`. */
   readonly events: readonly string[];
   readonly prefix: string;

@@ -70,6 +70,13 @@ export function describeBodies(store: TestStore): void {
       await wire.until(/^HTTP\/1.1 411 .*MissingContentLength/s);
     });
 
+    it('S3-19: refuses aws-chunked without its decoded length', async () => {
+      const headers = chunked({ 'x-amz-decoded-content-length': undefined });
+      const body = `5\r\nhello\r\n0\r\n${HELLO_CRC}\r\n\r\n`;
+      const line = `PUT ${await store.bucket()}/k`;
+      await alice.expect('411 MissingContentLength', line, { headers, body });
+    });
+
     it('S3-19: decodes aws-chunked, and refuses a body that is not whole', async () => {
       const b = await store.bucket();
       const data = '2\r\nhe\r\n3\r\nllo\r\n';

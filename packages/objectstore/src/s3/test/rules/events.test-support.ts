@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { describe, it } from 'node:test';
+import { describe, it, type TestContext } from 'node:test';
 import { texts } from '../http-client.test-support.js';
 import { eventually, type TestStore, x } from '../store.test-support.js';
 
@@ -19,7 +19,76 @@ export function describeEvents(store: TestStore): void {
       x('QueueConfiguration', x('Queue', `arn:minio:sqs::${name}:webhook`), ...more),
     );
 
+  const { admin } = client;
+  const statusOf = async (name: string) =>
+    (await admin.listWebhooks()).find((one) => one.name === name);
+  /** Adds a webhook that refuses the keys `*.bad`. Returns the names and keys that it takes. */
+  async function receiver(t: TestContext, name: string): Promise<string[]> {
+    const taken: string[] = [];
+    const server = createServer(async (request, response) => {
+      const { eventName, s3 } = ((await json(request)) as Message).Records[0]!;
+      const isRefused = s3.object.key.endsWith('.bad');
+      if (!isRefused) taken.push(`${eventName} ${s3.object.key}`);
+      response.writeHead(isRefused ? 400 : 200).end();
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+    await admin.putWebhook({ name, url });
+    t.after(async () => {
+      await admin.removeWebhook(name, { dropsBacklog: true });
+      server.close().closeAllConnections();
+    });
+    return taken;
+  }
+
   describe('events', () => {
+    it('S3-81: sends other keys past those that are refused, which can be dropped', async (t) => {
+      const taken = await receiver(t, 'picky');
+      const b = await store.bucket();
+      const name = b.slice(1);
+      await alice.put(`${b}?notification`, rules('picky', x('Event', 's3:ObjectCreated:*')));
+      await Promise.all(
+        Array.from({ length: 300 }, (_, n) => client.put(name, `${n % 60}.bad`, '')),
+      );
+      await client.put(name, 'good', '');
+      await eventually('it is confirmed', async () => (await statusOf('picky'))?.backlog === 300);
+      assert.deepEqual(taken, ['s3:ObjectCreated:Put good']);
+      const waiting = [];
+      for await (const event of admin.listWaitingEvents('picky')) waiting.push(event);
+      assert.deepEqual(
+        waiting.map(({ failure }) => failure?.reason),
+        Array(300).fill('it answers with the status 400'),
+      );
+      const sequences = waiting.map(({ sequence }) => sequence);
+      assert.equal(await admin.dropEvents('picky', [...sequences, ...sequences, 0]), 300);
+      const { backlog, dropped } = (await statusOf('picky'))!;
+      assert.deepEqual([backlog, dropped], [0, 300]);
+    });
+
+    it("S3-81a: sends MinIO's record by its ARN, and Amazon's by a declared rule", async (t) => {
+      const taken = await receiver(t, 'both');
+      const b = await store.bucket();
+      const notifications = [{ webhook: 'both', events: ['s3:ObjectCreated:*'], prefix: 'd' }];
+      await admin.declare({ buckets: [{ name: b.slice(1), owner: 'alice', notifications }] });
+      const added = [
+        ['m', 'arn:minio:sqs::both:webhook'],
+        ['a', 'arn:aws:sqs:us-east-1:1:both'],
+      ].map(([prefix = '', arn = '']) => {
+        const filter = x('S3Key', x('FilterRule', x('Name', 'prefix'), x('Value', prefix)));
+        const parts = [x('Queue', arn), x('Event', 's3:ObjectCreated:*'), x('Filter', filter)];
+        return x('QueueConfiguration', ...parts);
+      });
+      const { text } = await alice.get(`${b}?notification`);
+      await alice.put(`${b}?notification`, text.replace(/(?=<\/Notif)/, added.join('')));
+      for (const key of ['a/1', 'd/1', 'm/1']) await alice.put(`${b}/${key}`);
+      await eventually('all have arrived', () => taken.length === 3);
+      assert.deepEqual(taken.sort(), [
+        'ObjectCreated:Put a/1',
+        'ObjectCreated:Put d/1',
+        's3:ObjectCreated:Put m%2F1',
+      ]);
+    });
+
     it('S3-81: delivers them in order, and refuses a change beyond the backlog', async (t) => {
       const seen: string[] = [];
       let status = 500;
@@ -45,7 +114,13 @@ export function describeEvents(store: TestStore): void {
       );
       await alice.expect('400 InvalidArgument', `PUT ${b}?notification`, { body });
       const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-      await client.admin.putWebhook({ name: 'hook', url, token: 'T', maxBacklog: 3 });
+      await client.admin.putWebhook({
+        name: 'hook',
+        url,
+        token: 'T',
+        maxBacklog: 3,
+        format: 'amazon',
+      });
       await alice.put(`${b}?notification`, body);
       assert.deepEqual(texts((await alice.get(`${b}?notification`)).text, 'Value'), ['a']);
 
@@ -61,10 +136,7 @@ export function describeEvents(store: TestStore): void {
       );
       await assert.rejects(client.admin.removeWebhook('hook'), /3 events wait/);
       status = 200;
-      await eventually(
-        'all are taken',
-        async () => (await client.admin.listWebhooks())[0]?.backlog === 0,
-      );
+      await eventually('all are taken', async () => (await statusOf('hook'))?.backlog === 0);
       assert.deepEqual(seen, [
         'Bearer T ObjectCreated:Put a+b 1',
         'Bearer T ObjectRemoved:Delete a+b undefined',
@@ -84,7 +156,7 @@ export function describeEvents(store: TestStore): void {
       assert.match(wire.received, /200 OK/);
       const events = await client.watch(b.slice(1));
       for (const path of [`${other}/x.jpg`, `${b}/x.txt`, `${b}/y.jpg`]) await alice.put(path);
-      await wire.until(/"eventName":"s3:ObjectCreated:Put".*"key":"y.jpg"/);
+      await wire.until(/"minio:s3".*"eventName":"s3:ObjectCreated:Put".*"key":"y.jpg"/);
       assert.doesNotMatch(wire.received, /"x\./);
       const keys = [];
       for await (const { key } of events) if (keys.push(key) === 2) break;

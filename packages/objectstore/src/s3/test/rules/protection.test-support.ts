@@ -6,6 +6,7 @@ import { CURRENT } from '../../../rpc/api/om-api.js';
 import { digest, texts } from '../http-client.test-support.js';
 import { eventually, type TestStore, versioning, x } from '../store.test-support.js';
 import { policyOf } from './access.test-support.js';
+import { crc32Of } from './bodies.test-support.js';
 import { MIN_PART_BYTES } from './multipart.test-support.js';
 
 const DENIED = '403 AccessDenied';
@@ -15,7 +16,7 @@ const inHours = (hours: number) => new Date(Date.now() + hours * 3_600_000).toIS
 const retention = (mode: string, hours: number) =>
   x('Retention', x('Mode', mode), x('RetainUntilDate', inHours(hours)));
 
-function customerKey(prefix = 'x-amz-', key = Buffer.alloc(32, 7)) {
+export function customerKey(prefix = 'x-amz-', key = Buffer.alloc(32, 7)) {
   const name = `${prefix}server-side-encryption-customer`;
   return {
     [`${name}-algorithm`]: 'AES256',
@@ -168,6 +169,34 @@ export function describeProtection(store: TestStore): void {
       }
     });
 
+    it('S3-35: gives the copy of a multipart object the checksum of all its bytes', async () => {
+      const b = await store.bucket();
+      const parts = [randomBytes(MIN_PART_BYTES), randomBytes(99)];
+      const whole = Buffer.concat(parts);
+      for (const [algorithm, value] of [
+        ['CRC32', crc32Of(whole)],
+        ['SHA256', digest('sha256', whole, 'base64')],
+      ] as const) {
+        const headers = { ...SSE, 'x-amz-checksum-algorithm': algorithm };
+        const { text } = await alice.expect(200, `POST ${b}/k?uploads`, { headers });
+        const target = `${b}/k?uploadId=${texts(text, 'UploadId')[0]}`;
+        for (const [n, part] of parts.entries())
+          await alice.put(`${target}&partNumber=${n + 1}`, part);
+        const listed = parts.map((part, n) =>
+          x('Part', x('PartNumber', n + 1), x('ETag', digest('md5', part))),
+        );
+        await alice.expect(200, `POST ${target}`, {
+          body: x('CompleteMultipartUpload', ...listed),
+        });
+        await alice.put(`${b}/copy`, '', { ...SSE, 'x-amz-copy-source': `${b}/k` });
+        const copy = (await alice.get(`${b}/copy`, { 'x-amz-checksum-mode': 'ENABLED' })).headers;
+        assert.deepEqual(
+          [copy[`x-amz-checksum-${algorithm.toLowerCase()}`], copy['x-amz-checksum-type']],
+          [value, 'FULL_OBJECT'],
+        );
+      }
+    });
+
     it('S3-79: encrypts by default, and refuses clients that cannot', async () => {
       const b = await store.bucket();
       const [name, body] = [b.slice(1), randomBytes(300_000)];
@@ -193,7 +222,7 @@ export function describeProtection(store: TestStore): void {
         /only encrypted/,
       );
       await alice.expect('501 NotImplemented', `PUT ${b}/k`, {
-        headers: { 'x-amz-server-side-encryption': 'aws:kms' },
+        headers: { 'x-amz-server-side-encryption': 'aws:kms:dsse' },
       });
     });
 
@@ -214,7 +243,15 @@ export function describeProtection(store: TestStore): void {
       const { headers } = await alice.put(`${b}/k`, 'data', own);
       assert.notEqual(headers.etag, `"${digest('md5', 'data')}"`);
       await alice.expect('400 InvalidRequest', `GET ${b}/k`);
-      await alice.expect('400 InvalidArgument', `GET ${b}/k`, { headers: other });
+      await alice.expect(DENIED, `GET ${b}/k`, { headers: other });
+      await alice.expect(403, `HEAD ${b}/k`, { headers: other });
+      const wrongSource = customerKey('x-amz-copy-source-', randomBytes(32));
+      await alice.expect(DENIED, `PUT ${b}/copy`, {
+        headers: { 'x-amz-copy-source': `${b}/k`, ...wrongSource },
+      });
+      const started = await alice.expect(200, `POST ${b}/parts?uploads`, { headers: own });
+      const part = `PUT ${b}/parts?partNumber=1&uploadId=${texts(started.text, 'UploadId')[0]}`;
+      await alice.expect('400 InvalidRequest', part, { headers: other });
       await assert.rejects(client.get(b.slice(1), 'k'), /SSE-C/);
       const source = { 'x-amz-copy-source': `${b}/k`, ...customerKey('x-amz-copy-source-') };
       for (const target of [other, SSE, {}]) {

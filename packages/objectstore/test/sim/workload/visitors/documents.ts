@@ -90,14 +90,14 @@ const EVENTS = [
   ['ObjectTagging:*', 'ObjectAcl:Put', 'ObjectCreated:Post'],
 ];
 
-function notificationFields({ id, events, prefix, suffix }: NotificationRule): object {
+function notificationFields({ id, isMinio, events, prefix, suffix }: NotificationRule): object {
   const FilterRule = [
     { Name: 'prefix', Value: prefix },
     { Name: 'suffix', Value: suffix },
   ];
   return {
     Id: id,
-    Queue: `arn:minio:sqs::${WEBHOOK.name}:webhook`,
+    Queue: isMinio ? `arn:minio:sqs::${WEBHOOK.name}:webhook` : `arn:aws:sqs:::${WEBHOOK.name}`,
     Event: events.map((name) => `s3:${name}`),
     Filter: { S3Key: { FilterRule } },
   };
@@ -216,10 +216,10 @@ export const SETTING_KINDS: { readonly [Name in keyof Settings]: SettingKind } =
     subresource: 'encryption',
     weight: 5,
     deletePercent: 60,
-    draw() {
+    draw(draw) {
       const Rule = {
         ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'AES256' },
-        BucketKeyEnabled: false,
+        BucketKeyEnabled: draw.chance(30),
       };
       return drawn(true, { ServerSideEncryptionConfiguration: { Rule } });
     },
@@ -232,6 +232,7 @@ export const SETTING_KINDS: { readonly [Name in keyof Settings]: SettingKind } =
       if (draw.chance(15)) return drawn(undefined, { NotificationConfiguration: {} });
       const rules = draw.some(2, (at) => ({
         id: `rule-${at}`,
+        isMinio: draw.chance(40),
         events: draw.one(EVENTS),
         prefix: draw.one(['', '', 'a']),
         suffix: draw.one(['', '', 'b']),

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import type { SeededRandom } from 'kontiki/internal/simulator';
 import { bytesOf, valueFor } from '../../../chaos/contents.js';
 import { checksumHeader, checksumOf, httpDate, isoDate, quoted, xml } from '../../model/formats.js';
-import { SSE } from '../../model/object-reads.js';
+import { KMS_KEY_ID, SSE } from '../../model/object-reads.js';
 import { ALGORITHMS } from '../../model/object-writes.js';
 import {
   type Bucket,
@@ -242,7 +242,12 @@ export class Draws {
   description(bucket: string): HeaderFields {
     const lockPercent = this.stateOf(bucket)?.settings.lock ? 35 : 1;
     const retention = this.maybe(lockPercent, this.retention());
-    const cipher = this.one([{ [SSE]: 'AES256' }, customerHeaders(this.one(CUSTOMER_KEYS))]);
+    const kms = {
+      [SSE]: 'aws:kms',
+      [KMS_KEY_ID]: 'alias/aws/s3',
+      [`${SSE}-bucket-key-enabled`]: 'false',
+    };
+    const cipher = this.one([{ [SSE]: 'AES256' }, kms, customerHeaders(this.one(CUSTOMER_KEYS))]);
     const tagging = Object.entries(this.objectTags()).map((tag) =>
       tag.map(encodeURIComponent).join('='),
     );
