@@ -99,7 +99,7 @@ export async function generateStoredFields(root, { check }) {
   const { version } = JSON.parse(read(`${PACKAGE}/package.json`));
   const releasedLevel = RELEASED_LEVELS[version];
   if (releasedLevel === undefined) {
-    throw new Error(`add the level of ${version} to RELEASED_LEVELS in scripts/lib/stored-fields.mjs`);
+    throw new Error(`add the level of ${version} to RELEASED_LEVELS in stored-fields.mjs`);
   }
   const level = Number(/RELEASE_LEVEL = (\d+)/.exec(read(LEVELS))[1]);
   const text = listingOf(read(LISTING), await storedFieldsOf(root), { level, releasedLevel });

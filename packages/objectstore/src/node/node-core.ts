@@ -41,6 +41,7 @@ import {
   startOmRole,
   startScmRole,
 } from './roles.js';
+import { AddressClaims } from './startup/address-claims.js';
 import { checkCluster, checkMove, checkVacated, findCluster } from './startup/bootstrap.js';
 import { watchLevel } from './startup/level-watch.js';
 import { ensureMembership, MustRejoin } from './startup/membership.js';
@@ -67,6 +68,16 @@ const SERVICES = ['scm', 'om'] as const;
 const leads = ({ raft }: ServiceRole): boolean =>
   raft.groupIds.some((id) => raft.findDivision(id)?.isLeaderReady === true);
 
+function configurationOf(
+  om: ServiceRole | undefined,
+): Pick<NodeDescription, 'configurationIndex' | 'soleLeaderIndex'> {
+  const [division] = om?.raft.groupIds.map((id) => om.raft.findDivision(id)) ?? [];
+  const { index = -1 } = division?.configuration ?? {};
+  if (division === undefined || index < 0) return {};
+  const isSoleLeader = division.isLeaderReady && membersOf(om, 'om').length === 1;
+  return { configurationIndex: index, ...(isSoleLeader && { soleLeaderIndex: index }) };
+}
+
 /** A node without its front ends: its control port, its cluster, and its three Raft roles. */
 export class NodeCore {
   readonly roles: { om?: ServiceRole; scm?: ServiceRole; datanode?: DatanodeRole } = {};
@@ -75,6 +86,7 @@ export class NodeCore {
   readonly #connections: Connections;
   readonly #startId: string;
   readonly #upkeep: Upkeep;
+  readonly #claims: AddressClaims;
   /** That of the policy which this start has set, before any shard shows it. */
   #firstParity = 0;
   #record: NodeRecord;
@@ -118,11 +130,20 @@ export class NodeCore {
       signal: deps.signal,
       describe: () => this.#describe(),
       hadLaterMetadata: () => this.#record.hadLaterMetadata === true,
-      findings: () => this.#auditor?.findings ?? [],
+      onClaim: (claim) => this.#claims.receive(claim),
+      findings: () => [...(this.#auditor?.findings ?? []), ...this.#claims.findings],
     });
     this.#control.register('node', (request) => service.handle(request));
     const local = { address: record.address, dispatch: this.#control.dispatch.bind(this.#control) };
     this.#connections = new Connections({ tls, runtime, local });
+    this.#claims = new AddressClaims({
+      ...this.#succession(),
+      signal: deps.signal,
+      ignoresClaims: deps.mayBeCopy,
+      describe: () => this.#describe(),
+      isLeader: () => this.roles.om !== undefined && leads(this.roles.om),
+      onFailure: deps.onFailure,
+    });
   }
 
   /** Finds the cluster and starts the roles. Nothing in the cluster changes before `takePlace`. */
@@ -135,7 +156,11 @@ export class NodeCore {
     if (directory.record === undefined) await this.#save({});
     await prepareDirectory?.(directory);
     const cluster = await this.#findCluster();
-    const watched = { ...this.#succession(), learnMembers: () => this.#learnMembers() };
+    const watched = {
+      ...this.#succession(),
+      learnMembers: () => this.#learnMembers(),
+      afterCheck: (closed: AbortSignal) => this.#claims.claim(closed),
+    };
     resources.add('succession', watchSuccession(watched, this.#deps.onFailure));
     const client = resources.add('client', this.#createClient(cluster));
     const setUp = { client, runtime, logger, signal };
@@ -167,6 +192,7 @@ export class NodeCore {
     };
     await this.#startServices(environment);
     await this.#askUnlistedMembers(cluster);
+    await this.#claims.untilNoCopy();
     if (this.#record.roles.includes('datanode')) {
       this.roles.datanode = resources.add('datanode', await startDatanodeRole(environment));
     }
@@ -279,6 +305,7 @@ export class NodeCore {
         await checkMove(context, this.#deps.mayBeCopy ? undefined : stored.address);
       }
     }
+    await this.#claims.checkUnclaimed();
     await checkCluster(context, cluster);
     await settleSuccession({ ...this.#succession(), signal });
     return this.#record.cluster ?? cluster;
@@ -380,7 +407,8 @@ export class NodeCore {
       const members = membersOf(this.roles[service], service);
       return afterMoves(this.#record, members.length > 0 ? members : cluster[service]);
     });
-    return { ...self, cluster: { ...cluster, om: om ?? [], scm: scm ?? [] } };
+    const members = { om: om ?? [], scm: scm ?? [] };
+    return { ...self, ...configurationOf(this.roles.om), cluster: { ...cluster, ...members } };
   }
 
   /** The client of a node that leads is never redirected, and so hears of no new member. */

@@ -7,6 +7,7 @@ import { unknownMethod } from '../db/executor.js';
 import { StoreError } from '../model/errors.js';
 import { type Finding, finding, type NodeFinding } from '../model/findings.js';
 import type {
+  AddressClaim,
   BackupOrder,
   DiskOrder,
   NodeDescription,
@@ -32,6 +33,7 @@ export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'rol
   client(): StatusSource | undefined;
   describe(): NodeDescription;
   hadLaterMetadata(): boolean;
+  onClaim(claim: AddressClaim): Promise<void>;
   /** Those of the node's background work. */
   findings(): readonly Finding[];
 }
@@ -49,6 +51,8 @@ function busyFinding(node: string): NodeFinding {
 }
 
 const parsePath = parser<{ path: string }>(v.object({ path: v.pipe(v.string(), v.minLength(1)) }));
+
+const parseClaim = parser<AddressClaim>(v.object({ caller: v.string(), clusterId: v.string() }));
 
 const parseContainer = parser<{ containerId: number }>(
   v.object({ containerId: v.pipe(v.number(), v.safeInteger(), v.minValue(1)) }),
@@ -80,6 +84,9 @@ export class NodeService {
     switch (method) {
       case 'describe':
         return this.#deps.describe();
+      case 'claimAddress':
+        await this.#deps.onClaim(parseClaim(args));
+        return {};
       case 'inspect':
         return await this.#inspect();
       case 'writeOffDisk':

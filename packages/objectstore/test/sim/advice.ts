@@ -133,6 +133,9 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   AuditPending: wait,
   NodeNotReported: wait,
   NodeBusy: wait,
+  // The node refuses to run, and `Repairs` replaces it.
+  OtherStoreAtAddress: wait,
+  AddressClaimed: wait,
   MemberUnhealthy: wait,
   CopyFailed: wait,
   DiskMoveFailed: wait,

@@ -26,6 +26,18 @@ export const SERVICE_FINDINGS = {
     meaning: 'A member of the OM or the SCM is behind, has failed, or is cut off from its leader.',
     remedy: 'Wait if it has just started. Otherwise read its log, and check its ports and disk.',
   },
+  OtherStoreAtAddress: {
+    severity: 'error',
+    fields: ['node'],
+    meaning: 'A member was started without its directory, or on a copy from before the store grew.',
+    remedy: 'Mount its directory, or follow the message with which it has stopped.',
+  },
+  AddressClaimed: {
+    severity: 'error',
+    fields: ['node', 'peer'],
+    meaning: 'Another store, which has no leader, has a member at the address of this single node.',
+    remedy: 'If this node is that member, stop it and mount its directory. If not, stop the other.',
+  },
   TooFewVoters: {
     severity: 'warning',
     fields: ['services', 'voters'],

@@ -196,11 +196,11 @@ class Restore {
     const { node, index, addresses } = remains;
     const members = await this.#examineMembers(remains);
     const isRestored = record?.succession !== undefined;
+    const isOldCopy = mirror.mayBeOutdated || record?.claim?.clusterId === node.cluster.id;
     const broken = SERVICES.filter(
-      (name) =>
-        record?.startedRoles.includes(name) && (!members[name].isIntact || mirror.mayBeOutdated),
+      (name) => record?.startedRoles.includes(name) && (!members[name].isIntact || isOldCopy),
     );
-    const isSound = broken.length === 0 && (index ?? 'own') === 'own' && !mirror.mayBeOutdated;
+    const isSound = broken.length === 0 && (index ?? 'own') === 'own' && !isOldCopy;
     if (record?.cluster !== undefined && isSound && !isRestored) return { action: 'none' };
 
     // A restored node that has not run yet joins another restored one by itself.
@@ -211,7 +211,7 @@ class Restore {
       if (broken.length === 0 || leader?.cluster.id === record.cluster.id) {
         return await this.#keep(remains, record, broken, leader);
       }
-      if (leader === undefined) checkIsAlone(remains, broken);
+      if (leader === undefined) checkIsAlone(remains, record, broken);
     }
     if (leader !== undefined) return await this.#rejoin(remains, leader);
     if (isSound && record?.succession?.lastIndex !== undefined) return { action: 'none' };
@@ -231,9 +231,10 @@ class Restore {
     const { runtime } = this.#platform;
     const startedRoles = record.startedRoles.filter((role) => !broken.some((one) => one === role));
     const formerRoles = [...new Set([...(record.formerRoles ?? []), ...broken])];
+    const { claim: _settled, ...kept } = record;
     return {
       action: 'rejoin',
-      record: { ...record, cluster: leader.cluster, startedRoles, formerRoles, hasRejoined: true },
+      record: { ...kept, cluster: leader.cluster, startedRoles, formerRoles, hasRejoined: true },
       prepare: async () => {
         const { signal } = this.#request;
         for (const name of broken) {
@@ -365,6 +366,7 @@ class Restore {
     const addresses = [
       ...formers.flatMap(({ om, scm }) => [...om, ...scm]),
       ...(record?.succession?.addresses ?? []),
+      ...(record?.claim?.clusterId === node.cluster.id ? record.claim.members : []),
       ...seeds.map((text) => formatAddress(parseAddress(text))),
     ];
     return {
@@ -453,9 +455,14 @@ function restoredRecord(
 }
 
 /** The other members would follow a new cluster, and give up metadata that may be later. */
-function checkIsAlone({ node, backup }: Remains, broken: readonly ServiceName[]): void {
-  const { om, scm } = node.cluster;
-  const others = [...new Set([...om, ...scm])].filter((address) => address !== node.address);
+function checkIsAlone(
+  { node, backup }: Remains,
+  { address: own, claim }: NodeRecord,
+  broken: readonly ServiceName[],
+): void {
+  const { id, om, scm } = node.cluster;
+  const members = new Set([...om, ...scm, ...(claim?.clusterId === id ? claim.members : [])]);
+  const others = [...members].filter((address) => address !== own);
   if (others.length === 0) return;
   const names = broken.map((name) => name.toUpperCase()).join(' and the ');
   throw new StoreError(

@@ -90,9 +90,13 @@ export async function settleSuccession(context: SuccessionContext): Promise<void
 /**
  * Calls `onFailure` when the cluster of this running node has been succeeded by another.
  * `learnMembers` brings the record up to date, which may be from before the others joined.
+ * `afterCheck` runs after each check that has found none.
  */
 export function watchSuccession(
-  context: Omit<SuccessionContext, 'signal'> & { learnMembers(): void },
+  context: Omit<SuccessionContext, 'signal'> & {
+    learnMembers(): void;
+    afterCheck(signal: AbortSignal): Promise<unknown>;
+  },
   onFailure: (error: Error) => void,
 ): { close(): Promise<void> } {
   const closer = new AbortController();
@@ -103,6 +107,7 @@ export function watchSuccession(
       await sleep(context.runtime, WATCH_MS, signal);
       context.learnMembers();
       await checkNotSucceeded({ ...context, signal });
+      await context.afterCheck(signal);
     }
   };
   const watching = watch().catch((error) => {

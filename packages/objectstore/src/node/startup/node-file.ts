@@ -29,6 +29,14 @@ import type { Platform } from '../platform.js';
 const CHECKED_VERSION = 2;
 const FILE_NAME = 'node.json';
 
+/** A running cluster had a member at the address at which this node ran alone. */
+export interface StoredClaim {
+  readonly address: string;
+  readonly clusterId: string;
+  /** The addresses of the others. */
+  readonly members: readonly string[];
+}
+
 export interface NodeRecord {
   readonly id: string;
   readonly address: string;
@@ -49,6 +57,7 @@ export interface NodeRecord {
   readonly hadLaterMetadata?: boolean | undefined;
   /** The id that its disks name: the one that it had before it first lost its directory. */
   readonly diskOwnerId?: string | undefined;
+  readonly claim?: StoredClaim | undefined;
   /** New addresses by old ones, until the OM and the SCM know their members by the new. */
   readonly moves?: Readonly<Record<string, string>> | undefined;
 }
@@ -70,6 +79,9 @@ const SCHEMA = v.object({
   ),
   hadLaterMetadata: v.optional(v.boolean()),
   diskOwnerId: v.optional(v.string()),
+  claim: v.optional(
+    v.object({ address: v.string(), clusterId: v.string(), members: v.array(v.string()) }),
+  ),
   moves: v.optional(v.record(v.string(), v.string())),
 });
 

@@ -58,6 +58,17 @@ export interface NodeDescription extends NodeRef {
   readonly startId?: string;
   /** Present until it is settled that `cluster` is the one that runs. */
   readonly succession?: Succession | undefined;
+  /** The log index of the configuration of its member of the OM, while that runs and has one. */
+  readonly configurationIndex?: number | undefined;
+  /** The same, if that member is the only one and leads. */
+  readonly soleLeaderIndex?: number | undefined;
+}
+
+/** Says that a cluster has a member at the address of the node that is called. */
+export interface AddressClaim {
+  /** The address of the member that says so. */
+  readonly caller: string;
+  readonly clusterId: string;
 }
 
 /** A scrub on demand that has gone through all containers of a datanode. */
@@ -135,6 +146,14 @@ export async function describeNode(
   options: NodeCall,
 ): Promise<NodeDescription> {
   return (await callNode(connections, address, ['describe', {}], options)) as NodeDescription;
+}
+
+export async function claimAddress(
+  connections: Pick<Connections, 'send'>,
+  { address, ...claim }: AddressClaim & { readonly address: string },
+  options: NodeCall,
+): Promise<void> {
+  await callNode(connections, address, ['claimAddress', claim], options);
 }
 
 export async function inspectNode(
