@@ -1,13 +1,14 @@
 /** Opens what 0.2.0 has stored, and rebuilds it with nodes of both releases. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '../../client/object-store.js';
 import { NodeProcess } from '../../testing/index.js';
+import { reservePorts } from '../ports.js';
 import { WAIT_MS } from './cluster.test-support.js';
 import { untilCoded } from './redundancy.test-support.js';
 import { buildRelease, unlessKnown } from './releases.test-support.js';
@@ -106,5 +107,34 @@ test('nodes of 0.2.0 and of this release convert and repair together', { skip },
     }
   } finally {
     await Promise.all(nodes.map((node) => node.kill()));
+  }
+});
+
+test('0.2.0 takes a node back until the last member is upgraded (O-94)', { skip }, async () => {
+  await using cluster = await release.StoreCluster.start({ args: ['--bucket', 'data'] });
+  await using store = await ObjectStore.connect(cluster.addresses);
+  const ports = await reservePorts();
+  const role = ['--roles', 's3', '--join', cluster.addresses.join()];
+  const gateway = { directory: join(folder, 'gateway'), port: ports.port, args: role };
+  const places = cluster.nodes.map(({ directory, port }) => ({ directory, port, args: [] }));
+  const nodes = [...cluster.nodes];
+  const run = async (index: number, Release: typeof NodeProcess) => {
+    await nodes[index]?.stop();
+    nodes[index] = new Release(places[index] ?? gateway);
+    await nodes[index].start();
+    await store.put('data', 'key', `${index}`);
+  };
+  try {
+    for (const index of [0, 1, 3]) await run(index, NodeProcess);
+    for (const index of [1, 3]) await run(index, release.NodeProcess);
+    for (const index of [1, 2, 3]) await run(index, NodeProcess);
+    const record = () => JSON.parse(readFileSync(join(gateway.directory, 'node.json'), 'utf8'));
+    await eventually('the level rises', async () => record().formatVersion > 2, WAIT_MS);
+    for (const index of [3, 0]) {
+      await assert.rejects(run(index, release.NodeProcess), /Start the release that wrote it/);
+    }
+  } finally {
+    await Promise.all(nodes.map((node) => node.kill()));
+    await ports.release();
   }
 });
