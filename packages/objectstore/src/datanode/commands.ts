@@ -195,7 +195,7 @@ export class Commands {
     return this.#with(containerId, async (container) => {
       if (!container.isAbsent || container.isForeignTo(origin)) return;
       container.writeOff();
-      const text = `container ${containerId} was deleted, so its missing replica is written off`;
+      const text = `the missing replica of container ${containerId} is unneeded, and written off`;
       this.#deps.environment.logger.log('info', text);
     });
   }

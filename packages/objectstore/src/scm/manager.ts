@@ -20,7 +20,7 @@ import { Balancer } from './placement/balancer.js';
 import { adopt, listUnknown } from './review/adoption.js';
 import { finishAudit, takeAudits } from './review/audits.js';
 import { ReplicationManager } from './review/replication-manager.js';
-import { writeOffsOf } from './review/tombstones.js';
+import { writeOffsOf } from './review/write-offs.js';
 import { listDeleting, logDeletions } from './state/deletion-log.js';
 import type { StoredRows } from './state/rows.js';
 import { hasYetToReport, isInService, isLive, majorityOf, type NodeState } from './state/state.js';

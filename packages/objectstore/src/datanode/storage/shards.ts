@@ -1,3 +1,9 @@
+/** A node's shards by their owner, and the disks that they belong on (spec: O-53). */
+import type { ShardOf } from '../../model/pieces.js';
+import { policyOf } from '../../model/redundancy.js';
+import type { Disk } from '../disk/disk.js';
+import type { Container } from './container.js';
+
 /** Gives the disks that fail together the same name. */
 type DomainOf = (disk: Disk) => string;
 
@@ -7,12 +13,6 @@ const driveOf: DomainOf = ({ device, id }) => device?.drive ?? id;
 /** Folders on one drive count once, unless there is no other drive. */
 const domainsAmong = (disks: readonly Disk[]): DomainOf =>
   new Set(disks.map(driveOf)).size > 1 ? driveOf : itself;
-
-import type { ShardOf } from '../../model/pieces.js';
-/** A node's shards by their owner, and the disks that they belong on (spec: O-53). */
-import { policyOf } from '../../model/redundancy.js';
-import type { Disk } from '../disk/disk.js';
-import type { Container } from './container.js';
 
 export class Shards {
   readonly #byOwner = new Map<number, Set<Container>>();

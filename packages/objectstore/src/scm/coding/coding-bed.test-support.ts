@@ -17,6 +17,7 @@ interface Held {
   stamp?: number;
   applied?: number;
   isCorrupt?: boolean;
+  diskId?: string;
 }
 
 export class BedNode {
@@ -41,7 +42,7 @@ export class BedNode {
     return [...this.held].map(([containerId, held]) => {
       const { state, blocks, origin, shard, stamp, applied, isCorrupt } = held;
       const wholeBytes = blocks.size * BLOCK_BYTES;
-      const diskId = `${containerId % this.disks}`;
+      const { diskId = `${containerId % this.disks}` } = held;
       return {
         ...{ containerId, state, origin, blockCount: blocks.size, deletionSequence: applied ?? 0 },
         ...{ usedBytes: wholeBytes / (shard?.k ?? 1), commitSequenceId: 1 },

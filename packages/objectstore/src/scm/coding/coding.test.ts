@@ -2,8 +2,9 @@ import { deepEqual, equal, match, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { FORMAT } from '../../db/format.js';
 import type { Redundancy } from '../../model/redundancy.js';
+import { writeOffsOf } from '../review/write-offs.js';
 import type { ContainerRow } from '../state/rows.js';
-import { BLOCK_BYTES, CodingBed } from './coding-bed.test-support.js';
+import { type BedNode, BLOCK_BYTES, CodingBed } from './coding-bed.test-support.js';
 
 function coded(bed: CodingBed, policy: Redundancy): CodingBed {
   bed.run(500);
@@ -53,6 +54,20 @@ test('replicas become shards and go, and the status says what that saves and sur
   deepEqual([findingsOf(bed), bed.manager.checkStop({}).reasons], [[], []]);
   coded(bed, 'replicas');
   deepEqual([bed.spread, holdersOf(bed, 1).length, bed.rowOf(1).layout], [[0, 0, 0], 3, undefined]);
+});
+
+test('a replica that went missing is written off once shards have taken its place', () => {
+  const bed = new CodingBed(3);
+  const replica = { containerId: 1, origin: 'origin', blockCount: 10, commitSequenceId: 1 };
+  const isWrittenOff = (change = {}) =>
+    writeOffsOf(bed.manager.cluster, [{ ...replica, ...change }]).length === 1;
+  coded(bed, 'rs-2-1');
+  equal(isWrittenOff(), true);
+  equal(isWrittenOff({ commitSequenceId: 2 }), false);
+  equal(isWrittenOff({ origin: 'another' }), false);
+  bed.nodes[0]!.isRunning = false;
+  bed.run(1000);
+  equal(isWrittenOff(), false);
 });
 
 test('a frozen store neither converts nor retires', () => {
@@ -189,6 +204,22 @@ test('a single node codes over its disks, and spreads the shards when it becomes
   deepEqual(bed.spread, [1, 1, 1]);
   for (const { pipeline } of offered())
     equal(new Set(pipeline.members.map(({ id }) => id)).size, 3);
+});
+
+test('shards that were opened on too few drives take no writes once there are more', () => {
+  const bed = new CodingBed(1, { replicas: 1 });
+  const [node] = bed.nodes as [BedNode];
+  node.disks = 2;
+  coded(bed, 'rs-2-2');
+  const offered = () =>
+    bed.manager.writableContainers({ wish: { size: 'small' } }).containers[0]?.containerId;
+  const first = offered();
+  bed.run(1000);
+  equal(offered(), first);
+  for (const [id, held] of node.held) held.diskId = `${id % 2}`;
+  node.disks = 4;
+  bed.run(1000);
+  ok(offered()! > first!);
 });
 
 test('a shard that lacks a block gets it, and a fragment is not fetched again and again', () => {

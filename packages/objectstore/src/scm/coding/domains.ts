@@ -63,6 +63,20 @@ export function capacityOf(
   return capacity;
 }
 
+/** Whether a drive with space has at least two shards of a set fewer than another drive has. */
+export function canSpread(
+  view: ClusterView,
+  node: NodeState,
+  held: readonly (string | undefined)[],
+): boolean {
+  const nameOf = domainsAmong(node.disks);
+  const names = held.flatMap((id) => node.disks.filter((disk) => disk.id === id).map(nameOf));
+  const countOn = (name: string): number => names.filter((one) => one === name).length;
+  const most = Math.max(0, ...names.map(countOn));
+  const usable = usableDisks(node, view.settings.minFreeBytes);
+  return usable.some((disk) => countOn(nameOf(disk)) + 2 <= most);
+}
+
 /**
  * Whether new data may get this code now. A code that only spreads over disks would give up the
  * loss of a node, so it is used only where replicas do not survive that either (spec: O-53a).

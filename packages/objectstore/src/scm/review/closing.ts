@@ -1,6 +1,6 @@
 /** Takes a container from open to closed (spec: O-1). Pure. */
 import { sameShardSet } from '../../model/pieces.js';
-import { domainOf } from '../coding/domains.js';
+import { canSpread, domainOf } from '../coding/domains.js';
 import type { ContainerRow } from '../state/rows.js';
 import {
   type ClusterView,
@@ -42,9 +42,11 @@ export function mustClose(view: ClusterView, one: Holder, all: readonly Holder[]
   // For a replica, its pipeline watches the nodes.
   if (shard === undefined) return false;
   if (!isHealthy(node) || !isInService(node) || isFull(view, node)) return true;
-  // It was opened on the disks of one node, and the cluster has grown since.
-  const isCrowded = all.filter((other) => other.node === node).length > shard.m;
+  // It was opened on too few nodes or drives, there are more now, and only closed shards move.
+  const disks = all.filter((other) => other.node === node).map((other) => other.report.diskId);
+  const isCrowded = disks.length > shard.m;
   if (isCrowded && (domainOf(view, shard) === 'node' || view.replicas > 1)) return true;
+  if (disks.length > 1 && canSpread(view, node, disks)) return true;
   // Its blocks were all deleted, and only a closed container gives up its folders.
   return blockCount === 0 && report.commitSequenceId > 0 && report.deletionSequence > 0;
 }

@@ -10,7 +10,8 @@ import type { ContainerRow } from '../state/rows.js';
 import { obstacleToDeletion } from './deletions.js';
 import { type Holders, holdersOf } from './holders.js';
 import { chooseSurvivors } from './survivors.js';
-import { isDeletable, writeOffsOf } from './tombstones.js';
+import { isDeletable } from './tombstones.js';
+import { writeOffsOf } from './write-offs.js';
 
 const EMPTY: ReplicaReport = {
   ...{ containerId: 1, state: 'closed', commitSequenceId: 10 },
@@ -81,10 +82,10 @@ test('a tombstone covers no replica with blocks that were committed after it (O-
   assert.equal(isDeletable(tombstone, { ...EMPTY, blockCount: 1, commitSequenceId: 11 }), false);
 });
 
-test('an absent replica is written off only if a tombstone covers it (O-4)', () => {
+test('an absent replica without a container is written off if a tombstone covers it (O-4a)', () => {
   const tombstones = new Map([[1, { id: 1, origin: 'p', commitSequenceId: 10 }]]);
   const idsOf = (change: Partial<ReplicaReport>, isFrozen = false) =>
-    writeOffsOf({ tombstones, row: { isFrozen } } as unknown as Cluster, [
+    writeOffsOf({ tombstones, containers: new Map(), row: { isFrozen } } as unknown as Cluster, [
       { ...EMPTY, origin: 'p', blockCount: 1, ...change },
     ]).map((command) => command.kind === 'writeOffContainer' && command.containerId);
   assert.deepEqual(idsOf({}), [1]);

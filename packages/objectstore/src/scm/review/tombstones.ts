@@ -1,9 +1,9 @@
 /** Decides what becomes of the replicas and shards of a container that was deleted. Pure. */
-import type { AbsentReplica, DatanodeCommand } from '../../rpc/api/scm-api.js';
+import type { AbsentReplica } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
 import type { Tombstone } from '../state/rows.js';
 import type { Order } from '../state/state.js';
-import { ownerIdOf, reportedOf } from './holders.js';
+import { reportedOf } from './holders.js';
 
 /**
  * Whether the deletion of a container covers a holder that turns up later (spec: O-11c). Each block
@@ -26,23 +26,4 @@ export function tombstoneOrders(cluster: Cluster, id: number): Order[] {
       node,
       command: { kind: 'deleteContainer', containerId, ...origin },
     }));
-}
-
-/**
- * No copy will ever take the place of a replica whose container was deleted. It is written off if
- * it would be deleted on its return (spec: O-4). That can end a pipeline's log, which a frozen
- * store keeps.
- */
-export function writeOffsOf(
-  { tombstones, row }: Pick<Cluster, 'tombstones' | 'row'>,
-  absent: readonly AbsentReplica[] = [],
-): DatanodeCommand[] {
-  if (row.isFrozen) return [];
-  return absent.flatMap((replica) => {
-    const { containerId, origin } = replica;
-    const tombstone = tombstones.get(ownerIdOf(replica));
-    const isForeign = origin !== undefined && (tombstone?.origin ?? origin) !== origin;
-    if (isForeign || !isDeletable(tombstone, replica)) return [];
-    return [{ kind: 'writeOffContainer', containerId, ...(origin !== undefined && { origin }) }];
-  });
 }

@@ -22,9 +22,9 @@ export const SCM_ROWS: readonly Row[] = [
   ],
   [
     'an absent replica is written off without a tombstone',
-    'scm/review/tombstones.ts',
-    '!isDeletable(tombstone, replica)',
-    'false',
+    'scm/review/write-offs.ts',
+    '&& isDeletable(tombstone, replica)',
+    '',
   ],
   ['a frozen SCM deletes', 'scm/review/container-review.ts', 'withoutDeletions(wanted)', 'wanted'],
   ['safe-to-stop ignores the containers', 'scm/status/safety.ts', 'endangered > 0', 'false'],

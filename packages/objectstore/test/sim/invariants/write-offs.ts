@@ -3,21 +3,31 @@ import { CONTAINERS } from '#src/datanode/storage/rows.js';
 import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
-import { describeBlock, partIn } from '../workload/copies.js';
+import { copiesOf, describeBlock, partIn } from '../workload/copies.js';
+import type { Block } from '../workload/ledger.js';
+import { isRecoverable } from '../workload/pieces.js';
+import type { Machine } from '../world/machine.js';
 import { changesOf, durableRow } from './index-rows.js';
 
 /**
  * A node confirms a write-off only after it has handed that to its database. The SCM orders none
- * for a container that has a block of a key.
+ * for a holder without which a block of a key could not be read.
  */
 export function writeOffs(run: Run): Observer {
   let storedAtMs = -1;
-  const checkOrders = (reply: unknown): void => {
+  const checkOrders = (from: Machine | undefined, reply: unknown): void => {
     for (const command of (reply as HeartbeatReply).commands) {
       if (command.kind !== 'writeOffContainer' || run.tolerance.isInDoubt(command.containerId))
         continue;
+      const id = command.containerId;
+      const needsIt = (one: Block): boolean => {
+        const others = copiesOf(one, run.volumes).filter(
+          ({ volume, shardId = one.containerId }) => volume.owner !== from || shardId !== id,
+        );
+        return !isRecoverable(one, others);
+      };
       const block = run.ledger.needed.find(
-        (one) => one.isCommitted && !one.mayBeLost && partIn(one, command.containerId),
+        (one) => one.isCommitted && !one.mayBeLost && partIn(one, id) && needsIt(one),
       );
       if (block === undefined) continue;
       run.fail('safe removals', `the SCM writes off a replica with ${describeBlock(block)}`);
@@ -38,9 +48,13 @@ export function writeOffs(run: Run): Observer {
       if (storedAtMs >= sinceMs) return;
       run.fail('durable promises', 'a write-off is confirmed before it is stored');
     },
-    onCall(_from, { method }, reply) {
+    onCall(from, { method }, reply) {
       // The datanode gets the failure.
-      if (method === 'heartbeat') reply.then(checkOrders, () => undefined);
+      if (method !== 'heartbeat') return;
+      reply.then(
+        (answer) => checkOrders(from, answer),
+        () => undefined,
+      );
     },
   };
 }
