@@ -66,13 +66,13 @@ export const CODING_ROWS: readonly Row[] = [
   [
     'coding: shards share a disk',
     'datanode/storage/shards.ts',
-    'this.allOf(ownerId).filter(isThere).length',
+    'this.#inSet(shard).filter((one) => domainOf(one.disk as Disk) === domainOf(disk)).length',
     '0',
   ],
   [
     'coding: a node takes any number of shards',
     'scm/placement/shard-placement.ts',
-    'this.#countOn(node) < capacityOf(this.#view, this.#code, node)',
+    'capacityOf(this.#view, this.#code, node, held) > 0',
     'true',
   ],
   [

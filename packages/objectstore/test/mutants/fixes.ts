@@ -1,4 +1,5 @@
 /** The mutants that each take out one rule of the store. Their rows are listed by subject. */
+
 import { CODING_ROWS } from './coding.js';
 import { GUARANTEE_ROWS } from './guarantees.js';
 import { type Mutant, readSource } from './mutant.js';
@@ -6,6 +7,7 @@ import { ORPHAN_ROWS } from './orphans.js';
 import { REPLY_ROWS } from './replies.js';
 import { CLIENT_ROWS } from './rules/client.js';
 import { DATANODE_ROWS } from './rules/datanode.js';
+import { MIRROR_ROWS } from './rules/mirror.js';
 import { NODE_ROWS } from './rules/node.js';
 import { OM_ROWS } from './rules/om.js';
 import { REBUILD_ROWS } from './rules/rebuild.js';
@@ -21,6 +23,7 @@ const ROWS: readonly Row[] = [
   ...OM_ROWS,
   ...CLIENT_ROWS,
   ...NODE_ROWS,
+  ...MIRROR_ROWS,
   ...CODING_ROWS,
   ...ORPHAN_ROWS,
   ...GUARANTEE_ROWS,

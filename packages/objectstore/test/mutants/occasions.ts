@@ -3,6 +3,7 @@
  * list of faults changes. The search gives each seed the faults that such a mutant needs instead.
  * The occasions are listed by subject in `occasions/`.
  */
+
 import {
   CROWDED_EVERY,
   drawFaulty,
@@ -14,6 +15,7 @@ import type { Mutant } from './mutant.js';
 import { CODING_OCCASIONS } from './occasions/coding.js';
 import { DISK_OCCASIONS } from './occasions/disks.js';
 import { GUARANTEE_OCCASIONS } from './occasions/guarantees.js';
+import { MIRROR_OCCASIONS } from './occasions/mirror.js';
 import { NODE_OCCASIONS } from './occasions/nodes.js';
 import type { Occasion } from './occasions/occasion.js';
 import { OM_OCCASIONS } from './occasions/om.js';
@@ -24,6 +26,7 @@ import { SCM_OCCASIONS } from './occasions/scm.js';
 /** The first that matches a title counts. */
 const OCCASIONS: readonly Occasion[] = [
   ...GUARANTEE_OCCASIONS,
+  ...MIRROR_OCCASIONS,
   ...PACK_OCCASIONS,
   ...DISK_OCCASIONS,
   ...SCM_OCCASIONS,

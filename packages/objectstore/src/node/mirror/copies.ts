@@ -96,7 +96,7 @@ export class Copies {
     this.#changes++;
     try {
       const result = await change();
-      if (this.#storing !== undefined) await this.#storing;
+      await this.#storing;
       return result;
     } finally {
       if (--this.#changes === 0) this.#onIdle?.();
@@ -161,9 +161,9 @@ export class Copies {
   }
 
   /** Gives up a copy that is not needed. */
-  async retire(place: Place): Promise<void> {
+  retire(place: Place): Promise<void> | undefined {
     if (this.#members.length > 1) this.#remove(place);
-    await this.#storing;
+    return this.#storing;
   }
 
   /** Runs a task while no change is in progress. */

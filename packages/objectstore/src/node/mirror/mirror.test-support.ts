@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { eventually } from 'kontiki/testing';
+import { routedFileSystem } from '../../drive/file-systems.js';
+import type { StoreFileSystem } from '../../rpc/file-system.js';
+import type { NodeOptions } from '../config/options.js';
+import { machinePlatform } from '../platform.js';
+import { reservePorts } from '../ports.js';
+import { type StoreNode, startNodeOn } from '../store-node.js';
+import { QUICK, WAIT_MS } from '../test/cluster.test-support.js';
+
+/** A single node in this process. Each folder at the top of `folder` counts as a drive. */
+export async function nodeOnDrives(names: readonly string[], common: Partial<NodeOptions>) {
+  const folder = mkdtempSync(`${tmpdir()}/kontiki-drives-`);
+  const ports = await reservePorts();
+  const bodies = new Map<string, Buffer>();
+  /** File systems that stand in for those of some drives. */
+  const broken = new Map<string, StoreFileSystem>();
+  const driveOf = (path: string) => path.slice(folder.length + 1).split('/')[0]!;
+  let node: StoreNode | undefined;
+  const bed = {
+    broken,
+    at: (path: string) => `${folder}/${path}`,
+    get store() {
+      return node!.client;
+    },
+    async start(options: Partial<NodeOptions> = {}) {
+      const platform = machinePlatform();
+      const real = countingFolders(platform.fileSystem, folder);
+      const fileSystem = routedFileSystem((path) => broken.get(driveOf(path)) ?? real);
+      node = await startNodeOn(
+        { ...platform, fileSystem },
+        {
+          ...QUICK,
+          datanode: { settings: { diskCheckMs: 100, diskTimeoutMs: 3000 } },
+          directory: bed.at('ssd/meta'),
+          disks: names.map((name) => bed.at(`${name}/store`)),
+          port: ports.port,
+          s3: { port: 0 },
+          buckets: ['data'],
+          ...common,
+          ...options,
+        },
+      );
+    },
+    async stop() {
+      await node?.close();
+      node = undefined;
+    },
+    async fill() {
+      for (const size of [100, 70_000]) {
+        const [key, body] = [`key${bodies.size}`, randomBytes(size)];
+        await bed.store.put('data', key, body);
+        bodies.set(key, body);
+      }
+    },
+    async verify() {
+      for (const [key, body] of bodies)
+        assert.deepEqual(await bed.store.getBytes('data', key), body);
+    },
+    /** The drives that have a current copy of the metadata. */
+    async copies(): Promise<string[]> {
+      const { nodes = [] } = await bed.store.admin.status();
+      return nodes[0]!.metadata!.paths.map(driveOf);
+    },
+    async codes(): Promise<string[]> {
+      return (await bed.store.admin.status()).findings.map(({ code }) => code!);
+    },
+    until: (what: string, condition: () => Promise<unknown>) =>
+      eventually(what, condition, WAIT_MS),
+    async [Symbol.asyncDispose]() {
+      await bed.stop();
+      await ports.release();
+      rmSync(folder, { recursive: true });
+    },
+  };
+  return bed;
+}
+
+function countingFolders(fs: StoreFileSystem, folder: string): StoreFileSystem {
+  const deviceOf = async (path: string) => {
+    await fs.deviceOf(path);
+    const drive = path.slice(folder.length + 1).split('/')[0]!;
+    return { drive, fileSystem: drive };
+  };
+  return { ...routedFileSystem(() => fs), deviceOf };
+}

@@ -1,0 +1,24 @@
+/** The occasions for the mutants of the copies of a node's metadata, and of a disk's return. */
+import { BUSY, CODED_ONE, type Occasion, thrice } from './occasion.js';
+
+const MIRRORED = { ...CODED_ONE, ...BUSY, syncWrites: true, largePercent: 2 };
+
+export const MIRROR_OCCASIONS: readonly Occasion[] = [
+  {
+    title: /^rule mirror: .*(corrupt|outdated)/,
+    faults: thrice('damaged copy of the metadata'),
+    gapMs: 5000,
+    shape: MIRRORED,
+  },
+  {
+    title: /^sync node\/mirror\/trees.* (stageUpdate|finishUpdate):|^rule mirror: .* a start/,
+    faults: ['crash twice', 'crash twice', 'crash twice', 'crash twice'],
+    gapMs: 1500,
+    shape: { ...MIRRORED, syncUs: 30_000 },
+  },
+  {
+    title: /^rule mirror: |^\w+ node\/mirror\//,
+    faults: ['drives within the policy'],
+    shape: MIRRORED,
+  },
+];

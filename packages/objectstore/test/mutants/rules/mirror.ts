@@ -1,0 +1,38 @@
+/**
+ * Each of these takes out one rule of the copies of a node's metadata, or of a drive's deadline.
+ */
+import type { Row } from '../fixes.js';
+
+export const MIRROR_ROWS: readonly Row[] = [
+  [
+    'mirror: a write is answered before the roster without a failed copy is stored',
+    'node/mirror/copies.ts',
+    'await this.#storing',
+    'undefined',
+  ],
+  ['mirror: a node keeps one copy too few', 'node/mirror/wish.ts', 'parity + 1', 'parity'],
+  [
+    'mirror: a new copy misses the writes during its making',
+    'node/mirror/mirrored-rows.ts',
+    'this.#teach(batch)',
+    'undefined',
+  ],
+  [
+    'mirror: a database that lacks the last batch at a start stays behind',
+    'node/mirror/mirrored-rows.ts',
+    'lag === 0',
+    'true',
+  ],
+  [
+    'mirror: the logs are not made equal at a start',
+    'node/mirror/reconcile.ts',
+    'best.size === 0',
+    'true',
+  ],
+  [
+    'mirror: a corrupt log is copied over an intact one',
+    'node/mirror/reconcile.ts',
+    'compare(b.rank, a.rank)',
+    'compare(a.rank, b.rank)',
+  ],
+];
