@@ -31,7 +31,7 @@ with the request. These do not:
 
 - \`Unavailable\`: the cluster did not reply in time, and a write may or may not have taken effect.
   Retry. If it persists, run \`kontiki-objectstore status\`.
-- \`ClusterFull\`: the working disks have no space for the data. Delete objects, add a disk or
+- \`ClusterFull\`: the working disks have no space for the data. Add a disk or
   a node, or replace the disks that have failed.
 - \`Corrupt\`: stored bytes fail their checksum. Run \`kontiki-objectstore fsck\`, and follow the
   [runbook](objectstore/runbook.md).

@@ -102,7 +102,7 @@ export type { OmSettings } from './om/index.js';
 export type { OzoneSettings } from './ozone/settings.js';
 export type { RedundancyStatus, Tolerance } from './rpc/api/coding-api.js';
 export type { GroupMembers, MemberState } from './rpc/api/group-api.js';
-export type { RoleName, ScrubResult, ScrubStatus } from './rpc/api/node-api.js';
+export type { MetadataReport, RoleName, ScrubResult, ScrubStatus } from './rpc/api/node-api.js';
 export type { OmStatistics, Written } from './rpc/api/om-api.js';
 export type {
   EventFailure,
@@ -113,6 +113,7 @@ export type {
 export type {
   BalancerStatus,
   DiskReport,
+  DiskState,
   NodeStatus,
   PipelineStatus,
   StorageStatus,

@@ -54,7 +54,7 @@ export function unfreeze(): void {
 export function backUp(): void {
   const effect =
     "The metadata is copied to the store's own disks. Each node keeps three backups, so this " +
-    'replaces the oldest. After a mistake, copy that one away first.';
+    'replaces the oldest. After a mistake, freeze the store first, which keeps them.';
   ask({ title: 'Back up now?', effect, label: 'Back up' }, () => ({ action: 'backup' }));
 }
 

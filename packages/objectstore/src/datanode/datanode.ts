@@ -144,7 +144,8 @@ export class Datanode implements DatanodeRole {
     this.#environment = environment;
     this.#containers = containers;
     this.#cleanup = cleanup;
-    this.backups = new DiskBackups({ environment, disks: containers.disks, clusterId });
+    const parity = (): number => containers.shards.parity?.most ?? 0;
+    this.backups = new DiskBackups({ ...context, environment, disks: containers.disks, parity });
     this.#inventory = new Inventory(environment, containers);
     this.scrubber = new Scrubber(environment, containers);
     const mayMove = (): boolean => this.isRegistered && !this.#heartbeats.isFrozen;

@@ -20,6 +20,11 @@ export interface BackupHeader {
   readonly createdMs: number;
   readonly cluster: ClusterDescription;
   readonly databases: readonly DatabaseName[];
+  /**
+   * Of a backup of the OM: how many store keys it had at least. Each rotation of the master key
+   * adds one. Release 0.2.0 does not write it.
+   */
+  readonly keyGeneration?: number;
   /** Of the backup of a block index: its node. */
   readonly node?: ClusterDescription['founders'][number];
 }
@@ -40,6 +45,7 @@ const HEADER = v.object({
   createdMs: v.number(),
   cluster: CLUSTER_SCHEMA,
   databases: v.array(database),
+  keyGeneration: v.optional(v.number()),
   node: v.optional(NODE_SCHEMA),
 });
 const PAGE = v.object({ database, rows: v.array(v.tuple([v.string(), v.string()])) });

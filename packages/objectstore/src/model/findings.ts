@@ -72,4 +72,5 @@ export const OWN_OBJECTS = 'Objects that you no longer need can still be deleted
 /** For an error about corrupt blocks, which outlasts the deletion of their keys. */
 export const END_OF_LOSS =
   'This error ends when their blocks are repaired, or freed after the grace period of a ' +
-  'deletion, which is 15 minutes by default';
+  'deletion, which is 15 minutes by default. For keys that object lock or a snapshot keeps, the ' +
+  'repair needs --record-losses';

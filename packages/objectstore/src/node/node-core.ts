@@ -91,6 +91,7 @@ export class NodeCore {
   #firstParity = 0;
   #record: NodeRecord;
   #auditor: Auditor | undefined;
+  #backups: BackupRounds | undefined;
   #client: ClusterClient | undefined;
 
   constructor(deps: NodeCoreDependencies, record: NodeRecord) {
@@ -131,7 +132,8 @@ export class NodeCore {
       describe: () => this.#describe(),
       hadLaterMetadata: () => this.#record.hadLaterMetadata === true,
       onClaim: (claim) => this.#claims.receive(claim),
-      findings: () => [...(this.#auditor?.findings ?? []), ...this.#claims.findings],
+      findings: () =>
+        [this.#auditor, this.#claims, this.#backups].flatMap((one) => one?.findings ?? []),
     });
     this.#control.register('node', (request) => service.handle(request));
     const local = { address: record.address, dispatch: this.#control.dispatch.bind(this.#control) };
@@ -350,9 +352,10 @@ export class NodeCore {
     const intervalMs =
       options.om?.settings?.backupIntervalMs ?? DEFAULT_OM_SETTINGS.backupIntervalMs;
     if (om === undefined || !intervalMs) return;
-    const latestMs = async () => await datanode?.backups.latestMs();
-    const rounds = { ...shared, intervalMs, latestMs, isLeader: () => leads(om) };
-    resources.add('backups', new BackupRounds(rounds));
+    const latest = async () => await datanode?.backups.latest();
+    const { address } = this.#record;
+    const rounds = { ...shared, address, intervalMs, latest, isLeader: () => leads(om) };
+    this.#backups = resources.add('backups', new BackupRounds(rounds));
   }
 
   #createClient(cluster: ClusterDescription): ClusterClient {

@@ -113,7 +113,7 @@ export class NodeService {
     const { mirror, upkeep, platform, roles } = this.#deps;
     const { id, address } = this.#deps.describe();
     const found = await within(platform.runtime, INSPECT_WAIT_MS, this.#examineDrives(address));
-    const { findings = [busyFinding(address)], paths = [], backupMs } = found ?? {};
+    const { findings = [busyFinding(address)], paths = [], backup } = found ?? {};
     const ofMirror = mirrorFindings(mirror, upkeep.target, address);
     return {
       id,
@@ -121,7 +121,7 @@ export class NodeService {
       findings: [...findings, ...ofMirror, ...this.#deps.findings()],
       unaccounted: paths.slice(0, MAX_UNACCOUNTED),
       metadata: reportOf(mirror),
-      ...(backupMs !== undefined && { backupMs }),
+      ...(backup && { backupMs: backup.createdMs, backupKeyGeneration: backup.keyGeneration ?? 1 }),
       ...(this.#deps.zone !== undefined && { zone: this.#deps.zone }),
       ...(roles.datanode && { scrub: roles.datanode.scrubber.status }),
       ...(platform.release && { release: platform.release }),
@@ -134,9 +134,9 @@ export class NodeService {
     const findings = await inspect({ address, mirror, platform, roles, hadLaterMetadata });
     // A directory or a disk that cannot be read is among the findings.
     const former = await this.#formerPaths().catch(() => []);
-    const backupMs = await roles.datanode?.backups.latestMs().catch(() => undefined);
+    const backup = await roles.datanode?.backups.latest().catch(() => undefined);
     const paths = [...former, ...((await roles.datanode?.unaccounted()) ?? [])];
-    return { findings, paths, backupMs };
+    return { findings, paths, backup };
   }
 
   /** What the node keeps of its former memberships and clusters. */

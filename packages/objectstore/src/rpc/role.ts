@@ -43,6 +43,12 @@ export interface ServiceRole extends Role {
   readonly handle: ControlHandler;
 }
 
+export interface LatestBackup {
+  readonly createdMs: number;
+  /** See `BackupHeader`. */
+  readonly keyGeneration?: number | undefined;
+}
+
 /** Keeps backups on the disks of a datanode. */
 export interface BackupStorage {
   storeMetadata(bytes: AsyncIterable<Uint8Array>): Promise<void>;
@@ -53,8 +59,8 @@ export interface BackupStorage {
   }): Promise<void>;
   /** For a node that is no longer asked for the metadata, so that no later success ends it. */
   forgetMetadataFailure(): void;
-  /** When the latest backup of the metadata was made. */
-  latestMs(): Promise<number | undefined>;
+  /** The header of the latest backup of the metadata. */
+  latest(): Promise<LatestBackup | undefined>;
   /** The paths of the backups from before a restore. */
   former(): Promise<string[]>;
 }

@@ -141,6 +141,7 @@ export const PARSERS: { readonly [Name in keyof ScmApi]: (args: unknown) => Args
     checkStop: parser(v.object({ nodeId: v.optional(uuid) })),
     findUnknown: parser(v.object({ containerIds: list(count, 10_000) })),
     setFrozen: parser(v.object({ isFrozen: v.boolean() })),
+    getFreeze: parser(v.object({})),
     listUnknown: parser(byNode),
     listDeleting: parser(v.object({ containerId, after: count })),
     adoptContainers: parser(v.object({ containerIds: list(count, 1000) })),

@@ -256,13 +256,20 @@ export class Manager implements ScmApi {
   }
 
   setFrozen({ isFrozen }: Args<'setFrozen'>): Empty {
-    this.cluster.update({ isFrozen: isFrozen || undefined });
+    const { isFrozen: wasFrozen, freezeId = 0 } = this.cluster.row;
+    const next = isFrozen && !wasFrozen && { freezeId: freezeId + 1 };
+    this.cluster.update({ isFrozen: isFrozen || undefined, ...next });
     // A review of all containers leaves out the deleted ones, whose replicas the freeze has kept.
     for (const { unknown } of isFrozen ? [] : this.cluster.nodes.values()) {
       for (const id of unknown) this.cluster.reviews.changed.add(id);
     }
     this.cluster.noteSetting();
     return {};
+  }
+
+  getFreeze(): Result<'getFreeze'> {
+    const { isFrozen, freezeId = 0 } = this.cluster.row;
+    return isFrozen ? { freezeId } : {};
   }
 
   listUnknown({ nodeId }: Args<'listUnknown'>): Result<'listUnknown'> {

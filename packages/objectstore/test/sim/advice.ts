@@ -30,6 +30,13 @@ const mayHaveOrphans = (machine: Machine | undefined): boolean =>
 
 const repairIfRestored = async (run: Run) => run.operator.hasRestored && 'repair';
 
+async function backUp(run: Run) {
+  // With a schedule, the finding must end by itself.
+  if (run.scenario.backupIntervalMs !== undefined) return false;
+  await command(run, ({ store }) => store.admin.backUpToDisks());
+  return true;
+}
+
 async function cancelEmptying(run: Run, { node, path }: FieldsOf<'DiskEmptied'>) {
   await command(run, ({ store }) => store.admin.emptyDisk(node, path, { cancel: true }));
   return true;
@@ -84,12 +91,9 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   PolicyUnmet: (run, { suggestedPolicy = 'replicas' }) =>
     setRedundancy(run, parseRedundancy(suggestedPolicy)),
   Frozen: unfreeze,
-  async BackupFailed(run, _fields, machine) {
-    // With a schedule, the finding must end by itself.
-    if (machine === undefined || run.scenario.backupIntervalMs !== undefined) return false;
-    await command(run, ({ store }) => store.admin.backUpToDisks());
-    return true;
-  },
+  BackupFailed: backUp,
+  BackupOverdue: backUp,
+  BackupNeedsFormerKey: backUp,
   DiskEmptying: cancelEmptying,
   DiskEmptyingHasOrphans: cancelEmptying,
   DiskEmptied: cancelEmptying,

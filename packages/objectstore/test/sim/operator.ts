@@ -92,6 +92,8 @@ export async function repair(run: Run, meanwhile?: () => Promise<boolean>): Prom
   };
   const { result, error } = await command(run, (client) =>
     client.store.admin.repair({
+      // The ledger could not tell whether a call that a fault has interrupted was applied.
+      recordsLosses: run.isHealing,
       async confirm({ lostKeys }) {
         const [first] = lostKeys;
         if (first !== undefined && isUnharmed(run)) {

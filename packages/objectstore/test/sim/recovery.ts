@@ -70,6 +70,8 @@ export class Recovery {
     if (!run.tolerance.expectsRecovery()) return;
     await askGate(run, pick(run.random, run.nodes));
     if (!(await this.#until('redundancy', (status) => this.#lackOfRedundancy(status)))) return;
+    const { findings = [] } = (await readStatus(run)) ?? {};
+    if (findings.some((one) => hasCode(one, 'ReplicasCorrupt', 'ShardsCorrupt'))) await repair(run);
     run.note('fault', 'the operator deletes everything');
     run.history.isOver = true;
     if (await this.#until('no leaks', () => this.#leak())) run.reach('all space freed');
@@ -137,7 +139,8 @@ export class Recovery {
     // `fsck` compares ids and lengths. Two blocks share an id only where a fault has undone O-17.
     const hasNamesake = (key: string): boolean =>
       [...(run.history.written.get(key) ?? [])].some((value) => run.ledger.sharesId(value));
-    const due = keys.filter((key) => !hasNamesake(key));
+    const recorded = JSON.stringify(report.recordedLosses ?? []);
+    const due = keys.filter((key) => !hasNamesake(key) && !recorded.includes(`"${split(key)[1]}"`));
     const unnamed = due.find((key) => !named.includes(`"${split(key)[1]}"`));
     if (unnamed !== undefined) return this.#unreported(`fsck does not name ${unnamed}`);
     if (due.length > 0 && !findings.some(({ severity }) => severity === 'error')) {

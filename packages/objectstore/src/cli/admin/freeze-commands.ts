@@ -6,7 +6,9 @@ const SWITCH = [
   {
     name: 'freeze',
     help: 'stop lifecycle rules and the freeing of space, during an incident',
-    done: 'Deletion and expiry are frozen. Keys can still be deleted, and their bytes are kept.',
+    done:
+      'Deletion and expiry are frozen. Keys can still be deleted, and their bytes are kept. ' +
+      'So are the backups from before.',
   },
   {
     name: 'unfreeze',

@@ -15,6 +15,7 @@ interface FsckFlags extends ClientFlags {
   readonly quick?: boolean;
   readonly repair?: boolean;
   readonly yes?: boolean;
+  readonly recordLosses?: boolean;
 }
 
 export function addFsckCommand(program: Command): void {
@@ -26,7 +27,11 @@ export function addFsckCommand(program: Command): void {
     .option('--quick', 'compare the indexes only, without reading the bytes')
     .option('--repair', 'list the leaked space and the lost keys that --yes would delete')
     .option('--yes', 'with --repair, delete them')
+    .option('--record-losses', 'with --repair, give up lost keys that a lock or a snapshot keeps')
     .action((flags: FsckFlags) => {
+      if (flags.recordLosses && !flags.repair) {
+        throw badArgument('--record-losses is a part of --repair: give both');
+      }
       if (flags.yes && !flags.repair) throw badArgument('--yes confirms --repair: give both');
       return withStore(flags, async (store, signal) => {
         using progress = new ProgressLine();
@@ -56,21 +61,34 @@ const isEmpty = ({ leakedBlocks, lostKeys, paths }: RepairPlan): boolean =>
 async function repair({ admin }: ObjectStore, options: FsckOptions, flags: FsckFlags) {
   const confirm = (plan: RepairPlan): boolean => {
     if (!flags.json) printPlan(plan);
+    if (!flags.json && flags.recordLosses && plan.lostKeys.length > 0) {
+      printLine('Of the lost keys that must stay, it deletes what is left of their lost blocks.');
+    }
     return flags.yes === true;
   };
-  const report = await admin.repair({ ...options, confirm });
+  const report = await admin.repair({ ...options, confirm, recordsLosses: flags.recordLosses });
   if (!report.isDone && !isEmpty(report)) process.exitCode = ExitCode.FAILURE;
   if (flags.json) printJson(report);
-  else if (report.lockedKeys)
+  else if (report.recordedBlocks) {
+    const blocks = counted(report.recordedBlocks, 'block');
     printLine(
-      `Repaired, but object lock or snapshots keep ${counted(report.lockedKeys, 'lost key')}.`,
+      `Repaired. The loss of ${blocks} is recorded, and \`fsck\` lists the keys that stay.`,
     );
+  } else if (report.lockedKeys) printLocked(report.lockedKeys);
   else if (report.isDone && isEmpty(report)) printLine('Done.');
   else if (report.isDone) printLine('Repaired. Blocks are freed in the background.');
   else if (isEmpty(report)) printLine('If `status` advises a repair, repeat it with --yes.');
   else printLine('Nothing was changed. To repair the store, repeat the command with --yes.');
   if (flags.quick && !flags.json)
     printLine('With --quick, a repair may miss keys that are corrupt.');
+}
+
+function printLocked(count: number): void {
+  printLine(`Repaired, but object lock or snapshots keep ${counted(count, 'lost key')}.`);
+  printLine(
+    'Unless a disk with their data may yet return, repeat the repair with --record-losses. ' +
+      'That keeps the keys, deletes what is left of their lost blocks, and ends the error.',
+  );
 }
 
 function printPlan(plan: RepairPlan): void {
@@ -90,7 +108,7 @@ function printSnapshotAdvice(lostKeys: readonly LostKey[]): void {
   if (!lostKeys.some(({ key }) => key.startsWith(SNAPSHOT_ROOT))) return;
   printLine(
     'A repair leaves the lost keys of a snapshot, and a restore would bring them back ' +
-      'unreadable. To clear them, run `snapshot delete`.',
+      'unreadable. With --record-losses they no longer count as a problem.',
   );
 }
 
@@ -111,6 +129,7 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
     printLine(`${kind}: container ${containerId}${block}${node ? ` on ${node}` : ''}: ${detail}`);
   }
   printLost(report.lostKeys);
+  for (const key of report.recordedLosses ?? []) printLine(`recorded as lost: ${nameOf(key)}`);
   printLine(
     `Checked ${blocks} blocks (${sizeText(bytes)}) in ${containers} containers; ` +
       `${pendingBlocks} more are being written or deleted.`,

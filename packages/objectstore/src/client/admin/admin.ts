@@ -87,7 +87,8 @@ export class ClusterAdmin {
    * needs, and deletes the keys that are lost. It is refused while a node or a disk is away.
    */
   async repair(options: RepairOptions): Promise<RepairReport> {
-    checkOptions('repair', options, { ...FSCK_OPTIONS, confirm: v.function() });
+    const own = { confirm: v.function(), recordsLosses: flag };
+    checkOptions('repair', options, { ...FSCK_OPTIONS, ...own });
     return await repair(this.#cluster, options);
   }
 

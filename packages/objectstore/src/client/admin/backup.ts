@@ -5,6 +5,7 @@ import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { GroupApi } from '../../rpc/api/group-api.js';
 import { type BackupKind, describeNode, storeBackup } from '../../rpc/api/node-api.js';
 import type { LeaderClient } from '../../rpc/control/leader-client.js';
+import { keyGenerationOf } from '../status/backup-findings.js';
 import type { StatusSource } from '../status/status.js';
 
 /** What became of a backup to the datanodes' own disks. */
@@ -56,7 +57,10 @@ export async function* metadataBackup(
     }
   }
   const createdMs = runtime.clock.wallTimeMs();
-  yield* encodeBackup({ createdMs, cluster: description, databases }, pages());
+  // It is read before the rows, so that it never claims a rotation that they lack.
+  const keyGeneration = await keyGenerationOf(cluster.om, { signal });
+  const keys = keyGeneration !== undefined && { keyGeneration };
+  yield* encodeBackup({ createdMs, cluster: description, databases, ...keys }, pages());
 }
 
 /** It has then applied every write that was acknowledged before. */

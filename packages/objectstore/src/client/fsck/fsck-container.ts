@@ -43,6 +43,8 @@ export interface Examination {
   readonly problems: FsckProblem[];
   /** The lengths of the leaked blocks, by local id. */
   readonly lengths: Map<number, number>;
+  /** The local ids of the blocks whose loss is recorded. */
+  readonly recorded: Set<number>;
 }
 
 interface Scope extends FsckOptions {
@@ -77,7 +79,7 @@ export async function examine(
   options: Scope,
 ): Promise<Examination> {
   const totals = { blocks: 0, bytes: 0, pendingBlocks: 0 };
-  const found: Examination = { ...totals, problems: [], lengths: new Map() };
+  const found: Examination = { ...totals, problems: [], lengths: new Map(), recorded: new Set() };
   const add = (kind: FsckProblem['kind'], detail: string, more: object = {}): void => {
     found.problems.push({ kind, containerId, ...more, detail });
   };
@@ -88,6 +90,10 @@ export async function examine(
 
   for (const { localId, state, length = 0 } of before.values()) {
     if (state !== 'used' || after.get(localId)?.state !== 'used') continue;
+    if (after.get(localId)?.isLost) {
+      found.recorded.add(localId);
+      continue;
+    }
     found.blocks++;
     found.bytes += length;
     await judgeBlock(
@@ -104,7 +110,9 @@ export async function examine(
   } of listings) {
     for (const { localId, length: stored, whole } of blocks.values()) {
       const length = whole?.length ?? stored;
-      const state = (after.get(localId) ?? before.get(localId))?.state;
+      // The remains of a recorded loss leak if a repair was interrupted before their deletion.
+      const accounted = after.get(localId) ?? before.get(localId);
+      const state = accounted?.isLost ? undefined : accounted?.state;
       if (state === undefined && !isDeleting(localId)) {
         add('leaked', `${length} bytes`, { localId, node });
         found.lengths.set(localId, length);

@@ -32,6 +32,8 @@ export interface FsckReport {
   /** The versions of keys that have a lost block, and the first 100,000 of them. */
   readonly lostKeyCount: number;
   readonly lostKeys: readonly LostKey[];
+  /** The first 100,000 versions whose loss a repair has recorded, if any. They are no problem. */
+  readonly recordedLosses?: readonly LostKey[];
 }
 
 const MAX_PROBLEMS = 1000;
@@ -45,18 +47,25 @@ const REVIEW_TIMEOUT_MS = 300_000;
  * one container, and with the lost and leaked blocks of all.
  */
 export async function fsck(cluster: Cluster, options: FsckOptions): Promise<FsckReport> {
-  const { report, lost } = await examineStore(cluster, options);
+  const { report, lost, recorded } = await examineStore(cluster, options);
   const keys = { lostKeyCount: 0, lostKeys: [] as LostKey[] };
   for await (const [key] of lost.size === 0 ? [] : lostKeys(cluster.om, lost, options.signal)) {
     if (keys.lostKeyCount++ < MAX_LOST_KEYS) keys.lostKeys.push(key);
   }
-  return { ...report, ...keys };
+  if (recorded.size === 0) return { ...report, ...keys };
+  const recordedLosses: LostKey[] = [];
+  for await (const [key] of lostKeys(cluster.om, recorded, options.signal)) {
+    if (recordedLosses.push(key) >= MAX_LOST_KEYS) break;
+  }
+  return { ...report, ...keys, recordedLosses };
 }
 
 export interface StoreExamination {
   readonly report: Omit<FsckReport, 'lostKeyCount' | 'lostKeys'>;
   /** The local ids of the lost blocks, by container. */
   readonly lost: ReadonlyMap<number, ReadonlySet<number>>;
+  /** Likewise, those whose loss is recorded. */
+  readonly recorded: ReadonlyMap<number, ReadonlySet<number>>;
   /** The first million leaked blocks, and their size in one replica. */
   readonly leaked: readonly BlockId[];
   readonly leakedBytes: number;
@@ -73,6 +82,7 @@ export async function examineStore(
   const totals = { containers: 0, blocks: 0, bytes: 0, pendingBlocks: 0 };
   const problems: FsckProblem[] = [];
   const lost = new Map<number, Set<number>>();
+  const recorded = new Map<number, Set<number>>();
   const leaked: BlockId[] = [];
   let leakedBytes = 0;
   const logs = new OpenLogs(cluster, signal);
@@ -88,6 +98,7 @@ export async function examineStore(
     const idsOf = (wanted: FsckProblem['kind']): Set<number> =>
       new Set(found.problems.flatMap(({ kind, localId = 0 }) => (kind === wanted ? localId : [])));
     if (idsOf('lost').size > 0) lost.set(containerId, idsOf('lost'));
+    if (found.recorded.size > 0) recorded.set(containerId, found.recorded);
     for (const localId of leaked.length < MAX_LEAKED_BLOCKS ? idsOf('leaked') : []) {
       leaked.push({ containerId, localId });
       leakedBytes += found.lengths.get(localId) ?? 0;
@@ -101,7 +112,7 @@ export async function examineStore(
   const schema = 'kontiki.objectstore.fsck/1' as const;
   const isHealthy = problems.length === 0;
   const report = { schema, isHealthy, replicas, ...totals, counts, problems };
-  return { report, lost, leaked, leakedBytes };
+  return { report, lost, recorded, leaked, leakedBytes };
 }
 
 /**

@@ -20,14 +20,14 @@ export interface LostKey {
 const MAX_FILTERED_CONTAINERS = 10_000;
 
 /**
- * Reads the metadata of every key in the store, and yields each lost one with a block that it
+ * Reads the metadata of every key in the store, and yields each lost one with the blocks that it
  * lacks. `lost` has the local ids by container.
  */
 export async function* lostKeys(
   om: OmClient,
   lost: ReadonlyMap<number, ReadonlySet<number>>,
   signal: AbortSignal | undefined,
-): AsyncGenerator<readonly [LostKey, BlockId]> {
+): AsyncGenerator<readonly [LostKey, readonly BlockId[]]> {
   const isLost = ({ containerId, localId }: BlockId) => lost.get(containerId)?.has(localId);
   const filter = lost.size <= MAX_FILTERED_CONTAINERS && { containerIds: [...lost.keys()] };
   for await (const ref of allBuckets(om, signal)) {
@@ -36,8 +36,8 @@ export async function* lostKeys(
         const args = { ...ref, ...filter, ...position, limit: PAGE_SIZE };
         const { items, next } = await om.call('listKeyBlocks', args, { signal });
         for (const { blocks, ...name } of items) {
-          const block = blocks.find(isLost);
-          if (block !== undefined) yield [{ ...ref, ...name }, block];
+          const lacking = blocks.filter(isLost);
+          if (lacking.length > 0) yield [{ ...ref, ...name }, lacking];
         }
         if (next === undefined) break;
         position = { after: next };

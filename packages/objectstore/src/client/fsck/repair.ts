@@ -4,6 +4,7 @@ import { isStoreError, StoreError } from '../../model/errors.js';
 import { removeUnaccounted, restoreBlocks } from '../../rpc/api/node-api.js';
 import { backUpToDisks } from '../admin/backup.js';
 import type { ClusterClient } from '../cluster-client.js';
+import { requireCurrentOm } from '../keys/protection.js';
 import { examineCluster, type StatusSource } from '../status/status.js';
 import { examineStore, type FsckOptions, lostOnAll, unknownContainers } from './fsck.js';
 import { checkNoneKept, mayHaveBlocks, NODE_TIMEOUT_MS, type NodePath } from './kept-blocks.js';
@@ -13,6 +14,12 @@ import { OpenLogs } from './open-logs.js';
 export interface RepairOptions extends FsckOptions {
   /** Is awaited before anything is deleted. Nothing is unless it gives true. */
   confirm(plan: RepairPlan): boolean | Promise<boolean>;
+  /**
+   * Records the loss of the keys that object lock or a snapshot keeps, and deletes what is left of
+   * their lost blocks. Their containers then count as intact again. A disk that returns later no
+   * longer brings these keys back.
+   */
+  readonly recordsLosses?: boolean | undefined;
 }
 
 /** What a repair destroys. */
@@ -32,6 +39,8 @@ export interface RepairReport extends RepairPlan {
   readonly isDone: boolean;
   /** The lost keys that stay, because object lock protects them or they are in a snapshot. */
   readonly lockedKeys?: number;
+  /** The blocks whose loss was recorded. */
+  readonly recordedBlocks?: number;
 }
 
 type Cluster = StatusSource & Pick<ClusterClient, 'blocks' | 'runtime'>;
@@ -42,6 +51,7 @@ const IDS_PER_CALL = 1000;
 /** Each step is idempotent, so a repair that was interrupted is simply run again. */
 export async function repair(cluster: Cluster, asked: RepairOptions): Promise<RepairReport> {
   const { signal } = asked;
+  if (asked.recordsLosses) await requireCurrentOm(cluster.om, 'recording a loss', 3);
   let paths = await checkAllPresent(cluster, signal);
   // Only a read shows that a block needs the copy which such a path has.
   const verify = paths.some(mayHaveBlocks) || asked.verify;
@@ -52,7 +62,7 @@ export async function repair(cluster: Cluster, asked: RepairOptions): Promise<Re
   const lost = await provenLost(cluster, suspects, options);
   // A folder may have become a replica again.
   if (suspects.size > 0) paths = commonPaths(paths, await checkAllPresent(cluster, signal));
-  const keys: (readonly [LostKey, BlockId])[] = [];
+  const keys: (readonly [LostKey, readonly BlockId[]])[] = [];
   for await (const found of lost.size === 0 ? [] : lostKeys(cluster.om, lost, signal)) {
     if (keys.push(found) >= MAX_LOST_KEYS) break;
   }
@@ -66,20 +76,44 @@ export async function repair(cluster: Cluster, asked: RepairOptions): Promise<Re
   await checkAllPresent(cluster, signal, 'andNotFrozen');
   // A removed node or a written-off disk may have returned while the plan awaited its confirmation.
   const stillLost = await provenLost(cluster, lost, options);
-  const doomed = keys.filter(([, block]) => stillLost.get(block.containerId)?.has(block.localId));
+  const isLost = ({ containerId, localId }: BlockId) => stillLost.get(containerId)?.has(localId);
+  const doomed = keys
+    .map(([key, blocks]) => [key, blocks.filter(isLost)] as const)
+    .filter(([, blocks]) => blocks.length > 0);
   const unknownIds = [...(await unknownContainers(cluster, signal)).keys()];
   for (const containerIds of batchesOf(unknownIds)) {
     await cluster.scm.call('adoptContainers', { containerIds }, { signal });
   }
   let lockedKeys = 0;
-  for (const [key, block] of doomed) {
-    if ((await cluster.om.call('dismissKey', { ...key, block }, { signal })).isLocked) lockedKeys++;
+  for (const [key, blocks] of doomed) {
+    const args = { ...key, block: blocks[0] as BlockId };
+    if ((await cluster.om.call('dismissKey', args, { signal })).isLocked) lockedKeys++;
   }
+  // A snapshot may have taken over the blocks of a key that was just deleted, so all are offered.
+  const toRecord = asked.recordsLosses ? doomed.flatMap(([, blocks]) => blocks) : [];
+  const recordedBlocks = await recordLosses(cluster, toRecord, signal);
   for (const blocks of batchesOf(leaked))
     await cluster.scm.call('deleteBlocks', { blocks }, { signal });
   await removePaths(cluster, paths, signal);
   const done = { ...plan, lostKeys: doomed.map(([key]) => key), isDone: true };
-  return { schema, ...done, ...(lockedKeys > 0 && { lockedKeys }) };
+  const recorded = recordedBlocks > 0 && { recordedBlocks };
+  return { schema, ...done, ...(lockedKeys > 0 && { lockedKeys }), ...recorded };
+}
+
+/** The record comes first, so that no block of a key is deleted without one (spec: O-98). */
+async function recordLosses(
+  { om, scm }: Cluster,
+  lost: readonly BlockId[],
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  const unique = new Map(lost.map((block) => [`${block.containerId} ${block.localId}`, block]));
+  let count = 0;
+  for (const batch of batchesOf([...unique.values()])) {
+    const { blocks } = await om.call('recordLostBlocks', { blocks: batch }, { signal });
+    await scm.call('deleteBlocks', { blocks }, { signal });
+    count += blocks.length;
+  }
+  return count;
 }
 
 function commonPaths(some: readonly NodePath[], others: readonly NodePath[]): NodePath[] {

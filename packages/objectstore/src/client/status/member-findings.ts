@@ -26,6 +26,7 @@ export interface NodeReply {
   readonly unaccounted?: readonly string[];
   readonly release?: string;
   readonly backupMs?: number;
+  readonly backupKeyGeneration?: number;
   readonly zone?: string;
   readonly scrub?: ScrubStatus;
   readonly metadata?: MetadataReport;

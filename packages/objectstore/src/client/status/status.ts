@@ -11,6 +11,7 @@ import type { WebhookStatus } from '../../rpc/api/protection-api.js';
 import type { StorageStatus } from '../../rpc/api/scm-api.js';
 import type { CallOptions } from '../../rpc/control/service.js';
 import type { ClusterClient } from '../cluster-client.js';
+import { backupKeyFindings, keyGenerationOf } from './backup-findings.js';
 import { causesFirst } from './causes.js';
 import { boundByMetadata, type LossOutcome, lossesOf } from './losses.js';
 import { type Clock, memberFindings, type NodeReply } from './member-findings.js';
@@ -90,11 +91,12 @@ export async function examineCluster(
       om.call('getStatistics', {}, options),
       readClock(cluster, options),
       readWebhooks(cluster, options),
+      keyGenerationOf(om, options),
     ]),
     Promise.all([scm.call('getMembers', fresh, options), readStorage(cluster, options)]),
   ]);
   signal?.throwIfAborted();
-  const [omGroup, statistics, clock, webhooks = []] =
+  const [omGroup, statistics, clock, webhooks = [], keyGeneration] =
     names.status === 'fulfilled' ? names.value : [];
   const [scmGroup, storage] = blocks.status === 'fulfilled' ? blocks.value : [];
   const all = [
@@ -113,6 +115,7 @@ export async function examineCluster(
     ...webhooks.flatMap((one) =>
       webhookFindings(one, cluster.runtime.clock.nowMs() + (clock?.offsetMs ?? 0)),
     ),
+    ...backupKeyFindings(keyGeneration, replies),
     ...(statistics?.isFrozen || storage?.isFrozen ? [FROZEN] : []),
   ];
   const losses =

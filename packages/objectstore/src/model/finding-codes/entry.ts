@@ -13,6 +13,7 @@ export interface FindingFields {
   /** The state of the disk at `path`, as in its report. */
   readonly state?: string;
   readonly availableBytes?: number;
+  /** The free space that a copy needs on one disk. */
   readonly neededBytes?: number;
   /** The size of `containers`. */
   readonly bytes?: number;

@@ -147,6 +147,18 @@ export const SERVICE_FINDINGS = {
     meaning: 'Objects or secrets cannot be read, because they need a former master key.',
     remedy: 'Give every member of the OM that key too. If it is lost, replace or delete them.',
   },
+  BackupOverdue: {
+    severity: 'warning',
+    fields: [],
+    meaning: 'The metadata has no backup on the disks, or the next one is long overdue.',
+    remedy: 'Run `backup`, which says why it fails.',
+  },
+  BackupNeedsFormerKey: {
+    severity: 'warning',
+    fields: [],
+    meaning: 'Every backup on the disks is from before the last rotation of the master key.',
+    remedy: 'Keep the former key until this ends. Wait a minute, or run `backup`.',
+  },
   WebhookBehind: {
     severity: 'warning',
     fields: ['webhook', 'events'],

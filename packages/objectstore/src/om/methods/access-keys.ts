@@ -92,8 +92,9 @@ export const accessKeyQueries: SomeQueries<'listAccessKeys' | 'findUnknownUsers'
   getKeyring: {
     parse: fields({}),
     run(reader) {
-      const latest = storeKeysOf(reader).at(-1);
-      return latest === undefined ? {} : { masterKeyId: latest.masterKeyId };
+      const keys = storeKeysOf(reader);
+      const latest = keys.at(-1);
+      return latest ? { masterKeyId: latest.masterKeyId, generation: keys.length } : {};
     },
   },
   findUnknownUsers: {

@@ -42,8 +42,8 @@ export const accountingQueries: SomeQueries<
       const cursor = reader.scan(BLOCKS, { from: numberKey(after + 1) });
       const items: number[] = [];
       for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
-        const { containerId, state } = listedBlock(...entry);
-        if (state !== 'used') continue;
+        const { containerId, state, isLost } = listedBlock(...entry);
+        if (state !== 'used' || isLost) continue;
         if (items.push(containerId) === limit) return { items, isTruncated: true };
         cursor.seek(numberKey(containerId + 1));
       }
@@ -90,7 +90,8 @@ export function statisticsOf(reader: Pick<Reader, 'get'>): OmStatistics {
 function listedBlock(key: string, row: BlockRow): ListedBlock {
   const id = { containerId: numberOfKey(key), localId: numberOfKey(key, ID_LENGTH) };
   if (row === 'freed') return { ...id, state: 'deleting' };
-  return 'openId' in row ? { ...id, state: 'allocated' } : { ...id, state: 'used', length: row[0] };
+  if ('openId' in row) return { ...id, state: 'allocated' };
+  return { ...id, state: 'used', length: row[0], ...(row[2] && { isLost: true }) };
 }
 
 /** At least the first `limit`, if there are that many. */

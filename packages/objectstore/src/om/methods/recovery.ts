@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { count } from '../../rpc/control/parse.js';
 import { requireBucket } from '../state/buckets.js';
@@ -6,13 +7,22 @@ import { blocksOf } from '../state/content.js';
 import { findSlot, isReadOnly } from '../state/entries.js';
 import { noteChange } from '../state/events.js';
 import { protectionOf, safeTimeOf } from '../state/locks.js';
-import { FROZEN, PARTS, type PartRow, pairKey, UPLOADS } from '../state/tables.js';
+import { BLOCKS, FROZEN, PARTS, type PartRow, pairKey, UPLOADS } from '../state/tables.js';
 import { removePart, uploadKey } from '../state/uploads.js';
 import { findVersion, removeVersion } from '../state/versions.js';
 import { fields, type SomeCommands } from './method-types.js';
-import { bucketRef, name } from './schemas.js';
+import { bucketRef, listOf, name } from './schemas.js';
 
-export const recoveryCommands: SomeCommands<'setFrozen' | 'dismissKey'> = {
+const MAX_RECORDED_BLOCKS = 1000;
+const blockId = v.object({ containerId: count, localId: count });
+
+function refuseIfFrozen(reader: Pick<Reader, 'get'>): void {
+  if (reader.get(FROZEN, '') !== true) return;
+  const next = 'Run `kontiki-objectstore unfreeze` first';
+  throw new StoreError('PreconditionFailed', `deletion is frozen. ${next}`);
+}
+
+export const recoveryCommands: SomeCommands<'setFrozen' | 'dismissKey' | 'recordLostBlocks'> = {
   setFrozen: {
     since: 2,
     parse: fields({ isFrozen: v.boolean() }),
@@ -29,13 +39,10 @@ export const recoveryCommands: SomeCommands<'setFrozen' | 'dismissKey'> = {
       key: name,
       versionId: name,
       part: v.optional(v.object({ uploadId: name, partNumber: count })),
-      block: v.object({ containerId: count, localId: count }),
+      block: blockId,
     }),
     async apply(tx, args, { timeMs }) {
-      if (tx.get(FROZEN, '') === true) {
-        const next = 'Run `kontiki-objectstore unfreeze` first';
-        throw new StoreError('PreconditionFailed', `deletion is frozen. ${next}`);
-      }
+      refuseIfFrozen(tx);
       const bucket = requireBucket(tx, args);
       const { containerId, localId } = args.block;
       const hasBlock = (data: PartRow['data']): boolean =>
@@ -65,6 +72,21 @@ export const recoveryCommands: SomeCommands<'setFrozen' | 'dismissKey'> = {
         timeMs,
       });
       return { isDeleted: true };
+    },
+  },
+  recordLostBlocks: {
+    since: 3,
+    parse: fields({ blocks: listOf(blockId, MAX_RECORDED_BLOCKS) }),
+    apply(tx, { blocks }) {
+      refuseIfFrozen(tx);
+      const used = blocks.filter(({ containerId, localId }) => {
+        const key = pairKey(containerId, localId);
+        const row = tx.get(BLOCKS, key);
+        if (typeof row !== 'object' || 'openId' in row) return false;
+        tx.put(BLOCKS, key, [row[0], row[1], true]);
+        return true;
+      });
+      return { blocks: used };
     },
   },
 };

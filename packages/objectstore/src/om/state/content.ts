@@ -207,7 +207,7 @@ function addReferences(tx: Transaction, content: Content, delta: number): number
   const row = tx.get(BLOCKS, key);
   if (typeof row !== 'object' || 'openId' in row) return missing('reference count');
   assertRule(row[1] > 0, 'O-16', 'a block is used after its release');
-  tx.put(BLOCKS, key, [row[0], row[1] + delta]);
+  tx.put(BLOCKS, key, row[2] ? [row[0], row[1] + delta, true] : [row[0], row[1] + delta]);
   return row[1] + delta;
 }
 

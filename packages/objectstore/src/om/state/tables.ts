@@ -157,8 +157,9 @@ export interface PartRow {
   readonly data?: Content | undefined;
 }
 
+/** `isLost` is set from level 3 on, by `recordLostBlocks`. */
 export type BlockRow =
-  | readonly [length: number, references: number]
+  | readonly [length: number, references: number, isLost?: true]
   | { readonly openId: number }
   | 'freed';
 

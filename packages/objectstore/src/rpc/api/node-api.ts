@@ -115,6 +115,8 @@ export interface NodeInspection {
   readonly unaccounted?: readonly string[];
   /** When the latest backup of the OM and the SCM on its disks was made. */
   readonly backupMs?: number;
+  /** That backup's `keyGeneration`, or 1 if it has none. Release 0.2.0 does not send it. */
+  readonly backupKeyGeneration?: number;
   /** The version of its package. */
   readonly release?: string;
   readonly zone?: string;

@@ -87,8 +87,11 @@ export interface ProtectionQueries {
     next: number;
     hasMore: boolean;
   };
-  /** The id of the master key that the store's latest key is sealed with. */
-  getKeyring(args: Empty): { masterKeyId?: string };
+  /**
+   * The id of the master key that the store's latest key is sealed with, and the number of its
+   * keys.
+   */
+  getKeyring(args: Empty): { masterKeyId?: string; generation?: number };
   /** Those of the users who have no access key. */
   findUnknownUsers(args: { users: readonly string[] }): { users: readonly string[] };
 }

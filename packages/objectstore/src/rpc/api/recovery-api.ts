@@ -18,11 +18,18 @@ export interface OmRecovery {
     part?: PartRef;
     block: BlockId;
   }): { isDeleted: boolean; isLocked?: boolean };
+  /**
+   * Records that up to 1,000 blocks are lost, whose keys must stay. Returns those that a key still
+   * uses. The store no longer answers for them, so the caller has their remains deleted.
+   */
+  recordLostBlocks(args: { blocks: readonly BlockId[] }): { blocks: readonly BlockId[] };
 }
 
 export interface ScmRecovery {
   /** While it is frozen, the SCM sends no datanode a command to delete a block or a replica. */
   setFrozen(args: { isFrozen: boolean }): Empty;
+  /** `freezeId` is present while it is frozen, and differs from that of the freeze before. */
+  getFreeze(args: Empty): { freezeId?: number };
   /** The containers of a datanode that the SCM has no record of. */
   listUnknown(args: { nodeId: string }): { node: NodeRef; containerIds: readonly number[] };
   /**

@@ -32,8 +32,10 @@ export interface AccountingQueries {
     state: 'used' | 'allocated' | 'deleting';
     /** Of a used block. */
     length?: number;
+    /** Of a used block: its loss is recorded, so no datanode has to have it. */
+    isLost?: boolean;
   }>;
-  /** The ids of the containers in which a key or a part has a block. */
+  /** The ids of the containers in which a key or a part has a block, but for recorded losses. */
   listUsedContainers(args: { after: number; limit: number }): Page<number>;
   /**
    * Examines up to `limit` versions of a bucket's keys, and returns those with blocks in the given

@@ -85,7 +85,8 @@ export function notWritable(view: ClusterView): StoreError {
     const diskless = nodeWithoutDisks(view);
     if (diskless !== undefined) {
       const what = 'too few datanodes have a working disk with free space';
-      const why = `each disk of ${diskless.row.address} has failed or is read-only`;
+      const or = diskless.disks.some(({ failure }) => !failure) ? ' or is read-only' : '';
+      const why = `each disk of ${diskless.row.address} has failed${or}`;
       const next = '`kontiki-objectstore status` says what to do';
       return new StoreError('ClusterFull', `${what}: ${why}. ${next}`);
     }

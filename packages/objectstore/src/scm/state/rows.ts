@@ -19,6 +19,8 @@ export interface ClusterRow {
   readonly nextLocalId: number;
   /** No datanode is told to delete anything. */
   readonly isFrozen?: true | undefined;
+  /** Counts the freezes. */
+  readonly freezeId?: number;
   /** Absent until one is set, which means `replicas`. */
   readonly policy?: Redundancy | undefined;
 }

@@ -121,7 +121,7 @@ function capacityFindings(cluster: Cluster): Finding[] {
   const needed = majorityOf(replicas);
   if (isClusterFull(cluster)) {
     if (nodeWithoutDisks(cluster) !== undefined) {
-      const what = 'Too few datanodes have a writable disk with free space, so uploads are refused';
+      const what = 'Too few datanodes have a working disk with free space, so uploads are refused';
       return [finding('TooFewWorkingDisks', {}, what, 'Deal with the disks that `status` names')];
     }
     const what = 'The cluster is full, and refuses uploads';

@@ -32,6 +32,7 @@ export const RECOVERY_OCCASIONS: readonly Occasion[] = [
     faults: ['return of a disk during a repair'],
     shape: { ...ONE, disks: 2 },
   },
+  { title: /^rule a frozen store removes/, faults: ['backups during a freeze'], shape: ONE },
   { title: /#prune:/, faults: ['backups beside a full disk'], shape: { ...ONE, disks: 2 } },
   { title: /^rule a start asks only/, faults: ['return to a backup'], firstMs: 0, shape: JOINED },
   {

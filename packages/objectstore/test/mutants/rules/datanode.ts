@@ -3,6 +3,12 @@ import type { Row } from '../fixes.js';
 
 export const DATANODE_ROWS: readonly Row[] = [
   [
+    'a frozen store removes the backups from before',
+    'datanode/disk/disk-backups.ts',
+    'number > (this.#freeze?.lastNumber ?? 0)',
+    'true',
+  ],
+  [
     'a pack with the only readable copy is removed',
     'datanode/storage/deletion.ts',
     'orphans.adoptRecords(container, pack)',

@@ -72,6 +72,18 @@ async function backUpToFullDisk(context: FaultContext): Promise<void> {
   volume.availableBytes = VOLUME_BYTES;
 }
 
+/** More backups than a node keeps are made before a freeze, and during it (O-97a). */
+async function backUpWhileFrozen(context: FaultContext): Promise<void> {
+  const { run } = context;
+  const often = async (): Promise<void> => {
+    for (let count = 4; count > 0 && !run.isHealing; count--) {
+      await command(run, ({ store }) => store.admin.backUpToDisks());
+    }
+  };
+  await often();
+  await Promise.all([freeze(context), often()]);
+}
+
 /** A repair is run at any time, also when nothing calls for it. */
 async function repairOften({ run, random, tell }: FaultContext): Promise<void> {
   tell('the operator repairs the store');
@@ -120,6 +132,7 @@ export const INCIDENTS: readonly Fault[] = [
   { name: 'freeze', weight: 7, run: freeze },
   { name: 'backup', weight: 5, run: backUp },
   { name: 'backups beside a full disk', weight: 3, run: backUpToFullDisk },
+  { name: 'backups during a freeze', weight: 3, run: backUpWhileFrozen },
   { name: 'repair', weight: 8, run: repairOften },
   { name: 'move', weight: 6, run: move },
 ];

@@ -6,6 +6,7 @@ import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { describeBlock } from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
+import type { Machine } from '../world/machine.js';
 import type { Volume } from '../world/volume.js';
 
 const BACKUP = /^(\d+)-(metadata|index)-([\da-f]{8})\.backup$/;
@@ -45,7 +46,7 @@ export function freezes(run: Run): Observer {
   };
 }
 
-/** A repair frees no block that a key uses, and dismisses only a key that a fault has destroyed. */
+/** A repair frees no block that a key uses, and gives up only what a fault has destroyed. */
 export function repairs(run: Run): Observer {
   const fail = (block: Block, what: string): void => {
     if (run.tolerance.isInDoubt(block.containerId)) return;
@@ -56,6 +57,10 @@ export function repairs(run: Run): Observer {
       if (from === undefined && block.isCommitted) fail(block, 'frees');
     },
     onCall(_from, { method, args }) {
+      const { blocks = [] } = method === 'recordLostBlocks' ? (args as { blocks: BlockId[] }) : {};
+      for (const block of blocks.map((id) => run.ledger.find(id))) {
+        if (block?.mayBeLost === false) fail(block, 'records the loss of');
+      }
       if (method !== 'dismissKey') return;
       const { key, block: id } = args as { key: string; block: BlockId };
       const block = run.ledger.find(id);
@@ -71,6 +76,31 @@ function durableBackups(volume: Volume, folder: string, kind: string | undefined
     const [, number, own] = BACKUP.exec(name) ?? [];
     return own === kind && volume.isDurable(`${folder}/${name}`) ? Number(number) : [];
   });
+}
+
+/**
+ * A freeze keeps the backups from before it (O-97a). A node decides what to remove after it has
+ * named a new backup, so a removal counts if the freeze was confirmed before that.
+ */
+export function frozenBackups(run: Run): Observer {
+  /** For each machine, when a backup first got each name, and when the last new one did. */
+  const named = new Map<Machine, { readonly atMs: Map<string, number>; lastMs: number }>();
+  return {
+    onRenamed(machine, from, to) {
+      if (!from.endsWith('/backups/unfinished')) return;
+      const own = named.get(machine) ?? { atMs: new Map(), lastMs: 0 };
+      named.set(machine, own);
+      if (own.atMs.has(posix.basename(to))) return;
+      own.atMs.set(posix.basename(to), run.nowMs);
+      own.lastMs = run.nowMs;
+    },
+    onRemoval({ machine, path }) {
+      const { atMs, lastMs = 0 } = named.get(machine) ?? {};
+      const sinceMs = frozenSinceMs(run);
+      if (sinceMs >= lastMs || (atMs?.get(posix.basename(path)) ?? Infinity) >= sinceMs) return;
+      run.fail('freeze', `the store is frozen, and ${machine.host} removes ${path}`);
+    },
+  };
 }
 
 /** A backup is durable before it has its name or replaces one. A restore deletes nothing. */

@@ -7,7 +7,7 @@ import { acknowledgedBlocks, heartbeats, identities } from './durable-promises.j
 import { awaitedLogs, databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
 import { flushes } from './flushes.js';
 import { compactions, folders } from './folders.js';
-import { backups, freezes, repairs } from './incidents.js';
+import { backups, freezes, frozenBackups, repairs } from './incidents.js';
 import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
 import { keptBlocks } from './kept-blocks.js';
@@ -76,6 +76,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   repairs,
   keptBlocks,
   backups,
+  frozenBackups,
   restoredRows,
   trueStatus,
   stopGate,

@@ -56,6 +56,10 @@ export function bookkeeping(run: Run): Observer {
           run.emit((one) => one.onDeletion?.(block, from));
         }
       }
+      // `repairs` judges these blocks. Their keys stay, and no longer need them.
+      if (method === 'recordLostBlocks') {
+        run.ledger.deleting((args as Parameters<OmCommands['recordLostBlocks']>[0]).blocks);
+      }
       if (method === 'commitInline') {
         const { moves } = args as Parameters<OmCommands['commitInline']>[0];
         for (const [at, { block }] of moves.entries()) {

@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { NULL_LOGGER } from 'kontiki';
+import { sleep } from '../../common/time.js';
+import { ManualRuntime } from '../../db/manual-runtime.test-support.js';
+import { StoreError } from '../../model/errors.js';
+import type { LatestBackup } from '../../rpc/role.js';
+import { BackupRounds } from './backup-rounds.js';
+
+const MINUTE_MS = 60_000;
+
+/** A single node with the default interval. `minutes` has the end of each backup. */
+function setUp(t: TestContext) {
+  const runtime = new ManualRuntime();
+  const store = {
+    minutes: [] as number[],
+    latest: undefined as LatestBackup | undefined,
+    generation: 1,
+    stallMinutes: 0,
+    isFailing: false,
+  };
+  const node = { id: 'a', address: 'a:1', health: 'healthy' };
+  const call = async () => ({ members: [node], nodes: [node], masterKeyId: 'k', ...store });
+  const send = async (_address: string, { args }: { args: { kind: string } }) => {
+    if (store.isFailing) throw new StoreError('Unavailable', 'no disk works');
+    if (args.kind !== 'metadata') return;
+    const { stallMinutes, generation } = store;
+    store.stallMinutes = 0;
+    if (stallMinutes > 0) await sleep(runtime, stallMinutes * MINUTE_MS, undefined);
+    store.latest = { createdMs: runtime.clock.nowMs(), keyGeneration: generation };
+    store.minutes.push(runtime.clock.nowMs() / MINUTE_MS);
+  };
+  const rounds = new BackupRounds({
+    client: { om: { call }, scm: { call }, connections: { send } } as never,
+    runtime,
+    logger: NULL_LOGGER,
+    intervalMs: 15 * MINUTE_MS,
+    address: node.address,
+    isLeader: () => true,
+    latest: async () => store.latest,
+  });
+  t.after(() => rounds.close());
+  /** Resolves to the findings after that time. */
+  const pass = async (minutes: number): Promise<string[]> => {
+    await runtime.advance(minutes * MINUTE_MS);
+    return rounds.findings.map(({ what }) => what);
+  };
+  return { store, pass };
+}
+
+test('a round that stalls is reported, and costs an hour at most (O-97b)', async (t) => {
+  const { store, pass } = setUp(t);
+  assert.deepEqual(await pass(2), []);
+  store.stallMinutes = 60;
+  assert.deepEqual(await pass(29), []);
+  assert.deepEqual(await pass(1), ['The backup of the metadata is 16 minutes overdue']);
+  assert.deepEqual(await pass(120), []);
+  assert.deepEqual(store.minutes, [1, 76, 136, 151]);
+});
+
+test('a new store without a backup is reported after one interval (O-97b)', async (t) => {
+  const { store, pass } = setUp(t);
+  store.isFailing = true;
+  assert.deepEqual(await pass(16), []);
+  assert.deepEqual(await pass(1), ['The metadata has had no backup on the disks for 16 minutes']);
+  store.isFailing = false;
+  assert.deepEqual(await pass(1), []);
+});
+
+test('a rotation, or the loss of the backups, is followed by a round (O-97c)', async (t) => {
+  const { store, pass } = setUp(t);
+  await pass(3);
+  store.generation = 2;
+  await pass(3);
+  store.latest = undefined;
+  await pass(3);
+  assert.deepEqual(store.minutes, [1, 4, 7]);
+});
