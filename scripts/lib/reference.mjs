@@ -5,6 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { accessTable } from './access-table.mjs';
 import { dependenciesPage } from './dependencies.mjs';
 import { errorsPage } from './errors-page.mjs';
 import { STORE_SOURCES, storeSettingsPage } from './store-settings-page.mjs';
@@ -15,6 +16,8 @@ const PAGE = 'docs/configuration.md';
 const METRICS_PAGE = 'docs/metrics.md';
 const ERRORS_PAGE = 'docs/errors.md';
 const STORE_SETTINGS_PAGE = 'docs/objectstore/settings.md';
+const ACCESS_PAGE = 'docs/objectstore/access.md';
+const ACCESS_BLOCK = /(<!-- generated: actions and keys -->\n)[\s\S]*?(<!-- end of generated -->)/;
 const LICENCES = 'contributing/dependencies.md';
 const PAGE_WITH_TABLE = 'docs/divergence.md';
 const BLOCK = /(<!-- generated: keys without effect -->\n)[\s\S]*?(<!-- end of generated -->)/;
@@ -31,6 +34,20 @@ async function loadMarkdown(root, source) {
   });
   const code = Buffer.from(result.outputFiles[0].contents).toString('base64');
   return import(`data:text/javascript;base64,${code}`);
+}
+
+async function accessPage(root) {
+  const text = readFileSync(join(root, ACCESS_PAGE), 'utf8');
+  if (!ACCESS_BLOCK.test(text)) {
+    throw new Error(`${ACCESS_PAGE} has lost the marks around its generated table`);
+  }
+  const modules = await Promise.all(
+    ['operations', 'actions', 'condition-keys'].map((name) =>
+      loadMarkdown(root, `${STORE_SOURCES}/model/access/${name}.ts`),
+    ),
+  );
+  const table = accessTable(...modules);
+  return text.replace(ACCESS_BLOCK, (_all, start, end) => `${start}\n${table}\n${end}`);
 }
 
 /** The expected content of each page, by path. */
@@ -55,6 +72,7 @@ async function expectedPages(root) {
   }
   if (existsSync(join(root, STORE_SOURCES))) {
     pages.set(STORE_SETTINGS_PAGE, await storeSettingsPage(root));
+    pages.set(ACCESS_PAGE, await accessPage(root));
   }
   if (existsSync(join(root, 'package-lock.json'))) pages.set(LICENCES, dependenciesPage(root));
   return pages;

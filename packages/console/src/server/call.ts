@@ -34,6 +34,9 @@ export interface Connection {
   /** The headers `X-Forwarded-For` and `X-Forwarded-Proto`. Anyone can send them. */
   readonly forwardedFor?: string | undefined;
   readonly forwardedProto?: string | undefined;
+  /** The headers `User-Agent` and `Referer`, for the conditions of policies. */
+  readonly userAgent?: string | undefined;
+  readonly referer?: string | undefined;
 }
 
 /** One request and its reply. */
@@ -61,6 +64,8 @@ export class Call {
       isSecure: request.socket instanceof TLSSocket,
       forwardedFor: request.headers['x-forwarded-for']?.toString(),
       forwardedProto: request.headers['x-forwarded-proto']?.toString(),
+      userAgent: request.headers['user-agent'],
+      referer: request.headers.referer,
     };
     this.#search = search.join('?');
   }

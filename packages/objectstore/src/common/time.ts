@@ -17,6 +17,19 @@ export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): 
   });
 }
 
+/** The longest that a loop with `pacer` keeps the event loop, besides its last step. */
+const SLICE_MS = 10;
+
+/** For a long loop without I/O: awaited after each step, it lets other work run now and then. */
+export function pacer(runtime: Runtime): () => Promise<void> | undefined {
+  let sinceMs = runtime.clock.nowMs();
+  const pause = async (): Promise<void> => {
+    await sleep(runtime, 0);
+    sinceMs = runtime.clock.nowMs();
+  };
+  return () => (runtime.clock.nowMs() - sinceMs < SLICE_MS ? undefined : pause());
+}
+
 /** The pause before retry number `attempt`, from 0: it doubles from 10 ms up to `maxMs`. */
 export function backoffMs(attempt: number, maxMs = 250): number {
   return Math.min(maxMs, 10 * 2 ** attempt);

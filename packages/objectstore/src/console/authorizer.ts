@@ -1,6 +1,8 @@
 import type { ObjectName } from 'kontiki-console';
+import { HeldRights } from '../client/access/held-rights.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { ACTIONS, type Action, forVersion } from '../model/access/actions.js';
+import { type ConditionKey, parseKey } from '../model/access/condition-keys.js';
 import { type AccessRequest, decideAccess } from '../model/access/decide.js';
 import { decideRead } from '../model/access/rights.js';
 import { StoreError } from '../model/errors.js';
@@ -17,10 +19,12 @@ import {
 export interface Client {
   readonly address?: string | undefined;
   readonly isSecure?: boolean | undefined;
+  readonly userAgent?: string | undefined;
+  readonly referer?: string | undefined;
 }
 
 type Subject = Pick<AccessRequest, 'bucket' | 'key' | 'object'> & {
-  readonly values?: Readonly<Record<string, string | undefined>>;
+  readonly values?: { readonly [Key in ConditionKey]?: string | undefined };
 };
 
 type Target = Partial<ObjectName> & { readonly bucket: string };
@@ -50,11 +54,13 @@ export class Authorizer {
     return decideAccess(this.#requestOf(action, subject)).isAllowed;
   }
 
-  authorize(action: Action, subject: Subject): void {
-    const { isAllowed, reason } = (ACTIONS[action].isWrite ? decideAccess : decideRead)(
-      this.#requestOf(action, subject),
-    );
+  authorize(action: Action, subject: Subject): HeldRights {
+    const request = this.#requestOf(action, subject);
+    const { isAllowed, reason } = (ACTIONS[action].isWrite ? decideAccess : decideRead)(request);
     if (!isAllowed) throw new StoreError('AccessDenied', reason);
+    const rights = new HeldRights(this.#cluster);
+    rights.add(request);
+    return rights;
   }
 
   /** Finds a bucket or an object, and authorizes `action` on it. */
@@ -62,16 +68,16 @@ export class Authorizer {
     action: Action,
     target: Target,
     { withBlocks = false, values = {} }: Pick<Subject, 'values'> & { withBlocks?: boolean } = {},
-  ): Promise<Found> {
+  ): Promise<Found & { readonly rights: HeldRights }> {
     const { key, versionId } = target;
     const found = await this.lookUp(target, withBlocks);
-    this.authorize(forVersion(action, versionId), {
+    const rights = this.authorize(forVersion(action, versionId), {
       bucket: found.bucket,
       key,
       object: found.object,
-      values: { ...values, 's3:versionid': versionId },
+      values: { ...values, 's3:VersionId': versionId },
     });
-    return found;
+    return { ...found, rights };
   }
 
   /** It authorizes nothing. */
@@ -93,17 +99,22 @@ export class Authorizer {
   #requestOf(action: Action, { values = {}, ...subject }: Subject): AccessRequest {
     const nowMs = this.#cluster.runtime.clock.wallTimeMs();
     const all: typeof values = {
-      'aws:sourceip': this.#client.address,
-      'aws:securetransport': `${this.#client.isSecure ?? false}`,
-      'aws:currenttime': new Date(nowMs).toISOString(),
-      'aws:epochtime': `${Math.floor(nowMs / 1000)}`,
+      'aws:UserAgent': this.#client.userAgent,
+      'aws:Referer': this.#client.referer,
+      'aws:SourceIp': this.#client.address,
+      'aws:SecureTransport': `${this.#client.isSecure ?? false}`,
+      'aws:CurrentTime': new Date(nowMs).toISOString(),
+      'aws:EpochTime': `${Math.floor(nowMs / 1000)}`,
       ...values,
     };
     return {
       principal: this.key,
       action,
       ...subject,
-      values: (name) => [all[name.toLowerCase()] ?? []].flat(),
+      values(name) {
+        const key = parseKey(name)?.key;
+        return key && [all[key] ?? []].flat();
+      },
     };
   }
 }

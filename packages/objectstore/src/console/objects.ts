@@ -19,8 +19,8 @@ import type { ClusterClient } from '../client/cluster-client.js';
 import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/data/encryption.js';
 import { attributesOf } from '../client/keys/put.js';
 import { compareNames } from '../client/pages.js';
-import type { Action } from '../model/access/actions.js';
-import { isBucketShown } from '../model/access/rights.js';
+import { type Action, forVersion } from '../model/access/actions.js';
+import { isBucketShown, ownershipOf } from '../model/access/rights.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
 import {
   type AccessKey,
@@ -147,13 +147,14 @@ export class Objects {
     const listed = hasVersions ? (await this.#cluster.om.call('listVersions', args)).items : [];
     const versions = listed.filter(({ key }) => key === name.key).map(summaryOf);
     if (object === undefined && versions.length === 0) throw missing(name);
+    const version = { bucket, key: name.key, object, values: { 's3:VersionId': name.versionId } };
     const current = object && {
       ...summaryOf(object),
       etag: object.etag,
       owner: mayList ? object.owner : '',
       contentType: new Map(object.headers).get('content-type') ?? null,
       metadata: object.metadata ?? [],
-      tags: this.#access.may('GetObjectTagging', { bucket, key: name.key, object })
+      tags: this.#access.may(forVersion('GetObjectTagging', name.versionId), version)
         ? (object.tags ?? [])
         : [],
       ...this.#protectionOf(bucket, object),
@@ -169,7 +170,7 @@ export class Objects {
   async locate(name: ObjectName): Promise<ObjectPlacement> {
     const { scm } = this.#cluster;
     const bytesIn = new Map<number, number>();
-    const { blocks } = await this.#find('GetObjectTagging', name);
+    const { blocks } = (await this.#find('GetObjectTagging', name)).object;
     for (const { containerId, length } of blocks.filter(({ inline }) => inline === undefined)) {
       bytesIn.set(containerId, (bytesIn.get(containerId) ?? 0) + length);
     }
@@ -193,7 +194,13 @@ export class Objects {
   async upload(request: UploadRequest, signal: AbortSignal, encrypts = false): Promise<void> {
     const { key, body, contentType, replace } = request;
     const { om, data: access, runtime } = this.#cluster;
-    const { ref, object, bucket } = await this.#access.open('PutObject', request);
+    const values = {
+      's3:ObjectCreationOperation': 'true',
+      's3:if-none-match': replace ? undefined : '*',
+    };
+    const { ref, object, bucket, rights } = await this.#access.open('PutObject', request, {
+      values,
+    });
     if (encrypts) await om.call('prepareEncryption', {});
     const made = encrypts || bucket.isEncrypted ? newStoreCipher(runtime.random) : undefined;
     if (object !== undefined && !replace) {
@@ -210,7 +217,7 @@ export class Objects {
       made ? encrypt(hashed(), { ...made, partNumber: 0 }, runtime.random) : hashed(),
       { signal, redundancy: bucket.redundancy },
     );
-    const owner = bucket.objectOwnership === 'BucketOwnerEnforced' ? bucket.owner : this.#key.user;
+    const { owner } = ownershipOf(bucket, this.#key);
     const rest = {
       owner,
       ...(made && { cipher: made.cipher }),
@@ -218,6 +225,7 @@ export class Objects {
     };
     const conditions = replace ? {} : { conditions: { ifNoneMatch: ['*'] } };
     try {
+      await rights.confirm(this.#key);
       await om.call('commitKey', {
         ...ref,
         key,
@@ -233,12 +241,13 @@ export class Objects {
   }
 
   async download(name: ObjectName, signal: AbortSignal): Promise<ObjectContent> {
-    const object = await this.#find('GetObject', name);
+    const { object, rights } = await this.#find('GetObject', name);
     const { size } = object;
     const dataKey = dataKeyOf(object);
+    const range = { start: 0, end: size, signal };
     return {
       size,
-      read: () => readContent(this.#cluster.data, object, dataKey, { start: 0, end: size, signal }),
+      read: () => rights.guard(this.#key, readContent(this.#cluster.data, object, dataKey, range)),
     };
   }
 
@@ -260,10 +269,10 @@ export class Objects {
     throw new StoreError('NotSupported', `a share link needs an S3 gateway: ${next}`);
   }
 
-  async #find(action: Action, name: ObjectName): Promise<FoundKey> {
-    const { object } = await this.#access.open(action, name, { withBlocks: true });
+  async #find(action: Action, name: ObjectName) {
+    const { object, rights } = await this.#access.open(action, name, { withBlocks: true });
     if (object === undefined) throw missing(name);
-    return object;
+    return { object, rights };
   }
 
   #protectionOf(bucket: BucketInfo, object: FoundKey) {

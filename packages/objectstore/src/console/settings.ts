@@ -8,6 +8,7 @@ import {
   type SettingRequest,
   type BucketSettings as SettingsView,
 } from 'kontiki-console';
+import { checkBucketPolicy } from '../client/access/policy-checks.js';
 import { checkedBucketPolicy } from '../client/admin/redundancy.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { requireCurrentOm } from '../client/keys/protection.js';
@@ -144,6 +145,7 @@ export class Settings {
     }
     const { warning, ...update } = planChange(bucket, change);
     await requireCurrentOm(om, 'a change of settings');
+    if (update.set?.policy) await checkBucketPolicy(om, update.set.policy, bucket);
     if (warning !== undefined && !request.confirm) return { warning };
     if (update.set?.isEncrypted) await om.call('prepareEncryption', {});
     await checkedBucketPolicy(this.#cluster, update.set?.redundancy);

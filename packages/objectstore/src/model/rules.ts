@@ -11,7 +11,7 @@ export const VIOLATIONS = channel('kontiki-objectstore:violation');
  */
 export function assertRule(
   condition: boolean,
-  rule: `O-${number}${string}`,
+  rule: `${'O' | 'S3'}-${number}${string}`,
   violation: string,
 ): asserts condition {
   if (condition) return;

@@ -25,6 +25,7 @@ import { lookupQueries } from './methods/lookup.js';
 import { multipartCommands, multipartQueries, startUploadCommand } from './methods/multipart.js';
 import { completionCommand } from './methods/multipart-completion.js';
 import { openFileQueries } from './methods/open-files.js';
+import { policyQueries } from './methods/policy-flaws.js';
 import { propertyCommands } from './methods/properties.js';
 import { recoveryCommands } from './methods/recovery.js';
 import { snapshotCommands, snapshotQueries } from './methods/snapshots.js';
@@ -91,6 +92,7 @@ export function omDefinition(
       ...directoryQueries,
       ...multipartQueries,
       ...accessKeyQueries,
+      ...policyQueries(runtime),
       ...accountingQueries,
       ...openFileQueries,
       ...aclQueries,

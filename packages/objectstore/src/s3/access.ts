@@ -1,10 +1,23 @@
-/** Asks `decideAccess` about a request. */
+/** Asks `decideAccess` about a request, with the actions and keys that `OPERATIONS` gives it. */
 import type { Action } from '../model/access/actions.js';
-import { HEADER_KEYS, type RequestValues, TAG_KEY } from '../model/access/condition-keys.js';
-import { type AccessRequest, type Decision, decideAccess } from '../model/access/decide.js';
+import {
+  type ActionKey,
+  type ConditionKey,
+  isCommonKey,
+  parseKey,
+  type RequestValues,
+} from '../model/access/condition-keys.js';
+import {
+  type AccessRequest,
+  type Decision,
+  decideAccess,
+  decideDenial,
+} from '../model/access/decide.js';
+import { needsOf, OPERATION_NAMES } from '../model/access/operations.js';
 import { decideRead } from '../model/access/rights.js';
 import { DAY_MS } from '../model/lifecycle.js';
 import type { Pairs } from '../model/namespace.js';
+import { assertRule } from '../model/rules.js';
 import type { Call } from './call.js';
 import { S3Error } from './errors.js';
 import { parseIsoDate, parsePairs } from './http/encoding.js';
@@ -14,11 +27,31 @@ import type { Headers } from './http/request.js';
 export interface Subject extends Pick<AccessRequest, 'bucket' | 'key' | 'object'> {
   readonly headers?: Headers | undefined;
   readonly tags?: Pairs | undefined;
-  /** By lower-case condition key. */
-  readonly values?: Readonly<Record<string, string | undefined>> | undefined;
+  /** A key that is here with `undefined` has no value, whatever the headers say. */
+  readonly values?: { readonly [Key in ActionKey]?: string | undefined } | undefined;
 }
 
-function requestOf(call: Call, action: Action, subject: Subject): AccessRequest {
+/** By operation and action. */
+const KEYS = new Map<string, ReadonlySet<ConditionKey>>(
+  OPERATION_NAMES.flatMap((operation) =>
+    needsOf(operation).map(
+      ({ action, keys }) => [`${operation} ${action}`, new Set(keys)] as const,
+    ),
+  ),
+);
+
+export function requestOf(call: Call, action: Action, subject: Subject = {}): AccessRequest {
+  const keys = KEYS.get(`${call.operation} ${action}`);
+  assertRule(keys !== undefined, 'S3-72a', 'an operation asks for an action that its row lacks');
+  return requestWith(call, action, subject, keys);
+}
+
+function requestWith(
+  call: Call,
+  action: Action,
+  subject: Subject,
+  keys: ReadonlySet<ConditionKey> | undefined,
+): AccessRequest {
   const object = call.object?.isDeleteMarker ? undefined : call.object;
   return {
     bucket: call.bucket,
@@ -27,12 +60,12 @@ function requestOf(call: Call, action: Action, subject: Subject): AccessRequest 
     ...subject,
     principal: call.accessKey,
     action,
-    values: valuesOf(call, subject),
+    values: valuesOf(call, subject, keys),
     allowsAnonymousWrites: call.services.allowsAnonymousWrites,
   };
 }
 
-export function decide(call: Call, action: Action, subject: Subject = {}): Decision {
+export function decide(call: Call, action: Action, subject?: Subject): Decision {
   return decideAccess(requestOf(call, action, subject));
 }
 
@@ -40,13 +73,28 @@ export function may(call: Call, action: Action, subject?: Subject): boolean {
   return decide(call, action, subject).isAllowed;
 }
 
+/** It allows nothing, and only decides how much a refusal may tell. */
+export function mayList(call: Call): boolean {
+  return decideAccess(requestWith(call, 'ListBucket', {}, undefined)).isAllowed;
+}
+
 export function authorize(call: Call, action: Action, subject?: Subject): void {
-  enforce(decide(call, action, subject));
+  const request = requestOf(call, action, subject);
+  enforce(decideAccess(request));
+  call.rights.add(request);
 }
 
 /** Like `authorize`, but whoever may list the bucket learns that the object is missing. */
-export function authorizeRead(call: Call, action: Action, subject: Subject = {}): void {
-  enforce(decideRead(requestOf(call, action, subject)));
+export function authorizeRead(call: Call, action: Action, subject?: Subject): void {
+  const request = requestOf(call, action, subject);
+  enforce(decideRead(request));
+  call.rights.add(request);
+}
+
+/** For an action that the request does not need, but must not get around. */
+export function obeyDenial(call: Call, action: Action, subject?: Subject): void {
+  const denial = decideDenial(requestOf(call, action, subject));
+  if (denial !== undefined) enforce(denial);
 }
 
 /**
@@ -55,82 +103,97 @@ export function authorizeRead(call: Call, action: Action, subject: Subject = {})
 export function authorizeEarly(call: Call, action: Action): void {
   const { bucket, accessKey } = call;
   if ((bucket?.policy ?? accessKey?.policy ?? accessKey?.sessionPolicy) === undefined)
-    authorize(call, action);
+    enforce(decide(call, action));
 }
 
-function enforce({ isAllowed, reason }: Decision): void {
+export function enforce({ isAllowed, reason }: Decision): void {
   if (!isAllowed) throw new S3Error('AccessDenied', reason);
 }
 
+const OF_UPLOAD = new RegExp(
+  `^x-amz-(${[
+    'acl|grant-.*|storage-class|tagging|object-lock-.*',
+    'server-side-encryption(-customer-algorithm|-aws-kms-key-id)?',
+  ].join('|')})$`,
+);
+
 /** The headers that start an upload, by which its parts and its completion are judged too. */
 export function uploadValuesOf(headers: Headers): Pairs {
-  const kept = /^x-amz-(acl|grant-.*|storage-class|tagging|object-lock-.*)$/;
-  const encryption = /^x-amz-server-side-encryption(-customer-algorithm)?$/;
-  return [...headers].filter(([name]) => kept.test(name) || encryption.test(name));
+  return [...headers].filter(([name]) => OF_UPLOAD.test(name));
 }
 
-function valuesOf(call: Call, { headers: given, tags, values }: Subject): RequestValues {
-  return (key) => {
-    const lower = key.toLowerCase();
-    const started = call.upload?.values;
-    const headers =
-      given ?? (started ? new Map([...call.request.headers, ...started]) : call.request.headers);
-    const tagsOfRequest = (): Pairs => tags ?? parsePairs(headers.get('x-amz-tagging') ?? '');
-    if (lower === 's3:requestobjecttagkeys') return tagsOfRequest().map(([name]) => name);
-    const [, , tag] = TAG_KEY.exec(key) ?? [];
-    const value =
-      tag === undefined
-        ? (values?.[lower] ?? headerValue(call, headers, lower) ?? requestValue(call, lower))
-        : tagsOfRequest().find(([name]) => name === tag)?.[1];
+/** Such headers have no effect on a part or a completion, so they must not count there either. */
+function headersOf({ request, upload }: Call): Headers {
+  if (upload === undefined) return request.headers;
+  const own = [...request.headers].filter(([name]) => !OF_UPLOAD.test(name));
+  return new Map([...own, ...(upload.values ?? [])]);
+}
+
+function valuesOf(
+  call: Call,
+  subject: Subject,
+  keys: ReadonlySet<ConditionKey> | undefined,
+): RequestValues {
+  let { headers, tags } = subject;
+  return (name) => {
+    const { key, tag } = parseKey(name) ?? {};
+    if (key === undefined || !(keys?.has(key) || isCommonKey(key))) return undefined;
+    headers ??= headersOf(call);
+    if (key === 's3:RequestObjectTagKeys' || key === 's3:RequestObjectTag/') {
+      tags ??= parsePairs(headers.get('x-amz-tagging') ?? '');
+      if (key === 's3:RequestObjectTagKeys') return tags.map(([one]) => one);
+      return tags.flatMap(([one, value]) => (one === tag ? [value] : []));
+    }
+    const given: Partial<Record<ConditionKey, string | undefined>> = subject.values ?? {};
+    const value = key in given ? given[key] : requestValue(call, headers, key);
     return value === undefined ? undefined : [value];
   };
 }
 
-function headerValue({ services }: Call, headers: Headers, key: string): string | undefined {
-  const name = key.slice('s3:'.length);
-  if (HEADER_KEYS.includes(name)) return headers.get(name);
-  if (name !== 'object-lock-remaining-retention-days') {
-    return name.startsWith('object-lock-') ? headers.get(`x-amz-${name}`) : undefined;
-  }
-  const untilMs = parseIsoDate(headers.get('x-amz-object-lock-retain-until-date') ?? '');
-  const nowMs = services.runtime.clock.wallTimeMs();
-  return untilMs === undefined ? undefined : `${Math.ceil((untilMs - nowMs) / DAY_MS)}`;
-}
-
-function requestValue(call: Call, key: string): string | undefined {
-  const { request, client, signing } = call;
-  const nowMs = call.services.runtime.clock.wallTimeMs();
+function requestValue(call: Call, headers: Headers, key: ConditionKey): string | undefined {
+  const { request, client, signing, timeMs } = call;
+  const name = key.slice(key.indexOf(':') + 1);
   switch (key) {
-    case 'aws:currenttime':
-      return new Date(nowMs).toISOString();
-    case 'aws:epochtime':
-      return `${Math.floor(nowMs / 1000)}`;
-    case 'aws:sourceip':
+    case 'aws:CurrentTime':
+      return new Date(timeMs).toISOString();
+    case 'aws:EpochTime':
+      return `${Math.floor(timeMs / 1000)}`;
+    case 'aws:SourceIp':
       return client().address;
-    case 'aws:securetransport':
+    case 'aws:SecureTransport':
       return `${client().isSecure}`;
-    case 'aws:referer':
+    case 'aws:Referer':
       return request.headers.get('referer');
-    case 'aws:useragent':
+    case 'aws:UserAgent':
       return request.headers.get('user-agent');
     case 's3:prefix':
     case 's3:delimiter':
     case 's3:max-keys':
-      // Only a listing uses them. A read of an object ignores them, and must gain nothing by one.
-      return request.key === '' ? request.query.get(key.slice('s3:'.length)) : undefined;
-    case 's3:versionid':
+      return request.query.get(name);
+    case 's3:VersionId':
       return request.query.get('versionId');
-    case 's3:objectcreationoperation': {
-      const isPart = request.query.has('uploadId') && request.method === 'PUT';
-      return `${!isPart && !request.query.has('uploads')}`;
-    }
-    case 's3:authtype':
+    case 's3:ObjectCreationOperation':
+      return `${!/^(CreateMultipartUpload|UploadPart(Copy)?)$/.test(call.operation)}`;
+    case 's3:x-amz-content-sha256':
+      // The signature of a form covers only its fields.
+      return (call.operation === 'PostObject' ? headers : request.headers).get(name);
+    case 's3:authType':
       return signing?.authType;
     case 's3:signatureversion':
       return signing?.version;
-    case 's3:signatureage':
-      return signing?.timeMs === undefined ? undefined : `${nowMs - signing.timeMs}`;
+    case 's3:signatureAge':
+      return signing?.timeMs === undefined ? undefined : `${timeMs - signing.timeMs}`;
+    case 's3:object-lock-mode':
+    case 's3:object-lock-legal-hold':
+      return headers.get(`x-amz-${name}`);
+    case 's3:object-lock-retain-until-date':
+    case 's3:object-lock-remaining-retention-days': {
+      const untilMs = parseIsoDate(headers.get('x-amz-object-lock-retain-until-date') ?? '');
+      if (untilMs === undefined) return undefined;
+      const days = Math.ceil((untilMs - timeMs) / DAY_MS);
+      return key.endsWith('days') ? `${days}` : new Date(untilMs).toISOString();
+    }
     default:
-      return undefined;
+      return /^(x-amz|if)-/.test(name) ? headers.get(name) : undefined;
   }
 }

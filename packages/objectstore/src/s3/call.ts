@@ -1,5 +1,6 @@
 import type { Runtime } from 'kontiki';
 import type { MessagePool, Semaphore } from 'kontiki/internal';
+import type { HeldRights } from '../client/access/held-rights.js';
 import type { DataAccess } from '../client/data/data-access.js';
 import { NEEDS_CREDENTIALS } from '../model/access/decide.js';
 import {
@@ -78,6 +79,8 @@ export interface Services extends IntakeServices {
 export type CallerKey = AccessKey & {
   readonly isSession?: boolean;
   readonly sessionPolicy?: string | undefined;
+  /** Of temporary credentials. */
+  readonly expiresMs?: number;
 };
 
 /** An authenticated or anonymous request. */
@@ -85,6 +88,12 @@ export interface Call {
   readonly services: Services;
   readonly exchange: Exchange;
   readonly request: S3Request;
+  /** The name of its route. */
+  readonly operation: string;
+  /** The time that policies see. It stands still, so that a signature's age ends no transfer. */
+  readonly timeMs: number;
+  /** What `authorize` has allowed. */
+  readonly rights: HeldRights;
   /** Undefined if the request is anonymous. A form upload sets it once it has read its fields. */
   accessKey: CallerKey | undefined;
   signing: Signing | undefined;

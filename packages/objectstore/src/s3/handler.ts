@@ -1,5 +1,6 @@
 import type { Logger } from 'kontiki';
 import type { Semaphore } from 'kontiki/internal';
+import { HeldRights } from '../client/access/held-rights.js';
 import { ACTIONS, forVersion } from '../model/access/actions.js';
 import { messageOf } from '../model/errors.js';
 import type { IpRange } from '../model/ip-ranges.js';
@@ -173,6 +174,9 @@ export class Handler {
       services,
       exchange,
       request,
+      operation: route.name,
+      timeMs: nowMs,
+      rights: new HeldRights(services, services.settings.recheckMs),
       accessKey,
       signing,
       verifier,

@@ -1,5 +1,6 @@
 /** Chooses the operation of a request. A request that fits none exactly is refused. */
 import { ACTIONS, type Action } from '../model/access/actions.js';
+import { type Need, OPERATIONS } from '../model/access/operations.js';
 import { refuseBody } from './body/transfer.js';
 import type { BucketCall, Call } from './call.js';
 import { checkInputs } from './check-inputs.js';
@@ -38,7 +39,7 @@ export type Needs = 'object' | 'parts' | 'blocks' | 'upload';
 
 /**
  * With `none`, the bucket need not exist. With `none` and `own`, `run` authorizes the caller,
- * because that takes something from the body.
+ * because that takes something from the body or from the source of a copy.
  */
 export type Route = { readonly name: string; readonly needs?: Needs | undefined } & (
   | { readonly action: 'none'; readonly run: Run<Call> }
@@ -47,19 +48,27 @@ export type Route = { readonly name: string; readonly needs?: Needs | undefined 
 
 type Operation = Route & { readonly name: OperationName };
 
+/** An operation that lacks a row in `OPERATIONS` does not compile. */
+const NEEDS: Readonly<Record<OperationName, readonly [Need, ...Need[]]>> = OPERATIONS;
+
+/** The handler authorizes it, by the first action of its row unless another is named. */
 function on(
   name: OperationName,
-  action: Action | 'own',
   run: Run<BucketCall>,
   needs?: Needs,
+  action = NEEDS[name][0].action,
 ): Operation {
-  if (action === 'own' || !ACTIONS[action].isWrite || INPUTS[name].hasBody)
-    return { name, action, run, needs };
+  if (!ACTIONS[action].isWrite || INPUTS[name].hasBody) return { name, action, run, needs };
   const runWithoutBody: Run<BucketCall> = async (call) => {
     await refuseBody(call, name);
     return await run(call);
   };
   return { name, action, run: runWithoutBody, needs };
+}
+
+/** It authorizes itself. */
+function own(name: OperationName, run: Run<BucketCall>, needs?: Needs): Operation {
+  return { ...on(name, run, needs), action: 'own' };
 }
 
 type Routes = Readonly<Record<string, Operation>>;
@@ -74,158 +83,79 @@ const unset = buckets.deleteSetting;
 
 const BUCKET_ROUTES: Routes = {
   PUT: { name: 'CreateBucket', action: 'none', run: buckets.createBucket },
-  HEAD: on('HeadBucket', 'ListBucket', buckets.headBucket),
-  DELETE: on('DeleteBucket', 'DeleteBucket', buckets.deleteBucket),
-  GET: on('ListObjects', 'ListBucket', listing.listObjects),
-  POST: on('PostObject', 'own', postObject),
-  'GET list-type': on('ListObjectsV2', 'ListBucket', listing.listObjectsV2),
-  'GET versions': on('ListObjectVersions', 'ListBucketVersions', listing.listObjectVersions),
-  'GET uploads': on(
-    'ListMultipartUploads',
-    'ListBucketMultipartUploads',
-    listing.listMultipartUploads,
-  ),
-  'POST delete': on('DeleteObjects', 'own', deleteObjects),
-  'GET location': on('GetBucketLocation', 'own', buckets.getBucketLocation),
-  'GET acl': on('GetBucketAcl', 'GetBucketAcl', acl.getBucketAcl),
-  'PUT acl': on('PutBucketAcl', 'PutBucketAcl', acl.putBucketAcl),
-  'GET policy': on('GetBucketPolicy', 'GetBucketPolicy', policy.getBucketPolicy),
-  'PUT policy': on('PutBucketPolicy', 'PutBucketPolicy', policy.putBucketPolicy),
-  'DELETE policy': on('DeleteBucketPolicy', 'DeleteBucketPolicy', unset('policy')),
-  'GET policyStatus': on(
-    'GetBucketPolicyStatus',
-    'GetBucketPolicyStatus',
-    policy.getBucketPolicyStatus,
-  ),
-  'GET publicAccessBlock': on(
-    'GetPublicAccessBlock',
-    'GetBucketPublicAccessBlock',
-    policy.getPublicAccessBlock,
-  ),
-  'PUT publicAccessBlock': on(
-    'PutPublicAccessBlock',
-    'PutBucketPublicAccessBlock',
-    policy.putPublicAccessBlock,
-  ),
-  'DELETE publicAccessBlock': on(
-    'DeletePublicAccessBlock',
-    'PutBucketPublicAccessBlock',
-    unset('publicAccessBlock'),
-  ),
-  'GET versioning': on('GetBucketVersioning', 'GetBucketVersioning', buckets.getBucketVersioning),
-  'PUT versioning': on('PutBucketVersioning', 'PutBucketVersioning', buckets.putBucketVersioning),
-  'GET tagging': on('GetBucketTagging', 'GetBucketTagging', tagging.getBucketTagging),
-  'PUT tagging': on('PutBucketTagging', 'PutBucketTagging', tagging.putBucketTagging),
-  'DELETE tagging': on('DeleteBucketTagging', 'PutBucketTagging', unset('tags')),
-  'GET cors': on('GetBucketCors', 'GetBucketCORS', cors.getBucketCors),
-  'PUT cors': on('PutBucketCors', 'PutBucketCORS', cors.putBucketCors),
-  'DELETE cors': on('DeleteBucketCors', 'PutBucketCORS', unset('cors')),
-  'GET lifecycle': on(
-    'GetBucketLifecycle',
-    'GetLifecycleConfiguration',
-    lifecycle.getBucketLifecycle,
-  ),
-  'PUT lifecycle': on(
-    'PutBucketLifecycle',
-    'PutLifecycleConfiguration',
-    lifecycle.putBucketLifecycle,
-  ),
-  'DELETE lifecycle': on('DeleteBucketLifecycle', 'PutLifecycleConfiguration', unset('lifecycle')),
-  'GET ownershipControls': on(
-    'GetBucketOwnershipControls',
-    'GetBucketOwnershipControls',
-    ownership.getOwnershipControls,
-  ),
-  'PUT ownershipControls': on(
-    'PutBucketOwnershipControls',
-    'PutBucketOwnershipControls',
-    ownership.putOwnershipControls,
-  ),
-  'DELETE ownershipControls': on(
-    'DeleteBucketOwnershipControls',
-    'PutBucketOwnershipControls',
-    unset('objectOwnership'),
-  ),
-  'GET object-lock': on(
-    'GetObjectLockConfiguration',
-    'GetBucketObjectLockConfiguration',
-    lock.getObjectLockConfiguration,
-  ),
-  'PUT object-lock': on(
-    'PutObjectLockConfiguration',
-    'PutBucketObjectLockConfiguration',
-    lock.putObjectLockConfiguration,
-  ),
-  'GET encryption': on('GetBucketEncryption', 'GetEncryptionConfiguration', getBucketEncryption),
-  'PUT encryption': on('PutBucketEncryption', 'PutEncryptionConfiguration', putBucketEncryption),
-  'DELETE encryption': on(
-    'DeleteBucketEncryption',
-    'PutEncryptionConfiguration',
-    unset('isEncrypted'),
-  ),
-  'GET notification': on(
-    'GetBucketNotification',
-    'GetBucketNotification',
-    events.getBucketNotification,
-  ),
-  'PUT notification': on(
-    'PutBucketNotification',
-    'PutBucketNotification',
-    events.putBucketNotification,
-  ),
-  'GET events': on('ListenNotification', 'ListenBucketNotification', events.listenToEvents),
+  HEAD: on('HeadBucket', buckets.headBucket),
+  DELETE: on('DeleteBucket', buckets.deleteBucket),
+  GET: on('ListObjects', listing.listObjects),
+  POST: own('PostObject', postObject),
+  'GET list-type': on('ListObjectsV2', listing.listObjectsV2),
+  'GET versions': on('ListObjectVersions', listing.listObjectVersions),
+  'GET uploads': on('ListMultipartUploads', listing.listMultipartUploads),
+  'POST delete': own('DeleteObjects', deleteObjects),
+  'GET location': on('GetBucketLocation', buckets.getBucketLocation),
+  'GET acl': on('GetBucketAcl', acl.getBucketAcl),
+  'PUT acl': own('PutBucketAcl', acl.putBucketAcl),
+  'GET policy': on('GetBucketPolicy', policy.getBucketPolicy),
+  'PUT policy': on('PutBucketPolicy', policy.putBucketPolicy),
+  'DELETE policy': on('DeleteBucketPolicy', unset('policy')),
+  'GET policyStatus': on('GetBucketPolicyStatus', policy.getBucketPolicyStatus),
+  'GET publicAccessBlock': on('GetPublicAccessBlock', policy.getPublicAccessBlock),
+  'PUT publicAccessBlock': on('PutPublicAccessBlock', policy.putPublicAccessBlock),
+  'DELETE publicAccessBlock': on('DeletePublicAccessBlock', unset('publicAccessBlock')),
+  'GET versioning': on('GetBucketVersioning', buckets.getBucketVersioning),
+  'PUT versioning': on('PutBucketVersioning', buckets.putBucketVersioning),
+  'GET tagging': on('GetBucketTagging', tagging.getBucketTagging),
+  'PUT tagging': on('PutBucketTagging', tagging.putBucketTagging),
+  'DELETE tagging': on('DeleteBucketTagging', unset('tags')),
+  'GET cors': on('GetBucketCors', cors.getBucketCors),
+  'PUT cors': on('PutBucketCors', cors.putBucketCors),
+  'DELETE cors': on('DeleteBucketCors', unset('cors')),
+  'GET lifecycle': on('GetBucketLifecycle', lifecycle.getBucketLifecycle),
+  'PUT lifecycle': on('PutBucketLifecycle', lifecycle.putBucketLifecycle),
+  'DELETE lifecycle': on('DeleteBucketLifecycle', unset('lifecycle')),
+  'GET ownershipControls': on('GetBucketOwnershipControls', ownership.getOwnershipControls),
+  'PUT ownershipControls': on('PutBucketOwnershipControls', ownership.putOwnershipControls),
+  'DELETE ownershipControls': on('DeleteBucketOwnershipControls', unset('objectOwnership')),
+  'GET object-lock': on('GetObjectLockConfiguration', lock.getObjectLockConfiguration),
+  'PUT object-lock': on('PutObjectLockConfiguration', lock.putObjectLockConfiguration),
+  'GET encryption': on('GetBucketEncryption', getBucketEncryption),
+  'PUT encryption': on('PutBucketEncryption', putBucketEncryption),
+  'DELETE encryption': on('DeleteBucketEncryption', unset('isEncrypted')),
+  'GET notification': on('GetBucketNotification', events.getBucketNotification),
+  'PUT notification': on('PutBucketNotification', events.putBucketNotification),
+  'GET events': on('ListenNotification', events.listenToEvents),
   ...Object.fromEntries(
     Object.entries(UNSET_SETTINGS).map(([name, [action, run]]) => [
       `GET ${name}`,
-      on('GetUnsetSetting', action, run),
+      on('GetUnsetSetting', run, undefined, action),
     ]),
   ),
 };
 
 const OBJECT_ROUTES: Routes = {
-  GET: on('GetObject', 'GetObject', getObject, 'blocks'),
-  HEAD: on('HeadObject', 'GetObject', getObject, 'object'),
-  PUT: on('PutObject', 'PutObject', putObject),
-  DELETE: on('DeleteObject', 'DeleteObject', deleteObject),
-  'GET attributes': on('GetObjectAttributes', 'GetObject', getObjectAttributes, 'parts'),
-  'GET acl': on('GetObjectAcl', 'GetObjectAcl', acl.getObjectAcl, 'object'),
-  'PUT acl': on('PutObjectAcl', 'PutObjectAcl', acl.putObjectAcl, 'object'),
-  'GET tagging': on('GetObjectTagging', 'GetObjectTagging', tagging.getObjectTagging, 'object'),
-  'PUT tagging': on('PutObjectTagging', 'own', tagging.putObjectTagging, 'object'),
-  'DELETE tagging': on(
-    'DeleteObjectTagging',
-    'DeleteObjectTagging',
-    tagging.deleteObjectTagging,
-    'object',
-  ),
-  'GET retention': on(
-    'GetObjectRetention',
-    'GetObjectRetention',
-    lock.getObjectRetention,
-    'object',
-  ),
-  'PUT retention': on('PutObjectRetention', 'own', lock.putObjectRetention, 'object'),
-  'GET legal-hold': on(
-    'GetObjectLegalHold',
-    'GetObjectLegalHold',
-    lock.getObjectLegalHold,
-    'object',
-  ),
-  'PUT legal-hold': on('PutObjectLegalHold', 'own', lock.putObjectLegalHold, 'object'),
-  'POST uploads': on('CreateMultipartUpload', 'PutObject', multipart.createMultipartUpload),
-  'PUT uploadId': on('UploadPart', 'PutObject', multipart.uploadPart, 'upload'),
-  'GET uploadId': on('ListParts', 'ListMultipartUploadParts', multipart.listParts),
-  'POST uploadId': on('CompleteMultipartUpload', 'PutObject', completeMultipartUpload, 'upload'),
-  'DELETE uploadId': on(
-    'AbortMultipartUpload',
-    'AbortMultipartUpload',
-    multipart.abortMultipartUpload,
-  ),
+  GET: on('GetObject', getObject, 'blocks'),
+  HEAD: on('HeadObject', getObject, 'object'),
+  PUT: on('PutObject', putObject),
+  DELETE: on('DeleteObject', deleteObject),
+  'GET attributes': on('GetObjectAttributes', getObjectAttributes, 'parts'),
+  'GET acl': on('GetObjectAcl', acl.getObjectAcl, 'object'),
+  'PUT acl': own('PutObjectAcl', acl.putObjectAcl, 'object'),
+  'GET tagging': on('GetObjectTagging', tagging.getObjectTagging, 'object'),
+  'PUT tagging': own('PutObjectTagging', tagging.putObjectTagging, 'object'),
+  'DELETE tagging': on('DeleteObjectTagging', tagging.deleteObjectTagging, 'object'),
+  'GET retention': on('GetObjectRetention', lock.getObjectRetention, 'object'),
+  'PUT retention': own('PutObjectRetention', lock.putObjectRetention, 'object'),
+  'GET legal-hold': on('GetObjectLegalHold', lock.getObjectLegalHold, 'object'),
+  'PUT legal-hold': own('PutObjectLegalHold', lock.putObjectLegalHold, 'object'),
+  'POST uploads': on('CreateMultipartUpload', multipart.createMultipartUpload),
+  'PUT uploadId': on('UploadPart', multipart.uploadPart, 'upload'),
+  'GET uploadId': on('ListParts', multipart.listParts),
+  'POST uploadId': on('CompleteMultipartUpload', completeMultipartUpload, 'upload'),
+  'DELETE uploadId': on('AbortMultipartUpload', multipart.abortMultipartUpload),
 };
 
-const CONDITIONAL_PUT = on('PutObject', 'PutObject', putObject, 'object');
-const COPY = on('CopyObject', 'PutObject', copyObject);
-const PART_COPY = on('UploadPartCopy', 'PutObject', uploadPartCopy, 'upload');
+const CONDITIONAL_PUT = on('PutObject', putObject, 'object');
+const COPY = own('CopyObject', copyObject);
+const PART_COPY = own('UploadPartCopy', uploadPartCopy, 'upload');
 const PREFLIGHT: Route = { name: 'Preflight', action: 'none', run: cors.preflight };
 
 const SUBRESOURCES = new Set([

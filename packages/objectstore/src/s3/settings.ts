@@ -42,6 +42,8 @@ export interface S3Settings {
   readonly maxSpoolBytes?: number;
   /** Clients that listen to events at a time. */
   readonly maxListeners?: number;
+  /** How often a transfer or a listener is checked against the present keys and policies. */
+  readonly recheckMs?: number;
   /** Objects up to this size, 60 KiB at most, are committed with their bytes. 0 turns that off. */
   readonly inlineBytes?: number;
 }
@@ -67,5 +69,6 @@ export const DEFAULT_S3_SETTINGS: Required<S3Settings> = {
   hashThreadIdleMs: 30_000,
   maxSpoolBytes: 32 * 1024 ** 3,
   maxListeners: 100,
+  recheckMs: 10_000,
   inlineBytes: 16 * 1024,
 };

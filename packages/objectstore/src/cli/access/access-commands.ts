@@ -1,12 +1,13 @@
 /** `policy`, `explain` and `declare`. */
 import type { Command } from 'commander';
 import { ExitCode } from 'kontiki/cli';
-import { parseKeyPath } from '../../client/paths.js';
+import { parseBucket, parseKeyPath } from '../../client/paths.js';
 import { bucketPolicyText } from '../../model/access/named-policies.js';
 import { pairs } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
 import { printJson, printLine, printWarning } from '../output.js';
 import { readDeclarations, readTextFile } from '../text-files.js';
+import { printFlaws } from './policy-flaws.js';
 import { addWebhookCommands } from './webhook-commands.js';
 
 export function addAccessCommands(program: Command): void {
@@ -84,6 +85,7 @@ function addPolicyCommands(policy: Command): void {
             ? bucketPolicyText(given, bucket)
             : readTextFile('the policy', given);
         await store.updateBucket(bucket, { set: { policy: text }, signal });
+        printFlaws(text, parseBucket(bucket).bucket);
         report(flags, { bucket }, `set the policy of ${bucket}`);
       }),
     );

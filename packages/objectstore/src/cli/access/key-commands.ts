@@ -6,6 +6,7 @@ import { list } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
 import { printJson, printLine, printTable } from '../output.js';
 import { readTextFile } from '../text-files.js';
+import { printFlaws } from './policy-flaws.js';
 
 interface CreateFlags extends ClientFlags {
   readonly bucket?: readonly string[];
@@ -38,10 +39,9 @@ export function addKeyCommands(program: Command): void {
         const policy =
           name && (KEY_POLICY_NAMES.includes(name) ? name : readTextFile('--policy', name));
         const secret = secretFile && readTextFile('--secret-file', secretFile);
-        printKey(
-          flags,
-          await admin.createAccessKey({ user, ...limits, id, secret, policy, replace }),
-        );
+        const made = await admin.createAccessKey({ user, ...limits, id, secret, policy, replace });
+        if (made.policy !== undefined) printFlaws(made.policy);
+        printKey(flags, made);
       }),
     );
   clientCommand(key, 'list', 'list the access keys, without secrets').action((flags: ClientFlags) =>

@@ -1,10 +1,20 @@
 import type { Runtime } from 'kontiki';
+import type { AccessKey } from '../../model/namespace.js';
+import type { OmClient } from '../../rpc/api/om-api.js';
+import { allPages, PAGE_SIZE } from '../pages.js';
 
 const ID_CHARACTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
 export interface Credentials {
   readonly id: string;
   readonly secret: string;
+}
+
+/** Without their secrets. */
+export function allAccessKeys(om: OmClient): Promise<Omit<AccessKey, 'secret'>[]> {
+  return allPages((last: Omit<AccessKey, 'secret'> | undefined) =>
+    om.call('listAccessKeys', { limit: PAGE_SIZE, ...(last && { after: last.id }) }),
+  );
 }
 
 /** 20 and 40 characters, as Amazon's, and without any that a shell or a URL treats specially. */

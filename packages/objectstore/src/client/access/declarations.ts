@@ -5,12 +5,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import { checkOptions, filledText, flag, texts, whole } from '../../common/options.js';
+import { flawsOf } from '../../model/access/flaws.js';
 import {
   bucketPolicyText,
   KEY_POLICY_NAMES,
   keyPolicyText,
 } from '../../model/access/named-policies.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
+import { parsePolicy } from '../../model/access/policy.js';
 import { cleanCredential } from '../../model/credentials.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { WEBHOOK_FORMATS } from '../../model/events.js';
@@ -25,7 +27,9 @@ import type { Webhook } from '../../rpc/api/protection-api.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { requireCurrentOm } from '../keys/protection.js';
 import { itemsOf, PAGE_SIZE } from '../pages.js';
+import { allAccessKeys } from './access-keys.js';
 import { checkKeyCanWork } from './explain.js';
+import { checkBucketPolicy } from './policy-checks.js';
 
 /** A policy is a document, or the name of one in `policies` or of one that the store has. */
 export interface Declarations {
@@ -167,7 +171,7 @@ function keyOf(
   { id, secret, user = id, admin, readOnly, buckets, policy }: DeclaredKey,
 ) {
   const text = policy && keyPolicyText(resolve(declared, policy, KEY_POLICY_NAMES));
-  if (text) parseNewPolicy(text);
+  if (text) parsePolicy(text);
   return {
     id: cleanCredential('its id', id),
     secret: cleanCredential('its secret', secret),
@@ -195,7 +199,7 @@ function settingsOf(
   } = bucket;
   const policy =
     bucket.policy && bucketPolicyText(resolve(declared, bucket.policy, ['download']), name);
-  if (policy) parseNewPolicy(policy, name);
+  if (policy) parsePolicy(policy, name);
   return {
     ...(versioning !== undefined && { versioning: versioning ? 'enabled' : 'suspended' }),
     ...(encrypted !== undefined && { isEncrypted: encrypted }),
@@ -230,6 +234,7 @@ export async function applyDeclarations(
 ): Promise<string[]> {
   checkDeclarations(declared);
   await requireCurrentOm(om, 'a declaration');
+  await checkNewPolicies(om, declared, warn);
   const changed: string[] = [];
   const step = async (subject: string, change: Promise<unknown>): Promise<void> => {
     const isChanged = await change.catch((error) => Promise.reject(named(subject, error)));
@@ -244,6 +249,43 @@ export async function applyDeclarations(
   for (const key of declared.keys ?? [])
     await step(`the key ${key.id}`, applyKey(om, declared, key, warn));
   return changed;
+}
+
+/**
+ * Refuses a flawed policy before anything changes. One that is stored already stays, so that a node
+ * still starts with the file that it had before an upgrade, or after a user's keys were revoked.
+ */
+async function checkNewPolicies(
+  om: Om,
+  declared: Declarations,
+  warn?: (text: string) => void,
+): Promise<void> {
+  const warnOfFlaws = (subject: string, policy: string, bucket?: string): void => {
+    for (const { text } of flawsOf(parsePolicy(policy, bucket), bucket)) {
+      warn?.(`In the policy of ${subject}, ${text}.`);
+    }
+  };
+  const keys = (declared.keys ?? []).map((key) => keyOf(declared, key));
+  const withPolicy = keys.filter(({ policy }) => policy);
+  const stored = withPolicy.length === 0 ? [] : await allAccessKeys(om);
+  const policies = new Map(stored.map(({ id, policy }) => [id, policy]));
+  for (const { id, policy } of withPolicy) {
+    if (!policy || policy === policies.get(id)) continue;
+    about(`the key ${id}`, () => parseNewPolicy(policy));
+    warnOfFlaws(`the key ${id}`, policy);
+  }
+  const users = keys.map(({ user }) => user);
+  for (const one of declared.buckets ?? []) {
+    const { name, owner = 'admin' } = one;
+    const { policy } = settingsOf(declared, one);
+    if (policy === undefined) continue;
+    const { bucket } = await om.call('lookup', { volume: S3_VOLUME, bucket: name, ...CURRENT });
+    if (policy === bucket?.policy) continue;
+    await checkBucketPolicy(om, policy, bucket ?? { name, owner }, users).catch((error) =>
+      Promise.reject(named(`the bucket ${name}`, error)),
+    );
+    warnOfFlaws(`the bucket ${name}`, policy, name);
+  }
 }
 
 async function applyWebhook(om: Om, webhook: Webhook): Promise<boolean> {

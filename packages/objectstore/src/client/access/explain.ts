@@ -1,6 +1,6 @@
 /** Why a request is allowed or denied, and whether a new access key could do anything at all. */
 import { ACTION_NAMES, ACTIONS, type Action } from '../../model/access/actions.js';
-import { isConditionKey } from '../../model/access/condition-keys.js';
+import { parseKey, type RequestValues } from '../../model/access/condition-keys.js';
 import {
   type AccessRequest,
   decideAccess,
@@ -8,7 +8,9 @@ import {
   realNameOf,
   whyNot,
 } from '../../model/access/decide.js';
+import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { parsePolicy } from '../../model/access/policy.js';
+import { policySpellings } from '../../model/access/spellings.js';
 import { StoreError } from '../../model/errors.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient } from '../../rpc/api/om-api.js';
@@ -20,7 +22,10 @@ export interface AccessQuestion {
   readonly action: string;
   readonly bucket?: string | undefined;
   readonly key?: string | undefined;
-  /** Condition keys of the request, such as `aws:SourceIp`. Only the time has a default. */
+  /**
+   * Condition keys of the request, such as `aws:SourceIp`. The time has a default, and
+   * `s3:ObjectCreationOperation` is true. `s3:VersionId` also chooses the version of the object.
+   */
   readonly context?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -43,6 +48,8 @@ function actionOf({ action, bucket, key }: AccessQuestion): Action {
   }
   const { of } = ACTIONS[found];
   if (of === (bucket === undefined ? 'service' : key ? 'object' : 'bucket')) return found;
+  // Listening to the whole store is also decided for each bucket.
+  if (found === 'ListenNotification' && !key) return found;
   const path = { service: 'no bucket', bucket: 'BUCKET', object: 'BUCKET/KEY' }[of];
   throw new StoreError('InvalidArgument', `s3:${found} is an action on the ${of}: name ${path}`);
 }
@@ -54,13 +61,8 @@ export async function explainAccess(
 ): Promise<AccessExplanation> {
   const { accessKeyId, bucket: name, key, context = {} } = question;
   const action = actionOf(question);
-  const unknown = Object.keys(context).find((one) => !isConditionKey(one));
-  if (unknown !== undefined) {
-    throw new StoreError(
-      'InvalidArgument',
-      `${unknown} is no condition key: name one such as aws:SourceIp`,
-    );
-  }
+  const values = valuesOf(context, nowMs);
+  const [versionId] = values('s3:VersionId') ?? [];
   const found = await om.call('lookup', {
     volume: S3_VOLUME,
     ...CURRENT,
@@ -68,6 +70,7 @@ export async function explainAccess(
     ...(accessKeyId !== undefined && { accessKeyId }),
     ...(name !== undefined && { bucket: name }),
     ...(key && { key }),
+    ...(versionId && { versionId }),
   });
   const principal = found.accessKey;
   if (accessKeyId !== undefined && principal === undefined) {
@@ -78,15 +81,33 @@ export async function explainAccess(
   if (name !== undefined && bucket === undefined) {
     throw new StoreError('NoSuchBucket', `there is no bucket ${name}: check its name`);
   }
-  const given = new Map([
-    ['aws:currenttime', new Date(nowMs).toISOString()],
-    ['aws:epochtime', `${Math.floor(nowMs / 1000)}`],
-    ...Object.entries(context).map(([one, value]) => [one.toLowerCase(), value] as const),
-  ]);
-  const values = (one: string) => [given.get(one.toLowerCase()) ?? []].flat();
   const object = found.key?.isDeleteMarker ? undefined : found.key;
   const request = { principal, action, bucket, key, object, values };
   return { ...decideAccess(request), statements: statementsOf(request) };
+}
+
+function valuesOf(context: Readonly<Record<string, string>>, nowMs: number): RequestValues {
+  const given = new Map([
+    ['aws:CurrentTime', [new Date(nowMs).toISOString()]],
+    ['aws:EpochTime', [`${Math.floor(nowMs / 1000)}`]],
+    ['s3:ObjectCreationOperation', ['true']],
+  ]);
+  const tagNames: string[] = [];
+  for (const [name, value] of Object.entries(context)) {
+    const { key, tag = '' } = parseKey(name) ?? {};
+    if (key === undefined) {
+      const message = `${name} is no condition key: name one such as aws:SourceIp`;
+      throw new StoreError('InvalidArgument', message);
+    }
+    const isSource = key === 's3:x-amz-copy-source';
+    given.set(key + tag, isSource ? policySpellings(key, value).slice(-1) : [value]);
+    if (key === 's3:RequestObjectTag/') tagNames.push(tag);
+  }
+  if (!given.has('s3:RequestObjectTagKeys')) given.set('s3:RequestObjectTagKeys', tagNames);
+  return (name) => {
+    const found = parseKey(name);
+    return found && given.get(found.key + found.tag);
+  };
 }
 
 function statementsOf(request: AccessRequest): string[] {
@@ -117,7 +138,9 @@ export async function checkKeyCanWork(om: OmClient, key: Principal): Promise<voi
   }
   if (policy !== undefined) {
     const isUsable = (action: Action): boolean => !isReadOnly || !ACTIONS[action].isWrite;
-    if (parsePolicy(policy).some(({ isDeny, actions }) => !isDeny && [...actions].some(isUsable)))
+    if (
+      parseNewPolicy(policy).some(({ isDeny, actions }) => !isDeny && [...actions].some(isUsable))
+    )
       return;
     throw refuse(`its policy allows nothing${isReadOnly ? ' that a read-only key may do' : ''}`);
   }

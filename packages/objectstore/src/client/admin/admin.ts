@@ -18,7 +18,7 @@ import { CURRENT } from '../../rpc/api/om-api.js';
 import type { WaitingEvent, Webhook, WebhookStatus } from '../../rpc/api/protection-api.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { LeaderClient } from '../../rpc/control/leader-client.js';
-import { generateCredentials } from '../access/access-keys.js';
+import { allAccessKeys, generateCredentials } from '../access/access-keys.js';
 import { applyDeclarations, type Declarations } from '../access/declarations.js';
 import {
   type AccessExplanation,
@@ -31,7 +31,7 @@ import { type FsckOptions, type FsckReport, fsck } from '../fsck/fsck.js';
 import { type RepairOptions, type RepairReport, repair } from '../fsck/repair.js';
 import { requireCurrentOm } from '../keys/protection.js';
 import { ABORTABLE, type Abortable } from '../object-options.js';
-import { allPages, itemsOf, PAGE_SIZE } from '../pages.js';
+import { itemsOf, PAGE_SIZE } from '../pages.js';
 import { type ClusterStatus, readStatus } from '../status/status.js';
 import { checkStop, type StopCheck } from '../status/stop-check.js';
 import { backUpToDisks, type DiskBackupReport, metadataBackup } from './backup.js';
@@ -150,12 +150,7 @@ export class ClusterAdmin {
   }
 
   listAccessKeys(): Promise<AccessKeyInfo[]> {
-    return allPages((last: AccessKeyInfo | undefined) =>
-      this.#cluster.om.call('listAccessKeys', {
-        limit: PAGE_SIZE,
-        ...(last && { after: last.id }),
-      }),
-    );
+    return allAccessKeys(this.#cluster.om);
   }
 
   /** With its secret. */

@@ -1,6 +1,7 @@
 /** Creates buckets and changes their settings. */
 import { isStoreError, StoreError } from '../../model/errors.js';
 import type { BucketInfo } from '../../model/namespace.js';
+import { checkBucketPolicy } from '../access/policy-checks.js';
 import { checkedBucketPolicy } from '../admin/redundancy.js';
 import type { ClusterClient } from '../cluster-client.js';
 import type { CreateBucketOptions, UpdateBucketOptions } from '../object-options.js';
@@ -45,6 +46,10 @@ export async function updateBucket(
   await requireCurrentOm(cluster.om, 'updateBucket');
   const redundancy = await checkedBucketPolicy(cluster, options.set?.redundancy, signal);
   const set = { ...options.set, ...(redundancy && { redundancy }) };
+  if (set.policy !== undefined) {
+    const found = await cluster.om.call('getBucket', parseBucket(bucket), { signal });
+    await checkBucketPolicy(cluster.om, set.policy, found);
+  }
   if (set.isEncrypted) await cluster.om.call('prepareEncryption', {}, { signal });
   await cluster.om.call('updateBucket', { ...parseBucket(bucket), set, unset }, { signal });
   cluster.bucketDefaults.forget();

@@ -15,6 +15,7 @@ import { backupKeyFindings, keyGenerationOf } from './backup-findings.js';
 import { causesFirst } from './causes.js';
 import { boundByMetadata, type LossOutcome, lossesOf } from './losses.js';
 import { type Clock, memberFindings, type NodeReply } from './member-findings.js';
+import { policyFindings } from './policy-findings.js';
 
 export type { Finding, FindingFields } from '../../model/findings.js';
 
@@ -74,7 +75,11 @@ export async function readStatus(
   cluster: StatusSource,
   signal: AbortSignal | undefined,
 ): Promise<ClusterStatus> {
-  return (await examineCluster(cluster, signal)).status;
+  const [{ status }, ofPolicies] = await Promise.all([
+    examineCluster(cluster, signal),
+    policyFindings(cluster.om, { timeoutMs: STATUS_TIMEOUT_MS, signal }),
+  ]);
+  return { ...status, findings: [...status.findings, ...ofPolicies] };
 }
 
 /** The status, and the replies of the single nodes that it rests on. */

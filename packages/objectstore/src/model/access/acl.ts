@@ -1,6 +1,6 @@
 /** The ACLs of buckets and objects. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Grant, Permission } from '../namespace.js';
+import type { Grant, KeyAttributes, Permission } from '../namespace.js';
 
 export interface WithAcl {
   readonly owner: string;
@@ -28,6 +28,18 @@ export function isPublicGrant({ group }: Grant): boolean {
 
 export function anyoneMayRead(grants: readonly Grant[]): boolean {
   return findGrant(grants, undefined, 'READ') !== undefined;
+}
+
+export function hasPublicGrant({ isPublic, grants }: KeyAttributes = {}): boolean {
+  return isPublic === true || (grants?.some(isPublicGrant) ?? false);
+}
+
+/** The same attributes, with only some of their grants. */
+export function withGrants(attributes: KeyAttributes, keeps: (grant: Grant) => boolean) {
+  const { isPublic, grants: all, ...rest } = attributes;
+  const grants = (all ?? (isPublic ? [PUBLIC_READ] : [])).filter(keeps);
+  if (grants.length === (all?.length ?? (isPublic ? 1 : 0))) return attributes;
+  return { ...rest, ...(anyoneMayRead(grants) && { isPublic: true }), ...(all && { grants }) };
 }
 
 export function findGrant(

@@ -7,6 +7,10 @@ export interface ActionKind {
   readonly isWrite: boolean;
   /** The permission that allows it, in the ACL of the bucket or of the object. */
   readonly acl?: readonly [of: 'bucket' | 'object', permission: Permission];
+  /** Whoever may do that action may do this one too, unless it is denied. */
+  readonly impliedBy?: 'ListBucket' | 'GetObject' | 'GetObjectVersion';
+  /** No policy allows it by itself. */
+  readonly isOnlyImplied?: true;
 }
 
 const read = (of: ActionKind['of'], acl?: ActionKind['acl']): ActionKind => ({
@@ -36,7 +40,8 @@ export const ACTIONS = {
   ListBucketVersions: LIST,
   // At Amazon READ allows this too. Here a public bucket has never shown its uploads.
   ListBucketMultipartUploads: read('bucket', ['bucket', 'WRITE']),
-  GetBucketLocation: LIST,
+  // MinIO's clients ask for it before anything else.
+  GetBucketLocation: { ...LIST, impliedBy: 'ListBucket' },
   GetBucketAcl: read('bucket', ['bucket', 'READ_ACP']),
   PutBucketAcl: write('bucket', ['bucket', 'WRITE_ACP']),
   GetBucketPolicy: READ_SETTING,
@@ -69,6 +74,12 @@ export const ACTIONS = {
   GetBucketRequestPayment: READ_SETTING,
   GetObject: READ_OBJECT,
   GetObjectVersion: READ_OBJECT,
+  GetObjectAttributes: { ...read('object'), impliedBy: 'GetObject', isOnlyImplied: true },
+  GetObjectVersionAttributes: {
+    ...read('object'),
+    impliedBy: 'GetObjectVersion',
+    isOnlyImplied: true,
+  },
   PutObject: WRITE_OBJECT,
   DeleteObject: WRITE_OBJECT,
   // As at Amazon, no ACL lets another user destroy a version.
@@ -98,10 +109,10 @@ export const ACTION_NAMES = Object.keys(ACTIONS) as readonly Action[];
 
 /**
  * Actions of Amazon and MinIO that no request here needs. Policies that come from there name them,
- * and they allow nothing. The first two are covered by GetObject and GetObjectVersion.
+ * and they allow nothing.
  */
-export const UNUSED_ACTIONS: readonly string[] = `GetObjectAttributes GetObjectVersionAttributes
-  HeadBucket ForceDeleteBucket DeleteBucketCors DeleteBucketWebsite PutBucketWebsite
+export const UNUSED_ACTIONS: readonly string[] = `HeadBucket ForceDeleteBucket
+  DeleteBucketCors DeleteBucketWebsite PutBucketWebsite
   PutBucketRequestPayment PutAccelerateConfiguration PutReplicationConfiguration ReplicateObject
   ReplicateDelete ReplicateTags GetObjectVersionForReplication ResetBucketReplicationState
   ObjectOwnerOverrideToBucketOwner RestoreObject GetObjectTorrent GetObjectVersionTorrent
@@ -110,6 +121,12 @@ export const UNUSED_ACTIONS: readonly string[] = `GetObjectAttributes GetObjectV
   GetIntelligentTieringConfiguration PutIntelligentTieringConfiguration GetAccountPublicAccessBlock
   ListAccessPoints TagResource UntagResource ListTagsForResource PutObjectFanOut
   PutBucketLogging`.split(/\s+/);
+
+/** The unused actions whose requests the store does serve, and the actions that those need. */
+export const ASKED_AS: ReadonlyMap<string, Action> = new Map([
+  ['HeadBucket', 'ListBucket'],
+  ['DeleteBucketCors', 'PutBucketCORS'],
+]);
 
 /** The action for a request that names a version. */
 export function forVersion(action: Action, versionId: string | undefined): Action {

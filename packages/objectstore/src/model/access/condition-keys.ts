@@ -1,38 +1,90 @@
 /** What a condition can ask about a request. A policy that names any other key is refused. */
 
-/** The values that a request has for a key, which is in any case. Undefined if it has none. */
-export type RequestValues = (key: string) => readonly string[] | undefined;
+export interface RequestValues {
+  /** The values that a request has for a key, which is in any case. Undefined if it has none. */
+  (key: string): readonly string[] | undefined;
+  /** Counts the steps of a comparison, and throws when a decision has taken too many. */
+  readonly spend?: (steps: number) => void;
+}
 
-/** Each is the header of the same name, after `s3:`. */
-export const HEADER_KEYS: readonly string[] = `x-amz-acl x-amz-grant-read x-amz-grant-write
-  x-amz-grant-read-acp x-amz-grant-write-acp x-amz-grant-full-control x-amz-copy-source
-  x-amz-metadata-directive x-amz-storage-class x-amz-content-sha256 x-amz-object-ownership
-  x-amz-server-side-encryption x-amz-server-side-encryption-customer-algorithm
-  x-amz-server-side-encryption-aws-kms-key-id x-amz-website-redirect-location if-match
-  if-none-match`.split(/\s+/);
-
-/** These have one value for each user, so a statement that fixes one is not public. */
-export const CALLER_KEYS: readonly string[] = [
+/** Every action has these. */
+export const COMMON_KEYS = [
   'aws:username',
   'aws:userid',
-  'aws:principalaccount',
-  'aws:principalarn',
+  'aws:PrincipalAccount',
+  'aws:PrincipalArn',
+  'aws:PrincipalType',
+  'aws:PrincipalIsAWSService',
+  'aws:ResourceAccount',
+  'aws:CurrentTime',
+  'aws:EpochTime',
+  'aws:SourceIp',
+  'aws:SecureTransport',
+  'aws:Referer',
+  'aws:UserAgent',
+  's3:ResourceAccount',
+  's3:authType',
+  's3:signatureversion',
+  's3:signatureAge',
+  's3:x-amz-content-sha256',
+] as const;
+
+/** `operations.ts` says which actions have these. The name of a tag follows a final slash. */
+export const ACTION_KEYS = [
+  's3:prefix',
+  's3:delimiter',
+  's3:max-keys',
+  's3:VersionId',
+  's3:LocationConstraint',
+  's3:ExistingObjectTag/',
+  's3:RequestObjectTag/',
+  's3:RequestObjectTagKeys',
+  's3:ObjectCreationOperation',
+  's3:if-match',
+  's3:if-none-match',
+  's3:object-lock-mode',
+  's3:object-lock-retain-until-date',
+  's3:object-lock-remaining-retention-days',
+  's3:object-lock-legal-hold',
+  's3:x-amz-acl',
+  's3:x-amz-grant-read',
+  's3:x-amz-grant-write',
+  's3:x-amz-grant-read-acp',
+  's3:x-amz-grant-write-acp',
+  's3:x-amz-grant-full-control',
+  's3:x-amz-copy-source',
+  's3:x-amz-metadata-directive',
+  's3:x-amz-storage-class',
+  's3:x-amz-object-ownership',
+  's3:x-amz-server-side-encryption',
+  's3:x-amz-server-side-encryption-customer-algorithm',
+  's3:x-amz-server-side-encryption-aws-kms-key-id',
+  's3:x-amz-website-redirect-location',
+] as const;
+
+export type ActionKey = (typeof ACTION_KEYS)[number];
+export type ConditionKey = ActionKey | (typeof COMMON_KEYS)[number];
+
+/** These have one value for each user, so a statement that fixes one is not public. */
+export const CALLER_KEYS: readonly ConditionKey[] = [
+  'aws:username',
+  'aws:userid',
+  'aws:PrincipalAccount',
+  'aws:PrincipalArn',
 ];
 
-const KEYS = new Set([
-  ...CALLER_KEYS,
-  ...HEADER_KEYS.map((name) => `s3:${name}`),
-  ...`aws:principaltype aws:principalisawsservice aws:resourceaccount s3:resourceaccount
-  aws:currenttime aws:epochtime aws:sourceip aws:securetransport aws:referer aws:useragent
-  s3:prefix s3:delimiter s3:max-keys s3:versionid s3:locationconstraint s3:authtype
-  s3:signatureversion s3:signatureage s3:requestobjecttagkeys s3:objectcreationoperation
-  s3:object-lock-mode s3:object-lock-legal-hold s3:object-lock-retain-until-date
-  s3:object-lock-remaining-retention-days`.split(/\s+/),
-]);
+const KEYS = new Map<string, ConditionKey>(
+  [...COMMON_KEYS, ...ACTION_KEYS].map((key) => [key.toLowerCase(), key]),
+);
 
-/** The family of a key that ends with the name of a tag, and that name, whose case matters. */
-export const TAG_KEY = /^s3:(existing|request)objecttag\/(.+)$/is;
+/** A key as the lists above spell it, and the name of its tag, whose case matters. */
+export function parseKey(text: string): { key: ConditionKey; tag: string } | undefined {
+  const end = text.indexOf('/') + 1 || text.length;
+  const key = KEYS.get(text.slice(0, end).toLowerCase());
+  const tag = text.slice(end);
+  return key === undefined || (key.endsWith('/') && tag === '') ? undefined : { key, tag };
+}
 
-export function isConditionKey(key: string): boolean {
-  return KEYS.has(key.toLowerCase()) || TAG_KEY.test(key);
+export function isCommonKey(key: ConditionKey): boolean {
+  return (COMMON_KEYS as readonly string[]).includes(key);
 }

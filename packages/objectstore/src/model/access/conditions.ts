@@ -1,16 +1,28 @@
 /** The element `Condition` of a statement. */
 import { isInRange, parseRange } from '../ip-ranges.js';
-import { CALLER_KEYS, isConditionKey, type RequestValues } from './condition-keys.js';
-import { isFixed, matches, parsePattern } from './patterns.js';
+import { CALLER_KEYS, type ConditionKey, parseKey, type RequestValues } from './condition-keys.js';
+import { isFixed, matches, mayBeginWith, parsePattern } from './patterns.js';
 import { malformedPolicy, objectIn, shown, textsIn } from './policy-errors.js';
+import { isListKey, policySpellings, USER_ARN } from './spellings.js';
 
 export interface Condition {
   /** As the policy writes it, for an explanation. */
   readonly text: string;
   /** It holds only for certain users or networks, so it keeps a statement from being public. */
   readonly limitsCallers: boolean;
-  holds(values: RequestValues): boolean;
+  readonly key: ConditionKey;
+  /** The key as the policy writes it. */
+  readonly name: string;
+  readonly isNegated: boolean;
+  /** The users whom its values name without a wildcard. */
+  readonly users: readonly string[];
+  /** A value that no request can have, and the form of those that one can. */
+  readonly impossible: { readonly value: string; readonly form: string } | undefined;
+  holds(values: RequestValues, isDeny?: boolean): boolean;
 }
+
+/** What it costs to compare two numbers, times or addresses, in characters of a text. */
+const COMPARISON_STEPS = 200;
 
 /** Compares a value of the request with one of the policy. */
 type Test = (given: string, values: RequestValues) => boolean;
@@ -41,8 +53,10 @@ const ORDERS: Readonly<Record<string, (given: number, wanted: number) => boolean
 function ordered(family: string, parse: (value: string) => number): [string, Operator][] {
   return Object.entries(ORDERS).map(([name, compare]) => [
     family + name,
-    (wanted) =>
-      Number.isNaN(parse(wanted)) ? undefined : (given) => compare(parse(given), parse(wanted)),
+    (wanted) => {
+      const bound = parse(wanted);
+      return Number.isNaN(bound) ? undefined : (given) => compare(parse(given), bound);
+    },
   ]);
 }
 
@@ -85,8 +99,8 @@ export function parseConditions(element: unknown, hasVariables: boolean): Condit
 
 function parseCondition(
   operator: string,
-  key: string,
-  wanted: readonly string[],
+  keyName: string,
+  written: readonly string[],
   hasVariables: boolean,
 ): Condition {
   const [, set, full = '', ifExists] =
@@ -97,35 +111,71 @@ function parseCondition(
   if (make === undefined || (name === 'Null' && operator !== name)) {
     throw malformedPolicy(`this store does not know the condition operator ${shown(operator)}`);
   }
-  if (!isConditionKey(key)) {
-    throw malformedPolicy(`this store cannot enforce a condition on ${shown(key)}`);
+  const key = parseKey(keyName)?.key;
+  if (key === undefined) {
+    throw malformedPolicy(`this store cannot enforce a condition on ${shown(keyName)}`);
   }
+  const isOfText = /^(String|Arn)/.test(name);
+  const wanted = isOfText ? written.flatMap((one) => policySpellings(key, one)) : written;
+  const exact = isOfText && !name.endsWith('IgnoreCase') ? wanted : [];
   const tests = wanted.map((value) => {
     const test = make(value, hasVariables);
     if (test !== undefined) return test;
     throw malformedPolicy(`${shown(value)} is no value for ${operator}`);
   });
   return {
-    text: `${operator} ${key} ${shown(wanted.length === 1 ? wanted[0] : wanted)}`,
-    limitsCallers: operator === name && limitsCallers(name, key.toLowerCase(), wanted),
-    holds(values) {
-      const given = values(key) ?? [];
-      const isWanted = (value: string): boolean => tests.some((test) => test(value, values));
-      if (name === 'Null') return isWanted(String(given.length === 0));
-      if (given.length === 0 && ifExists !== undefined) return true;
+    text: `${operator} ${keyName} ${shown(written.length === 1 ? written[0] : written)}`,
+    limitsCallers: operator === name && limitsCallers(name, key, wanted),
+    key,
+    name: keyName,
+    isNegated,
+    users: exact.flatMap((value) => userIn(key, value) ?? []),
+    impossible: findImpossible(key, exact),
+    holds(values, isDeny = false) {
+      const given = values(keyName) ?? [];
+      const isWanted = (value: string): boolean => {
+        // A pattern counts its own steps.
+        if (!isOfText) values.spend?.(tests.length * (value.length + COMPARISON_STEPS));
+        return tests.some((test) => test(value, values));
+      };
+      const isAbsent = given.length === 0 || (key === 's3:prefix' && given[0] === '');
+      if (name === 'Null') return isWanted(String(isAbsent));
+      if (isAbsent && (ifExists !== undefined || set === 'ForAllValues')) return true;
       const passes = (value: string): boolean => isWanted(value) !== isNegated;
-      const needsAll = set === undefined ? isNegated : set === 'ForAllValues';
+      // One item of a list must neither carry the others past an Allow nor hide them from a Deny.
+      const isAllByDefault = isListKey(key) && !isAbsent ? !isDeny : isNegated;
+      const needsAll = set === undefined ? isAllByDefault : set === 'ForAllValues';
       return needsAll ? given.every(passes) : given.some(passes);
     },
   };
 }
 
+function userIn(key: ConditionKey, value: string): string | undefined {
+  if (!CALLER_KEYS.includes(key) || /[*?$]|^(anonymous)?$/.test(value)) return undefined;
+  if (key !== 'aws:PrincipalArn') return value;
+  return value.startsWith(USER_ARN) ? value.slice(USER_ARN.length) : undefined;
+}
+
+function findImpossible(key: ConditionKey, wanted: readonly string[]): Condition['impossible'] {
+  for (const value of wanted) {
+    if (key === 's3:x-amz-copy-source' && value.includes('?versionId=')) {
+      return { value, form: 'BUCKET/KEY, without a version' };
+    }
+    if (key !== 'aws:PrincipalArn') continue;
+    const pattern = parsePattern(value, { hasWildcards: true, hasVariables: true });
+    const hasPath = pattern.indexOf('/') !== pattern.lastIndexOf('/');
+    const isUser = mayBeginWith(pattern, USER_ARN) && !hasPath;
+    if (!isUser) return { value, form: `${USER_ARN}NAME, since the store has no roles or paths` };
+  }
+  return undefined;
+}
+
 /** As at Amazon, a network that is wider than /8, or /32 in IPv6, counts as the public. */
-function limitsCallers(operator: string, key: string, wanted: readonly string[]): boolean {
+function limitsCallers(operator: string, key: ConditionKey, wanted: readonly string[]): boolean {
   if (operator === 'IpAddress') {
     const isNarrow = (value: string): boolean =>
       (parseRange(value)?.bits ?? 0) >= (value.includes(':') ? 32 : 8);
-    return key === 'aws:sourceip' && wanted.every(isNarrow);
+    return key === 'aws:SourceIp' && wanted.every(isNarrow);
   }
   const syntax = { hasWildcards: true, hasVariables: true };
   return (

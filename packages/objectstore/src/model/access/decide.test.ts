@@ -124,8 +124,8 @@ test('each operator compares as Amazon documents, also if the key is missing', (
     const results = [yes, no].map((one) => reads(change, { 'aws:Referer': one.split(',') }));
     assert.deepEqual([...results, reads(change)], [true, false, absent], operator);
   }
-  const isNull = { Condition: { Null: { 's3:x-amz-acl': 'true' } } };
-  assert.deepEqual([reads(isNull), reads(isNull, { 's3:x-amz-acl': ['private'] })], [true, false]);
+  const isNull = { Condition: { Null: { 'aws:Referer': 'true' } } };
+  assert.deepEqual([reads(isNull), reads(isNull, { 'aws:Referer': ['r'] })], [true, false]);
 });
 
 const variable = (name: string) => `\${${name}}`;

@@ -4,9 +4,11 @@ import type { AccessKey, BucketInfo, Pairs } from '../namespace.js';
 import { isSnapshotPath, parseSnapshotPath } from '../snapshots.js';
 import { aclOf, findGrant, isPublicGrant, type WithAcl } from './acl.js';
 import { ACTIONS, type Action, type ActionKind } from './actions.js';
-import { type RequestValues, TAG_KEY } from './condition-keys.js';
+import { type ConditionKey, parseKey, type RequestValues } from './condition-keys.js';
+import { hasKey } from './operations.js';
 import { matches } from './patterns.js';
 import { isPublicPolicy, type Policy, parsePolicy, type Statement } from './policy.js';
+import { requestSpellings, USER_ARN } from './spellings.js';
 
 export interface Principal
   extends Pick<AccessKey, 'user' | 'isAdmin' | 'isReadOnly' | 'buckets' | 'policy'> {
@@ -22,7 +24,17 @@ export type AccessTarget = WithAcl &
   Pick<
     BucketInfo,
     'name' | 'policy' | 'publicAccessBlock' | 'objectOwnership' | 'link' | 'snapshotCount'
-  >;
+  > &
+  Partial<Pick<BucketInfo, 'id' | 'versioning'>>;
+
+export interface AccessObject extends WithAcl {
+  readonly tags?: Pairs | undefined;
+  /** Of an object in a snapshot: the tags that it or its key were given since. */
+  readonly laterTags?: readonly Pairs[] | undefined;
+  /** Absent for one that is about to be written. */
+  readonly objectId?: number | undefined;
+  readonly versionId?: string | undefined;
+}
 
 /** The name that a bucket's own policy uses for it, whichever link leads there. */
 export const realNameOf = ({ name, link }: AccessTarget): string => link?.real?.bucket ?? name;
@@ -41,8 +53,10 @@ export interface AccessRequest {
   readonly bucket?: AccessTarget | undefined;
   readonly key?: string | undefined;
   /** The version that the request names, if it exists. */
-  readonly object?: (WithAcl & { readonly tags?: Pairs | undefined }) | undefined;
-  /** The condition keys that do not follow from the above. */
+  readonly object?: AccessObject | undefined;
+  /**
+   * The condition keys that do not follow from the above. Those that the action lacks are unset.
+   */
   readonly values?: RequestValues | undefined;
   readonly allowsAnonymousWrites?: boolean | undefined;
 }
@@ -58,27 +72,94 @@ const denied = (reason: string): Decision => ({ isAllowed: false, reason });
 
 const OWNER = allowed("The bucket belongs to this access key's user.");
 const ADMINISTRATOR = allowed("The access key is an administrator's.");
+const ONE_BUCKET = denied(
+  'The events of the whole store name the keys of every bucket. Listen to one.',
+);
 export const NEEDS_CREDENTIALS = 'This request needs credentials. Sign it with an access key.';
+
+/** Matching takes linear time, but a policy can have thousands of patterns (S3-70a). */
+export const MAX_DECISION_STEPS = 8_000_000;
+const TOO_COSTLY = denied(
+  'The policies take too long to compare with this request. Use fewer wildcards and variables ' +
+    'in them, or shorter names and headers.',
+);
+
+class TooCostly extends Error {}
+
+/** A request, with the count of the steps that its decision has taken. */
+interface Question extends AccessRequest {
+  readonly spend: (steps: number) => void;
+}
+
+function withinBudget<Result>(request: AccessRequest, decide: (question: Question) => Result) {
+  let left = MAX_DECISION_STEPS;
+  const spend = (steps: number): void => {
+    left -= steps;
+    if (left < 0) throw new TooCostly();
+  };
+  try {
+    return decide({ ...request, spend });
+  } catch (error) {
+    if (error instanceof TooCostly) return TOO_COSTLY;
+    throw error;
+  }
+}
+
+export function decideAccess(request: AccessRequest): Decision {
+  return withinBudget(request, (question) => {
+    const { impliedBy, isOnlyImplied }: ActionKind = ACTIONS[question.action];
+    const own = decideAction(question);
+    if (impliedBy === undefined || (own.isAllowed && !isOnlyImplied)) return own;
+    const other = findAnyDenial(question) ?? decideAction({ ...question, action: impliedBy });
+    return other.isAllowed || isOnlyImplied ? other : own;
+  });
+}
+
+/** The refusal by a `Deny`, whether or not anything allows the request. */
+export function decideDenial(request: AccessRequest): Decision | undefined {
+  return withinBudget(request, findAnyDenial);
+}
+
+function findAnyDenial(question: Question): Decision | undefined {
+  return [question, ...originalsOf(question)].map(findDenial).find(Boolean);
+}
+
+function decideAction(question: Question): Decision {
+  const originals = originalsOf(question);
+  if (originals.length === 0) return decideByName(question);
+  const decisions = originals.map(decideByName);
+  return findDenial(question) ?? decisions.reduce((one, next) => (one.isAllowed ? next : one));
+}
 
 /**
  * A read in a snapshot needs the right to the original key or prefix, and no denial may name its
- * path in the snapshot. The ACL that the key had then grants nothing, since it cannot be revoked.
+ * path in the snapshot. Nothing there can be changed, so it must not decide alone: the old ACL
+ * grants nothing, and the right must hold with the later tags as well as the old (spec: O-72a).
  */
-export function decideAccess(request: AccessRequest): Decision {
-  const { action, bucket, key, object, values } = request;
-  if (!bucket?.snapshotCount || ACTIONS[action].isWrite) return decideByName(request);
+function originalsOf(question: Question): Question[] {
+  const { action, bucket, key, object, values } = question;
+  if (!bucket?.snapshotCount || ACTIONS[action].isWrite) return [];
   const isListing = ACTIONS[action].of !== 'object';
   const path = (isListing ? values?.('s3:prefix')?.[0] : key) ?? '';
-  if (!isSnapshotPath(bucket, path)) return decideByName(request);
+  if (!isSnapshotPath(bucket, path)) return [];
   const original = parseSnapshotPath(path)?.key ?? '';
-  const inPresent: Partial<AccessRequest> = isListing
-    ? { values: (name) => (name.toLowerCase() === 's3:prefix' ? [original] : values?.(name)) }
-    : { key: original, object: object && { owner: object.owner, tags: object.tags } };
-  return findDenial(request) ?? decideByName({ ...request, ...inPresent });
+  if (isListing) return [{ ...question, values: withPrefix(values, original) }];
+  if (object === undefined) return [{ ...question, key: original }];
+  // An OM of 0.2.0 does not say which tags came later, so the right must not depend on any.
+  const { owner, tags, laterTags = [[]] } = object;
+  return [tags, ...laterTags].map((one) => ({
+    ...question,
+    key: original,
+    object: { owner, tags: one },
+  }));
+}
+
+export function withPrefix(values: RequestValues | undefined, prefix: string): RequestValues {
+  return (name) => (name.toLowerCase() === 's3:prefix' ? [prefix] : values?.(name));
 }
 
 /** The steps are those of rule S3-70. */
-function decideByName(request: AccessRequest): Decision {
+function decideByName(request: Question): Decision {
   const { principal, action, bucket } = request;
   const { isWrite } = ACTIONS[action];
   const denial = findDenial(request);
@@ -97,7 +178,7 @@ function decideByName(request: AccessRequest): Decision {
 }
 
 /** As at Amazon, a policy cannot lock the owner out of the policy itself. */
-function findDenial(request: AccessRequest): Decision | undefined {
+function findDenial(request: Question): Decision | undefined {
   const { principal, action, bucket } = request;
   const mayRepair =
     /^(Get|Put|Delete)BucketPolicy$/.test(action) &&
@@ -108,19 +189,32 @@ function findDenial(request: AccessRequest): Decision | undefined {
     ["the session's policy", principal?.sessionPolicy],
   ] as const;
   for (const [name, text, bucketName] of sources) {
-    const found = text && findStatement(parsePolicy(text, bucketName), true, request);
-    if (found) return denied(`The statement ${found.name} of ${name} denies s3:${action}.`);
+    if (!text) continue;
+    for (const one of deniedAs(request)) {
+      const found = findStatement(parsePolicy(text, bucketName), true, { ...request, action: one });
+      if (found) return denied(`The statement ${found.name} of ${name} denies s3:${one}.`);
+    }
   }
   return undefined;
 }
 
+/** The actions whose denial refuses a request, because it is another way to do the same. */
+function deniedAs({ action, bucket }: AccessRequest): Action[] {
+  if (bucket === undefined) return [action];
+  if (action === 'ListenNotification') return [action, 'ListenBucketNotification'];
+  // In a bucket that never had versions, `?versionId=null` only spells the object differently.
+  const plain = bucket.versioning ? action : action.replace('ObjectVersion', 'Object');
+  return plain === action ? [action] : [action, plain as Action];
+}
+
 /** The limits of an access key also bind an administrator. */
-function findLimit(request: AccessRequest, principal: Principal): Decision | undefined {
+function findLimit(request: Question, principal: Principal): Decision | undefined {
   const { action, bucket } = request;
   const { buckets, isReadOnly, sessionPolicy } = principal;
   if (bucket !== undefined && buckets?.includes(s3NameOf(bucket)) === false) {
     return denied('This access key is limited to other buckets. Use another access key.');
   }
+  if (action === 'ListenNotification' && buckets !== undefined) return ONE_BUCKET;
   if (isReadOnly && ACTIONS[action].isWrite) {
     return denied('This access key is read-only. Use one that may write.');
   }
@@ -130,7 +224,7 @@ function findLimit(request: AccessRequest, principal: Principal): Decision | und
   return denied(`The session's policy does not allow s3:${action} here.`);
 }
 
-function decideForUser(request: AccessRequest, { user, isAdmin, policy }: Principal): Decision {
+function decideForUser(request: Question, { user, isAdmin, policy }: Principal): Decision {
   const { action, bucket } = request;
   if (policy !== undefined) {
     const found = findStatement(parsePolicy(policy), false, request);
@@ -138,6 +232,7 @@ function decideForUser(request: AccessRequest, { user, isAdmin, policy }: Princi
     return denied(`The access key's policy does not allow s3:${action} here.`);
   }
   if (isAdmin) return ADMINISTRATOR;
+  if (action === 'ListenNotification') return ONE_BUCKET;
   if (bucket === undefined) return allowed('Every user may ask about their own buckets.');
   if (bucket.owner === user) return OWNER;
   const what = `The bucket belongs to another user, and no policy or ACL allows s3:${action}`;
@@ -145,7 +240,7 @@ function decideForUser(request: AccessRequest, { user, isAdmin, policy }: Princi
 }
 
 /** What the bucket's policy and the ACLs give to callers other than its owner. */
-function findGrantOfBucket(request: AccessRequest): Decision | undefined {
+function findGrantOfBucket(request: Question): Decision | undefined {
   const { principal, action, bucket, object } = request;
   if (bucket === undefined) return undefined;
   const block = bucket.publicAccessBlock;
@@ -171,23 +266,24 @@ function findGrantOfBucket(request: AccessRequest): Decision | undefined {
   );
 }
 
-function findStatement(
-  policy: Policy,
-  isDeny: boolean,
-  request: AccessRequest,
-): Statement | undefined {
-  return policy.find((one) => one.isDeny === isDeny && whyNot(one, request) === undefined);
+function findStatement(policy: Policy, isDeny: boolean, request: Question): Statement | undefined {
+  const values = valuesOf(request);
+  return policy.find((one) => one.isDeny === isDeny && !findObstacle(one, request, values));
 }
 
 /** Undefined if the statement applies to the request. */
 export function whyNot(statement: Statement, request: AccessRequest): string | undefined {
+  const why = withinBudget(request, (one) => findObstacle(statement, one, valuesOf(one)));
+  return typeof why === 'object' ? 'it takes too long to compare' : why;
+}
+
+function findObstacle(statement: Statement, request: Question, values: RequestValues) {
   const { principal, action, bucket, key } = request;
   if (!statement.actions.has(action)) return 'it is about other actions';
   const { users = ['*'], isNot = false } = statement.principal ?? {};
   if (users.some((user) => user === '*' || user === principal?.user) === isNot) {
     return 'it is about other principals';
   }
-  const values = valuesOf(request);
   const { of } = ACTIONS[action];
   const resources = namesFor(statement, bucket).map((name) =>
     of === 'object' ? `${name}/${key ?? ''}` : name,
@@ -199,8 +295,10 @@ export function whyNot(statement: Statement, request: AccessRequest): string | u
     (action === 'ListAllMyBuckets' && !statement.isDeny && !statement.isNotResource) ||
     resources.some(isNamed);
   if (isListed === statement.isNotResource) return 'it is about other resources';
-  const failed = statement.conditions.find((condition) => !condition.holds(values));
-  return failed && `its condition ${failed.text} does not hold`;
+  const failed = statement.conditions.find((one) => !one.holds(values, statement.isDeny));
+  if (failed === undefined) return undefined;
+  const why = hasKey(action, failed.key) ? '' : `, since s3:${action} has no such key`;
+  return `its condition ${failed.text} does not hold${why}`;
 }
 
 /**
@@ -214,31 +312,45 @@ function namesFor(statement: Statement, bucket: AccessTarget | undefined): strin
   return isDenial ? [s3NameOf(bucket), bucket.name] : [s3NameOf(bucket)];
 }
 
-function valuesOf({ principal, bucket, object, values }: AccessRequest): RequestValues {
-  const user = principal?.user;
-  const one = (value: string | undefined) => (value === undefined ? undefined : [value]);
-  return (key) => {
-    const [, family, tag] = TAG_KEY.exec(key) ?? [];
-    if (family?.toLowerCase() === 'existing') {
-      return one(object?.tags?.find(([name]) => name === tag)?.[1]);
-    }
-    switch (key.toLowerCase()) {
-      case 'aws:username':
-        return one(user);
-      case 'aws:userid':
-      case 'aws:principalaccount':
-        return [user ?? 'anonymous'];
-      case 'aws:principalarn':
-        return one(user && `arn:aws:iam:::user/${user}`);
-      case 'aws:principaltype':
-        return [user === undefined ? 'Anonymous' : 'User'];
-      case 'aws:principalisawsservice':
-        return one(user && 'false');
-      case 'aws:resourceaccount':
-      case 's3:resourceaccount':
-        return one(bucket?.owner);
-      default:
-        return values?.(key);
-    }
+/** Whatever a route supplies, an action has only the keys that `operations.ts` gives it. */
+function valuesOf(question: Question): RequestValues {
+  const { action, values, spend } = question;
+  const known = new Map<string, readonly string[]>();
+  const find = (name: string): readonly string[] => {
+    const { key, tag = '' } = parseKey(name) ?? {};
+    if (key === undefined || !hasKey(action, key)) return [];
+    return ownValues(question, key, tag) ?? requestSpellings(action, key, values?.(name) ?? []);
   };
+  const remembered = (name: string): readonly string[] => {
+    const found = known.get(name) ?? find(name);
+    known.set(name, found);
+    return found;
+  };
+  return Object.assign(remembered, { spend });
+}
+
+/** Undefined for a key that only the route knows. */
+function ownValues({ principal, bucket, object }: AccessRequest, key: ConditionKey, tag: string) {
+  const user = principal?.user;
+  const one = (value: string | undefined): string[] => (value === undefined ? [] : [value]);
+  switch (key) {
+    case 's3:ExistingObjectTag/':
+      return one(object?.tags?.find(([name]) => name === tag)?.[1]);
+    case 'aws:username':
+      return one(user);
+    case 'aws:userid':
+    case 'aws:PrincipalAccount':
+      return [user ?? 'anonymous'];
+    case 'aws:PrincipalArn':
+      return one(user && USER_ARN + user);
+    case 'aws:PrincipalType':
+      return [user === undefined ? 'Anonymous' : 'User'];
+    case 'aws:PrincipalIsAWSService':
+      return one(user && 'false');
+    case 'aws:ResourceAccount':
+    case 's3:ResourceAccount':
+      return one(bucket?.owner);
+    default:
+      return undefined;
+  }
 }

@@ -117,14 +117,16 @@ test('a named policy becomes its document, and any other text stays as it is', (
   }
 });
 
-test('a new Deny is accepted if it can deny anything, or names only what the store lacks', () => {
+test('a new Deny is accepted only if it can deny anything', () => {
   for (const change of [
     { Resource: undefined, NotResource: `${ARN}b` },
     { Resource: `${ARN}b/k` },
-    { Resource: 'arn:aws:kms:::key/1' },
-    { Action: 'kms:Decrypt' },
+    { Action: ['kms:Decrypt', 's3:GetObject'] },
     { Action: 's3:ListBucket', Resource: [`${ARN}b/*`, `${ARN}b`] },
   ]) {
     assert.equal(parseNewPolicy(keyPolicy({ Effect: 'Deny', ...change })).length, 1);
+  }
+  for (const change of [{ Resource: 'arn:aws:kms:::key/1' }, { Action: 'kms:Decrypt' }]) {
+    assert.throws(() => parseNewPolicy(keyPolicy({ Effect: 'Deny', ...change })), /denies nothing/);
   }
 });

@@ -1,13 +1,14 @@
 /** Reads policies in Amazon's language. What the store could not enforce is refused. */
 import { ACTION_NAMES, ACTIONS, type Action, UNUSED_ACTIONS } from './actions.js';
 import { type Condition, parseConditions } from './conditions.js';
-import { matches, mayBeginWith, type Pattern, parsePattern, widened } from './patterns.js';
+import { isFixed, matches, mayBeginWith, type Pattern, parsePattern, widened } from './patterns.js';
 import { malformedPolicy, objectIn, shown, textsIn } from './policy-errors.js';
 import { parsePolicyJson } from './policy-json.js';
+import { userOfArn } from './spellings.js';
 
 export const MAX_POLICY_BYTES = 20 * 1024;
 const MAX_CACHED_POLICIES = 256;
-const ARN = 'arn:aws:s3:::';
+export const ARN = 'arn:aws:s3:::';
 
 export interface Statement {
   /** Its `Sid`, or its number. */
@@ -16,6 +17,10 @@ export interface Statement {
   /** Absent in the policy of an access key. `*` among the users stands for anyone. */
   readonly principal?: { readonly users: readonly string[]; readonly isNot: boolean };
   readonly actions: ReadonlySet<Action>;
+  /** Those that its `Action` names without a wildcard. */
+  readonly namedActions: readonly Action[];
+  /** What its `Action` names of `UNUSED_ACTIONS`. */
+  readonly unusedActions: readonly string[];
   /** They match `BUCKET` or `BUCKET/KEY`. */
   readonly resources: readonly Pattern[];
   readonly isNotResource: boolean;
@@ -23,6 +28,10 @@ export interface Statement {
 }
 
 export type Policy = readonly Statement[];
+
+const KNOWN_ACTIONS = new Map(
+  [...ACTION_NAMES, ...UNUSED_ACTIONS].map((name) => [`s3:${name.toLowerCase()}`, name]),
+);
 
 const cache = new Map<string, Policy>();
 
@@ -98,14 +107,13 @@ function parseStatement(
     throw malformedPolicy(`${where} needs either ${element} or Not${element}`);
   };
   const [actionNames, isNotAction] = either('Action');
-  const named = new Set(textsIn(actionNames, 'Action').flatMap((one) => actionsOf(one, bucket)));
   const [resourceNames, isNotResource] = either('Resource');
   const parsed: Statement = {
     name,
     isDeny: effect === 'Deny',
     isNotResource,
     ...(bucket !== undefined && { principal: principalOf(...either('Principal')) }),
-    actions: new Set(ACTION_NAMES.filter((action) => named.has(action) !== isNotAction)),
+    ...actionsOf(textsIn(actionNames, 'Action'), isNotAction, bucket),
     resources: textsIn(resourceNames, 'Resource').flatMap((one) =>
       resourcesOf(one, bucket, hasVariables),
     ),
@@ -118,14 +126,34 @@ function parseStatement(
   return parsed;
 }
 
-/** Table catalogs put actions of `kms` into the policies of their sessions. They allow nothing. */
-function actionsOf(text: string, bucket: string | undefined): Action[] {
-  if (bucket === undefined && /^(kms|sts):/i.test(text)) return [];
-  const pattern = parsePattern(text, { hasWildcards: true, hasVariables: false });
-  const isNamed = (action: string): boolean => matches(pattern, `s3:${action}`, undefined, true);
-  const actions = ACTION_NAMES.filter(isNamed);
-  if (actions.length > 0 || UNUSED_ACTIONS.some(isNamed)) return actions;
-  throw malformedPolicy(`this store does not know the action ${shown(text)}`);
+function actionsOf(
+  texts: readonly string[],
+  isNot: boolean,
+  bucket: string | undefined,
+): Pick<Statement, 'actions' | 'namedActions' | 'unusedActions'> {
+  const all = new Set<string>();
+  const exact = new Set<string>();
+  for (const text of new Set(texts.map((one) => one.replace(/\*+/g, '*')))) {
+    // Table catalogs put actions of `kms` into the policies of their sessions. They allow nothing.
+    if (bucket === undefined && /^(kms|sts):/i.test(text)) continue;
+    const names = namesOf(text);
+    if (names.length === 0) {
+      throw malformedPolicy(`this store does not know the action ${shown(text)}`);
+    }
+    for (const name of names) all.add(name);
+    if (!/[*?]/.test(text) && !isNot) for (const name of names) exact.add(name);
+  }
+  return {
+    actions: new Set(ACTION_NAMES.filter((action) => all.has(action) !== isNot)),
+    namedActions: ACTION_NAMES.filter((action) => exact.has(action)),
+    unusedActions: UNUSED_ACTIONS.filter((action) => exact.has(action)),
+  };
+}
+
+function namesOf(text: string): string[] {
+  const pattern = parsePattern(text.toLowerCase(), { hasWildcards: true, hasVariables: false });
+  if (isFixed(pattern)) return [KNOWN_ACTIONS.get(text.toLowerCase()) ?? []].flat();
+  return [...KNOWN_ACTIONS].flatMap(([lower, name]) => (matches(pattern, lower) ? [name] : []));
 }
 
 function resourcesOf(text: string, bucket: string | undefined, hasVariables: boolean): Pattern[] {
@@ -150,7 +178,9 @@ function kindsOf(pattern: Pattern, bucket: string): string[] {
  */
 function checkApplies({ name, actions, resources }: Statement, bucket: string): void {
   const kinds = resources.flatMap((pattern) => kindsOf(pattern, bucket));
-  if (actions.size === 0 || [...actions].some((one) => kinds.includes(ACTIONS[one].of))) return;
+  // Release 0.2.0 stored statements with only such actions, whatever their resources were.
+  const counted = [...actions].filter((one) => !('isOnlyImplied' in ACTIONS[one]));
+  if (counted.length === 0 || counted.some((one) => kinds.includes(ACTIONS[one].of))) return;
   throw malformedPolicy(
     `no action of the statement ${name} applies to its resources. The bucket is ${ARN}${bucket}, ` +
       `and its objects are ${ARN}${bucket}/*`,
@@ -166,10 +196,8 @@ function principalOf(value: unknown, isNot: boolean): NonNullable<Statement['pri
   return { users: names.map(userOf), isNot };
 }
 
-/** A user is an account too, so both forms of Amazon's names lead to one. */
 function userOf(text: string): string {
-  const found = /^arn:aws:iam::(?:([^:]+):root|[^:]*:user\/(?:.*\/)?([^/]+))$/.exec(text);
-  const user = found?.[1] ?? found?.[2] ?? text;
+  const user = userOfArn(text) ?? text;
   if (text === '*' || /^(?!arn:)[^*?]+$/.test(user)) return user;
   const forms = 'Write "*", the name of a user, or arn:aws:iam:::user/NAME';
   throw malformedPolicy(`${shown(text)} is no principal of this store. ${forms}`);

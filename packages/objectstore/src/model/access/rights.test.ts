@@ -96,7 +96,9 @@ test('the caller, the bucket and the tags of the object give their condition key
     ['aws:PrincipalIsAWSService', 'false', undefined],
     ['s3:ResourceAccount', 'ann', 'ann'],
     ['s3:ExistingObjectTag/Team', 'blue', 'blue'],
-    ['s3:RequestObjectTag/Team', 'sent', 'sent'],
+    ['aws:Referer', 'sent', 'sent'],
+    // A read has no such key, whatever its route supplies.
+    ['s3:RequestObjectTag/Team', undefined, undefined],
   ] as const) {
     const is = (value?: string) =>
       value === undefined ? { Null: { [key]: true } } : { StringEquals: { [key]: value } };

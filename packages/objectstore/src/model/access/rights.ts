@@ -1,4 +1,5 @@
 /** Questions that take several decisions. */
+import { aclOf, findGrant, fullControlOf, isPublicGrant, type WithAcl } from './acl.js';
 import { ACTIONS } from './actions.js';
 import {
   type AccessRequest,
@@ -7,9 +8,10 @@ import {
   decideAccess,
   type Principal,
   s3NameOf,
+  withPrefix,
 } from './decide.js';
 import { matches, type Pattern } from './patterns.js';
-import { parsePolicy } from './policy.js';
+import { parsePolicy, type Statement } from './policy.js';
 
 /** Whoever may list a key may also learn that it is missing. Others are told nothing. */
 export function decideRead(request: AccessRequest): Decision {
@@ -19,11 +21,70 @@ export function decideRead(request: AccessRequest): Decision {
   const listing = decideAccess({
     ...request,
     action: 'ListBucket',
-    values: (name) => (name.toLowerCase() === 's3:prefix' ? [key] : values?.(name)),
+    values: withPrefix(values, key),
   });
   if (listing.isAllowed || !decision.isAllowed) return listing.isAllowed ? listing : decision;
   // A signed reader would take a refusal for a fault of its key, so it is told, as at MinIO.
   return request.principal === undefined ? listing : decision;
+}
+
+export interface Ownership {
+  readonly owner: string;
+  /** The object as the writer's further rights to it are judged, such as that to give it an ACL. */
+  readonly object: WithAcl;
+  /** Whether the owner's grant must be stored, since it is what gives that user rights (S3-75). */
+  readonly isGuest: boolean;
+}
+
+/**
+ * Who owns a new object. A writer gets rights to it only if the bucket's ACL lets them write, or
+ * its ownership controls say so. A policy that allows the write allows no more (S3-75a).
+ */
+export function ownershipOf(
+  bucket: AccessTarget,
+  principal: Principal | undefined,
+  cannedAcl?: string,
+): Ownership {
+  const { objectOwnership, owner, publicAccessBlock } = bucket;
+  const ofBucket = { owner, object: { owner }, isGuest: false };
+  if (objectOwnership === 'BucketOwnerEnforced') return ofBucket;
+  const grants = aclOf(bucket).filter(
+    (grant) => !(publicAccessBlock?.ignorePublicAcls && isPublicGrant(grant)),
+  );
+  const isByAcl = findGrant(grants, principal?.user, 'WRITE') !== undefined;
+  if (principal === undefined) {
+    const anyone = { group: 'AllUsers', permission: 'FULL_CONTROL' } as const;
+    return isByAcl ? { ...ofBucket, object: { owner, grants: [anyone] } } : ofBucket;
+  }
+  const { user, isAdmin, policy } = principal;
+  const isByPolicy = policy !== undefined || !(isAdmin || isByAcl);
+  if (isByPolicy && objectOwnership === undefined) return ofBucket;
+  const object = { owner: user, grants: [fullControlOf(user)] };
+  const isGiven =
+    objectOwnership === 'BucketOwnerPreferred' && cannedAcl === 'bucket-owner-full-control';
+  if (isGiven) return { ...ofBucket, object };
+  return { owner: user, object, isGuest: user !== owner && !isAdmin && policy === undefined };
+}
+
+/** The names of the tags on which rights depend. A name can be in both lists. */
+export interface PolicyTags {
+  /** An object has fewer rights without one of these. */
+  readonly granting: readonly string[];
+  /** An object has more rights without one of these. */
+  readonly restricting: readonly string[];
+}
+
+export function policyTagsOf(statements: readonly Statement[]): PolicyTags {
+  const granting = new Set<string>();
+  const restricting = new Set<string>();
+  for (const { isDeny, conditions } of statements) {
+    for (const { key, name, holds } of conditions) {
+      if (key !== 's3:ExistingObjectTag/') continue;
+      const list = holds(() => undefined, isDeny) === isDeny ? granting : restricting;
+      list.add(name.slice(key.length));
+    }
+  }
+  return { granting: [...granting], restricting: [...restricting] };
 }
 
 /** An access key with limits could otherwise make one without them. */

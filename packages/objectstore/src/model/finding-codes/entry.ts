@@ -48,6 +48,9 @@ export interface FindingFields {
   /** Whether the work waits for `unfreeze`. */
   readonly isFrozen?: boolean;
   readonly masterKeyIds?: readonly string[];
+  /** `BUCKET`, or `/VOLUME/BUCKET` outside the volume of S3. */
+  readonly bucket?: string;
+  readonly accessKeyId?: string;
   /** The name of a webhook. */
   readonly webhook?: string;
   readonly events?: number;

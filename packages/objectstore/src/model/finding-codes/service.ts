@@ -159,6 +159,13 @@ export const SERVICE_FINDINGS = {
     meaning: 'Every backup on the disks is from before the last rotation of the master key.',
     remedy: 'Keep the former key until this ends. Wait a minute, or run `backup`.',
   },
+  PolicyFlawed: {
+    severity: 'warning',
+    fields: [],
+    optionalFields: ['bucket', 'accessKeyId'],
+    meaning: 'A statement in the policy of a bucket or an access key does not do what it says.',
+    remedy: 'Correct the statement as the finding says, and store the policy again.',
+  },
   WebhookBehind: {
     severity: 'warning',
     fields: ['webhook', 'events'],

@@ -25,7 +25,8 @@ function browserOf(connection: Connection, proxies: readonly IpRange[]): Connect
   const headers = new Map<string, string>();
   if (forwardedFor !== undefined) headers.set('x-forwarded-for', forwardedFor);
   if (forwardedProto !== undefined) headers.set('x-forwarded-proto', forwardedProto);
-  return clientOf({ message: { socket: { remoteAddress } }, isSecure }, headers, proxies);
+  const client = clientOf({ message: { socket: { remoteAddress } }, isSecure }, headers, proxies);
+  return { ...connection, ...client };
 }
 
 /** Until the first login, only the console's listener is loaded. */

@@ -1,22 +1,29 @@
 /** The leader's work for snapshots of buckets: running restores, and schedules. */
 import { numberOfKey } from '../../db/keys.js';
 import type { Table } from '../../db/types.js';
+import { mayBeginWith } from '../../model/access/patterns.js';
+import { parsePolicy, type Statement } from '../../model/access/policy.js';
+import { type PolicyTags, policyTagsOf } from '../../model/access/rights.js';
 import { isStoreError, type StoreError } from '../../model/errors.js';
-import type { BucketName } from '../../model/namespace.js';
+import { type BucketName, S3_VOLUME } from '../../model/namespace.js';
 import type { FileSettler } from '../file-settler.js';
 import { isScheduleDue } from '../snapshots/schedule.js';
 import { findBucket } from '../state/buckets.js';
+import { countersOf } from '../state/counters.js';
+import { MAX_COUNTS } from '../state/limits.js';
 import { RESTORES, SCHEDULES, snapshotCountsOf } from '../state/snapshot-tables.js';
+import { ACCESS_KEYS } from '../state/tables.js';
 import type { Maintenance } from './maintenance.js';
 
 /** The restores of all buckets take turns. */
 export async function continueRestores(work: Maintenance): Promise<void> {
   // Each restored key changes about ten rows.
   let budget = Math.ceil(work.settings.maintenanceStepRows / 4);
+  const tagsOf = policyTagReader(work);
   while (!work.signal.aborted && work.read(snapshotCountsOf).restores > 0) {
     try {
-      await forEachBucket(work, RESTORES, (ref) =>
-        work.om.call('continueRestore', { ...ref, budget }),
+      await forEachBucket(work, RESTORES, async (ref) =>
+        work.om.call('continueRestore', { ...ref, budget, policyTags: await tagsOf(ref) }),
       );
     } catch (error) {
       // The events of a whole step may be more than a webhook's backlog can ever hold.
@@ -24,6 +31,29 @@ export async function continueRestores(work: Maintenance): Promise<void> {
       budget = Math.ceil(budget / 8);
     }
   }
+}
+
+/** Finds the tags that the policies of a bucket and of the access keys look at in that bucket. */
+function policyTagReader(work: Maintenance): (ref: BucketName) => Promise<PolicyTags> {
+  let keys: { readonly ever: number; readonly statements: readonly Statement[] } | undefined;
+  return async ({ volume, bucket: name }) => {
+    const ever = work.read(countersOf).accessKeysEver;
+    if (keys?.ever !== ever) {
+      const rows = await work.read((one) => one.scan(ACCESS_KEYS).take(MAX_COUNTS.accessKeys));
+      const texts = new Set(rows.map(([, { policy = '' }]) => policy));
+      const withConditions = [...texts].filter((text) => /ExistingObjectTag|\\u/i.test(text));
+      keys = { ever, statements: withConditions.flatMap((text) => parsePolicy(text)) };
+    }
+    // Access keys know a bucket of another volume by the name of a link.
+    const ofKeys = keys.statements.filter(
+      ({ resources, isNotResource }) =>
+        isNotResource ||
+        volume !== S3_VOLUME ||
+        resources.some((pattern) => mayBeginWith(pattern, `${name}/`)),
+    );
+    const policy = work.read((reader) => findBucket(reader, volume, name))?.policy;
+    return policyTagsOf([...ofKeys, ...(policy === undefined ? [] : parsePolicy(policy, name))]);
+  };
 }
 
 export async function runSnapshotSchedules(

@@ -1,10 +1,12 @@
 /** Writes single keys. */
 
 import * as v from 'valibot';
+import { isPublicGrant, withGrants } from '../../model/access/acl.js';
 import { StoreError } from '../../model/errors.js';
 import type { KeyAttributes } from '../../model/namespace.js';
 import type { Protection, WriteIntent, WrittenData } from '../../rpc/api/om-api.js';
 import { count } from '../../rpc/control/parse.js';
+import { noteRights } from '../snapshots/later-rights.js';
 import { targetOf } from '../snapshots/paths.js';
 import { commitData, discardData, openKeyOf } from '../state/allocations.js';
 import { requireBucket, requireRevision, withinQuota } from '../state/buckets.js';
@@ -14,7 +16,13 @@ import { checkParent, findSlot, namesDirectory, notAFile } from '../state/entrie
 import { noteChange } from '../state/events.js';
 import { storeInline } from '../state/inline.js';
 import { etagOf, storedChecksum, writtenOf } from '../state/key-rows.js';
-import { checkConditions, withVersion, writeKey } from '../state/key-writes.js';
+import {
+  blocksPublicAcls,
+  checkConditions,
+  checkNotPublic,
+  withVersion,
+  writeKey,
+} from '../state/key-writes.js';
 import type { Keyring } from '../state/keyring.js';
 import { quoted } from '../state/limits.js';
 import { lockedError, protectionOf } from '../state/locks.js';
@@ -113,7 +121,7 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
     sourceObjectId: v.optional(count),
     kms: v.nullish(schema.kms),
   }),
-  apply(tx, args, { timeMs }) {
+  apply(tx, args, { timeMs, level }) {
     const bucket = requireBucket(tx, args);
     const from = targetOf(tx, requireBucket(tx, args.source), args.source.key);
     const sourceRef = { ...args.source, key: from.key };
@@ -132,13 +140,20 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
       }
       checkDefaultEncryption(bucket, source.cipher !== undefined);
       retainContent(tx, source.data);
+      // An ACL in a snapshot may have been withdrawn since.
+      const isOld = from.prefix !== '' && level >= 3;
+      const inherited = withGrants(source.attrs ?? {}, (grant) =>
+        isOld
+          ? grant.user === source.owner
+          : !(isPublicGrant(grant) && blocksPublicAcls(tx, bucket)),
+      );
       const version = {
         owner: args.owner,
         size: source.size,
         etag: etagOf(source),
         data: source.data,
         sum: storedChecksum(args.checksum) ?? source.sum,
-        attrs: compact(args.attributes ?? source.attrs),
+        attrs: compact(args.attributes ?? inherited),
         lock: args.lock,
         cipher: args.cipher ?? cipherOfCopy(source.cipher, args.kms),
       };
@@ -169,7 +184,9 @@ const updateKey: PreparedCommand<'updateKey', undefined> = {
       if (why !== undefined) throw lockedError(why);
       const acl = isPublic !== undefined && { isPublic, grants };
       const attrs = compact({ ...row.attrs, ...(tags && { tags }), ...acl });
+      if (acl) checkNotPublic(tx, slot.bucket, attrs);
       updateVersion(tx, slot, { ...row, attrs, modifiedMs });
+      if (level >= 3 && (tags || acl)) noteRights(tx, slot, { ...row, attrs });
       const change = { key: slot.key, row, by: args, timeMs };
       const tagging = `ObjectTagging:${tags?.length ? 'Put' : 'Delete'}` as const;
       if (tags) noteChange(tx, slot.bucket, { ...change, name: tagging });

@@ -9,6 +9,7 @@ import type { AccessKey } from '../../model/namespace.js';
 import { isSnapshotPath } from '../../model/snapshots.js';
 import type { FoundKey, ReadOptions, Selection } from '../../rpc/api/om-api.js';
 import { count } from '../../rpc/control/parse.js';
+import { laterRightsOf, laterTagsOf } from '../snapshots/later-rights.js';
 import { namesMissingSnapshot, targetOf, virtualDirectory } from '../snapshots/paths.js';
 import { bucketInfo, endOfLinks, findBucket, requireBucket, revisionOf } from '../state/buckets.js';
 import { cannotDecrypt, revealCipher } from '../state/ciphers.js';
@@ -121,8 +122,12 @@ function findObject(
   if (slot === undefined || (slot.row?.kind === 'directory' && slot.key === target.key)) {
     return undefined;
   }
-  const describe = (row: KeyRow | undefined) =>
-    row && foundKey(reader, keyring, target.prefix + slot.key, row, args);
+  const describe = (row: KeyRow | undefined) => {
+    if (row === undefined) return undefined;
+    const found = foundKey(reader, keyring, target.prefix + slot.key, row, args);
+    if (target.prefix === '') return found;
+    return { ...found, laterTags: laterTagsOf(laterRightsOf(reader, bucket, slot, row.id)) };
+  };
   const found = findVersion(target.reader, slot, args.versionId);
   return found instanceof Promise ? found.then(describe) : describe(found);
 }

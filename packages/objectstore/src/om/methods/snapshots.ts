@@ -2,6 +2,7 @@
 import * as v from 'valibot';
 import type { Commands, Queries } from '../../db/definition.js';
 import { numberKey } from '../../db/keys.js';
+import type { PolicyTags } from '../../model/access/rights.js';
 import { StoreError } from '../../model/errors.js';
 import { SNAPSHOT_ROOT } from '../../model/snapshots.js';
 import type { BucketRef } from '../../rpc/api/om-api.js';
@@ -116,8 +117,8 @@ export const snapshotQueries: Queries<SnapshotQueries> = {
 };
 
 export interface InternalSnapshotCommands {
-  /** Does the next step of a bucket's restore, if one is running. */
-  continueRestore(args: BucketRef & { budget: number }): Empty;
+  /** Does the next step of a bucket's restore, if one is running. The leader reads the policies. */
+  continueRestore(args: BucketRef & { budget: number; policyTags?: PolicyTags }): Empty;
   /** Takes the snapshot that a bucket's schedule asks for, if it is due. */
   runSnapshotSchedule(args: BucketRef & { bucketId: number }): Empty;
 }
@@ -131,7 +132,8 @@ export const internalSnapshotCommands: Commands<InternalSnapshotCommands> = {
     async apply(tx, args, { timeMs }) {
       const bucket = requireBucket(tx, args);
       const job = tx.get(RESTORES, numberKey(bucket.id));
-      if (job !== undefined) await new RestoreStep(tx, bucket, job, timeMs).run(args.budget);
+      if (job === undefined) return {};
+      await new RestoreStep(tx, bucket, job, timeMs, args.policyTags).run(args.budget);
       return {};
     },
   },

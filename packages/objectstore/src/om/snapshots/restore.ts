@@ -6,15 +6,19 @@
  * A restore destroys nothing that cannot be had again. What it replaces or deletes is in the
  * snapshot that it took first, whose id is also the restore's. It leaves alone a key that differs
  * from that snapshot, and a file that is open, whose synced bytes may reach beyond its row. In a
- * bucket with versions it only adds versions (spec: O-74a).
+ * bucket with versions it only adds versions (spec: O-74a). It undoes no withdrawal of a right
+ * (spec: O-74b).
  *
  * A flat bucket is restored from its saved rows alone. A bucket of directories is compared by path,
  * depth first, since a rename changes the paths of rows that were never saved.
  */
 import { numberKey, textKey, textOfKey } from '../../db/keys.js';
+import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
+import type { PolicyTags } from '../../model/access/rights.js';
 import { StoreError } from '../../model/errors.js';
 import type { RestoreInfo, SnapshotInfo } from '../../model/snapshots.js';
+import { compact } from '../methods/attributes.js';
 import { retainContent } from '../state/content.js';
 import { nextId } from '../state/counters.js';
 import { attach, destroy, findSlot, hasChildren, type Slot } from '../state/entries.js';
@@ -29,6 +33,7 @@ import { type Bucket, ID_LENGTH, KEYS, type KeyRow } from '../state/tables.js';
 import { addVersion } from '../state/versions.js';
 import { addSnapshotCount, takeSnapshot } from './catalog.js';
 import { isChanged, isSameKey } from './difference.js';
+import { laterRightsOf, restoredAttributes } from './later-rights.js';
 import { EverUsedRows, SnapshotReader } from './view.js';
 
 /** Entering or leaving a directory costs about as much as this many rows. */
@@ -84,11 +89,18 @@ export class RestoreStep {
   readonly #undo: Reader;
   readonly #job: RestoreRow;
   readonly #timeMs: number;
+  readonly #policyTags: PolicyTags | undefined;
   readonly #counts: { restored: number; deleted: number; skipped: number };
   #path: string;
   #from: string;
 
-  constructor(tx: Transaction, bucket: Bucket, job: RestoreRow, timeMs: number) {
+  constructor(
+    tx: Transaction,
+    bucket: Bucket,
+    job: RestoreRow,
+    timeMs: number,
+    policyTags?: PolicyTags,
+  ) {
     this.#tx = tx;
     // With suspended versioning, a write would destroy the null version.
     this.#bucket = bucket.versioning ? { ...bucket, versioning: 'enabled' } : bucket;
@@ -96,6 +108,7 @@ export class RestoreStep {
     this.#undo = new SnapshotReader(tx, bucket.id, job.info.id);
     this.#job = job;
     this.#timeMs = timeMs;
+    this.#policyTags = policyTags;
     const { restored, deleted, skipped } = job.info;
     this.#counts = { restored, deleted, skipped };
     this.#path = job.path;
@@ -227,10 +240,20 @@ export class RestoreStep {
     return true;
   }
 
-  #restoreKey(key: string, wanted: KeyRow | undefined): void {
+  #withPresentRights(key: string, saved: KeyRow): KeyRow {
+    const old = findSlot(this.#past, this.#bucket, key);
+    if (old === undefined || levelOf(this.#tx) < 3) return saved;
+    const later = laterRightsOf(this.#tx, this.#bucket, old, saved.id);
+    const attributes = restoredAttributes(saved, later, this.#bucket, this.#policyTags);
+    return { ...saved, attrs: compact(attributes) };
+  }
+
+  #restoreKey(key: string, saved: KeyRow | undefined): void {
     const slot = findSlot(this.#tx, this.#bucket, key);
     const row = slot?.row;
-    if (row === undefined || wanted === undefined ? row === wanted : isSameKey(row, wanted)) return;
+    if (row === undefined || saved === undefined ? row === saved : isSameKey(row, saved)) return;
+    const wanted = saved && this.#withPresentRights(key, saved);
+    if (row !== undefined && wanted !== undefined && isSameKey(row, wanted)) return;
     if (slot === undefined || (row && (row.kind === 'directory' || !this.#canUndo(slot, row)))) {
       this.#counts.skipped++;
     } else if (wanted !== undefined) {

@@ -1,7 +1,10 @@
 /** What the commands that write or delete a key have in common. */
+import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
+import { hasPublicGrant } from '../../model/access/acl.js';
 import { StoreError } from '../../model/errors.js';
 import type { EventName } from '../../model/events.js';
+import type { KeyAttributes } from '../../model/namespace.js';
 import type { Caller, Conditions, Written } from '../../rpc/api/om-api.js';
 import { aclOfNewKey, checkWritable, findSlot, makeSlot, notAFile, type Slot } from './entries.js';
 import { noteChange } from './events.js';
@@ -30,6 +33,7 @@ export function writeKey(
   const slot = makeSlot(tx, bucket, key, { owner, timeMs });
   if (slot.row?.kind === 'directory') throw notAFile(key);
   checkConditions(slot, conditions);
+  checkNotPublic(tx, bucket, version.attrs);
   const lock = lockOfNewVersion(bucket, version.lock, timeMs);
   // As in Ozone, an ACL outlives the bytes that it was set for.
   const acl = slot.row?.acl ? { acl: slot.row.acl } : aclOfNewKey(tx, slot, owner);
@@ -37,6 +41,19 @@ export function writeKey(
   const row = addVersion(tx, slot, whole, timeMs);
   noteChange(tx, bucket, { name: event, key, row, by: { ...by, owner }, timeMs });
   return writtenOf(row);
+}
+
+/**
+ * From level 3 the log enforces the block, also on an upload that began before it (S3-76a).
+ */
+export function blocksPublicAcls(reader: Reader, bucket: Bucket): boolean {
+  return bucket.publicAccessBlock?.blockPublicAcls === true && levelOf(reader) >= 3;
+}
+
+export function checkNotPublic(reader: Reader, bucket: Bucket, attributes?: KeyAttributes): void {
+  if (!blocksPublicAcls(reader, bucket) || !hasPublicGrant(attributes)) return;
+  const what = `the public access block of ${bucket.name} forbids a public ACL`;
+  throw new StoreError('AccessDenied', `${what}: write the object without one`);
 }
 
 export function checkConditions(

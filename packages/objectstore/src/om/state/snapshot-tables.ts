@@ -1,7 +1,7 @@
 /** The stored format of bucket snapshots. All these tables are empty below level 2. */
 import { numberKey } from '../../db/keys.js';
 import { type Reader, table } from '../../db/types.js';
-import type { BucketName } from '../../model/namespace.js';
+import type { BucketName, KeyAttributes } from '../../model/namespace.js';
 import type { RestoreInfo, SnapshotInfo } from '../../model/snapshots.js';
 import { type KeyRow, pairKey } from './tables.js';
 
@@ -9,6 +9,8 @@ import { type KeyRow, pairKey } from './tables.js';
 export interface SavedRow {
   /** Of `KEYS`. It holds one reference to its content. */
   readonly row?: KeyRow;
+  /** From level 3: the ACL and the tags that the object of `row` was given last, if any. */
+  readonly later?: Pick<KeyAttributes, 'isPublic' | 'grants' | 'tags'>;
   /** Of `PLACES`. */
   readonly place?: string;
 }

@@ -79,7 +79,16 @@ export interface ProtectionCommands {
   watchEvents(args: Partial<BucketRef>): { bucketId: number; end: number; validMs: number };
 }
 
+/** It has either a bucket or an access key. */
+export interface PolicyFlaw {
+  readonly bucket?: string;
+  readonly accessKeyId?: string;
+  readonly text: string;
+}
+
 export interface ProtectionQueries {
+  /** The first 20 statements of stored policies that do not do what they say. 0.2.0 lacks it. */
+  findPolicyFlaws(args: Empty): { items: readonly PolicyFlaw[] };
   listWebhooks(args: Empty): { items: readonly WebhookStatus[] };
   /** The feed from `from` on. Fails with `LimitExceeded` if that part is gone. */
   readEvents(args: { bucketId: number; from: number }): {

@@ -40,6 +40,8 @@ export const CURRENT = { knownLevel: 2 } as const;
 export interface FoundKey extends KeyInfo {
   /** That of the store comes only with the blocks. */
   readonly cipher?: Cipher;
+  /** For a `lookup` in a snapshot: the tags that the object and its key were given since. */
+  readonly laterTags?: readonly Pairs[];
   /** Present if `blocks` and `parts` are a selection: where they begin. */
   readonly extent?: {
     /** Of the whole key. 0 if it was not uploaded in parts. */

@@ -3,13 +3,15 @@ import { invalidArgument, S3Error } from '../errors.js';
 import { parseIsoDate } from '../http/encoding.js';
 import { isSameSignature, type Signing, signatureMismatch } from './credentials.js';
 import { signV2 } from './sigv2.js';
-import { ALGORITHM, CREDENTIAL_FORM, parseCredential, signV4 } from './sigv4.js';
+import { ALGORITHM, CREDENTIAL_FORM, parseCredential, parseTime, signV4 } from './sigv4.js';
 
 type Fields = ReadonlyMap<string, string>;
 
 export interface FormCredentials {
   readonly accessKeyId: string;
   readonly version: Signing['version'];
+  /** When it was signed. Version 2 does not say. */
+  readonly timeMs?: number;
   /** In base64. */
   readonly policy: string;
   /** Throws unless the policy was signed with this secret. */
@@ -59,9 +61,14 @@ export function readFormCredentials(fields: Fields): FormCredentials | undefined
     throw invalidArgument('x-amz-credential', `The form is wrong: ${CREDENTIAL_FORM}.`);
   }
   const { accessKeyId, scope } = credential;
+  // The signature covers the day, and the policy may leave the field to whoever sends the form.
+  const day = scope.slice(0, 8);
+  const date = fields.get('x-amz-date');
+  const timeMs = (date?.startsWith(day) && parseTime(date)) || parseTime(`${day}T000000Z`);
   return {
     accessKeyId,
     policy,
+    timeMs: timeMs ?? 0,
     version: ALGORITHM,
     verify: (secret) => check(signV4(secret, scope, policy)),
   };

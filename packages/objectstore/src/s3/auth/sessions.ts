@@ -79,5 +79,6 @@ export function authenticate<Result>(
   if (nowMs >= session.expiresMs) {
     throw new S3Error('ExpiredToken', 'These temporary credentials have expired. Get new ones.');
   }
-  return [{ ...accessKey, isSession: true, sessionPolicy: session.policy }, result];
+  const { policy: sessionPolicy, expiresMs } = session;
+  return [{ ...accessKey, isSession: true, sessionPolicy, expiresMs }, result];
 }

@@ -60,7 +60,7 @@ export function signV4(secret: string, scope: string, text: string): string {
 /** Most requests have the time of the one before. */
 let lastTime: { readonly time: string; readonly timeMs: number } | undefined;
 
-function parseTime(time: string): number | undefined {
+export function parseTime(time: string): number | undefined {
   if (time === lastTime?.time) return lastTime.timeMs;
   const iso = time.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/, '$1-$2-$3T$4:$5:$6Z');
   const timeMs = iso === time ? Number.NaN : Date.parse(iso);

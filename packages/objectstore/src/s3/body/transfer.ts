@@ -97,6 +97,7 @@ export async function store<Result>(
   ).toString('hex');
   const checksum = checksumOf(digests, algorithm);
   try {
+    await call.rights.confirm(call.accessKey);
     return await commit(checksum === undefined ? { data, etag } : { data, etag, checksum });
   } catch (error) {
     services.data.discard(data);

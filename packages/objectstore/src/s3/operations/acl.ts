@@ -7,8 +7,11 @@ import {
   isPublicGrant,
   type WithAcl,
 } from '../../model/access/acl.js';
+import { type Action, forVersion } from '../../model/access/actions.js';
+import { ownershipOf } from '../../model/access/rights.js';
+import { parseGrantee } from '../../model/access/spellings.js';
 import type { BucketInfo, Grant, KeyAttributes, Permission } from '../../model/namespace.js';
-import { authorize, type Subject } from '../access.js';
+import { authorize, authorizeEarly, type Subject } from '../access.js';
 import { readBody } from '../body/transfer.js';
 import { type BucketCall, type Call, refOf, requireCurrent } from '../call.js';
 import { compact } from '../compact.js';
@@ -20,7 +23,6 @@ import { parseXml } from '../xml/parse.js';
 import { malformedXml, type ValueOf } from '../xml/shape.js';
 import { element, leaf, root, userXml } from '../xml/write.js';
 import { objectOf, versionHeaders } from './object-headers.js';
-import { newOwnerOf } from './ownership.js';
 
 const MAX_DOCUMENT_BYTES = 64 * 1024;
 const MAX_GRANTS = 100;
@@ -54,7 +56,7 @@ const CANNED = new Map<string, (bucketOwner: string) => Grant[]>([
 export type StoredAcl = Pick<KeyAttributes, 'grants'> & { readonly isPublic: boolean };
 
 function grantee(kind: string, value: string, permission: Permission): Grant {
-  if (kind.toLowerCase() !== 'uri') return { user: value, permission };
+  if (kind !== 'uri') return { user: value, permission };
   const [group] = Object.entries(GROUPS).find(([, uri]) => uri === value) ?? [];
   if (group !== undefined) return { group: group as Group, permission };
   throw invalidArgument('URI', `The groups are ${Object.values(GROUPS).join(', ')}.`);
@@ -69,9 +71,8 @@ function grantsOfHeaders(
   const listed = PERMISSIONS.flatMap((permission) => {
     const name = headerOf(permission);
     return (headers.get(name)?.split(',') ?? []).map((item) => {
-      const [, kind, quoted, bare] =
-        /^\s*(id|uri|emailAddress)\s*=\s*(?:"([^"]+)"|([^"]+?))\s*$/i.exec(item) ?? [];
-      if (kind !== undefined) return grantee(kind, quoted ?? bare ?? '', permission);
+      const named = parseGrantee(item);
+      if (named !== undefined) return grantee(named.kind, named.name, permission);
       throw invalidArgument(name, `${name} is a list such as id="USER", uri="GROUP".`);
     });
   });
@@ -142,16 +143,13 @@ export function aclOfNewBucket(call: Call, owner: string): Promise<StoredAcl> | 
 /** The owner and the ACL of a new object, and the object as decisions about it see it. */
 export async function aclOfNewObject(call: BucketCall, headers: Headers, subject: Subject) {
   const { bucket, accessKey } = call;
-  const owner = newOwnerOf(call, headers);
+  const { owner, object, isGuest } = ownershipOf(bucket, accessKey, headers.get('x-amz-acl'));
   const grants = grantsOfHeaders(headers, owner, bucket.owner) ?? [fullControlOf(owner)];
-  const user = accessKey?.user ?? '';
-  const object: WithAcl = { owner: user, grants: [fullControlOf(user)] };
   if (grants.some((grant) => grant.user !== owner && grant.user !== bucket.owner)) {
     if (bucket.objectOwnership === 'BucketOwnerEnforced') throw aclsDisabled();
     checkPublic(bucket, grants);
     authorize(call, 'PutObjectAcl', { ...subject, object });
   }
-  const isGuest = owner !== bucket.owner && !accessKey?.isAdmin && accessKey?.policy === undefined;
   return { owner, object, acl: await toStored(call, owner, grants, isGuest) };
 }
 
@@ -172,25 +170,53 @@ function aclXml(bucket: BucketInfo, holder: WithAcl): string {
   return root('AccessControlPolicy', userXml('Owner', shown.owner), list);
 }
 
-/** The ACL that the headers or the document of the request set. */
+/** The headers that say the same as a document, so that a policy's conditions hold for both. */
+function headersOfGrants(grants: readonly Grant[], owner: string, bucketOwner: string): Headers {
+  const textOf = (list: readonly Grant[]): string =>
+    [...new Set(list.map((one) => JSON.stringify([one.user, one.group, one.permission])))]
+      .sort()
+      .join();
+  const others = grants.filter(({ user }) => user !== owner);
+  const [canned] = [...CANNED].find(([, of]) => textOf(of(bucketOwner)) === textOf(others)) ?? [];
+  const headers = new Map(canned === undefined ? [] : [['x-amz-acl', canned]]);
+  // What the owner grants to the owner gives nobody a new right.
+  for (const { user, group, permission } of others) {
+    const name = headerOf(permission);
+    const item = group === undefined ? `id=${user}` : `uri=${GROUPS[group]}`;
+    headers.set(name, headers.has(name) ? `${headers.get(name)},${item}` : item);
+  }
+  return headers;
+}
+
+/**
+ * Authorizes a change of an ACL, and returns the ACL that its headers or its document set.
+ * `holderOf` throws if the object is missing, which only an authorized caller may learn.
+ */
 async function requestedAcl(
   call: BucketCall,
-  { owner, grants: before }: WithAcl,
+  action: Action,
+  holderOf: () => WithAcl,
 ): Promise<StoredAcl> {
   const { bucket, request } = call;
-  let grants = grantsOfHeaders(request.headers, owner, bucket.owner);
+  const hasHeaders = ['x-amz-acl', ...GRANT_HEADERS].some((name) => request.headers.has(name));
+  if (hasHeaders) authorize(call, action);
+  else authorizeEarly(call, action);
   const body = await readBody(call, { maxBytes: MAX_DOCUMENT_BYTES });
-  if (grants !== undefined && body.length > 0) {
+  if (hasHeaders && body.length > 0) {
     throw new S3Error('InvalidRequest', 'Send the ACL either in headers or as a document.');
   }
-  if (grants === undefined) {
-    if (body.length === 0) throw new S3Error('MissingSecurityHeader', 'The request needs an ACL.');
-    const { Owner, AccessControlList } = await parseXml(body, ACCESS_CONTROL_POLICY);
-    if ((Owner?.ID ?? owner) !== owner) {
-      throw new S3Error('AccessDenied', 'An ACL cannot change the owner. Name the present one.');
-    }
-    grants = AccessControlList?.Grant.map(grantOfXml) ?? [];
+  const document = body.length === 0 ? undefined : await parseXml(body, ACCESS_CONTROL_POLICY);
+  const listed = document?.AccessControlList?.Grant.map(grantOfXml) ?? [];
+  if (!hasHeaders) {
+    const said = document && headersOfGrants(listed, (call.object ?? bucket).owner, bucket.owner);
+    authorize(call, action, { headers: new Map([...request.headers, ...(said ?? [])]) });
+    if (!document) throw new S3Error('MissingSecurityHeader', 'The request needs an ACL.');
   }
+  const { owner, grants: before } = holderOf();
+  if ((document?.Owner?.ID ?? owner) !== owner) {
+    throw new S3Error('AccessDenied', 'An ACL cannot change the owner. Name the present one.');
+  }
+  const grants = grantsOfHeaders(request.headers, owner, bucket.owner) ?? listed;
   if (bucket.objectOwnership === 'BucketOwnerEnforced') throw aclsDisabled();
   checkPublic(bucket, grants);
   return await toStored(call, owner, grants, before !== undefined && owner !== bucket.owner);
@@ -201,7 +227,7 @@ export function getBucketAcl({ bucket }: BucketCall): Reply {
 }
 
 export async function putBucketAcl(call: BucketCall): Promise<Reply> {
-  const set = await requestedAcl(call, call.bucket);
+  const set = await requestedAcl(call, 'PutBucketAcl', () => call.bucket);
   await call.services.om.call('updateBucket', { ...refOf(call), set });
   return {};
 }
@@ -216,8 +242,9 @@ export function getObjectAcl(call: BucketCall): Reply {
 
 export async function putObjectAcl(call: BucketCall): Promise<Reply> {
   const { key, query } = call.request;
+  const action = forVersion('PutObjectAcl', query.get('versionId'));
+  const acl = await requestedAcl(call, action, () => objectOf(call));
   const object = objectOf(call);
-  const acl = await requestedAcl(call, object);
   const version = { key, versionId: versionIdOf(query), ifObjectId: object.objectId };
   const { versionId } = await call.services.om.call(
     'updateKey',

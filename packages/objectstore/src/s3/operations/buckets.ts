@@ -3,7 +3,7 @@ import { isBucketShown } from '../../model/access/rights.js';
 import { isStoreError } from '../../model/errors.js';
 import { type BucketInfo, type BucketSettings, S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, callerOf } from '../../rpc/api/om-api.js';
-import { authorize, may } from '../access.js';
+import { authorize, obeyDenial } from '../access.js';
 import { readBody, readXml } from '../body/transfer.js';
 import {
   accessKeyOf,
@@ -129,10 +129,14 @@ async function requestedBucket(
     throw invalidArgument('LocationConstraint', 'A location has up to 64 ASCII characters.');
   }
   const tags = document?.Tags && tagsOf(document.Tags.Tag, MAX_BUCKET_TAGS);
-  authorize(call, 'CreateBucket', { bucket, values: { 's3:locationconstraint': location } });
+  const subject = { bucket, values: { 's3:LocationConstraint': location } };
+  authorize(call, 'CreateBucket', subject);
   const acl = await aclOfNewBucket(call, bucket.owner);
-  if (acl?.isPublic || acl?.grants) authorize(call, 'PutBucketAcl', { bucket });
-  if (lock === 'true') authorize(call, 'PutBucketObjectLockConfiguration', { bucket });
+  if (acl?.isPublic || acl?.grants) authorize(call, 'PutBucketAcl', subject);
+  if (tags?.length) obeyDenial(call, 'PutBucketTagging', subject);
+  if (objectOwnership) obeyDenial(call, 'PutBucketOwnershipControls', subject);
+  if (lock === 'true') authorize(call, 'PutBucketObjectLockConfiguration', subject);
+  if (lock === 'true') obeyDenial(call, 'PutBucketVersioning', subject);
   if (lock === 'true') requireCurrent(call, 'object lock');
   const locked = lock === 'true' && ({ objectLock: {}, versioning: 'enabled' } as const);
   return compact({ location, tags, objectOwnership, ...acl, ...locked });
@@ -185,9 +189,7 @@ export function headBucket({ bucket }: BucketCall): Reply {
   return { headers: ['x-amz-bucket-region', regionOf(bucket)] };
 }
 
-/** MinIO's clients ask this before anything else, so to list the bucket is enough. */
 export function getBucketLocation(call: BucketCall): Reply {
-  if (!may(call, 'ListBucket')) authorize(call, 'GetBucketLocation');
   const region = regionOf(call.bucket);
   return { xml: root('LocationConstraint', region === DEFAULT_REGION ? '' : escapeXml(region)) };
 }

@@ -1,10 +1,19 @@
 /** CopyObject, which shares the blocks of its source where it can, and UploadPartCopy. */
 import { forVersion } from '../../model/access/actions.js';
+import { s3NameOf } from '../../model/access/decide.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { multipartChecksum, supportsType } from '../../model/multipart-checksums.js';
 import { type BucketInfo, NULL_VERSION, S3_VOLUME, STORAGE_CLASS } from '../../model/namespace.js';
+import { isSnapshotPath, parseSnapshotPath } from '../../model/snapshots.js';
 import { CURRENT, type FoundKey, type ReadOptions, type Written } from '../../rpc/api/om-api.js';
-import { authorizeRead, may, type Subject } from '../access.js';
+import {
+  authorize,
+  authorizeEarly,
+  authorizeRead,
+  may,
+  obeyDenial,
+  type Subject,
+} from '../access.js';
 import { checksumValueXml, checksumXml, requestedAlgorithm } from '../body/checksums.js';
 import { type BucketCall, bucketRef, checkExpectedOwner, noSuchBucket } from '../call.js';
 import { compact } from '../compact.js';
@@ -31,6 +40,8 @@ interface Source {
   readonly bucket: BucketInfo;
   readonly object: FoundKey & StoredContent;
   readonly subject: Subject;
+  /** What policies see of the write. */
+  readonly target: Pick<Subject, 'tags' | 'values'>;
   /** As the request names it. */
   readonly key: string;
   readonly versionId: string | undefined;
@@ -58,9 +69,27 @@ export function parseCopySource(text: string) {
   return { bucket, key, versionId: versionIdOf(new Map(pairs)) };
 }
 
-/** Finds the source, and checks the access to it and the conditions on it. */
+/** `BUCKET/KEY` of the object itself, whichever link or snapshot leads to it. */
+function pathOf(bucket: BucketInfo | undefined, named: { bucket: string; key: string }): string {
+  if (bucket === undefined) return `${named.bucket}/${named.key}`;
+  const inSnapshot = isSnapshotPath(bucket, named.key) ? parseSnapshotPath(named.key) : undefined;
+  return `${s3NameOf(bucket)}/${(inSnapshot ?? named).key}`;
+}
+
+/** The tags that a copy gets. Those of a part are its upload's. */
+function tagsOfCopy({ operation, request }: BucketCall, source: FoundKey | undefined) {
+  if (operation !== 'CopyObject') return undefined;
+  const hasTags = isReplaced(request.headers, 'x-amz-tagging-directive');
+  return hasTags ? tagsOfHeader(request.headers) : (source?.tags ?? []);
+}
+
+/**
+ * Finds the source, and checks the conditions on it, the right to read it, and the right to write
+ * the copy, which can depend on what the source is.
+ */
 async function findSource(call: BucketCall, wanted: ReadOptions): Promise<Source> {
   const { request, services } = call;
+  authorizeEarly(call, 'PutObject');
   const text = request.headers.get(COPY_SOURCE) ?? '';
   const find = async (named: ReturnType<typeof parseCopySource>) => {
     const args = compact({ volume: S3_VOLUME, ...named, ...wanted, ...CURRENT });
@@ -72,15 +101,24 @@ async function findSource(call: BucketCall, wanted: ReadOptions): Promise<Source
     const spaced = await find(parseCopySource(text.replaceAll('+', '%20')));
     if (spaced[1].key !== undefined) [named, { bucket, key: object }] = spaced;
   }
-  if (bucket === undefined) throw noSuchBucket(named.bucket);
   const found = object?.isDeleteMarker ? undefined : object;
-  const subject = {
-    bucket,
-    key: named.key,
-    object: found,
-    values: { 's3:versionid': named.versionId },
+  const path = { 's3:x-amz-copy-source': pathOf(bucket, named) };
+  const algorithm = request.headers.get(`${SOURCE_SSE}-customer-algorithm`);
+  const values = {
+    ...path,
+    's3:VersionId': named.versionId,
+    's3:x-amz-server-side-encryption-customer-algorithm': algorithm,
   };
-  authorizeRead(call, forVersion('GetObject', named.versionId), subject);
+  const subject = { bucket, key: named.key, object: found, values };
+  const action = forVersion('GetObject', named.versionId);
+  // The decision on the write shows something of the source's tags.
+  if (found !== undefined) authorizeRead(call, action, subject);
+  const target = { tags: tagsOfCopy(call, found), values: path };
+  authorize(call, 'PutObject', target);
+  const asNamed = { 's3:x-amz-copy-source': `${named.bucket}/${named.key}` };
+  obeyDenial(call, 'PutObject', { ...target, values: asNamed });
+  if (bucket === undefined) throw noSuchBucket(named.bucket);
+  if (found === undefined) authorizeRead(call, action, subject);
   checkExpectedOwner(request, 'x-amz-source-expected-bucket-owner', bucket);
   const { key, versionId } = named;
   if (object?.isDeleteMarker && versionId !== undefined) {
@@ -89,7 +127,7 @@ async function findSource(call: BucketCall, wanted: ReadOptions): Promise<Source
   if (object === undefined || object.isDeleteMarker) throw missingObject(key, versionId);
   checkCopyConditions(request.headers, object);
   const dataKey = openCipher(call, object.cipher, 'source')?.dataKey;
-  return { bucket, object: { ...object, dataKey }, subject, key, versionId };
+  return { bucket, object: { ...object, dataKey }, subject, target, key, versionId };
 }
 
 function sourceHeaders({ bucket, object }: Source): string[] {
@@ -179,10 +217,9 @@ async function copyOnce(call: BucketCall): Promise<Reply> {
     throw new S3Error('AccessDenied', message);
   }
   checkSize(call, object.size);
-  const tags = hasTags ? tagsOfHeader(headers) : (object.tags ?? []);
   const isCustomers = object.encryption === 'customer';
   const described = await describeNewObject(call, key, headers, {
-    tags,
+    ...source.target,
     dataKey: isCustomers ? object.dataKey : undefined,
   });
   const target = hasMetadata ? described : withMetadataOf(object, described);

@@ -1,12 +1,14 @@
+import { pacer } from '../../common/time.js';
 import { forVersion } from '../../model/access/actions.js';
 import { fromErrorRecord } from '../../model/errors.js';
 import { isVersionId } from '../../model/namespace.js';
 import type { Deleted, KeyToDelete } from '../../rpc/api/om-api.js';
-import { authorizeEarly, decide, may } from '../access.js';
+import { authorizeEarly, decide, mayList, type Subject } from '../access.js';
 import { readXml } from '../body/transfer.js';
 import { type BucketCall, refOf } from '../call.js';
 import { compact } from '../compact.js';
 import { notImplemented, S3Error, toS3Error } from '../errors.js';
+import { clientGone } from '../http/exchange.js';
 import type { Reply } from '../http/reply.js';
 import { checkKey, invalidVersionId, versionIdOf } from '../http/request.js';
 import { DELETE, type OBJECT_TO_DELETE } from '../xml/documents.js';
@@ -18,14 +20,17 @@ import { bypassesGovernance } from './object-lock.js';
 
 const MAX_KEYS = 1000;
 
+/** A key of a batch, as policies would see it in a request of its own. */
+function subjectOf({ key, versionId, ifMatch }: KeyToDelete): Subject {
+  return { key, values: { 's3:VersionId': versionId, 's3:if-match': ifMatch?.join() } };
+}
+
+function withBypass(call: BucketCall, key: KeyToDelete): KeyToDelete {
+  return compact({ ...key, bypassesGovernance: bypassesGovernance(call, subjectOf(key)) });
+}
+
 async function deleteKeys(call: BucketCall, keys: readonly KeyToDelete[]) {
-  const args = {
-    ...refOf(call),
-    keys: keys.map((one) =>
-      compact({ ...one, bypassesGovernance: bypassesGovernance(call, { key: one.key }) }),
-    ),
-    owner: call.accessKey?.user ?? call.bucket.owner,
-  };
+  const args = { ...refOf(call), keys, owner: call.accessKey?.user ?? call.bucket.owner };
   return (await call.services.om.call('deleteKeys', args)).results;
 }
 
@@ -34,7 +39,7 @@ export async function deleteObject(call: BucketCall): Promise<Reply> {
   const versionId = versionIdOf(query);
   const { ifMatch, ifNoneMatch } = writeConditions(headers) ?? {};
   if (ifNoneMatch !== undefined) throw notImplemented('If-None-Match on a delete. Use If-Match');
-  const [result] = await deleteKeys(call, [compact({ key, versionId, ifMatch })]);
+  const [result] = await deleteKeys(call, [withBypass(call, compact({ key, versionId, ifMatch }))]);
   if (result?.error !== undefined) throw fromErrorRecord(result.error);
   // A repeated delete names the version too.
   const reply = versionHeaders(call.bucket, result?.versionId ?? versionId);
@@ -47,12 +52,19 @@ export async function deleteObjects(call: BucketCall): Promise<Reply> {
   const { Object: objects, Quiet: isQuiet } = await readXml(call, DELETE);
   if (objects.length > MAX_KEYS) throw malformedXml(`it must name 1 to ${MAX_KEYS} objects`);
   const keys = objects.map(parseObject);
-  const refusals = keys.map((key) => refusalOf(call, key));
-  const allowed = keys.filter((_, index) => refusals[index] === undefined);
+  const refusals: (S3Error | undefined)[] = [];
+  const allowed: KeyToDelete[] = [];
+  const pace = pacer(call.services.runtime);
+  for (const key of keys) {
+    const refusal = refusalOf(call, key);
+    refusals.push(refusal);
+    if (refusal === undefined) allowed.push(withBypass(call, key));
+    await pace();
+    if (call.exchange.isGone) throw clientGone();
+  }
   const [first] = refusals;
   // A caller who has nothing to do with the bucket gets a plain refusal.
-  const lacksAllRights =
-    allowed.length === 0 && first?.code === 'AccessDenied' && !may(call, 'ListBucket');
+  const lacksAllRights = allowed.length === 0 && first?.code === 'AccessDenied' && !mayList(call);
   if (lacksAllRights) throw first;
   const results = (allowed.length === 0 ? [] : await deleteKeys(call, allowed)).values();
   const entries = keys.map((key, index) => {
@@ -64,9 +76,9 @@ export async function deleteObjects(call: BucketCall): Promise<Reply> {
   return { xml: root('DeleteResult', entries) };
 }
 
-function refusalOf(call: BucketCall, { key, versionId }: KeyToDelete): S3Error | undefined {
-  const subject = { key, values: { 's3:versionid': versionId } };
-  const { isAllowed, reason } = decide(call, forVersion('DeleteObject', versionId), subject);
+function refusalOf(call: BucketCall, key: KeyToDelete): S3Error | undefined {
+  const { versionId } = key;
+  const { isAllowed, reason } = decide(call, forVersion('DeleteObject', versionId), subjectOf(key));
   if (!isAllowed) return new S3Error('AccessDenied', reason);
   return versionId === undefined || isVersionId(versionId)
     ? undefined

@@ -6,7 +6,7 @@ import { type KeyInfo, STORAGE_CLASS } from '../../model/namespace.js';
 import { may } from '../access.js';
 import { checksumHeaders, checksumValueXml, checksumXml } from '../body/checksums.js';
 import { sendContent } from '../body/download.js';
-import { type BucketCall, refOf } from '../call.js';
+import { type BucketCall, refOf, TINY_BODY_BYTES } from '../call.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { httpDate, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
@@ -86,7 +86,10 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
     start,
     end,
     begin,
-    read: (range) => readContent(data, object, encryption?.dataKey, range),
+    read(range) {
+      const content = readContent(data, object, encryption?.dataKey, range);
+      return end - start <= TINY_BODY_BYTES ? content : call.rights.guard(call.accessKey, content);
+    },
   });
   return undefined;
 }

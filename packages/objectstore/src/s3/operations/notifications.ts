@@ -1,7 +1,7 @@
 /** The rules that send a bucket's events to webhooks, and MinIO's call that listens to them. */
 import { isEventPattern, listen } from '../../client/keys/listening.js';
 import { minioRecord } from '../../model/event-records.js';
-import { type NotificationRule, S3_VOLUME } from '../../model/namespace.js';
+import type { NotificationRule } from '../../model/namespace.js';
 import { callerOf } from '../../rpc/api/om-api.js';
 import { authorize } from '../access.js';
 import { readXml } from '../body/transfer.js';
@@ -20,6 +20,7 @@ import type { Reply } from '../http/reply.js';
 import { type NOTIFICATION_FILTER, NOTIFICATIONS } from '../xml/documents.js';
 import type { ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
+import { eventGuard } from './listener-rights.js';
 
 const MAX_RULES = 100;
 const MINIO_ARN = /^arn:minio:sqs:[^:]*:([^:]+):webhook$/;
@@ -99,15 +100,10 @@ export async function putBucketNotification(call: BucketCall): Promise<Reply> {
   return {};
 }
 
-/** Sends lines of JSON until the client leaves. The OM ends it when the access key is revoked. */
+/** Sends lines of JSON until the client leaves. It ends with the right to listen. */
 export async function listenToEvents(call: Call): Promise<undefined> {
   const { services, exchange, request, bucket } = call;
-  if (bucket === undefined) {
-    authorize(call, 'ListenNotification');
-    // Its events name the keys of every bucket.
-    const { isAdmin, buckets, policy } = accessKeyOf(call);
-    if (buckets || !(isAdmin || policy)) throw new S3Error('AccessDenied', 'Listen to one bucket.');
-  }
+  if (bucket === undefined) authorize(call, 'ListenNotification');
   requireCurrent(call, 'listening');
   const names = request.pairs.flatMap(([name, value]) => (name === 'events' ? [value] : []));
   if (bucket === undefined && names.some((name) => BUCKET_EVENT.test(name))) {
@@ -133,10 +129,11 @@ export async function listenToEvents(call: Call): Promise<undefined> {
       ['Content-Type', 'text/event-stream', 'X-Accel-Buffering', 'no'],
       undefined,
     );
+    const visible = eventGuard(call);
     let sentMs = Number.NEGATIVE_INFINITY;
     for await (const events of batches) {
       if (services.isClosing()) break;
-      const Records = events.filter(({ volume }) => volume === S3_VOLUME).map(minioRecord);
+      const Records = (await visible(events)).map(minioRecord);
       if (Records.length === 0 && clock.nowMs() - sentMs < services.settings.heartbeatMs) continue;
       // MinIO's clients take a line without records for a sign of life.
       const lines = Records.map((record) => JSON.stringify({ Records: [record] }));

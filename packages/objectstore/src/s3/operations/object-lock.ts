@@ -151,7 +151,8 @@ export async function putObjectRetention(call: BucketCall): Promise<Reply> {
     throw malformedXml('a Retention has both a Mode and a RetainUntilDate, or neither');
   }
   const retention = mode && until ? retentionOf(call, mode, until) : null;
-  const args = compact({ ...ref, retention, bypassesGovernance: bypassesGovernance(call) });
+  const bypasses = bypassesGovernance(call, { headers });
+  const args = compact({ ...ref, retention, bypassesGovernance: bypasses });
   await call.services.om.call('setLock', args);
   return {};
 }

@@ -4,7 +4,6 @@ import { readXml } from '../body/transfer.js';
 import { type BucketCall, refOf } from '../call.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import type { Reply } from '../http/reply.js';
-import type { Headers } from '../http/request.js';
 import { OWNERSHIP_CONTROLS } from '../xml/documents.js';
 import { element, leaf, root } from '../xml/write.js';
 
@@ -15,15 +14,6 @@ export function parseOwnership(text: string): NonNullable<BucketSettings['object
     'ObjectOwnership',
     'Use ObjectWriter, BucketOwnerPreferred or BucketOwnerEnforced.',
   );
-}
-
-/** The owner of an object that is written with these headers. */
-export function newOwnerOf(call: BucketCall, headers: Headers): string {
-  const { objectOwnership, owner } = call.bucket;
-  const user = call.accessKey?.user;
-  if (user === undefined || objectOwnership === 'BucketOwnerEnforced') return owner;
-  if (objectOwnership !== 'BucketOwnerPreferred') return user;
-  return headers.get('x-amz-acl') === 'bucket-owner-full-control' ? owner : user;
 }
 
 export function getOwnershipControls({ bucket }: BucketCall): Reply {

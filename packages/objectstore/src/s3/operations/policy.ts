@@ -1,11 +1,11 @@
 /** The policy of a bucket, and its public access block. */
 import { isUtf8 } from 'node:buffer';
+import { checkBucketPolicy } from '../../client/access/policy-checks.js';
 import { aclOf, isPublicGrant } from '../../model/access/acl.js';
 import { realNameOf } from '../../model/access/decide.js';
-import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { isPublicPolicy, MAX_POLICY_BYTES, parsePolicy } from '../../model/access/policy.js';
 import { readBody, readXml } from '../body/transfer.js';
-import { type BucketCall, changeBucket } from '../call.js';
+import { type BucketCall, changeBucket, requireCurrent } from '../call.js';
 import { S3Error } from '../errors.js';
 import { NO_CONTENT, type Reply } from '../http/reply.js';
 import { PUBLIC_ACCESS_BLOCK } from '../xml/documents.js';
@@ -22,7 +22,8 @@ export async function putBucketPolicy(call: BucketCall): Promise<Reply> {
   const body = await readBody(call, { maxBytes: 2 * MAX_POLICY_BYTES });
   if (!isUtf8(body)) throw new S3Error('MalformedPolicy', 'A policy must be saved as UTF-8.');
   const policy = body.toString().replace(/^\ufeff/, '');
-  parseNewPolicy(policy, call.bucket.name);
+  requireCurrent(call, 'policies');
+  await checkBucketPolicy(call.services.om, policy, call.bucket);
   await changeBucket(call, 'policies', { policy });
   return NO_CONTENT;
 }

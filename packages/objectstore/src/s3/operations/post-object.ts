@@ -9,6 +9,7 @@ import { Form, fieldsTooLarge } from '../body/form.js';
 import { type BodySource, RequestPayload } from '../body/payload.js';
 import type { BucketCall } from '../call.js';
 import { checkHeaders, hasMeaning } from '../check-inputs.js';
+import { compact } from '../compact.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { isHeaderName, isHeaderValue, toHeaderBytes, uriEncode } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
@@ -71,8 +72,10 @@ function withFileName({ fields, fileName }: Form, maxBytes: number): Fields {
 async function authenticateForm(call: BucketCall, fields: Fields): Promise<SizeRange> {
   const credentials = readFormCredentials(fields);
   call.accessKey = undefined;
-  call.signing = credentials && { authType: 'POST', version: credentials.version };
+  call.signing = undefined;
   if (credentials === undefined) return { min: 0, max: Number.POSITIVE_INFINITY };
+  const { version, timeMs } = credentials;
+  call.signing = compact({ authType: 'POST', version, timeMs } as const);
   const { om, runtime } = call.services;
   const { accessKeyId: id } = credentials;
   const session = readSession(id, fields.get('x-amz-security-token'));

@@ -1,5 +1,5 @@
 import { MAX_INLINE_BYTES } from '../../model/inline.js';
-import type { KeyAttributes, ObjectLock, Pairs } from '../../model/namespace.js';
+import type { KeyAttributes, ObjectLock } from '../../model/namespace.js';
 import type { Conditions, Written } from '../../rpc/api/om-api.js';
 import { authorize, type Subject } from '../access.js';
 import { checksumHeaders, requestedAlgorithm, requestedType } from '../body/checksums.js';
@@ -33,10 +33,11 @@ export async function describeNewObject(
   headers: Headers,
   {
     tags = tagsOfHeader(headers),
+    values,
     dataKey,
-  }: { tags?: Pairs | undefined; dataKey?: Buffer | undefined } = {},
+  }: Pick<Subject, 'tags' | 'values'> & { dataKey?: Buffer | undefined } = {},
 ): Promise<NewObject> {
-  const subject: Subject = { key, headers, tags, object: undefined };
+  const subject: Subject = { key, headers, tags, values, object: undefined };
   const { owner, acl, object } = await aclOfNewObject(call, headers, subject);
   if (tags.length > 0) authorize(call, 'PutObjectTagging', { ...subject, object });
   const attributes = { ...metadataOf(headers), tags, ...acl };

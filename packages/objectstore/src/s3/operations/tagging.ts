@@ -1,4 +1,4 @@
-import { forVersion } from '../../model/access/actions.js';
+import { type Action, forVersion } from '../../model/access/actions.js';
 import type { Pairs } from '../../model/namespace.js';
 import { authorize, authorizeEarly, may } from '../access.js';
 import { readXml } from '../body/transfer.js';
@@ -83,18 +83,21 @@ export async function putObjectTagging(call: BucketCall): Promise<Reply> {
   authorizeEarly(call, 'PutObjectTagging');
   const tags = tagsOf((await readXml(call, TAGGING)).TagSet.Tag);
   authorize(call, forVersion('PutObjectTagging', call.request.query.get('versionId')), { tags });
-  return { headers: await setTags(call, tags) };
+  return { headers: await setTags(call, 'PutObjectTagging', tags) };
 }
 
 export async function deleteObjectTagging(call: BucketCall): Promise<Reply> {
-  return { status: 204, headers: await setTags(call, []) };
+  return { status: 204, headers: await setTags(call, 'DeleteObjectTagging', []) };
 }
 
-async function setTags(call: BucketCall, tags: Pairs): Promise<string[]> {
+async function setTags(call: BucketCall, action: Action, tags: Pairs): Promise<string[]> {
   const { key, query } = call.request;
   const { objectId } = objectOf(call);
   // Another user's right may have come from this very object.
-  const ifObjectId = may(call, 'PutObjectTagging', { object: undefined, tags })
+  const ifObjectId = may(call, forVersion(action, query.get('versionId')), {
+    object: undefined,
+    tags,
+  })
     ? undefined
     : objectId;
   const args = compact({ ...refOf(call), key, versionId: versionIdOf(query), tags, ifObjectId });

@@ -18,6 +18,7 @@ import { describeSignatures } from './rules/signatures.test-support.js';
 import { describeSnapshots } from './rules/snapshots.test-support.js';
 import { describeStrictness } from './rules/strictness.test-support.js';
 import { describeVersions } from './rules/versions.test-support.js';
+import { describeWithdrawals } from './rules/withdrawals.test-support.js';
 import { startTestStore } from './store.test-support.js';
 
 const store = await startTestStore({
@@ -45,3 +46,4 @@ describeOmissions(store);
 describeEvents(store);
 describeLinks(store);
 describeSnapshots(store);
+describeWithdrawals(store);

@@ -4,6 +4,7 @@ import {
   type Acl,
   type Bucket,
   fits,
+  laterOf,
   type Statement,
   snapshotPathOf,
   type Version,
@@ -13,7 +14,7 @@ import {
 export interface Subject {
   readonly bucket?: Pick<Bucket, 'name' | 'owner' | 'acl' | 'settings'> & Partial<Bucket>;
   readonly key?: string;
-  readonly object?: Pick<Version, 'owner' | 'acl' | 'tags'> | undefined;
+  readonly object?: (Pick<Version, 'owner' | 'acl' | 'tags'> & Partial<Version>) | undefined;
   /** That of a listing. */
   readonly prefix?: string | undefined;
 }
@@ -91,7 +92,13 @@ function isDenied(principal: Principal | undefined, question: Question): boolean
   const { action, bucket } = question;
   const isInCharge = principal?.isAdmin || principal?.user === bucket.owner;
   const policy = isInCharge && action.endsWith('BucketPolicy') ? [] : bucket.settings.policy;
-  return [policy, principal?.policy].some((one) => says(one, 'Deny', principal?.user, question));
+  // Without versions, the version `null` is the object itself.
+  const plain = bucket.settings.versioning ? action : action.replace('ObjectVersion', 'Object');
+  return [policy, principal?.policy].some((one) =>
+    [action, plain].some((name) =>
+      says(one, 'Deny', principal?.user, { ...question, action: name }),
+    ),
+  );
 }
 
 /** Whether the bucket's policy or an ACL gives the right to a caller who is not the owner. */
@@ -127,15 +134,34 @@ export function may(call: Asking, action: string, subject: Subject = {}): boolea
   const { principal, found, key, query } = call;
   const prefix = key === '' ? query['prefix'] : undefined;
   const question = { action, bucket: found!, key, object: undefined, prefix, ...subject };
+  const originals = originalsOf(question);
+  if ([question, ...originals].some((one) => isDenied(principal, one))) return false;
+  if (action.endsWith('Attributes')) return may(call, action.replace('Attributes', ''), subject);
+  if (action === 'GetBucketLocation' && may(call, 'ListBucket', subject)) return true;
+  return originals.every((one) => isAllowed(principal, one));
+}
+
+/** A snapshot is read by the right to the original key, with its old tags and its later ones. */
+function originalsOf(question: Question): Question[] {
+  const { action, key, prefix, object } = question;
+  const bucket = question.bucket as Bucket;
   const isOnObject = ON_OBJECTS.test(action);
-  const path =
-    READS.test(action) &&
-    snapshotPathOf(question.bucket as Bucket, (isOnObject ? question.key : question.prefix) ?? '');
-  if (!path) return isAllowed(principal, question);
-  // A snapshot is read by the right to the original key. The ACL that it had then gives none.
-  const object = question.object && { ...question.object, acl: privateAcl('') };
-  const original = isOnObject ? { key: path.key, object } : { prefix: path.key };
-  return !isDenied(principal, question) && isAllowed(principal, { ...question, ...original });
+  const path = READS.test(action) && snapshotPathOf(bucket, (isOnObject ? key : prefix) ?? '');
+  if (!path) return [question];
+  if (!isOnObject) return [{ ...question, prefix: path.key }];
+  if (object === undefined) return [{ ...question, key: path.key }];
+  const { last, present } = laterOf(bucket, object as Version);
+  return [object.tags, (last ?? object).tags, present?.tags ?? {}].map((tags) => ({
+    ...question,
+    key: path.key,
+    object: { ...object, acl: privateAcl(''), tags },
+  }));
+}
+
+/** Whether the bucket's ACL lets others than its owner write. */
+export function writesByAcl({ acl, settings }: Bucket): boolean {
+  const isPublic = acl.grants.some(([one, permission]) => isGroup(one) && permission === 'WRITE');
+  return isPublic && !settings.block?.IgnorePublicAcls;
 }
 
 export function authorize(call: Asking, action: string, subject?: Subject): void {

@@ -1,6 +1,6 @@
 /** The S3 operations on buckets and their settings. */
 import { listingOf } from '#src/om/plain-model.test-support.js';
-import { authorize, cannedAcl, isPublicAcl, isPublicPolicy, may, privateAcl } from './access.js';
+import { authorize, cannedAcl, isPublicAcl, isPublicPolicy, privateAcl } from './access.js';
 import {
   type BucketCall,
   type Call,
@@ -237,8 +237,7 @@ export const BUCKETS: Handlers = Object.assign(
     HeadBucket: (call) => read(call, 'ListBucket', '', { 'x-amz-bucket-region': REGION }),
     DeleteBucket: deleteBucket,
     GetBucketLocation(call) {
-      const action = may(call, 'ListBucket') ? 'ListBucket' : 'GetBucketLocation';
-      return read(call, action, xml({ LocationConstraint: '' }));
+      return read(call, 'GetBucketLocation', xml({ LocationConstraint: '' }));
     },
     GetBucketAcl: (call) => read(call, 'GetBucketAcl', aclXml(call.found, call.found)),
     PutBucketAcl: putAcl,

@@ -1,5 +1,5 @@
 /** What one entry of the log does to the model. A change that is refused is simply dropped. */
-import { privateAcl } from './access.js';
+import { isPublicAcl, privateAcl } from './access.js';
 import { bucketIn, type Entry, refuse } from './calls.js';
 import {
   type Bucket,
@@ -100,6 +100,12 @@ export function checkEncrypted({ settings }: Bucket, encryption: string | undefi
   if (settings.isEncrypted && !encryption) refuse('501 NotImplemented', 'NotSupported');
 }
 
+/** The block also holds for a write that has read the bucket before it. */
+function checkNotPublic({ settings }: Bucket, acl: Version['acl']): void {
+  if (settings.block?.BlockPublicAcls && isPublicAcl(acl))
+    refuse('403 AccessDenied', 'AccessDenied');
+}
+
 export class Change {
   readonly entry: Entry;
   readonly buckets: Map<string, Bucket>;
@@ -141,6 +147,7 @@ export class Change {
       refuse('412 PreconditionFailed');
     }
     if (ifNoneMatch && current && hasEtag(current, ifNoneMatch)) refuse('412 PreconditionFailed');
+    checkNotPublic(bucket, object.acl);
     for (const parent of parentsOf(bucket, key)) {
       if (!currentOf(bucket, parent)) this.add(bucket, withoutContent('directory', parent, owner));
     }
@@ -184,6 +191,9 @@ export class Change {
 
   update(bucket: Bucket, version: Version, fields: Partial<Version>): void {
     bucket.versions = bucket.versions.map((one) => (one === version ? { ...one, ...fields } : one));
+    if (fields.acl) checkNotPublic(bucket, fields.acl);
+    if (fields.acl || fields.tags)
+      bucket.updated = [{ ...version, ...fields }, ...(bucket.updated ?? [])];
     this.disturb(bucket, version.key);
   }
 

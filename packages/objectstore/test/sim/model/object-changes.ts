@@ -126,7 +126,8 @@ function setTags(call: BucketCall, action: string, tags: Fields, status: string)
   authorize(call, actionOn(action, call.query['versionId']), { object: namedObject(call) });
   const object = requireObject(call);
   const event = taggingEvent(tags);
-  return update(call, { tags }, event, may(call, 'PutObjectTagging') ? undefined : object, status);
+  const isFree = may(call, actionOn(action, call.query['versionId']));
+  return update(call, { tags }, event, isFree ? undefined : object, status);
 }
 
 function putAcl(call: BucketCall): Plan {

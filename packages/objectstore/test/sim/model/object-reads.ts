@@ -206,7 +206,7 @@ function partsField({ parts }: Version, headers: Fields): object | undefined {
 
 function getAttributes(call: BucketCall): Reply {
   const { found, headers } = call;
-  const object = readable(call, 'GetObject');
+  const object = readable(call, 'GetObjectAttributes');
   checkCustomerKey(object, headers[`${SSE}-customer-key`]);
   const { checksum } = object;
   const all = {

@@ -1,6 +1,14 @@
 /** The S3 operations that store an object at once: a PUT, a form and a copy. */
 import { isDeepStrictEqual } from 'node:util';
-import { actionOn, authorize, authorizeRead, cannedAcl, isPublicAcl, may } from './access.js';
+import {
+  actionOn,
+  authorize,
+  authorizeRead,
+  cannedAcl,
+  isPublicAcl,
+  may,
+  writesByAcl,
+} from './access.js';
 import {
   type BucketCall,
   bucketIn,
@@ -65,12 +73,20 @@ export function checkTags(tags: Fields): void {
   if (Object.keys(tags).length > 10) refuse('400 InvalidTag');
 }
 
-function ownerOf({ found, principal, headers }: BucketCall): string {
+/** A write that only a policy allows gives no further right, unless the ownership says so. */
+function hasWriterRights({ found, principal }: BucketCall): boolean {
+  const { user, isAdmin, policy } = principal!;
+  const isByAcl = isAdmin || user === found.owner || writesByAcl(found);
+  return found.settings.ownership !== undefined || (policy === undefined && isByAcl);
+}
+
+function ownerOf(call: BucketCall): string {
+  const { found, principal, headers } = call;
   const { ownership } = found.settings;
   const isGiven = headers['x-amz-acl'] === 'bucket-owner-full-control';
   const isBuckets =
     ownership === 'BucketOwnerEnforced' || (ownership === 'BucketOwnerPreferred' && isGiven);
-  return isBuckets ? found.owner : principal!.user;
+  return isBuckets || !hasWriterRights(call) ? found.owner : principal!.user;
 }
 
 function lockOf(call: BucketCall): Pick<Description, 'retention' | 'legalHold'> {
@@ -92,7 +108,7 @@ export function describe(call: BucketCall, copiedTags?: Fields): Description {
   checkTags(tags);
   const owner = ownerOf(call);
   const acl = cannedAcl(headers['x-amz-acl'] ?? 'private', owner, found.owner);
-  const own: Acl = { grants: [[user, 'FULL_CONTROL']], isStored: true };
+  const own: Acl = { grants: [[user, 'FULL_CONTROL']], isStored: hasWriterRights(call) };
   const subject = { object: { owner: user, acl: own, tags: {} } };
   if (isPublicAcl(acl)) checkAclAllowed(found, acl);
   if (isPublicAcl(acl)) authorize(call, 'PutObjectAcl', subject);

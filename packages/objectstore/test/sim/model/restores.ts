@@ -2,8 +2,9 @@
  * A restore of a snapshot takes several entries, and the store chooses the keys of each. The model
  * follows that choice, and checks what happens to each key, and that none is left out (O-74).
  */
+import { isGroup } from './access.js';
 import { type Change, isBelow, withoutContent } from './change.js';
-import { type Bucket, currentOf, factsOf, type Restore, type Version } from './state.js';
+import { type Bucket, currentOf, factsOf, laterOf, type Restore, type Version } from './state.js';
 
 /** A path whose row an entry has changed, with the id of the version that it has added there. */
 export interface Touched {
@@ -27,11 +28,34 @@ function isAbove({ prefix }: Restore, version: Version): boolean {
   return version.kind === 'directory' && prefix.startsWith(pathOf(version));
 }
 
+/** An object comes back without the rights that it has lost since (O-74b). */
+function withPresentRights({ entry }: Change, bucket: Bucket, old: Version): Version {
+  const { last, present } = laterOf(bucket, old);
+  const grants = old.acl.grants.filter(([grantee, permission]) => {
+    if (grantee === old.owner) return true;
+    if (isGroup(grantee) && bucket.settings.block?.BlockPublicAcls) return false;
+    const covers = ([one, given]: readonly string[]) =>
+      one === grantee && (given === permission || given === 'FULL_CONTROL');
+    return [last, present].every((later) => later?.acl.grants.some(covers) ?? true);
+  });
+  // The leader has read the policy, at a moment of its own choice. Only `color` can be in it.
+  const { policyTags } = entry.args as { policyTags?: Record<string, string[]> };
+  const [isGranting, isRestricting] = ['granting', 'restricting'].map(
+    (list) => policyTags?.[list]?.length === 1,
+  );
+  let { color } = (isGranting || isRestricting ? (last ?? old) : old).tags;
+  if (present && isGranting && !isRestricting && color !== present.tags['color']) color = undefined;
+  if (present && isRestricting && !isGranting) color ??= present.tags['color'];
+  const { color: _, ...tags } = old.tags;
+  return { ...old, acl: { ...old.acl, grants }, tags: color ? { ...tags, color } : tags };
+}
+
 function restorePath(change: Change, bucket: Bucket, touched: Touched): string | undefined {
   const { key, kind, versionId } = touched;
   const restore = bucket.restore!;
   const current = currentOf(bucket, key);
-  const wanted = kind === undefined ? undefined : currentOf(restore.wanted, key);
+  const saved = kind === undefined ? undefined : currentOf(restore.wanted, key);
+  const wanted = saved && withPresentRights(change, bucket, saved);
   const isSaved = (one: Version) => one.id === current?.id && factsOf(one) === factsOf(current);
   const isInside = (one?: Version) => !one || isCovered(restore, one) || isAbove(restore, one);
   if (!isInside(current) || !isInside(wanted)) return 'it is outside the prefix';
@@ -69,9 +93,10 @@ function restorePath(change: Change, bucket: Bucket, touched: Touched): string |
 function leftOut(bucket: Bucket, restore: Restore): string | undefined {
   // A change in a tree can move or block other paths than its own.
   if (bucket.isTree && restore.disturbed.length > 0) return undefined;
+  // The rights with which a key came back were checked at its step.
   const shown = (version: Version | undefined): string | undefined =>
     version && isCovered(restore, version) && !isAbove(restore, version)
-      ? factsOf(version)
+      ? factsOf({ ...version, acl: bucket.acl, tags: { ...version.tags, color: '' } })
       : undefined;
   return pathsToRestore(bucket).find(
     (key) =>

@@ -189,6 +189,8 @@ export interface Bucket {
   uploads: readonly Upload[];
   /** The oldest first. */
   snapshots: readonly Snapshot[];
+  /** The objects as their ACLs or tags were set, newest first. */
+  updated?: readonly Version[];
   restore?: Restore | undefined;
 }
 
@@ -228,6 +230,19 @@ export function readVersion(bucket: Bucket, key: string, versionId?: string): Ve
   const path = snapshotPathOf(bucket, key);
   if (path === undefined) return findVersion(bucket, key, versionId);
   return path.snapshot && findVersion(path.snapshot, path.key, versionId);
+}
+
+/** What an object of a snapshot was given last, and the object that has its key now. */
+export function laterOf(bucket: Bucket, old: Version) {
+  const nameOf = (key: string): string =>
+    bucket.isTree ? key.slice(key.lastIndexOf('/') + 1) : key;
+  // A rename of a directory leaves the rows of its files in place, and one of a file does not.
+  const last = bucket.updated?.find(
+    ({ id, key }) => id === old.id && nameOf(key) === nameOf(old.key),
+  );
+  const current = currentOf(bucket, old.key);
+  const same = bucket.versions.find(({ id, key }) => id === old.id && key === old.key);
+  return { last: same ?? last, present: current?.kind === 'object' ? current : undefined };
 }
 
 /** S3 does not show a directory under its own name. */

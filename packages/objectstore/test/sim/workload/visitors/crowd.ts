@@ -91,6 +91,18 @@ async function prepare(run: Run, visitors: readonly Visitor[]): Promise<void> {
       hasWebhook = declare.error === undefined;
     },
   );
+  // A policy is refused unless the users whom it names have access keys.
+  for (const { user } of [ANN, BOB]) {
+    let isKnown = false;
+    const keys = [{ id: user, secret: 'of-a-user' }];
+    await repeat(
+      () => isKnown,
+      async () => {
+        const declare = await command(run, ({ store }) => store.admin.declare({ keys }));
+        isKnown = declare.error === undefined;
+      },
+    );
+  }
   await repeat(exists(TREE), () => createTree(client!));
   for (const bucket of [PLAIN, VERSIONS, LOCKED]) {
     await repeat(exists(bucket), () => createBucket(ann!, bucket, bucket === LOCKED));

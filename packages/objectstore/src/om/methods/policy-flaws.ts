@@ -1,0 +1,69 @@
+/** Finds the stored statements that do something else than they say, for `status`. */
+import type { Runtime } from 'kontiki';
+import { pacer } from '../../common/time.js';
+import type { Reader } from '../../db/types.js';
+import { flawsOf, unknownUsersText, usersOf } from '../../model/access/flaws.js';
+import { parsePolicy } from '../../model/access/policy.js';
+import { S3_VOLUME } from '../../model/namespace.js';
+import type { PolicyFlaw } from '../../rpc/api/protection-api.js';
+import { revisionOf } from '../state/buckets.js';
+import { countersOf } from '../state/counters.js';
+import { MAX_COUNTS } from '../state/limits.js';
+import { ACCESS_KEYS, BUCKETS } from '../state/tables.js';
+import { fields, type SomeQueries } from './method-types.js';
+
+const MAX_FLAWS = 20;
+/** A bucket that is deleted and one that is created leave the counters as they were. */
+const MAX_AGE_MS = 60_000;
+
+export function policyQueries(runtime: Runtime): SomeQueries<'findPolicyFlaws'> {
+  let latest: { stamp: string; atMs: number; items: readonly PolicyFlaw[] } | undefined;
+  return {
+    findPolicyFlaws: {
+      parse: fields({}),
+      async run(reader) {
+        // The search reads every bucket and access key, so it is repeated only after a change.
+        const { buckets, accessKeys, accessKeysEver } = countersOf(reader);
+        const stamp = [revisionOf(reader), buckets, accessKeys, accessKeysEver].join();
+        const atMs = runtime.clock.nowMs();
+        if (latest?.stamp !== stamp || atMs - latest.atMs > MAX_AGE_MS) {
+          latest = { stamp, atMs, items: await findFlaws(reader, runtime) };
+        }
+        return { items: latest.items };
+      },
+    },
+  };
+}
+
+function reportedFlaws(text: string, bucket?: string): string[] {
+  const flaws = flawsOf(parsePolicy(text, bucket), bucket);
+  return flaws.flatMap(({ severity, text }) => (severity === 'note' ? [] : [text]));
+}
+
+async function findFlaws(reader: Reader, runtime: Runtime): Promise<PolicyFlaw[]> {
+  const pace = pacer(runtime);
+  const items: PolicyFlaw[] = [];
+  const keys = await reader.scan(ACCESS_KEYS).take(MAX_COUNTS.accessKeys);
+  for (const [, { id, policy }] of keys) {
+    if (policy === undefined || items.length >= MAX_FLAWS) continue;
+    items.push(...reportedFlaws(policy).map((text) => ({ accessKeyId: id, text })));
+    await pace();
+  }
+  const users = new Set(keys.map(([, { user }]) => user));
+  const cursor = reader.scan(BUCKETS);
+  while (items.length < MAX_FLAWS) {
+    const [, row] = (await cursor.next()) ?? [];
+    if (row === undefined) break;
+    const { volume, name, owner, policy } = row;
+    if (policy === undefined) continue;
+    const texts = reportedFlaws(policy, name);
+    const unknown = usersOf(parsePolicy(policy, name)).filter(
+      (user) => user !== owner && !users.has(user),
+    );
+    if (unknown.length > 0) texts.push(unknownUsersText(unknown));
+    const bucket = volume === S3_VOLUME ? name : `/${volume}/${name}`;
+    items.push(...texts.map((text) => ({ bucket, text })));
+    await pace();
+  }
+  return items.slice(0, MAX_FLAWS);
+}
