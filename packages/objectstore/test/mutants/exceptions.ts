@@ -43,7 +43,7 @@ const SAVINGS: readonly Exception[] = [
     mutant: 'guard datanode/commands.ts #deleteContainer: container.row.state',
     reason: 'It only saves work: the deletion of a replica is idempotent.',
   },
-  ...['source', '!mayGoOn'].map((condition) => ({
+  ...['source ===', '!mayGoOn'].map((condition) => ({
     mutant: `guard datanode/disk/container-move.ts moveContainer: ${condition}`,
     reason: 'It only saves a copy: the same is checked again before anything changes.',
   })),

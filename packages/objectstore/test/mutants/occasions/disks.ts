@@ -2,6 +2,12 @@
 import { BUSY, CODED_ONE, type Occasion, ONE, THREE } from './occasion.js';
 
 export const DISK_OCCASIONS: readonly Occasion[] = [
+  {
+    title: /^guard .*(isReadOnly|isWritable)/,
+    faults: ['read-only drive', 'read-only drive'],
+    gapMs: 6000,
+    shape: { ...ONE, disks: 2, containerBlocks: 4 },
+  },
   { title: /^sync .* setDiskEmptying/, faults: ['emptied disk'], shape: { ...ONE, disks: 2 } },
   {
     title: /#removeConfirmed: !this|^rule (an old index|a start removes any)/,

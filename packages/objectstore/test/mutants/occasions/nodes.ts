@@ -8,7 +8,7 @@ export const NODE_OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, maxPendingChanges: 4 },
   },
   {
-    title: /^sync .*node-file.* open: fs/,
+    title: /^sync .*node-file.* open: fs|^sync .* syncPath:/,
     faults: [],
     shape: { ...ONE, startFaults: [{ name: 'kill as the identity is stored', atMs: 0, seed: 0 }] },
   },
