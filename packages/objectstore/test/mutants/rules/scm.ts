@@ -23,8 +23,8 @@ export const SCM_ROWS: readonly Row[] = [
   [
     'an absent replica is written off without a tombstone',
     'scm/review/write-offs.ts',
-    '&& isDeletable(tombstone, replica)',
-    '',
+    'isDeletable(tombstone, replica)',
+    'true',
   ],
   ['a frozen SCM deletes', 'scm/review/container-review.ts', 'withoutDeletions(wanted)', 'wanted'],
   ['safe-to-stop ignores the containers', 'scm/status/safety.ts', 'endangered > 0', 'false'],
