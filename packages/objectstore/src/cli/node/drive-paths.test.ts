@@ -6,7 +6,9 @@ import { expandDrives, policyOfStorageClass } from './drive-paths.js';
 test("ranges of drives are expanded as MinIO's are", () => {
   assert.deepEqual(expandDrives(['/data{1...3}', '/x']), ['/data1', '/data2', '/data3', '/x']);
   assert.deepEqual(expandDrives(['/d{09...10}/{1...2}']), ['/d09/1', '/d09/2', '/d10/1', '/d10/2']);
-  assert.throws(() => expandDrives(['/data{1..4}']), /write a range as \{1\.\.\.4\}/);
+  for (const typo of ['/data{1..4}', '/data{1...4', '/data1...4}', '/data{a...d}']) {
+    assert.throws(() => expandDrives([typo]), /write a range as \{1\.\.\.4\}/);
+  }
   assert.throws(() => expandDrives(['/data{4...1}']), /runs backwards/);
   assert.throws(() => expandDrives(['/{1...99}/{1...99999999999}']), /at most 256 drives/);
 });

@@ -13,7 +13,7 @@ export function expandDrives(patterns: readonly string[]): string[] {
     const path = paths[n] as string;
     const [range, first = '', last = ''] = RANGE.exec(path) ?? [];
     if (range === undefined) {
-      if (/\{.*\.\..*\}/.test(path)) throw badArgument(`${path}: write a range as {1...4}`);
+      if (/\{\w*\.\.|\.\.\w*\}/.test(path)) throw badArgument(`${path}: write a range as {1...4}`);
       n++;
       continue;
     }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdir, rename, rm } from 'node:fs/promises';
+import { readdir, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -39,8 +39,9 @@ async function loseReplacement(cluster: Cluster) {
   await cluster.stop(0);
   await rename(`${kept}.away`, kept);
   for (const disk of lost) {
-    await rm(disk, { recursive: true });
-    await mkdir(disk);
+    // Without the copies of its metadata, the node would need a restore first.
+    const names = (await readdir(disk)).filter((name) => name !== 'metadata');
+    for (const name of names) await rm(`${disk}/${name}`, { recursive: true });
   }
   const folder = dirname((await blockFilesIn(kept))[0]!);
   return { start, check, kept, lost, folder };

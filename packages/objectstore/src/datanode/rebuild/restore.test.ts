@@ -59,7 +59,7 @@ test('orphans stay while a failed fsync awaits its repair (O-29)', async (t) => 
   const folder = `${node.disks[0]}/set-aside`;
   node.lossy.intercept = (operation, path) => {
     if (operation !== 'sync' || !path.endsWith('.pack')) return;
-    throw Object.assign(new Error('the server of the disk does not answer'), { code: 'ETIMEDOUT' });
+    throw Object.assign(new Error('the server of the disk is full'), { code: 'ENOSPC' });
   };
   await rejects(node.role!.restoreBlocks(1));
   // The page cache has the block, so a second repair sees no reason to restore it.

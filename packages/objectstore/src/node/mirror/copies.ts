@@ -291,7 +291,7 @@ export class Copies {
   }
 
   #entryOf({ device, path, isDirectory }: Place, id: string): Roster['places'][number] {
-    return isDirectory ? { id, device } : { id, device, path };
+    return isDirectory ? { id, device, directory: path } : { id, device, path };
   }
 
   /**

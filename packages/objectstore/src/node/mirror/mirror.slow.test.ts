@@ -32,6 +32,12 @@ function flipBit(path: string): void {
   writeFileSync(path, bytes);
 }
 
+function recover(directory: string) {
+  const { signal } = new AbortController();
+  const request = { directory, signal, onProgress() {}, confirm: () => true };
+  return restoreNode(machinePlatform(), { source: 'member', ...request });
+}
+
 test('a node starts whatever has happened to its directory, and fills that again', async () => {
   await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-3-1' });
   const [meta, old] = [bed.at('ssd/meta'), bed.at('old')];
@@ -111,13 +117,7 @@ test('of two drives that have run apart, the earlier is set aside', async () => 
   // As the runbook says, to go on with the other history.
   const directory = bed.at('chosen');
   cpSync(bed.at('b/store/metadata/copy.former-1'), directory, TREE);
-  await restoreNode(machinePlatform(), {
-    source: 'member',
-    directory,
-    signal: new AbortController().signal,
-    onProgress() {},
-    confirm: () => true,
-  });
+  await recover(directory);
   await bed.start({ directory, buckets: [] });
   await bed.store.getBucket('only-b');
 });
@@ -167,4 +167,43 @@ test("a folder of the user's that is named metadata loses no file", async () => 
   for (const name of ['a', 'b']) {
     assert.equal(readFileSync(largestFile(bed.at(name), /notes$/), 'utf8'), 'mine');
   }
+});
+
+test('a start with the wrong folders is refused, or does without a foreign disk', async () => {
+  await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-3-1' });
+  await bed.start({
+    directory: undefined,
+    disks: [bed.at('p'), bed.at('q')],
+    redundancy: undefined,
+  });
+  await bed.stop();
+  await bed.start();
+  await bed.fill();
+  const copies = await bed.copies();
+  const disk = bed.at(`${FOUR.find((name) => !copies.includes(name))}/store`);
+  const copy = bed.at('copy');
+  await bed.stop();
+  await assert.rejects(bed.start({ directory: disk, disks: undefined }), /is one disk of the node/);
+  cpSync(bed.at('ssd/meta'), copy, TREE);
+  await assert.rejects(bed.start({ directory: copy, disks: undefined }), /is a copy of .*ssd/);
+
+  rmSync(disk, TREE);
+  renameSync(bed.at('p'), disk);
+  await bed.start({ directory: undefined });
+  await bed.verify();
+});
+
+test('a directory that was recovered goes on, also if the disks were restored before', async () => {
+  await using bed = await nodeOnDrives(['a', 'b'], { redundancy: 'mirror-2' });
+  const [meta, chosen] = [bed.at('ssd/meta'), bed.at('chosen')];
+  await bed.start();
+  await bed.stop();
+  cpSync(meta, chosen, TREE);
+  rmSync(`${chosen}/mirror.json`);
+  await recover(meta);
+  await bed.start({ buckets: ['abandoned'] });
+  await bed.stop();
+  await recover(chosen);
+  await bed.start({ directory: chosen });
+  await assert.rejects(bed.store.getBucket('abandoned'), { reason: 'NoSuchBucket' });
 });

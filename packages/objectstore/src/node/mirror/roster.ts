@@ -28,8 +28,17 @@ const ROSTER = v.object({
   members: v.array(v.string()),
   /** How many copies the node should have. */
   wanted: v.number(),
-  /** Every place that stores rosters. `--dir` has no path here, since each start names it. */
-  places: v.array(v.object({ id: v.string(), device: v.string(), path: v.optional(v.string()) })),
+  /** Every place that stores rosters. */
+  places: v.array(
+    v.object({
+      id: v.string(),
+      device: v.string(),
+      /** A place on a disk is looked for here if a start does not name it. */
+      path: v.optional(v.string()),
+      /** Where `--dir` was. It is used only if a start names it. */
+      directory: v.optional(v.string()),
+    }),
+  ),
 });
 
 const STAMP = v.object({

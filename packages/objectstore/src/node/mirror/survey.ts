@@ -1,5 +1,5 @@
 /** At a start, reads all places, and finds the current copies of the node's metadata. */
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isStoreError, messageOf, problemOf, StoreError } from '../../model/errors.js';
 import { type Place, PlaceInUse } from './place.js';
 import {
@@ -58,10 +58,15 @@ export async function survey(request: SurveyRequest): Promise<Survey> {
   if (directory !== undefined && own !== undefined && directory.stamp === undefined) {
     // The store was restored in that directory without these disks.
     const former = await identify(stamped.find(({ stamp }) => isOfCopy(stamp)) ?? latest);
-    const isSuccessor = own.formerIds.includes(former?.clusterId ?? '');
-    if (isSuccessor) return { members: [directory], stamp: undefined };
+    if (former && supersedes(own, former)) return { members: [directory], stamp: undefined };
   }
+  await checkNoClone(request, places, stamped);
   return await currentCopies(request, stamped, latest.stamp.roster);
+}
+
+/** It was restored or recovered, and the other does not descend from it. */
+function supersedes({ clusterId, formerIds }: Identity, other: Identity): boolean {
+  return formerIds.length > 0 && ![other.clusterId, ...other.formerIds].includes(clusterId);
 }
 
 /** A place that cannot be read is left out, with its problem. */
@@ -80,12 +85,38 @@ async function lock(place: Place): Promise<void> {
   });
 }
 
+/** The node that most of the disks belong to. The datanode reports the others. */
 function ownerOf(disks: readonly Place[]): string | undefined {
-  const [first, ...others] = disks.filter((place): place is Stamped => place.stamp !== undefined);
-  const other = others.find(({ stamp }) => stamp.nodeId !== first?.stamp.nodeId);
-  if (first === undefined || other === undefined) return first?.stamp.nodeId;
-  const what = `${first.path} and ${other.path} belong to different nodes`;
+  const stamped = disks.filter((place): place is Stamped => place.stamp !== undefined);
+  const ownedBy = ({ stamp }: Stamped) =>
+    stamped.filter((one) => one.stamp.nodeId === stamp.nodeId);
+  const most = stamped.find((place) => 2 * ownedBy(place).length > stamped.length);
+  if (stamped.length === 0 || most !== undefined) return most?.stamp.nodeId;
+  const groups = stamped.map((place) => ownedBy(place).map(({ path }) => dirname(path)));
+  const names = [...new Set(groups.map((paths) => paths.join(' and ')))].join('; ');
+  const what = `the disks belong to different nodes (${names})`;
   throw new StoreError('InvalidConfiguration', `${what}. Give each node only its own disks`);
+}
+
+/** A copy that is started beside its original must not take the original's other disks. */
+async function checkNoClone(
+  { placeAt }: SurveyRequest,
+  named: readonly Place[],
+  stamped: readonly Stamped[],
+): Promise<void> {
+  const unnamed = stamped.find((place) => !named.includes(place));
+  if (unnamed === undefined) return;
+  for (const { id, path, stamp } of named) {
+    const entry = stamp?.roster.places.find((one) => one.id === id);
+    const formerPath = entry?.path ?? entry?.directory ?? path;
+    if (formerPath === path) continue;
+    const original = placeAt(formerPath);
+    await read(original);
+    if (original.id !== id) continue;
+    const what = `${path} is a copy of ${formerPath}, and would change the disk`;
+    const next = 'Name each disk with --disk: the copies for a trial, or else the real ones';
+    throw new StoreError('InvalidConfiguration', `${what} ${dirname(unnamed.path)}. ${next}`);
+  }
 }
 
 /** The places with a stamp of the node, the latest first. A start need not name every disk. */
@@ -134,7 +165,7 @@ async function currentCopies(
 ): Promise<Survey> {
   const { directory, isForced } = request;
   const stamps = stamped.map(({ stamp }) => stamp);
-  if (!isForced && mayBeOutdated(latest, stamps)) throw tooFew(request, stamped, latest);
+  if (!isForced && mayBeOutdated(latest, stamps)) throw tooFew(stamped, latest);
   const here = isForced ? stamps.find(isOfCopy)?.roster : undefined;
   const roster = stamps.some((stamp) => isCurrent(stamp, latest)) ? latest : (here ?? latest);
   const current = stamped.filter(({ stamp }) => isCurrent(stamp, roster));
@@ -146,40 +177,40 @@ async function currentCopies(
   if (first === undefined) {
     const isFree = isForced && directory !== undefined && directory.problem === undefined;
     if (isFree && current.length === 0) return { members: [directory], stamp: undefined };
-    throw noCopy(request, current, latest);
+    throw noCopy(current, latest);
   }
   const history = historyOf(...members.map(({ stamp }) => stamp.history));
   const isDoubtful = roster !== latest || mayBeOutdated(latest, stamps);
   return { members, stamp: { ...first.stamp, roster, history }, mayBeOutdated: isDoubtful };
 }
 
-function pathsOf({ directory }: SurveyRequest, latest: Roster, ids: readonly string[]): string {
+function pathsOf(latest: Roster, ids: readonly string[]): string {
   const places = latest.places.filter(({ id }) => ids.includes(id));
-  return places.map(({ path }) => path ?? directory?.path ?? 'the former --dir').join(', ');
+  return places.map(({ path, directory }) => path ?? directory).join(', ');
 }
 
 const RECOVER =
   'If they are permanently lost, `kontiki-objectstore restore` goes on from the latest copy or ' +
   'backup that is left';
 
-function tooFew(request: SurveyRequest, stamped: readonly Stamped[], latest: Roster): StoreError {
+function tooFew(stamped: readonly Stamped[], latest: Roster): StoreError {
   const away = latest.places
     .map(({ id }) => id)
     .filter((id) => !stamped.some((one) => one.id === id));
-  const what = `too many drives of this node are missing: ${pathsOf(request, latest, away)}`;
+  const what = `too many drives of this node are missing: ${pathsOf(latest, away)}`;
   const why = 'They may have later metadata than those that are here. Mount them';
   const details = { isMetadataLost: !stamped.some(({ stamp }) => isOfCopy(stamp)) };
   return new StoreError('Unavailable', `${what}. ${why}. ${RECOVER}`, { details });
 }
 
-function noCopy(request: SurveyRequest, current: readonly Place[], latest: Roster): StoreError {
+function noCopy(current: readonly Place[], latest: Roster): StoreError {
   const [found] = current;
   if (found !== undefined) {
     const what = `the metadata in ${found.path} cannot be written: ${problemOf(found.problem)}`;
     const next = 'Repair that drive, or copy that folder to another and name it with --dir';
     return new StoreError('Unavailable', `${what}. ${next}`, { cause: found.problem });
   }
-  const where = pathsOf(request, latest, latest.members);
+  const where = pathsOf(latest, latest.members);
   const what = `no drive has the current metadata of this node, which was in ${where}`;
   const details = { isMetadataLost: true };
   return new StoreError('Unavailable', `${what}. Mount them. ${RECOVER}`, { details });

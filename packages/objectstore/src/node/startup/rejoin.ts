@@ -13,6 +13,7 @@ import { backoffMs, sleep } from '../../common/time.js';
 import { isStoreError, type StoreError, withNextStep } from '../../model/errors.js';
 import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/node-api.js';
 import { Connections } from '../../rpc/control/connections.js';
+import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { NodeOptions } from '../config/options.js';
 import { resolveAddresses } from '../config/own-address.js';
 import type { Platform } from '../platform.js';
@@ -32,7 +33,7 @@ export interface RejoinContext {
 /** Long enough for nodes that are started together to elect a leader. */
 const PATIENCE_MS = 15_000;
 
-const MOUNT = "Mount that node's directory";
+const MOUNT = "Mount that node's directory, and name it with --dir";
 const RESTORE = '`kontiki-objectstore restore`';
 
 /** It keeps a role in the OM or the SCM if that group has its address, or too few members. */
@@ -87,7 +88,7 @@ export async function rejoinWithDisks(
   const what = `${directory.path} holds no node, but the disk ${paths[0]} belongs to the node`;
   const refuse = (why: string, next: string): StoreError =>
     withNextStep('InvalidConfiguration', `${what} ${owner?.nodeId}, ${why}`, next);
-  if (owner === undefined) return checkNoStamp(directory);
+  if (owner === undefined) return await checkIsNew(fs, directory);
   if (options.roles?.includes('datanode') === false) {
     throw refuse('and --roles leaves out the datanode', `${MOUNT}, or leave out --disk`);
   }
@@ -125,12 +126,18 @@ export async function rejoinWithDisks(
   await directory.swap(rejoinedRecord(runtime, { address, roles }, cluster, disks), staging.roles);
 }
 
-/** A stamp proves that a node has been here, even if no disk says which. */
-function checkNoStamp({ path, mirror }: NodeDirectory): void {
+/** Refuses to found a node where another has been, although no `--disk` says which. */
+async function checkIsNew(fs: StoreFileSystem, { path, mirror }: NodeDirectory): Promise<void> {
+  const { owner } = await disksInUse(fs, [path]);
+  if (owner !== undefined) {
+    const what = `${path} is one disk of the node ${owner.nodeId}, and would get a new store`;
+    const next = 'Name all disks of that node, each with --disk or as in `server /data{1...4}`';
+    throw withNextStep('InvalidConfiguration', what, next);
+  }
   const stamped = mirror.places.all.find(({ stamp }) => stamp !== undefined);
   if (stamped === undefined) return;
   const what = `${path} holds no node, but ${stamped.path} belongs to one`;
-  const next = `${MOUNT} and its disks. If they are lost, run ${RESTORE}`;
+  const next = `${MOUNT}. Mount its disks too. If they are lost, run ${RESTORE}`;
   throw withNextStep('InvalidConfiguration', what, next);
 }
 

@@ -97,7 +97,7 @@ export function codingFindings(cluster: Cluster): Finding[] {
     const isRebuilt = degraded.every(({ coding }) => coding?.condition?.builders.length);
     const next = isRebuilt
       ? 'Wait while they are rebuilt'
-      : 'Start the nodes that are down, replace failed disks, or add a node or a disk';
+      : 'Start the nodes that are down, replace failed disks, free space, or add a node or a disk';
     const what = `Shards are lacking for ${counted(degraded.length, 'container')}`;
     findings.push(finding('ShardsLacking', { containers: degraded.length }, what, next));
   }
