@@ -6,6 +6,7 @@
  */
 export type { Credentials } from './client/access/access-keys.js';
 export type { Declarations, DeclaredBucket, DeclaredKey } from './client/access/declarations.js';
+export type { DeclaredWebhook } from './client/access/declared-webhooks.js';
 export type { AccessExplanation, AccessQuestion } from './client/access/explain.js';
 export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './client/admin/admin.js';
 export type { DiskBackupReport } from './client/admin/backup.js';

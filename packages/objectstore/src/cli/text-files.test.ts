@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { masterKeysIn, readDeclarations, readTextFile } from './text-files.js';
+import { masterKeysIn, readDeclarations, readPolicyFile, readTextFile } from './text-files.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'kontiki-text-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -45,4 +45,12 @@ test('declarations take secrets from files, and their errors quote none', async 
   ] as const) {
     await assert.rejects(readDeclarations(fileOf(text)), message);
   }
+});
+
+test('a word that is neither a file nor a policy is refused with what to do instead', () => {
+  assert.equal(readPolicyFile(fileOf('{}', 'private'), 'bucket'), '{}');
+  assert.throws(() => readPolicyFile('private', 'bucket'), /policy remove BUCKET/);
+  assert.throws(() => readPolicyFile('public', 'bucket'), /With `download` anyone may read/);
+  assert.throws(() => readPolicyFile('consoleAdmin', 'key'), /--admin/);
+  assert.throws(() => readPolicyFile('read-only', 'key'), /or readonly, writeonly, readwrite/);
 });

@@ -1,8 +1,9 @@
 /** The small files that commands read: master keys, policies, secrets and declarations. */
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { badArgument } from 'kontiki/cli';
 import type { Declarations } from '../client/access/declarations.js';
+import { adviceOnPolicyName, KEY_POLICY_NAMES } from '../model/access/named-policies.js';
 
 const MAX_FILE_BYTES = 1024 * 1024;
 
@@ -31,6 +32,16 @@ export function readTextFile(name: string, path: string): string {
   const text = new TextDecoder(encoding).decode(bytes.subarray(0, length));
   if (/[\0\ufffd]/.test(text)) throw badArgument(`${path} is not text in UTF-8: save it as that`);
   return text.replace(/\r\n?/g, '\n');
+}
+
+/** A word that is no file was probably meant as the name of a policy. */
+export function readPolicyFile(path: string, of: 'key' | 'bucket'): string {
+  if (existsSync(path) || !/^[a-z-]{1,16}$/i.test(path)) {
+    return readTextFile(of === 'key' ? '--policy' : 'the policy', path);
+  }
+  const names = of === 'key' ? KEY_POLICY_NAMES.join(', ') : 'download';
+  const next = adviceOnPolicyName(path, of) ?? `Give a file of JSON, or ${names}`;
+  throw badArgument(`${path} is no file, and no policy has that name. ${next}`);
 }
 
 /** The keys of a file or a variable, the current one first. */

@@ -6,7 +6,7 @@ import { bucketPolicyText } from '../../model/access/named-policies.js';
 import { pairs } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
 import { printJson, printLine, printWarning } from '../output.js';
-import { readDeclarations, readTextFile } from '../text-files.js';
+import { readDeclarations, readPolicyFile } from '../text-files.js';
 import { printFlaws } from './policy-flaws.js';
 import { addWebhookCommands } from './webhook-commands.js';
 
@@ -60,7 +60,8 @@ function explain(
     );
     if (!decision.isAllowed) process.exitCode = ExitCode.FAILURE;
     report(flags, decision, `${decision.isAllowed ? 'Allowed' : 'Denied'}. ${decision.reason}`);
-    if (!flags.json) for (const line of decision.statements) printLine(`  ${line}`);
+    if (flags.json) return;
+    for (const line of [...decision.statements, ...decision.assumptions]) printLine(`  ${line}`);
   });
 }
 
@@ -81,9 +82,7 @@ function addPolicyCommands(policy: Command): void {
     .action((bucket: string, given: string, flags: ClientFlags) =>
       withStore(flags, async (store, signal) => {
         const text =
-          given === 'download'
-            ? bucketPolicyText(given, bucket)
-            : readTextFile('the policy', given);
+          given === 'download' ? bucketPolicyText(given, bucket) : readPolicyFile(given, 'bucket');
         await store.updateBucket(bucket, { set: { policy: text }, signal });
         printFlaws(text, parseBucket(bucket).bucket);
         report(flags, { bucket }, `set the policy of ${bucket}`);

@@ -1,11 +1,11 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { AccessKeyInfo } from '../../client/admin/admin.js';
 import { KEY_POLICY_NAMES } from '../../model/access/named-policies.js';
 import { withoutStraySpace } from '../../model/credentials.js';
 import { list } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
-import { printJson, printLine, printTable } from '../output.js';
-import { readTextFile } from '../text-files.js';
+import { printJson, printLine, printTable, printWarning } from '../output.js';
+import { readPolicyFile, readTextFile } from '../text-files.js';
 import { printFlaws } from './policy-flaws.js';
 
 interface CreateFlags extends ClientFlags {
@@ -14,7 +14,8 @@ interface CreateFlags extends ClientFlags {
   readonly admin?: boolean;
   readonly id?: string;
   readonly secretFile?: string;
-  readonly policy?: string;
+  readonly allBuckets?: boolean;
+  readonly policy?: string | false;
   readonly replace?: boolean;
 }
 
@@ -31,19 +32,15 @@ export function addKeyCommands(program: Command): void {
     )
     .option('--id <id>', 'its id (default: generated)')
     .option('--secret-file <file>', 'holds its secret (default: generated)')
-    .option('--replace', 'take the place of the key with that id')
-    .action((user: string, flags: CreateFlags) =>
-      withStore(flags, async ({ admin }) => {
-        const limits = { buckets: flags.bucket, isReadOnly: flags.readOnly, isAdmin: flags.admin };
-        const { id, secretFile, policy: name, replace } = flags;
-        const policy =
-          name && (KEY_POLICY_NAMES.includes(name) ? name : readTextFile('--policy', name));
-        const secret = secretFile && readTextFile('--secret-file', secretFile);
-        const made = await admin.createAccessKey({ user, ...limits, id, secret, policy, replace });
-        if (made.policy !== undefined) printFlaws(made.policy);
-        printKey(flags, made);
-      }),
-    );
+    .option('--replace', 'take the place of the key with that id, and keep its limits')
+    .option('--no-read-only', 'with --replace: remove the limit to reading')
+    .addOption(
+      new Option('--all-buckets', 'with --replace: remove the limit to buckets').conflicts(
+        'bucket',
+      ),
+    )
+    .option('--no-policy', 'with --replace: remove the policy')
+    .action(create);
   clientCommand(key, 'list', 'list the access keys, without secrets').action((flags: ClientFlags) =>
     withStore(flags, async ({ admin }) => {
       const keys = await admin.listAccessKeys();
@@ -65,6 +62,25 @@ export function addKeyCommands(program: Command): void {
         else printLine(`revoked ${id}`);
       }),
     );
+}
+
+function create(user: string, flags: CreateFlags): Promise<void> {
+  return withStore(flags, async ({ admin }) => {
+    const { id, secretFile, policy: name, replace } = flags;
+    const made = await admin.createAccessKey({
+      user,
+      id,
+      secret: secretFile && readTextFile('--secret-file', secretFile),
+      isAdmin: flags.admin,
+      isReadOnly: flags.readOnly,
+      buckets: flags.allBuckets ? 'all' : flags.bucket,
+      policy: name && (KEY_POLICY_NAMES.includes(name) ? name : readPolicyFile(name, 'key')),
+      replace,
+      onWarning: printWarning,
+    });
+    if (made.policy !== undefined) printFlaws(made.policy);
+    printKey(flags, made);
+  });
 }
 
 function rowOf({ id, user, isAdmin, isReadOnly, buckets, policy }: AccessKeyInfo): string[] {

@@ -9,11 +9,13 @@ import { counted } from '../../model/text.js';
 import type { WaitingEvent, Webhook } from '../../rpc/api/protection-api.js';
 import { integer } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
-import { printJson, printLine, printTable } from '../output.js';
+import { printJson, printLine, printTable, printWarning } from '../output.js';
 import { readTextFile } from '../text-files.js';
 
 interface AddFlags extends ClientFlags, Pick<Webhook, 'maxBacklog' | 'format'> {
   readonly tokenFile?: string;
+  /** False with `--no-token`. */
+  readonly token: boolean;
   readonly dropWhenFull?: boolean;
 }
 
@@ -32,6 +34,7 @@ export function addWebhookCommands(webhook: Command): void {
     .argument('<name>')
     .argument('<url>')
     .option('--token-file <file>', 'holds the bearer token that is sent with each event')
+    .addOption(new Option('--no-token', 'remove the token that it has').conflicts('tokenFile'))
     .option('--max-backlog <events>', 'the most that may wait (default: 1000000)', integer(1, 1e8))
     .option('--drop-when-full', 'with a full backlog, drop events instead of refusing changes')
     .addOption(format.choices(WEBHOOK_FORMATS))
@@ -57,9 +60,12 @@ export function addWebhookCommands(webhook: Command): void {
 function add(name: string, url: string, flags: AddFlags): Promise<void> {
   return withStore(flags, async ({ admin }) => {
     const { tokenFile, maxBacklog, dropWhenFull: dropsWhenFull, format } = flags;
-    const token = tokenFile && readTextFile('--token-file', tokenFile).trim();
+    const token = flags.token && tokenFile && readTextFile('--token-file', tokenFile).trim();
     if (token === '') throw badArgument(`${tokenFile} is empty: write the token into it`);
-    await admin.putWebhook({ name, url, token, maxBacklog, dropsWhenFull, format });
+    await admin.putWebhook(
+      { name, url, token, maxBacklog, dropsWhenFull, format },
+      { onWarning: printWarning },
+    );
     const arn = `arn:minio:sqs::${name}:webhook`;
     if (flags.json) printJson({ name, arn });
     else printLine(`Buckets can now send their events to ${arn}`);

@@ -4,9 +4,10 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
-import { checkOptions, filledText, flag, texts, whole } from '../../common/options.js';
+import { checkOptions, filledText, flag, whole } from '../../common/options.js';
 import { flawsOf } from '../../model/access/flaws.js';
 import {
+  adviceOnPolicyName,
   bucketPolicyText,
   KEY_POLICY_NAMES,
   keyPolicyText,
@@ -16,25 +17,20 @@ import { parsePolicy } from '../../model/access/policy.js';
 import { cleanCredential } from '../../model/credentials.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { WEBHOOK_FORMATS } from '../../model/events.js';
-import {
-  type AccessKey,
-  type BucketSettings,
-  type RetentionMode,
-  S3_VOLUME,
-} from '../../model/namespace.js';
+import { type BucketSettings, type RetentionMode, S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
-import type { Webhook } from '../../rpc/api/protection-api.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { requireCurrentOm } from '../keys/protection.js';
-import { itemsOf, PAGE_SIZE } from '../pages.js';
 import { allAccessKeys } from './access-keys.js';
+import { applyWebhook, type DeclaredWebhook } from './declared-webhooks.js';
 import { checkKeyCanWork } from './explain.js';
-import { checkBucketPolicy } from './policy-checks.js';
+import { checkBucketPolicy, findUnknownUsers } from './policy-checks.js';
+import { findStoredKey, omittedLimits, type Warn, warnOfNewUser } from './replaced-keys.js';
 
 /** A policy is a document, or the name of one in `policies` or of one that the store has. */
 export interface Declarations {
   readonly policies?: Readonly<Record<string, object>> | undefined;
-  readonly webhooks?: readonly Webhook[] | undefined;
+  readonly webhooks?: readonly DeclaredWebhook[] | undefined;
   readonly buckets?: readonly DeclaredBucket[] | undefined;
   readonly keys?: readonly DeclaredKey[] | undefined;
 }
@@ -71,24 +67,39 @@ export interface DeclaredBucket {
 }
 
 const required = v.pipe(v.string(), v.regex(/\S/, 'not be empty'));
-const policy = v.optional(v.union([required, v.looseObject({})]));
+const policyOr = (removal: string) =>
+  v.optional(v.union([required, v.looseObject({})], `be a name or a document. ${removal}`));
 /** The word that removes a setting, or else the setting, whose own errors are then reported. */
 const removable = (word: false | 'all', setting: v.GenericSchema) =>
   v.optional(v.lazy((given) => (given === word ? v.literal(word) : setting)));
-const listOf = (entries: v.ObjectEntries) =>
-  v.optional(v.pipe(v.array(v.strictObject(entries)), v.maxLength(10_000)));
-const retention = v.strictObject({
-  mode: v.picklist(['GOVERNANCE', 'COMPLIANCE']),
-  days: whole,
-  years: whole,
-});
+const listOf = (entries: v.ObjectEntries) => {
+  const item = mappingOf(entries, `{ ${Object.keys(entries)[0]}: ... }`);
+  const list = v.array(item, 'be a list. If it has no items, write [] or leave it out');
+  return v.optional(v.pipe(list, v.maxLength(10_000)));
+};
+/** A missing or unknown entry keeps its own message. */
+const mappingOf = (entries: v.ObjectEntries, example: string) =>
+  v.strictObject(entries, ({ expected }) =>
+    expected === 'Object' ? `be a mapping, such as ${example}` : '',
+  );
+const RETENTION = '{ mode: GOVERNANCE, days: 30 }';
+const retention = mappingOf(
+  {
+    mode: v.picklist(['GOVERNANCE', 'COMPLIANCE']),
+    days: whole,
+    years: whole,
+  },
+  RETENTION,
+);
 
 const SHAPE = {
-  policies: v.optional(v.record(v.string(), v.looseObject({}))),
+  policies: v.optional(
+    v.record(v.string(), v.looseObject({}), 'be a mapping of names to documents, or be left out'),
+  ),
   webhooks: listOf({
     name: required,
     url: required,
-    token: filledText,
+    token: removable(false, filledText),
     maxBacklog: whole,
     dropsWhenFull: flag,
     format: v.optional(v.picklist(WEBHOOK_FORMATS)),
@@ -98,14 +109,24 @@ const SHAPE = {
     owner: filledText,
     versioning: flag,
     encrypted: flag,
-    policy,
-    objectLock: v.optional(v.strictObject({ defaultRetention: removable(false, retention) })),
+    policy: policyOr(
+      'To remove one, leave it out and run `kontiki-objectstore policy remove BUCKET`',
+    ),
+    objectLock: v.optional(
+      mappingOf(
+        { defaultRetention: removable(false, retention) },
+        `{} or { defaultRetention: ${RETENTION} }`,
+      ),
+    ),
     quota: v.optional(
-      v.strictObject({ bytes: removable(false, whole), keys: removable(false, whole) }),
+      mappingOf(
+        { bytes: removable(false, whole), keys: removable(false, whole) },
+        '{ bytes: 1000000000 }',
+      ),
     ),
     notifications: listOf({
       webhook: required,
-      events: v.array(required),
+      events: v.array(required, 'be a list, such as ["s3:ObjectCreated:*"]'),
       prefix: filledText,
       suffix: filledText,
     }),
@@ -116,8 +137,11 @@ const SHAPE = {
     user: filledText,
     admin: flag,
     readOnly: flag,
-    buckets: removable('all', texts),
-    policy: removable(false, policy),
+    buckets: removable(
+      'all',
+      v.optional(v.array(v.string(), 'be a list, such as [photos], or all')),
+    ),
+    policy: removable(false, policyOr('To remove one, write false')),
   }),
 };
 
@@ -154,23 +178,24 @@ function about(subject: string, check: () => unknown): void {
   }
 }
 
-function resolve(
-  { policies = {} }: Declarations,
-  given: string | object,
-  builtIn: readonly string[],
-) {
+function resolve({ policies = {} }: Declarations, given: string | object, of: 'key' | 'bucket') {
+  const builtIn = of === 'key' ? KEY_POLICY_NAMES : ['download'];
   if (typeof given !== 'string' || given.trimStart().startsWith('{')) return given;
   if (Object.hasOwn(policies, given)) return policies[given] as object;
   if (builtIn.includes(given)) return given;
   const known = [...Object.keys(policies), ...builtIn].join(', ');
-  throw new StoreError('InvalidArgument', `there is no policy ${given}; there are: ${known}`);
+  const sentences = [
+    `there is no policy ${given}; there are: ${known}`,
+    adviceOnPolicyName(given, of),
+  ];
+  throw new StoreError('InvalidArgument', sentences.filter(Boolean).join('. '));
 }
 
 function keyOf(
   declared: Declarations,
   { id, secret, user = id, admin, readOnly, buckets, policy }: DeclaredKey,
 ) {
-  const text = policy && keyPolicyText(resolve(declared, policy, KEY_POLICY_NAMES));
+  const text = policy && keyPolicyText(resolve(declared, policy, 'key'));
   if (text) parsePolicy(text);
   return {
     id: cleanCredential('its id', id),
@@ -198,7 +223,7 @@ function settingsOf(
     notifications,
   } = bucket;
   const policy =
-    bucket.policy && bucketPolicyText(resolve(declared, bucket.policy, ['download']), name);
+    bucket.policy && bucketPolicyText(resolve(declared, bucket.policy, 'bucket'), name);
   if (policy) parsePolicy(policy, name);
   return {
     ...(versioning !== undefined && { versioning: versioning ? 'enabled' : 'suspended' }),
@@ -241,14 +266,47 @@ export async function applyDeclarations(
     if (isChanged === true) changed.push(subject);
   };
   for (const webhook of declared.webhooks ?? []) {
-    await step(`the webhook ${webhook.name}`, applyWebhook(om, webhook));
+    await step(`the webhook ${webhook.name}`, applyWebhook(om, webhook, warn));
   }
   for (const bucket of declared.buckets ?? []) {
     await step(`the bucket ${bucket.name}`, applyBucket(om, declared, bucket));
   }
   for (const key of declared.keys ?? [])
     await step(`the key ${key.id}`, applyKey(om, declared, key, warn));
+  if (warn !== undefined) await warnOfUnknownOwners(om, declared, warn);
   return changed;
+}
+
+async function warnOfUnknownOwners(om: Om, { buckets = [] }: Declarations, warn: Warn) {
+  const owners = new Set(
+    buckets.flatMap(({ owner = 'admin' }) => (owner === 'admin' ? [] : owner)),
+  );
+  for (const user of await findUnknownUsers(om, [...owners])) {
+    const { name } = buckets.find(({ owner }) => owner === user) ?? {};
+    const what = `the bucket ${name} belongs to ${user}, whom no access key has as its user`;
+    warn?.(`${what}. Create such a key, or remove the bucket and correct its owner`);
+  }
+}
+
+/** A key has a copy of a named policy, so one that the file does not list keeps the former text. */
+function warnOfFormerCopies(
+  { policies = {}, keys = [] }: Declarations,
+  stored: ReadonlyMap<string, string | undefined>,
+  warn: Warn,
+): void {
+  const formerNames = new Map<string | undefined, string>();
+  for (const { id, policy } of keys) {
+    if (typeof policy !== 'string' || !Object.hasOwn(policies, policy)) continue;
+    const former = stored.get(id);
+    if (former && former !== JSON.stringify(policies[policy])) formerNames.set(former, policy);
+  }
+  const listed = new Set(keys.flatMap(({ id, policy }) => (policy === undefined ? [] : id)));
+  for (const [id, text] of stored) {
+    const name = formerNames.get(text);
+    if (name === undefined || listed.has(id)) continue;
+    const what = `the key ${id} keeps the policy that other keys now exchange for ${name}`;
+    warn?.(`${what}. If it should follow them, declare it with \`policy: ${name}\``);
+  }
 }
 
 /**
@@ -269,6 +327,7 @@ async function checkNewPolicies(
   const withPolicy = keys.filter(({ policy }) => policy);
   const stored = withPolicy.length === 0 ? [] : await allAccessKeys(om);
   const policies = new Map(stored.map(({ id, policy }) => [id, policy]));
+  warnOfFormerCopies(declared, policies, warn);
   for (const { id, policy } of withPolicy) {
     if (!policy || policy === policies.get(id)) continue;
     about(`the key ${id}`, () => parseNewPolicy(policy));
@@ -286,18 +345,6 @@ async function checkNewPolicies(
     );
     warnOfFlaws(`the bucket ${name}`, policy, name);
   }
-}
-
-async function applyWebhook(om: Om, webhook: Webhook): Promise<boolean> {
-  const stored = async (): Promise<unknown[]> => {
-    const { items } = await om.call('listWebhooks', {});
-    const found = items.find(({ name }) => name === webhook.name);
-    return [found?.url, found?.maxBacklog, found?.dropsWhenFull === true, found?.format];
-  };
-  if (webhook.format !== undefined) await requireCurrentOm(om, 'the format of a webhook', 3);
-  const before = await stored();
-  await om.call('putWebhook', { webhook });
-  return !isDeepStrictEqual(before, await stored());
 }
 
 async function applyBucket(
@@ -343,52 +390,36 @@ async function applyBucket(
   return true;
 }
 
-/** The limits of a key that its declaration leaves out, with the words that would remove them. */
-function omittedLimits(given: DeclaredKey, stored: Partial<AccessKey> = {}) {
-  const { isReadOnly, buckets, policy } = stored;
-  return [
-    isReadOnly && given.readOnly === undefined && ([{ isReadOnly }, 'readOnly: false'] as const),
-    buckets && given.buckets === undefined && ([{ buckets }, 'buckets: all'] as const),
-    policy && given.policy === undefined && ([{ policy }, 'policy: false'] as const),
-  ].filter((limit) => typeof limit === 'object');
-}
+const REMOVALS = {
+  isReadOnly: 'readOnly: false',
+  buckets: 'buckets: all',
+  policy: 'policy: false',
+};
 
 async function applyKey(
   om: Om,
   declared: Declarations,
   given: DeclaredKey,
-  warn: ((text: string) => void) | undefined,
+  warn: Warn,
 ): Promise<boolean> {
   const named = keyOf(declared, given);
-  const args = { volume: S3_VOLUME, accessKeyId: named.id, ...CURRENT };
-  const found = await om.call('lookup', args).catch((error) => {
-    if (!isStoreError(error) || !error.details['lacksMasterKey']) throw error;
-    return undefined;
-  });
-  // A key whose secret cannot be read is still listed with its limits.
-  const kept = omittedLimits(given, found ? found.accessKey : await listedKey(om, named.id));
-  const key: typeof named = Object.assign({}, named, ...kept.map(([limit]) => limit));
-  if (kept.length > 0) {
-    const words = kept.map(([, removal]) => `\`${removal}\``).join(' and ');
+  const found = await findStoredKey(om, named.id);
+  const kept = omittedLimits(found, { ...given, isReadOnly: given.readOnly }, REMOVALS);
+  const key = { ...named, ...kept.limits };
+  if (kept.words !== '') {
     const what = `the key ${key.id} keeps a limit that its declaration leaves out`;
-    warn?.(`${what}. Declare that limit, or remove it with ${words}`);
+    warn?.(`${what}. Declare that limit, or remove it with ${kept.words}`);
   }
-  const { createdMs: _ms, serial: _serial, ...stored } = found?.accessKey ?? {};
+  const { createdMs: _ms, serial: _serial, ...stored } = found ?? {};
   if (isDeepStrictEqual(stored, key)) return false;
-  if (found?.accessKey?.isAdmin && !key.isAdmin && key.user !== found.accessKey.user) {
+  // A key whose secret cannot be read is of no use, so it may be replaced.
+  if (found?.isAdmin && found.secret !== undefined && !key.isAdmin && key.user !== found.user) {
     const next = 'Declare it with `admin: true`, choose another id, or revoke the key first';
-    const what = `it is an administrator's key of the user ${found.accessKey.user}`;
+    const what = `it is an administrator's key of the user ${found.user}`;
     throw new StoreError('AccessKeyExists', `${what}. ${next}`);
   }
   await checkKeyCanWork(om, key);
   await om.call('createAccessKey', { key, replaces: true });
+  if (given.user === undefined) warnOfNewUser(found, key, warn);
   return true;
-}
-
-async function listedKey(om: Om, id: string): Promise<Partial<AccessKey> | undefined> {
-  const keys = itemsOf<Omit<AccessKey, 'secret'>>((last) =>
-    om.call('listAccessKeys', { after: last?.id ?? '', limit: PAGE_SIZE }),
-  );
-  for await (const key of keys) if (key.id === id) return key;
-  return undefined;
 }

@@ -1,16 +1,13 @@
 /** Why a request is allowed or denied, and whether a new access key could do anything at all. */
 import { ACTION_NAMES, ACTIONS, type Action } from '../../model/access/actions.js';
-import { parseKey, type RequestValues } from '../../model/access/condition-keys.js';
+import type { Principal } from '../../model/access/decide.js';
 import {
-  type AccessRequest,
-  decideAccess,
-  type Principal,
-  realNameOf,
-  whyNot,
-} from '../../model/access/decide.js';
+  type AccessExplanation,
+  explanationOf,
+  parseContext,
+} from '../../model/access/explanation.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
-import { parsePolicy } from '../../model/access/policy.js';
-import { policySpellings } from '../../model/access/spellings.js';
+import { actionOfOperation } from '../../model/access/operations.js';
 import { StoreError } from '../../model/errors.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient } from '../../rpc/api/om-api.js';
@@ -23,28 +20,23 @@ export interface AccessQuestion {
   readonly bucket?: string | undefined;
   readonly key?: string | undefined;
   /**
-   * Condition keys of the request, such as `aws:SourceIp`. The time has a default, and
-   * `s3:ObjectCreationOperation` is true. `s3:VersionId` also chooses the version of the object.
+   * Condition keys of the request, such as `aws:SourceIp`. By default the time is the present,
+   * `aws:SecureTransport` is false, and `s3:ObjectCreationOperation` is true. `s3:VersionId` also
+   * chooses the version of the object.
    */
   readonly context?: Readonly<Record<string, string>> | undefined;
 }
 
-export interface AccessExplanation {
-  readonly isAllowed: boolean;
-  readonly reason: string;
-  /** A sentence for each statement of the policies, which says why it applies or does not. */
-  readonly statements: readonly string[];
-}
+export type { AccessExplanation };
 
 function actionOf({ action, bucket, key }: AccessQuestion): Action {
   const found = ACTION_NAMES.find(
     (name) => name.toLowerCase() === action.replace(/^s3:/i, '').toLowerCase(),
   );
   if (found === undefined) {
-    throw new StoreError(
-      'InvalidArgument',
-      `there is no action ${action}: name one such as s3:GetObject`,
-    );
+    const meant = actionOfOperation(action);
+    const next = meant ? `that operation needs s3:${meant}` : 'name one such as s3:GetObject';
+    throw new StoreError('InvalidArgument', `there is no action ${action}: ${next}`);
   }
   const { of } = ACTIONS[found];
   if (of === (bucket === undefined ? 'service' : key ? 'object' : 'bucket')) return found;
@@ -59,10 +51,10 @@ export async function explainAccess(
   question: AccessQuestion,
   nowMs: number,
 ): Promise<AccessExplanation> {
-  const { accessKeyId, bucket: name, key, context = {} } = question;
+  const { accessKeyId, bucket: name, key } = question;
   const action = actionOf(question);
-  const values = valuesOf(context, nowMs);
-  const [versionId] = values('s3:VersionId') ?? [];
+  const context = parseContext(question.context ?? {}, nowMs);
+  const [versionId] = context.values('s3:VersionId') ?? [];
   const found = await om.call('lookup', {
     volume: S3_VOLUME,
     ...CURRENT,
@@ -82,47 +74,7 @@ export async function explainAccess(
     throw new StoreError('NoSuchBucket', `there is no bucket ${name}: check its name`);
   }
   const object = found.key?.isDeleteMarker ? undefined : found.key;
-  const request = { principal, action, bucket, key, object, values };
-  return { ...decideAccess(request), statements: statementsOf(request) };
-}
-
-function valuesOf(context: Readonly<Record<string, string>>, nowMs: number): RequestValues {
-  const given = new Map([
-    ['aws:CurrentTime', [new Date(nowMs).toISOString()]],
-    ['aws:EpochTime', [`${Math.floor(nowMs / 1000)}`]],
-    ['s3:ObjectCreationOperation', ['true']],
-  ]);
-  const tagNames: string[] = [];
-  for (const [name, value] of Object.entries(context)) {
-    const { key, tag = '' } = parseKey(name) ?? {};
-    if (key === undefined) {
-      const message = `${name} is no condition key: name one such as aws:SourceIp`;
-      throw new StoreError('InvalidArgument', message);
-    }
-    const isSource = key === 's3:x-amz-copy-source';
-    given.set(key + tag, isSource ? policySpellings(key, value).slice(-1) : [value]);
-    if (key === 's3:RequestObjectTag/') tagNames.push(tag);
-  }
-  if (!given.has('s3:RequestObjectTagKeys')) given.set('s3:RequestObjectTagKeys', tagNames);
-  return (name) => {
-    const found = parseKey(name);
-    return found && given.get(found.key + found.tag);
-  };
-}
-
-function statementsOf(request: AccessRequest): string[] {
-  const { principal, bucket } = request;
-  const policies = [
-    ["The bucket's", bucket?.policy && parsePolicy(bucket.policy, realNameOf(bucket))],
-    ["The access key's", principal?.policy && parsePolicy(principal.policy)],
-  ] as const;
-  return policies.flatMap(([whose, policy]) =>
-    (policy || []).map((statement) => {
-      const why = whyNot(statement, request);
-      const name = `${whose} statement ${statement.name} (${statement.isDeny ? 'Deny' : 'Allow'})`;
-      return why === undefined ? `${name} applies.` : `${name} does not apply: ${why}.`;
-    }),
-  );
+  return explanationOf({ principal, action, bucket, key, object }, context);
 }
 
 /** Refuses a key whose limits leave it nothing. A bucket that is missing may still be created. */

@@ -19,9 +19,16 @@ export async function checkBucketPolicy(
   const users = usersOf(parseNewPolicy(policy, bucket.name)).filter(
     (user) => user !== bucket.owner && !declared.includes(user),
   );
+  const unknown = await findUnknownUsers(om, users);
+  if (unknown.length > 0) throw malformedPolicy(unknownUsersText(unknown));
+}
+
+/** Those whom no access key has as its user. */
+export async function findUnknownUsers(om: OmClient, users: readonly string[]): Promise<string[]> {
+  const unknown: string[] = [];
   for (let at = 0; at < users.length; at += USERS_PER_CALL) {
     const page = users.slice(at, at + USERS_PER_CALL);
-    const unknown = (await om.call('findUnknownUsers', { users: page })).users;
-    if (unknown.length > 0) throw malformedPolicy(unknownUsersText(unknown));
+    unknown.push(...(await om.call('findUnknownUsers', { users: page })).users);
   }
+  return unknown;
 }

@@ -15,17 +15,19 @@ import {
   writeOffDisk,
 } from '../../rpc/api/node-api.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
-import type { WaitingEvent, Webhook, WebhookStatus } from '../../rpc/api/protection-api.js';
+import type { WaitingEvent, WebhookStatus } from '../../rpc/api/protection-api.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { LeaderClient } from '../../rpc/control/leader-client.js';
 import { allAccessKeys, generateCredentials } from '../access/access-keys.js';
 import { applyDeclarations, type Declarations } from '../access/declarations.js';
+import type { DeclaredWebhook } from '../access/declared-webhooks.js';
 import {
   type AccessExplanation,
   type AccessQuestion,
   checkKeyCanWork,
   explainAccess,
 } from '../access/explain.js';
+import { findStoredKey, omittedLimits, warnOfNewUser } from '../access/replaced-keys.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { type FsckOptions, type FsckReport, fsck } from '../fsck/fsck.js';
 import { type RepairOptions, type RepairReport, repair } from '../fsck/repair.js';
@@ -47,18 +49,24 @@ export interface AccessKeyOptions {
   readonly isAdmin?: boolean | undefined;
   readonly isReadOnly?: boolean | undefined;
   /** The only buckets that the key may use. */
-  readonly buckets?: readonly string[] | undefined;
+  readonly buckets?: readonly string[] | 'all' | undefined;
   /**
    * With it, the key may do exactly what this allows, in any user's bucket. It is a document in
    * Amazon's language, or `readonly`, `writeonly` or `readwrite`.
    */
-  readonly policy?: string | object | undefined;
-  /** Takes the place of a key with the same id. */
+  readonly policy?: string | object | false | undefined;
+  /**
+   * Takes the place of a key with the same id. A limit of that key stays, unless it is given anew
+   * or removed by `isReadOnly: false`, `buckets: 'all'` or `policy: false`.
+   */
   readonly replace?: boolean | undefined;
+  /** Is told if the key keeps a limit that is left out, or moves to another user. */
+  readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 export type AccessKeyInfo = Omit<AccessKey, 'secret'>;
 
+const REMOVALS = { isReadOnly: '--no-read-only', buckets: '--all-buckets', policy: '--no-policy' };
 const FSCK_OPTIONS = { verify: flag, onProgress: callback, signal };
 
 /** Operates a cluster. A node is named by its address, or by its id or the start of it. */
@@ -125,27 +133,35 @@ export class ClusterAdmin {
     const entries = { user: text, id: text, secret: text, isAdmin: flag, isReadOnly: flag };
     checkOptions('createAccessKey', options, {
       ...entries,
-      buckets: texts,
-      policy: v.optional(v.union([v.string(), v.looseObject({})])),
+      buckets: v.optional(v.lazy((given) => (given === 'all' ? v.literal('all') : texts))),
+      policy: v.optional(v.union([v.string(), v.looseObject({}), v.literal(false)])),
       replace: flag,
+      onWarning: callback,
     });
     const generated = generateCredentials(this.#cluster.runtime.random);
-    const { user, buckets, policy, replace } = options;
+    const { user, buckets, policy, replace, onWarning } = options;
     const id = cleanCredential('the id of the access key', options.id ?? generated.id);
     const secret = cleanCredential('the secret key', options.secret ?? generated.secret);
+    const { om } = this.#cluster;
+    const stored = replace ? await findStoredKey(om, id) : undefined;
+    const kept = omittedLimits(stored, options, REMOVALS);
     const key = {
+      ...kept.limits,
       id,
       secret,
       user,
       ...(options.isAdmin && { isAdmin: true }),
       ...(options.isReadOnly && { isReadOnly: true }),
-      ...(buckets && { buckets }),
-      ...(policy !== undefined && { policy: keyPolicyText(policy) }),
+      ...(buckets && buckets !== 'all' && { buckets }),
+      ...(policy !== undefined && policy !== false && { policy: keyPolicyText(policy) }),
     };
-    const { om } = this.#cluster;
+    if (kept.words !== '') {
+      onWarning?.(`the key ${id} keeps a limit that was left out. Remove it with ${kept.words}`);
+    }
     await checkKeyCanWork(om, key);
-    if (policy !== undefined || replace) await requireCurrentOm(om, 'this access key');
+    if (key.policy !== undefined || replace) await requireCurrentOm(om, 'this access key');
     await om.call('createAccessKey', { key, ...(replace && { replaces: true }) });
+    warnOfNewUser(stored, key, onWarning);
     return key;
   }
 
@@ -187,7 +203,7 @@ export class ClusterAdmin {
 
   /**
    * Creates and updates what is declared, and returns the keys and buckets that have changed.
-   * `onWarning` is told of each key that keeps a limit which its declaration leaves out.
+   * `onWarning` is told of what may not be meant, such as a limit that is left out and stays.
    */
   async declare(
     declarations: Declarations,
@@ -198,8 +214,11 @@ export class ClusterAdmin {
   }
 
   /** Adds a webhook, or changes the one of this name, which keeps its backlog. */
-  async putWebhook(webhook: Webhook): Promise<void> {
-    await this.declare({ webhooks: [webhook] });
+  async putWebhook(
+    webhook: DeclaredWebhook,
+    options: { readonly onWarning?: ((text: string) => void) | undefined } = {},
+  ): Promise<void> {
+    await this.declare({ webhooks: [webhook] }, options);
   }
 
   async listWebhooks(): Promise<readonly WebhookStatus[]> {

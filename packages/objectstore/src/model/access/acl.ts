@@ -12,6 +12,28 @@ const PUBLIC_READ: Grant = { group: 'AllUsers', permission: 'READ' };
 
 export const fullControlOf = (user: string): Grant => ({ user, permission: 'FULL_CONTROL' });
 
+export type Group = NonNullable<Grant['group']>;
+export const GROUP_URIS: Readonly<Record<Group, string>> = {
+  AllUsers: 'http://acs.amazonaws.com/groups/global/AllUsers',
+  AuthenticatedUsers: 'http://acs.amazonaws.com/groups/global/AuthenticatedUsers',
+  LogDelivery: 'http://acs.amazonaws.com/groups/s3/LogDelivery',
+};
+
+const toGroup = (group: Group, ...permissions: Permission[]): Grant[] =>
+  permissions.map((permission) => ({ group, permission }));
+
+/** What each canned ACL grants besides the owner's full control. */
+export const CANNED_ACLS = new Map<string, (bucketOwner: string) => Grant[]>([
+  ['private', () => []],
+  ['public-read', () => toGroup('AllUsers', 'READ')],
+  ['public-read-write', () => toGroup('AllUsers', 'READ', 'WRITE')],
+  ['authenticated-read', () => toGroup('AuthenticatedUsers', 'READ')],
+  ['aws-exec-read', () => []],
+  ['bucket-owner-read', (user) => [{ user, permission: 'READ' }]],
+  ['bucket-owner-full-control', (user) => [fullControlOf(user)]],
+  ['log-delivery-write', () => toGroup('LogDelivery', 'WRITE', 'READ_ACP')],
+]);
+
 /** The ACL as S3 shows it. */
 export function aclOf({ owner, isPublic, grants }: WithAcl): readonly Grant[] {
   return grants ?? [...(isPublic ? [PUBLIC_READ] : []), fullControlOf(owner)];

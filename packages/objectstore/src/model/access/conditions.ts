@@ -1,7 +1,8 @@
 /** The element `Condition` of a statement. */
 import { isInRange, parseRange } from '../ip-ranges.js';
 import { CALLER_KEYS, type ConditionKey, parseKey, type RequestValues } from './condition-keys.js';
-import { isFixed, matches, mayBeginWith, parsePattern } from './patterns.js';
+import { findImpossible, type Impossible } from './condition-values.js';
+import { isFixed, matches, parsePattern } from './patterns.js';
 import { malformedPolicy, objectIn, shown, textsIn } from './policy-errors.js';
 import { isListKey, policySpellings, USER_ARN } from './spellings.js';
 
@@ -16,8 +17,10 @@ export interface Condition {
   readonly isNegated: boolean;
   /** The users whom its values name without a wildcard. */
   readonly users: readonly string[];
-  /** A value that no request can have, and the form of those that one can. */
-  readonly impossible: { readonly value: string; readonly form: string } | undefined;
+  /** A value that no request can have. */
+  readonly impossible: Impossible | undefined;
+  /** A value with a `*` that its operator takes as a plain character. */
+  readonly starred: string | undefined;
   holds(values: RequestValues, isDeny?: boolean): boolean;
 }
 
@@ -113,16 +116,23 @@ function parseCondition(
   }
   const key = parseKey(keyName)?.key;
   if (key === undefined) {
-    throw malformedPolicy(`this store cannot enforce a condition on ${shown(keyName)}`);
+    const what = `this store cannot enforce a condition on ${shown(keyName)}`;
+    throw malformedPolicy(`${what}. ${adviceOnKey(keyName)}`);
   }
   const isOfText = /^(String|Arn)/.test(name);
   const wanted = isOfText ? written.flatMap((one) => policySpellings(key, one)) : written;
   const exact = isOfText && !name.endsWith('IgnoreCase') ? wanted : [];
   const tests = wanted.map((value) => {
     const test = make(value, hasVariables);
-    if (test !== undefined) return test;
+    if (test !== undefined) return { value, test };
     throw malformedPolicy(`${shown(value)} is no value for ${operator}`);
   });
+  const comparisons = (name === 'Null' ? [] : tests).map(({ value, test }) => ({
+    operator: name,
+    value,
+    fits: (given: string) => test(given, () => undefined),
+  }));
+  const isLiteral = name.startsWith('StringEquals') && !key.startsWith('s3:if-');
   return {
     text: `${operator} ${keyName} ${shown(written.length === 1 ? written[0] : written)}`,
     limitsCallers: operator === name && limitsCallers(name, key, wanted),
@@ -130,13 +140,14 @@ function parseCondition(
     name: keyName,
     isNegated,
     users: exact.flatMap((value) => userIn(key, value) ?? []),
-    impossible: findImpossible(key, exact),
+    impossible: findImpossible(key, comparisons),
+    starred: isLiteral ? written.find((one) => /\*(?!\})/.test(one)) : undefined,
     holds(values, isDeny = false) {
       const given = values(keyName) ?? [];
       const isWanted = (value: string): boolean => {
         // A pattern counts its own steps.
         if (!isOfText) values.spend?.(tests.length * (value.length + COMPARISON_STEPS));
-        return tests.some((test) => test(value, values));
+        return tests.some(({ test }) => test(value, values));
       };
       const isAbsent = given.length === 0 || (key === 's3:prefix' && given[0] === '');
       if (name === 'Null') return isWanted(String(isAbsent));
@@ -156,18 +167,14 @@ function userIn(key: ConditionKey, value: string): string | undefined {
   return value.startsWith(USER_ARN) ? value.slice(USER_ARN.length) : undefined;
 }
 
-function findImpossible(key: ConditionKey, wanted: readonly string[]): Condition['impossible'] {
-  for (const value of wanted) {
-    if (key === 's3:x-amz-copy-source' && value.includes('?versionId=')) {
-      return { value, form: 'BUCKET/KEY, without a version' };
-    }
-    if (key !== 'aws:PrincipalArn') continue;
-    const pattern = parsePattern(value, { hasWildcards: true, hasVariables: true });
-    const hasPath = pattern.indexOf('/') !== pattern.lastIndexOf('/');
-    const isUser = mayBeginWith(pattern, USER_ARN) && !hasPath;
-    if (!isUser) return { value, form: `${USER_ARN}NAME, since the store has no roles or paths` };
+function adviceOnKey(name: string): string {
+  if (/^aws:(ViaAWSService|CalledVia)/i.test(name)) {
+    return 'No request comes through a service of Amazon here, so take that key out';
   }
-  return undefined;
+  if (/^s3:TlsVersion$/i.test(name)) {
+    return 'It takes no TLS before 1.2, so deny with Bool on aws:SecureTransport instead';
+  }
+  return 'Remove the condition, or use a key that the page Access of the manual lists';
 }
 
 /** As at Amazon, a network that is wider than /8, or /32 in IPv6, counts as the public. */

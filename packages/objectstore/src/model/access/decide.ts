@@ -178,13 +178,19 @@ function decideByName(request: Question): Decision {
 }
 
 /** As at Amazon, a policy cannot lock the owner out of the policy itself. */
+function mayRepair({ principal, action, bucket }: AccessRequest): boolean {
+  if (principal === undefined || !/^(Get|Put|Delete)BucketPolicy$/.test(action)) return false;
+  return principal.isAdmin === true || principal.user === bucket?.owner;
+}
+
 function findDenial(request: Question): Decision | undefined {
-  const { principal, action, bucket } = request;
-  const mayRepair =
-    /^(Get|Put|Delete)BucketPolicy$/.test(action) &&
-    (principal?.isAdmin || (principal !== undefined && principal.user === bucket?.owner));
+  const { principal, bucket } = request;
   const sources = [
-    ["the bucket's policy", mayRepair ? undefined : bucket?.policy, bucket && realNameOf(bucket)],
+    [
+      "the bucket's policy",
+      mayRepair(request) ? undefined : bucket?.policy,
+      bucket && realNameOf(bucket),
+    ],
     ["the access key's policy", principal?.policy],
     ["the session's policy", principal?.sessionPolicy],
   ] as const;
@@ -271,15 +277,46 @@ function findStatement(policy: Policy, isDeny: boolean, request: Question): Stat
   return policy.find((one) => one.isDeny === isDeny && !findObstacle(one, request, values));
 }
 
-/** Undefined if the statement applies to the request. */
+const OTHER_ACTIONS = 'it is about other actions';
+
+/** Undefined if the statement applies to the request, in any form that `decideAccess` judges. */
 export function whyNot(statement: Statement, request: AccessRequest): string | undefined {
-  const why = withinBudget(request, (one) => findObstacle(statement, one, valuesOf(one)));
+  const why = withinBudget(request, (question) => {
+    const { impliedBy, isOnlyImplied }: ActionKind = ACTIONS[question.action];
+    const own = isOnlyImplied && !statement.isDeny ? [] : [question.action];
+    const isImplied = impliedBy !== undefined && (isOnlyImplied || !isAllowedByItself(question));
+    const actions = isImplied ? [...own, impliedBy] : own;
+    return nearest(actions.map((action) => whyNotFor(statement, { ...question, action })));
+  });
   return typeof why === 'object' ? 'it takes too long to compare' : why;
+}
+
+const isAllowedByItself = (question: Question): boolean => decideAction(question).isAllowed;
+
+/** A Deny applies if it fits any form of the request, and an Allow must fit all originals. */
+function whyNotFor(statement: Statement, question: Question): string | undefined {
+  const obstacleOf = (one: Question) => findObstacle(statement, one, valuesOf(one));
+  const originals = originalsOf(question);
+  if (!statement.isDeny) {
+    return (originals.length > 0 ? originals : [question]).map(obstacleOf).find(Boolean);
+  }
+  const forms = [...originals, question].flatMap((one) =>
+    deniedAs(one).map((action) => ({ ...one, action })),
+  );
+  const why = nearest(forms.map(obstacleOf));
+  const isExempt = why === undefined && statement.principal !== undefined && mayRepair(question);
+  return isExempt ? 'the owner and administrators can always change the policy' : why;
+}
+
+/** Undefined if one of the forms has no obstacle, and otherwise the obstacle that says most. */
+function nearest(obstacles: readonly (string | undefined)[]): string | undefined {
+  if (obstacles.includes(undefined)) return undefined;
+  return obstacles.find((one) => one !== OTHER_ACTIONS) ?? OTHER_ACTIONS;
 }
 
 function findObstacle(statement: Statement, request: Question, values: RequestValues) {
   const { principal, action, bucket, key } = request;
-  if (!statement.actions.has(action)) return 'it is about other actions';
+  if (!statement.actions.has(action)) return OTHER_ACTIONS;
   const { users = ['*'], isNot = false } = statement.principal ?? {};
   if (users.some((user) => user === '*' || user === principal?.user) === isNot) {
     return 'it is about other principals';

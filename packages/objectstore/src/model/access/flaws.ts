@@ -30,7 +30,7 @@ const flaw = (severity: Flaw['severity'], { name }: Statement, text: string): Fl
   text: `the statement ${name} ${text}`,
 });
 
-/** The first flaw of each statement that has any, or its first error. */
+/** The gravest flaw of each statement that has any. */
 export function flawsOf(policy: Policy, bucket?: string): Flaw[] {
   const place = { policy, bucket };
   return policy.flatMap((statement) => {
@@ -44,8 +44,10 @@ export function flawsOf(policy: Policy, bucket?: string): Flaw[] {
         checkValues(statement, condition),
       ]),
       checkVersionsOfMinio(statement, place),
+      checkForeignActions(statement),
     ].filter((one) => one !== undefined);
-    return flaws.find(({ severity }) => severity === 'error') ?? flaws[0] ?? [];
+    const first = (wanted: Flaw['severity']) => flaws.find(({ severity }) => severity === wanted);
+    return first('error') ?? first('warning') ?? first('note') ?? [];
   });
 }
 
@@ -149,11 +151,24 @@ function checkKey(statement: Statement, condition: Condition, actions: readonly 
 }
 
 function checkValues(statement: Statement, condition: Condition): Flaw | undefined {
-  const { impossible, isNegated, name } = condition;
-  // In the other two cases, a value that fits nothing only lets the policy allow less.
-  if (impossible === undefined || statement.isDeny === isNegated) return undefined;
-  const what = `compares ${name} with ${shown(impossible.value)}, which no request has`;
-  return flaw('error', statement, `${what}. Write ${impossible.form}`);
+  const { impossible, starred, isNegated, name } = condition;
+  if (impossible === undefined) {
+    if (starred === undefined) return undefined;
+    const what = `compares ${name} with ${shown(starred)}, in which * is a plain character`;
+    return flaw('note', statement, `${what}. Wildcards need StringLike or StringNotLike`);
+  }
+  // In these two cases, a value that fits nothing only lets the policy allow less.
+  const isSafe = statement.isDeny === isNegated;
+  if (isSafe && impossible.isAmazons) return undefined;
+  const what = `compares ${name} with ${shown(impossible.value)} in a way that no request fits`;
+  return flaw(isSafe ? 'warning' : 'error', statement, `${what}. Write ${impossible.form}`);
+}
+
+function checkForeignActions(statement: Statement): Flaw | undefined {
+  const names = statement.foreignActions.slice(0, 5).map(shown).join(', ');
+  if (names === '') return undefined;
+  const what = `names ${names}, which only Amazon has`;
+  return flaw('note', statement, `${what}. That has no effect here, and you can take it out`);
 }
 
 /** The bucket of a pattern that fits `BUCKET/`, the name by which MinIO asks about the bucket. */

@@ -28,3 +28,18 @@ export function bucketPolicyText(policy: string | object, bucket: string): strin
     ? documentOf({ ...statement, Resource: [`arn:aws:s3:::${bucket}/*`] })
     : policy;
 }
+
+export const USE_ADMIN =
+  "For an administrator's key, give no policy, but `--admin`, or `admin: true` in a file";
+
+/** What to do in place of a name that MinIO has for a policy, and this store does not. */
+export function adviceOnPolicyName(name: string, of: 'key' | 'bucket'): string | undefined {
+  if (of === 'key') {
+    return name === 'consoleAdmin' ? USE_ADMIN : undefined;
+  }
+  if (name === 'private' || name === 'none') {
+    return 'A bucket without a policy is private: run `kontiki-objectstore policy remove BUCKET`';
+  }
+  if (name !== 'public' && name !== 'upload') return undefined;
+  return 'With `download` anyone may read the objects. To allow more, write a policy in JSON';
+}

@@ -189,6 +189,13 @@ export function needsOf(operation: Operation): Need[] {
 
 export const OPERATION_NAMES = Object.keys(OPERATIONS) as readonly Operation[];
 
+/** Operations are often mistaken for actions, as in `s3:HeadObject`. */
+export function actionOfOperation(text: string): Action | undefined {
+  const name = text.replace(/^s3:/i, '').toLowerCase();
+  const operation = OPERATION_NAMES.find((one) => one.toLowerCase() === name);
+  return operation && OPERATIONS[operation][0].action;
+}
+
 const KEYS_OF_ACTION = new Map<Action, Set<ConditionKey>>();
 for (const { action, keys } of OPERATION_NAMES.flatMap(needsOf)) {
   KEYS_OF_ACTION.set(action, new Set([...(KEYS_OF_ACTION.get(action) ?? []), ...keys]));

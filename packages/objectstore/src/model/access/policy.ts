@@ -1,6 +1,8 @@
 /** Reads policies in Amazon's language. What the store could not enforce is refused. */
 import { ACTION_NAMES, ACTIONS, type Action, UNUSED_ACTIONS } from './actions.js';
 import { type Condition, parseConditions } from './conditions.js';
+import { USE_ADMIN } from './named-policies.js';
+import { actionOfOperation } from './operations.js';
 import { isFixed, matches, mayBeginWith, type Pattern, parsePattern, widened } from './patterns.js';
 import { malformedPolicy, objectIn, shown, textsIn } from './policy-errors.js';
 import { parsePolicyJson } from './policy-json.js';
@@ -21,6 +23,8 @@ export interface Statement {
   readonly namedActions: readonly Action[];
   /** What its `Action` names of `UNUSED_ACTIONS`. */
   readonly unusedActions: readonly string[];
+  /** What it names of the parts of Amazon's S3 that this store lacks altogether. */
+  readonly foreignActions: readonly string[];
   /** They match `BUCKET` or `BUCKET/KEY`. */
   readonly resources: readonly Pattern[];
   readonly isNotResource: boolean;
@@ -32,6 +36,9 @@ export type Policy = readonly Statement[];
 const KNOWN_ACTIONS = new Map(
   [...ACTION_NAMES, ...UNUSED_ACTIONS].map((name) => [`s3:${name.toLowerCase()}`, name]),
 );
+
+/** Amazon's managed policies for users name these beside the actions that do apply. */
+const FOREIGN_ACTION = /^(s3:Describe|s3-object-lambda:|s3-outposts:|s3express:|s3tables:)/i;
 
 const cache = new Map<string, Policy>();
 
@@ -107,13 +114,15 @@ function parseStatement(
     throw malformedPolicy(`${where} needs either ${element} or Not${element}`);
   };
   const [actionNames, isNotAction] = either('Action');
+  // MinIO's statements for administrators have no resource, and their actions say more.
+  const actions = actionsOf(textsIn(actionNames, 'Action'), isNotAction, bucket);
   const [resourceNames, isNotResource] = either('Resource');
   const parsed: Statement = {
     name,
     isDeny: effect === 'Deny',
     isNotResource,
     ...(bucket !== undefined && { principal: principalOf(...either('Principal')) }),
-    ...actionsOf(textsIn(actionNames, 'Action'), isNotAction, bucket),
+    ...actions,
     resources: textsIn(resourceNames, 'Resource').flatMap((one) =>
       resourcesOf(one, bucket, hasVariables),
     ),
@@ -130,15 +139,19 @@ function actionsOf(
   texts: readonly string[],
   isNot: boolean,
   bucket: string | undefined,
-): Pick<Statement, 'actions' | 'namedActions' | 'unusedActions'> {
+): Pick<Statement, 'actions' | 'namedActions' | 'unusedActions' | 'foreignActions'> {
+  const foreignActions =
+    bucket === undefined ? texts.filter((one) => FOREIGN_ACTION.test(one)) : [];
   const all = new Set<string>();
   const exact = new Set<string>();
   for (const text of new Set(texts.map((one) => one.replace(/\*+/g, '*')))) {
     // Table catalogs put actions of `kms` into the policies of their sessions. They allow nothing.
-    if (bucket === undefined && /^(kms|sts):/i.test(text)) continue;
+    if (bucket === undefined && (/^(kms|sts):/i.test(text) || FOREIGN_ACTION.test(text))) continue;
     const names = namesOf(text);
     if (names.length === 0) {
-      throw malformedPolicy(`this store does not know the action ${shown(text)}`);
+      throw malformedPolicy(
+        `this store does not know the action ${shown(text)}. ${adviceOnAction(text)}`,
+      );
     }
     for (const name of names) all.add(name);
     if (!/[*?]/.test(text) && !isNot) for (const name of names) exact.add(name);
@@ -147,7 +160,15 @@ function actionsOf(
     actions: new Set(ACTION_NAMES.filter((action) => all.has(action) !== isNot)),
     namedActions: ACTION_NAMES.filter((action) => exact.has(action)),
     unusedActions: UNUSED_ACTIONS.filter((action) => exact.has(action)),
+    foreignActions,
   };
+}
+
+function adviceOnAction(text: string): string {
+  if (/^admin:/i.test(text)) return USE_ADMIN;
+  const action = actionOfOperation(text);
+  if (action !== undefined) return `Write s3:${action}, which that operation needs`;
+  return 'Remove it, or use an action that the page Access of the manual lists';
 }
 
 function namesOf(text: string): string[] {

@@ -39,7 +39,7 @@ test('a refused event holds back the later events of its key, and no others (O-3
   assert.deepEqual([schedule.size, schedule.failingKeys], [0, 0]);
 });
 
-test('a key has one event in flight, and a webhook eight, of which four may be retries', () => {
+test('a key has one event in flight, and a webhook eight first attempts and four retries', () => {
   const inFlight = (schedule: EventSchedule, nowMs: number) =>
     Array.from({ length: 20 }, () => schedule.next(nowMs))
       .filter((one): one is Attempt => one !== undefined)
@@ -48,7 +48,41 @@ test('a key has one event in flight, and a webhook eight, of which four may be r
   const schedule = scheduleOf(distinct(10));
   drain(schedule, 0, () => false);
   for (let n = 10; n < 20; n++) schedule.add({ ...nameOf(`new-${n}`), sequence: n });
-  assert.deepEqual(inFlight(schedule, 250), [0, 1, 2, 3, 10, 11, 12, 13]);
+  assert.deepEqual(inFlight(schedule, 250), [0, 1, 2, 3, 10, 11, 12, 13, 14, 15, 16, 17]);
+});
+
+/** `replyMs` gives the time of a POST's reply. One that takes over 10 seconds fails. */
+function play(keys: number, replyMs: (sequence: number, nowMs: number) => number) {
+  const schedule = scheduleOf(distinct(keys));
+  const posts = new Map<Attempt, { sentMs: number; endMs: number }>();
+  const deliveredMs = new Map<number, number>();
+  let most = 0;
+  for (let nowMs = 0; nowMs < 60_000; nowMs += 100) {
+    for (const [attempt, { sentMs, endMs }] of posts) {
+      if (nowMs < Math.min(endMs, sentMs + 10_000)) continue;
+      posts.delete(attempt);
+      if (nowMs < endMs) attempt.fail('no reply', nowMs);
+      else attempt.finish();
+      if (nowMs >= endMs) deliveredMs.set(attempt.sequence, nowMs);
+    }
+    for (let one = schedule.next(nowMs); one !== undefined; one = schedule.next(nowMs)) {
+      posts.set(one, { sentMs: nowMs, endMs: replyMs(one.sequence, nowMs) });
+    }
+    most = Math.max(most, posts.size);
+  }
+  return { deliveredMs, most };
+}
+
+test('each eight keys on which a receiver hangs delay a later key by two seconds (O-33d)', () => {
+  const behind = (keys: number) =>
+    play(keys + 1, (sequence, nowMs) => (sequence < keys ? Number.POSITIVE_INFINITY : nowMs));
+  assert.deepEqual([...behind(24).deliveredMs], [[24, 6100]]);
+  assert.deepEqual([[...behind(200).deliveredMs], behind(200).most], [[[200, 50_100]], 44]);
+});
+
+test('a receiver that answers one event a second is not sent more than eight at once', () => {
+  const { deliveredMs, most } = play(50, (sequence) => 1000 * (sequence + 1));
+  assert.deepEqual([deliveredMs.size, most], [50, 8]);
 });
 
 test('the pause of a key doubles up to 30 seconds', () => {

@@ -5,14 +5,21 @@
  * event has failed rests, for longer after each failure, and the other keys pass it. First attempts
  * are not limited by failures: each event gets one in any case. Retries are, so that a receiver
  * that is down is not asked for its whole backlog every few seconds.
+ *
+ * A receiver may hang on the events that it cannot take. So retries have slots of their own, and
+ * first attempts that have all stalled give up theirs. A receiver that is only slow keeps
+ * answering, and so is not sent more at once.
  */
 import { hash } from 'node:crypto';
 import type { BucketEvent } from '../../model/events.js';
 import type { EventFailure } from '../../rpc/api/protection-api.js';
 
-export const PARALLEL_POSTS = 8;
-/** Receivers may hang on the events that they cannot take, so half is left for the others. */
-export const PARALLEL_RETRIES = PARALLEL_POSTS / 2;
+const FIRST_ATTEMPT_SLOTS = 8;
+/** When all slots have been taken for this long, their attempts count as stalled. */
+const STALL_MS = 2000;
+/** With those that have stalled. A POST ends after 10 seconds, so more would be of no use. */
+const MAX_FIRST_ATTEMPTS = 40;
+const PARALLEL_RETRIES = 4;
 export const FAILED_RETRIES_PER_SECOND = 32;
 /** By the number of failures before. */
 const PAUSES_MS = [250, 500, 1000, 2000, 4000, 8000, 16_000, 30_000];
@@ -45,6 +52,9 @@ export class EventSchedule {
   readonly #fresh = new Set<KeyQueue>();
   /** A set for each pause, which is therefore in the order in which its keys become due. */
   readonly #resting = PAUSES_MS.map((pauseMs) => ({ pauseMs, keys: new Set<KeyQueue>() }));
+  /** The keys whose first attempt is in flight and has not stalled. */
+  readonly #slots = new Set<KeyQueue>();
+  #slotTakenMs = 0;
   #size = 0;
   #failingKeys = 0;
   #posts = 0;
@@ -86,13 +96,13 @@ export class EventSchedule {
 
   /** Undefined if nothing may be sent now. */
   next(nowMs: number): Attempt | undefined {
-    if (this.#posts >= PARALLEL_POSTS) return undefined;
-    const queue = this.#takeRetry(nowMs) ?? this.#takeFresh();
+    const queue = this.#takeRetry(nowMs) ?? this.#takeFresh(nowMs);
     if (queue === undefined) return undefined;
     const retries = queue.failure === undefined ? 0 : 1;
     this.#posts++;
     this.#retries += retries;
     const end = (): void => {
+      this.#slots.delete(queue);
       this.#posts--;
       this.#retries -= retries;
     };
@@ -110,9 +120,16 @@ export class EventSchedule {
     };
   }
 
-  #takeFresh(): KeyQueue | undefined {
+  #takeFresh(nowMs: number): KeyQueue | undefined {
     const [first] = this.#fresh;
-    if (first !== undefined) this.#fresh.delete(first);
+    if (first === undefined || this.#posts - this.#retries >= MAX_FIRST_ATTEMPTS) return undefined;
+    if (this.#slots.size >= FIRST_ATTEMPT_SLOTS) {
+      if (nowMs - this.#slotTakenMs < STALL_MS) return undefined;
+      this.#slots.clear();
+    }
+    this.#fresh.delete(first);
+    this.#slots.add(first);
+    this.#slotTakenMs = nowMs;
     return first;
   }
 

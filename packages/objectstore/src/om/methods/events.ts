@@ -60,19 +60,22 @@ export function eventCommands(
 ): SomeCommands<'putWebhook' | 'removeWebhook' | 'dropEvents' | 'noteAccess' | 'watchEvents'> {
   return {
     putWebhook: {
-      since: ({ webhook }) => (webhook.format === undefined ? 2 : 3),
-      parse: fields({ webhook }),
-      conceal({ webhook: { token, ...rest } }, rows) {
+      since: ({ webhook, keepsToken }) => (webhook.format === undefined && !keepsToken ? 2 : 3),
+      parse: fields({ webhook, keepsToken: flag }),
+      conceal({ webhook: { token, ...rest }, ...others }, rows) {
         const isSealed = token !== undefined && keyring.canSeal(rows);
         const kept = isSealed ? { sealedToken: keyring.seal(rows, 'token', token) } : { token };
-        return { webhook: { ...rest, ...kept } };
+        return { ...others, webhook: { ...rest, ...kept } };
       },
-      async apply(tx, { webhook: { maxBacklog = DEFAULT_MAX_BACKLOG, ...given } }, { level }) {
+      async apply(tx, { webhook, keepsToken }, { level }) {
+        const { maxBacklog = DEFAULT_MAX_BACKLOG, ...given } = webhook;
         const known = tx.get(WEBHOOKS, given.name);
         if (!known && (await tx.scan(WEBHOOKS).take(MAX_WEBHOOKS)).length === MAX_WEBHOOKS) {
           throw new StoreError('LimitExceeded', `there are ${MAX_WEBHOOKS} webhooks: remove one`);
         }
-        const row = { ...given, id: known?.id ?? nextId(tx), maxBacklog };
+        const { token, sealedToken } = (keepsToken && known) || {};
+        const kept = sealedToken ? { sealedToken } : token && { token };
+        const row = { ...given, ...kept, id: known?.id ?? nextId(tx), maxBacklog };
         // One from before level 3 has none, and its receiver expects Amazon's records.
         const format = given.format ?? (known || level < 3 ? known?.format : 'by-arn');
         tx.put(WEBHOOKS, given.name, { ...row, ...(format && { format }) });
@@ -142,11 +145,12 @@ export const eventQueries: SomeQueries<'listWebhooks' | 'readEvents'> = {
     async run(reader) {
       const items: WebhookStatus[] = [];
       for (const [, row] of await reader.scan(WEBHOOKS).take(MAX_WEBHOOKS)) {
-        const { id, token: _token, sealedToken: _sealed, ...shown } = row;
+        const { id, token, sealedToken, ...shown } = row;
         const { length: backlog, dropped } = queueOf(reader, id);
         const oldest = backlog > 0 && (await reader.scan(EVENTS, { prefix: numberKey(id) }).next());
         items.push({
           ...shown,
+          ...((token ?? sealedToken) !== undefined && { hasToken: true }),
           format: row.format ?? 'amazon',
           backlog,
           dropped,

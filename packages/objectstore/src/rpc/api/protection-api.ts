@@ -50,6 +50,7 @@ export interface WaitingEvent extends BucketEvent {
 
 export interface WebhookStatus extends Omit<Webhook, 'token' | 'maxBacklog'> {
   readonly maxBacklog: number;
+  readonly hasToken?: true;
   readonly backlog: number;
   readonly dropped: number;
   /** When the oldest event of the backlog happened. */
@@ -65,8 +66,8 @@ export interface ProtectionCommands {
       bypassesGovernance?: boolean;
     },
   ): Empty;
-  /** One of the same name is changed, and keeps its backlog. */
-  putWebhook(args: { webhook: Webhook }): Empty;
+  /** One of the same name is changed, and keeps its backlog. `keepsToken` is from level 3. */
+  putWebhook(args: { webhook: Webhook; keepsToken?: boolean }): Empty;
   /** Fails with `PreconditionFailed` while events wait, unless they are to be dropped. */
   removeWebhook(args: { name: string; dropsBacklog?: boolean }): { dropped: number };
   /** Takes events out of a backlog, and counts them as dropped. From level 3. */

@@ -2,7 +2,10 @@
 import {
   aclOf,
   anyoneMayRead,
+  CANNED_ACLS,
   fullControlOf,
+  GROUP_URIS,
+  type Group,
   isPlainAcl,
   isPublicGrant,
   type WithAcl,
@@ -27,39 +30,18 @@ import { objectOf, versionHeaders } from './object-headers.js';
 const MAX_DOCUMENT_BYTES = 64 * 1024;
 const MAX_GRANTS = 100;
 
-type Group = NonNullable<Grant['group']>;
-const GROUPS: Readonly<Record<Group, string>> = {
-  AllUsers: 'http://acs.amazonaws.com/groups/global/AllUsers',
-  AuthenticatedUsers: 'http://acs.amazonaws.com/groups/global/AuthenticatedUsers',
-  LogDelivery: 'http://acs.amazonaws.com/groups/s3/LogDelivery',
-};
 const PERMISSIONS = ['READ', 'WRITE', 'READ_ACP', 'WRITE_ACP', 'FULL_CONTROL'] as const;
 const headerOf = (permission: Permission): string =>
   `x-amz-grant-${permission.toLowerCase().replace('_', '-')}`;
 export const GRANT_HEADERS: readonly string[] = PERMISSIONS.map(headerOf);
 
-const toGroup = (group: Group, ...permissions: Permission[]): Grant[] =>
-  permissions.map((permission) => ({ group, permission }));
-
-/** What each canned ACL grants besides the owner's full control. */
-const CANNED = new Map<string, (bucketOwner: string) => Grant[]>([
-  ['private', () => []],
-  ['public-read', () => toGroup('AllUsers', 'READ')],
-  ['public-read-write', () => toGroup('AllUsers', 'READ', 'WRITE')],
-  ['authenticated-read', () => toGroup('AuthenticatedUsers', 'READ')],
-  ['aws-exec-read', () => []],
-  ['bucket-owner-read', (user) => [{ user, permission: 'READ' }]],
-  ['bucket-owner-full-control', (user) => [fullControlOf(user)]],
-  ['log-delivery-write', () => toGroup('LogDelivery', 'WRITE', 'READ_ACP')],
-]);
-
 export type StoredAcl = Pick<KeyAttributes, 'grants'> & { readonly isPublic: boolean };
 
 function grantee(kind: string, value: string, permission: Permission): Grant {
   if (kind !== 'uri') return { user: value, permission };
-  const [group] = Object.entries(GROUPS).find(([, uri]) => uri === value) ?? [];
+  const [group] = Object.entries(GROUP_URIS).find(([, uri]) => uri === value) ?? [];
   if (group !== undefined) return { group: group as Group, permission };
-  throw invalidArgument('URI', `The groups are ${Object.values(GROUPS).join(', ')}.`);
+  throw invalidArgument('URI', `The groups are ${Object.values(GROUP_URIS).join(', ')}.`);
 }
 
 /** The grants that the headers ask for. Undefined if they say nothing. */
@@ -79,9 +61,9 @@ function grantsOfHeaders(
   const canned = headers.get('x-amz-acl');
   if (canned === undefined) return listed.length > 0 ? listed : undefined;
   if (listed.length > 0) throw new S3Error('InvalidRequest', 'Send either a canned ACL or grants.');
-  const others = CANNED.get(canned)?.(bucketOwner).filter(({ user }) => user !== owner);
+  const others = CANNED_ACLS.get(canned)?.(bucketOwner).filter(({ user }) => user !== owner);
   if (others !== undefined) return [...others, fullControlOf(owner)];
-  throw invalidArgument('x-amz-acl', `The canned ACLs are ${[...CANNED.keys()].join(', ')}.`);
+  throw invalidArgument('x-amz-acl', `The canned ACLs are ${[...CANNED_ACLS.keys()].join(', ')}.`);
 }
 
 function grantOfXml({ Grantee, Permission }: ValueOf<typeof GRANT>): Grant {
@@ -156,7 +138,9 @@ export async function aclOfNewObject(call: BucketCall, headers: Headers, subject
 function grantXml({ user, group, permission }: Grant): string {
   const type = group === undefined ? 'CanonicalUser' : 'Group';
   const attributes = `xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="${type}"`;
-  const name = group ? leaf('URI', GROUPS[group]) : leaf('ID', user) + leaf('DisplayName', user);
+  const name = group
+    ? leaf('URI', GROUP_URIS[group])
+    : leaf('ID', user) + leaf('DisplayName', user);
   return element(
     'Grant',
     `<Grantee ${attributes}>${name}</Grantee>`,
@@ -177,12 +161,13 @@ function headersOfGrants(grants: readonly Grant[], owner: string, bucketOwner: s
       .sort()
       .join();
   const others = grants.filter(({ user }) => user !== owner);
-  const [canned] = [...CANNED].find(([, of]) => textOf(of(bucketOwner)) === textOf(others)) ?? [];
+  const [canned] =
+    [...CANNED_ACLS].find(([, of]) => textOf(of(bucketOwner)) === textOf(others)) ?? [];
   const headers = new Map(canned === undefined ? [] : [['x-amz-acl', canned]]);
   // What the owner grants to the owner gives nobody a new right.
   for (const { user, group, permission } of others) {
     const name = headerOf(permission);
-    const item = group === undefined ? `id=${user}` : `uri=${GROUPS[group]}`;
+    const item = group === undefined ? `id=${user}` : `uri=${GROUP_URIS[group]}`;
     headers.set(name, headers.has(name) ? `${headers.get(name)},${item}` : item);
   }
   return headers;
