@@ -244,7 +244,7 @@ test('a single node refuses a corrupt or missing database, and destroys nothing'
   const blocks = filesOf(join(directory, 'blocks'));
   for (const [path, next] of [
     ['om/db', /No other member can supply a copy/],
-    ['datanode/index', /move this node's directory and disks aside/],
+    ['datanode/index', /run `kontiki-objectstore restore` .* deletes nothing/],
   ] as const) {
     const database = join(directory, path);
     cpSync(database, `${database}-good`, { recursive: true });
