@@ -150,6 +150,11 @@ const OUT_OF_REACH: readonly Exception[] = [
     test: ['scm/manager.test.ts', 'returns without the last block'],
   },
   {
+    mutant: 'rule a write is repeated after its fsync',
+    reason: 'It needs a failed fsync, a restart and the same commit again, before the close.',
+    test: ['datanode/pack-damage.test.ts', 'takes no write after a failed fsync'],
+  },
+  {
     mutant: 'rule a tombstone covers',
     reason: 'It needs a restored SCM that deletes a container while a later replica is away.',
     test: ['scm/review/deletion-guards.test.ts', 'a tombstone covers'],

@@ -26,7 +26,7 @@ const SMALL: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'db/executor.ts': { PERIOD_MS: 10_000 },
   'db/state-digest.ts': { STEP_ROWS: 30 },
   'node/recovery/seed.ts': { PAGE_ROWS: 7 },
-  'om/leader/event-delivery.ts': { EVENTS_PER_ROUND: 3 },
+  'om/leader/event-delivery.ts': { EVENTS_PER_TICK: 3 },
   'om/leader/lifecycle-sweep.ts': { BUCKETS_PER_PAGE: 2 },
   'om/leader/maintenance.ts': { MAX_BLOCKS_PER_PURGE: 5 },
   'om/locked-out.ts': { PAGE_ROWS: 2 },

@@ -68,13 +68,6 @@ export const PACK_OCCASIONS: readonly Occasion[] = [
     shape: THREE,
   },
   {
-    title: /^rule a write is repeated/,
-    faults: thrice('failed disk in a compaction'),
-    gapMs: 2500,
-    afterMs: 8000,
-    shape: { ...ONE, ...BUSY, containerBlocks: 30, syncWrites: true },
-  },
-  {
     title: /^sync .* verify:/,
     faults: thrice('kill after a write'),
     shape: { ...ONE, syncWrites: false, largePercent: 50 },

@@ -1,6 +1,7 @@
 /** The rules of a freeze, a repair and the backups (O-28 to O-30). */
 import { posix } from 'node:path';
 import type { BlockId } from '#src/index.js';
+import { UPDATE_FOLDER } from '#src/node/mirror/trees.js';
 import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
@@ -103,6 +104,12 @@ export function frozenBackups(run: Run): Observer {
   };
 }
 
+/** After a crash, a copy of the metadata takes the files of the best one (spec: O-86). */
+function isBeingReconciled(volume: Volume, path: string): boolean {
+  const [place] = path.split(/\/(?:om|scm|datanode|s3|update)\//);
+  return volume.tree.find(`${place}/${UPDATE_FOLDER}`) !== undefined;
+}
+
 /** A backup is durable before it has its name or replaces one. A restore deletes nothing. */
 export function backups(run: Run): Observer {
   const NAME = 'backups';
@@ -122,7 +129,8 @@ export function backups(run: Run): Observer {
       run.fail(NAME, `${machine.host} stores ${to} in a folder that is not durable`);
     },
     onRemoval({ machine, volume, path }) {
-      if (machine.runsCommand && !/\.staged\/|\/(db|index)\/|\.(json|lock|tmp)$/.test(path)) {
+      const isScratch = /\.staged\/|\/(db|index)\/|\.(json|lock|tmp)$/.test(path);
+      if (machine.runsCommand && !isScratch && !isBeingReconciled(volume, path)) {
         run.fail(NAME, `a restore on ${machine.host} removes ${path}`);
       }
       const [, number, kind, cluster = ''] = BACKUP.exec(posix.basename(path)) ?? [];

@@ -69,6 +69,9 @@ export function checkAclAllowed({ settings }: Bucket, acl: Acl): void {
   if (settings.block?.BlockPublicAcls && isPublicAcl(acl)) refuse('403 AccessDenied');
 }
 
+const givenTags = ({ headers }: BucketCall): Fields =>
+  Object.fromEntries(new URLSearchParams(headers['x-amz-tagging']));
+
 export function checkTags(tags: Fields): void {
   if (Object.keys(tags).length > 10) refuse('400 InvalidTag');
 }
@@ -104,7 +107,7 @@ function lockOf(call: BucketCall): Pick<Description, 'retention' | 'legalHold'> 
 export function describe(call: BucketCall, copiedTags?: Fields): Description {
   const { found, headers } = call;
   const { user, isAdmin, policy } = call.principal!;
-  const tags = copiedTags ?? Object.fromEntries(new URLSearchParams(headers['x-amz-tagging']));
+  const tags = copiedTags ?? givenTags(call);
   checkTags(tags);
   const owner = ownerOf(call);
   const acl = cannedAcl(headers['x-amz-acl'] ?? 'private', owner, found.owner);
@@ -211,11 +214,16 @@ export interface CopySource {
 /** Finds the source of a copy in the request's second read, and checks the conditions on it. */
 export function sourceOf(call: BucketCall) {
   const { bucket: name, key, versionId } = call.meaning as CopySource;
-  const bucket = bucketIn(call.second, name);
-  const version = readObject(bucket, key, versionId);
+  const existing = call.second.get(name);
+  const version = existing && readObject(existing, key, versionId);
   const object = version?.kind === 'object' ? version : undefined;
+  // The decision on the write reads the new tags, and comes before any word on a missing source.
+  const hasTags = call.headers['x-amz-tagging-directive'] === 'REPLACE';
+  if (hasTags && object === undefined) checkTags(givenTags(call));
+  const bucket = bucketIn(call.second, name);
   const subject = { bucket, key, object };
   authorizeRead(call, actionOn('GetObject', versionId), subject);
+  if (hasTags) checkTags(givenTags(call));
   if (version && !object && versionId) refuse('400 InvalidRequest');
   if (object === undefined) refuse(versionId ? '404 NoSuchVersion' : '404 NoSuchKey');
   if (isUnmodified(call.headers, object, 'x-amz-copy-source-')) refuse('412 PreconditionFailed');
