@@ -75,6 +75,11 @@ export function parentsOf({ isTree }: Bucket, key: string): string[] {
   return isTree ? [...key.matchAll(/\//g)].map(({ index }) => key.slice(0, index)) : [];
 }
 
+export function parentIdOf(bucket: Bucket, key: string): number | undefined {
+  const parent = parentsOf(bucket, key).at(-1);
+  return parent === undefined ? undefined : currentOf(bucket, parent)?.id;
+}
+
 export const isBelow = (key: string, directory: string): boolean => key.startsWith(`${directory}/`);
 
 export function checkWritable(bucket: Bucket, key: string): void {
@@ -174,7 +179,8 @@ export class Change {
       untilMs: until.setUTCFullYear(until.getUTCFullYear() + years),
     };
     const retention = fresh.retention ?? (byDefault || undefined);
-    const version = { ...fresh, id: bucket.written.length + 1, versionId, timeMs, retention };
+    const ids = { id: bucket.written.length + 1, parentId: parentIdOf(bucket, fresh.key) };
+    const version = { ...fresh, ...ids, versionId, timeMs, retention };
     const replaced = findVersion(bucket, fresh.key, versionId);
     bucket.versions = [version, ...bucket.versions.filter((one) => one !== replaced)];
     bucket.written = [version, ...bucket.written];

@@ -16,6 +16,7 @@ import {
   checkWritable,
   type Deletion,
   isBelow,
+  parentIdOf,
   parentsOf,
   withoutContent,
 } from './change.js';
@@ -129,7 +130,8 @@ function rename(change: Change, bucket: Bucket, key: string, to: string, overwri
   }
   for (const one of bucket.versions) {
     if (one !== moved && !(isDirectory && isBelow(one.key, key))) continue;
-    change.update(bucket, one, { key: to + one.key.slice(key.length) });
+    const parentId = one === moved ? parentIdOf(bucket, to) : one.parentId;
+    change.update(bucket, one, { key: to + one.key.slice(key.length), parentId });
   }
   change.disturb(bucket, to);
   change.tell(bucket, 'ObjectCreated:Copy', { ...moved, key: to });

@@ -60,6 +60,8 @@ export interface NewVersion extends Description, Content {
 export interface Version extends NewVersion {
   /** Counts the writes to its bucket, from 1. A rename and a change of tags keep it. */
   readonly id: number;
+  /** In a tree, the id of the directory that it is in. */
+  readonly parentId?: number | undefined;
   readonly versionId: string;
   readonly timeMs: number;
 }
@@ -238,7 +240,8 @@ export function laterOf(bucket: Bucket, old: Version) {
     bucket.isTree ? key.slice(key.lastIndexOf('/') + 1) : key;
   // A rename of a directory leaves the rows of its files in place, and one of a file does not.
   const last = bucket.updated?.find(
-    ({ id, key }) => id === old.id && nameOf(key) === nameOf(old.key),
+    ({ id, key, parentId }) =>
+      id === old.id && parentId === old.parentId && nameOf(key) === nameOf(old.key),
   );
   const current = currentOf(bucket, old.key);
   const same = bucket.versions.find(({ id, key }) => id === old.id && key === old.key);
