@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   actionOn,
   authorize,
+  authorizeEarly,
   authorizeRead,
   cannedAcl,
   isPublicAcl,
@@ -217,13 +218,14 @@ export function sourceOf(call: BucketCall) {
   const existing = call.second.get(name);
   const version = existing && readObject(existing, key, versionId);
   const object = version?.kind === 'object' ? version : undefined;
+  const action = actionOn('GetObject', versionId);
+  if (object !== undefined) authorizeRead(call, action, { bucket: existing!, key, object });
   // The decision on the write reads the new tags, and comes before any word on a missing source.
-  const hasTags = call.headers['x-amz-tagging-directive'] === 'REPLACE';
-  if (hasTags && object === undefined) checkTags(givenTags(call));
+  if (call.headers['x-amz-tagging-directive'] === 'REPLACE') checkTags(givenTags(call));
+  authorize(call, 'PutObject');
   const bucket = bucketIn(call.second, name);
   const subject = { bucket, key, object };
-  authorizeRead(call, actionOn('GetObject', versionId), subject);
-  if (hasTags) checkTags(givenTags(call));
+  if (object === undefined) authorizeRead(call, action, subject);
   if (version && !object && versionId) refuse('400 InvalidRequest');
   if (object === undefined) refuse(versionId ? '404 NoSuchVersion' : '404 NoSuchKey');
   if (isUnmodified(call.headers, object, 'x-amz-copy-source-')) refuse('412 PreconditionFailed');
@@ -264,7 +266,7 @@ function describeCopy(call: BucketCall, source: Source, isItself: boolean): Desc
 /** A copy that is encrypted like its source keeps its ETag and parts. Any other is a new upload. */
 function copyObject(call: BucketCall): Plan {
   const { found, key } = call;
-  authorize(call, 'PutObject');
+  authorizeEarly(call, 'PutObject');
   const source = sourceOf(call);
   const { object } = source;
   const { bytes } = object;
