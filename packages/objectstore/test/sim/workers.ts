@@ -1,10 +1,14 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
+import { getPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import type { Order, Report } from './seed-process.js';
 
-/** Far more than the longest run on a loaded machine. */
-const ENDLESS_MS = 600_000;
+/**
+ * Far more than the longest run on a loaded machine. At a low priority a run gets only what other
+ * processes leave, which can be next to nothing for many minutes.
+ */
+const ENDLESS_MS = getPriority() > 0 ? 3_600_000 : 600_000;
 const PROGRAM = fileURLToPath(new URL('./seed-process.js', import.meta.url));
 
 /** As in the library's simulator: less inlining shortens the warm-up of Node 20. */
