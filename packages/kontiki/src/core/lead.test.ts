@@ -149,6 +149,25 @@ test('H-5: a leader without replies steps down on its own timer, whatever else i
   assert.equal(single.engine.leaderId, undefined);
 });
 
+test('a pause that begins just after a tick does not count against the followers', () => {
+  const single = leader({ rpcTimeoutMinMs: 1000, rpcTimeoutMaxMs: 1100 });
+  const tickAfter = (ms: number) => {
+    single.nowMs += ms;
+    single.engine.tick(single.nowMs);
+  };
+  tickAfter(500);
+  tickAfter(350);
+  single.replicate('n2');
+  // The follower is silent for 650 ms while the leader runs.
+  tickAfter(150);
+  tickAfter(500);
+  // After a pause of 800 ms the next tick is only 300 ms late.
+  tickAfter(800);
+  assert.equal(single.engine.role, RaftPeerRole.LEADER);
+  tickAfter(500);
+  assert.equal(single.engine.role, RaftPeerRole.FOLLOWER);
+});
+
 test('E-4: after a lost majority there is no candidacy for the wait time', () => {
   const single = leader();
   single.nowMs += 150;

@@ -211,7 +211,8 @@ export function leaderDeadlineMs(leader: LeaderState): number {
 
 function noteStall(s: CoreState, leader: LeaderState, lateMs: number): void {
   if (lateMs <= s.config.rpcTimeoutMinMs / 4) return;
-  leader.stallMs = lateMs;
+  // The pause may have begun right after the previous tick, and not only when this one was due.
+  leader.stallMs = lateMs + tickIntervalMs(s);
   leader.stallEndMs = s.nowMs;
   leader.flushes.sinceMs += lateMs;
   // The pause does not count against a peer that is being staged.

@@ -39,7 +39,7 @@ export class LeaderState {
   /** TimeoutNow was sent, so there is no lease for the rest of this term. */
   hasSentTimeoutNow = false;
   change: PendingChange | undefined;
-  /** Length and end of the last detected pause of this process. */
+  /** The greatest possible length, and the end, of the last detected pause of this process. */
   stallMs = 0;
   stallEndMs = Number.NEGATIVE_INFINITY;
   /** Detects that the leader's own flush index has stalled. */
