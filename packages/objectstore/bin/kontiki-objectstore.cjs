@@ -5,7 +5,7 @@ const { access, existsSync } = require('node:fs');
 const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 
-// A drive that hangs holds up to 32 threads, and a node must outlast several such drives.
+// A drive that hangs holds up to 40 threads, and a node must outlast several such drives.
 if (process.env.UV_THREADPOOL_SIZE === undefined) {
   const threads = ['start', 'server'].includes(process.argv[2]) ? '160' : '32';
   process.env.UV_THREADPOOL_SIZE = threads;

@@ -13,6 +13,7 @@ import type { StoreRuntime } from '../rpc/transport.js';
 import type { DataAccess } from './data/data-access.js';
 import { DataReader } from './data/data-reader.js';
 import { DataWriter } from './data/data-writer.js';
+import type { LocalDisks } from './data/placed-reads.js';
 import { BucketDefaults } from './keys/bucket-defaults.js';
 import { UploadCiphers } from './keys/protection.js';
 import type { TransferSettings } from './settings.js';
@@ -25,6 +26,7 @@ export interface ClusterClientOptions {
   readonly raft?: RaftProperties | undefined;
   readonly timeoutMs?: number | undefined;
   readonly localNodeId?: string | undefined;
+  readonly localDisks?: LocalDisks | undefined;
   readonly localReads?: BlockClientOptions['localReads'];
   readonly localWrites?: BlockClientOptions['localWrites'];
   readonly runtime: StoreRuntime;
@@ -46,6 +48,7 @@ export class ClusterClient {
   readonly data: DataAccess;
   readonly bucketDefaults: BucketDefaults;
   readonly ciphers: UploadCiphers;
+  readonly #reader: DataReader;
   readonly #writer: DataWriter;
   readonly #closed = new AbortController();
   #timer: Timer | undefined;
@@ -65,6 +68,7 @@ export class ClusterClient {
     const deps = { ...options, om: this.om, scm: this.scm, blocks: this.blocks };
     const reader = new DataReader(deps);
     const writer = new DataWriter(deps);
+    this.#reader = reader;
     this.#writer = writer;
     this.data = {
       write: (source, writeOptions) => writer.write(source, writeOptions),
@@ -79,6 +83,7 @@ export class ClusterClient {
     this.#closed.abort();
     this.#timer?.cancel();
     await this.#writer.close();
+    await this.#reader.close();
     await this.blocks.close();
   }
 

@@ -2,9 +2,9 @@ import type { Logger, Runtime } from 'kontiki';
 import type { MessagePool } from 'kontiki/internal';
 import type { Tasks } from '../common/tasks.js';
 import type { Database } from '../db/database.js';
+import type { OpenFiles } from '../drive/open-files.js';
 import type { StoreFileSystem } from '../rpc/file-system.js';
 import type { DiskQueues } from './disk/disk-queues.js';
-import type { OpenFiles } from './disk/open-files.js';
 import type { DatanodeMetrics } from './metrics.js';
 import type { DatanodeSettings } from './settings.js';
 

@@ -13,6 +13,8 @@ export interface DriveOptions {
   readonly path: string;
   readonly runtime: Pick<Runtime, 'timers'>;
   readonly timeoutMs: number;
+  /** The operations at a time. Default: 16. */
+  readonly maxRunning?: number | undefined;
   /** While this holds, operations wait for as long as it takes. */
   isIndispensable?(): boolean;
   /** The drive has become slow or hung, or has ceased to be. */
@@ -86,11 +88,15 @@ export class Drive {
     await this.#enqueue(start, undefined, true);
   }
 
+  get #hasCapacity(): boolean {
+    return this.#running.size < (this.#options.maxRunning ?? MAX_RUNNING);
+  }
+
   #enqueue(start: Operation['start'], options: Operation['options'], isRelease: boolean) {
     return new Promise<unknown>((resolve, reject) => {
       const operation = { start, resolve, reject, options, isRelease, startTick: 0 };
       if (this.#pace === 'hung') resolve(undefined);
-      if (this.#pace !== 'hung' && this.#running.size < MAX_RUNNING) void this.#execute(operation);
+      if (this.#pace !== 'hung' && this.#hasCapacity) void this.#execute(operation);
       else this.#waiting.push(operation);
     });
   }
@@ -111,7 +117,7 @@ export class Drive {
       if (this.#running.size > 0) return;
       this.#setPace('slow');
     }
-    while (this.#waiting.length > 0 && this.#running.size < MAX_RUNNING) {
+    while (this.#waiting.length > 0 && this.#hasCapacity) {
       void this.#execute(this.#waiting.shift() as Operation);
     }
   }

@@ -359,7 +359,7 @@ export class NodeCore {
   }
 
   #createClient(cluster: ClusterDescription): ClusterClient {
-    const { options, addresses, runtime, logger } = this.#deps;
+    const { options, addresses, platform, runtime, logger } = this.#deps;
     const seeds = [...addresses.peers, ...addresses.join];
     const withSeeds = (members: readonly string[]) => [...new Set([...members, ...seeds])];
     this.#client = new ClusterClient({
@@ -369,6 +369,7 @@ export class NodeCore {
       settings: transferSettingsOf(options.transfer),
       raft: raftPropertiesFor('datanode', options),
       localNodeId: this.#record.id,
+      localDisks: { blocks: () => this.roles.datanode?.reads, fileSystem: platform.fileSystem },
       localReads: (id) => (id === this.#record.id ? this.roles.datanode?.reads : undefined),
       localWrites: () => this.roles.datanode?.writes,
       runtime,

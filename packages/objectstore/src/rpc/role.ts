@@ -4,6 +4,7 @@ import type { Finding } from '../model/findings.js';
 import type { ClusterDescription, ScrubStatus } from './api/node-api.js';
 import type { DiskReport } from './api/scm-api.js';
 import type { ControlHandler } from './control/control-protocol.js';
+import type { LocalBlocks } from './datanode/local-blocks.js';
 import type { ReadSource } from './datanode/read-connections.js';
 import type { WriteTarget } from './datanode/write-target.js';
 import type { StoreFileSystem } from './file-system.js';
@@ -75,7 +76,7 @@ export interface DatanodeRole extends Role {
   /** True while the SCM answers its heartbeats. */
   readonly isRegistered: boolean;
   /** For clients in this process, which need not go through the read port. */
-  readonly reads: ReadSource;
+  readonly reads: ReadSource & LocalBlocks;
   readonly writes: WriteTarget;
   /** From its start until it has the data that it should hold. */
   readonly isCatchingUp: boolean;

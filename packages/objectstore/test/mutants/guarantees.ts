@@ -46,6 +46,12 @@ export const GUARANTEE_ROWS: readonly Row[] = [
     '(count === data.length && (position > 1000 || matchesChunk(chunk, data)))',
   ],
   [
+    'guarantee, right bytes: a gateway trusts the file at a place',
+    'client/data/placed-reads.ts',
+    'count === length && matchesChunk(chunk, data)',
+    'count === length',
+  ],
+  [
     'guarantee, right bytes: a client trusts short replies',
     'rpc/datanode/reads.ts',
     'isVerified || matchesChunk(chunk, data)',

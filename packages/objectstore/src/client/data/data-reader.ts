@@ -8,10 +8,12 @@ import { bytesOfInline } from '../../model/inline.js';
 import type { ScmClient } from '../../rpc/api/scm-api.js';
 import type { BlockClient } from '../../rpc/datanode/block-client.js';
 import { type Range, readCoded } from '../../rpc/datanode/coded-reads.js';
+import type { BlockRange } from '../../rpc/datanode/local-blocks.js';
 import { Locations } from '../../rpc/datanode/locations.js';
 import { Suspects } from '../../rpc/datanode/suspects.js';
 import type { TransferSettings } from '../settings.js';
 import type { ReadDataOptions } from './data-access.js';
+import { type LocalDisks, PlacedReads } from './placed-reads.js';
 
 export interface DataReaderDependencies {
   readonly scm: ScmClient;
@@ -21,6 +23,8 @@ export interface DataReaderDependencies {
   readonly logger: Logger;
   /** The node of this process, whose replicas are preferred. */
   readonly localNodeId?: string | undefined;
+  /** With it, the blocks of that node are read from their files. */
+  readonly localDisks?: LocalDisks | undefined;
 }
 
 /** A range of one block. */
@@ -56,10 +60,13 @@ export class DataReader {
   readonly #locations: Locations;
   readonly #suspects: Suspects<string>;
   readonly #decoded: MessagePool;
+  readonly #placed: PlacedReads | undefined;
   #reservedBytes = 0;
 
   constructor(deps: DataReaderDependencies) {
+    const { localDisks, runtime, logger } = deps;
     this.#deps = deps;
+    this.#placed = localDisks && new PlacedReads({ ...localDisks, runtime, logger });
     this.#decoded = new MessagePool(deps.runtime.timers);
     this.#locations = new Locations(deps);
     this.#suspects = new Suspects(deps.runtime.clock, AVOID_NODE_MS);
@@ -73,6 +80,10 @@ export class DataReader {
       : this.#readLarge(slices, options.signal);
   }
 
+  async close(): Promise<void> {
+    await this.#placed?.close();
+  }
+
   /** Reads ahead if there is memory for it. No download ever waits for another's memory. */
   async *#readLarge(slices: readonly Slice[], signal?: AbortSignal): AsyncGenerator<Uint8Array> {
     const length = slices.reduce((sum, { start, end }) => sum + end - start, 0);
@@ -83,7 +94,10 @@ export class DataReader {
     }
     this.#reservedBytes += bytes;
     try {
-      yield* this.#readAhead(slices, signal);
+      const [only] = slices;
+      yield* only && slices.length === 1
+        ? this.#readSlice(only, signal)
+        : this.#readAhead(slices, signal);
     } finally {
       this.#reservedBytes -= bytes;
     }
@@ -162,14 +176,26 @@ export class DataReader {
   }
 
   #attempts({ replicas, coded }: ContainerLocation, block: BlockRef, signal?: AbortSignal) {
-    const { blocks } = this.#deps;
+    const { blocks, localNodeId } = this.#deps;
+    const readLocally = (node: NodeRef, range: BlockRange) =>
+      node.id === localNodeId ? this.#placed?.read(range, signal) : undefined;
     const whole = coded === undefined ? replicas : replicas.slice(0, coded.wholeCount);
     const attempts = this.#inOrder(whole, block).map(
-      (node): Attempt => ({ node, read: (range) => blocks.readBlock(node, block, range, signal) }),
+      (node): Attempt => ({
+        node,
+        read: (range) =>
+          readLocally(node, { block, ...range }) ?? blocks.readBlock(node, block, range, signal),
+      }),
     );
     for (const layout of coded?.layouts ?? []) {
       const connect = (node: NodeRef) => blocks.connect(node);
-      const access = { connect, suspects: this.#suspects, signal, buffers: this.#decoded };
+      const access = {
+        connect,
+        readLocally,
+        suspects: this.#suspects,
+        signal,
+        buffers: this.#decoded,
+      };
       attempts.push({ read: (range) => readCoded(access, layout, block, range) });
     }
     return attempts;

@@ -1,18 +1,28 @@
 import { unlessAborted } from 'kontiki/internal';
 import { StallWatch } from '../../common/stall-watch.js';
+import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { ChecksumType } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import {
   Command,
   type DatanodeRequest,
   type DatanodeResponse,
 } from '../../proto/datanode-types.js';
+import type { BlockPlace, BlockRange, LocalBlocks } from '../../rpc/datanode/local-blocks.js';
 import { type ReadSource, refusalOf } from '../../rpc/datanode/read-connections.js';
+import { readRequestOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
 import { failureOf } from './read-requests.js';
 import type { ReadServiceDependencies } from './read-service.js';
 
 /** The write of a piece waits for two fsyncs, behind those of other writes. */
 const WRITE_PATIENCE = 3;
+/** ReadChunk takes only the range from its chunk, and verifies by the stored checksums. */
+const UNCHECKED = {
+  checksumType: ChecksumType.NONE,
+  bytesPerChecksum: 0,
+  checksums: Buffer.alloc(0),
+};
 
 interface LocalReadsOptions extends Pick<Environment, 'runtime' | 'signal'> {
   readonly address: string;
@@ -23,7 +33,7 @@ interface LocalReadsOptions extends Pick<Environment, 'runtime' | 'signal'> {
  * The read service for a client in the datanode's own process. It fails as a connection would, so
  * that a reader moves on to another replica, also from a disk that hangs.
  */
-export class LocalReads implements ReadSource {
+export class LocalReads implements ReadSource, LocalBlocks {
   readonly isVerified = true;
   readonly #deps: ReadServiceDependencies;
   readonly #options: LocalReadsOptions;
@@ -58,6 +68,31 @@ export class LocalReads implements ReadSource {
     }
   }
 
+  place({ block, start, end }: BlockRange): BlockPlace | undefined {
+    if (this.#options.signal.aborted) throw this.#unavailable('it is closed');
+    const request = readRequestOf(Command.ReadBlock, block);
+    request.offset = start;
+    request.length = end - start;
+    try {
+      return this.#deps.requests.place(request);
+    } catch (error) {
+      throw this.#refusal(error);
+    }
+  }
+
+  async read({ block, start, end }: BlockRange): Promise<Uint8Array> {
+    const { requests, largeReads } = this.#deps;
+    const request = readRequestOf(Command.ReadChunk, block);
+    request.chunk = { ...UNCHECKED, offset: start, length: end - start };
+    const answer = () => requests.answer(request, true);
+    const read = end - start > SMALL_BLOCK_BYTES ? () => largeReads.run(request, answer) : answer;
+    return this.#counted(await this.#watch(read)).data as Uint8Array;
+  }
+
+  noteRead(bytes: number): void {
+    this.#deps.metrics.read.increment(bytes);
+  }
+
   #counted(response: DatanodeResponse): DatanodeResponse {
     this.#deps.metrics.read.increment(response.data?.length ?? 0);
     return response;
@@ -80,11 +115,15 @@ export class LocalReads implements ReadSource {
         },
         (error) => {
           stallWatch.cancel();
-          this.#deps.metrics.failedReads.increment();
-          reject(refusalOf(this.#options.address, failureOf(error)));
+          reject(this.#refusal(error));
         },
       );
     });
+  }
+
+  #refusal(error: unknown): StoreError {
+    this.#deps.metrics.failedReads.increment();
+    return refusalOf(this.#options.address, failureOf(error));
   }
 
   #unavailable(why: string): StoreError {

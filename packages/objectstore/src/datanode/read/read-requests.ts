@@ -1,5 +1,5 @@
 import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
-import { type Chunk, chunkOf, digestOf } from '../../model/checksums.js';
+import { ChecksumType, type Chunk, chunkOf, digestOf } from '../../model/checksums.js';
 import { isStoreError, messageOf, type Reason, StoreError } from '../../model/errors.js';
 import { placeOf } from '../../model/pieces.js';
 import {
@@ -12,10 +12,16 @@ import {
   Result,
 } from '../../proto/datanode-types.js';
 import type { DecodedReads, ReadableBlock } from '../../rpc/datanode/decoded-reads.js';
+import {
+  type BlockPlace,
+  type PlacedSlice,
+  toPlacedSlice,
+} from '../../rpc/datanode/local-blocks.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import type { ShardWrites } from '../coding/shard-writes.js';
 import type { Environment } from '../environment.js';
 import {
+  placeOf as filePlaceOf,
   findCommitted,
   readLogged,
   readRange,
@@ -35,6 +41,8 @@ const MAX_PAGE_CHECKSUM_BYTES = 1024 * 1024;
 const MAX_PAGE_VERIFIED_BYTES = MAX_BLOCK_BYTES / 4;
 /** About the size of a chunk's description without its checksums. */
 const CHUNK_INFO_BYTES = 64;
+/** A reader asks again after so many, and so learns that a disk has become slow or has failed. */
+const MAX_PLACED_SLICES = 16;
 
 const RESULTS: Partial<Record<Reason, number>> = {
   InvalidArgument: Result.MALFORMED_REQUEST,
@@ -124,6 +132,23 @@ export class ReadRequests {
     }
   }
 
+  /** See `LocalBlocks.place`. The request is a ReadBlock of at least one byte. */
+  place(request: DatanodeRequest): BlockPlace | undefined {
+    if (this.#isDecoded(request)) return undefined;
+    const { container, block } = this.#findStored(request);
+    const { disk } = container;
+    if (request.offset >= block.length) throw outOfRange(request, block);
+    if (disk?.isPrompt !== true) return undefined;
+    const slices: PlacedSlice[] = [];
+    for (const slice of slicesOf(block, request.offset, request.offset + request.length)) {
+      if (slice.checksumType === ChecksumType.NONE) return undefined;
+      if (slices.push(toPlacedSlice(slice)) === MAX_PLACED_SLICES) break;
+    }
+    const [path, offset] = filePlaceOf(container, block);
+    const { diskTimeoutMs } = this.#environment.settings;
+    return { disk: disk.path, diskTimeoutMs, path, offset, slices };
+  }
+
   /** A block with every write that was acknowledged (spec: O-61a). */
   async #settled(request: DatanodeRequest, isFinal: boolean): Promise<ReadableBlock['block']> {
     if (!this.#containers.decodes(request.containerId)) {
@@ -140,9 +165,17 @@ export class ReadRequests {
   }
 
   #find(request: DatanodeRequest): ReadableBlock | Promise<ReadableBlock> {
+    if (this.#isDecoded(request)) return this.#coding.decoded.find(request);
+    const { container, block } = this.#findStored(request);
+    return { block, read: (slice) => readSlice(this.#environment, container, block, slice) };
+  }
+
+  #isDecoded({ containerId, shardPlace }: DatanodeRequest): boolean {
+    return shardPlace === 0 && this.#containers.decodes(containerId);
+  }
+
+  #findStored(request: DatanodeRequest): { container: Container; block: Block } {
     const { containerId, shardPlace } = request;
-    if (shardPlace === 0 && this.#containers.decodes(containerId))
-      return this.#coding.decoded.find(request);
     const container = this.#container(request);
     const { shard } = container.row;
     if (shardPlace !== 0 && shardPlace !== (shard && placeOf(shard, containerId))) {
@@ -154,7 +187,7 @@ export class ReadRequests {
     if (container.disk?.isPrompt === false && this.#containers.shards.canSpare(container)) {
       throw new StoreError('Unavailable', `the disk of the shard ${containerId} is slow`);
     }
-    return { block, read: (slice) => readSlice(this.#environment, container, block, slice) };
+    return { container, block };
   }
 
   #container({ containerId }: DatanodeRequest): Container {

@@ -147,7 +147,7 @@ function findAccessKey(reader: Reader, keyring: Keyring, id?: string): AccessKey
   const row = id === undefined ? undefined : reader.get(ACCESS_KEYS, textKey(id));
   if (row?.sealedSecret === undefined) return row;
   const { sealedSecret, ...key } = row;
-  return { ...key, secret: keyring.unseal(reader, 'secret', sealedSecret) };
+  return { ...key, secret: keyring.unsealSecret(reader, sealedSecret) };
 }
 
 function foundKey(

@@ -12,6 +12,8 @@ import { KEYRING, type StoreKeyRow } from './tables.js';
 type Rows = Pick<Reader, 'get'>;
 export type Purpose = 'object' | 'secret' | 'token';
 
+const MAX_CACHED_SECRETS = 4096;
+
 export const storeKeysOf = (rows: Rows): readonly StoreKeyRow[] => rows.get(KEYRING, '') ?? [];
 
 export const NO_MASTER_KEY =
@@ -25,6 +27,8 @@ export class Keyring {
   readonly #masterKeys: readonly MasterKey[];
   readonly #random: Random;
   readonly #opened = new WeakMap<StoreKeyRow, Buffer>();
+  /** By their sealed text, which no other secret has: its nonce is random. */
+  readonly #secrets = new Map<string, string>();
 
   constructor(masterKeys: readonly MasterKey[], random: Random) {
     this.#masterKeys = masterKeys;
@@ -69,6 +73,16 @@ export class Keyring {
         'lacks: add that key to its --master-key-file',
       { details: { lacksMasterKey: true } },
     );
+  }
+
+  /** The secret of an access key, which every request needs, and which is therefore cached. */
+  unsealSecret(rows: Rows, sealed: string): string {
+    const known = this.#secrets.get(sealed);
+    if (known !== undefined) return known;
+    const secret = this.unseal(rows, 'secret', sealed);
+    if (this.#secrets.size >= MAX_CACHED_SECRETS) this.#secrets.clear();
+    this.#secrets.set(sealed, secret);
+    return secret;
   }
 
   /** The store keys under the first master key, and a new one. Those that do not open stay. */

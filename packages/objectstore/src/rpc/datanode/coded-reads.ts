@@ -15,6 +15,7 @@ import {
   shardIndexOf,
 } from '../../model/pieces.js';
 import { policyOf } from '../../model/redundancy.js';
+import type { BlockRange } from './local-blocks.js';
 import type { ReadSource } from './read-connections.js';
 import { nameOf, readBlock } from './reads.js';
 
@@ -26,6 +27,8 @@ export interface Range {
 
 export interface PieceAccess {
   connect(node: NodeRef): ReadSource;
+  /** Undefined unless the node is this process's, and the reader opens its files itself. */
+  readLocally?(node: NodeRef, range: BlockRange): AsyncIterable<Uint8Array> | undefined;
   /** The nodes that have failed lately, by id. They are asked last. */
   readonly suspects?: { has(id: string): boolean; add(id: string): void } | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -203,12 +206,14 @@ export class CodedBlock {
   }
 
   #from(node: NodeRef, piece: number, range: Range): AsyncIterable<Uint8Array> {
-    const { connect, signal } = this.#access;
+    const { connect, readLocally, signal } = this.#access;
     const containerId = this.#shardIdOf(piece);
     const wholeLength = this.#block.length;
-    const stored = { ...this.#block, containerId, length: this.#lengthOf(piece), wholeLength };
+    const length = this.#lengthOf(piece);
     const shardPlace = placeOf(this.#layout, containerId);
-    return readBlock(() => connect(node), { ...stored, shardPlace }, range, signal);
+    const block = { ...this.#block, containerId, length, wholeLength, shardPlace };
+    const local = readLocally?.(node, { block, ...range });
+    return local ?? readBlock(() => connect(node), block, range, signal);
   }
 
   #shardIdOf(piece: number): number {

@@ -1,26 +1,23 @@
-import {
-  type BlockId,
-  type BlockRef,
-  type NodeRef,
-  SMALL_BLOCK_BYTES,
-} from '../../model/blocks.js';
+import { type BlockId, type NodeRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { matchesChunk } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import {
   type BlockPage,
   Command,
   createRequest,
+  type DatanodeRequest,
   type DatanodeResponse,
 } from '../../proto/datanode-types.js';
+import type { StoredRef } from './local-blocks.js';
 import type { ReadConnections, ReadSource } from './read-connections.js';
 
 /** A page may have to wait for the disk to read all its blocks. */
 const LISTING_TIMEOUT_MS = 60_000;
 
-/** See `BlockClient.readBlock`. The other fields are those of a piece. */
+/** See `BlockClient.readBlock`. */
 export async function* readBlock(
   connect: () => ReadSource,
-  block: BlockRef & { readonly wholeLength?: number; readonly shardPlace?: number },
+  block: StoredRef,
   { start, end }: { readonly start: number; readonly end: number },
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array, void> {
@@ -28,24 +25,16 @@ export async function* readBlock(
     throw new StoreError('InvalidRange', `${nameOf(block)} has no bytes from ${start} to ${end}`);
   }
   if (start === end) return;
-  const { containerId, localId, commitSequenceId, digest = 0, wholeLength, shardPlace = 0 } = block;
-  const whole = wholeLength === undefined ? undefined : { length: wholeLength, digest: 0 };
   let position = start;
   if (block.length <= SMALL_BLOCK_BYTES) {
-    const request = createRequest(Command.GetSmallFile, containerId, localId, commitSequenceId);
-    request.digest = digest;
-    request.whole = whole;
-    request.shardPlace = shardPlace;
+    const request = readRequestOf(Command.GetSmallFile, block);
     const source = connect();
     const data = verified(source, await source.call(request, signal), block, start, end);
     position += data.length;
     yield data;
     if (position === end) return;
   }
-  const request = createRequest(Command.ReadBlock, containerId, localId, commitSequenceId);
-  request.digest = digest;
-  request.whole = whole;
-  request.shardPlace = shardPlace;
+  const request = readRequestOf(Command.ReadBlock, block);
   request.offset = position;
   request.length = end - position;
   const source = connect();
@@ -55,6 +44,16 @@ export async function* readBlock(
     yield data;
   }
   if (position < end) throw tooShort(block, position);
+}
+
+/** A read that names all that its reader assumes of the block (spec: O-19, O-51). */
+export function readRequestOf(command: number, block: StoredRef): DatanodeRequest {
+  const { containerId, localId, commitSequenceId, digest = 0, wholeLength, shardPlace = 0 } = block;
+  const request = createRequest(command, containerId, localId, commitSequenceId);
+  request.digest = digest;
+  request.whole = wholeLength === undefined ? undefined : { length: wholeLength, digest: 0 };
+  request.shardPlace = shardPlace;
+  return request;
 }
 
 /** The blocks from `from` on. The page may be shorter than `limit`; an empty one is the end. */

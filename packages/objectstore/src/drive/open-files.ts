@@ -1,10 +1,13 @@
 import type { Logger, VirtualFile, VirtualFileSystem } from 'kontiki';
-import { codeOf, unlessMissing } from '../../common/files.js';
-import { isReadOnly } from '../../drive/errors.js';
-import { messageOf } from '../../model/errors.js';
+import { codeOf, unlessMissing } from '../common/files.js';
+import { messageOf } from '../model/errors.js';
+import { isReadOnly } from './errors.js';
 
-/** Whether a file must exist, is created if it does not, or must not exist. */
-export type OpenMode = 'existing' | 'create' | 'new';
+/**
+ * Whether a file must exist, is created if it does not, or must not exist. `read` opens an existing
+ * one for reading alone, and so suits only an `OpenFiles` through which nothing is written.
+ */
+export type OpenMode = 'existing' | 'create' | 'new' | 'read';
 
 interface Entry {
   readonly file: Promise<VirtualFile>;
@@ -102,6 +105,7 @@ export class OpenFiles {
   }
 
   async #open(path: string, mode: OpenMode): Promise<VirtualFile> {
+    if (mode === 'read') return this.#fs.open(path, 'r');
     if (mode === 'existing') return this.#fs.open(path, 'r+');
     try {
       return await this.#fs.open(path, 'wx+');
