@@ -29,6 +29,7 @@ import { noteChange } from '../state/events.js';
 import { keyInfoOf } from '../state/key-rows.js';
 import { noSuchKey } from '../state/key-writes.js';
 import { MAX_BLOCKS_PER_KEY, quoted } from '../state/limits.js';
+import { noteOverwrite } from '../state/noted-rights.js';
 import { noteMove } from '../state/saved-rows.js';
 import { leaseError, openIdOf } from '../state/synced-rows.js';
 import { type Bucket, ID_LENGTH, KEYS, type KeyRow } from '../state/tables.js';
@@ -77,6 +78,7 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
         if (!args.overwrite) throw keyExists(to.key);
         await checkReplaceable(tx, to.key, to.row, from.row);
         destroy(tx, to, to.row, timeMs);
+        noteOverwrite(tx, to, from.row);
       }
       // A checkpoint that is taken out of the trash and put back must age anew.
       const { stampedMs: _, ...row } = from.row;

@@ -6,7 +6,6 @@ import { StoreError } from '../../model/errors.js';
 import type { KeyAttributes } from '../../model/namespace.js';
 import type { Protection, WriteIntent, WrittenData } from '../../rpc/api/om-api.js';
 import { count } from '../../rpc/control/parse.js';
-import { noteRights } from '../snapshots/later-rights.js';
 import { targetOf } from '../snapshots/paths.js';
 import { commitData, discardData, openKeyOf } from '../state/allocations.js';
 import { requireBucket, requireRevision, withinQuota } from '../state/buckets.js';
@@ -26,6 +25,7 @@ import {
 import type { Keyring } from '../state/keyring.js';
 import { quoted } from '../state/limits.js';
 import { lockedError, protectionOf } from '../state/locks.js';
+import { noteRights } from '../state/noted-rights.js';
 import { updateVersion, versionIdOf } from '../state/versions.js';
 import { compact } from './attributes.js';
 import { makeDirectory } from './directories.js';
@@ -186,7 +186,7 @@ const updateKey: PreparedCommand<'updateKey', undefined> = {
       const attrs = compact({ ...row.attrs, ...(tags && { tags }), ...acl });
       if (acl) checkNotPublic(tx, slot.bucket, attrs);
       updateVersion(tx, slot, { ...row, attrs, modifiedMs });
-      if (level >= 3 && (tags || acl)) noteRights(tx, slot, { ...row, attrs });
+      if (tags || acl) noteRights(tx, slot, { ...row, attrs });
       const change = { key: slot.key, row, by: args, timeMs };
       const tagging = `ObjectTagging:${tags?.length ? 'Put' : 'Delete'}` as const;
       if (tags) noteChange(tx, slot.bucket, { ...change, name: tagging });

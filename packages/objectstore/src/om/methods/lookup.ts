@@ -125,8 +125,9 @@ function findObject(
   const describe = (row: KeyRow | undefined) => {
     if (row === undefined) return undefined;
     const found = foundKey(reader, keyring, target.prefix + slot.key, row, args);
-    if (target.prefix === '') return found;
-    return { ...found, laterTags: laterTagsOf(laterRightsOf(reader, bucket, slot, row.id)) };
+    if (target.snapshotId === undefined) return found;
+    const later = laterRightsOf(reader, bucket, target.snapshotId, slot, row);
+    return { ...found, laterTags: laterTagsOf(later) };
   };
   const found = findVersion(target.reader, slot, args.versionId);
   return found instanceof Promise ? found.then(describe) : describe(found);

@@ -21,6 +21,7 @@ import { checkParent, findSlot, type Slot } from '../state/entries.js';
 import { noteChange } from '../state/events.js';
 import { withVersion, writeKey } from '../state/key-writes.js';
 import { quoted } from '../state/limits.js';
+import { noteRights } from '../state/noted-rights.js';
 import {
   growFile,
   type SyncedFile,
@@ -121,6 +122,7 @@ export function closeByWriter(
   const file = writableFile(tx, bucket, { key, openId: data.openId as number, timeMs });
   const row = withinQuota(tx, bucket, () => setBlocks(tx, file, data.blocks, timeMs));
   const whole = { ...row, etag: etag ?? row.etag, attrs: compact({ ...row.attrs, ...attrs }) };
+  if (attrs !== undefined) noteRights(tx, file.slot, whole);
   return close(tx, { ...file, row: whole }, args, timeMs);
 }
 

@@ -24,6 +24,8 @@ export interface ReadTarget {
   readonly key: string;
   /** What replies put before keys. Empty in the present. */
   readonly prefix: string;
+  /** Absent in the present. */
+  readonly snapshotId?: number;
 }
 
 /** Fails with `NoSuchSnapshot`. */
@@ -36,6 +38,7 @@ export function targetOf(reader: Reader, bucket: Bucket, path: string): ReadTarg
     bucket: bucketInSnapshot(bucket),
     key: parsed.key,
     prefix: snapshotPrefix(name),
+    snapshotId: id,
   };
 }
 

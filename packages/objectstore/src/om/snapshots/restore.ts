@@ -26,6 +26,7 @@ import { noteChange } from '../state/events.js';
 import { etagOf } from '../state/key-rows.js';
 import { quoted } from '../state/limits.js';
 import { lockOfNewVersion } from '../state/locks.js';
+import { identityOf } from '../state/noted-rights.js';
 import { setKeyRow } from '../state/saved-rows.js';
 import { EPOCHS, RESTORED, RESTORES, type RestoreRow } from '../state/snapshot-tables.js';
 import { openIdOf } from '../state/synced-rows.js';
@@ -243,7 +244,7 @@ export class RestoreStep {
   #withPresentRights(key: string, saved: KeyRow): KeyRow {
     const old = findSlot(this.#past, this.#bucket, key);
     if (old === undefined || levelOf(this.#tx) < 3) return saved;
-    const later = laterRightsOf(this.#tx, this.#bucket, old, saved.id);
+    const later = laterRightsOf(this.#tx, this.#bucket, this.#job.snapshotId, old, saved);
     const attributes = restoredAttributes(saved, later, this.#bucket, this.#policyTags);
     return { ...saved, attrs: compact(attributes) };
   }
@@ -271,7 +272,8 @@ export class RestoreStep {
     retainContent(tx, data);
     const lock = lockOfNewVersion(bucket, undefined, timeMs);
     const version = { owner, size, etag: etagOf(wanted), data, sum, attrs, cipher, lock };
-    const row = addVersion(tx, slot, { ...version, ...(acl && { acl }) }, timeMs);
+    const identity = levelOf(tx) >= 3 && identityOf(wanted);
+    const row = addVersion(tx, slot, { ...version, ...(acl && { acl }), ...identity }, timeMs);
     noteChange(tx, bucket, { name: 'ObjectCreated:Copy', key: slot.key, row, by: {}, timeMs });
     this.#counts.restored++;
   }

@@ -11,6 +11,7 @@ import { noteChange } from './events.js';
 import { etagOf, writtenOf } from './key-rows.js';
 import { quoted } from './limits.js';
 import { lockOfNewVersion } from './locks.js';
+import { lineageAt, noteOverwrite } from './noted-rights.js';
 import type { Bucket, KeyRow } from './tables.js';
 import { addVersion, findVersion, type NewVersion, versionIdOf } from './versions.js';
 
@@ -37,8 +38,11 @@ export function writeKey(
   const lock = lockOfNewVersion(bucket, version.lock, timeMs);
   // As in Ozone, an ACL outlives the bytes that it was set for.
   const acl = slot.row?.acl ? { acl: slot.row.acl } : aclOfNewKey(tx, slot, owner);
-  const whole = lock || acl ? { ...version, ...(lock && { lock }), ...acl } : version;
+  const lineage = lineageAt(tx, slot);
+  const whole =
+    lock || acl || lineage ? { ...version, ...(lock && { lock }), ...acl, ...lineage } : version;
   const row = addVersion(tx, slot, whole, timeMs);
+  noteOverwrite(tx, slot, row);
   noteChange(tx, bucket, { name: event, key, row, by: { ...by, owner }, timeMs });
   return writtenOf(row);
 }

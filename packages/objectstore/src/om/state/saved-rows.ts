@@ -14,6 +14,7 @@ import { releaseContent, retainContent } from './content.js';
 import type { Slot } from './entries.js';
 import {
   EPOCHS,
+  idInNoteKey,
   PLACES,
   placeKey,
   SAVED,
@@ -75,6 +76,13 @@ export function saveKeyRow(
   }
 }
 
+/** For a key that has one saved row at most, which holds no content. */
+export function replaceSaved(tx: Transaction, at: Epoch, key: string, row: SavedRow): void {
+  const [old] = tx.get(EPOCHS, key) ?? [];
+  if (old !== undefined) tx.delete(SAVED, savedKey(at.bucketId, old, key));
+  save(tx, at, key, [], row);
+}
+
 export function noteMove(tx: Transaction, id: number, from: Slot, to: Slot): void {
   const epoch = epochOf(from.bucket);
   if (epoch === undefined) return;
@@ -120,7 +128,8 @@ export async function dropSavedRows(
     const epoch = numberOfKey(key, ID_LENGTH);
     const rowKey = key.slice(2 * ID_LENGTH);
     const epochs = tx.get(EPOCHS, rowKey) ?? [];
-    const previous = epochs.findLast((one) => one < epoch) ?? 0;
+    // A note serves no snapshot that is older than its subject.
+    const previous = idInNoteKey(rowKey) ?? epochs.findLast((one) => one < epoch) ?? 0;
     if (ids.some((one) => one > previous && one <= epoch)) continue;
     forget(tx, { bucketId, epoch }, rowKey, epochs);
     releaseContent(tx, row?.data, timeMs);

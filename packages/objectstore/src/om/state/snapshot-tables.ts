@@ -1,16 +1,21 @@
 /** The stored format of bucket snapshots. All these tables are empty below level 2. */
-import { numberKey } from '../../db/keys.js';
+import { numberKey, numberOfKey } from '../../db/keys.js';
 import { type Reader, table } from '../../db/types.js';
 import type { BucketName, KeyAttributes } from '../../model/namespace.js';
 import type { RestoreInfo, SnapshotInfo } from '../../model/snapshots.js';
 import { type KeyRow, pairKey } from './tables.js';
 
+/** What decides who may read an object. */
+export interface Rights extends Pick<KeyAttributes, 'isPublic' | 'grants' | 'tags'> {
+  readonly owner: string;
+}
+
 /** What a row was before it changed. It is empty if there was no such row. */
 export interface SavedRow {
   /** Of `KEYS`. It holds one reference to its content. */
   readonly row?: KeyRow;
-  /** From level 3: the ACL and the tags that the object of `row` was given last, if any. */
-  readonly later?: Pick<KeyAttributes, 'isPublic' | 'grants' | 'tags'>;
+  /** Under a `noteKey`, from level 3: see `noted-rights.ts`. */
+  readonly later?: Rights;
   /** Of `PLACES`. */
   readonly place?: string;
 }
@@ -36,7 +41,7 @@ export interface SnapshotCounts {
 export const SNAPSHOTS = table<SnapshotInfo>('snap');
 /** By bucket id: the ids of its snapshots, ascending. */
 export const SNAPSHOT_IDS = table<readonly number[]>('snapids');
-/** By the key of a row of `KEYS`, or by `placeKey`: the epochs of its saved rows, ascending. */
+/** By a key of `KEYS`, a `placeKey` or a `noteKey`: the epochs of its saved rows, ascending. */
 export const EPOCHS = table<readonly number[]>('epochs');
 /** By `savedKey`. */
 export const SAVED = table<SavedRow>('saved');
@@ -53,6 +58,17 @@ export const SNAPSHOT_COUNTS = table<SnapshotCounts>('snapcount', { isCached: tr
 
 /** No key of `KEYS` begins like it, so both kinds of rows can share `EPOCHS` and `SAVED`. */
 export const placeKey = (id: number): string => `@${numberKey(id)}`;
+
+export type NoteKind = 'object' | 'lineage';
+
+/** No `placeKey` begins like it. */
+export const noteKey = (kind: NoteKind, id: number): string => `@${kind}:${numberKey(id)}`;
+
+/** Undefined unless `key` is a `noteKey`. */
+export function idInNoteKey(key: string): number | undefined {
+  const colon = key.startsWith('@') ? key.indexOf(':') : -1;
+  return colon < 0 ? undefined : numberOfKey(key, colon + 1);
+}
 
 export function savedKey(bucketId: number, epoch: number, key: string): string {
   return pairKey(bucketId, epoch) + key;

@@ -105,6 +105,10 @@ export interface KeyRow {
   readonly stampedMs?: number;
   /** The open key of a synced file. It counts only while that names this version. */
   readonly openId?: number | undefined;
+  /** From level 3, in what a restore has written: the `id` of the write that it is a copy of. */
+  readonly originalId?: number;
+  /** From level 3: the `id` of the first object of its lineage; see `noted-rights.ts`. */
+  readonly lineageId?: number;
 }
 
 export interface UploadRow {

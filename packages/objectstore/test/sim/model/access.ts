@@ -150,8 +150,9 @@ function originalsOf(question: Question): Question[] {
   if (!path) return [question];
   if (!isOnObject) return [{ ...question, prefix: path.key }];
   if (object === undefined) return [{ ...question, key: path.key }];
-  const { last, present } = laterOf(bucket, object as Version);
-  return [object.tags, (last ?? object).tags, present?.tags ?? {}].map((tags) => ({
+  const { last, successor, present } = laterOf(bucket, path.snapshot!, object as Version);
+  const known = [object, last, successor].filter((one) => one !== undefined);
+  return [...known.map(({ tags }) => tags), present?.tags ?? {}].map((tags) => ({
     ...question,
     key: path.key,
     object: { ...object, acl: privateAcl(''), tags },

@@ -9,6 +9,7 @@ import {
   type Namespace,
   type NewVersion,
   NO_BYTES,
+  type RightsChange,
   snapshotPathOf,
   usageOf,
   type Version,
@@ -75,11 +76,6 @@ export function parentsOf({ isTree }: Bucket, key: string): string[] {
   return isTree ? [...key.matchAll(/\//g)].map(({ index }) => key.slice(0, index)) : [];
 }
 
-export function parentIdOf(bucket: Bucket, key: string): number | undefined {
-  const parent = parentsOf(bucket, key).at(-1);
-  return parent === undefined ? undefined : currentOf(bucket, parent)?.id;
-}
-
 export const isBelow = (key: string, directory: string): boolean => key.startsWith(`${directory}/`);
 
 export function checkWritable(bucket: Bucket, key: string): void {
@@ -109,6 +105,10 @@ export function checkEncrypted({ settings }: Bucket, encryption: string | undefi
 function checkNotPublic({ settings }: Bucket, acl: Version['acl']): void {
   if (settings.block?.BlockPublicAcls && isPublicAcl(acl))
     refuse('403 AccessDenied', 'AccessDenied');
+}
+
+export function noteRights(bucket: Bucket, change: RightsChange): void {
+  bucket.rightsChanges = [...(bucket.rightsChanges ?? []), change];
 }
 
 export class Change {
@@ -156,7 +156,10 @@ export class Change {
     for (const parent of parentsOf(bucket, key)) {
       if (!currentOf(bucket, parent)) this.add(bucket, withoutContent('directory', parent, owner));
     }
-    const version = this.add(bucket, object, this.entry.result.versionId);
+    const lineageId = bucket.snapshots.length > 0 ? current?.lineageId : undefined;
+    const fresh = { ...object, originalId: undefined, lineageId };
+    const version = this.add(bucket, fresh, this.entry.result.versionId);
+    noteRights(bucket, { version, lineageId });
     this.checkQuota(bucket);
     this.tell(bucket, `ObjectCreated:${how}`, version);
     return version;
@@ -165,7 +168,7 @@ export class Change {
   /** Makes a version the newest of its key. `chosenId` is the id that the store has given it. */
   add(
     bucket: Bucket,
-    fresh: NewVersion,
+    fresh: NewVersion & { originalId?: number | undefined; lineageId?: number | undefined },
     chosenId?: string,
     hasId = bucket.settings.versioning === 'Enabled',
   ): Version {
@@ -179,7 +182,8 @@ export class Change {
       untilMs: until.setUTCFullYear(until.getUTCFullYear() + years),
     };
     const retention = fresh.retention ?? (byDefault || undefined);
-    const ids = { id: bucket.written.length + 1, parentId: parentIdOf(bucket, fresh.key) };
+    const id = bucket.written.length + 1;
+    const ids = { id, originalId: fresh.originalId ?? id, lineageId: fresh.lineageId ?? id };
     const version = { ...fresh, ...ids, versionId, timeMs, retention };
     const replaced = findVersion(bucket, fresh.key, versionId);
     bucket.versions = [version, ...bucket.versions.filter((one) => one !== replaced)];
@@ -196,10 +200,13 @@ export class Change {
   }
 
   update(bucket: Bucket, version: Version, fields: Partial<Version>): void {
-    bucket.versions = bucket.versions.map((one) => (one === version ? { ...one, ...fields } : one));
+    const changed = { ...version, ...fields };
+    const lineageId = currentOf(bucket, version.key) === version ? version.lineageId : undefined;
+    bucket.versions = bucket.versions.map((one) => (one === version ? changed : one));
     if (fields.acl) checkNotPublic(bucket, fields.acl);
-    if (fields.acl || fields.tags)
-      bucket.updated = [{ ...version, ...fields }, ...(bucket.updated ?? [])];
+    if (fields.acl || fields.tags) {
+      noteRights(bucket, { version: changed, originalId: version.originalId, lineageId });
+    }
     this.disturb(bucket, version.key);
   }
 

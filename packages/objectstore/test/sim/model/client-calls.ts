@@ -16,7 +16,7 @@ import {
   checkWritable,
   type Deletion,
   isBelow,
-  parentIdOf,
+  noteRights,
   parentsOf,
   withoutContent,
 } from './change.js';
@@ -127,11 +127,11 @@ function rename(change: Change, bucket: Bucket, key: string, to: string, overwri
     const isFull = isDirectory && bucket.versions.some((one) => isBelow(one.key, to));
     if (isFull) fail('DirectoryNotEmpty');
     change.remove(bucket, target);
+    noteRights(bucket, { version: moved, lineageId: target.lineageId });
   }
   for (const one of bucket.versions) {
     if (one !== moved && !(isDirectory && isBelow(one.key, key))) continue;
-    const parentId = one === moved ? parentIdOf(bucket, to) : one.parentId;
-    change.update(bucket, one, { key: to + one.key.slice(key.length), parentId });
+    change.update(bucket, one, { key: to + one.key.slice(key.length) });
   }
   change.disturb(bucket, to);
   change.tell(bucket, 'ObjectCreated:Copy', { ...moved, key: to });
@@ -154,7 +154,8 @@ function takeSnapshot({ entry }: Change, bucket: Bucket, name: string, origin: s
   if (hides) fail('KeyExists');
   const { timeMs } = entry;
   const versions = currentVersions(bucket);
-  const snapshot = { name, origin, timeMs, usage: usageOf(bucket), versions };
+  const rightsChanges = bucket.rightsChanges?.length ?? 0;
+  const snapshot = { name, origin, timeMs, usage: usageOf(bucket), versions, rightsChanges };
   bucket.snapshots = [...bucket.snapshots, snapshot];
   return snapshot;
 }

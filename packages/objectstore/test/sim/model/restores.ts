@@ -30,13 +30,13 @@ function isAbove({ prefix }: Restore, version: Version): boolean {
 
 /** An object comes back without the rights that it has lost since (O-74b). */
 function withPresentRights({ entry }: Change, bucket: Bucket, old: Version): Version {
-  const { last, present } = laterOf(bucket, old);
+  const { last, successor, present } = laterOf(bucket, bucket.restore!.wanted, old);
   const grants = old.acl.grants.filter(([grantee, permission]) => {
     if (grantee === old.owner) return true;
     if (isGroup(grantee) && bucket.settings.block?.BlockPublicAcls) return false;
     const covers = ([one, given]: readonly string[]) =>
       one === grantee && (given === permission || given === 'FULL_CONTROL');
-    return [last, present].every((later) => later?.acl.grants.some(covers) ?? true);
+    return [last, successor, present].every((later) => later?.acl.grants.some(covers) ?? true);
   });
   // The leader has read the policy, at a moment of its own choice. Only `color` can be in it.
   const { policyTags } = entry.args as { policyTags?: Record<string, string[]> };
@@ -44,8 +44,10 @@ function withPresentRights({ entry }: Change, bucket: Bucket, old: Version): Ver
     (list) => policyTags?.[list]?.length === 1,
   );
   let { color } = (isGranting || isRestricting ? (last ?? old) : old).tags;
-  if (present && isGranting && !isRestricting && color !== present.tags['color']) color = undefined;
-  if (present && isRestricting && !isGranting) color ??= present.tags['color'];
+  for (const other of [present, successor]) {
+    if (other && isGranting && !isRestricting && color !== other.tags['color']) color = undefined;
+    if (other && isRestricting && !isGranting) color ??= other.tags['color'];
+  }
   const { color: _, ...tags } = old.tags;
   return { ...old, acl: { ...old.acl, grants }, tags: color ? { ...tags, color } : tags };
 }

@@ -60,8 +60,10 @@ export interface NewVersion extends Description, Content {
 export interface Version extends NewVersion {
   /** Counts the writes to its bucket, from 1. A rename and a change of tags keep it. */
   readonly id: number;
-  /** In a tree, the id of the directory that it is in. */
-  readonly parentId?: number | undefined;
+  /** Its `id`, or that of the write of which a restore has made it a copy. */
+  readonly originalId: number;
+  /** It shares this with the object that it has overwritten while the bucket had a snapshot. */
+  readonly lineageId: number;
   readonly versionId: string;
   readonly timeMs: number;
 }
@@ -89,6 +91,17 @@ export interface Snapshot {
   readonly usage: Usage;
   /** The current keys and the directories. */
   readonly versions: readonly Version[];
+  /** How many changes of rights the bucket had had by then. */
+  readonly rightsChanges: number;
+}
+
+/** An object got an ACL or tags, or has overwritten another. */
+export interface RightsChange {
+  readonly version: Version;
+  /** Of the object whose own rights were set. */
+  readonly originalId?: number | undefined;
+  /** Of the lineage whose current object has these rights now. */
+  readonly lineageId?: number | undefined;
 }
 
 export interface Restore {
@@ -191,8 +204,8 @@ export interface Bucket {
   uploads: readonly Upload[];
   /** The oldest first. */
   snapshots: readonly Snapshot[];
-  /** The objects as their ACLs or tags were set, newest first. */
-  updated?: readonly Version[];
+  /** The oldest first. */
+  rightsChanges?: readonly RightsChange[];
   restore?: Restore | undefined;
 }
 
@@ -234,18 +247,15 @@ export function readVersion(bucket: Bucket, key: string, versionId?: string): Ve
   return path.snapshot && findVersion(path.snapshot, path.key, versionId);
 }
 
-/** What an object of a snapshot was given last, and the object that has its key now. */
-export function laterOf(bucket: Bucket, old: Version) {
-  const nameOf = (key: string): string =>
-    bucket.isTree ? key.slice(key.lastIndexOf('/') + 1) : key;
-  // A rename of a directory leaves the rows of its files in place, and one of a file does not.
-  const last = bucket.updated?.find(
-    ({ id, key, parentId }) =>
-      id === old.id && parentId === old.parentId && nameOf(key) === nameOf(old.key),
-  );
+/** What an object and its lineage were given last since a snapshot, and what has its key now. */
+export function laterOf(bucket: Bucket, snapshot: Snapshot, old: Version) {
+  const since = bucket.rightsChanges?.slice(snapshot.rightsChanges) ?? [];
   const current = currentOf(bucket, old.key);
-  const same = bucket.versions.find(({ id, key }) => id === old.id && key === old.key);
-  return { last: same ?? last, present: current?.kind === 'object' ? current : undefined };
+  return {
+    last: since.findLast(({ originalId }) => originalId === old.originalId)?.version,
+    successor: since.findLast(({ lineageId }) => lineageId === old.lineageId)?.version,
+    present: current?.kind === 'object' ? current : undefined,
+  };
 }
 
 /** S3 does not show a directory under its own name. */
