@@ -42,6 +42,7 @@ export type { LossOutcome } from './client/status/losses.js';
 export type { ClusterStatus, Finding, FindingFields, NodeSummary } from './client/status/status.js';
 export type { StopCheck } from './client/status/stop-check.js';
 export type { DatanodeSettings } from './datanode/index.js';
+export type { Group, NamedPolicy } from './model/access/identities.js';
 export type { BlockId, BlockRef, NodeRef, Pipeline } from './model/blocks.js';
 export { type ErrorDetails, isStoreError, type Reason, StoreError } from './model/errors.js';
 export type { BucketEvent, EventName } from './model/events.js';

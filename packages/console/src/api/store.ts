@@ -225,5 +225,9 @@ export interface AccessKeySummary {
   readonly buckets: readonly string[] | null;
   /** Within these limits, it may do exactly what a policy of its own allows. */
   readonly hasPolicy?: boolean;
+  /** Of a service account: the key whose rights it has. */
+  readonly parentId?: string;
+  /** It is disabled, or has expired. */
+  readonly isUnusable?: boolean;
   readonly createdMs: number;
 }

@@ -55,7 +55,10 @@ export interface ShareRequest extends ObjectName {
   readonly hostname: string;
 }
 
-export type NewAccessKey = Omit<AccessKeySummary, 'id' | 'createdMs' | 'hasPolicy'>;
+export type NewAccessKey = Omit<
+  AccessKeySummary,
+  'id' | 'createdMs' | 'hasPolicy' | 'parentId' | 'isUnusable'
+>;
 
 /**
  * The store as one access key sees it. The console checks `permissions` before it calls the methods

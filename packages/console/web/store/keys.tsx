@@ -63,14 +63,15 @@ function revoke({ id, user }: AccessKeySummary): void {
         <code>
           <Name text={id} />
         </code>{' '}
-        stops working at once, and so do its sessions and share links.
+        stops working at once, and so do its service accounts, sessions and share links.
       </p>
     ),
     action: { label: 'Revoke key', isDangerous: true, run },
   });
 }
 
-function bucketsOf({ buckets, hasPolicy, isAdmin }: AccessKeySummary): string {
+function bucketsOf({ buckets, hasPolicy, isAdmin, parentId }: AccessKeySummary): string {
+  if (parentId !== undefined) return `At most those of ${parentId}`;
   if (buckets !== null) return buckets.join(', ');
   if (hasPolicy) return 'As its policy says';
   return isAdmin ? 'All' : 'Own';
@@ -104,7 +105,11 @@ export function KeysPage() {
                       {key.isAdmin && <Badge tone="accent">Administrator</Badge>}
                       {key.hasPolicy && <Badge>Policy</Badge>}
                       {key.isReadOnly && <Badge>Read-only</Badge>}
-                      {!key.isReadOnly && !key.hasPolicy && <Badge>Read and write</Badge>}
+                      {key.parentId && <Badge>Service account</Badge>}
+                      {!key.isReadOnly && !key.hasPolicy && !key.parentId && (
+                        <Badge>Read and write</Badge>
+                      )}
+                      {key.isUnusable && <Badge>Disabled or expired</Badge>}
                     </span>
                   </td>
                   <td>

@@ -4,9 +4,10 @@ import type { AccessKeySummary, Page, StoreAccount, StoreSource } from 'kontiki-
 import { generateCredentials } from '../client/access/access-keys.js';
 import { ClusterAdmin } from '../client/admin/admin.js';
 import type { ClusterClient } from '../client/cluster-client.js';
+import { type EffectiveKey, whyUnusable } from '../model/access/identities.js';
 import { isUnlimited } from '../model/access/rights.js';
 import { withoutStraySpace } from '../model/credentials.js';
-import { type AccessKey, S3_VOLUME } from '../model/namespace.js';
+import { S3_VOLUME } from '../model/namespace.js';
 import { CURRENT, callerOf } from '../rpc/api/om-api.js';
 import { Authorizer, type Client } from './authorizer.js';
 import { shown } from './errors.js';
@@ -36,6 +37,8 @@ export function storeSourceOf(cluster: ClusterClient, gateway: Gateway): StoreSo
       const args = { accessKeyId: withoutStraySpace(id), volume: S3_VOLUME, ...CURRENT };
       const { accessKey } = await shown(cluster.om.call('lookup', args, { timeoutMs }));
       const isRight = accessKey && timingSafeEqual(digestOf(secret), digestOf(accessKey.secret));
+      const nowMs = cluster.runtime.clock.wallTimeMs();
+      if (accessKey === undefined || whyUnusable(accessKey, nowMs)) return undefined;
       return isRight ? accountOf(cluster, accessKey, client ?? {}, gateway) : undefined;
     },
   };
@@ -43,7 +46,7 @@ export function storeSourceOf(cluster: ClusterClient, gateway: Gateway): StoreSo
 
 function accountOf(
   cluster: ClusterClient,
-  key: AccessKey,
+  key: EffectiveKey,
   client: Client,
   { presign, autoEncrypt }: Gateway,
 ): StoreAccount {
@@ -56,7 +59,7 @@ function accountOf(
   return {
     user,
     permissions: {
-      viewCluster: isAdmin,
+      viewCluster: isAdmin && (key.limitPolicy ?? key.suspension) === undefined,
       changeCluster: mayManage,
       manageKeys: mayManage,
       createBuckets: !isReadOnly,
@@ -92,12 +95,18 @@ function accountOf(
   };
 }
 
-async function listAccessKeys({ om }: ClusterClient, after = ''): Promise<Page<AccessKeySummary>> {
+async function listAccessKeys(
+  { om, runtime }: ClusterClient,
+  after = '',
+): Promise<Page<AccessKeySummary>> {
   const page = await om.call('listAccessKeys', { after, limit: KEYS_PER_PAGE });
   const items = page.items.map((key) => {
     const { id, user, isAdmin = false, isReadOnly = false, buckets = null, createdMs } = key;
-    const hasPolicy = key.policy !== undefined;
-    return { id, user, isAdmin, isReadOnly, buckets, hasPolicy, createdMs };
+    const { policy, needsPolicy, policyNames, groups, limitPolicy, parentId } = key;
+    const hasPolicy = (policy ?? needsPolicy ?? policyNames ?? groups ?? limitPolicy) !== undefined;
+    const isUnusable = whyUnusable(key, runtime.clock.wallTimeMs()) !== undefined;
+    const state = { ...(parentId && { parentId }), ...(isUnusable && { isUnusable }) };
+    return { id, user, isAdmin, isReadOnly, buckets, hasPolicy, ...state, createdMs };
   });
   return { items, next: page.isTruncated ? (items.at(-1)?.id ?? null) : null };
 }

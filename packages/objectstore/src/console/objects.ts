@@ -20,6 +20,7 @@ import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/data/
 import { attributesOf } from '../client/keys/put.js';
 import { compareNames } from '../client/pages.js';
 import { type Action, forVersion } from '../model/access/actions.js';
+import { reachesOtherUsers } from '../model/access/principal.js';
 import { isBucketShown, ownershipOf } from '../model/access/rights.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
 import {
@@ -72,13 +73,12 @@ export class Objects {
   }
 
   async listBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>> {
-    const { isAdmin, user, policy } = this.#key;
     this.#access.authorize('ListAllMyBuckets', {});
     const scope = {
       volume: S3_VOLUME,
       prefix,
       limit: 1000,
-      ...(!isAdmin && !policy && { owner: user }),
+      ...(!reachesOtherUsers(this.#key) && { owner: this.#key.user }),
     };
     const found: BucketInfo[] = [];
     let after: string | undefined = cursor ?? '';

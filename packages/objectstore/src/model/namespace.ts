@@ -312,6 +312,21 @@ export interface AccessKey {
   readonly buckets?: readonly string[];
   /** If present, the key may do exactly what it allows, in any user's bucket. */
   readonly policy?: string;
+  /** A user that `mc admin` has made: to own a bucket gives it no right. */
+  readonly needsPolicy?: boolean;
+  /** The named policies that are attached to it. They allow and deny besides `policy`. */
+  readonly policyNames?: readonly string[];
+  /** It has the named policies of these groups too. */
+  readonly groups?: readonly string[];
+  readonly isDisabled?: boolean;
+  /** Of a service account: the key whose rights it has, and with which it is revoked. */
+  readonly parentId?: string;
+  /** Of a service account. It only narrows what the parent may do. */
+  readonly limitPolicy?: string;
+  /** Of a service account. */
+  readonly expiresMs?: number;
+  readonly name?: string;
+  readonly description?: string;
   readonly createdMs: number;
   /** Differs from that of an earlier key with the same id. Keys of older releases have none. */
   readonly serial?: number;

@@ -15,6 +15,7 @@ import { bucketCommands, bucketQueries } from './methods/buckets.js';
 import { deletionCommand } from './methods/deletion.js';
 import { directoryCommands, directoryQueries } from './methods/directories.js';
 import { eventCommands, eventQueries } from './methods/events.js';
+import { groupCommands, identityQueries, policyCommands } from './methods/identities.js';
 import { inlineCommands } from './methods/inline.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
 import { keyCommands } from './methods/keys.js';
@@ -22,6 +23,7 @@ import { linkCommands } from './methods/links.js';
 import { listingQueries } from './methods/listing.js';
 import { lockCommand } from './methods/locks.js';
 import { lookupQueries } from './methods/lookup.js';
+import { managedKeyCommands } from './methods/managed-keys.js';
 import { multipartCommands, multipartQueries, startUploadCommand } from './methods/multipart.js';
 import { completionCommand } from './methods/multipart-completion.js';
 import { openFileQueries } from './methods/open-files.js';
@@ -74,6 +76,9 @@ export function omDefinition(
       ...multipartCommands,
       completeMultipartUpload: completionCommand(settings),
       ...accessKeyCommands,
+      ...managedKeyCommands(keyring),
+      ...policyCommands,
+      ...groupCommands,
       ...recoveryCommands,
       ...propertyCommands,
       ...linkCommands,
@@ -92,6 +97,7 @@ export function omDefinition(
       ...directoryQueries,
       ...multipartQueries,
       ...accessKeyQueries,
+      ...identityQueries,
       ...policyQueries(runtime),
       ...accountingQueries,
       ...openFileQueries,

@@ -14,6 +14,7 @@ import {
   decideDenial,
 } from '../model/access/decide.js';
 import { needsOf, OPERATION_NAMES } from '../model/access/operations.js';
+import { hasAnyPolicy } from '../model/access/principal.js';
 import { decideRead } from '../model/access/rights.js';
 import { DAY_MS } from '../model/lifecycle.js';
 import type { Pairs } from '../model/namespace.js';
@@ -102,8 +103,9 @@ export function obeyDenial(call: Call, action: Action, subject?: Subject): void 
  */
 export function authorizeEarly(call: Call, action: Action): void {
   const { bucket, accessKey } = call;
-  if ((bucket?.policy ?? accessKey?.policy ?? accessKey?.sessionPolicy) === undefined)
+  if (bucket?.policy === undefined && !(accessKey && hasAnyPolicy(accessKey))) {
     enforce(decide(call, action));
+  }
 }
 
 export function enforce({ isAllowed, reason }: Decision): void {

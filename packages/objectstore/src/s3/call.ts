@@ -3,8 +3,8 @@ import type { MessagePool, Semaphore } from 'kontiki/internal';
 import type { HeldRights } from '../client/access/held-rights.js';
 import type { DataAccess } from '../client/data/data-access.js';
 import { NEEDS_CREDENTIALS } from '../model/access/decide.js';
+import type { EffectiveKey } from '../model/access/identities.js';
 import {
-  type AccessKey,
   type BucketInfo,
   type BucketSettings,
   type CorsRule,
@@ -76,11 +76,9 @@ export interface Services extends IntakeServices {
 }
 
 /** An access key, or temporary credentials that come from one. */
-export type CallerKey = AccessKey & {
+export type CallerKey = EffectiveKey & {
   readonly isSession?: boolean;
   readonly sessionPolicy?: string | undefined;
-  /** Of temporary credentials. */
-  readonly expiresMs?: number;
 };
 
 /** An authenticated or anonymous request. */

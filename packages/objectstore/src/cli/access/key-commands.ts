@@ -6,6 +6,7 @@ import { list } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
 import { printJson, printLine, printTable, printWarning } from '../output.js';
 import { readPolicyFile, readTextFile } from '../text-files.js';
+import { addIdentityCommands } from './identity-commands.js';
 import { printFlaws } from './policy-flaws.js';
 
 interface CreateFlags extends ClientFlags {
@@ -53,7 +54,7 @@ export function addKeyCommands(program: Command): void {
     .action((id: string, flags: ClientFlags) =>
       withStore(flags, async ({ admin }) => printKey(flags, await admin.getAccessKey(id))),
     );
-  clientCommand(key, 'revoke', 'revoke an access key, at once on every gateway')
+  clientCommand(key, 'revoke', 'revoke an access key and its service accounts, at once')
     .argument('<id>', 'the access key', withoutStraySpace)
     .action((id: string, flags: ClientFlags) =>
       withStore(flags, async ({ admin }) => {
@@ -62,6 +63,7 @@ export function addKeyCommands(program: Command): void {
         else printLine(`revoked ${id}`);
       }),
     );
+  addIdentityCommands(key);
 }
 
 function create(user: string, flags: CreateFlags): Promise<void> {
@@ -83,10 +85,21 @@ function create(user: string, flags: CreateFlags): Promise<void> {
   });
 }
 
-function rowOf({ id, user, isAdmin, isReadOnly, buckets, policy }: AccessKeyInfo): string[] {
-  const rights = policy ? 'by policy' : isReadOnly ? 'read' : 'read, write';
-  const access = `${rights}${isAdmin ? ', admin' : ''}`;
-  return [id, user, access, buckets?.join(',') ?? (policy ? 'by policy' : isAdmin ? 'all' : 'own')];
+function rowOf(key: AccessKeyInfo): string[] {
+  const { id, user, isAdmin, isReadOnly, buckets, parentId, expiresMs } = key;
+  const isByPolicy = key.policy !== undefined || (key.needsPolicy && !isAdmin);
+  const own = isByPolicy ? 'by policy' : isReadOnly ? 'read' : 'read, write';
+  const access = [
+    parentId === undefined ? own : `as ${parentId}`,
+    isAdmin && 'admin',
+    key.limitPolicy && 'limited by policy',
+    ...(key.policyNames ?? []).map((name) => `policy ${name}`),
+    ...(key.groups ?? []).map((name) => `group ${name}`),
+    key.isDisabled && 'disabled',
+    expiresMs && `until ${new Date(expiresMs).toISOString()}`,
+  ];
+  const reach = parentId ? `as ${parentId}` : isByPolicy ? 'by policy' : isAdmin ? 'all' : 'own';
+  return [id, user, access.filter(Boolean).join(', '), buckets?.join(',') ?? reach];
 }
 
 function printKey(flags: ClientFlags, key: { readonly id: string; readonly secret: string }): void {

@@ -25,7 +25,13 @@ import { allAccessKeys } from './access-keys.js';
 import { applyWebhook, type DeclaredWebhook } from './declared-webhooks.js';
 import { checkKeyCanWork } from './explain.js';
 import { checkBucketPolicy, findUnknownUsers } from './policy-checks.js';
-import { findStoredKey, omittedLimits, type Warn, warnOfNewUser } from './replaced-keys.js';
+import {
+  findStoredKey,
+  keptAttachments,
+  omittedLimits,
+  type Warn,
+  warnOfNewUser,
+} from './replaced-keys.js';
 
 /** A policy is a document, or the name of one in `policies` or of one that the store has. */
 export interface Declarations {
@@ -411,7 +417,7 @@ async function applyKey(
     warn?.(`${what}. Declare that limit, or remove it with ${kept.words}`);
   }
   const { createdMs: _ms, serial: _serial, ...stored } = found ?? {};
-  if (isDeepStrictEqual(stored, key)) return false;
+  if (isDeepStrictEqual(stored, { ...key, ...keptAttachments(found, key, warn) })) return false;
   // A key whose secret cannot be read is of no use, so it may be replaced.
   if (found?.isAdmin && found.secret !== undefined && !key.isAdmin && key.user !== found.user) {
     const next = 'Declare it with `admin: true`, choose another id, or revoke the key first';

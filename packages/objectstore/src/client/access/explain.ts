@@ -6,6 +6,7 @@ import {
   explanationOf,
   parseContext,
 } from '../../model/access/explanation.js';
+import { type EffectiveKey, whyUnusable } from '../../model/access/identities.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { actionOfOperation } from '../../model/access/operations.js';
 import { StoreError } from '../../model/errors.js';
@@ -46,6 +47,11 @@ function actionOf({ action, bucket, key }: AccessQuestion): Action {
   throw new StoreError('InvalidArgument', `s3:${found} is an action on the ${of}: name ${path}`);
 }
 
+function withExpiry(key: EffectiveKey, nowMs: number): EffectiveKey {
+  const why = whyUnusable(key, nowMs);
+  return why === undefined ? key : { suspension: `The access key ${why}. Use another.`, ...key };
+}
+
 export async function explainAccess(
   om: OmClient,
   question: AccessQuestion,
@@ -64,7 +70,7 @@ export async function explainAccess(
     ...(key && { key }),
     ...(versionId && { versionId }),
   });
-  const principal = found.accessKey;
+  const principal = found.accessKey && withExpiry(found.accessKey, nowMs);
   if (accessKeyId !== undefined && principal === undefined) {
     throw new StoreError('NoSuchAccessKey', `there is no access key ${accessKeyId}: list the keys`);
   }

@@ -41,6 +41,10 @@ export async function decideAgain(
   const isSameBucket = found.bucket && (bucket?.id ?? found.bucket.id) === found.bucket.id;
   return decideAccess({
     ...request,
+    // Named policies and groups change while the key stays the same.
+    ...(found.accessKey && {
+      principal: { ...found.accessKey, sessionPolicy: request.principal?.sessionPolicy },
+    }),
     ...(isSameBucket && { bucket: found.bucket }),
     ...(found.key && found.key.objectId === object?.objectId && { object: found.key }),
   });

@@ -1,4 +1,5 @@
 /** A key that takes the place of another keeps the limits that nobody has said should go. */
+import { attachmentsOf } from '../../model/access/identities.js';
 import { isStoreError } from '../../model/errors.js';
 import { type AccessKey, S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient } from '../../rpc/api/om-api.js';
@@ -15,7 +16,8 @@ export async function findStoredKey(
   id: string,
 ): Promise<Partial<AccessKey> | undefined> {
   try {
-    return (await om.call('lookup', { volume: S3_VOLUME, accessKeyId: id, ...CURRENT })).accessKey;
+    const args = { volume: S3_VOLUME, accessKeyId: id, isAsStored: true, ...CURRENT };
+    return (await om.call('lookup', args)).accessKey;
   } catch (error) {
     if (!isStoreError(error) || !error.details['lacksMasterKey']) throw error;
   }
@@ -39,6 +41,22 @@ export function omittedLimits(
     limits: Object.fromEntries(names.map((name) => [name, stored?.[name]])),
     words: names.map((name) => `\`${removals[name]}\``).join(' and '),
   };
+}
+
+/** What `mc admin` has given the stored key. The OM keeps it, unless the user changes. */
+export function keptAttachments(
+  stored: Partial<AccessKey> | undefined,
+  { id, user }: Pick<AccessKey, 'id' | 'user'>,
+  warn: Warn,
+): Partial<AccessKey> {
+  const attachments = attachmentsOf(stored ?? {});
+  if (Object.keys(attachments).length === 0) return {};
+  const what = 'the policies, groups and state that it has from `mc admin`';
+  const isKept = stored?.user === user;
+  warn?.(
+    `the key ${id} ${isKept ? `keeps ${what}. To end them, revoke it first` : `loses ${what}`}`,
+  );
+  return isKept ? attachments : {};
 }
 
 export function warnOfNewUser(

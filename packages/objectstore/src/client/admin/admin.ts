@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { callback, checkOptions, flag, signal, text, texts } from '../../common/options.js';
+import type { Group, NamedPolicy } from '../../model/access/identities.js';
 import { keyPolicyText } from '../../model/access/named-policies.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { cleanCredential } from '../../model/credentials.js';
@@ -27,7 +28,13 @@ import {
   checkKeyCanWork,
   explainAccess,
 } from '../access/explain.js';
-import { findStoredKey, omittedLimits, warnOfNewUser } from '../access/replaced-keys.js';
+import { allGroups, allPolicies } from '../access/identities.js';
+import {
+  findStoredKey,
+  keptAttachments,
+  omittedLimits,
+  warnOfNewUser,
+} from '../access/replaced-keys.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { type FsckOptions, type FsckReport, fsck } from '../fsck/fsck.js';
 import { type RepairOptions, type RepairReport, repair } from '../fsck/repair.js';
@@ -161,6 +168,7 @@ export class ClusterAdmin {
     await checkKeyCanWork(om, key);
     if (key.policy !== undefined || replace) await requireCurrentOm(om, 'this access key');
     await om.call('createAccessKey', { key, ...(replace && { replaces: true }) });
+    keptAttachments(stored, key, onWarning);
     warnOfNewUser(stored, key, onWarning);
     return key;
   }
@@ -173,6 +181,7 @@ export class ClusterAdmin {
   async getAccessKey(id: string): Promise<AccessKey> {
     const { accessKey } = await this.#cluster.om.call('lookup', {
       accessKeyId: id,
+      isAsStored: true,
       volume: 's3v',
       ...CURRENT,
     });
@@ -180,6 +189,21 @@ export class ClusterAdmin {
     throw new StoreError('NoSuchAccessKey', `there is no access key ${id}: list the keys`);
   }
 
+  /** The groups of `mc admin`, each with the ids of its access keys. */
+  async listGroups(): Promise<(Group & { readonly members: readonly string[] })[]> {
+    const keys = await this.listAccessKeys();
+    return (await allGroups(this.#cluster.om)).map((group) => ({
+      ...group,
+      members: keys.filter(({ groups }) => groups?.includes(group.name)).map(({ id }) => id),
+    }));
+  }
+
+  /** The policies of `mc admin`, with the built-in ones. */
+  listNamedPolicies(): Promise<NamedPolicy[]> {
+    return allPolicies(this.#cluster.om);
+  }
+
+  /** Also revokes its service accounts. */
   async revokeAccessKey(id: string): Promise<void> {
     await this.#cluster.om.call('revokeAccessKey', { id });
   }

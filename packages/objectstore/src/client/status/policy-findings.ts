@@ -1,6 +1,7 @@
 import { isStoreError } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
 import type { OmClient } from '../../rpc/api/om-api.js';
+import type { PolicyFlaw } from '../../rpc/api/protection-api.js';
 import type { CallOptions } from '../../rpc/control/service.js';
 
 /** Stored policies stay in force as they are, so only this tells of the rules that do not hold. */
@@ -10,11 +11,21 @@ export async function policyFindings(om: OmClient, options: CallOptions): Promis
     if (!isStoreError(error)) throw error;
     return { items: [] };
   });
-  return items.map(({ text, ...holder }) => {
-    const { bucket, accessKeyId } = holder;
-    const whose = bucket === undefined ? `the access key ${accessKeyId}` : `the bucket ${bucket}`;
-    const command = bucket === undefined ? 'key create --replace' : 'policy set';
-    const next = `Store the corrected policy with \`kontiki-objectstore ${command}\``;
-    return finding('PolicyFlawed', holder, `In the policy of ${whose}, ${text}`, next);
+  return items.map(({ text, isServiceAccount, ...holder }) => {
+    const [subject, command] = subjectOf(holder, isServiceAccount);
+    const next = `Store the corrected policy with \`${command}\``;
+    return finding('PolicyFlawed', holder, `In the policy ${subject}, ${text}`, next);
   });
+}
+
+function subjectOf(
+  { bucket, accessKeyId, policyName }: Omit<PolicyFlaw, 'text'>,
+  isServiceAccount = false,
+): readonly [subject: string, command: string] {
+  if (policyName !== undefined) return [JSON.stringify(policyName), 'mc admin policy create'];
+  if (bucket !== undefined) return [`of the bucket ${bucket}`, 'kontiki-objectstore policy set'];
+  const command = isServiceAccount
+    ? 'mc admin accesskey edit'
+    : 'kontiki-objectstore key create --replace';
+  return [`of the access key ${accessKeyId}`, command];
 }

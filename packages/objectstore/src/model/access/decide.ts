@@ -1,20 +1,29 @@
 /** Who may do what. S3, the console and `explain` all ask this one pure function. */
 
-import type { AccessKey, BucketInfo, Pairs } from '../namespace.js';
+import type { BucketInfo, Pairs } from '../namespace.js';
 import { isSnapshotPath, parseSnapshotPath } from '../snapshots.js';
 import { aclOf, findGrant, isPublicGrant, type WithAcl } from './acl.js';
 import { ACTIONS, type Action, type ActionKind } from './actions.js';
 import { type ConditionKey, parseKey, type RequestValues } from './condition-keys.js';
 import { hasKey } from './operations.js';
 import { matches } from './patterns.js';
-import { isPublicPolicy, type Policy, parsePolicy, type Statement } from './policy.js';
+import {
+  isPublicPolicy,
+  type Policy,
+  parsePolicy,
+  resourcesFor,
+  type Statement,
+} from './policy.js';
+import {
+  grantingPolicies,
+  hasOnlyPolicies,
+  limitingPolicies,
+  type Principal,
+  type Source,
+} from './principal.js';
 import { requestSpellings, USER_ARN } from './spellings.js';
 
-export interface Principal
-  extends Pick<AccessKey, 'user' | 'isAdmin' | 'isReadOnly' | 'buckets' | 'policy'> {
-  /** Of temporary credentials. It only narrows what the access key may do. */
-  readonly sessionPolicy?: string | undefined;
-}
+export type { Principal };
 
 /**
  * The `owner` of a bucket that is to be created is the user who would own it. A link has the owner,
@@ -185,19 +194,15 @@ function mayRepair({ principal, action, bucket }: AccessRequest): boolean {
 
 function findDenial(request: Question): Decision | undefined {
   const { principal, bucket } = request;
-  const sources = [
-    [
-      "the bucket's policy",
-      mayRepair(request) ? undefined : bucket?.policy,
-      bucket && realNameOf(bucket),
-    ],
-    ["the access key's policy", principal?.policy],
-    ["the session's policy", principal?.sessionPolicy],
-  ] as const;
-  for (const [name, text, bucketName] of sources) {
-    if (!text) continue;
+  const sources: Source[] = principal
+    ? [...grantingPolicies(principal), ...limitingPolicies(principal)]
+    : [];
+  if (bucket?.policy && !mayRepair(request)) {
+    sources.unshift(["the bucket's policy", parsePolicy(bucket.policy, realNameOf(bucket))]);
+  }
+  for (const [name, policy] of sources) {
     for (const one of deniedAs(request)) {
-      const found = findStatement(parsePolicy(text, bucketName), true, { ...request, action: one });
+      const found = findStatement(policy, true, { ...request, action: one });
       if (found) return denied(`The statement ${found.name} of ${name} denies s3:${one}.`);
     }
   }
@@ -216,7 +221,8 @@ function deniedAs({ action, bucket }: AccessRequest): Action[] {
 /** The limits of an access key also bind an administrator. */
 function findLimit(request: Question, principal: Principal): Decision | undefined {
   const { action, bucket } = request;
-  const { buckets, isReadOnly, sessionPolicy } = principal;
+  const { buckets, isReadOnly, suspension } = principal;
+  if (suspension !== undefined) return denied(suspension);
   if (bucket !== undefined && buckets?.includes(s3NameOf(bucket)) === false) {
     return denied('This access key is limited to other buckets. Use another access key.');
   }
@@ -224,18 +230,24 @@ function findLimit(request: Question, principal: Principal): Decision | undefine
   if (isReadOnly && ACTIONS[action].isWrite) {
     return denied('This access key is read-only. Use one that may write.');
   }
-  if (sessionPolicy === undefined || findStatement(parsePolicy(sessionPolicy), false, request)) {
-    return undefined;
-  }
-  return denied(`The session's policy does not allow s3:${action} here.`);
+  const [name] =
+    limitingPolicies(principal).find(([, one]) => !findStatement(one, false, request)) ?? [];
+  return name === undefined
+    ? undefined
+    : denied(`T${name.slice(1)} does not allow s3:${action} here.`);
 }
 
-function decideForUser(request: Question, { user, isAdmin, policy }: Principal): Decision {
+function decideForUser(request: Question, principal: Principal): Decision {
   const { action, bucket } = request;
-  if (policy !== undefined) {
-    const found = findStatement(parsePolicy(policy), false, request);
-    if (found) return allowed(`The statement ${found.name} of the access key's policy allows it.`);
+  const { user, isAdmin, policy } = principal;
+  for (const [name, statements] of grantingPolicies(principal)) {
+    const found = findStatement(statements, false, request);
+    if (found) return allowed(`The statement ${found.name} of ${name} allows it.`);
+  }
+  if (policy !== undefined)
     return denied(`The access key's policy does not allow s3:${action} here.`);
+  if (hasOnlyPolicies(principal)) {
+    return denied(`No policy that is attached to the user allows s3:${action} here.`);
   }
   if (isAdmin) return ADMINISTRATOR;
   if (action === 'ListenNotification') return ONE_BUCKET;
@@ -326,7 +338,7 @@ function findObstacle(statement: Statement, request: Question, values: RequestVa
     of === 'object' ? `${name}/${key ?? ''}` : name,
   );
   const isNamed = (resource: string): boolean =>
-    statement.resources.some((pattern) => matches(pattern, resource, values));
+    resourcesFor(statement, action).some((pattern) => matches(pattern, resource, values));
   // As at MinIO, a policy that names `s3:*` and one bucket lets its key list the buckets.
   const isListed =
     (action === 'ListAllMyBuckets' && !statement.isDeny && !statement.isNotResource) ||

@@ -16,7 +16,9 @@ import {
   realNameOf,
   whyNot,
 } from './decide.js';
+import { parseMinioPolicy } from './minio-policy.js';
 import { parsePolicy, type Statement } from './policy.js';
+import { shown } from './policy-errors.js';
 import { ownershipOf } from './rights.js';
 import { parseGrantee, policySpellings } from './spellings.js';
 
@@ -84,9 +86,16 @@ export function explanationOf(question: AccessRequest, context: Context): Access
 }
 
 function statementsOf({ principal, bucket }: AccessRequest): (readonly [string, Statement])[] {
+  const { policy, limitPolicy, attached = [] } = principal ?? {};
+  const ofMinio = (text: string) => parseMinioPolicy(text).statements;
   const policies = [
     ["The bucket's", bucket?.policy && parsePolicy(bucket.policy, realNameOf(bucket))],
-    ["The access key's", principal?.policy && parsePolicy(principal.policy)],
+    ["The access key's", policy && parsePolicy(policy)],
+    ...attached.map(
+      ({ name, text }) =>
+        [`In the policy ${shown(name)}, read as at MinIO, the`, ofMinio(text)] as const,
+    ),
+    ["The service account's", limitPolicy && ofMinio(limitPolicy)],
   ] as const;
   return policies.flatMap(([whose, policy]) => (policy || []).map((one) => [whose, one] as const));
 }

@@ -6,7 +6,7 @@ import { ACTIONS, type Action, ASKED_AS, forVersion } from './actions.js';
 import type { Condition } from './conditions.js';
 import { hasKey } from './operations.js';
 import { isFixed, matches, mayBeginWith, type Pattern, textOf, widened } from './patterns.js';
-import { ARN, type Policy, type Statement } from './policy.js';
+import { ARN, type Policy, resourcesFor, type Statement } from './policy.js';
 import { shown } from './policy-errors.js';
 
 export interface Flaw {
@@ -35,15 +35,16 @@ export function flawsOf(policy: Policy, bucket?: string): Flaw[] {
   const place = { policy, bucket };
   return policy.flatMap((statement) => {
     const actions = [...statement.actions].filter((one) => canApply(statement, one, place));
+    const isReadAsAtMinio = statement.bucketResources !== undefined;
     const flaws = [
       ...statement.resources.flatMap((resource) => checkResource(statement, resource) ?? []),
-      checkBucketsOfMinio(statement, place),
+      isReadAsAtMinio ? undefined : checkBucketsOfMinio(statement, place),
       checkActions(statement, actions, place),
       ...statement.conditions.flatMap((condition) => [
         checkKey(statement, condition, actions),
         checkValues(statement, condition),
       ]),
-      checkVersionsOfMinio(statement, place),
+      isReadAsAtMinio ? undefined : checkVersionsOfMinio(statement, place),
       checkForeignActions(statement),
     ].filter((one) => one !== undefined);
     const first = (wanted: Flaw['severity']) => flaws.find(({ severity }) => severity === wanted);
@@ -70,12 +71,12 @@ const isAsked = (action: Action, { bucket }: Place): boolean =>
   bucket === undefined || (ACTIONS[action].of !== 'service' && action !== 'CreateBucket');
 
 function canApply(statement: Statement, action: Action, place: Place): boolean {
-  const { resources, isNotResource, isDeny } = statement;
+  const { isNotResource, isDeny } = statement;
   const { bucket } = place;
   const { of } = ACTIONS[action];
   if (!isAsked(action, place)) return false;
   if (isNotResource || (action === 'ListAllMyBuckets' && !isDeny)) return true;
-  return resources.some((pattern) => {
+  return resourcesFor(statement, action).some((pattern) => {
     if (of === 'object') {
       if (bucket !== undefined) return mayBeginWith(pattern, `${bucket}/`);
       return pattern.includes('/') || !isFixed(pattern);
@@ -112,6 +113,8 @@ function checkActions(statement: Statement, actions: readonly Action[], place: P
     return flaw(severity, statement, `names s3:${name}, which is s3:${action} here. Write that`);
   }
   if (statement.actions.size === 0) {
+    // MinIO has these actions. Nobody may use them here, which is all that a Deny asks.
+    if (isDeny && statement.bucketResources !== undefined) return undefined;
     // Table catalogs allow actions of `kms` in the policies of their sessions.
     if (severity === 'warning' && unusedActions.length === 0) return undefined;
     const why = 'since no request to this store needs its actions';
@@ -172,7 +175,7 @@ function checkForeignActions(statement: Statement): Flaw | undefined {
 }
 
 /** The bucket of a pattern that fits `BUCKET/`, the name by which MinIO asks about the bucket. */
-function bucketAtMinio(pattern: Pattern): Pattern | undefined {
+export function bucketAtMinio(pattern: Pattern): Pattern | undefined {
   const slash = pattern.indexOf('/');
   return slash > 0 && matches(pattern.slice(slash + 1), '') ? pattern.slice(0, slash) : undefined;
 }

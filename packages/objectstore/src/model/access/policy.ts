@@ -27,6 +27,8 @@ export interface Statement {
   readonly foreignActions: readonly string[];
   /** They match `BUCKET` or `BUCKET/KEY`. */
   readonly resources: readonly Pattern[];
+  /** In a policy that is read as at MinIO: what the actions on a bucket match in their place. */
+  readonly bucketResources?: readonly Pattern[];
   readonly isNotResource: boolean;
   readonly conditions: readonly Condition[];
 }
@@ -68,26 +70,49 @@ function only(object: object, where: string, names: readonly string[]): void {
   throw malformedPolicy(`${where} cannot have ${shown(other)}; it takes ${names.join(', ')}`);
 }
 
-function parseDocument(text: string, bucket: string | undefined): Policy {
+/** The patterns that the resource of an action is compared with. */
+export function resourcesFor(statement: Statement, action: Action): readonly Pattern[] {
+  return (ACTIONS[action].of === 'bucket' && statement.bucketResources) || statement.resources;
+}
+
+type Members = Readonly<Record<string, unknown>>;
+type Respell = (object: Members, names: readonly string[]) => Members;
+
+function readDocument(text: string, respell?: Respell) {
   if (Buffer.byteLength(text) > MAX_POLICY_BYTES) {
     throw malformedPolicy(`it may have at most ${MAX_POLICY_BYTES} bytes`);
   }
-  const document = objectIn(parsePolicyJson(text), 'the document');
   // MinIO writes `ID`.
-  only(document, 'the document', ['Version', 'Id', 'ID', 'Statement']);
-  const { Version: version = '2008-10-17', Statement: given = [] } = document;
+  const names = ['Version', 'Id', 'ID', 'Statement'];
+  const given = objectIn(parsePolicyJson(text), 'the document');
+  const document = respell?.(given, names) ?? given;
+  only(document, 'the document', names);
+  const { Version: version = '2008-10-17', Statement: statements = [] } = document;
   if (version !== '2012-10-17' && version !== '2008-10-17') {
     throw malformedPolicy(`its Version must be "2012-10-17", and is ${shown(version)}`);
   }
-  const statements = [given].flat();
+  return { statements: [statements].flat(), hasVariables: version === '2012-10-17' };
+}
+
+function parseDocument(text: string, bucket: string | undefined): Policy {
+  const { statements, hasVariables } = readDocument(text);
   if (statements.length === 0) throw malformedPolicy('it has no Statement');
   return statements.map((one, index) =>
-    parseStatement(objectIn(one, 'a Statement'), index, bucket, version === '2012-10-17'),
+    parseStatement(objectIn(one, 'a Statement'), index, bucket, hasVariables),
   );
 }
 
+/** The unread statements of a document, for `minio-policy.ts`. */
+export function statementsIn(text: string, respell: Respell): unknown[] {
+  return readDocument(text, respell).statements;
+}
+
+export function parseKeyStatement(statement: Members, index: number): Statement {
+  return parseStatement(statement, index, undefined, true);
+}
+
 function parseStatement(
-  statement: Readonly<Record<string, unknown>>,
+  statement: Members,
   index: number,
   bucket: string | undefined,
   hasVariables: boolean,

@@ -10,8 +10,10 @@ import {
   s3NameOf,
   withPrefix,
 } from './decide.js';
+import { parseMinioPolicy } from './minio-policy.js';
 import { matches, type Pattern } from './patterns.js';
-import { parsePolicy, type Statement } from './policy.js';
+import { parsePolicy, resourcesFor, type Statement } from './policy.js';
+import { hasAnyPolicy, hasOnlyPolicies } from './principal.js';
 
 /** Whoever may list a key may also learn that it is missing. Others are told nothing. */
 export function decideRead(request: AccessRequest): Decision {
@@ -56,14 +58,18 @@ export function ownershipOf(
     const anyone = { group: 'AllUsers', permission: 'FULL_CONTROL' } as const;
     return isByAcl ? { ...ofBucket, object: { owner, grants: [anyone] } } : ofBucket;
   }
-  const { user, isAdmin, policy } = principal;
-  const isByPolicy = policy !== undefined || !(isAdmin || isByAcl);
+  const { user, isAdmin } = principal;
+  const isByPolicy = hasOnlyPolicies(principal) || !(isAdmin || isByAcl);
   if (isByPolicy && objectOwnership === undefined) return ofBucket;
   const object = { owner: user, grants: [fullControlOf(user)] };
   const isGiven =
     objectOwnership === 'BucketOwnerPreferred' && cannedAcl === 'bucket-owner-full-control';
   if (isGiven) return { ...ofBucket, object };
-  return { owner: user, object, isGuest: user !== owner && !isAdmin && policy === undefined };
+  return {
+    owner: user,
+    object,
+    isGuest: user !== owner && !isAdmin && !hasOnlyPolicies(principal),
+  };
 }
 
 /** The names of the tags on which rights depend. A name can be in both lists. */
@@ -89,8 +95,8 @@ export function policyTagsOf(statements: readonly Statement[]): PolicyTags {
 
 /** An access key with limits could otherwise make one without them. */
 export function isUnlimited(principal: Principal): boolean {
-  const { isReadOnly, buckets, policy, sessionPolicy } = principal;
-  return !isReadOnly && (buckets ?? policy ?? sessionPolicy) === undefined;
+  const { isReadOnly, buckets, suspension } = principal;
+  return !isReadOnly && (buckets ?? suspension) === undefined && !hasAnyPolicy(principal);
 }
 
 /**
@@ -99,10 +105,21 @@ export function isUnlimited(principal: Principal): boolean {
 export function isBucketShown(principal: Principal, bucket: AccessTarget): boolean {
   const name = s3NameOf(bucket);
   const { owner } = bucket;
-  const { buckets, policy, isAdmin, user } = principal;
+  const { buckets, policy, isAdmin, user, limitPolicy, attached = [] } = principal;
   if (buckets?.includes(name) === false) return false;
-  if (policy === undefined) return isAdmin === true || user === owner;
   const values = (key: string) => (/^aws:user(name|id)$/i.test(key) ? [user] : undefined);
+  const isListedAtMinio = (text: string): boolean =>
+    parseMinioPolicy(text).statements.some(
+      (one) =>
+        !one.isDeny &&
+        one.actions.has('ListAllMyBuckets') &&
+        resourcesFor(one, 'ListBucket').some((pattern) => matches(pattern, name, values)) !==
+          one.isNotResource,
+    );
+  if (limitPolicy !== undefined && !isListedAtMinio(limitPolicy)) return false;
+  if (attached.some(({ text }) => isListedAtMinio(text))) return true;
+  if (policy === undefined)
+    return !hasOnlyPolicies(principal) && (isAdmin === true || user === owner);
   return parsePolicy(policy).some(
     ({ isDeny, actions, resources, isNotResource }) =>
       !isDeny &&

@@ -51,6 +51,7 @@ export interface FindingFields {
   /** `BUCKET`, or `/VOLUME/BUCKET` outside the volume of S3. */
   readonly bucket?: string;
   readonly accessKeyId?: string;
+  readonly policyName?: string;
   /** The name of a webhook. */
   readonly webhook?: string;
   readonly events?: number;

@@ -162,7 +162,7 @@ export const SERVICE_FINDINGS = {
   PolicyFlawed: {
     severity: 'warning',
     fields: [],
-    optionalFields: ['bucket', 'accessKeyId'],
+    optionalFields: ['bucket', 'accessKeyId', 'policyName'],
     meaning: 'A statement in the policy of a bucket or an access key does not do what it says.',
     remedy: 'Correct the statement as the finding says, and store the policy again.',
   },

@@ -146,16 +146,18 @@ async function storePresetKey(
   const key = { ...preset, user: DEFAULT_USER, isAdmin: true };
   return await untilAvailable(context, async (call) => {
     for (;;) {
-      const args = { accessKeyId: key.id, volume: S3_VOLUME, ...CURRENT };
+      const args = { accessKeyId: key.id, volume: S3_VOLUME, isAsStored: true, ...CURRENT };
       const found = await om.call('lookup', args, call).catch(unlessSealed);
       const accessKey = found?.accessKey;
       if (accessKey?.secret === key.secret || accessKey?.secret === givenSecret) {
         return { id: key.id, secret: accessKey.secret, isNew: false };
       }
       try {
-        if (found === undefined || accessKey)
+        // To revoke the key would also revoke its service accounts.
+        const replaces = (found?.level ?? 1) >= 3 && accessKey?.isAdmin === true;
+        if (!replaces && (found === undefined || accessKey))
           await om.call('revokeAccessKey', { id: key.id }, call);
-        await om.call('createAccessKey', { key }, call);
+        await om.call('createAccessKey', { key, ...(replaces && { replaces }) }, call);
         return { ...preset, isNew: true };
       } catch (error) {
         // Another node is doing the same.

@@ -1,6 +1,7 @@
 /** The leader's work for snapshots of buckets: running restores, and schedules. */
 import { numberOfKey } from '../../db/keys.js';
-import type { Table } from '../../db/types.js';
+import type { Reader, Table } from '../../db/types.js';
+import { parseMinioPolicy } from '../../model/access/minio-policy.js';
 import { mayBeginWith } from '../../model/access/patterns.js';
 import { parsePolicy, type Statement } from '../../model/access/policy.js';
 import { type PolicyTags, policyTagsOf } from '../../model/access/rights.js';
@@ -8,11 +9,10 @@ import { isStoreError, type StoreError } from '../../model/errors.js';
 import { type BucketName, S3_VOLUME } from '../../model/namespace.js';
 import type { FileSettler } from '../file-settler.js';
 import { isScheduleDue } from '../snapshots/schedule.js';
-import { findBucket } from '../state/buckets.js';
+import { findBucket, revisionOf } from '../state/buckets.js';
 import { countersOf } from '../state/counters.js';
-import { MAX_COUNTS } from '../state/limits.js';
+import { allKeys, storedPolicies } from '../state/identities.js';
 import { RESTORES, SCHEDULES, snapshotCountsOf } from '../state/snapshot-tables.js';
-import { ACCESS_KEYS } from '../state/tables.js';
 import type { Maintenance } from './maintenance.js';
 
 /** The restores of all buckets take turns. */
@@ -33,17 +33,26 @@ export async function continueRestores(work: Maintenance): Promise<void> {
   }
 }
 
+async function statementsWithTags(reader: Reader): Promise<Statement[]> {
+  const withTags = (texts: readonly string[]): string[] =>
+    [...new Set(texts)].filter((text) => /ExistingObjectTag|\\u/i.test(text));
+  const keys = await allKeys(reader);
+  const named = (await storedPolicies(reader)).map(({ text }) => text);
+  const ofMinio = withTags([...named, ...keys.map(({ limitPolicy = '' }) => limitPolicy)]);
+  return [
+    ...withTags(keys.map(({ policy = '' }) => policy)).flatMap((text) => parsePolicy(text)),
+    ...ofMinio.flatMap((text) => parseMinioPolicy(text).statements),
+  ];
+}
+
 /** Finds the tags that the policies of a bucket and of the access keys look at in that bucket. */
 function policyTagReader(work: Maintenance): (ref: BucketName) => Promise<PolicyTags> {
-  let keys: { readonly ever: number; readonly statements: readonly Statement[] } | undefined;
+  let keys: { readonly stamp: string; readonly statements: readonly Statement[] } | undefined;
   return async ({ volume, bucket: name }) => {
-    const ever = work.read(countersOf).accessKeysEver;
-    if (keys?.ever !== ever) {
-      const rows = await work.read((one) => one.scan(ACCESS_KEYS).take(MAX_COUNTS.accessKeys));
-      const texts = new Set(rows.map(([, { policy = '' }]) => policy));
-      const withConditions = [...texts].filter((text) => /ExistingObjectTag|\\u/i.test(text));
-      keys = { ever, statements: withConditions.flatMap((text) => parsePolicy(text)) };
-    }
+    const stamp = work.read(
+      (reader) => `${countersOf(reader).accessKeysEver} ${revisionOf(reader)}`,
+    );
+    if (keys?.stamp !== stamp) keys = { stamp, statements: await work.read(statementsWithTags) };
     // Access keys know a bucket of another volume by the name of a link.
     const ofKeys = keys.statements.filter(
       ({ resources, isNotResource }) =>

@@ -1,9 +1,11 @@
 import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
+import { attachmentsOf } from '../../model/access/identities.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { StoreError } from '../../model/errors.js';
-import { noSuchAccessKey, requireCaller } from '../state/buckets.js';
+import { noteRevision, requireCaller } from '../state/buckets.js';
 import { addCount, admit, countersOf } from '../state/counters.js';
+import { removeServiceAccounts, requireKey } from '../state/identities.js';
 import { type Keyring, storeKeysOf } from '../state/keyring.js';
 import { MAX_COUNTS, MAX_GRANTS } from '../state/limits.js';
 import { ACCESS_KEYS } from '../state/tables.js';
@@ -26,16 +28,24 @@ import {
   text,
 } from './schemas.js';
 
-const accessKey = v.object({
-  // Signatures carry the id between "=" and "/", in a list with commas.
-  id: v.pipe(
-    v.string(),
-    v.check(
-      (id) => /^[\w.@+=-]{1,128}$/.test(id),
-      'expected 1 to 128 letters, digits or characters of "_.@+=-"',
-    ),
+/** Signatures carry the id between "=" and "/", in a list with commas. */
+export const accessKeyId = v.pipe(
+  v.string(),
+  v.check(
+    (id) => /^[\w.@+=-]{1,128}$/.test(id),
+    'expected 1 to 128 letters, digits or characters of "_.@+=-"',
   ),
-  secret: v.pipe(text(256), v.minLength(1)),
+);
+export const secretKey = v.pipe(text(256), v.minLength(1));
+
+export function keyExists(id: string): StoreError {
+  const message = `the access key ${id} exists: revoke it, or choose another id`;
+  return new StoreError('AccessKeyExists', message);
+}
+
+const accessKey = v.object({
+  id: accessKeyId,
+  secret: secretKey,
   user: v.pipe(owner, v.minLength(1)),
   isAdmin: flag,
   isReadOnly: flag,
@@ -62,15 +72,23 @@ export function createAccessKeyCommand(
       if (level >= 2) requireCaller(tx, by);
       if (ifNone && countersOf(tx).accessKeysEver > 0) return { isCreated: false };
       const known = tx.get(ACCESS_KEYS, key.id);
-      if (known !== undefined && !replaces) {
-        const message = `the access key ${key.id} exists: revoke it, or choose another id`;
-        throw new StoreError('AccessKeyExists', message);
-      }
+      // A service account that became a key of its own would lose the limits of its parent.
+      if (known !== undefined && (!replaces || known.parentId !== undefined))
+        throw keyExists(key.id);
       if (known === undefined) admit(tx, 'accessKeys');
       const serial = addCount(tx, 'accessKeysEver', 1);
       const createdMs = known?.createdMs ?? timeMs;
-      tx.put(ACCESS_KEYS, key.id, { ...key, createdMs, ...(level >= 2 && { serial }) });
-      return { isCreated: true };
+      const isSameUser = known?.user === key.user;
+      const kept = isSameUser && {
+        ...attachmentsOf(known),
+        ...(known.isParent && { isParent: true as const }),
+      };
+      tx.put(ACCESS_KEYS, key.id, { ...key, ...kept, createdMs, ...(level >= 2 && { serial }) });
+      if (!known?.isParent) return { isCreated: true };
+      // The rights of its service accounts change with its own.
+      noteRevision(tx);
+      if (isSameUser) return { isCreated: true };
+      return removeServiceAccounts(tx, key.id).then(() => ({ isCreated: true }));
     },
   };
 }
@@ -80,10 +98,10 @@ export const accessKeyCommands: SomeCommands<'revokeAccessKey'> = {
     parse: fields({ id: name, ...caller }),
     apply(tx, { id, ...by }, { level }) {
       if (level >= 2) requireCaller(tx, by);
-      if (tx.get(ACCESS_KEYS, textKey(id)) === undefined) throw noSuchAccessKey(id);
+      const { isParent } = requireKey(tx, id);
       tx.delete(ACCESS_KEYS, id);
       addCount(tx, 'accessKeys', -1);
-      return {};
+      return isParent ? removeServiceAccounts(tx, id).then(() => ({})) : {};
     },
   },
 };
@@ -109,7 +127,11 @@ export const accessKeyQueries: SomeQueries<'listAccessKeys' | 'findUnknownUsers'
     parse: fields({ after: optionalName, limit: pageLimit }),
     run(reader, { after = '', limit }) {
       const cursor = reader.scan(ACCESS_KEYS, { from: `${textKey(after)}\0` });
-      return pageOf(cursor, limit, ({ secret: _, sealedSecret: _s, serial: _n, ...key }) => key);
+      return pageOf(
+        cursor,
+        limit,
+        ({ secret: _, sealedSecret: _s, serial: _n, isParent: _p, ...key }) => key,
+      );
     },
   },
 };

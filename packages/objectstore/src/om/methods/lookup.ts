@@ -4,6 +4,7 @@ import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
 import { levelOf } from '../../db/levels.js';
 import type { Reader } from '../../db/types.js';
+import type { EffectiveKey } from '../../model/access/identities.js';
 import { StoreError } from '../../model/errors.js';
 import type { AccessKey } from '../../model/namespace.js';
 import { isSnapshotPath } from '../../model/snapshots.js';
@@ -15,6 +16,7 @@ import { bucketInfo, endOfLinks, findBucket, requireBucket, revisionOf } from '.
 import { cannotDecrypt, revealCipher } from '../state/ciphers.js';
 import { findSlot } from '../state/entries.js';
 import { extentOf } from '../state/extents.js';
+import { effectiveKey, needsIdentities } from '../state/identities.js';
 import { describeKey, etagOf, keyInfoOf, openingOf } from '../state/key-rows.js';
 import { withVersion } from '../state/key-writes.js';
 import type { Keyring } from '../state/keyring.js';
@@ -64,6 +66,7 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
       parse: fields({
         volume: name,
         accessKeyId: optionalName,
+        isAsStored: flag,
         bucket: optionalName,
         key: optionalName,
         versionId: optionalName,
@@ -73,7 +76,7 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
       }),
       run(reader, args) {
         const { key, uploadId } = args;
-        const accessKey = findAccessKey(reader, keyring, args.accessKeyId);
+        const accessKey = findAccessKey(reader, keyring, args);
         const named =
           args.bucket === undefined ? undefined : findBucket(reader, args.volume, args.bucket);
         if (!args.knownLevel) checkFirstRelease(accessKey, named);
@@ -144,11 +147,21 @@ function checkFirstRelease(accessKey: AccessKey | undefined, bucket: Bucket | un
   }
 }
 
-function findAccessKey(reader: Reader, keyring: Keyring, id?: string): AccessKey | undefined {
+function findAccessKey(
+  reader: Reader,
+  keyring: Keyring,
+  args: ReadOptions & { accessKeyId?: string; isAsStored?: boolean },
+): EffectiveKey | undefined {
+  const { accessKeyId: id, knownLevel = 1, isAsStored } = args;
   const row = id === undefined ? undefined : reader.get(ACCESS_KEYS, textKey(id));
-  if (row?.sealedSecret === undefined) return row;
-  const { sealedSecret, ...key } = row;
-  return { ...key, secret: keyring.unsealSecret(reader, sealedSecret) };
+  if (row === undefined) return undefined;
+  if (knownLevel < 3 && needsIdentities(row)) {
+    const what = 'the access key has rights from `mc admin` that this gateway cannot enforce';
+    throw new StoreError('NotSupported', `${what}: upgrade it`);
+  }
+  const { sealedSecret, isParent: _, ...key } = row;
+  if (sealedSecret !== undefined) key.secret = keyring.unsealSecret(reader, sealedSecret);
+  return isAsStored ? key : effectiveKey(reader, key);
 }
 
 function foundKey(

@@ -2,12 +2,14 @@
 import type { Runtime } from 'kontiki';
 import { pacer } from '../../common/time.js';
 import type { Reader } from '../../db/types.js';
-import { flawsOf, unknownUsersText, usersOf } from '../../model/access/flaws.js';
+import { type Flaw, flawsOf, unknownUsersText, usersOf } from '../../model/access/flaws.js';
+import { minioFlawsOf } from '../../model/access/minio-policy.js';
 import { parsePolicy } from '../../model/access/policy.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import type { PolicyFlaw } from '../../rpc/api/protection-api.js';
 import { revisionOf } from '../state/buckets.js';
 import { countersOf } from '../state/counters.js';
+import { storedPolicies } from '../state/identities.js';
 import { MAX_COUNTS } from '../state/limits.js';
 import { ACCESS_KEYS, BUCKETS } from '../state/tables.js';
 import { fields, type SomeQueries } from './method-types.js';
@@ -35,18 +37,26 @@ export function policyQueries(runtime: Runtime): SomeQueries<'findPolicyFlaws'> 
   };
 }
 
-function reportedFlaws(text: string, bucket?: string): string[] {
-  const flaws = flawsOf(parsePolicy(text, bucket), bucket);
-  return flaws.flatMap(({ severity, text }) => (severity === 'note' ? [] : [text]));
-}
+const reported = (flaws: readonly Flaw[]): string[] =>
+  flaws.flatMap(({ severity, text }) => (severity === 'note' ? [] : [text]));
+
+const reportedFlaws = (text: string, bucket?: string): string[] =>
+  reported(flawsOf(parsePolicy(text, bucket), bucket));
 
 async function findFlaws(reader: Reader, runtime: Runtime): Promise<PolicyFlaw[]> {
   const pace = pacer(runtime);
   const items: PolicyFlaw[] = [];
   const keys = await reader.scan(ACCESS_KEYS).take(MAX_COUNTS.accessKeys);
-  for (const [, { id, policy }] of keys) {
-    if (policy === undefined || items.length >= MAX_FLAWS) continue;
-    items.push(...reportedFlaws(policy).map((text) => ({ accessKeyId: id, text })));
+  for (const [, { id, policy, limitPolicy }] of keys) {
+    if ((policy ?? limitPolicy) === undefined || items.length >= MAX_FLAWS) continue;
+    const texts = limitPolicy ? reported(minioFlawsOf(limitPolicy)) : reportedFlaws(policy ?? '');
+    const holder = { accessKeyId: id, ...(limitPolicy && { isServiceAccount: true }) };
+    items.push(...texts.map((text) => ({ ...holder, text })));
+    await pace();
+  }
+  for (const { name: policyName, text: policy } of await storedPolicies(reader)) {
+    if (items.length >= MAX_FLAWS) break;
+    items.push(...reported(minioFlawsOf(policy)).map((text) => ({ policyName, text })));
     await pace();
   }
   const users = new Set(keys.map(([, { user }]) => user));

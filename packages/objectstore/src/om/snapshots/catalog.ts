@@ -13,6 +13,7 @@ import type { Caller } from '../../rpc/api/om-api.js';
 import { noteRevision, requireCaller, usageOf } from '../state/buckets.js';
 import { addGarbage } from '../state/content.js';
 import { countersOf, nextId } from '../state/counters.js';
+import { effectiveKey, requireKey } from '../state/identities.js';
 import { checkName, quoted } from '../state/limits.js';
 import {
   RESTORES,
@@ -23,7 +24,7 @@ import {
   snapshotCountsOf,
   snapshotIdsOf,
 } from '../state/snapshot-tables.js';
-import { ACCESS_KEYS, BUCKETS, type Bucket, childKey, HISTORY, KEYS } from '../state/tables.js';
+import { BUCKETS, type Bucket, childKey, HISTORY, KEYS } from '../state/tables.js';
 
 export function findSnapshot(reader: Reader, bucket: Bucket, name: string) {
   return reader.get(SNAPSHOTS, childKey(bucket.id, name));
@@ -45,7 +46,9 @@ export async function allSnapshots(reader: Reader, bucket: Bucket): Promise<Snap
 export function requireAdministrator(reader: Reader, caller: Caller, what: string): void {
   requireCaller(reader, caller);
   const { accessKeyId: id } = caller;
-  if (id === undefined || reader.get(ACCESS_KEYS, id)?.isAdmin) return;
+  if (id === undefined) return;
+  const { isAdmin, limitPolicy } = effectiveKey(reader, requireKey(reader, id));
+  if (isAdmin && limitPolicy === undefined) return;
   throw new StoreError('AccessDenied', `only administrators may ${what}: use their access key`);
 }
 

@@ -5,6 +5,7 @@
  */
 import { numberKey, textKey } from '../../db/keys.js';
 import { table } from '../../db/types.js';
+import type { Group, NamedPolicy } from '../../model/access/identities.js';
 import type { BucketEvent } from '../../model/events.js';
 import type { InlineBytes } from '../../model/inline.js';
 import type {
@@ -131,7 +132,11 @@ export interface ListIndex {
 }
 
 /** Under a master key, `secret` is empty. */
-export type AccessKeyRow = AccessKey & { readonly sealedSecret?: string };
+export type AccessKeyRow = AccessKey & {
+  readonly sealedSecret?: string;
+  /** It has, or once had, a service account. */
+  readonly isParent?: true;
+};
 
 export interface StoreKeyRow {
   readonly masterKeyId: string;
@@ -219,11 +224,16 @@ export const USAGE = table<Usage>('use', { isCached: true });
 export const VOLUMES = table<VolumeInfo>('vol', { isCached: true });
 /** By volume id and name. */
 export const BUCKETS = table<Bucket>('bucket', { isCached: true });
-/** Under the empty key: how many changes of buckets' settings there were, from level 2 on. */
+/** Under the empty key: how many changes of settings and rights there were, from level 2 on. */
 export const REVISION = table<number>('revision', { isCached: true });
 /** By bucket id and prefix. */
 export const PREFIX_ACLS = table<readonly AclEntry[]>('acl');
 export const ACCESS_KEYS = table<AccessKeyRow>('access', { isCached: true });
+/** By name, from level 3 on. */
+export const POLICIES = table<NamedPolicy>('policy', { isCached: true });
+export const GROUPS = table<Group>('group', { isCached: true });
+/** The rows of those two, under `policies` and `groups`. */
+export const NAMED_COUNTS = table<number>('named', { isCached: true });
 /** The store keys, oldest first, under the empty key. */
 export const KEYRING = table<readonly StoreKeyRow[]>('ring', { isCached: true });
 

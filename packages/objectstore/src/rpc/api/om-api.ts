@@ -9,6 +9,7 @@ import type { ServiceClient } from '../control/service.js';
 import type { AccessKeyCommands, AccessKeyQueries } from '../om/access-keys.js';
 import type { AccountingQueries } from '../om/accounting.js';
 import type { BucketCommands, BucketQueries } from '../om/buckets.js';
+import type { IdentityCommands, IdentityQueries } from '../om/identities.js';
 import type { MultipartCommands, MultipartQueries } from '../om/multipart.js';
 import type { ReadQueries } from '../om/reads.js';
 import type { WriteCommands } from '../om/writes.js';
@@ -31,6 +32,7 @@ export {
 } from '../om/arguments.js';
 export type { CountedVolume } from '../om/buckets.js';
 export type { ClockDoubt, OmClock } from '../om/clock.js';
+export type { Attachment, KeyChanges } from '../om/identities.js';
 export {
   CURRENT,
   type FoundKey,
@@ -54,6 +56,7 @@ export interface OmCommands
     WriteCommands,
     MultipartCommands,
     AccessKeyCommands,
+    IdentityCommands,
     SnapshotCommands,
     OmRecovery,
     ProtectionCommands,
@@ -64,6 +67,7 @@ export interface OmQueries
     ReadQueries,
     MultipartQueries,
     AccessKeyQueries,
+    IdentityQueries,
     AccountingQueries,
     SnapshotQueries,
     ProtectionQueries,

@@ -80,10 +80,12 @@ export interface ProtectionCommands {
   watchEvents(args: Partial<BucketRef>): { bucketId: number; end: number; validMs: number };
 }
 
-/** It has either a bucket or an access key. */
+/** It has a bucket, an access key, or the name of a named policy. */
 export interface PolicyFlaw {
   readonly bucket?: string;
   readonly accessKeyId?: string;
+  readonly policyName?: string;
+  readonly isServiceAccount?: boolean;
   readonly text: string;
 }
 

@@ -1,6 +1,6 @@
 /** The methods of the OM that look up and list keys. */
+import type { EffectiveKey } from '../../model/access/identities.js';
 import type {
-  AccessKey,
   BucketInfo,
   KeyInfo,
   KeySummary,
@@ -35,7 +35,7 @@ export interface ReadOptions {
   readonly knownLevel?: number;
 }
 
-export const CURRENT = { knownLevel: 2 } as const;
+export const CURRENT = { knownLevel: 3 } as const;
 
 export interface FoundKey extends KeyInfo {
   /** That of the store comes only with the blocks. */
@@ -72,6 +72,8 @@ export interface ReadQueries {
   lookup(
     args: ReadOptions & {
       accessKeyId?: string;
+      /** Leaves out what the access key has from its parent, its groups and named policies. */
+      isAsStored?: boolean;
       volume: string;
       bucket?: string;
       key?: string;
@@ -80,9 +82,9 @@ export interface ReadQueries {
     },
   ): {
     level?: number;
-    /** From level 2. It changes with every change of a bucket's settings. */
+    /** From level 2. It changes with every change of a bucket's settings or of a key's rights. */
     revision?: number;
-    accessKey?: AccessKey;
+    accessKey?: EffectiveKey;
     bucket?: BucketInfo;
     key?: FoundKey;
     upload?: FoundUpload;

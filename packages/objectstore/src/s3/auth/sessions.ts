@@ -6,6 +6,7 @@
 import { createHmac } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as v from 'valibot';
+import { whyUnusable } from '../../model/access/identities.js';
 import type { AccessKey } from '../../model/namespace.js';
 import type { Random } from '../../model/sealing.js';
 import type { CallerKey } from '../call.js';
@@ -73,12 +74,17 @@ export function authenticate<Result>(
 ): [CallerKey, Result] {
   const { accessKey, session } = found;
   if (accessKey === undefined) throw unknownAccessKey(accessKeyId);
-  if (session === undefined) return [accessKey, verify(accessKey.secret)];
-  if (session.serial !== (accessKey.serial ?? 0)) throw unknownAccessKey(accessKeyId);
-  const result = verify(secretOf(accessKey, session.token));
+  if (session && session.serial !== (accessKey.serial ?? 0)) throw unknownAccessKey(accessKeyId);
+  const result = verify(session ? secretOf(accessKey, session.token) : accessKey.secret);
+  const why = whyUnusable(accessKey, nowMs);
+  if (why !== undefined) {
+    throw new S3Error('InvalidAccessKeyId', `This access key ${why}. Use another.`);
+  }
+  if (session === undefined) return [accessKey, result];
   if (nowMs >= session.expiresMs) {
     throw new S3Error('ExpiredToken', 'These temporary credentials have expired. Get new ones.');
   }
-  const { policy: sessionPolicy, expiresMs } = session;
+  const sessionPolicy = session.policy;
+  const expiresMs = Math.min(session.expiresMs, accessKey.expiresMs ?? session.expiresMs);
   return [{ ...accessKey, isSession: true, sessionPolicy, expiresMs }, result];
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { reachesOtherUsers } from '../../model/access/principal.js';
 import { isBucketShown } from '../../model/access/rights.js';
 import { isStoreError } from '../../model/errors.js';
 import { type BucketInfo, type BucketSettings, S3_VOLUME } from '../../model/namespace.js';
@@ -35,7 +36,7 @@ const regionOf = (bucket: BucketInfo): string => bucket.location ?? DEFAULT_REGI
 export async function listBuckets(call: Call): Promise<Reply> {
   authorize(call, 'ListAllMyBuckets');
   const caller = accessKeyOf(call);
-  const { user, isAdmin, policy } = caller;
+  const { user } = caller;
   const { query } = call.request;
   const limit = countOf(query, 'max-buckets') ?? MAX_LISTED_BUCKETS;
   if (limit < 1 || limit > MAX_LISTED_BUCKETS) {
@@ -45,7 +46,7 @@ export async function listBuckets(call: Call): Promise<Reply> {
   const region = query.get('bucket-region');
   const scope = {
     volume: S3_VOLUME,
-    owner: isAdmin || policy ? undefined : user,
+    owner: reachesOtherUsers(caller) ? undefined : user,
     prefix,
     limit: 1000,
   };
