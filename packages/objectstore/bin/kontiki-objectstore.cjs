@@ -7,7 +7,7 @@ const { pathToFileURL } = require('node:url');
 
 // A drive that hangs holds up to 40 threads, and a node must outlast several such drives.
 if (process.env.UV_THREADPOOL_SIZE === undefined) {
-  const threads = ['start', 'server'].includes(process.argv[2]) ? '160' : '32';
+  const threads = ['start', 'server', 'minio'].includes(process.argv[2]) ? '160' : '32';
   process.env.UV_THREADPOOL_SIZE = threads;
   access(__filename, () => undefined);
   delete process.env.UV_THREADPOOL_SIZE;

@@ -1,6 +1,7 @@
+import { withoutMinio } from './node/minio-arguments.js';
 import { runCommand } from './program.js';
 
-const args = process.argv.slice(2);
+const args = withoutMinio(process.argv.slice(2));
 const isNode = args[0] === 'start' || args[0] === 'server';
 
 // A node goes on when nobody reads its output; a command ends with its reader, as in `ls | head`.

@@ -29,7 +29,7 @@ export function viewOf(rule: LifecycleRule): RuleView {
     noncurrentDays: noncurrent?.days ?? null,
     keptVersions: noncurrent?.newerVersions ?? null,
     abortUploadsAfterDays: rule.abortUploadsAfterDays ?? null,
-    isEditable: isSimple && id !== '' && !UNTYPABLE.test(id + prefix),
+    isEditable: isSimple && noncurrent?.days !== 0 && id !== '' && !UNTYPABLE.test(id + prefix),
   };
 }
 

@@ -104,6 +104,7 @@ export interface LifecycleRule {
     readonly dateMs?: number;
     readonly expiredDeleteMarker?: boolean;
   };
+  /** With `newerVersions`, `days` may be 0: the other versions go at the next midnight. */
   readonly noncurrentExpiration?: { readonly days: number; readonly newerVersions?: number };
   readonly abortUploadsAfterDays?: number;
 }

@@ -51,11 +51,19 @@ test('an older webhook keeps its format, and new fields wait for level 3', async
   const formats = async () => (await om.call('listWebhooks', {})).items.map(({ format }) => format);
   const { ref, put: putKey } = await newBucket(om);
   const kms = { keyId: 'k' };
+  const noncurrentExpiration = { days: 0, newerVersions: 3 };
+  const rule = {
+    id: 'a',
+    isEnabled: true,
+    filter: { form: 'filter' as const },
+    noncurrentExpiration,
+  };
   await put('a-old');
   for (const call of [
     () => put('b-new', { format: 'minio' }),
     () => om.call('dropEvents', { name: 'a-old', sequences: [] }),
     () => om.call('updateBucket', { ...ref, set: { encryptionRule: { isKms: true } } }),
+    () => om.call('updateBucket', { ...ref, set: { lifecycle: [rule] } }),
     () => om.call('copyKey', { ...ref, key: 'k', owner: 'ann', source: { ...ref, key: 'k' }, kms }),
     () => putKey('k', { cipher: { kind: 'store', key: '', kms }, ifRevision: 0 }),
   ]) {

@@ -53,6 +53,22 @@ test('the sweep expires keys and uploads when they are due, in both layouts', as
   }
 });
 
+test('a rule without days keeps only its number of noncurrent versions', async () => {
+  await using om = await stillOm({ dayMs: 1000 });
+  const bucket = await newBucket(om, 'flat', { versioning: 'enabled' });
+  const set = (noncurrentExpiration: { days: number; newerVersions?: number }) =>
+    om.call('updateBucket', {
+      ...bucket.ref,
+      set: { lifecycle: [rule({ noncurrentExpiration })] },
+    });
+  await assert.rejects(set({ days: 0 }), { reason: 'InvalidArgument' });
+  await set({ days: 0, newerVersions: 2 });
+  for (const etag of ['1', '2', '3', '4']) await bucket.put('k', { etag });
+  om.advance(999);
+  await om.maintain();
+  assert.equal((await bucket.versions()).map(({ etag }) => etag).join(), '4,3,2');
+});
+
 test('noncurrent versions expire from when they were superseded, and then the marker', async () => {
   await using om = await stillOm({ dayMs: 1000, maintenanceStepRows: 2 });
   const bucket = await newBucket(om, 'flat', { versioning: 'enabled' });

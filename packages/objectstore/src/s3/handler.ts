@@ -19,7 +19,7 @@ import {
 } from './call.js';
 import { compact } from './compact.js';
 import { toS3Error } from './errors.js';
-import { clientOf } from './http/client-address.js';
+import { bare, clientOf } from './http/client-address.js';
 import type { Exchange } from './http/exchange.js';
 import { errorReply, type Reply, sendReply } from './http/reply.js';
 import { isBucketName, parseRequest, type S3Request, versionIdOf } from './http/request.js';
@@ -67,7 +67,7 @@ export class Handler {
     const startMs = clock.nowMs();
     const trace: Trace = {
       exchange,
-      remote: accessLog && exchange.message.socket.remoteAddress,
+      remote: accessLog && (bare(exchange.message.socket.remoteAddress ?? '') || undefined),
       operation: 'Unknown',
       request: undefined,
       caller: undefined,

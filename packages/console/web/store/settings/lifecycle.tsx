@@ -82,13 +82,13 @@ function scopeOf({ prefix, tags, sizeGreaterThan, sizeLessThan }: LifecycleRule)
 function effectsOf(rule: LifecycleRule): string[] {
   const { expireAfterDays: days, expireAtMs, noncurrentDays, keptVersions } = rule;
   const { abortUploadsAfterDays: abortDays } = rule;
+  const after = noncurrentDays ? ` after ${plural(noncurrentDays, 'day')}` : '';
   const kept = keptVersions === null ? '' : `, except the newest ${count(keptVersions)}`;
   return present([
     days !== null && `Expires objects after ${plural(days, 'day')}`,
     expireAtMs !== null &&
       `Expires objects from ${new Date(expireAtMs).toISOString().split('T')[0]} (UTC)`,
-    noncurrentDays !== null &&
-      `Deletes earlier versions after ${plural(noncurrentDays, 'day')}${kept}`,
+    noncurrentDays !== null && `Deletes earlier versions${after}${kept}`,
     rule.expiresDeleteMarkers && 'Removes delete markers that have no versions',
     abortDays !== null && `Aborts incomplete uploads after ${plural(abortDays, 'day')}`,
   ]);

@@ -1,4 +1,6 @@
 /** What a Compose file for MinIO sets, so that it works with this store. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { badArgument } from 'kontiki/cli';
 import type { Credentials } from '../../client/access/access-keys.js';
 import type { Declarations } from '../../client/access/declarations.js';
@@ -9,10 +11,33 @@ const WEBHOOK =
 const SECRET = /^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|(KMS_)?SECRET_KEY)(_FILE)?$/;
 const OTHER = /^MINIO_(DOMAIN|API_CORS_ALLOW_ORIGIN|DEFAULT_BUCKETS|KMS_AUTO_ENCRYPTION)$/;
 
-/** The value of a variable, or the content of the file that `NAME_FILE` names. */
+const DOCKER_SECRETS = '/run/secrets';
+
+/** The value of a variable, or the content of the file or Docker secret that `NAME_FILE` names. */
 export function variable(name: string): string | undefined {
   const { [name]: value, [`${name}_FILE`]: file } = process.env;
-  return value || (file ? readTextFile(`${name}_FILE`, file).trim() : undefined);
+  if (value || !file) return value || undefined;
+  const path = existsSync(file) ? file : resolve(DOCKER_SECRETS, file);
+  return readTextFile(`${name}_FILE`, path).trim();
+}
+
+/** Lines of `[export] NAME=VALUE`. Unlike in a shell, `#` and `$` in a value are text. */
+export function parseEnvironmentFile(text: string): [name: string, value: string][] {
+  return text.split('\n').flatMap((line, index): [string, string][] => {
+    if (/^\s*(#|$)/.test(line)) return [];
+    const [, name, value = ''] = /^(?:export\s+)?(\w+)=(.*)$/.exec(line.trim()) ?? [];
+    if (name !== undefined) return [[name, /^(["'])(.*)\1$/.exec(value)?.[2] ?? value]];
+    throw badArgument(`line ${index + 1} of MINIO_CONFIG_ENV_FILE: write NAME=VALUE`);
+  });
+}
+
+/** As at MinIO, the variables of the file override those of the process. */
+export function loadEnvironmentFile(): void {
+  const path = process.env['MINIO_CONFIG_ENV_FILE'];
+  if (!path) return;
+  for (const [name, value] of parseEnvironmentFile(readTextFile('MINIO_CONFIG_ENV_FILE', path))) {
+    if (/^(MINIO|KONTIKI)_/.test(name)) process.env[name] = value;
+  }
 }
 
 export const listVariable = (name: string): string[] | undefined =>

@@ -1,5 +1,6 @@
 /** `restore` and `recover`, which work on the directory of a stopped node. */
 import type { Command } from 'commander';
+import { createConsoleLogger } from 'kontiki';
 import { badArgument, CliError, ExitCode, onStopSignal, type TlsFiles, tlsOf } from 'kontiki/cli';
 import { counted, durationText } from '../../model/text.js';
 import type { RestorePlan, RestoreRequest } from '../../node/recovery/restore.js';
@@ -41,6 +42,12 @@ async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promi
   }
   const { restoreNode } = await import('../../node/recovery/restore.js');
   const { machinePlatform } = await import('../../node/platform.js');
+  const { leaveRoot } = await import('./leave-root.js');
+  const { foldersOf } = await import('./own-entries.js');
+  const tls = tlsOf(flags);
+  // What root wrote deep inside the node's folders, the node could not read.
+  const logger = createConsoleLogger({ level: 'warn', stream: process.stderr });
+  leaveRoot(foldersOf(flags.dir, flags.disk), logger);
   const controller = new AbortController();
   const stopListening = onStopSignal(() => controller.abort(new CliError('interrupted')));
   using progress = new ProgressLine();
@@ -51,7 +58,7 @@ async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promi
     from: flags.from,
     address: flags.address,
     join: flags.join?.flatMap((list) => list.split(',')),
-    tls: tlsOf(flags),
+    tls,
     signal: controller.signal,
     onProgress: (text) => progress.show(text),
     confirm(plan) {

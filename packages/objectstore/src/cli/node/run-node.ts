@@ -13,6 +13,8 @@ import { type StoreNode, startNode } from '../../node/store-node.js';
 import { printJson, printLine, printTable } from '../output.js';
 import { openAccessLog } from './access-log.js';
 import { watchMainThread } from './hang-watch.js';
+import { leaveRoot } from './leave-root.js';
+import { foldersOf } from './own-entries.js';
 import { declarationsOf, httpsOf, nodeOptionsOf, type StartFlags } from './start-options.js';
 
 /** Runs a node until a signal stops it, or it fails. */
@@ -35,6 +37,7 @@ export async function runNode(
   });
   // A parent that started this process with an IPC channel takes it along when it dies.
   process.on('disconnect', () => controller.abort());
+  leaveRoot(foldersOf(options.directory, options.disks), logger);
   const accessLog =
     flags.accessLog === undefined ? undefined : openAccessLog(flags.accessLog, logger);
   try {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -25,7 +25,8 @@ test("`server` takes MinIO's addresses, certificates and default buckets", async
     MINIO_BROWSER: 'off',
     MINIO_DEFAULT_BUCKETS: 'closed,down:download,drop:upload,open:public',
   });
-  const server = `node "$COMMAND_PATH" server data --port ${port}`;
+  mkdirSync(join(folder, 'data', 'made'), { recursive: true });
+  const server = `node "$COMMAND_PATH" minio --quiet server data --port ${port}`;
   await assert.rejects(sh(server, { MINIO_DEFAULT_BUCKETS: 'a:all' }), /or public, and not all/);
   const node = start(`${server} --certs-dir . --anonymous --allow-anonymous-writes`);
   t.after(async () => {
@@ -35,14 +36,15 @@ test("`server` takes MinIO's addresses, certificates and default buckets", async
   });
   await node.until(() => node.output().includes('The object store is ready.'));
   assert.match(node.output(), /have no effect: MINIO_BROWSER$/m);
-  const SCRIPT = `for (const bucket of ['closed', 'down', 'drop', 'open']) {
+  const SCRIPT = `for (const bucket of ['closed', 'down', 'drop', 'open', 'made', 'blocks']) {
     const status = async (key, method) =>
       (await fetch('https://127.0.0.1:${port + 8}/' + bucket + key, { method })).status;
     console.log(bucket, await status('/a', 'PUT'), await status('/a'), await status(''));
   }`;
   assert.equal(
     await sh('node --input-type=module --eval "$SCRIPT"', { SCRIPT }),
-    'closed 403 403 403\ndown 403 403 403\ndrop 200 403 403\nopen 200 200 200\n',
+    'closed 403 403 403\ndown 403 403 403\ndrop 200 403 403\nopen 200 200 200\n' +
+      'made 403 403 403\nblocks 404 404 404\n',
   );
 });
 

@@ -3,17 +3,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
+import { createConsoleLogger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
 import { list, repeated } from '../arguments.js';
 import { expandDrives, policyOfStorageClass } from './drive-paths.js';
-import { listVariable } from './minio-environment.js';
+import { listVariable, loadEnvironmentFile } from './minio-environment.js';
+import type { ListenerFlags } from './server-listeners.js';
 import type { StartFlags } from './start-options.js';
-
-function listenerOf(flag: string, text: string): [host: string, port: number] {
-  const [, host, port] = /^\[?([^\]]*?)\]?:(\d{1,5})$/.exec(text) ?? [];
-  if (port !== undefined && Number(port) <= 65_535) return [host || '0.0.0.0', Number(port)];
-  throw badArgument(`${flag}: write :PORT or HOST:PORT, and not ${text}`);
-}
 
 type SharedFlag =
   | 'json'
@@ -24,21 +20,38 @@ type SharedFlag =
   | 'trustedProxies'
   | 'allowAnonymousWrites';
 
-interface ServerFlags extends Pick<StartFlags, SharedFlag | 'masterKeyFile' | 'masterKeyLost'> {
-  readonly address: string;
-  readonly consoleAddress?: string;
-  readonly certsDir?: string;
+type ServerFlags = Pick<StartFlags, SharedFlag | 'masterKeyFile' | 'masterKeyLost'> & ListenerFlags;
+
+const USED_VARIABLES = [
+  'MINIO_ADDRESS',
+  'MINIO_BROWSER_REDIRECT_URL',
+  'MINIO_CONFIG_ENV_FILE',
+  'MINIO_CONSOLE_ADDRESS',
+  'MINIO_STORAGE_CLASS_STANDARD',
+  'MINIO_VOLUMES',
+];
+
+/** MinIO's flags for what this store does not have, with the next step. */
+const REFUSED_FLAGS = {
+  ftp: 'this store serves no FTP. Remove the flag, and use an S3 client',
+  sftp: 'this store serves no SFTP. Remove the flag, and use an S3 client',
+  config: "this store does not read MinIO's YAML. Give its addresses and drives as arguments",
+};
+
+function pathsOf(given: readonly string[]): string[] {
+  const patterns = given.length > 0 ? given : (process.env['MINIO_VOLUMES']?.match(/\S+/g) ?? []);
+  if (patterns.length === 0) throw badArgument('name a directory, as in `server /data`');
+  if (patterns.some((pattern) => /^https?:/.test(pattern))) {
+    throw badArgument('`server` runs one node on its own drives. For several nodes use `start`');
+  }
+  return expandDrives(patterns);
 }
 
 /** One directory holds the node. Several are its drives, and it then has no `--dir`. */
 function storageOf(
-  patterns: readonly string[],
+  paths: readonly string[],
   flags: ServerFlags,
 ): Pick<StartFlags, 'dir' | 'disk' | 'redundancy'> {
-  if (patterns.some((pattern) => /^https?:/.test(pattern))) {
-    throw badArgument('`server` runs one node on its own drives. For several nodes use `start`');
-  }
-  const paths = expandDrives(patterns);
   const taken = paths.find((path) => existsSync(join(path, '.minio.sys')));
   if (taken !== undefined) {
     const next = 'Use an empty directory, and copy the objects with `mc mirror`';
@@ -52,11 +65,34 @@ function storageOf(
   return { disk, ...(redundancy && { redundancy }) };
 }
 
+async function serve(patterns: readonly string[], flags: ServerFlags): Promise<void> {
+  const paths = pathsOf(patterns);
+  const storage = storageOf(paths, flags);
+  const { directoryBuckets } = await import('./directory-buckets.js');
+  const { foldersOf } = await import('./own-entries.js');
+  const { certificateOf, listenersOf } = await import('./server-listeners.js');
+  const { machinePlatform } = await import('../../node/platform.js');
+  const { runNode } = await import('./run-node.js');
+  const logger = createConsoleLogger({ level: 'warn', stream: process.stderr });
+  const { address: _, consoleAllowedHosts: _hosts, ...shared } = flags;
+  const start: StartFlags = {
+    ...shared,
+    ...storage,
+    ...(await listenersOf(flags, process.env, machinePlatform())),
+    ...certificateOf(flags, process.env, logger),
+    bucket: directoryBuckets(foldersOf(storage.dir, storage.disk ?? flags.disk), logger),
+    allowedOrigins: listVariable('MINIO_API_CORS_ALLOW_ORIGIN') ?? ['*'],
+    usedVariables: USED_VARIABLES,
+    logLevel: 'warn',
+  };
+  await runNode(start, undefined);
+}
+
 export function addServerCommand(program: Command, port: (text: string) => number): void {
-  program
+  const command = program
     .command('server')
     .description("run one node with MinIO's command line; S3 listens on all interfaces")
-    .argument('<directory...>', 'where the node keeps its data, or its drives, as in /data{1...4}')
+    .argument('[directory...]', 'where the node keeps its data, or its drives, as in /data{1...4}')
     .addOption(
       new Option('--address <host:port>', 'the interface and port for S3')
         .env('MINIO_ADDRESS')
@@ -68,7 +104,12 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
         'the same for the console (default: loopback)',
       ).env('MINIO_CONSOLE_ADDRESS'),
     )
-    .option('-S, --certs-dir <directory>', 'serve HTTPS with its public.crt and private.key')
+    .option('--console-allowed-hosts <names>', 'host names that browsers use for it', list)
+    .option(
+      '-S, --certs-dir <directory>',
+      'serve HTTPS if it has public.crt and private.key (default: ~/.minio/certs)',
+    )
+    .option('-C, --config-dir <directory>', 'the same for its folder certs')
     .option('--port <port>', "the first of the node's six cluster ports, on loopback", port)
     .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
     .option('--redundancy <policy>', 'rs-K-M or mirror-N, if the store has no policy yet')
@@ -80,26 +121,17 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     .option('--quiet', 'has no effect')
     .option('--anonymous', 'has no effect')
     .option('--json', 'print one line of JSON when the node is ready')
-    .action(async (patterns: string[], flags: ServerFlags) => {
-      const storage = storageOf(patterns, flags);
-      const { address, consoleAddress, certsDir, ...rest } = flags;
-      const [s3Host, s3Port] = listenerOf('--address', address);
-      const web = consoleAddress && listenerOf('--console-address', consoleAddress);
-      const { runNode } = await import('./run-node.js');
-      const allowedOrigins = listVariable('MINIO_API_CORS_ALLOW_ORIGIN') ?? ['*'];
-      const listeners = {
-        s3Host,
-        s3Port,
-        ...(web && { consoleHost: web[0], consolePort: web[1] }),
-        ...(certsDir && {
-          httpsCert: join(certsDir, 'public.crt'),
-          httpsKey: join(certsDir, 'private.key'),
-        }),
-        usedVariables: ['MINIO_ADDRESS', 'MINIO_CONSOLE_ADDRESS', 'MINIO_STORAGE_CLASS_STANDARD'],
-      };
-      await runNode(
-        { ...rest, ...listeners, ...storage, allowedOrigins, logLevel: 'warn' },
-        undefined,
-      );
-    });
+    .addOption(new Option('--compat').hideHelp())
+    .addOption(new Option('--no-compat').hideHelp())
+    .action(serve);
+  for (const [name, text] of Object.entries(REFUSED_FLAGS)) {
+    const refuse = (): never => {
+      throw badArgument(`--${name}: ${text}`);
+    };
+    command.addOption(new Option(`--${name} <value>`).argParser(refuse).hideHelp());
+  }
+  // The flags take their defaults from the variables, so the file is read before they are parsed.
+  program.hook('preSubcommand', (_, chosen) => {
+    if (chosen === command) loadEnvironmentFile();
+  });
 }

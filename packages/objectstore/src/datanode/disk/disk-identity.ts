@@ -90,8 +90,17 @@ export function checkOwner(
   }
 }
 
+/**
+ * It may have empty directories, which set-ups for MinIO make to get buckets. `containers` shows
+ * that it was a disk.
+ */
 export async function isEmptyDisk(fs: VirtualFileSystem, path: string): Promise<boolean> {
-  return (await fs.list(path)).every(({ name }) => LEFTOVERS.has(name));
+  for (const { name, isDirectory } of await fs.list(path)) {
+    if (LEFTOVERS.has(name)) continue;
+    if (!isDirectory || name === 'containers') return false;
+    if ((await fs.list(`${path}/${name}`)).length > 0) return false;
+  }
+  return true;
 }
 
 /** Makes an existing, empty directory a disk. */

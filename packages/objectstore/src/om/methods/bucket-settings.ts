@@ -24,6 +24,7 @@ const SINCE_LEVEL_2 = [
 
 export function levelOfSettings(settings: BucketSettings = {}): number {
   if (settings.encryptionRule !== undefined) return 3;
+  if (settings.lifecycle?.some((rule) => rule.noncurrentExpiration?.days === 0)) return 3;
   const isNew = SINCE_LEVEL_2.some((name) => settings[name] !== undefined);
   return isNew || settings.objectOwnership === 'BucketOwnerEnforced' ? 2 : 1;
 }

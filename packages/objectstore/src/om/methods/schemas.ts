@@ -201,7 +201,12 @@ const lifecycleRule = v.object({
   expiration: v.optional(
     v.object({ days: v.optional(days), dateMs: v.optional(instant), expiredDeleteMarker: flag }),
   ),
-  noncurrentExpiration: v.optional(v.object({ days, newerVersions: v.optional(count) })),
+  noncurrentExpiration: v.optional(
+    v.union([
+      v.object({ days, newerVersions: v.optional(count) }),
+      v.object({ days: v.literal(0), newerVersions: between(1, 2 ** 31 - 1) }),
+    ]),
+  ),
   abortUploadsAfterDays: v.optional(days),
 });
 

@@ -24,7 +24,7 @@ export function parseProxies(texts: readonly string[] = []): IpRange[] {
 }
 
 /** Without a port, brackets or the prefix of IPv4 in IPv6. */
-function bare(text: string): string {
+export function bare(text: string): string {
   const [, inBrackets, beforePort] = /^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/.exec(text.trim()) ?? [];
   return (inBrackets ?? beforePort ?? text.trim()).replace(/^::ffff:(?=\d+\.)/i, '');
 }

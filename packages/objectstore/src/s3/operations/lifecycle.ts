@@ -123,8 +123,12 @@ function parseExpiration(xml: NonNullable<Rule['Expiration']>) {
 
 function parseNoncurrent(xml: NonNullable<Rule['NoncurrentVersionExpiration']>) {
   const { NoncurrentDays: days, NewerNoncurrentVersions: newer } = xml;
+  // MinIO takes a number of versions alone, and Amazon does not.
+  if ((days ?? newer) === undefined) {
+    throw malformedXml('a NoncurrentVersionExpiration has NoncurrentDays or a number of versions');
+  }
   return compact({
-    days: positive('NoncurrentDays', days),
+    days: positive('NoncurrentDays', days) ?? 0,
     newerVersions: positive('NewerNoncurrentVersions', newer, MAX_NEWER_VERSIONS),
   });
 }
@@ -153,7 +157,7 @@ function ruleXml(rule: LifecycleRule): string {
     ),
     optional(
       'NoncurrentVersionExpiration',
-      leaf('NoncurrentDays', noncurrent?.days) +
+      leaf('NoncurrentDays', noncurrent?.days || undefined) +
         leaf('NewerNoncurrentVersions', noncurrent?.newerVersions),
     ),
     optional('AbortIncompleteMultipartUpload', leaf('DaysAfterInitiation', abortUploadsAfterDays)),

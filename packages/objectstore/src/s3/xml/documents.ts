@@ -98,7 +98,7 @@ export const LIFECYCLE_RULE = elements({
     }),
   ),
   NoncurrentVersionExpiration: optional(
-    elements({ NoncurrentDays: required(integer), NewerNoncurrentVersions: optional(integer) }),
+    elements({ NoncurrentDays: optional(integer), NewerNoncurrentVersions: optional(integer) }),
   ),
   AbortIncompleteMultipartUpload: optional(elements({ DaysAfterInitiation: required(integer) })),
 });

@@ -130,6 +130,8 @@ const SAMPLES: Readonly<Record<string, Sample | null>> = {
       'no Rule/Filter/And',
       'empty Rule/Filter',
       'no Rule/Expiration',
+      // MinIO gives this one its meaning.
+      'no Rule/NoncurrentVersionExpiration/NoncurrentDays',
       'no Rule/NoncurrentVersionExpiration/NewerNoncurrentVersions',
       'no Rule/NoncurrentVersionExpiration',
     ],

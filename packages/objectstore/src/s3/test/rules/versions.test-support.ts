@@ -129,11 +129,16 @@ export function describeVersions(store: TestStore): void {
           x('Filter', x('And', x('Prefix', 'b'), tag, x('ObjectSizeLessThan', 9))),
           days(4),
         ),
+        rule(
+          'newest',
+          prefix(''),
+          x('NoncurrentVersionExpiration', x('NewerNoncurrentVersions', 3)),
+        ),
       ];
       await alice.put(`${b}?lifecycle`, lifecycle(...rules, rule('', prefix('c'), days(5))));
       const { text } = await alice.get(`${b}?lifecycle`);
       assert.ok(text.includes(rules.join('')), text);
-      assert.match(texts(text, 'ID')[4]!, /^\w+$/);
+      assert.match(texts(text, 'ID')[5]!, /^\w+$/);
       const abort = x('AbortIncompleteMultipartUpload', x('DaysAfterInitiation', 1));
       const refusals = [
         ['400 InvalidArgument', rules[0]! + rules[0]],
@@ -142,6 +147,8 @@ export function describeVersions(store: TestStore): void {
         ['400 InvalidArgument', rules[1]!.replace('T00', 'T01')],
         ['400 MalformedXML', rules[0]!.replace('Enabled', 'enabled')],
         ['400 MalformedXML', rule('misspelt', x('Filter', x('prefix', 'a')), days(1))],
+        ['400 MalformedXML', rule('all', prefix(''), x('NoncurrentVersionExpiration'))],
+        ['400 InvalidArgument', rules[4]!.replace('>3<', '>0<')],
         ['400 MalformedXML', rule('no filter', days(1))],
         ['400 InvalidArgument', rules[2]!.replace('>3<', '>101<')],
         ['400 InvalidRequest', rule('sized', x('Filter', x('ObjectSizeLessThan', 9)), abort)],

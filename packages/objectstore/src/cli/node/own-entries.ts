@@ -1,0 +1,26 @@
+/** The names that a node gives to the files and folders at the top of its directory and disks. */
+import { isMirrored } from '../../node/mirror/trees.js';
+
+const OF_BOTH = /^(in_use\.lock|s3-spool)$/;
+const OF_DIRECTORY = /^(blocks|update|copy|mirror\.json(\.\w+)?)$/;
+const OF_DISK = /^(metadata|containers|backups|incoming|set-aside|disk\.json(\.\w+)?)$/;
+
+export interface NodeFolder {
+  readonly path: string;
+  readonly kind: 'directory' | 'disk';
+}
+
+export function foldersOf(
+  directory: string | undefined,
+  disks: readonly string[] = [],
+): NodeFolder[] {
+  const folders = disks.map((path): NodeFolder => ({ path, kind: 'disk' }));
+  return directory === undefined ? folders : [{ path: directory, kind: 'directory' }, ...folders];
+}
+
+export function isOwnEntry(kind: NodeFolder['kind'], name: string): boolean {
+  if (OF_BOTH.test(name)) return true;
+  if (kind === 'disk') return OF_DISK.test(name);
+  const plain = name.replace(/\.(former|corrupt)-\d+$/, '');
+  return isMirrored(plain) || (name !== 'copy' && OF_DIRECTORY.test(plain));
+}

@@ -1,0 +1,89 @@
+/** Where `server` listens and with which certificate, by MinIO's flags and defaults. */
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Logger } from 'kontiki';
+import { badArgument } from 'kontiki/cli';
+import { codeOf } from '../../common/files.js';
+import type { Platform } from '../../node/platform.js';
+import type { StartFlags } from './start-options.js';
+
+export interface ListenerFlags {
+  readonly address: string;
+  readonly consoleAddress?: string | undefined;
+  readonly consoleAllowedHosts?: readonly string[] | undefined;
+  readonly certsDir?: string | undefined;
+  readonly configDir?: string | undefined;
+}
+
+type Listeners = Pick<
+  StartFlags,
+  's3Host' | 's3Port' | 'consoleHost' | 'consolePort' | 'consoleAllowedHosts'
+>;
+
+function parseListener(flag: string, text: string): [host: string, port: number] {
+  const [, host = '', port] = /^\[?([^\]]*?)\]?:(\d{1,5})$/.exec(text) ?? [];
+  if (port !== undefined && Number(port) <= 65_535) return [host, Number(port)];
+  throw badArgument(`${flag}: write :PORT or HOST:PORT, and not ${text}`);
+}
+
+function hostsOfRedirect(url: string | undefined): string[] {
+  if (!url) return [];
+  if (/^https?:\/\//i.test(url) && URL.canParse(url)) return [new URL(url).hostname];
+  throw badArgument('MINIO_BROWSER_REDIRECT_URL is no URL: write it as https://HOST or with :PORT');
+}
+
+export async function listenersOf(
+  flags: ListenerFlags,
+  env: NodeJS.ProcessEnv,
+  { tryPort }: Pick<Platform, 'tryPort'>,
+): Promise<Listeners> {
+  const [s3Host, s3Port] = parseListener('--address', flags.address);
+  const web = flags.consoleAddress && parseListener('--console-address', flags.consoleAddress);
+  const redirect = hostsOfRedirect(env['MINIO_BROWSER_REDIRECT_URL']);
+  // `::` serves both families, but a machine without IPv6 refuses it.
+  const isEverywhere = s3Host === '' || web?.[0] === '';
+  const [probe] = await Promise.allSettled([isEverywhere && tryPort?.('::', 0)]);
+  const everywhere = probe.status === 'fulfilled' ? '::' : '0.0.0.0';
+  return {
+    s3Host: s3Host || everywhere,
+    s3Port,
+    ...(web && { consoleHost: web[0] || everywhere, consolePort: web[1] }),
+    consoleAllowedHosts: [...(flags.consoleAllowedHosts ?? []), ...redirect],
+  };
+}
+
+function presenceOf(path: string): 'present' | 'absent' | 'unknown' {
+  try {
+    statSync(path);
+    return 'present';
+  } catch (error) {
+    const code = codeOf(error);
+    return code === 'ENOENT' || code === 'ENOTDIR' ? 'absent' : 'unknown';
+  }
+}
+
+/**
+ * MinIO's chart names a folder also when it has no certificate, so one without both files means
+ * HTTP. If only one is missing or unreadable, the start fails when it reads them.
+ */
+export function certificateOf(
+  { certsDir, configDir }: Pick<ListenerFlags, 'certsDir' | 'configDir'>,
+  env: NodeJS.ProcessEnv,
+  logger: Logger,
+): Pick<StartFlags, 'httpsCert' | 'httpsKey'> {
+  const home = env['HOME'] || env['USERPROFILE'];
+  const config = configDir ?? (home && join(home, '.minio'));
+  const folder = certsDir ?? (config && join(config, 'certs'));
+  if (!folder) return {};
+  const files = { httpsCert: join(folder, 'public.crt'), httpsKey: join(folder, 'private.key') };
+  const found = Object.values(files).map(presenceOf);
+  const isNamed = (certsDir ?? configDir) !== undefined;
+  if (found.includes('present') || (isNamed && found.includes('unknown'))) return files;
+  if (certsDir !== undefined) {
+    logger.log(
+      'warn',
+      `${folder} has no public.crt and private.key, so the node serves plain HTTP`,
+    );
+  }
+  return {};
+}
