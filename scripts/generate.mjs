@@ -1,6 +1,6 @@
 /**
  * Generates the code of our `.proto` files, those of the wire protocol, the examples, the recipes
- * and the object store, the WebAssembly kernel of the Reed-Solomon codec, the reference of
+ * and the object store, the WebAssembly kernels of Reed-Solomon and MD5, the reference of
  * configuration keys in `docs`, the list of what the object store stores, and the fields of the
  * root `package.json` that mirror the library.
  * Works without a network: the plugin and the assembler are dev dependencies.
@@ -14,8 +14,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { cp, mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { generateKernel } from './lib/codec-kernel.mjs';
 import { listFiles, REPOSITORY, report, rootArgument } from './lib/files.mjs';
+import { generateKernels } from './lib/kernels.mjs';
 import { generateReference } from './lib/reference.mjs';
 import { generateManifests } from './lib/root-manifest.mjs';
 import { generateStoredFields } from './lib/stored-fields.mjs';
@@ -111,7 +111,7 @@ if (!modules.includes(MODULES[0])) {
       }
     }
     const reference = await generateReference(root, { check });
-    const kernel = await generateKernel(root, { check });
+    const kernel = await generateKernels(root, { check });
     const stored = await generateStoredFields(root, { check });
     count += reference.count + kernel.count + stored.count;
     problems.push(...kernel.problems, ...stored.problems);

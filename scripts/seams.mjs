@@ -28,7 +28,7 @@ const EXEMPT = [
   /^(cli|testing|ozone|console)\//,
   /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json)\.ts$/,
   /^rpc\/(devices|file-system|transport)\.ts$/,
-  /^s3\/(http\/server|body\/hash-pool|body\/hash-worker)\.ts$/,
+  /^s3\/http\/server\.ts$/,
   /^db\/(storage|engine\/(?!types).*)\.ts$/,
 ];
 

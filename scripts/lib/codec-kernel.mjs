@@ -1,17 +1,11 @@
 /**
- * The source of the Reed-Solomon kernel, in WebAssembly text, and its assembly into a source file
- * of the object store. The text is a template, because WebAssembly has no macros to unroll loops.
+ * The source of the Reed-Solomon kernel, in WebAssembly text. The text is a template, because
+ * WebAssembly has no macros to unroll loops.
  *
  * The kernel multiplies a matrix over GF(2^8) by slices of the input pieces. A coefficient `a` is
  * two tables of 16 bytes, a * x and a * 16x for x from 0 to 15. The product with 16 bytes is the
  * XOR of two swizzles: the first table by their low nibbles, and the second by their high nibbles.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-
-const FOLDER = 'packages/objectstore/src/model/codec';
-const OUTPUT = `${FOLDER}/gen/kernel.ts`;
-
 const MAX_INPUTS = 16;
 const MAX_OUTPUTS = 4;
 const SLICE_BYTES = 16384;
@@ -77,33 +71,9 @@ const MODULE = `(module
  */
 const RELAXED_MODULE = MODULE.replaceAll('i8x16.swizzle', 'i8x16.relaxed_swizzle');
 
-async function sourceFile() {
-  const { default: loadWabt } = await import('wabt');
-  const wabt = await loadWabt();
-  const assemble = (text) => {
-    const features = { relaxed_simd: true };
-    const module = wabt.parseWat('kernel.wat', text, features);
-    module.validate(features);
-    return Buffer.from(module.toBinary({}).buffer).toString('base64');
-  };
-  const layout = { SLICE_BYTES, STRIDE, TABLES, INPUTS, OUTPUTS };
-  return [
-    '// Generated from scripts/lib/codec-kernel.mjs by `npm run generate`. Do not edit.',
-    ...Object.entries(layout).map(([name, value]) => `export const ${name} = ${value};`),
-    `export const MODULE_BASE64: string =\n  '${assemble(MODULE)}';`,
-    `export const RELAXED_MODULE_BASE64: string =\n  '${assemble(RELAXED_MODULE)}';\n`,
-  ].join('\n');
-}
-
-/** Compares the generated file with its source and, unless checking only, rewrites it. */
-export async function generateKernel(root, { check }) {
-  if (!existsSync(join(root, FOLDER))) return { problems: [], count: 0 };
-  const file = join(root, OUTPUT);
-  const text = await sourceFile();
-  if (existsSync(file) && readFileSync(file, 'utf8') === text) return { problems: [], count: 1 };
-  if (!check) {
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, text);
-  }
-  return { problems: [`${OUTPUT}: out of step with what it is generated from`], count: 1 };
-}
+export const CODEC_KERNEL = {
+  source: 'codec-kernel.mjs',
+  output: 'kernel.ts',
+  layout: { SLICE_BYTES, STRIDE, TABLES, INPUTS, OUTPUTS },
+  modules: { MODULE_BASE64: MODULE, RELAXED_MODULE_BASE64: RELAXED_MODULE },
+};

@@ -18,7 +18,7 @@ import {
   type OmClient,
 } from '../rpc/api/om-api.js';
 import type { ChunkVerifier, Signing } from './auth/credentials.js';
-import type { HashPool } from './body/hash-pool.js';
+import type { HashServices } from './body/hashing.js';
 import type { IntakeServices } from './body/intake.js';
 import { notImplemented, S3Error } from './errors.js';
 import type { Client } from './http/client-address.js';
@@ -35,11 +35,10 @@ type Places = Pick<Semaphore, 'tryAcquire' | 'release'>;
 export const TINY_BODY_BYTES = 16 * 1024;
 
 /** What all requests share. */
-export interface Services extends IntakeServices {
+export interface Services extends IntakeServices, HashServices {
   readonly om: OmClient;
   readonly data: DataAccess;
   readonly commits: Pick<InlineCommits, 'commit' | 'upload'>;
-  readonly hashes: Pick<HashPool, 'start'>;
   /** The bodies that stream at full speed. Nobody waits for one of these places. */
   readonly transfers: Places;
   /** The other uploads, while they write a block. */
@@ -51,10 +50,8 @@ export interface Services extends IntakeServices {
   /** They pass it before each range. */
   readonly slowWrites: Pick<Turnstile, 'pass'>;
   readonly slowDownloads: Set<Call>;
-  /** Lends the small buffers in which bytes wait for slow clients. */
+  /** Lends the buffers of decrypted bytes, and the small ones that wait for slow clients. */
   readonly slices: Pick<MessagePool, 'lend'>;
-  /** Lends the buffers in which encrypted bodies wait for their write. */
-  readonly ciphertexts: Pick<MessagePool, 'lend'>;
   /** The operations that read stored bytes without sending them. */
   readonly copies: Pick<Semaphore, 'run'>;
   readonly listeners: Places;

@@ -6,7 +6,8 @@ import type { DataAccess } from '../client/data/data-access.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { OmKeys } from '../rpc/api/protection-api.js';
 import type { ServiceClient } from '../rpc/control/service.js';
-import { HashPool, type HashThread } from './body/hash-pool.js';
+import { SlabPermits } from './body/hashing.js';
+import { Md5Lanes } from './body/md5-lanes.js';
 import { Spool, type SpoolOptions } from './body/spool.js';
 import type { Services } from './call.js';
 import { S3Error } from './errors.js';
@@ -23,10 +24,9 @@ export { DEFAULT_S3_SETTINGS, S3_METRICS, type S3Settings, type S3Tls };
 
 type Listener = Pick<HttpServer, 'port' | 'connections' | 'updateTls' | 'close'>;
 
-/** Stands in for Node's HTTP server and worker threads. */
+/** Stands in for Node's HTTP server. */
 export interface S3Platform {
   listen(options: HttpServerOptions): Promise<Listener>;
-  startHashThread(): HashThread;
 }
 
 export interface S3GatewayOptions {
@@ -112,7 +112,8 @@ function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, timers: Timers)
     slowReads: new Turnstile(SLOW_PER_TICK, timers),
     slowWrites: new Turnstile(SLOW_PER_TICK, timers),
     slices: new MessagePool(timers),
-    ciphertexts: new MessagePool(timers),
+    slabs: MessagePool.pageAligned(timers),
+    slabPermits: new SlabPermits(timers),
   } satisfies Partial<Services>;
 }
 
@@ -134,7 +135,6 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const { om, data, host, tls, accessLog, metrics, runtime, logger } = options;
   const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
   const domains = domainsOf(options);
-  const hashes = new HashPool(settings, runtime.timers, options.platform?.startHashThread);
   const limiter = limiterFactory(settings.queueTimeoutMs, runtime.timers);
   const requests = limiter(settings.maxRequests);
   const transfers = limiter(settings.maxTransfers);
@@ -143,7 +143,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const services: Services = {
     om,
     data,
-    hashes,
+    md5: new Md5Lanes(runtime.timers, logger),
     transfers,
     spool,
     settings,
@@ -177,14 +177,13 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   registry.gauge('activeRequests', () => requests.used);
   registry.gauge('activeTransfers', () => transfers.used);
   registry.gauge('spooled', () => spool.usedBytes);
-  registry.gauge('hashThreads', () => hashes.threadCount);
+  registry.gauge('hashThreads', () => 0);
 
   let closed: Promise<void> | undefined;
   const close = async (): Promise<void> => {
     isClosing = true;
     await server.close();
     await spool.close();
-    await hashes.close();
     metrics.release(registry.info);
   };
   return {

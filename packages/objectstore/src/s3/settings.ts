@@ -34,9 +34,9 @@ export interface S3Settings {
   readonly maxFormBytes: number;
   /** The size of one PUT, one part or one copy. */
   readonly maxUploadBytes: number;
-  /** The most threads that hash large bodies. No more are started than there are cores. */
+  /** Has no effect: a body is hashed on the thread that receives it. */
   readonly maxHashThreads: number;
-  /** How long an unused hash thread lives. */
+  /** Has no effect, like `maxHashThreads`. */
   readonly hashThreadIdleMs: number;
   /** What slow uploads may keep on the disk of the node's directory. */
   readonly maxSpoolBytes?: number;

@@ -29,7 +29,7 @@ export const S3_METRICS = defineMetrics({
     activeRequests: gauge('Requests being served'),
     activeTransfers: gauge('Bodies that stream at full speed'),
     spooled: gauge('Bytes of slow uploads that wait on the disk', { unit: 'bytes' }),
-    hashThreads: gauge('Threads that hash large bodies'),
+    hashThreads: gauge('Always 0: a body is hashed on the thread that receives it'),
   },
 });
 

@@ -1,15 +1,20 @@
 /** Encrypts and decrypts the bytes of objects, in the segments of `model/segments.ts`. */
 import { type CipherGCM, createCipheriv } from 'node:crypto';
-import { loanOf, type MessagePool } from 'kontiki/internal';
+import { loanOf } from 'kontiki/internal';
+import { freeBytes } from '../../common/free-bytes.js';
 import { StoreError } from '../../model/errors.js';
 import { CIPHER, KEY_BYTES, openSealed, type Random } from '../../model/sealing.js';
-import { NONCE_BYTES, SEGMENT_BYTES, segmentsOf, storedRangeOf } from '../../model/segments.js';
+import {
+  NONCE_BYTES,
+  SEGMENT_BYTES,
+  segmentsOf,
+  storedRangeOf,
+  storedSizeOf,
+} from '../../model/segments.js';
 import type { FoundKey } from '../../rpc/api/om-api.js';
 import type { Cipher } from '../../rpc/api/protection-api.js';
 import type { ByteSource, DataAccess } from './data-access.js';
-
-/** What is encrypted at a time. It is the size of the buffers of an S3 upload. */
-const STEP_BYTES = 8 * SEGMENT_BYTES;
+import { type Lender, SLAB_BYTES, Slabs } from './slabs.js';
 
 export interface Encryption {
   readonly dataKey: Uint8Array;
@@ -52,8 +57,8 @@ class SegmentWriter {
     this.#prefix = random.bytes(NONCE_BYTES - 4);
   }
 
-  /** The nonces, ciphertexts and tags that these bytes add, in one buffer if `pool` lends one. */
-  add(plain: Uint8Array, pool: Pick<MessagePool, 'lend'> | undefined): Uint8Array[] {
+  /** The nonces, ciphertexts and tags that these bytes add, in buffers that nothing else has. */
+  add(plain: Uint8Array): Uint8Array[] {
     const { dataKey, partNumber } = this.#encryption;
     const stored: Uint8Array[] = [];
     for (let offset = 0; offset < plain.length; ) {
@@ -69,7 +74,7 @@ class SegmentWriter {
       stored.push(this.#cipher.update(slice));
       if (this.#filled === SEGMENT_BYTES) stored.push(...this.endSegment());
     }
-    return joined(stored, pool);
+    return stored;
   }
 
   /** The tag of the current segment, if one is open. */
@@ -81,44 +86,47 @@ class SegmentWriter {
   }
 }
 
+/** Where the stored bytes of a large upload go. */
+export interface EncryptedOutput {
+  readonly buffers: Lender;
+  /** The source may pause after each multiple of so many bytes, which is one of a segment. */
+  readonly pausesEvery?: number | undefined;
+}
+
 /**
- * It holds nothing back while `source` waits at the end of a segment. With `buffers`, large chunks
- * are yielded in buffers that are lent until the next is asked for, so that the cipher's own
- * buffers die young.
+ * With `output`, it yields slabs that are lent until the next is asked for, and that are full
+ * unless the source pauses or ends. Without it, it holds nothing back after a whole segment.
  */
 export async function* encrypt(
   source: ByteSource,
   encryption: Encryption,
   random: Random,
-  buffers?: Pick<MessagePool, 'lend'>,
+  output?: EncryptedOutput,
 ): AsyncGenerator<Uint8Array> {
   const segments = new SegmentWriter(encryption, random);
+  using slabs = output && new Slabs(output.buffers);
+  const gather = (stored: Uint8Array[], isPause: boolean): Iterable<Uint8Array> => {
+    if (slabs === undefined) return stored;
+    for (const bytes of stored) {
+      slabs.add(bytes);
+      freeBytes(bytes);
+    }
+    if (isPause) slabs.endSlab();
+    return slabs.lendEach();
+  };
+  let length = 0;
   for await (const chunk of source instanceof Uint8Array ? [source] : source) {
     if (!(chunk instanceof Uint8Array)) {
       throw new StoreError('InvalidArgument', `the body yielded a ${typeof chunk}: expected bytes`);
     }
-    for (let offset = 0; offset < chunk.length; offset += STEP_BYTES) {
-      const plain = chunk.subarray(offset, offset + STEP_BYTES);
-      const pool = plain.length === STEP_BYTES ? buffers : undefined;
-      for (const stored of segments.add(plain, pool)) {
-        yield stored;
-        loanOf(stored)?.release();
-      }
+    for (let offset = 0; offset < chunk.length; offset += SEGMENT_BYTES) {
+      const plain = chunk.subarray(offset, offset + SEGMENT_BYTES);
+      length += plain.length;
+      const isPause = output?.pausesEvery !== undefined && length % output.pausesEvery === 0;
+      for (const stored of gather(segments.add(plain), isPause)) yield stored;
     }
   }
-  yield* segments.endSegment();
-}
-
-/** The slices in one lent buffer, or as they are if there is none. */
-function joined(slices: Uint8Array[], pool: Pick<MessagePool, 'lend'> | undefined): Uint8Array[] {
-  const all = pool?.lend(slices.reduce((sum, slice) => sum + slice.length, 0));
-  if (all === undefined) return slices;
-  let offset = 0;
-  for (const slice of slices) {
-    all.set(slice, offset);
-    offset += slice.length;
-  }
-  return [all];
+  for (const stored of gather(segments.endSegment(), true)) yield stored;
 }
 
 export type Content = Pick<FoundKey, 'blocks' | 'size' | 'extent'> & {
@@ -130,6 +138,8 @@ export interface ReadRange {
   /** Exclusive. */
   readonly end: number;
   readonly signal?: AbortSignal | undefined;
+  /** Lends the buffers of decrypted bytes, for a reader that releases their `loanOf`. */
+  readonly buffers?: Lender | undefined;
 }
 
 /** Yields a range of an object, which must lie in what was selected. With a key, it decrypts. */
@@ -150,7 +160,7 @@ async function* decrypt(
   data: Pick<DataAccess, 'read'>,
   { blocks, size, parts = [{ partNumber: 0, size }], extent }: Content,
   dataKey: Uint8Array,
-  { start, end, signal }: ReadRange,
+  { start, end, signal, buffers }: ReadRange,
 ): AsyncGenerator<Uint8Array> {
   const { blocksOffset = 0, partsOffset: offset = 0, partsStoredOffset = 0 } = extent ?? {};
   const run = { parts, offset, storedOffset: partsStoredOffset };
@@ -158,6 +168,8 @@ async function* decrypt(
   const segments = segmentsOf(run, start, end);
   let { value: segment } = segments.next();
   let gathered = undefined as Buffer | undefined;
+  const isLarge = buffers !== undefined && end - start > SEGMENT_BYTES;
+  using slabs = isLarge ? new Slabs(buffers, Math.min(SLAB_BYTES, end - start)) : undefined;
   let filled = 0;
   const stored = data.read(blocks, { start: from - blocksOffset, end: to - blocksOffset, signal });
   for await (const chunk of stored) {
@@ -165,18 +177,26 @@ async function* decrypt(
       let bytes = chunk.subarray(at, at + segment.storedSize - filled);
       at += bytes.length;
       if (bytes.length < segment.storedSize) {
-        gathered ??= Buffer.allocUnsafe(segment.storedSize);
+        gathered ??= Buffer.allocUnsafe(Math.min(to - from, storedSizeOf(SEGMENT_BYTES)));
         gathered.set(bytes, filled);
         filled += bytes.length;
         if (filled < segment.storedSize) break;
-        [bytes, gathered, filled] = [gathered, undefined, 0];
+        bytes = gathered.subarray(0, filled);
+        filled = 0;
       }
       const plain = openSealed(dataKey, placeOf(segment.partNumber, segment.index), bytes);
       if (plain === undefined) throw notAuthentic(segment.offset);
-      yield plain.subarray(Math.max(0, start - segment.offset), end - segment.offset);
+      const wanted = plain.subarray(Math.max(0, start - segment.offset), end - segment.offset);
+      if (slabs === undefined) yield wanted;
+      else {
+        slabs.add(wanted);
+        freeBytes(plain);
+      }
       segment = segments.next().value;
     }
     loanOf(chunk)?.release();
+    slabs?.endSlab();
+    for (let slab = slabs?.take(); slab !== undefined; slab = slabs?.take()) yield slab;
   }
   if (segment) throw notAuthentic(segment.offset);
 }

@@ -12,6 +12,8 @@ export interface Download {
   readonly start: number;
   readonly end: number;
   read(range: ReadRange): AsyncIterable<Uint8Array>;
+  /** Is called before each read. It rejects if the right to the bytes has been withdrawn. */
+  confirm?(): Promise<void> | undefined;
   /**
    * Writes the head. It waits for the first bytes, so that a read that fails gets a real status.
    */
@@ -21,7 +23,7 @@ export interface Download {
 /** How long memory is kept for a client that takes nothing. */
 const PATIENCE_MS = 1000;
 const RANGE_PATIENCE_MS = 50;
-const STREAM_SLICE_BYTES = 512 * 1024;
+const STREAM_SLICE_BYTES = 1024 * 1024;
 const SLICE_BYTES = 16 * 1024;
 const MIN_RANGE_BYTES = 64 * 1024;
 const MAX_RANGE_BYTES = 512 * 1024;
@@ -91,18 +93,21 @@ async function stream(
 /** Returns where it has stopped: at the end of the range, or where the client did not keep up. */
 async function send(
   { exchange, services }: Call,
-  { read, begin, end: last }: Download,
+  { read, confirm, begin, end: last }: Download,
   { start, end }: ReadRange,
   { sliceBytes, patienceMs }: { readonly sliceBytes: number; readonly patienceMs: number },
 ): Promise<number> {
   const signal = end - start > MAX_RANGE_BYTES ? exchange.signal : undefined;
   let position = start;
-  for await (const bytes of read({ start, end, signal })) {
+  let confirming = confirm?.();
+  if (confirming !== undefined) await confirming;
+  for await (const bytes of read({ start, end, signal, buffers: services.slices })) {
     if (exchange.status === 0) begin();
     const loan = loanOf(bytes);
     try {
       for (let offset = 0; offset < bytes.length; offset += sliceBytes) {
-        const slice = bytes.subarray(offset, offset + sliceBytes);
+        const slice =
+          bytes.length > sliceBytes ? bytes.subarray(offset, offset + sliceBytes) : bytes;
         position += slice.length;
         if (position > end) throw offBy(position - end);
         // A slice that waits for the client would keep all of its buffer alive.
@@ -115,6 +120,8 @@ async function send(
     } finally {
       loan?.release();
     }
+    confirming = position < end ? confirm?.() : undefined;
+    if (confirming !== undefined) await confirming;
   }
   if (position < end) throw offBy(position - end);
   return position;

@@ -4,7 +4,7 @@
 import type { Clock } from 'kontiki';
 import type { Exchange } from '../http/exchange.js';
 import type { Turnstile } from '../http/turnstile.js';
-import type { Payload } from './payload.js';
+import { flowOf, type Source } from './flow.js';
 import { SLOT_BYTES, type Slot, type Spool } from './spool.js';
 
 /** A client that has not sent what is waited for in this time is slow. */
@@ -29,7 +29,7 @@ interface IntakeCall {
 export class Intake {
   /** Whether the client has once been slow. */
   isSlow = false;
-  readonly #payload: Pick<Payload, 'read'>;
+  readonly #payload: Source;
   readonly #services: IntakeServices;
   readonly #exchange: IntakeCall['exchange'];
   /** They come before the slices. */
@@ -38,7 +38,7 @@ export class Intake {
   #sliceBytes = 0;
   #hasEnded = false;
 
-  constructor(payload: Pick<Payload, 'read'>, { services, exchange }: IntakeCall) {
+  constructor(payload: Source, { services, exchange }: IntakeCall) {
     this.#exchange = exchange;
     this.#payload = payload;
     this.#services = services;
@@ -76,6 +76,12 @@ export class Intake {
   /** The bytes that wait, and then those of the client as they come. */
   async read(): Promise<Uint8Array | undefined> {
     return (await this.take()) ?? (this.#hasEnded ? undefined : await this.#payload.read());
+  }
+
+  /** The same bytes; see `flowOf`. */
+  async flow(take: (bytes: Uint8Array) => boolean): Promise<boolean> {
+    while (this.length > 0) if (!take((await this.take()) as Uint8Array)) return true;
+    return !this.#hasEnded && (await flowOf(this.#payload, take));
   }
 
   [Symbol.dispose](): void {

@@ -12,9 +12,10 @@ import {
   severalChecksums,
 } from './checksums.js';
 import type { DigestName, Digests } from './digests.js';
+import { flowOf, type Source } from './flow.js';
 
 /** Bytes on their way into the store, and what their sender has promised about them. */
-export interface Payload {
+export interface Payload extends Source {
   /** The number of bytes, if it is known in advance. */
   readonly length: number | undefined;
   /** The algorithm of the sender's checksum. */
@@ -23,15 +24,11 @@ export interface Payload {
   readonly digestNames: readonly DigestName[];
   /** It comes from the store itself, and so never waits for a client. */
   readonly isStored?: boolean;
-  /** The next bytes, or undefined at the end. */
-  read(): Promise<Uint8Array | undefined>;
   /** Called after the end. Throws unless the bytes are what the sender promised. */
   verify(digests: Digests): void;
 }
 
-export interface BodySource {
-  read(): Promise<Buffer | undefined>;
-}
+export type BodySource = Source<Buffer>;
 
 export interface PayloadOptions {
   readonly verifier?: ChunkVerifier | undefined;
@@ -106,10 +103,21 @@ export class RequestPayload implements Payload {
       const slices = this.#decoder.push(bytes);
       bytes = (slices.length === 1 ? slices[0] : undefined) ?? Buffer.concat(slices);
     }
-    this.#received += bytes.length;
-    if (this.#received > (this.length ?? this.#received)) throw this.#wrongLength();
-    this.#checkSize(this.#received);
+    this.#count(bytes);
     return bytes;
+  }
+
+  async flow(take: (bytes: Uint8Array) => boolean): Promise<boolean> {
+    const hasMore = await flowOf(this.#source, (framed) => {
+      let wantsMore = true;
+      for (const bytes of this.#decoder?.push(framed) ?? [framed]) {
+        this.#count(bytes);
+        if (!take(bytes)) wantsMore = false;
+      }
+      return wantsMore;
+    });
+    if (!hasMore) this.#end();
+    return hasMore;
   }
 
   verify(digests: Digests): void {
@@ -124,6 +132,12 @@ export class RequestPayload implements Payload {
     if (this.algorithm !== undefined) {
       compareDigest(this.algorithm, this.#checksum, digests[this.algorithm]);
     }
+  }
+
+  #count({ length }: Uint8Array): void {
+    this.#received += length;
+    if (this.#received > (this.length ?? this.#received)) throw this.#wrongLength();
+    this.#checkSize(this.#received);
   }
 
   #end(): void {

@@ -1,13 +1,12 @@
 /** Moves payloads into the store and into memory, verifying them on the way. */
 import { createHmac } from 'node:crypto';
-import { loanOf } from 'kontiki/internal';
 import type { ByteSource, WriteDataOptions } from '../../client/data/data-access.js';
 import { encrypt } from '../../client/data/encryption.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
 import { storedSizeOf } from '../../model/segments.js';
 import type { WrittenData } from '../../rpc/api/om-api.js';
-import { type BucketCall, type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
+import { type BucketCall, type Call, hold, TINY_BODY_BYTES } from '../call.js';
 import { S3Error } from '../errors.js';
 import { countOf } from '../http/request.js';
 import { inlineDataOf } from '../inline-commits.js';
@@ -15,6 +14,8 @@ import type { OpenCipher } from '../operations/encryption.js';
 import { type DocumentType, parseXml } from '../xml/parse.js';
 import { announcedAlgorithm, checksumOf, SDK_ALGORITHM } from './checksums.js';
 import { type DigestName, type Digests, digestsOf } from './digests.js';
+import type { Source } from './flow.js';
+import { BodyHashes } from './hashing.js';
 import { Intake } from './intake.js';
 import { type Payload, RequestPayload } from './payload.js';
 
@@ -65,29 +66,32 @@ export async function store<Result>(
   const names: DigestName[] = ['MD5'];
   for (const name of payload.digestNames) if (!names.includes(name)) names.push(name);
   if (algorithm !== undefined && !names.includes(algorithm)) names.push(algorithm);
-  let digests: Digests = {};
-  const onEnd = (result: Digests): void => {
-    payload.verify(result);
-    digests = result;
-  };
   const write: Write = (source, options) => {
-    const { random } = services.runtime;
+    const isSmall = source instanceof Uint8Array;
+    const output = isSmall
+      ? undefined
+      : { buffers: services.slabs, pausesEvery: options.blockBytes && BURST_BYTES };
     const stored = encryption
-      ? encrypt(source, { ...encryption, partNumber }, random, services.ciphertexts)
+      ? encrypt(source, { ...encryption, partNumber }, services.runtime.random, output)
       : source;
     if (isInline) return inlineDataOf(stored);
     return services.data.write(stored, redundancy ? { ...options, redundancy } : options);
   };
   let data: WrittenData;
+  let digests: Digests;
   if (payload.length !== undefined && payload.length <= SMALL_BLOCK_BYTES) {
     const bytes = await receive(call, payload);
-    onEnd(await digestsOf(names, bytes));
+    digests = await digestsOf(names, bytes);
+    payload.verify(digests);
     data = await write(bytes, {});
   } else {
+    using hashes = new BodyHashes(services, names);
     const sizeOf = encryption ? storedSizeOf : (bytes: number): number => bytes;
+    const verify = (found: Digests): void => payload.verify(found);
     data = await writeLarge(call, payload, sizeOf, (source, options) =>
-      write(hashed(services, source, names, onEnd), options),
+      write(hashes.pass(source, payload.digestNames, verify), options),
     );
+    digests = await hashes.digests();
   }
   const md5 = digests.MD5 ?? Buffer.alloc(0);
   // The MD5 would tell whoever lacks the client's key what the object holds.
@@ -105,10 +109,7 @@ export async function store<Result>(
   }
 }
 
-type Write<Source = ByteSource> = (
-  source: Source,
-  options: WriteDataOptions,
-) => Promise<WrittenData>;
+type Write<Bytes = ByteSource> = (source: Bytes, options: WriteDataOptions) => Promise<WrittenData>;
 
 /**
  * A fast client streams, if a transfer is free. Any other body is gathered, and handed on in bursts
@@ -118,7 +119,7 @@ async function writeLarge(
   { services, exchange }: Call,
   payload: Payload,
   storedBytesOf: (bytes: number) => number,
-  write: Write<Pick<Payload, 'read'>>,
+  write: Write<Source>,
 ): Promise<WrittenData> {
   const { transfers, bursts } = services;
   const { signal } = exchange;
@@ -164,35 +165,7 @@ async function receive(call: Call, payload: Payload): Promise<Buffer> {
   return await readAll(intake, length);
 }
 
-/**
- * Yields the payload while a thread hashes it, in buffers that are lent until the next is asked
- * for, so that the small chunks it arrives in die young. It ends only after `onEnd` has returned.
- */
-export async function* hashed(
-  { hashes }: Pick<Services, 'hashes'>,
-  payload: Pick<Payload, 'read'>,
-  names: readonly DigestName[],
-  onEnd: (digests: Digests) => void,
-): AsyncGenerator<Uint8Array> {
-  const job = hashes.start(names);
-  try {
-    for (let bytes = await payload.read(); bytes !== undefined; bytes = await payload.read()) {
-      for (let offset = 0; offset < bytes.length; ) {
-        offset += job.add(offset === 0 ? bytes : bytes.subarray(offset));
-        if (!job.isFull) continue;
-        yield job.hashSlab();
-        await job.nextSlab();
-      }
-      loanOf(bytes)?.release();
-    }
-    onEnd(await job.digest());
-    if (job.slab.length > 0) yield job.slab;
-  } finally {
-    job.release();
-  }
-}
-
-async function readAll(source: Pick<Payload, 'read'>, length: number): Promise<Buffer> {
+async function readAll(source: Source, length: number): Promise<Buffer> {
   let all: Buffer | undefined;
   let offset = 0;
   for (let bytes = await source.read(); bytes !== undefined; bytes = await source.read()) {

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock, Timers } from 'kontiki';
+import { freeBytes } from '../../common/free-bytes.js';
 import { S3Error } from '../errors.js';
 import type { S3Settings } from '../settings.js';
 
@@ -46,6 +47,7 @@ export class Exchange {
   #mustClose = false;
   /** The time spent waiting for the client since `bytesIn` was `#progressBytes`. */
   #waitedMs = 0;
+  #waitStartMs = 0;
   #progressBytes = 0;
   /** The bytes of the response that a client at the lowest rate would have read by now. */
   #dueBytes = 0;
@@ -112,16 +114,36 @@ export class Exchange {
       const chunk: Buffer | null = this.message.read();
       if (chunk !== null) {
         this.bytesIn += chunk.length;
+        this.#noteProgress();
         this.#kept?.push(chunk);
         return chunk;
       }
       if (this.message.complete) return undefined;
-      if (!(await this.#waitForBody())) {
-        if (this.isGone) throw clientGone();
-        this.#mustClose = true;
-        throw new S3Error('RequestTimeout', 'The client sent too little for too long. Try again.');
-      }
+      await this.#waitForBody((timeoutMs) => this.#wait(this.message, 'readable', timeoutMs));
     }
+  }
+
+  /**
+   * Passes the body to `take` as it arrives, until that returns false (true), or the body ends
+   * (false). Each chunk is freed after the call. It does not go with `keepBody`.
+   */
+  async flow(take: (bytes: Buffer) => boolean): Promise<boolean> {
+    this.#sendContinue();
+    let wantsMore = true;
+    const pass = (chunk: Buffer): boolean => {
+      this.bytesIn += chunk.length;
+      this.#noteProgress();
+      wantsMore = take(chunk);
+      freeBytes(chunk);
+      return wantsMore;
+    };
+    while (wantsMore) {
+      const chunk: Buffer | null = this.message.read();
+      if (chunk !== null) pass(chunk);
+      else if (this.message.complete) return false;
+      else await this.#waitForBody((timeoutMs) => this.#listen(pass, timeoutMs));
+    }
+    return true;
   }
 
   /** Until `turn` resolves, what the client sends stays in the kernel. */
@@ -233,18 +255,61 @@ export class Exchange {
     return hasHappened;
   }
 
-  async #waitForBody(): Promise<boolean> {
+  #noteProgress(): void {
+    if (this.bytesIn - this.#progressBytes < PROGRESS_BYTES) return;
+    this.#progressBytes = this.bytesIn;
+    this.#waitedMs = 0;
+    this.#waitStartMs = this.#context.clock.nowMs();
+  }
+
+  /** Throws if the client is gone, or has used up its time. `wait` is false after its timeout. */
+  async #waitForBody(wait: (timeoutMs: number) => Promise<boolean>): Promise<void> {
     const { clock, settings } = this.#context;
-    if (this.bytesIn - this.#progressBytes >= PROGRESS_BYTES) {
-      this.#progressBytes = this.bytesIn;
-      this.#waitedMs = 0;
-    }
     const remainingMs = settings.idleTimeoutMs - this.#waitedMs;
-    const startMs = clock.nowMs();
+    const progressBytes = this.#progressBytes;
+    this.#waitStartMs = clock.nowMs();
     this.leaveQueue();
-    const hasArrived = remainingMs > 0 && (await this.#wait(this.message, 'readable', remainingMs));
-    this.#waitedMs += clock.nowMs() - startMs;
-    return hasArrived;
+    const hasArrived = remainingMs > 0 && (await wait(remainingMs));
+    this.#waitedMs += clock.nowMs() - this.#waitStartMs;
+    if (hasArrived) return;
+    if (this.isGone) throw clientGone();
+    if (this.#progressBytes !== progressBytes) return;
+    this.#mustClose = true;
+    throw new S3Error('RequestTimeout', 'The client sent too little for too long. Try again.');
+  }
+
+  /**
+   * Lets the body flow to `pass`. Waiting for each chunk would stop and start the socket for each.
+   * True when `pass` has returned false or the body has ended; otherwise as `#wait`.
+   */
+  #listen(pass: (chunk: Buffer) => boolean, timeoutMs: number): Promise<boolean> {
+    const { message } = this;
+    const socket = this.#socket;
+    return new Promise((resolve, reject) => {
+      if (socket.destroyed) return resolve(false);
+      const stop = (): void => {
+        timer.cancel();
+        message.pause().off('data', onData).off('end', succeed);
+        socket.off('close', fail);
+      };
+      const settle = (hasHappened: boolean): void => {
+        stop();
+        resolve(hasHappened);
+      };
+      const succeed = (): void => settle(true);
+      const fail = (): void => settle(false);
+      const onData = (chunk: Buffer): void => {
+        try {
+          if (!pass(chunk)) succeed();
+        } catch (error) {
+          stop();
+          reject(error);
+        }
+      };
+      const timer = this.#context.timers.schedule(timeoutMs, fail);
+      socket.on('close', fail);
+      message.on('data', onData).on('end', succeed).resume();
+    });
   }
 
   #sendContinue(): void {

@@ -86,10 +86,9 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
     start,
     end,
     begin,
-    read(range) {
-      const content = readContent(data, object, encryption?.dataKey, range);
-      return end - start <= TINY_BODY_BYTES ? content : call.rights.guard(call.accessKey, content);
-    },
+    read: (range) => readContent(data, object, encryption?.dataKey, range),
+    confirm: () =>
+      end - start > TINY_BODY_BYTES ? call.rights.confirm(call.accessKey) : undefined,
   });
   return undefined;
 }

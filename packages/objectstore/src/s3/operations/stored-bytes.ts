@@ -2,8 +2,8 @@
 import { type Content, readContent } from '../../client/data/encryption.js';
 import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
 import { checksumOf } from '../body/checksums.js';
+import { BodyHashes } from '../body/hashing.js';
 import type { Payload } from '../body/payload.js';
-import { hashed } from '../body/transfer.js';
 import type { BucketCall } from '../call.js';
 import { XML_TYPE } from '../http/reply.js';
 import { XML_DECLARATION } from '../xml/write.js';
@@ -39,7 +39,7 @@ export async function withBytes<Result>(
   use: (payload: Payload) => Promise<Result>,
 ): Promise<Result> {
   let chunks: AsyncIterator<Uint8Array> | undefined;
-  const options = { ...range, signal: exchange.signal };
+  const options = { ...range, signal: exchange.signal, buffers: services.slices };
   try {
     return await use({
       length: range.end - range.start,
@@ -66,14 +66,12 @@ export async function calculateChecksum(
   content: StoredContent,
   algorithm: ChecksumAlgorithm,
 ): Promise<ObjectChecksum | undefined> {
-  let checksum: ObjectChecksum | undefined;
+  using hashes = new BodyHashes(call.services, [algorithm]);
   await call.services.copies.run(() =>
     withBytes(call, content, { start: 0, end: content.size }, async (payload) => {
-      const chunks = hashed(call.services, payload, [algorithm], (digests) => {
-        checksum = checksumOf(digests, algorithm);
-      });
-      while (!(await chunks.next()).done);
+      const slabs = hashes.pass(payload);
+      while (!(await slabs.next()).done);
     }),
   );
-  return checksum;
+  return checksumOf(await hashes.digests(), algorithm);
 }

@@ -3,7 +3,6 @@ import { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import type { SimProcess } from 'kontiki/internal/simulator';
-import { hashNext } from '#src/s3/body/hash-worker.js';
 import { Exchange } from '#src/s3/http/exchange.js';
 import { parseRequest } from '#src/s3/http/request.js';
 import type { S3Platform } from '#src/s3/index.js';
@@ -107,20 +106,6 @@ export function s3PlatformOf(run: Run, machine: Machine): S3Platform {
         for (const socket of open) socket.destroy();
       };
       return { port, connections: 0, updateTls: () => undefined, close };
-    },
-    startHashThread() {
-      const unfinished = new Map();
-      let last: Promise<unknown> = Promise.resolve();
-      return {
-        jobs: 0,
-        failure: undefined,
-        send(request) {
-          const reply = last.then(() => hashNext(unfinished, request));
-          last = reply;
-          return reply;
-        },
-        stop: async () => undefined,
-      };
     },
   };
 }

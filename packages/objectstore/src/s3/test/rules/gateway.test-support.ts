@@ -134,14 +134,16 @@ export function describeGateway(store: TestStore): void {
       const b = await store.bucket();
       const roundTrip = async (n: number) => {
         const body = randomBytes(5 * MIB + n * 300_000);
-        await alice.expect(200, `PUT ${b}/${n}`, { body });
-        const headers = { 'x-amz-copy-source': `${b}/${n}`, 'x-amz-checksum-algorithm': 'SHA256' };
+        const cipher = n % 2 === 1 ? { 'x-amz-server-side-encryption': 'AES256' } : {};
+        await alice.expect(200, `PUT ${b}/${n}`, { body, headers: cipher });
+        const source = { 'x-amz-copy-source': `${b}/${n}`, 'x-amz-checksum-algorithm': 'SHA256' };
+        const headers = { ...source, ...cipher };
         const copied = await alice.expect(200, `PUT ${b}/copy${n}`, { headers });
         assert.ok(copied.text.includes(digest('sha256', body, 'base64')));
         assert.ok(copied.text.includes(digest('md5', body)));
         assert.ok(body.equals((await alice.get(`${b}/copy${n}`)).bytes));
       };
-      await Promise.all([0, 1, 2].map(roundTrip));
+      await Promise.all([0, 1, 2, 3].map(roundTrip));
       assert.ok(returned.count > 30, `${returned.count} buffers were reused`);
     });
 
@@ -161,13 +163,12 @@ export function describeGateway(store: TestStore): void {
     it('frees what a vanished uploader held, and keeps the old object', async () => {
       const b = await store.bucket();
       await alice.put(`${b}/k`, 'old');
-      await using gateway = await store.gateway({ settings: { hashThreadIdleMs: 1 } });
-      assert.equal(gateway.metric('hashThreads'), 0);
+      await using gateway = await store.gateway({});
       using wire = await gateway.client.begin('PUT', `${b}/k`, { body: Buffer.alloc(6 * MIB) });
       wire.socket.write(Buffer.alloc(5 * MIB));
-      await eventually('it hashes', () => gateway.metric('hashThreads') === 1);
+      await eventually('it streams', () => gateway.metric('activeTransfers') === 1);
       wire.socket.destroy();
-      const gauges = ['activeRequests', 'activeTransfers', 'connections', 'hashThreads'];
+      const gauges = ['activeRequests', 'activeTransfers', 'connections'];
       await eventually('all is freed', () => gauges.every((name) => gateway.metric(name) === 0));
       assert.equal((await alice.get(`${b}/k`)).text, 'old');
     });
