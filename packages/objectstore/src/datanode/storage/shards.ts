@@ -1,18 +1,25 @@
 /** A node's shards by their owner, and the disks that they belong on (spec: O-53). */
 import type { ShardOf } from '../../model/pieces.js';
 import { policyOf } from '../../model/redundancy.js';
+import { type DiskFacts, domainsAmong, driveOf } from '../../rpc/api/drives.js';
 import type { Disk } from '../disk/disk.js';
 import type { Container } from './container.js';
 
 /** Gives the disks that fail together the same name. */
 type DomainOf = (disk: Disk) => string;
 
-const itself: DomainOf = ({ id }) => id;
-const driveOf: DomainOf = ({ device, id }) => device?.drive ?? id;
+const factsOf = ({ id, device }: Disk): DiskFacts => ({
+  id,
+  ...(device && { device: device.drive }),
+});
 
-/** Folders on one drive count once, unless there is no other drive. */
-const domainsAmong = (disks: readonly Disk[]): DomainOf =>
-  new Set(disks.map(driveOf)).size > 1 ? driveOf : itself;
+const itself: DomainOf = ({ id }) => id;
+const byDrive: DomainOf = (disk) => driveOf(factsOf(disk));
+
+function namerOf(disks: readonly Disk[]): DomainOf {
+  const nameOf = domainsAmong(disks.map(factsOf));
+  return (disk) => nameOf(factsOf(disk));
+}
 
 export class Shards {
   readonly #byOwner = new Map<number, Set<Container>>();
@@ -58,7 +65,7 @@ export class Shards {
 
   /** A full disk is passed over only for one whose loss the code would still survive. */
   chooseDisk(shard: ShardOf, disks: readonly Disk[]): Disk | undefined {
-    const domainOf = domainsAmong(disks);
+    const domainOf = namerOf(disks);
     const count = (disk: Disk): number => this.#countIn(domainOf, disk, shard);
     const ranked = disks.toSorted(
       (a, b) =>
@@ -73,8 +80,8 @@ export class Shards {
   /** Whether a container may move to another disk, and whether that would spread its shard set. */
   judgeMove({ row: { shard }, disk }: Container, target: Disk): 'spreads' | 'allowed' | 'crowds' {
     if (shard === undefined || disk === undefined) return 'allowed';
-    const isOneDrive = driveOf(disk) === driveOf(target);
-    const domainOf = isOneDrive ? itself : driveOf;
+    const isOneDrive = byDrive(disk) === byDrive(target);
+    const domainOf = isOneDrive ? itself : byDrive;
     const here = this.#countIn(domainOf, disk, shard);
     const there = this.#countIn(domainOf, target, shard) + 1;
     if (there < here) return 'spreads';
@@ -83,7 +90,7 @@ export class Shards {
 
   /** What the other disks lack to take the shards of one. */
   lackWithout(disk: Disk, others: readonly Disk[]) {
-    const domainOf = domainsAmong([disk, ...others]);
+    const domainOf = namerOf([disk, ...others]);
     const available = new Set(others.map(domainOf)).size;
     for (const shards of this.#byOwner.values()) {
       for (const { row, disk: own } of shards) {

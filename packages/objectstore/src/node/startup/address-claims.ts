@@ -38,7 +38,7 @@ export interface AddressClaimsDependencies extends Caller {
 }
 
 /** What runs at the address of a member in its place. */
-export type Rival = 'other-store' | 'older-copy';
+export type AddressConflict = 'other-store' | 'older-copy';
 
 /** Three rounds of claims. */
 const DOUBT_MS = 15_000;
@@ -47,7 +47,7 @@ const DOUBT_MS = 15_000;
  * A cluster that has shrunk to one node, and has removed this member meanwhile, has changed its
  * configuration later than this member has. An older copy of its first node has not.
  */
-export function judgeMember(self: Member, other: Member): Rival | undefined {
+export function judgeMember(self: Member, other: Member): AddressConflict | undefined {
   if (other.succession !== undefined) return undefined;
   if (!isSameStore(other.cluster, self.cluster)) return 'other-store';
   const { soleLeaderIndex = Number.POSITIVE_INFINITY } = other;
@@ -60,7 +60,7 @@ const membersOf = ({ cluster: { om, scm } }: Member): string[] => [...new Set([.
 export class AddressClaims {
   readonly #deps: AddressClaimsDependencies;
   /** By address. One that has stopped stays until a member is there, or none is expected. */
-  readonly #rivals = new Map<string, Rival>();
+  readonly #conflicts = new Map<string, AddressConflict>();
   /** The last claim by another cluster that had no leader. */
   #doubt: { readonly caller: string; readonly atMs: number } | undefined;
 
@@ -70,34 +70,36 @@ export class AddressClaims {
 
   get findings(): Finding[] {
     const { runtime, isLeader, describe } = this.#deps;
-    const rivals = isLeader() ? [...this.#rivals] : [];
-    const findings = rivals.map(([address, rival]) => rivalFinding(address, rival));
+    const conflicts = isLeader() ? [...this.#conflicts] : [];
+    const findings = conflicts.map(([address, conflict]) => conflictFinding(address, conflict));
     const doubt = this.#doubt;
     if (doubt === undefined || runtime.clock.nowMs() - doubt.atMs > DOUBT_MS) return findings;
     return [...findings, doubtFinding(describe().address, doubt.caller)];
   }
 
-  /** Asks the other members what they are. Resolves to the rivals that have replied. */
-  async claim(signal = this.#deps.signal): Promise<Rival[]> {
+  /**
+   * Asks the other members what they are. Resolves to the conflicts with those that have replied.
+   */
+  async claim(signal = this.#deps.signal): Promise<AddressConflict[]> {
     const { connections, logger, describe } = this.#deps;
     const self = describe();
     if (self.cluster === undefined || self.configurationIndex === undefined) return [];
     const own = { ...self, cluster: self.cluster };
     const addresses = membersOf(own).filter((address) => address !== self.address);
-    for (const address of this.#rivals.keys()) {
-      if (!addresses.includes(address)) this.#rivals.delete(address);
+    for (const address of this.#conflicts.keys()) {
+      if (!addresses.includes(address)) this.#conflicts.delete(address);
     }
-    const found: Rival[] = [];
+    const found: AddressConflict[] = [];
     for (const other of await describeAll({ connections, signal }, addresses)) {
       const { address } = other;
-      const rival = judgeMember(own, other);
-      if (rival === undefined) this.#rivals.delete(address);
-      else if (!this.#rivals.has(address)) {
-        const { what, next } = rivalFinding(address, rival);
+      const conflict = judgeMember(own, other);
+      if (conflict === undefined) this.#conflicts.delete(address);
+      else if (!this.#conflicts.has(address)) {
+        const { what, next } = conflictFinding(address, conflict);
         logger.log('error', `${what}. ${next}`);
-        this.#rivals.set(address, rival);
+        this.#conflicts.set(address, conflict);
       }
-      if (rival !== undefined) found.push(rival);
+      if (conflict !== undefined) found.push(conflict);
       if (other.soleLeaderIndex === undefined) continue;
       const claim = { address, caller: self.address, clusterId: own.cluster.id };
       await claimAddress(connections, claim, { timeoutMs: 3 * CALL_TIMEOUT_MS, signal }).catch(
@@ -181,13 +183,13 @@ function claimError({ address, clusterId, members }: StoredClaim, isCopy: boolea
   );
 }
 
-function rivalFinding(node: string, rival: Rival): Finding {
+function conflictFinding(node: string, conflict: AddressConflict): Finding {
   const what =
-    rival === 'older-copy'
+    conflict === 'older-copy'
       ? `${node} was started on a copy of its directory from before the store grew`
       : `${node} was started without its directory, and another store has run at its address`;
   const next =
-    rival === 'older-copy'
+    conflict === 'older-copy'
       ? 'It stops when this cluster has a leader. Then run `restore` on it, and start it'
       : 'Mount its directory. If that is lost, start it with --join, a new --dir and new disks';
   return finding('OtherStoreAtAddress', { node }, what, next);
