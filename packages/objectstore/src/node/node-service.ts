@@ -6,14 +6,15 @@ import { within } from '../common/time.js';
 import { unknownMethod } from '../db/executor.js';
 import { StoreError } from '../model/errors.js';
 import { type Finding, finding, type NodeFinding } from '../model/findings.js';
-import type {
-  AddressClaim,
-  BackupOrder,
-  DiskOrder,
-  NodeDescription,
-  NodeInspection,
-  ScrubAction,
-  ScrubStatus,
+import {
+  type AddressClaim,
+  type BackupOrder,
+  type DiskOrder,
+  INSPECT_WAIT_MS,
+  type NodeDescription,
+  type NodeInspection,
+  type ScrubAction,
+  type ScrubStatus,
 } from '../rpc/api/node-api.js';
 import type { DiskReport } from '../rpc/api/scm-api.js';
 import type { ControlRequest } from '../rpc/control/control-protocol.js';
@@ -39,10 +40,6 @@ export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'rol
 }
 
 const MAX_UNACCOUNTED = 1000;
-/**
- * Below the time that `status` waits, so that a drive which hangs does not make the node seem down.
- */
-const INSPECT_WAIT_MS = 2500;
 
 function busyFinding(node: string): NodeFinding {
   const what = `${node} could not examine its drives in time`;

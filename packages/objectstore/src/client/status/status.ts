@@ -5,7 +5,12 @@ import type { Finding } from '../../model/findings.js';
 import { finding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
-import { inspectNode, type MetadataReport, type ScrubStatus } from '../../rpc/api/node-api.js';
+import {
+  INSPECT_TIMEOUT_MS,
+  inspectNode,
+  type MetadataReport,
+  type ScrubStatus,
+} from '../../rpc/api/node-api.js';
 import type { OmStatistics } from '../../rpc/api/om-api.js';
 import type { WebhookStatus } from '../../rpc/api/protection-api.js';
 import type { StorageStatus } from '../../rpc/api/scm-api.js';
@@ -58,7 +63,6 @@ export type StatusSource = Pick<
 
 const STATUS_TIMEOUT_MS = 6000;
 const LATE_EVENT_MS = 60_000;
-const INSPECT_TIMEOUT_MS = 3000;
 /** The audits after a restart usually take less, and are then not worth a warning. */
 const AUDIT_WAIT_MS = 2000;
 

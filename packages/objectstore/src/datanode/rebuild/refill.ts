@@ -32,7 +32,7 @@ interface Content {
 }
 
 export class Refill {
-  /** The bytes that did not come from the container itself. */
+  /** The bytes of the blocks that are stored whole, as far as they came from elsewhere. */
   copiedBytes = 0;
   hasWritten = false;
   readonly #deps: RebuildDependencies;
@@ -178,12 +178,13 @@ export class Refill {
     }
     disk.consume(sizeBytes);
     const chunks: Chunk[] = [];
+    let copiedBytes = 0;
     const writeAll = async (write: (part: Part) => Promise<unknown>): Promise<void> => {
       for await (const part of content.parts()) {
         await write(part);
         chunks.push(part.chunk);
         const copied = part.isOwn ? 0 : part.chunk.length;
-        this.copiedBytes += copied;
+        copiedBytes += copied;
         environment.metrics.copied.increment(copied);
         loanOf(part.data)?.release();
         await throttle.take(part.chunk.length, this.#signal);
@@ -194,6 +195,7 @@ export class Refill {
       await writeAll(async ({ chunk, data }) => {
         record = await packs.append({ localId, chunk, data });
       });
+      this.copiedBytes += copiedBytes;
       return content.rowOf({ chunks, record });
     }
     const { fs, files } = environment;
@@ -206,6 +208,7 @@ export class Refill {
     }
     files.forget(path);
     container.syncLater();
+    this.copiedBytes += copiedBytes;
     return content.rowOf({ chunks, record: undefined });
   }
 }

@@ -125,6 +125,11 @@ export interface NodeInspection {
   readonly metadata?: MetadataReport;
 }
 
+/** How long a node waits for its drives before it replies to `inspect` without them. */
+export const INSPECT_WAIT_MS = 2500;
+/** A drive that hangs must not make its node seem down, also on a busy machine or a slow link. */
+export const INSPECT_TIMEOUT_MS = 2 * INSPECT_WAIT_MS;
+
 interface NodeCall {
   readonly clusterId?: string;
   readonly timeoutMs: number;

@@ -73,7 +73,8 @@ export function statusOf(cluster: Cluster): StorageStatus {
         containerId,
         nodeId: node.row.id,
         copiedBytes,
-        totalBytes: sizeOf(cluster, containerId),
+        // The sources may have applied deletions since, or be away.
+        totalBytes: Math.max(copiedBytes, sizeOf(cluster, containerId)),
       })),
     ),
     pendingDeletions,
