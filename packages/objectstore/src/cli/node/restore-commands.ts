@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { createConsoleLogger } from 'kontiki';
 import { badArgument, CliError, ExitCode, onStopSignal, type TlsFiles, tlsOf } from 'kontiki/cli';
 import { counted, durationText } from '../../model/text.js';
-import type { RestorePlan, RestoreRequest } from '../../node/recovery/restore.js';
+import type { RestorePlan, RestoreRequest } from '../../node/recovery/restore-plan.js';
 import { addTlsOptions, repeated } from '../arguments.js';
 import { ProgressLine, printJson, printLine } from '../output.js';
 

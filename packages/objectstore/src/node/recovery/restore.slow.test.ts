@@ -7,7 +7,8 @@ import type { NodeOptions } from '../config/options.js';
 import { machinePlatform } from '../platform.js';
 import { inProcessCluster, untilHealthy } from '../test/cluster.test-support.js';
 import { blockFilesIn, fill } from '../test/mistakes.test-support.js';
-import { type RestoreRequest, restoreNode } from './restore.js';
+import { restoreNode } from './restore.js';
+import type { RestoreRequest } from './restore-plan.js';
 
 const wipe = (path: string) => rm(path, { recursive: true });
 

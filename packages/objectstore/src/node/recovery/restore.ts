@@ -9,101 +9,24 @@
  * All new folders are first built under other names. One write of `node.json` then makes them
  * current, and the former ones are renamed. An interruption before that write changes nothing.
  */
-import { join, resolve } from 'node:path';
-import { NULL_LOGGER, type TlsOptions } from 'kontiki';
+import { join } from 'node:path';
+import { NULL_LOGGER } from 'kontiki';
 import { randomUuid } from '../../common/ids.js';
 import { DEFAULT_DATANODE_SETTINGS } from '../../datanode/index.js';
-import { formatAddress, parseAddress } from '../../model/address.js';
 import { StoreError } from '../../model/errors.js';
-import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/node-api.js';
+import { type ClusterDescription, ROLE_NAMES } from '../../rpc/api/node-api.js';
 import { Connections } from '../../rpc/control/connections.js';
 import type { Platform } from '../platform.js';
 import type { ServiceName } from '../startup/membership.js';
 import { NodeDirectory, type NodeRecord } from '../startup/node-file.js';
 import { rejoinedRecord } from '../startup/rejoin.js';
-import { examineIndex, examineMember, type MemberCondition } from './condition.js';
+import { examineMember, type MemberCondition } from './condition.js';
+import { findRemains, noBackup, type Remains } from './remains.js';
+import type { PlannedBackup, RestorePlan, RestoreRequest } from './restore-plan.js';
 import { type Caller, clientOf, lookFor, type Member } from './running.js';
-import {
-  checkSameStore,
-  findDisks,
-  namedBackup,
-  newestBackup,
-  positionIn,
-  type Source,
-  type StoreDisks,
-} from './sources.js';
+import { positionIn, type Source } from './sources.js';
 import { type Origin, Staging } from './staging.js';
 import { checkFormerIsDown, isSameStore } from './succession.js';
-
-export interface RestoreRequest {
-  /** `restore` may take metadata from a `backup`, and `recover` takes the `member` on this node. */
-  readonly source: 'backup' | 'member';
-  /** Optional for a node that has only disks. */
-  readonly directory?: string | undefined;
-  readonly disks?: readonly string[] | undefined;
-  /** The backup to go back to. Without it, only what is broken is replaced. */
-  readonly from?: string | undefined;
-  /** Default: the address that the node had. */
-  readonly address?: string | undefined;
-  /** Where the store may still run, besides the members that the node and its backups name. */
-  readonly join?: readonly string[] | undefined;
-  readonly tls?: TlsOptions | undefined;
-  readonly signal: AbortSignal;
-  onProgress(text: string): void;
-  /** Is called when a change is prepared. Nothing changes unless it returns true. */
-  confirm(plan: RestorePlan): boolean;
-}
-
-/**
- * - `none`: the node can start as it is.
- * - `keep-cluster`: it stays what it is in its cluster, and at most its block index is replaced.
- * - `rejoin`: its cluster runs, and gives it the OM and the SCM when it starts.
- * - `new-cluster`: it founds a cluster that succeeds the former one.
- * - `await-cluster`: it gets its block index back, and waits for another node that founds one.
- */
-export type RestoreAction = 'none' | 'keep-cluster' | 'rejoin' | 'new-cluster' | 'await-cluster';
-
-export interface PlannedBackup {
-  readonly path: string;
-  readonly createdMs: number;
-}
-
-export interface RestorePlan {
-  readonly schema: 'kontiki.objectstore.restore/1';
-  readonly action: RestoreAction;
-  readonly address: string;
-  readonly formerClusterId: string;
-  /** Present with the action `new-cluster`. */
-  readonly metadata?: {
-    /** Where the OM comes from. Absent if it is this node's own. */
-    readonly backup?: PlannedBackup;
-    /** The same for the SCM. */
-    readonly scmBackup?: PlannedBackup;
-    readonly appliedIndex: number;
-    readonly buckets: number;
-    readonly keys: number;
-  };
-  /** Absent if the node's block index does not come from a backup. */
-  readonly index?: PlannedBackup;
-  /** The folders that get another name, and are kept. */
-  readonly setAside: readonly string[];
-  readonly warnings: readonly string[];
-}
-
-/** What the node is, by its directory or else by its disks, and what it has left. */
-interface Remains {
-  readonly node: Pick<NodeRecord, 'id' | 'address' | 'roles'> & {
-    readonly cluster: ClusterDescription;
-  };
-  readonly disks: StoreDisks;
-  /** The backup of the OM and the SCM that was named, or else the newest. */
-  readonly backup: Source | undefined;
-  /** Where its block index is best taken from. Undefined if it needs none. */
-  readonly index: Origin | undefined;
-  /** Of the members of the former clusters. */
-  readonly addresses: readonly string[];
-  readonly formerIds: readonly string[];
-}
 
 type Members = Readonly<Record<ServiceName, MemberCondition>>;
 
@@ -119,7 +42,7 @@ const SERVICES = ['om', 'scm'] as const;
 
 const describe = ({ path, createdMs }: Source): PlannedBackup => ({ path, createdMs });
 
-/** Resolves to the plan, and to whether it was carried out. */
+/** Resolves to the plan, and to whether it was applied. */
 export async function restoreNode(
   platform: Platform,
   request: RestoreRequest,
@@ -170,7 +93,12 @@ class Restore {
 
   async run(): Promise<RestorePlan & { readonly isDone: boolean }> {
     const request = this.#request;
-    const remains = await this.#findRemains();
+    const remains = await findRemains({
+      platform: this.#platform,
+      request,
+      directory: this.#directory,
+      warn: this.#warn,
+    });
     const isRepair = request.source === 'backup' && request.from === undefined;
     const change = await (isRepair ? this.#repair(remains) : this.#replace(remains));
     const plan = await this.#plan(remains, change);
@@ -347,77 +275,6 @@ class Restore {
     return { om, scm: await examineMember(examination, 'scm', cluster.id) };
   }
 
-  async #findRemains(): Promise<Remains> {
-    const { fileSystem: fs } = this.#platform;
-    const { source, from, disks: named = [], join: seeds = [], onProgress } = this.#request;
-    const { record, path } = this.#directory;
-    const disks = await findDisks(fs, { named, directory: path, record }, this.#warn);
-    onProgress('Verifying the backups');
-    const where = { disks: disks.paths };
-    const indexBackup = await newestBackup(fs, { ...where, kind: 'index' }, this.#warn);
-    let backup: Source | undefined;
-    if (from !== undefined) backup = await namedBackup(fs, resolve(from));
-    else if (source === 'backup') {
-      backup = await newestBackup(fs, { ...where, kind: 'metadata' }, this.#warn);
-    }
-    const node = this.#identify(indexBackup, backup, disks);
-    if (backup !== undefined) checkSameStore(backup, node);
-    const formers = [node.cluster, ...(backup ? [backup.cluster] : [])];
-    const addresses = [
-      ...formers.flatMap(({ om, scm }) => [...om, ...scm]),
-      ...(record?.succession?.addresses ?? []),
-      ...(record?.claim?.clusterId === node.cluster.id ? record.claim.members : []),
-      ...seeds.map((text) => formatAddress(parseAddress(text))),
-    ];
-    return {
-      node,
-      disks,
-      backup,
-      index: await this.#chooseIndex(disks, indexBackup),
-      addresses: [...new Set(addresses)],
-      formerIds: [...new Set(formers.flatMap(lineageOf))],
-    };
-  }
-
-  async #chooseIndex(disks: StoreDisks, backup: Source | undefined): Promise<Origin | undefined> {
-    const { record, path, mirror } = this.#directory;
-    const { source, from, signal, onProgress } = this.#request;
-    const isRepair = source === 'backup' && from === undefined;
-    const isChecked = isRepair && record?.startedRoles.includes('datanode') === true;
-    if (disks.owner === undefined && !isChecked) return undefined;
-    onProgress('Verifying the block index');
-    const platform = this.#platform;
-    const flush = await examineIndex({ platform, path, signal }, disks.owner?.indexId);
-    if (flush === undefined) return backup ?? 'empty';
-    if (!mirror.mayBeOutdated || backup === undefined) return 'own';
-    return (await positionIn(platform.fileSystem, backup, 'datanode')) > flush ? backup : 'own';
-  }
-
-  /** Without a record in its directory or a backup on its disks, it becomes a new node. */
-  #identify(index: Source | undefined, backup: Source | undefined, disks: StoreDisks) {
-    const { record, path } = this.#directory;
-    const { source, address: given } = this.#request;
-    const isMember = SERVICES.every((name) => record?.roles.includes(name));
-    if (source === 'member' && (record?.cluster === undefined || !isMember)) {
-      const next = 'Name the directory of a surviving member, or restore a backup';
-      const what = `${path} holds no member of both the OM and the SCM`;
-      throw new StoreError('InvalidArgument', `${what}. ${next}`);
-    }
-    const cluster = record?.cluster ?? index?.cluster ?? backup?.cluster ?? disks.cluster;
-    const isLookedFor = this.#request.join !== undefined;
-    if (cluster === undefined || (cluster === disks.cluster && !isLookedFor)) {
-      throw noBackup('at all', this.#request.disks ?? []);
-    }
-    const node = record ?? index?.node;
-    const address = given === undefined ? node?.address : formatAddress(parseAddress(given));
-    if (address === undefined) {
-      const next = 'Give it an --address, or name the --disk directories of the node that it was';
-      throw new StoreError('InvalidArgument', `${path} becomes a new node. ${next}`);
-    }
-    const id = node?.id ?? disks.owner?.nodeId ?? randomUuid(this.#platform.runtime);
-    return { id, address, roles: node?.roles ?? ROLE_NAMES, cluster };
-  }
-
   async #plan({ node, index }: Remains, change: Change): Promise<RestorePlan> {
     const { action, metadata, record = this.#directory.record } = change;
     const { address = node.address } = record ?? {};
@@ -498,12 +355,4 @@ function noIndex(disks: readonly string[]): StoreError {
     disks.length === 0 ? 'no --disk was named' : `there is no backup of it on ${disks.join(', ')}`;
   const next = 'Name every --disk of the node. If the store has other nodes, bring them up first';
   return new StoreError('InvalidArgument', `${what}, and ${why}. ${next}`);
-}
-
-function noBackup(what: string, disks: readonly string[]): StoreError {
-  const where = disks.length === 0 ? 'no --disk was named' : `it is not on ${disks.join(', ')}`;
-  const next =
-    'Name every --disk of the node, a running node of the store with --join, or a backup that ' +
-    'was made elsewhere with --from';
-  return new StoreError('InvalidArgument', `there is no backup ${what}: ${where}. ${next}`);
 }

@@ -1,0 +1,131 @@
+/** Finds out what a stopped node is, and which of its backups and indexes a restore can use. */
+import { resolve } from 'node:path';
+import { randomUuid } from '../../common/ids.js';
+import { formatAddress, parseAddress } from '../../model/address.js';
+import { StoreError } from '../../model/errors.js';
+import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/node-api.js';
+import type { Platform } from '../platform.js';
+import type { NodeDirectory, NodeRecord } from '../startup/node-file.js';
+import { examineIndex } from './condition.js';
+import type { RestoreRequest } from './restore-plan.js';
+import {
+  checkSameStore,
+  findDisks,
+  namedBackup,
+  newestBackup,
+  positionIn,
+  type Source,
+  type StoreDisks,
+} from './sources.js';
+import type { Origin } from './staging.js';
+
+/** What the node is, by its directory or else by its disks, and what it has left. */
+export interface Remains {
+  readonly node: Pick<NodeRecord, 'id' | 'address' | 'roles'> & {
+    readonly cluster: ClusterDescription;
+  };
+  readonly disks: StoreDisks;
+  /** The backup of the OM and the SCM that was named, or else the newest. */
+  readonly backup: Source | undefined;
+  /** Where its block index is best taken from. Undefined if it needs none. */
+  readonly index: Origin | undefined;
+  /** Of the members of the former clusters. */
+  readonly addresses: readonly string[];
+  readonly formerIds: readonly string[];
+}
+
+interface Search {
+  /** As `NodeDirectory.view` returns it. */
+  readonly platform: Platform;
+  readonly request: RestoreRequest;
+  readonly directory: NodeDirectory;
+  warn(text: string): void;
+}
+
+export async function findRemains(search: Search): Promise<Remains> {
+  const { platform, request, directory, warn } = search;
+  const { fileSystem: fs } = platform;
+  const { source, from, disks: named = [], join: seeds = [], onProgress } = request;
+  const { record, path } = directory;
+  const disks = await findDisks(fs, { named, directory: path, record }, warn);
+  onProgress('Verifying the backups');
+  const where = { disks: disks.paths };
+  const indexBackup = await newestBackup(fs, { ...where, kind: 'index' }, warn);
+  let backup: Source | undefined;
+  if (from !== undefined) backup = await namedBackup(fs, resolve(from));
+  else if (source === 'backup') {
+    backup = await newestBackup(fs, { ...where, kind: 'metadata' }, warn);
+  }
+  const node = identify(search, indexBackup, backup, disks);
+  if (backup !== undefined) checkSameStore(backup, node);
+  const formers = [node.cluster, ...(backup ? [backup.cluster] : [])];
+  const addresses = [
+    ...formers.flatMap(({ om, scm }) => [...om, ...scm]),
+    ...(record?.succession?.addresses ?? []),
+    ...(record?.claim?.clusterId === node.cluster.id ? record.claim.members : []),
+    ...seeds.map((text) => formatAddress(parseAddress(text))),
+  ];
+  return {
+    node,
+    disks,
+    backup,
+    index: await chooseIndex(search, disks, indexBackup),
+    addresses: [...new Set(addresses)],
+    formerIds: [...new Set(formers.flatMap(lineageOf))],
+  };
+}
+
+async function chooseIndex(
+  { platform, request, directory }: Search,
+  disks: StoreDisks,
+  backup: Source | undefined,
+): Promise<Origin | undefined> {
+  const { record, path, mirror } = directory;
+  const { source, from, signal, onProgress } = request;
+  const isRepair = source === 'backup' && from === undefined;
+  const isChecked = isRepair && record?.startedRoles.includes('datanode') === true;
+  if (disks.owner === undefined && !isChecked) return undefined;
+  onProgress('Verifying the block index');
+  const flush = await examineIndex({ platform, path, signal }, disks.owner?.indexId);
+  if (flush === undefined) return backup ?? 'empty';
+  if (!mirror.mayBeOutdated || backup === undefined) return 'own';
+  return (await positionIn(platform.fileSystem, backup, 'datanode')) > flush ? backup : 'own';
+}
+
+/** Without a record in its directory or a backup on its disks, it becomes a new node. */
+function identify(
+  { platform, request, directory }: Search,
+  index: Source | undefined,
+  backup: Source | undefined,
+  disks: StoreDisks,
+) {
+  const { record, path } = directory;
+  const { source, address: given } = request;
+  const isMember = record?.roles.includes('om') && record.roles.includes('scm');
+  if (source === 'member' && (record?.cluster === undefined || !isMember)) {
+    const next = 'Name the directory of a surviving member, or restore a backup';
+    const what = `${path} holds no member of both the OM and the SCM`;
+    throw new StoreError('InvalidArgument', `${what}. ${next}`);
+  }
+  const cluster = record?.cluster ?? index?.cluster ?? backup?.cluster ?? disks.cluster;
+  const isLookedFor = request.join !== undefined;
+  if (cluster === undefined || (cluster === disks.cluster && !isLookedFor)) {
+    throw noBackup('at all', request.disks ?? []);
+  }
+  const node = record ?? index?.node;
+  const address = given === undefined ? node?.address : formatAddress(parseAddress(given));
+  if (address === undefined) {
+    const next = 'Give it an --address, or name the --disk directories of the node that it was';
+    throw new StoreError('InvalidArgument', `${path} becomes a new node. ${next}`);
+  }
+  const id = node?.id ?? disks.owner?.nodeId ?? randomUuid(platform.runtime);
+  return { id, address, roles: node?.roles ?? ROLE_NAMES, cluster };
+}
+
+export function noBackup(what: string, disks: readonly string[]): StoreError {
+  const where = disks.length === 0 ? 'no --disk was named' : `it is not on ${disks.join(', ')}`;
+  const next =
+    'Name every --disk of the node, a running node of the store with --join, or a backup that ' +
+    'was made elsewhere with --from';
+  return new StoreError('InvalidArgument', `there is no backup ${what}: ${where}. ${next}`);
+}
