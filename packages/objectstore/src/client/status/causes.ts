@@ -50,7 +50,7 @@ export function causesFirst(
     return { ...one, ...(!hasCode(one, 'ContainersAbsent') && { next: first }), isEffect: true };
   });
   const namesDisk = (one: Finding): number =>
-    Number(isCause(one) || hasCode(one, 'DiskSlow', 'DiskRebuilding'));
+    Number(isCause(one) || hasCode(one, 'DiskFull', 'DiskSlow', 'DiskRebuilding'));
   return marked.sort((a, b) => a.severity.localeCompare(b.severity) || namesDisk(b) - namesDisk(a));
 }
 

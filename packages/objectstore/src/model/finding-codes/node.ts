@@ -62,6 +62,12 @@ export const NODE_FINDINGS = {
     meaning: 'A disk refuses writes. It serves reads, and gets no new data.',
     remedy: 'Check its file system and mount it writable. `next` says how it can be replaced.',
   },
+  DiskFull: {
+    severity: 'warning',
+    fields: ['node', 'path'],
+    meaning: 'One disk of a node has no space for new data, and others have.',
+    remedy: 'Free space on its file system, or add a disk.',
+  },
   DiskSlow: {
     severity: 'warning',
     fields: ['node', 'path'],

@@ -97,6 +97,7 @@ test('each state of a node or a disk has its finding', () => {
     [['NodeInMaintenance d:1 1000000000', 'NodeFull d:1'], beside({ ...PAUSED, ...FULL })],
     [['DiskFailed d:1 /d failing'], beside(withDisks({ ...emptying(2), failure: 'x' }))],
     [['DiskFailed d:1 /d hung'], beside(withDisks({ state: 'hung', failure: 'x' }))],
+    [['DiskFull d:1 /1'], beside(withDisks({}, { path: '/1', freeBytes: 0 }))],
     [['DiskSlow d:1 /d'], beside(withDisks({ state: 'slow' }))],
     [['DiskReadOnly d:1 /0'], beside(onDrives('X'))],
     [['TooFewWorkingDisks', 'DiskReadOnly a:1 /0'], [onDrives('X')], { cluster: { replicas: 1 } }],
@@ -105,6 +106,16 @@ test('each state of a node or a disk has its finding', () => {
     [['DiskEmptyingHasOrphans d:1 /d'], beside(withDisks({ ...emptying(0), keepsData: true }))],
     [['UnknownContainers d:1 1 1'], beside({ node: { foreign: new Set([7]) } })],
   ]);
+});
+
+test('the finding for a full node names its disks', () => {
+  const textOf = ({ view }: Scene) =>
+    statusOf(view).findings.find((one) => one.code === 'NodeFull')?.what;
+  const full = {
+    node: { ...withDisks(...[0, 1, 2, 3, 4].map((n) => ({ path: `/${n}` }))).node, freeBytes: 0 },
+  };
+  const what = 'a:1 is full: there is no space for new data on /0, /1, /2, /3 and 1 other disk';
+  assertDecisions(textOf, [[what, [full, {}, {}]]]);
 });
 
 test('only a dead node whose data the others have is offered for removal (O-96)', () => {

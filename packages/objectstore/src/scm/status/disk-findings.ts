@@ -1,9 +1,11 @@
 /** The problems of single disks. Pure. */
-import { type Finding, finding } from '../../model/findings.js';
+import { type Finding, finding, OWN_OBJECTS } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { Tolerance } from '../../rpc/api/coding-api.js';
+import { isWritable, takesNewData } from '../../rpc/api/drives.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
+import { isFull, type NodeState } from '../state/state.js';
 
 /** `margin` is what all data survives now. It is absent if some is missing, or may be. */
 export function diskFindings(
@@ -26,6 +28,28 @@ export function diskFindings(
   if (state !== 'slow') return [];
   const next = 'If this lasts, check the health, the cable and the load of that drive';
   return [finding('DiskSlow', fields, `${name} is slow, and is used last`, next)];
+}
+
+const MAX_NAMED_DISKS = 4;
+
+/** A node is full when all its disks are, and then has one finding for them. */
+export function fullFindings(cluster: Cluster, node: NodeState): Finding[] {
+  const { address } = node.row;
+  const paths = node.disks.filter(isWritable).map(({ path }) => path);
+  if (isFull(cluster, node) && paths.length > 0) {
+    const more = paths.length - MAX_NAMED_DISKS;
+    const rest = more > 0 ? ` and ${counted(more, 'other disk')}` : '';
+    const names = `${paths.slice(0, MAX_NAMED_DISKS).join(', ')}${rest}`;
+    const what = `${address} is full: there is no space for new data on ${names}`;
+    return [finding('NodeFull', { node: address }, what, `Free or add disk space. ${OWN_OBJECTS}`)];
+  }
+  return node.disks
+    .filter((disk) => takesNewData(disk) && disk.freeBytes < cluster.settings.minFreeBytes)
+    .map(({ path }) => {
+      const what = `The disk ${path} of ${address} is full, and gets no new data`;
+      const next = `Free space on its file system, or add a disk. ${OWN_OBJECTS}`;
+      return finding('DiskFull', { node: address, path }, what, next);
+    });
 }
 
 function failureFinding(

@@ -11,22 +11,14 @@ import {
 } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { Tolerance } from '../../rpc/api/coding-api.js';
-import { isWritable } from '../../rpc/api/drives.js';
 import type { Cluster } from '../cluster.js';
 import { eligibleNodes, isClusterFull, nodeWithoutDisks } from '../pipelines/pipeline-placement.js';
 import { isMissed } from '../review/audits.js';
 import { ownerIdOf } from '../review/holders.js';
 import { isDeletable } from '../review/tombstones.js';
-import {
-  isFull,
-  isInService,
-  isLive,
-  MAX_REPLICAS,
-  majorityOf,
-  type NodeState,
-} from '../state/state.js';
+import { isInService, isLive, MAX_REPLICAS, majorityOf, type NodeState } from '../state/state.js';
 import { codingFindings } from './coding-status.js';
-import { diskFindings } from './disk-findings.js';
+import { diskFindings, fullFindings } from './disk-findings.js';
 import { spaceFindings } from './space-findings.js';
 
 /**
@@ -223,10 +215,7 @@ function stateFindings(
     ];
   }
   const findings = node.disks.flatMap((disk) => diskFindings(cluster, address, disk, margin));
-  if (isFull(cluster, node) && node.disks.some(isWritable)) {
-    const next = `Free or add disk space. ${OWN_OBJECTS}`;
-    findings.push(finding('NodeFull', about, `${address} is full`, next));
-  }
+  findings.push(...fullFindings(cluster, node));
   if (service === 'decommissioning') {
     const arriving = [...node.replications.keys()].filter((id) => !node.replicas.has(id));
     const left = node.replicas.size + arriving.length;
