@@ -85,12 +85,15 @@ export async function startObjectStore(options: ObjectStoreOptions = {}): Promis
 /** Beside the data, it protects nothing. It is there so that a test can ask for encryption. */
 async function generateMasterKey({ path: root, mirror }: NodeDirectory): Promise<void> {
   if (await mirror.fileSystem.exists(join(root, GENERATED_KEY_FILE))) return;
-  const { fileSystem: fs, directory } = mirror.scratch;
-  const path = join(directory, GENERATED_KEY_FILE);
-  const unfinished = `${path}.new`;
-  await writeFile(unfinished, randomBytes(32).toString('base64'), { mode: 0o600, flush: true });
-  await rename(unfinished, path);
-  await fs.syncDirectory(directory);
+  const key = randomBytes(32).toString('base64');
+  // The mirror's own file system cannot give a file a mode.
+  await mirror.copies.change(async ({ fs, path: directory }) => {
+    const path = join(directory, GENERATED_KEY_FILE);
+    const unfinished = `${path}.new`;
+    await writeFile(unfinished, key, { mode: 0o600, flush: true });
+    await rename(unfinished, path);
+    await fs.syncDirectory(directory);
+  });
 }
 
 function accessTo(node: StoreNode): Pick<EmbeddedStore, 'endpoint' | 'config' | 'env'> {

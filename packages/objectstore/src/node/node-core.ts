@@ -43,6 +43,7 @@ import {
 } from './roles.js';
 import { AddressClaims } from './startup/address-claims.js';
 import { checkCluster, checkMove, checkVacated, findCluster } from './startup/bootstrap.js';
+import { storeFirstRecord } from './startup/first-record.js';
 import { watchLevel } from './startup/level-watch.js';
 import { ensureMembership, MustRejoin } from './startup/membership.js';
 import type { NodeDirectory, NodeRecord } from './startup/node-file.js';
@@ -88,7 +89,7 @@ export class NodeCore {
   readonly #upkeep: Upkeep;
   readonly #claims: AddressClaims;
   /** That of the policy which this start has set, before any shard shows it. */
-  #firstParity = 0;
+  #firstParity: number | undefined;
   #record: NodeRecord;
   #auditor: Auditor | undefined;
   #backups: BackupRounds | undefined;
@@ -117,7 +118,7 @@ export class NodeCore {
       logger,
       checkMs,
       scrubIntervalMs,
-      wish: () => wishOf(this.roles, options, this.#firstParity),
+      wish: () => wishOf(this.roles, deps.directory.mirror, this.#firstParity),
       beforeSecondCopy: () => deps.directory.raiseFormat().then(() => this.#record.id),
     });
     deps.resources.add('watch of the metadata', this.#upkeep);
@@ -155,7 +156,7 @@ export class NodeCore {
     const { options, addresses, directory, resources, runtime, logger, signal } = this.#deps;
     resources.add('control connections', this.#connections);
     await resources.add('control port', this.#control).listen();
-    if (directory.record === undefined) await this.#save({});
+    if (directory.record === undefined) await storeFirstRecord(this.#deps, this.#record);
     await prepareDirectory?.(directory);
     const cluster = await this.#findCluster();
     const watched = {
@@ -243,16 +244,12 @@ export class NodeCore {
     const isFirstStart = !isSetUp && cluster.founders.some((founder) => founder.id === id);
     const isDefault = policy === undefined;
     const wish = policy ?? defaultPolicyOf(options, cluster, this.#deps.directory.mirror);
-    if (wish === undefined) return;
-    const inForce = await setFirstPolicy(context, cluster, {
-      policy: wish,
-      isFirstStart,
-      isDefault,
-    });
-    if (cluster.om.length === 1) this.#firstParity = codeOf(inForce)?.m ?? 0;
+    const inForce =
+      wish && (await setFirstPolicy(context, cluster, { policy: wish, isFirstStart, isDefault }));
+    this.#firstParity = cluster.om.length === 1 ? (codeOf(inForce)?.m ?? 0) : 0;
   }
 
-  /** Waits a little for the copies of the metadata, so that a new store takes no write without. */
+  /** Waits a little for the copies of the metadata, so that no write is taken with too few. */
   async untilMirrored(): Promise<void> {
     const twice = this.#upkeep.adjust().then(() => this.#upkeep.adjust());
     await within(this.#deps.runtime, MIRROR_WAIT_MS, twice);

@@ -31,6 +31,7 @@ import { machinePlatform, type Platform } from './platform.js';
 import { followingMoves } from './recovery/moves.js';
 import { Resources } from './resources.js';
 import { checkRoleOptions, datanodeSettingsOf } from './roles.js';
+import { foundsAlone } from './startup/first-record.js';
 import { recordFor, withStoreAdvice } from './startup/identity.js';
 import { MustRejoin } from './startup/membership.js';
 import type { NodeDirectory } from './startup/node-file.js';
@@ -162,7 +163,7 @@ class NodeLife {
 /** Finds out who the node is, and refuses what would fail later. The cluster stays as it is. */
 async function prepare(platform: Platform, options: NodeOptions, life: NodeLife) {
   const { resources, logger, controller } = life;
-  const directory = await openForStart({
+  const { directory, loss } = await openForStart({
     platform,
     directory: options.directory,
     disks: options.disks ?? [],
@@ -173,12 +174,12 @@ async function prepare(platform: Platform, options: NodeOptions, life: NodeLife)
   });
   resources.add('directory', directory);
   if (directory.record === undefined) {
-    await rejoinWithDisks({ platform, options, logger, signal: controller.signal }, directory);
+    const { signal } = controller;
+    await rejoinWithDisks({ platform, options, logger, signal }, directory, loss);
   }
   const addresses = await resolveAddresses(options, directory.record?.address, platform);
   const identity = recordFor(directory.record, addresses.address, options, platform.runtime);
-  const isAlone = addresses.peers.length <= 1 && addresses.join.length === 0;
-  if (directory.record === undefined && isAlone) checkDisksHoldPolicy(options);
+  if (directory.record === undefined && foundsAlone(addresses)) checkDisksHoldPolicy(options);
   await checkFrontEndPorts(platform, options, { ...identity, bindHost: addresses.bindHost });
   // The directory has the moves once they are stored, and loses them when they are complete.
   const stored = directory.record;

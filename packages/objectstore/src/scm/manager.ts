@@ -210,7 +210,7 @@ export class Manager implements ScmApi {
   setRedundancy({ policy, isCheck, ifUnset }: Args<'setRedundancy'>): Result<'setRedundancy'> {
     const { cluster } = this;
     if (ifUnset === true && cluster.policy !== undefined) return { policy: cluster.policy };
-    checkPolicy(cluster, policy);
+    checkPolicy(cluster, policy, ifUnset);
     if (isCheck !== true && policy !== cluster.policy) {
       cluster.setPolicy(policy);
       this.#converter.closeUsed();

@@ -96,8 +96,15 @@ export const SERVICE_FINDINGS = {
   MetadataCopiesLacking: {
     severity: 'warning',
     fields: ['node', 'available', 'needed'],
+    optionalFields: ['path'],
     meaning: "A node's metadata survives the loss of fewer drives than its policy does.",
-    remedy: 'Wait while a copy is made. If none is, repair or replace the drive that has failed.',
+    remedy: 'Wait while a copy is made. If none is, repair the drive of `path`, or add a disk.',
+  },
+  MetadataDiverged: {
+    severity: 'error',
+    fields: ['node', 'path'],
+    meaning: 'A node has run on two sets of drives in turn, and lacks the writes of one of them.',
+    remedy: 'Get them back as the runbook says, or move that folder out of the store.',
   },
   MetadataSetAside: {
     severity: 'warning',

@@ -59,13 +59,24 @@ export async function mirrorOfReplicas(
 
 /** For a node that is the whole store, and has neither `--dir` nor options for its redundancy. */
 export function defaultPolicyOf(
-  { directory, replicas, disks = [] }: NodeOptions,
+  options: NodeOptions,
   { om, founders }: ClusterDescription,
-  { places }: Mirror,
+  mirror: Mirror,
 ): Redundancy | undefined {
-  const isAlone = founders.length === 1 && om.length === 1;
-  if (directory !== undefined || replicas !== undefined || !isAlone) return undefined;
+  return founders.length === 1 && om.length === 1 ? policyOfDisks(options, mirror) : undefined;
+}
+
+function policyOfDisks({ directory, replicas, disks = [] }: NodeOptions, { places }: Mirror) {
+  if (directory !== undefined || replicas !== undefined) return undefined;
   return policyForDrives(countDrives(disks, (disk) => places.ofDisk(disk).device));
+}
+
+/** That of the policy which a node will set if it founds a store alone. */
+export function plannedParityOf(options: NodeOptions, mirror: Mirror): number {
+  const { redundancy, replicas = 1 } = options;
+  if (redundancy !== undefined) return codeOf(parseRedundancy(redundancy))?.m ?? 0;
+  if (replicas > 1) return diskCountOf(options) < replicas ? 0 : replicas - 1;
+  return codeOf(policyOfDisks(options, mirror))?.m ?? 0;
 }
 
 /** Sets the policy unless one was ever set, so that an old command line never recodes a store. */

@@ -69,19 +69,23 @@ async function directoryFindings(node: Inspected): Promise<Finding[]> {
     const { totalBytes, availableBytes } = await fileSystem.space(root);
     // Blocks on the same file system stop at a reserve of 512 MiB, which is no reason to warn.
     if (availableBytes < Math.max(32 * MIB, Math.min(384 * MIB, totalBytes / 10))) {
-      const what = `${address} has only ${sizeText(availableBytes)} of space left for its metadata`;
+      const left = `${sizeText(availableBytes)} of space left for its metadata`;
+      const what = `${address} has only ${left} in ${directory}`;
       const next = `Free space on the file system of ${directory}: the node stops when it is full`;
       const code = availableBytes < 8 * MIB ? 'DirectoryFull' : 'DirectoryNearlyFull';
       findings.push(finding(code, { node: address, path: directory, availableBytes }, what, next));
     }
-    for (const path of await formerFolders(fileSystem, root)) {
+    // Each copy has such a folder of its own, which the operator must find.
+    const prompt = mirror.copies.readable.filter(({ drive }, n) => !n || drive.pace === 'prompt');
+    const former = await Promise.all(prompt.map(({ fs, path }) => formerFolders(fs, path)));
+    for (const path of former.flat()) {
       const what = `${address} keeps the metadata of its former membership: ${path}`;
       const next = 'If no bucket or key is missing, move that folder out of the store';
       const isLater = hadLaterMetadata && /\/om\.former-\d+$/.test(path);
       if (isLater) findings.push(laterMetadata(address, path));
       else findings.push(finding('FormerMetadata', { node: address, path }, what, next));
     }
-    for (const path of await mirror.formerCopies()) findings.push(setAsideFinding(address, path));
+    for (const copy of await mirror.formerCopies()) findings.push(setAsideFinding(address, copy));
   } catch (cause) {
     const what = `${address} cannot read its directory ${directory}: ${messageOf(cause)}`;
     const next = 'Mount or repair it, and restart the node';

@@ -15,6 +15,7 @@ import { randomUuid } from '../../common/ids.js';
 import { logEvent } from '../../common/log-events.js';
 import { within } from '../../common/time.js';
 import { messageOf, problemOf, StoreError } from '../../model/errors.js';
+import { assertRule } from '../../model/rules.js';
 import type { StoreRuntime } from '../../rpc/transport.js';
 import type { Place } from './place.js';
 import { historyOf, type Roster, type Stamp } from './roster.js';
@@ -196,16 +197,28 @@ export class Copies {
     await this.store();
   }
 
-  /** Gives the only copy its first roster. */
-  async begin(nodeId: string): Promise<void> {
+  /** Gives the only copy its first roster, whose generation is later than `after`. */
+  async begin(nodeId: string, after = 0): Promise<void> {
     const placeId = randomUuid(this.#deps.runtime);
     const [place] = this.#members as [Place];
-    const generation = this.#nextGeneration();
+    const generation = this.#nextGeneration(after);
     const places = [this.#entryOf(place, placeId)];
     const roster = { generation, members: [placeId], wanted: this.#wanted, places };
     const stamp = { nodeId, placeId, roster, history: [generation] };
     await place.write(stamp);
     this.#stamp = stamp;
+  }
+
+  /** Makes places that have this blank stamp the copies of a node that has stored nothing yet. */
+  beginEmpty(
+    stamp: Omit<Stamp, 'placeId'>,
+    members: readonly Place[],
+    wanted: number,
+  ): Promise<void> {
+    assertRule(this.#stamp === undefined && this.holders.size === 0, 'O-87a', 'it has begun');
+    this.#stamp = stamp;
+    this.#setMembers(members);
+    return this.store(wanted);
   }
 
   /** Stores a new roster, unless the node has none. */
@@ -297,9 +310,8 @@ export class Copies {
   /**
    * The random part keeps two histories from drawing the same number after a clock was set back.
    */
-  #nextGeneration(): number {
+  #nextGeneration(last = this.#stamp?.history.at(-1) ?? 0): number {
     const { clock, random } = this.#deps.runtime;
-    const last = this.#stamp?.history.at(-1) ?? 0;
     return Math.max(1000 * Math.floor(clock.wallTimeMs()), last + 1) + (random.nextUint32() % 1000);
   }
 }

@@ -2,6 +2,7 @@
 import { problemOf } from '../../model/errors.js';
 import { finding, type NodeFinding } from '../../model/findings.js';
 import type { MetadataReport } from '../../rpc/api/node-api.js';
+import { describeDivergence, type FormerCopy } from './former-copies.js';
 import type { Mirror } from './mirror.js';
 import type { Place } from './place.js';
 import { domainsOf } from './placement.js';
@@ -20,18 +21,21 @@ export function mirrorFindings(
 ): NodeFinding[] {
   const { members, wanted } = copies;
   const known = places.all.filter((place) => place.stamp ?? place.problem ?? place === target);
-  const possible = Math.min(wanted, new Set(domainsOf(known)).size);
+  const domains = domainsOf(known);
+  const possible = Math.min(wanted, new Set(domains).size);
+  // Copies on one device are lost together.
+  const available = new Set(members.map((place) => domains[known.indexOf(place)])).size;
   const failed = places.all.find((place) => place.problem && !members.includes(place));
   const cause = (place: Place): string =>
     `${place.path} on ${node} cannot be used: ${problemOf(place.problem)}`;
   const findings: NodeFinding[] = [];
-  if (members.length < possible) {
-    const count = `has ${members.length} of the ${possible} copies of its metadata`;
+  if (available < possible) {
+    const count = `has ${available} of the ${possible} copies of its metadata`;
     const what = failed ? `${cause(failed)}. The node ${count}` : `${node} ${count}`;
     const next = target
       ? `Wait while ${target.path} gets a copy`
-      : 'Repair or replace the drive that has failed, or add a disk. A copy is then made by itself';
-    const fields = { node, available: members.length, needed: possible };
+      : 'Repair the drive that has failed or is full, or add a disk. A copy is then made by itself';
+    const fields = { node, available, needed: possible, ...(failed && { path: failed.path }) };
     const lacking = finding('MetadataCopiesLacking', fields, what, next);
     findings.push(lacking);
   }
@@ -45,11 +49,14 @@ export function mirrorFindings(
 }
 
 /** A repair would free the blocks of the keys that only such a copy names. */
-export function setAsideFinding(node: string, path: string): NodeFinding {
+export function setAsideFinding(node: string, { path, isDiverged }: FormerCopy): NodeFinding {
+  if (isDiverged) {
+    const { what, next } = describeDivergence(node, path);
+    return { ...finding('MetadataDiverged', { node, path }, what, next), blocksRepair: true };
+  }
   const what = `${node} keeps metadata that may have changes which its own lacks: ${path}`;
   const next =
-    'It comes from a drive that has run apart from the others, or from a backup. If a bucket or ' +
-    'a key is missing, see "Metadata that was set aside" in the runbook. Otherwise move that ' +
-    'folder out of the store';
+    'It comes from a backup, or had lost its mirror.json. If a bucket or a key is missing, see ' +
+    '"Metadata that was set aside" in the runbook. Otherwise move that folder out of the store';
   return { ...finding('MetadataSetAside', { node, path }, what, next), blocksRepair: true };
 }

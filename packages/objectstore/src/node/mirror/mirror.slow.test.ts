@@ -1,5 +1,6 @@
 /** The copies of a node's metadata, with real databases. The simulator has the crashes. */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import {
   cpSync,
   mkdirSync,
@@ -11,11 +12,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { test } from 'node:test';
+import type { Logger } from 'kontiki';
 import { routedFileSystem } from '../../drive/file-systems.js';
 import { machineFileSystem, type StoreFileSystem } from '../../rpc/file-system.js';
 import { machinePlatform } from '../platform.js';
 import { restoreNode } from '../recovery/restore.js';
-import { nodeOnDrives } from './mirror.test-support.js';
+import { DEAD_DRIVE, nodeOnDrives } from './mirror.test-support.js';
 
 const FOUR = ['a', 'b', 'c', 'd'];
 const TREE = { recursive: true };
@@ -93,33 +95,93 @@ test('an outdated copy does not start the node while the current ones are away',
   await bed.verify();
 });
 
-test('of two drives that have run apart, the earlier is set aside', async () => {
-  await using bed = await nodeOnDrives(['a', 'b'], { directory: undefined });
+test('two drives that have run apart are reported, and the runbook brings all back', async () => {
+  const lines: string[] = [];
+  const logger: Logger = {
+    isEnabled: () => true,
+    log: (level, text) => void lines.push(`${level}: ${text}`),
+  };
+  const count = (pattern: RegExp) => lines.splice(0).filter((line) => pattern.test(line)).length;
+  await using bed = await nodeOnDrives(['a', 'b'], { directory: undefined, logger });
   await bed.start();
   assert.equal((await bed.store.admin.status()).storage?.redundancy?.policy, 'mirror-2');
+  await bed.fill();
   await bed.stop();
-  for (const [away, bucket] of [
-    ['a', 'only-b'],
-    ['b', 'only-a'],
+  const bodies = {
+    a: [randomBytes(100), randomBytes(2e6)],
+    b: [randomBytes(70_000), randomBytes(2e6)],
+  };
+  const put = (side: 'a' | 'b') =>
+    Promise.all(bodies[side].map((body, n) => bed.store.put('data', side + n, body)));
+  const get = (side: 'a' | 'b') =>
+    Promise.all(bodies[side].map((_, n) => bed.store.getBytes('data', side + n)));
+  for (const [away, here] of [
+    ['a', 'b'],
+    ['b', 'a'],
   ] as const) {
-    renameSync(bed.at(away), bed.at('away'));
-    await bed.start({ buckets: [bucket] });
+    bed.broken.set(away, DEAD_DRIVE);
+    await bed.start();
+    assert.equal(count(/^warn: the node starts without half of its drives/), 1);
+    await put(here);
     await bed.stop();
-    rmSync(bed.at(away), { ...TREE, force: true });
-    renameSync(bed.at('away'), bed.at(away));
+    bed.broken.clear();
   }
+  const folder = bed.at('b/store/metadata/copy.former-1');
+  const divergence = async () =>
+    (await bed.store.admin.status()).findings.find(({ code }) => code === 'MetadataDiverged');
   await bed.start();
-  await bed.until('the finding', async () => (await bed.codes()).includes('MetadataSetAside'));
-  await bed.store.getBucket('only-a');
-  await assert.rejects(bed.store.admin.repair({ confirm: () => true }), /may have changes/);
+  await bed.until('the folder', async () => (await divergence())?.fields?.path === folder);
+  await bed.stop();
+  lines.length = 0;
+  await bed.start();
+  assert.equal(count(/^error: .*acknowledged there are missing/), 1);
+  assert.equal((await divergence())?.severity, 'error');
+  assert.deepEqual(await get('a'), bodies.a);
+  await assert.rejects(bed.store.admin.repair({ confirm: () => true }), /are missing/);
   await bed.stop();
 
-  // As the runbook says, to go on with the other history.
   const directory = bed.at('chosen');
-  cpSync(bed.at('b/store/metadata/copy.former-1'), directory, TREE);
+  renameSync(folder, directory);
   await recover(directory);
-  await bed.start({ directory, buckets: [] });
-  await bed.store.getBucket('only-b');
+  await bed.start({ directory });
+  await bed.until('the other history', async () => (await divergence()) !== undefined);
+  await bed.verify();
+  assert.deepEqual(await get('b'), bodies.b);
+  await put('a');
+  const { admin } = bed.store;
+  await admin.unfreeze();
+  await bed.until('no finding', async () => {
+    const { findings } = await admin.status();
+    for (const { code, fields: { node = '', path = '' } = {} } of findings) {
+      if (code === 'MetadataDiverged' && path.includes('former')) rmSync(path, TREE);
+      if (code === 'ContainersAbsent') await admin.writeOffDisk(node, path);
+    }
+    // It is refused until the steps above have taken effect.
+    await admin.repair({ confirm: () => true }).catch(() => undefined);
+    return findings.length === 0;
+  });
+  await bed.stop();
+  await bed.start();
+  await bed.verify();
+  assert.deepEqual([await get('a'), await get('b')], [bodies.a, bodies.b]);
+});
+
+test('a node without --dir names the copies that it lacks, and can be restored', async () => {
+  await using bed = await nodeOnDrives(FOUR, { directory: undefined, redundancy: 'rs-3-1' });
+  await bed.start();
+  await bed.store.createBucket('backed-up');
+  await bed.store.admin.backUpToDisks();
+  const copies = await bed.copies();
+  await bed.stop();
+  for (const name of copies) rmSync(bed.at(`${name}/store/metadata`), TREE);
+  await assert.rejects(bed.start(), /too many drives .* missing: .*metadata.*restore/);
+  const { signal } = new AbortController();
+  const disks = FOUR.map((name) => bed.at(`${name}/store`));
+  const request = { disks, signal, onProgress() {}, confirm: () => true };
+  const { action } = await restoreNode(machinePlatform(), { source: 'backup', ...request });
+  assert.equal(action, 'new-cluster');
+  await bed.start();
+  await bed.store.getBucket('backed-up');
 });
 
 test('a drive that hangs is not used, and returns when it answers', async () => {

@@ -4,12 +4,19 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { eventually } from 'kontiki/testing';
 import { routedFileSystem } from '../../drive/file-systems.js';
-import type { StoreFileSystem } from '../../rpc/file-system.js';
+import { machineFileSystem, type StoreFileSystem } from '../../rpc/file-system.js';
 import type { NodeOptions } from '../config/options.js';
 import { machinePlatform } from '../platform.js';
 import { reservePorts } from '../ports.js';
 import { type StoreNode, startNodeOn } from '../store-node.js';
 import { QUICK, WAIT_MS } from '../test/cluster.test-support.js';
+
+const fail = () => Promise.reject(Object.assign(new Error('EIO: i/o error'), { code: 'EIO' }));
+
+/** Every operation fails. */
+export const DEAD_DRIVE = routedFileSystem(
+  () => new Proxy({} as StoreFileSystem, { get: () => fail }),
+);
 
 /** A single node in this process. Each folder at the top of `folder` counts as a drive. */
 export async function nodeOnDrives(names: readonly string[], common: Partial<NodeOptions>) {
@@ -20,15 +27,16 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
   const broken = new Map<string, StoreFileSystem>();
   const driveOf = (path: string) => path.slice(folder.length + 1).split('/')[0]!;
   let node: StoreNode | undefined;
+  const real = countingFolders(machineFileSystem(), folder);
   const bed = {
     broken,
+    real,
     at: (path: string) => `${folder}/${path}`,
     get store() {
       return node!.client;
     },
     async start(options: Partial<NodeOptions> = {}) {
       const platform = machinePlatform();
-      const real = countingFolders(platform.fileSystem, folder);
       const fileSystem = routedFileSystem((path) => broken.get(driveOf(path)) ?? real);
       node = await startNodeOn(
         { ...platform, fileSystem },

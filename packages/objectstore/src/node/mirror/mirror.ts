@@ -8,11 +8,10 @@
  *
  * - `survey.ts` and `reconcile.ts` find the current copies at a start, and make them equal.
  * - `copies.ts` runs each operation on them, and drops those that fail. `roster.ts` records that.
- * - `upkeep.ts` makes new copies while the node runs.
+ * - `first-copies.ts` makes the copies of a new node, and `upkeep.ts` others while it runs.
  */
 import { resolve } from 'node:path';
 import type { Logger } from 'kontiki';
-import { namesIn } from '../../common/files.js';
 import type { DatabaseEngine } from '../../db/engine/types.js';
 import { storageOf } from '../../db/storage.js';
 import { isWithin, routedFileSystem } from '../../drive/file-systems.js';
@@ -20,12 +19,13 @@ import { problemOf } from '../../model/errors.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { Platform } from '../platform.js';
 import { Copies } from './copies.js';
+import { divergenceText, type FormerCopy, formerCopiesIn } from './former-copies.js';
 import { MirroredFileSystem } from './mirrored-files.js';
 import { mirroredEngine } from './mirrored-rows.js';
-import { FORMER_COPY, Place, type PlacePlatform } from './place.js';
+import { Place, type PlacePlatform } from './place.js';
 import { reconcile } from './reconcile.js';
 import { isOfCopy } from './roster.js';
-import { placeOfDisk, type SurveyRequest, survey } from './survey.js';
+import { placeOfDisk, type Survey, type SurveyRequest, survey } from './survey.js';
 import { isMirrored } from './trees.js';
 
 export interface MirrorOptions extends Pick<SurveyRequest, 'identify' | 'isForced'> {
@@ -86,6 +86,21 @@ export class Places {
   }
 }
 
+/**
+ * A `--dir` in one of the disks is no further drive, and its files would keep the datanode from
+ * formatting that disk. So unless it holds a node, the node runs as it does without `--dir`.
+ */
+async function withoutDirectoryInDisk(options: MirrorOptions): Promise<MirrorOptions> {
+  const { directory } = new Places(options);
+  const disk = options.disks.find((one) => directory && isWithin(directory.path, resolve(one)));
+  if (directory === undefined || disk === undefined) return options;
+  // The survey reports a directory that cannot be read.
+  const names = await directory.contents().catch(() => undefined);
+  if (names?.length !== 0) return options;
+  options.logger.log('info', `--dir is part of the disk ${disk}, so the disks get the metadata`);
+  return { ...options, directory: undefined };
+}
+
 export class Mirror {
   /** The directory as the roles name it: `--dir`, or else the place of the first disk. */
   readonly root: string;
@@ -94,10 +109,12 @@ export class Mirror {
   readonly places: Places;
   readonly copies: Copies;
   /** After a forced start: drives that are away may have later copies than these. */
-  mayBeOutdated = false;
+  readonly mayBeOutdated: boolean;
+  /** Set if an earlier first start has ended before it stored anything. */
+  readonly unfinishedId: string | undefined;
   readonly hasRecord: (place: Place) => Promise<boolean>;
 
-  private constructor(options: MirrorOptions, places: Places, copies: Copies) {
+  private constructor(options: MirrorOptions, places: Places, copies: Copies, found: Survey) {
     const { platform, disks, identify } = options;
     const root = (places.directory ?? places.ofDisk(disks[0] as string)).path;
     const mirrored = new MirroredFileSystem(copies, root);
@@ -117,31 +134,32 @@ export class Mirror {
     this.root = root;
     this.places = places;
     this.copies = copies;
+    this.mayBeOutdated = found.mayBeOutdated ?? false;
+    this.unfinishedId = found.unfinishedId;
     this.fileSystem = routedFileSystem(choose);
     this.engine = mirroredEngine(storageOf(platform).engine, copies, root);
     this.hasRecord = async (place) => (await identify(place)) !== undefined;
   }
 
-  static async open(options: MirrorOptions): Promise<Mirror> {
+  static async open(given: MirrorOptions): Promise<Mirror> {
+    const options = await withoutDirectoryInDisk(given);
     const { platform, logger, onFailure } = options;
     const places = new Places(options);
     try {
-      const {
-        members,
-        stamp,
-        mayBeOutdated = false,
-      } = await survey({
+      const found = await survey({
         ...options,
         directory: places.directory,
         disks: [...new Set(options.disks.map((disk) => places.ofDisk(disk)))],
         placeAt: (path) => places.at(path),
       });
+      const { members, stamp } = found;
       const copies = new Copies({ runtime: platform.runtime, logger, onFailure }, members, stamp);
-      const mirror = new Mirror(options, places, copies);
+      const mirror = new Mirror(options, places, copies, found);
       places.copies = copies;
-      mirror.mayBeOutdated = mayBeOutdated;
       await mirror.#reconcile(logger);
-      if (!options.isForced) await mirror.#renewRoster();
+      if (options.isForced) return mirror;
+      await mirror.#renewRoster();
+      await mirror.#reportDivergence(logger, found);
       return mirror;
     } catch (error) {
       await places.copies?.settled();
@@ -163,15 +181,8 @@ export class Mirror {
     };
   }
 
-  /** The folders with copies that were set aside, in the places that answer. */
-  async formerCopies(): Promise<string[]> {
-    const { members, witnesses } = this.copies;
-    const paths: string[] = [];
-    for (const { fs, path, drive } of [...members, ...witnesses]) {
-      const names = drive.pace === 'prompt' ? await namesIn(fs, path) : [];
-      paths.push(...names.filter((name) => FORMER_COPY.test(name)).map((one) => `${path}/${one}`));
-    }
-    return paths;
+  formerCopies(): Promise<FormerCopy[]> {
+    return formerCopiesIn(this.places.all, this.copies, this.hasRecord);
   }
 
   /**
@@ -179,8 +190,13 @@ export class Mirror {
    * have.
    */
   async prevail(nodeId: string): Promise<void> {
-    const isMirror = this.places.all.some(({ stamp }) => stamp !== undefined);
-    if (isMirror && this.copies.stamp === undefined) await this.copies.begin(nodeId);
+    const stamps = this.places.all.flatMap(({ stamp }) => stamp ?? []);
+    if (stamps.length > 0 && this.copies.stamp === undefined) {
+      // Without `--dir` a start goes by the id on most disks, so all must go on bearing the same.
+      const kept = this.places.directory ? undefined : this.copies.members[0]?.stamp?.nodeId;
+      const after = Math.max(...stamps.map(({ roster }) => roster.generation));
+      await this.copies.begin(kept ?? nodeId, after);
+    }
     await this.#renewRoster();
   }
 
@@ -199,6 +215,18 @@ export class Mirror {
       logger.log('warn', `${what}, so the node starts from ${copies.members[0]?.path}`);
     }
     await reconcile(copies, this.hasRecord);
+  }
+
+  async #reportDivergence(logger: Logger, { awayPaths }: Survey): Promise<void> {
+    if (awayPaths !== undefined) {
+      const what = `the node starts without half of its drives or more: ${awayPaths}`;
+      const effect = 'If it has run on those alone, the writes of that time are missing here';
+      logger.log('warn', `${what}. ${effect}, so stop it and mount them`);
+    }
+    // A place that cannot be read must not stop the start, and `status` reports it.
+    for (const { path, isDiverged } of await this.formerCopies().catch(() => [])) {
+      if (isDiverged) logger.log('error', divergenceText(path));
+    }
   }
 
   /** A new roster tells this run's copies from older images of them. */

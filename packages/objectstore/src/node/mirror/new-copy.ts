@@ -6,9 +6,10 @@ import { logEvent } from '../../common/log-events.js';
 import { readDiskIdentity } from '../../datanode/index.js';
 import { assertRule } from '../../model/rules.js';
 import type { Copies } from './copies.js';
+import { divergenceText } from './former-copies.js';
 import { MirroredRows } from './mirrored-rows.js';
 import type { Place } from './place.js';
-import { isCovered, type Stamp } from './roster.js';
+import { hasDiverged, isCovered, type Stamp } from './roster.js';
 import { copyTree, treeOf } from './trees.js';
 
 export interface CopyContext {
@@ -37,9 +38,12 @@ export async function claim({ copies, runtime, logger }: CopyContext, place: Pla
   const own = copies.stamp as Omit<Stamp, 'placeId'>;
   const { stamp } = place;
   if (stamp?.nodeId !== own.nodeId || !isCovered(stamp, own.history)) {
-    const folder = await place.setAside();
+    const isDiverged = hasDiverged(stamp, own);
+    const folder = await place.setAside(isDiverged);
+    const event = logEvent({ code: 'metadata-set-aside' });
     const text = `${place.path} had metadata of another history, which is kept in ${folder}`;
-    if (folder !== undefined) logger.log('warn', text, logEvent({ code: 'metadata-set-aside' }));
+    if (folder !== undefined) logger.log('warn', text, event);
+    if (folder !== undefined && isDiverged) logger.log('error', divergenceText(folder));
   }
   await place.syncPath();
   // With a new id, no roster that a crash may bring back names this place as a member.

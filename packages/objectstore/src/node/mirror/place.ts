@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { type FileLock, NULL_LOGGER } from 'kontiki';
 import { Semaphore, syncAncestors } from 'kontiki/internal';
-import { namesIn, replaceFile, unlessMissing } from '../../common/files.js';
+import { namesIn, replaceFile, unlessMissing, writeFile } from '../../common/files.js';
 import { Drive } from '../../drive/drive.js';
 import { queuedFileSystem } from '../../drive/file-systems.js';
 import { StoreError } from '../../model/errors.js';
@@ -22,6 +22,11 @@ export interface PlaceOptions {
 /** The name of a folder in a place that has a copy which was set aside. */
 export const FORMER_COPY = /^copy\.former-\d+$/;
 
+/** A file in such a folder, if its copy has run apart from the current ones. */
+export const DIVERGED_FILE = 'diverged';
+/** A copy is gathered here before it gets such a name, so that no crash spreads it over two. */
+const UNFINISHED_COPY = 'copy.former-new';
+
 /** Another process has the lock of a place. */
 export class PlaceInUse extends StoreError {
   constructor(path: string) {
@@ -39,7 +44,7 @@ export class Place {
   readonly fs: StoreFileSystem;
   /** As it was last read or written. */
   stamp: Stamp | undefined;
-  /** Known after `read`. */
+  /** Known after `read`, and certain after `lock`. */
   device = '';
   /** Why it has lost its copy, or has not got one. */
   problem: unknown;
@@ -113,6 +118,7 @@ export class Place {
     this.#lock = await fs.tryLock(join(path, 'in_use.lock'), String(this.#platform.processId));
     if (this.#lock === undefined) throw new PlaceInUse(path);
     this.#identity = await this.#identify();
+    this.device = (await fs.deviceOf(path)).drive;
   }
 
   /** An earlier process may have made the folders that lead to it, and ended before their fsync. */
@@ -141,16 +147,19 @@ export class Place {
   }
 
   /** Moves its copy into a new folder, which is then a node's directory. Returns that folder. */
-  async setAside(): Promise<string | undefined> {
+  async setAside(isDiverged = false): Promise<string | undefined> {
     const { fs, path } = this;
     const names = await this.contents();
-    if (names.length === 0) return undefined;
+    const unfinished = join(path, UNFINISHED_COPY);
+    if (names.length === 0 && !(await fs.exists(unfinished))) return undefined;
+    await createDirectory(fs, unfinished);
+    if (isDiverged) await writeFile(fs, join(unfinished, DIVERGED_FILE), async () => undefined);
+    for (const name of names) await fs.rename(join(path, name), join(unfinished, name));
+    await fs.syncDirectory(unfinished);
     let number = 1;
     while (await fs.exists(`${path}/copy.former-${number}`)) number++;
     const folder = `${path}/copy.former-${number}`;
-    await createDirectory(fs, folder);
-    for (const name of names) await fs.rename(join(path, name), join(folder, name));
-    await fs.syncDirectory(folder);
+    await fs.rename(unfinished, folder);
     await fs.syncDirectory(path);
     return folder;
   }

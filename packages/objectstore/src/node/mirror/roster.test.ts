@@ -4,6 +4,7 @@ import { choosePlaces } from './placement.js';
 import {
   decodeStamp,
   encodeStamp,
+  hasDiverged,
   isCovered,
   isCurrent,
   mayBeOutdated,
@@ -42,6 +43,15 @@ test('a copy is current if the latest roster names it, and was announced to it',
   assert.equal(isCurrent(stampOf('b1', before, [4, 5]), latest), false);
   assert.equal(isCovered(stampOf('b1', before), [4, 5]), true);
   assert.equal(isCovered(stampOf('b1', rosterOf('b1', 'a1 b1', 2, 6)), [4, 5]), false);
+});
+
+test('a copy has diverged if it has used a roster that the current ones should know', () => {
+  const other = stampOf('b1', rosterOf('b1', 'b1', 2, 6));
+  const own = (history: number[]) => stampOf('a1', rosterOf('a1', 'a1'), history);
+  assert.equal(hasDiverged(other, own([5, 7])), true);
+  assert.equal(hasDiverged(other, own([6, 7])), false);
+  assert.equal(hasDiverged({ ...other, nodeId: 'another' }, own([5, 7])), false);
+  assert.equal(hasDiverged(other, own(Array.from({ length: 256 }, (_, n) => 7 + n))), false);
 });
 
 test('a start needs all members, or few enough missing drives, or most drives', () => {

@@ -42,6 +42,7 @@ const ROSTER = v.object({
 });
 
 const STAMP = v.object({
+  /** The same in all places of a node: the id that it had, or was to get, with its first stamp. */
   nodeId: v.string(),
   placeId: v.string(),
   roster: ROSTER,
@@ -76,6 +77,13 @@ export function historyOf(...histories: readonly (readonly number[])[]): number[
   return [...new Set(histories.flat())].sort((a, b) => a - b).slice(-MAX_HISTORY);
 }
 
+/** What the places of a new node store before its first roster. Every roster is later. */
+export function blankStamp(nodeId: string): Omit<Stamp, 'placeId'> {
+  return { nodeId, roster: { generation: 0, members: [], wanted: 1, places: [] }, history: [] };
+}
+
+export const isBlank = ({ roster }: Stamp): boolean => roster.members.length === 0;
+
 /** Whether a place had a whole copy when it stored this stamp. */
 export const isOfCopy = ({ placeId, roster }: Stamp): boolean => roster.members.includes(placeId);
 
@@ -91,17 +99,38 @@ export const isCovered = (stamp: Stamp, history: readonly number[]): boolean =>
   !isOfCopy(stamp) || history.includes(stamp.roster.generation);
 
 /**
+ * Whether a copy of the same node is known to have run without those that have this stamp. One that
+ * is older than their whole history may only have been away for long.
+ */
+export function hasDiverged(stamp: Stamp | undefined, own: Omit<Stamp, 'placeId'>): boolean {
+  if (stamp?.nodeId !== own.nodeId || isCovered(stamp, own.history)) return false;
+  return own.history.length < MAX_HISTORY || stamp.roster.generation > (own.history[0] ?? 0);
+}
+
+/**
  * Whether the places that are away may know of a later roster than `latest`, and so of writes that
  * no copy here has. Any later roster was announced to a member of this one, and stored on all
  * drives that worked (spec: O-84).
  */
 export function mayBeOutdated(latest: Roster, found: readonly Stamp[]): boolean {
+  return missingDrives(latest, found) >= latest.wanted;
+}
+
+/**
+ * Whether the places that are away were enough to start the node without those that are here. That
+ * cannot be told from their failure, which the node must survive (spec: O-84a).
+ */
+export const mayHaveRunApart = (latest: Roster, found: readonly Stamp[]): boolean =>
+  missingDrives(latest, found) > 0;
+
+/** How many drives are away, or 0 if all members or most drives are here. */
+function missingDrives(latest: Roster, found: readonly Stamp[]): number {
   const isHere = (id: string): boolean => found.some(({ placeId }) => placeId === id);
-  if (latest.members.every(isHere)) return false;
+  if (latest.members.every(isHere)) return 0;
   const hasDevices = new Set(latest.places.map(({ device }) => device)).size > 1;
   const count = (places: Roster['places']): number =>
     new Set(places.map(({ id, device }) => (hasDevices ? device : id))).size;
   const all = count(latest.places);
   const present = count(latest.places.filter(({ id }) => isHere(id)));
-  return all - present >= latest.wanted && 2 * present <= all;
+  return 2 * present <= all ? all - present : 0;
 }

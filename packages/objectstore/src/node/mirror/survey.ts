@@ -4,9 +4,11 @@ import { isStoreError, messageOf, problemOf, StoreError } from '../../model/erro
 import { type Place, PlaceInUse } from './place.js';
 import {
   historyOf,
+  isBlank,
   isCurrent,
   isOfCopy,
   mayBeOutdated,
+  mayHaveRunApart,
   type Roster,
   type Stamp,
 } from './roster.js';
@@ -36,6 +38,10 @@ export interface Survey {
   readonly stamp: Stamp | undefined;
   /** Only a forced survey takes these copies, since later ones may be away. */
   readonly mayBeOutdated?: boolean;
+  /** The places that are away, if the node may have run on them alone. */
+  readonly awayPaths?: string;
+  /** The id in the blank stamps of a first start that has ended before it stored anything. */
+  readonly unfinishedId?: string;
 }
 
 export const placeOfDisk = (disk: string): string => join(disk, 'metadata');
@@ -51,10 +57,9 @@ export async function survey(request: SurveyRequest): Promise<Survey> {
   if (directory !== undefined) await lock(directory);
   const own =
     directory?.problem === undefined ? directory && (await identify(directory)) : undefined;
-  const nodeId = directory?.stamp?.nodeId ?? own?.id ?? ownerOf(disks);
-  const stamped = await withUnnamed(request, places, nodeId);
+  const stamped = await withUnnamed(request, places, await ownerOf(request, own));
   const [latest] = stamped;
-  if (latest === undefined) return { members: [await soleCopy(request)], stamp: undefined };
+  if (latest === undefined || isBlank(latest.stamp)) return await withoutRoster(request, places);
   if (directory !== undefined && own !== undefined && directory.stamp === undefined) {
     // The store was restored in that directory without these disks.
     const former = await identify(stamped.find(({ stamp }) => isOfCopy(stamp)) ?? latest);
@@ -85,9 +90,25 @@ async function lock(place: Place): Promise<void> {
   });
 }
 
+const hasRoster = (place: Place): place is Stamped =>
+  place.stamp !== undefined && !isBlank(place.stamp);
+
+/** The id in the stamps of the node whose directory has this identity. */
+async function ownerOf(
+  { directory, disks, identify }: SurveyRequest,
+  own: Identity | undefined,
+): Promise<string | undefined> {
+  if (directory !== undefined && hasRoster(directory)) return directory.stamp.nodeId;
+  const stamped = disks.filter(hasRoster);
+  if (own === undefined) return ownerOfMost(stamped);
+  for (const place of stamped) {
+    if ((await identify(place))?.id === own.id) return place.stamp.nodeId;
+  }
+  return own.id;
+}
+
 /** The node that most of the disks belong to. The datanode reports the others. */
-function ownerOf(disks: readonly Place[]): string | undefined {
-  const stamped = disks.filter((place): place is Stamped => place.stamp !== undefined);
+function ownerOfMost(stamped: readonly Stamped[]): string | undefined {
   const ownedBy = ({ stamp }: Stamped) =>
     stamped.filter((one) => one.stamp.nodeId === stamp.nodeId);
   const most = stamped.find((place) => 2 * ownedBy(place).length > stamped.length);
@@ -142,20 +163,52 @@ async function withUnnamed(
   }
 }
 
-/** The place of a node that has never had a second copy, or that is new. */
-async function soleCopy({ directory, disks }: SurveyRequest): Promise<Place> {
+/** For a node that has never had a second copy, or that is new. */
+async function withoutRoster(request: SurveyRequest, places: readonly Place[]): Promise<Survey> {
+  const blank = places.find(({ stamp, problem }) => stamp && isBlank(stamp) && !problem);
+  const sole = await soleCopy(request, blank);
+  const unfinishedId = blank?.stamp?.nodeId;
+  return { members: [sole], stamp: undefined, ...(unfinishedId && { unfinishedId }) };
+}
+
+/**
+ * The node may be on a drive that cannot be read, and must not be founded a second time. Only a
+ * place with a `blank` stamp proves that it is not.
+ */
+async function soleCopy(
+  { directory, disks }: SurveyRequest,
+  blank: Place | undefined,
+): Promise<Place> {
   let sole = directory;
   for (const place of directory === undefined ? disks : []) {
-    // The node may be on a disk that cannot be read, and must not be founded a second time.
     if (place.problem === undefined && (await place.contents()).length === 0) continue;
     if (sole === undefined || sole.problem !== undefined) sole = place;
   }
-  sole ??= disks[0] as Place;
+  if (sole === undefined || sole.problem !== undefined) sole = blank ?? sole ?? (disks[0] as Place);
   if (sole !== directory) await lock(sole);
   if (sole.problem === undefined) return sole;
   const what = `cannot use the directory ${sole.path}: ${messageOf(sole.problem)}`;
-  const cause = sole.problem;
-  throw new StoreError('InvalidConfiguration', `${what}. Name a writable one`, { cause });
+  const next =
+    sole === directory
+      ? 'Name a writable one'
+      : 'Repair that drive. If the node has never been ready, you can leave it out or replace it';
+  throw new StoreError('InvalidConfiguration', `${what}. ${next}`, { cause: sole.problem });
+}
+
+/** Where a node that has no copy left begins again: in `--dir`, or else on one of its disks. */
+async function freePlace(
+  { directory }: SurveyRequest,
+  stamped: readonly Stamped[],
+): Promise<Place | undefined> {
+  if (directory !== undefined) return directory.problem === undefined ? directory : undefined;
+  await Promise.all(stamped.map(lock));
+  const usable = stamped.filter(({ problem }) => problem === undefined);
+  for (const place of usable) {
+    if ((await place.contents()).every((name) => name.endsWith('.staged'))) return place;
+  }
+  // Half a copy cannot start a node, but it is all that is left of the metadata.
+  await usable[0]?.setAside();
+  return usable[0];
 }
 
 async function currentCopies(
@@ -175,13 +228,18 @@ async function currentCopies(
     .sort((a, b) => Number(b.isDirectory) - Number(a.isDirectory));
   const [first] = members;
   if (first === undefined) {
-    const isFree = isForced && directory !== undefined && directory.problem === undefined;
-    if (isFree && current.length === 0) return { members: [directory], stamp: undefined };
+    const free = isForced && current.length === 0 ? await freePlace(request, stamped) : undefined;
+    if (free !== undefined) return { members: [free], stamp: undefined };
     throw noCopy(current, latest);
   }
   const history = historyOf(...members.map(({ stamp }) => stamp.history));
   const isDoubtful = roster !== latest || mayBeOutdated(latest, stamps);
-  return { members, stamp: { ...first.stamp, roster, history }, mayBeOutdated: isDoubtful };
+  return {
+    members,
+    stamp: { ...first.stamp, roster, history },
+    mayBeOutdated: isDoubtful,
+    ...(mayHaveRunApart(latest, stamps) && { awayPaths: awayPathsOf(stamped, latest) }),
+  };
 }
 
 function pathsOf(latest: Roster, ids: readonly string[]): string {
@@ -193,11 +251,15 @@ const RECOVER =
   'If they are permanently lost, `kontiki-objectstore restore` goes on from the latest copy or ' +
   'backup that is left';
 
-function tooFew(stamped: readonly Stamped[], latest: Roster): StoreError {
+function awayPathsOf(stamped: readonly Stamped[], latest: Roster): string {
   const away = latest.places
     .map(({ id }) => id)
     .filter((id) => !stamped.some((one) => one.id === id));
-  const what = `too many drives of this node are missing: ${pathsOf(latest, away)}`;
+  return pathsOf(latest, away);
+}
+
+function tooFew(stamped: readonly Stamped[], latest: Roster): StoreError {
+  const what = `too many drives of this node are missing: ${awayPathsOf(stamped, latest)}`;
   const why = 'They may have later metadata than those that are here. Mount them';
   const details = { isMetadataLost: !stamped.some(({ stamp }) => isOfCopy(stamp)) };
   return new StoreError('Unavailable', `${what}. ${why}. ${RECOVER}`, { details });

@@ -1,5 +1,5 @@
 import type { DatanodeRole, ServiceRole } from '../../rpc/role.js';
-import type { NodeOptions } from '../config/options.js';
+import type { Mirror } from './mirror.js';
 import type { Wish } from './upkeep.js';
 
 interface Roles {
@@ -16,18 +16,21 @@ function isIndispensable({ raft }: ServiceRole): boolean {
   });
 }
 
+export const copiesFor = (parity: number, { places }: Mirror): number =>
+  Math.max(parity + 1, places.directory ? 1 : 2);
+
 /**
  * A node's metadata must survive as many losses of drives as the data that depends on it
  * (spec: O-87). Where other nodes have all of that, one copy in `--dir` is enough, and the logs
- * then wait for no slower drive.
+ * then wait for no slower drive. Until the start knows the policy, the node keeps what it has.
  */
 export function wishOf(
   { om, scm, datanode }: Roles,
-  { directory }: NodeOptions,
-  firstParity: number,
+  mirror: Mirror,
+  firstParity = mirror.copies.wanted - 1,
 ): Wish | undefined {
   if (datanode === undefined) return undefined;
   const isAlone = [om, scm].some((role) => role !== undefined && isIndispensable(role));
   const parity = datanode.parity?.[isAlone ? 'most' : 'own'] ?? firstParity;
-  return { copies: Math.max(parity + 1, directory ? 1 : 2), disks: datanode.lastingDisks };
+  return { copies: copiesFor(parity, mirror), disks: datanode.lastingDisks };
 }

@@ -16,6 +16,7 @@ import { Connections } from '../../rpc/control/connections.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { NodeOptions } from '../config/options.js';
 import { resolveAddresses } from '../config/own-address.js';
+import { isBlank } from '../mirror/roster.js';
 import type { Platform } from '../platform.js';
 import { type Caller, clientOf, lookFor } from '../recovery/running.js';
 import { disksInUse, newestBackup, type StoreDisks } from '../recovery/sources.js';
@@ -59,19 +60,23 @@ export function rejoinedRecord(
   };
 }
 
-/** Also opens a directory of which no copy is left, as an empty one. Its disks then decide. */
-export async function openForStart(options: DirectoryOptions): Promise<NodeDirectory> {
+/**
+ * Also opens a directory of which no copy is left, as an empty one. Its disks then decide, and
+ * `loss` names the drives that had the copies.
+ */
+export async function openForStart(
+  options: DirectoryOptions,
+): Promise<{ readonly directory: NodeDirectory; readonly loss?: StoreError }> {
   try {
-    return await NodeDirectory.open(options);
-  } catch (error) {
-    const mayBeLost = isStoreError(error) && error.details['isMetadataLost'] === true;
-    if (!mayBeLost || options.directory === undefined) throw error;
+    return { directory: await NodeDirectory.open(options) };
+  } catch (loss) {
+    if (!isStoreError(loss) || loss.details['isMetadataLost'] !== true) throw loss;
     const directory = await NodeDirectory.open({ ...options, mayBeBroken: true });
     const { directory: place } = directory.mirror.places;
     const isEmpty = directory.record === undefined && directory.mirror.copies.stamp === undefined;
-    if (isEmpty && place?.stamp === undefined) return directory;
+    if (isEmpty && place?.stamp === undefined) return { directory, loss };
     await directory.close();
-    throw error;
+    throw loss;
   }
 }
 
@@ -79,30 +84,35 @@ export async function openForStart(options: DirectoryOptions): Promise<NodeDirec
 export async function rejoinWithDisks(
   context: RejoinContext,
   directory: NodeDirectory,
+  loss: StoreError | undefined,
 ): Promise<void> {
   const { options, logger, signal } = context;
   const platform = directory.view(context.platform);
   const { fileSystem: fs, runtime } = platform;
   const disks = await disksInUse(fs, options.disks ?? []);
   const { owner, paths } = disks;
-  const what = `${directory.path} holds no node, but the disk ${paths[0]} belongs to the node`;
+  const hasDirectory = directory.mirror.places.directory !== undefined;
+  const lack = hasDirectory ? `${directory.path} holds no node` : 'no drive has metadata';
+  const mount = hasDirectory ? MOUNT : 'Mount the drives with its metadata, or name its --dir';
+  const what = `${lack}, but the disk ${paths[0]} belongs to the node`;
   const refuse = (why: string, next: string): StoreError =>
     withNextStep('InvalidConfiguration', `${what} ${owner?.nodeId}, ${why}`, next);
   if (owner === undefined) return await checkIsNew(fs, directory);
   if (options.roles?.includes('datanode') === false) {
-    throw refuse('and --roles leaves out the datanode', `${MOUNT}, or leave out --disk`);
+    throw refuse('and --roles leaves out the datanode', `${mount}, or leave out --disk`);
   }
   const warn = (text: string): void => logger.log('warn', text);
   const backup = await newestBackup(fs, { disks: paths, kind: 'index' }, warn);
   const { address, peers, join } = await resolveAddresses(options, backup?.node?.address, platform);
   const { om = [], scm = [] } = backup?.cluster ?? {};
   const seeds = [...new Set([...peers, ...join, ...om, ...scm])].filter((one) => one !== address);
+  if (seeds.length === 0 && loss !== undefined && !hasDirectory) throw loss;
   const connections = new Connections({ tls: options.tls, runtime });
   const caller = { connections, runtime, logger, signal };
   const found = await ask(caller, seeds, owner.clusterId).finally(() => connections.close());
   if (found === undefined) {
     const others = 'If it is lost, start the other nodes of the store, and name one with --join';
-    const next = `${MOUNT}. ${others}. If there are none, run ${RESTORE}`;
+    const next = `${mount}. ${others}. If there are none, run ${RESTORE}`;
     const where =
       seeds.length === 0 ? 'no other node is known' : `none of ${seeds.join(', ')} leads`;
     throw refuse(`and ${where}`, next);
@@ -115,9 +125,9 @@ export async function rejoinWithDisks(
   }
   if (replicas === 1) {
     // No other node has its latest blocks, and only the real directory has their checksums.
-    throw refuse('and the store keeps one replica', `${MOUNT}. If it is lost, run ${RESTORE}`);
+    throw refuse('and the store keeps one replica', `${mount}. If it is lost, run ${RESTORE}`);
   }
-  const text = `${directory.path} holds no node, so it joins its cluster again with its disks`;
+  const text = `${lack}, so the node joins its cluster again with its disks`;
   logger.log('warn', text, logEvent({ code: 'member-rejoining' }));
   await directory.discardStaged();
   const staging = new Staging({ platform, directory, signal, warn, onProgress: () => undefined });
@@ -134,7 +144,9 @@ async function checkIsNew(fs: StoreFileSystem, { path, mirror }: NodeDirectory):
     const next = 'Name all disks of that node, each with --disk or as in `server /data{1...4}`';
     throw withNextStep('InvalidConfiguration', what, next);
   }
-  const stamped = mirror.places.all.find(({ stamp }) => stamp !== undefined);
+  // A first start may have ended before it stored anything in its copies.
+  if (mirror.copies.stamp !== undefined) return;
+  const stamped = mirror.places.all.find(({ stamp }) => stamp !== undefined && !isBlank(stamp));
   if (stamped === undefined) return;
   const what = `${path} holds no node, but ${stamped.path} belongs to one`;
   const next = `${MOUNT}. Mount its disks too. If they are lost, run ${RESTORE}`;

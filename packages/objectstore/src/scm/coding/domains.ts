@@ -105,19 +105,21 @@ export function writeCodeOf(view: ClusterView, policy: Redundancy | undefined): 
 
 /**
  * What the cluster lacks for a code, with the next step. Undefined if it can hold it. To choose a
- * code, folders count, so that a node whose folders share drives still starts with it.
+ * code, folders count, so that a node whose folders share drives still starts with it. For a start,
+ * so do as many disks that take no data as the code survives (spec: O-95a).
  */
 export function lackOf(
   view: ClusterView,
   code: Code,
-  purpose: 'use' | 'choice' = 'use',
+  purpose: 'use' | 'choice' | 'start' = 'use',
 ): { what: string; next: string; fields: FieldsOf<'PolicyUnmet'> } | undefined {
   const nodes = [...view.nodes.values()].filter(isInService);
   const [only] = nodes;
   const isSingle = only !== undefined && nodes.length === 1 && view.replicas === 1;
-  const needed = (purpose === 'choice' ? domainsToChoose : domainsFor)(code);
-  const count = isSingle ? (purpose === 'choice' ? countDisks : countDomains)(only) : nodes.length;
-  if (count >= needed) return undefined;
+  const needed = (purpose === 'use' ? domainsFor : domainsToChoose)(code);
+  const count = isSingle ? (purpose === 'use' ? countDomains : countDisks)(only) : nodes.length;
+  const failed = isSingle && purpose === 'start' ? Math.min(code.m, only.disks.length - count) : 0;
+  if (count + failed >= needed) return undefined;
   const name = policyOf(code);
   const disk = isSingle && count < countDisks(only) ? 'drive' : 'disk';
   const unit = isSingle ? `working ${disk}` : 'datanode';
@@ -140,7 +142,7 @@ export function lackOf(
 }
 
 /** Refuses a policy that the cluster cannot hold. */
-export function checkPolicy(view: ClusterView, policy: Redundancy): void {
+export function checkPolicy(view: ClusterView, policy: Redundancy, isStart = false): void {
   const code = codeOf(policy);
   if (code === undefined) return;
   const nodes = [...view.nodes.values()];
@@ -152,7 +154,7 @@ export function checkPolicy(view: ClusterView, policy: Redundancy): void {
     const what = `${outdated.row.address} runs a release without erasure coding`;
     throw new StoreError('PreconditionFailed', `${what}. Upgrade every node first`);
   }
-  const lack = lackOf(view, code, 'choice');
+  const lack = lackOf(view, code, isStart ? 'start' : 'choice');
   if (lack !== undefined) throw new StoreError('InvalidArgument', `${lack.what}. ${lack.next}`);
 }
 

@@ -1,0 +1,68 @@
+/**
+ * Gives a new node its copies before it stores anything (spec: O-87a). Its disks name it as their
+ * owner from its first start on, and no node could be started on them if its only copy were lost.
+ *
+ * 1. Each drive gets a blank stamp. A start that finds no other stamp knows that nothing was
+ *    stored, even if it cannot read some drives, and begins again here.
+ * 2. The first roster is announced and stored like any other. The copies are all empty, and so are
+ *    equal. A start that finds it goes on from any of them.
+ */
+import { dirname } from 'node:path';
+import type { Runtime } from 'kontiki';
+import { randomUuid } from '../../common/ids.js';
+import { isEmptyDisk } from '../../datanode/index.js';
+import { createDirectory } from '../../rpc/file-system.js';
+import type { Mirror } from './mirror.js';
+import type { Place } from './place.js';
+import { type Candidate, choosePlaces } from './placement.js';
+import { blankStamp, isBlank } from './roster.js';
+
+export interface FirstCopies {
+  readonly nodeId: string;
+  readonly wanted: number;
+  readonly disks: readonly string[];
+  readonly runtime: Runtime;
+}
+
+export async function makeFirstCopies(mirror: Mirror, request: FirstCopies): Promise<void> {
+  const { copies, places, unfinishedId } = mirror;
+  const { wanted, runtime } = request;
+  const [sole] = copies.members as [Place];
+  const named = new Set([sole, ...request.disks.map((disk) => places.ofDisk(disk))]);
+  const isSingle = wanted < 2 || named.size < 2;
+  if (copies.stamp !== undefined || (isSingle && unfinishedId === undefined)) return;
+  // A drive that is away may have the first roster of an earlier attempt, with these ids.
+  const stamp = blankStamp(unfinishedId ?? request.nodeId);
+  const prepare = async (place: Place): Promise<(Candidate & { place: Place })[]> => {
+    try {
+      if (place !== sole && !(await lockIfUnused(place))) return [];
+      await place.syncPath();
+      await place.write({ ...stamp, placeId: place.id ?? randomUuid(runtime) });
+      const { availableBytes: freeBytes } = await place.fs.space(place.path);
+      const { device, isDirectory } = place;
+      place.isClean = true;
+      const isMember = place === sole;
+      return [{ place, device, isDirectory, isMember, isLeaving: false, freeBytes }];
+    } catch (error) {
+      if (place === sole) throw error;
+      place.problem = error;
+      return [];
+    }
+  };
+  const candidates = (await Promise.all([...named].map(prepare))).flat();
+  const members = choosePlaces(candidates, wanted).map(({ place }) => place);
+  for (const place of members) place.isClean = false;
+  for (const { place } of candidates) if (!members.includes(place)) copies.witnesses.add(place);
+  await copies.beginEmpty(stamp, members, wanted);
+}
+
+/** The datanode reports a disk that has other files, and `claim` keeps a folder of the user's. */
+async function lockIfUnused(place: Place): Promise<boolean> {
+  const { fs, stamp, problem } = place;
+  const disk = dirname(place.path);
+  if (problem !== undefined || (stamp !== undefined && !isBlank(stamp))) return false;
+  if (!(await fs.exists(disk))) await createDirectory(fs, disk, 0o777);
+  if (!(await isEmptyDisk(fs, disk)) || (await place.contents()).length > 0) return false;
+  await place.lock();
+  return true;
+}
