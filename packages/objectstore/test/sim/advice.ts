@@ -1,16 +1,19 @@
 /** Follows the advice of `status`, so that advice which does not work fails the recovery. */
 
+import { posix } from 'node:path';
 import type { Finding } from '#src/index.js';
 import { isStoreError } from '#src/model/errors.js';
 import type { FieldsOf, FindingCode } from '#src/model/findings.js';
 import { parseRedundancy } from '#src/model/redundancy.js';
+import { FORMER_COPY } from '#src/node/mirror/place.js';
 import { whileDown } from './faults/fault.js';
 import { giveZone } from './faults/planned-work.js';
 import type { Observer } from './observer.js';
 import { joinFlags, repair, setRedundancy, unfreeze, writeOff } from './operator.js';
 import type { Run } from './run.js';
 import { command } from './workload/client.js';
-import type { Machine } from './world/machine.js';
+import { HOME, type Machine } from './world/machine.js';
+import { outlasts } from './world/places.js';
 
 /**
  * Resolves to whether the operator did anything, or to `repair` if `fsck --repair` must follow.
@@ -61,6 +64,43 @@ async function removeIfLost(
   return (await command(run, ({ store }) => store.admin.removeNode(node))).error === undefined;
 }
 
+async function moveOut(_run: Run, { path }: { path: string }, machine: Machine | undefined) {
+  machine?.delete(path);
+  return true;
+}
+
+/** Swaps the drive of `--dir` under the running node, once. One with blocks is only repaired. */
+async function replaceDirectory(run: Run, _fields: unknown, machine: Machine | undefined) {
+  if (machine === undefined || machine.copies.includes(HOME)) return false;
+  const { home, blockVolumes } = machine;
+  const hasBlocks = blockVolumes.includes(home) || home.containerRoots.length > 0;
+  if (hasBlocks || home.hasLostMetadata || !outlasts(machine, [home])) return false;
+  run.tolerance.harm(machine, [home], () => home.wipe());
+  home.hasLostMetadata = true;
+  return true;
+}
+
+/** Without a `path`, a copy is being made. A node without `--dir` has a drive to add. */
+async function addDisk(
+  run: Run,
+  { path }: FieldsOf<'MetadataCopiesLacking'>,
+  machine: Machine | undefined,
+) {
+  const disk = `${HOME}/more/blocks`;
+  if (path === undefined || machine === undefined || machine.blockPaths.includes(disk))
+    return false;
+  if (machine.directoryFlag !== undefined) {
+    return path === HOME && (await replaceDirectory(run, {}, machine));
+  }
+  machine.flags = { ...machine.flags, disks: [...machine.blockPaths, disk] };
+  await whileDown(
+    [machine],
+    (one) => one.stop(),
+    () => undefined,
+  );
+  return true;
+}
+
 /** It has every code, so that no new advice goes untried. */
 const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   async ContainersAbsent(run, { node, path, diskState }, machine) {
@@ -68,10 +108,13 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
     await writeOff(run, node, path);
     return true;
   },
-  async LaterMetadata(_run, { path }, machine) {
-    machine?.delete(path);
-    return true;
-  },
+  LaterMetadata: moveOut,
+  MetadataSetAside: moveOut,
+  // The other invariants judge whether the writes that it stands for were excused.
+  MetadataDiverged: async (run, fields, machine) =>
+    FORMER_COPY.test(posix.basename(fields.path)) && (await moveOut(run, fields, machine)),
+  MetadataCopiesLacking: addDisk,
+  DirectoryUnused: replaceDirectory,
   async FormerMetadata(run, { path }, machine) {
     if (run.operator.hasRestored) return 'repair';
     machine?.delete(path);
@@ -149,9 +192,6 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   FilesLost: wait,
   FormerFolders: wait,
   FormerMasterKeyMissing: wait,
-  MetadataCopiesLacking: wait,
-  MetadataSetAside: wait,
-  DirectoryUnused: wait,
   ServiceUnavailable: healed,
   PortsUnreachable: healed,
   TooFewWritableNodes: healed,
@@ -161,6 +201,7 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   CopyLacksSpace: healed,
   DiskFailed: healed,
   DiskReadOnly: healed,
+  DiskFull: healed,
   DiskSlow: healed,
   DirectoryUnreadable: healed,
   DirectoryNearlyFull: healed,

@@ -82,6 +82,8 @@ const OTHERS = [
   'served without its drives',
   'loss reported',
   'damaged node wiped',
+  'damaged node restored',
+  'reconciled log checked',
   'all space freed',
   'leaked block freed',
   'lost key dismissed',

@@ -27,6 +27,7 @@ const SCENARIO = v.strictObject(
     ...{ seed: from(0), founders: from(1), joiners: from(0) },
     disks: v.pipe(from(0), v.maxValue(ALL_DISK_PATHS.length)),
     redundancy: v.optional(v.pipe(v.string(), v.transform(parseRedundancy))),
+    hasOnlyDisks: v.optional(v.boolean()),
     ...{ syncWrites: v.boolean(), writesThrough: v.boolean(), isCareless: v.boolean() },
     ...{ containerBlocks: from(1), pipelinesPerNode: from(1), syncUs: from(0) },
     ...{ scrubIntervalMs: from(1), digestIntervalMs: from(1), durationMs: from(0) },

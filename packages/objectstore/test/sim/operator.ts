@@ -2,6 +2,7 @@
 import type { ClusterStatus, LostKey, NodeOptions } from '#src/index.js';
 import { isStoreError, textDetailOf } from '#src/model/errors.js';
 import type { Redundancy } from '#src/model/redundancy.js';
+import type { RestoreRequest } from '#src/node/recovery/restore-plan.js';
 import type { Run } from './run.js';
 import { VERSIONED } from './workload/buckets.js';
 import { type Client, command } from './workload/client.js';
@@ -141,6 +142,19 @@ export function prepareJoiner(run: Run): Machine {
   const machine = run.addMachine();
   machine.flags = joinFlags(run, machine);
   return machine;
+}
+
+/** `restore --yes`, with the node's own `--dir` and disks. */
+export function restoreRequest(machine: Machine): RestoreRequest {
+  return {
+    source: 'backup',
+    directory: machine.directoryFlag,
+    disks: machine.flags.disks,
+    address: machine.address,
+    signal: new AbortController().signal,
+    onProgress: () => undefined,
+    confirm: () => true,
+  };
 }
 
 /** Empties all disks of a node that is down. It then joins as a new node. */

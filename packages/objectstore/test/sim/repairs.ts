@@ -1,8 +1,11 @@
 /** Once the faults have ended, the operator does what `status` and the nodes' messages advise. */
+import { RESTORE_ADVICE } from '#src/db/records.js';
 import type { ClusterStatus, NodeStatus } from '#src/index.js';
+import { messageOf } from '#src/model/errors.js';
+import { restoreNode } from '#src/node/recovery/restore.js';
 import { followAdvice } from './advice.js';
 import { whileDown } from './faults/fault.js';
-import { prepareJoiner, wipe } from './operator.js';
+import { joinFlags, prepareJoiner, restoreRequest, wipe } from './operator.js';
 import type { Run } from './run.js';
 import { command } from './workload/client.js';
 import type { Machine } from './world/machine.js';
@@ -10,12 +13,16 @@ import type { Machine } from './world/machine.js';
 /** How long a node with damaged metadata gets to recover by itself. */
 const PATIENCE_MS = 12_000;
 const MAX_ADDED_MACHINES = 6;
+/** A change of members may be refused while another is in progress. */
+const MAX_RESTORES = 4;
 
 export class Repairs {
   readonly #run: Run;
   readonly #sinceMs: number;
   /** How often each machine was restarted for a failed disk. */
   readonly #restarts = new Map<Machine, number>();
+  /** When `restore` was run on each machine. */
+  readonly #restoredAtMs = new Map<Machine, readonly number[]>();
   #added = 0;
 
   constructor(run: Run) {
@@ -27,7 +34,7 @@ export class Repairs {
   async next(status: ClusterStatus | undefined): Promise<void> {
     const run = this.#run;
     for (const machine of run.nodes) {
-      if (this.#isBeyondRepair(machine, status)) await this.#wipe(machine);
+      if (this.#needsOperator(machine, status)) await this.#bringBack(machine, status);
     }
     const { om, scm, storage } = status ?? {};
     if (om === undefined || scm === undefined || storage === undefined) return;
@@ -51,17 +58,56 @@ export class Repairs {
     }
   }
 
-  #isBeyondRepair(machine: Machine, status: ClusterStatus | undefined): boolean {
+  #needsOperator(machine: Machine, status: ClusterStatus | undefined): boolean {
     const { tolerance, nowMs, nodes } = this.#run;
     const isLast = !nodes.some((other) => other !== machine && other.isMember && !other.isDoomed);
     // Its directory may be the only one with the history that the others have forgotten.
     const mayBeAhead = tolerance.mayBeUndone({ startedMs: nowMs, endedMs: nowMs });
     if (!machine.isDoomed || isLast || mayBeAhead) return false;
-    const isLate = nowMs - this.#sinceMs > PATIENCE_MS;
+    const isLate = nowMs - (this.#restoredAtMs.get(machine)?.at(-1) ?? this.#sinceMs) > PATIENCE_MS;
     const isNamed = (status?.findings ?? []).some(({ fields }) =>
       [fields?.node, fields?.peer].includes(machine.address),
     );
     return machine.failures >= 2 || (isLate && (isNamed || !machine.isReady));
+  }
+
+  /**
+   * A node whose message advises `restore` gets that, and it must work beside a running cluster.
+   * One with another history is told to make way for a new node on empty disks.
+   */
+  async #bringBack(machine: Machine, status: ClusterStatus | undefined): Promise<void> {
+    const { tolerance } = this.#run;
+    const failure = machine.lastFailure === undefined ? '' : messageOf(machine.lastFailure);
+    const times = this.#restoredAtMs.get(machine) ?? [];
+    if (!failure.includes(RESTORE_ADVICE) || !tolerance.expectsRecovery()) {
+      return await this.#wipe(machine);
+    }
+    if (status?.om === undefined || status.scm === undefined) return;
+    if (times.length === MAX_RESTORES) {
+      return this.#run.fail('recovery', `\`restore\` does not help ${machine.host}: ${failure}`);
+    }
+    await whileDown(
+      [machine],
+      (one) => one.stop(),
+      () => this.#restore(machine),
+    );
+    this.#restoredAtMs.set(machine, [...times, this.#run.nowMs]);
+  }
+
+  async #restore(machine: Machine): Promise<void> {
+    const run = this.#run;
+    const request = { ...restoreRequest(machine), join: joinFlags(run, machine).join };
+    const { result, error } = (await machine.command((one) => restoreNode(one, request))) ?? {};
+    this.#tell(`runs restore on ${machine.host}: ${result?.action ?? error?.message}`);
+    machine.failures = 0;
+    if (result === undefined || result.action === 'none') return;
+    if (result.action === 'new-cluster') {
+      run.fail('one history', `a restore on ${machine.host} founds a cluster beside a running one`);
+    }
+    run.reach('damaged node restored');
+    machine.mayLeak = true;
+    run.emit((observer) => observer.onRestore?.(machine));
+    run.tolerance.repaired(machine);
   }
 
   #wipe(machine: Machine): Promise<void> {

@@ -4,7 +4,7 @@ import { mix, SeededRandom } from 'kontiki/internal/simulator';
 import type { Redundancy } from '#src/model/redundancy.js';
 import { CODING_FAULTS } from './faults/coding.js';
 import { DRIVE_FAULTS, MIRROR_FAULTS } from './faults/drive-faults.js';
-import { FAULTS, START_FAULTS } from './faults/index.js';
+import { FAULTS, FAULTS_WITHOUT_DIRECTORY, START_FAULTS } from './faults/index.js';
 import { OPERATIONS } from './workload/operations.js';
 
 export interface PlannedFault {
@@ -32,6 +32,8 @@ export interface Scenario {
   readonly joiners: number;
   /** The disks of each node. With 0, the blocks are in its directory. */
   readonly disks: number;
+  /** The nodes have no `--dir`, and keep their metadata on their two or more disks. */
+  readonly hasOnlyDisks?: boolean;
   /** The policy that the cluster gets before the clients start. Default: none. */
   readonly redundancy?: Redundancy;
   readonly syncWrites: boolean;
@@ -163,7 +165,28 @@ export function drawCoded(seed: number): Scenario {
   const count = shape.founders === 1 ? 1 + random.below(3) : 0;
   const ofDrives = plan(random, [...DRIVE_FAULTS, ...MIRROR_FAULTS], count, base.durationMs);
   const faults = [...base.faults, ...changes, ...ofDrives].sort((a, b) => a.atMs - b.atMs);
-  return { ...base, ...shape, largePercent: pick(random, [2, 10, 20]), faults };
+  const coded = { ...base, ...shape, largePercent: pick(random, [2, 10, 20]), faults };
+  return (shape.disks ?? 0) >= 2 && random.chance(40) ? withOnlyDisks(coded) : coded;
+}
+
+/** The same scenario without `--dir`. Other faults take the place of those that need one. */
+function withOnlyDisks(base: Scenario): Scenario {
+  const random = new SeededRandom(mix(base.seed, 0xd15c));
+  const faults = base.faults.map((fault) =>
+    FAULTS_WITHOUT_DIRECTORY.some(({ name }) => name === fault.name)
+      ? fault
+      : { ...fault, name: pickByWeight(random, FAULTS_WITHOUT_DIRECTORY).name },
+  );
+  const isAlone = base.founders === 1;
+  const loss = { name: 'drive lost in the first start', atMs: 0, seed: base.seed };
+  return {
+    ...base,
+    hasOnlyDisks: true,
+    // A node of a cluster keeps two copies, and its third disk has only a stamp.
+    disks: isAlone ? base.disks : 3,
+    startFaults: isAlone && random.chance(50) ? [loss] : base.startFaults,
+    faults,
+  };
 }
 
 /** Every third seed has erasure coding. */

@@ -5,13 +5,14 @@
 import type { DiskFaults } from 'kontiki/internal/simulator';
 import { listBackups } from '#src/datanode/index.js';
 import type { FsckProblem, ObjectStore } from '#src/index.js';
-import { type RestoreRequest, restoreNode } from '#src/node/recovery/restore.js';
-import { joinFlags, noteFrozen, retire } from '../operator.js';
+import { restoreNode } from '#src/node/recovery/restore.js';
+import type { RestoreRequest } from '#src/node/recovery/restore-plan.js';
+import { joinFlags, noteFrozen, restoreRequest, retire } from '../operator.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
 import { FLAT } from '../workload/buckets.js';
 import { type Client, command } from '../workload/client.js';
-import { HOME, type Machine } from '../world/machine.js';
+import type { Machine } from '../world/machine.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 import { atStep } from './steps.js';
 
@@ -30,10 +31,7 @@ async function runCommand(
   goesBack = false,
 ): Promise<void> {
   const { run, random, tell } = context;
-  const request: RestoreRequest = {
-    ...{ source, directory: HOME, disks: machine.flags.disks, address: machine.address },
-    ...{ signal: new AbortController().signal, onProgress: () => undefined, confirm: () => true },
-  };
+  const request = { ...restoreRequest(machine), source };
   const start = () =>
     machine.command(async (platform) => {
       const backups = goesBack ? await listBackups(platform.fileSystem, machine.diskPaths) : [];
@@ -66,7 +64,9 @@ async function runCommand(
   const { error } = (isRepeated ? await start() : machine.home.hasFailed ? {} : outcome) ?? {};
   if (error !== undefined) run.fail('recovery', `the command on ${machine.host}: ${error.message}`);
   if (random.chance(50)) machine.losePower();
-  const { cluster, succession } = JSON.parse(machine.textOf(`${HOME}/node.json`) ?? '{}');
+  const { cluster, succession } = JSON.parse(
+    machine.textOf(`${machine.metadata}/node.json`) ?? '{}',
+  );
   if (succession?.lastIndex !== undefined) run.successorIds.add(cluster.id);
 }
 
@@ -104,11 +104,13 @@ async function stopAll({ random }: FaultContext, machines: readonly Machine[]): 
   await Promise.all(machines.map(anyEnd(random)));
 }
 
-/** The directory is lost, and so is each copy of it on a disk. */
-function loseMetadata(machine: Machine): void {
+/** The directory is lost, and so is each copy of it on a disk. The other disks may keep a stamp. */
+function loseMetadata(machine: Machine, keepsStamps = false): void {
   machine.home.wipe();
   machine.home.isHarmed = true;
-  for (const path of machine.diskPaths) machine.delete(`${path}/metadata`);
+  for (const place of machine.diskPaths.map((path) => `${path}/metadata`)) {
+    if (!keepsStamps || machine.has(`${place}/node.json`)) machine.delete(place);
+  }
 }
 
 /** A node of a healthy cluster loses its metadata, and must be back without an operator (O-91). */
@@ -126,7 +128,9 @@ async function loseDirectory(context: FaultContext): Promise<void> {
     await whileDown([machine], anyEnd(random), () => {
       tell(`${machine.host} loses its directory, and keeps its disks`);
       run.tolerance.damage(machine);
-      run.tolerance.harm(machine, [machine.home], () => loseMetadata(machine));
+      const keepsStamps = machine.directoryFlag === undefined && random.chance(70);
+      if (keepsStamps) tell(`the disks of ${machine.host} that had no copy keep their stamps`);
+      run.tolerance.harm(machine, [machine.home], () => loseMetadata(machine, keepsStamps));
       machine.flags = joinFlags(run, machine);
       machine.mayLeak = true;
       run.emit((observer) => observer.onRestore?.(machine));

@@ -56,10 +56,11 @@ const FAILURES: Readonly<Record<string, Failure>> = {
       end();
     };
   },
-  'is pulled, and put back'({ machine }, volume) {
+  'is pulled, and put back'({ run, machine }, volume) {
     const [point] = [...machine.mounts].find(([, one]) => one === volume) ?? [];
     const end = refusing(volume, () => 'ENODEV');
     machine.hasLackedDisk = true;
+    volume.pulledAtMs = run.nowMs;
     for (const one of [volume, machine.root]) one.isHarmed = true;
     machine.root.hasFailed = true;
     if (point !== undefined) machine.mounts.delete(point);

@@ -37,5 +37,20 @@ export const FAULTS: readonly Fault[] = [
   ...MIRROR_FAULTS,
 ];
 
+const OF_DISKS = /^(\w+ disk|disk replaced in use|flipped bit in a block)$/;
+
+/** Those for nodes without `--dir`. The others act on that directory, or count on its copy. */
+export const FAULTS_WITHOUT_DIRECTORY: readonly Fault[] = [
+  ...PROCESS_FAULTS,
+  ...NETWORK_FAULTS,
+  ...DRIVE_FAULTS,
+  ...CLUSTER_CHANGES,
+  ...INCIDENTS,
+  ...DISASTERS,
+  ...MIRROR_FAULTS,
+  ...DISK_FAULTS.filter(({ name }) => OF_DISKS.test(name)),
+  ...DATA_MISTAKES.filter(({ name }) => name === 'wipe'),
+];
+
 /** All that a scenario may name. */
 export const ALL_FAULTS: readonly Fault[] = [...FAULTS, ...START_FAULTS, ...AIMED_FAULTS];

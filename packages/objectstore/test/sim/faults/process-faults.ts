@@ -89,6 +89,19 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   { name: 'clock step', weight: 6, run: stepClock },
 ];
 
+/** The node must then start by itself, whichever drive it has lost (O-87a). */
+async function loseDriveInFirstStart(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  if (!(await atStep(context, machine, /./, random.pick([150, 400, 1500]) as number))) return;
+  const volume = random.pick(random.chance(50) ? machine.blockVolumes : machine.disks.slice(0, 1));
+  if (volume === undefined) return;
+  tell(`${machine.host} dies in its first start, and ${volume.name} is replaced`);
+  await whileDown([machine], anyEnd(random), () => {
+    run.tolerance.harm(machine, [volume], () => volume.wipe());
+    volume.hasLostMetadata = true;
+  });
+}
+
 /** The faults of the time in which the cluster is formed. */
 export const START_FAULTS: readonly Fault[] = [
   {
@@ -99,6 +112,8 @@ export const START_FAULTS: readonly Fault[] = [
       await crash({ ...context, durationMs: 100 }, [context.machine], ' in the first start');
     },
   },
+  // Only `withOnlyDisks` plans it.
+  { name: 'drive lost in the first start', weight: 0, run: loseDriveInFirstStart },
   {
     name: 'kill as the identity is stored',
     weight: 1,

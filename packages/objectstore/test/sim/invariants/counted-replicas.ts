@@ -56,6 +56,8 @@ export function countedReplicas(run: Run): Observer {
         ? machine.startedAtMs
         : untilMs - DISK_NOTICED_WITHIN_MS;
       if (run.tolerance.wasHarmed(id, lookedAtMs)) continue;
+      const pulled = machine.volumes.filter(({ pulledAtMs }) => pulledAtMs >= lookedAtMs);
+      if (pulled.some(({ containerNames }) => containerNames.includes(`${id}`))) continue;
       // A full disk may refuse the folder of a new replica, which then reports no block.
       if (row?.blockCount === 0 && row.state !== 'deleted') continue;
       run.reach('counted replica checked');

@@ -1,7 +1,6 @@
 /** The rules of a freeze, a repair and the backups (O-28 to O-30). */
 import { posix } from 'node:path';
 import type { BlockId } from '#src/index.js';
-import { UPDATE_FOLDER } from '#src/node/mirror/trees.js';
 import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
@@ -9,6 +8,7 @@ import { describeBlock } from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
 import type { Machine } from '../world/machine.js';
 import type { Volume } from '../world/volume.js';
+import { isBeingReconciled } from './reconciled-logs.js';
 
 const BACKUP = /^(\d+)-(metadata|index)-([\da-f]{8})\.backup$/;
 
@@ -104,12 +104,6 @@ export function frozenBackups(run: Run): Observer {
   };
 }
 
-/** After a crash, a copy of the metadata takes the files of the best one (spec: O-86). */
-function isBeingReconciled(volume: Volume, path: string): boolean {
-  const [place] = path.split(/\/(?:om|scm|datanode|s3|update)\//);
-  return volume.tree.find(`${place}/${UPDATE_FOLDER}`) !== undefined;
-}
-
 /** A backup is durable before it has its name or replaces one. A restore deletes nothing. */
 export function backups(run: Run): Observer {
   const NAME = 'backups';
@@ -128,9 +122,11 @@ export function backups(run: Run): Observer {
       if (volume.isHarmed || volume.isDurable(folder)) return;
       run.fail(NAME, `${machine.host} stores ${to} in a folder that is not durable`);
     },
-    onRemoval({ machine, volume, path }) {
+    onRemoval(removal) {
+      const { machine, volume, path } = removal;
       const isScratch = /\.staged\/|\/(db|index)\/|\.(json|lock|tmp)$/.test(path);
-      if (machine.runsCommand && !isScratch && !isBeingReconciled(volume, path)) {
+      // `reconciled-logs.ts` checks that another copy has the entries that a copy gives up.
+      if (machine.runsCommand && !isScratch && !isBeingReconciled(removal)) {
         run.fail(NAME, `a restore on ${machine.host} removes ${path}`);
       }
       const [, number, kind, cluster = ''] = BACKUP.exec(posix.basename(path)) ?? [];

@@ -20,6 +20,7 @@ import { orders } from './orders.js';
 import { setAsideFiles } from './orphans.js';
 import { eventQueues, retentions, revisions } from './protections.js';
 import { reportedCorruption, servedBytes } from './reads.js';
+import { reconciledLogs } from './reconciled-logs.js';
 import { referenceCounts } from './reference-counts.js';
 import { bookkeeping, deletions, removals } from './removals.js';
 import { restoredRows } from './restored-rows.js';
@@ -56,6 +57,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   oneState,
   committedReplies,
   metadataCopies,
+  reconciledLogs,
   freshLookups,
   servedBytes,
   reportedCorruption,

@@ -5,7 +5,6 @@ import { numberOfKey } from '#src/db/keys.js';
 import { isStoreError, messageOf } from '#src/model/errors.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
-import { HOME } from '../world/machine.js';
 import { changesOf } from './index-rows.js';
 
 /** Follows the promotions of listeners, which decide what the cluster can spare. */
@@ -34,7 +33,8 @@ export function nodes(run: Run): Observer {
       if (!machine.isDoomed) checkError(`${machine.host}: ${message}`, error);
       // An error of the block index reaches the writers of all disks, and stops the node.
       const disk = event?.code === 'disk-failed' && event.isIoError ? event.path : undefined;
-      if (disk !== undefined && !machine.locate(disk)[0].isHarmed && !machine.home.hasFailed) {
+      const hasFailed = machine.home.hasFailed || machine.locate(machine.metadata)[0].hasFailed;
+      if (disk !== undefined && !machine.locate(disk)[0].isHarmed && !hasFailed) {
         run.fail('availability', `${machine.host} blames a disk that works: ${message}`);
       }
     },
@@ -67,12 +67,12 @@ export function nodes(run: Run): Observer {
     },
     onRenamed(machine, from) {
       // A repair may remove the former member's folder before the node is ready.
-      if (from === `${HOME}/om`) machine.wasRemoved = false;
+      if (from === `${machine.metadata}/om`) machine.wasRemoved = false;
     },
     onReady(machine) {
       // O-20: the group has gone on without it, so its votes and its log count for nothing.
       const isVoter = machine.wasRemoved && machine.isMember && run.nodes.length === 3;
-      if (isVoter && !machine.has(`${HOME}/om.former-1`)) {
+      if (isVoter && !machine.has(`${machine.metadata}/om.former-1`)) {
         run.fail('one history', `${machine.host} was removed, and continues its old log`);
       }
       machine.wasRemoved = false;

@@ -1,7 +1,6 @@
 /** What a node has set aside may be a last copy, so only an operator's repair removes it (O-29). */
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
-import { HOME } from '../world/machine.js';
 
 const SET_ASIDE = /\/set-aside\/|\/(om|scm|datanode|copy)\.former-\d+\//;
 
@@ -16,7 +15,7 @@ export function setAsideFiles(run: Run): Observer {
       if (!SET_ASIDE.test(path)) return;
       const isConfirmed = [...askedAtMs].some(([asked, atMs]) => {
         // A folder of the node's directory goes from all its copies.
-        const inCopies = machine.copies.map((copy) => asked.replace(HOME, copy));
+        const inCopies = machine.copies.map((copy) => asked.replace(machine.directory, copy));
         return [asked, ...inCopies].some((given) => {
           const [own, folder] = machine.locate(given);
           return (

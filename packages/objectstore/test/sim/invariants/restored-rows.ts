@@ -16,7 +16,7 @@ import { COUNTERS, FROZEN } from '#src/om/state/tables.js';
 import { CLUSTER, CONTAINERS, PIPELINES, TERM } from '#src/scm/state/rows.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
-import { HOME, type Machine } from '../world/machine.js';
+import type { Machine } from '../world/machine.js';
 
 const NAME = 'restored rows';
 const METADATA_BACKUP = /\/backups\/(\d+)-metadata-\w+\.backup$/;
@@ -100,7 +100,7 @@ export function restoredRows(run: Run): Observer {
       checks.set(`${machine.host} ${folder}`, () => check(machine, service, rows));
     },
     onRenamed(machine, from, to) {
-      if (to === `${HOME}/om` || to === `${HOME}/scm`) checks.get(`${machine.host} ${from}`)?.();
+      if (/\/(om|scm)$/.test(to)) checks.get(`${machine.host} ${from}`)?.();
     },
   };
 }

@@ -32,8 +32,10 @@ export class Machine {
   address: string;
   /** Holds the mount points, and whatever is written below one while nothing is mounted there. */
   readonly root: Volume;
-  /** Holds the node's directory. */
+  /** Holds the node's directory, if it has one. */
   readonly home: Volume;
+  /** Its `--dir`. */
+  readonly directoryFlag: string | undefined;
   readonly disks: readonly Volume[];
   readonly #diskPaths: readonly string[];
   readonly mounts = new Map<string, Volume>();
@@ -55,6 +57,8 @@ export class Machine {
   gateway: Gateway | undefined;
   /** The starts in a row that have ended in a failure. */
   failures = 0;
+  /** With which its process has last ended, unless it has been ready since. */
+  lastFailure: unknown;
   /** It was a member of the OM and the SCM when it last became ready; undefined before that. */
   isMember: boolean | undefined;
   /** The groups, of `om` and `scm`, in which it is a listener that has not been made a voter. */
@@ -92,8 +96,10 @@ export class Machine {
     this.#diskPaths = ALL_DISK_PATHS.slice(0, Math.max(DISK_PATHS.length, run.scenario.disks));
     this.disks = this.#diskPaths.map((path) => this.#newVolume(path));
     this.mountAll();
-    const { disks } = run.scenario;
+    const { disks, hasOnlyDisks, founders, redundancy } = run.scenario;
     if (disks > 0) this.flags = { disks: ALL_DISK_PATHS.slice(0, disks) };
+    if (hasOnlyDisks && founders === 1) this.flags = { ...this.flags, redundancy };
+    this.directoryFlag = hasOnlyDisks ? undefined : HOME;
   }
 
   get volumes(): Volume[] {
@@ -125,6 +131,11 @@ export class Machine {
 
   get mayBeMember(): boolean {
     return this.isMember !== false;
+  }
+
+  /** The name by which its roles and its messages know its directory. */
+  get directory(): string {
+    return this.directoryFlag ?? `${this.blockPaths[0]}/metadata`;
   }
 
   /** The first of its copies, which the invariants take for the node's directory. */
@@ -277,7 +288,9 @@ export class Machine {
     for (const volume of this.volumes) volume.hasFailed = false;
     const options: NodeOptions = {
       ...nodeSettings(run.scenario),
-      ...{ directory: HOME, address: this.address, logger: loggerOf(run, this) },
+      directory: this.directoryFlag,
+      address: this.address,
+      logger: loggerOf(run, this),
       transfer: transferSettings(process.random.chance(30)),
       ...this.flags,
       ...this.mistakenFlags,
@@ -297,6 +310,7 @@ export class Machine {
   #becomeReady(node: StoreNode): void {
     const run = this.#run;
     this.node = node;
+    this.lastFailure = undefined;
     this.mayBeForgotten = false;
     run.clusterId ??= node.clusterId;
     if (run.successorIds.has(node.clusterId)) {
@@ -315,6 +329,7 @@ export class Machine {
     const run = this.#run;
     if (error !== undefined) {
       this.failures++;
+      this.lastFailure = error;
       run.note(
         'node',
         `${this.host} ${this.isReady ? 'stops' : 'fails to start'}: ${messageOf(error)}`,

@@ -19,6 +19,8 @@ export class Volume extends SimDisk {
   isHarmed = false;
   /** No operation ends before this time. */
   hungUntilMs = 0;
+  /** When it was last pulled from under a running node. */
+  pulledAtMs = Number.NEGATIVE_INFINITY;
   isReadOnly = false;
   /** A fault of the whole drive is in progress. */
   isBroken = false;
