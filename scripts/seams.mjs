@@ -30,6 +30,7 @@ const EXEMPT = [
   /^rpc\/(devices|file-system|transport)\.ts$/,
   /^s3\/http\/server\.ts$/,
   /^db\/(storage|engine\/(?!types).*)\.ts$/,
+  /^s3\/admin\/argon2\.ts$/,
 ];
 
 /** The public entry points, which pass the real thing on. */

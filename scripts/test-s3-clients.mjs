@@ -19,6 +19,7 @@ import { REPOSITORY } from './lib/files.mjs';
 const PYTHON = { pip: ['boto3==1.45.8', 'botocore==1.45.8', 'awscli==1.46.3'] };
 const MINIO_PYTHON = { pip: ['minio==7.2.20', 's3cmd==2.4.0'] };
 const MC = { conda: ['minio-client=2025.08.13.08.35.41'] };
+const MINIO = { conda: ['minio-server=2025.01.20.14.49.07'] };
 const NGINX = { conda: ['nginx=1.31.1'] };
 /** The test finds the programs of `helpers` in CLIENT_HELPERS. */
 const CLIENTS = {
@@ -29,6 +30,8 @@ const CLIENTS = {
   restic: { conda: ['restic=0.18.1'], test: 'restic' },
   chromium: { test: 'chromium' },
   mc: { ...MC, helpers: [NGINX], test: 'mc' },
+  'mc-admin': { ...MC, helpers: [MINIO], test: 'mc-admin' },
+  'minio-py-admin': { ...MINIO_PYTHON, helpers: [MINIO], test: 'minio-py-admin' },
   'minio-js': { npm: ['minio@8.0.7'], helpers: [NGINX], test: 'minio-js' },
   'minio-py': { ...MINIO_PYTHON, helpers: [NGINX], test: 'minio-py' },
   s3cmd: { ...MINIO_PYTHON, helpers: [NGINX], test: 's3cmd' },
@@ -36,7 +39,7 @@ const CLIENTS = {
   opentofu: { conda: ['opentofu=1.11.5'], helpers: [NGINX], test: 'opentofu' },
   'from-minio': {
     ...MC,
-    helpers: [{ conda: ['minio-server=2025.01.20.14.49.07'] }],
+    helpers: [MINIO],
     test: 'from-minio',
   },
 };

@@ -3,6 +3,9 @@ import { StoreError } from './errors.js';
 
 const STRAY = /[\s\p{Cf}]/u;
 
+/** Signatures carry the id between "=" and "/", in a list with commas. */
+export const isAccessKeyId = (id: string): boolean => /^[\w.@+=-]{1,128}$/.test(id);
+
 export function withoutStraySpace(text: string): string {
   let start = 0;
   let end = text.length;

@@ -152,7 +152,19 @@ function valuesOf(
   };
 }
 
-function requestValue(call: Call, headers: Headers, key: ConditionKey): string | undefined {
+type Sender = Pick<Call, 'request' | 'client' | 'signing' | 'timeMs' | 'operation'>;
+
+/** For a request that is not one of S3. */
+export function commonValuesOf(call: Sender): RequestValues {
+  return (name) => {
+    const key = parseKey(name)?.key;
+    const value =
+      key && isCommonKey(key) ? requestValue(call, call.request.headers, key) : undefined;
+    return value === undefined ? undefined : [value];
+  };
+}
+
+function requestValue(call: Sender, headers: Headers, key: ConditionKey): string | undefined {
   const { request, client, signing, timeMs } = call;
   const name = key.slice(key.indexOf(':') + 1);
   switch (key) {

@@ -1,7 +1,8 @@
-import type { Runtime } from 'kontiki';
+import type { Logger, Runtime } from 'kontiki';
 import type { MessagePool, Semaphore } from 'kontiki/internal';
 import type { HeldRights } from '../client/access/held-rights.js';
 import type { DataAccess } from '../client/data/data-access.js';
+import type { StatusSource } from '../client/status/status.js';
 import { NEEDS_CREDENTIALS } from '../model/access/decide.js';
 import type { EffectiveKey } from '../model/access/identities.js';
 import {
@@ -60,6 +61,10 @@ export interface Services extends IntakeServices, HashServices {
   readonly largeDocuments: Slots;
   readonly settings: S3Settings;
   readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** For `mc admin info` and the metrics. */
+  readonly cluster: StatusSource | undefined;
+  readonly hasPublicMetrics: boolean;
   readonly allowsAnonymousWrites: boolean;
   /** The CORS rules of buckets that have none. */
   readonly defaultCors: readonly CorsRule[] | undefined;
@@ -75,6 +80,8 @@ export interface Services extends IntakeServices, HashServices {
 /** An access key, or temporary credentials that come from one. */
 export type CallerKey = EffectiveKey & {
   readonly isSession?: boolean;
+  /** What a session signs with, in place of `secret`. */
+  readonly sessionSecret?: string;
   readonly sessionPolicy?: string | undefined;
 };
 

@@ -7,6 +7,8 @@ import type { IpRange } from '../model/ip-ranges.js';
 import { S3_VOLUME } from '../model/namespace.js';
 import { CURRENT } from '../rpc/api/om-api.js';
 import { authorize, authorizeRead } from './access.js';
+import { adminErrorReply } from './admin/errors.js';
+import { serveAdmin } from './admin/routes.js';
 import { type RequestCredentials, verifyWith } from './auth/credentials.js';
 import { readCredentials } from './auth/index.js';
 import { authenticate, readSession, type Session } from './auth/sessions.js';
@@ -24,7 +26,7 @@ import type { Exchange } from './http/exchange.js';
 import { errorReply, type Reply, sendReply } from './http/reply.js';
 import { isBucketName, parseRequest, type S3Request, versionIdOf } from './http/request.js';
 import { corsHeaders } from './operations/cors.js';
-import { isMinioPath, serveMinioPath } from './operations/minio.js';
+import { isMinioPath, minioPathOf } from './operations/minio.js';
 import { selectionOf } from './operations/ranges.js';
 import { isStsRequest, serveSts, stsErrorReply } from './operations/sts.js';
 import { type Found, RecentLookups, recentNameOf } from './recent-lookups.js';
@@ -32,6 +34,7 @@ import { type Route, routeOf } from './routes.js';
 import { accessLogLine, type RequestMeter, type Trace } from './telemetry.js';
 
 const STS: Route = { name: 'Sts', action: 'none', run: serveSts };
+const ADMIN: Route = { name: 'Admin', action: 'none', run: serveAdmin };
 
 export interface HandlerOptions {
   readonly services: Services;
@@ -102,10 +105,10 @@ export class Handler {
     const client = () => clientOf(exchange, headers, proxies);
     trace.request = request;
     if (accessLog && proxies.length > 0) trace.remote = client().address;
-    const special = isMinioPath(request) && (await serveMinioPath(services, request));
-    if (special) {
-      trace.operation = special.json === undefined ? 'Health' : 'Admin';
-      return await sendReply(exchange, special);
+    const special = isMinioPath(request) ? await minioPathOf(services, request) : undefined;
+    if (special !== undefined && special.operation !== 'Admin') {
+      trace.operation = special.operation;
+      return await sendReply(exchange, await special.serve(client));
     }
     let credentials: RequestCredentials | undefined;
     let route = STS;
@@ -114,7 +117,7 @@ export class Handler {
         credentials = request.method === 'OPTIONS' ? undefined : readCredentials(request);
         if (credentials && credentials.headers !== headers)
           request = { ...request, headers: credentials.headers };
-        route = routeOf(request);
+        route = special ? ADMIN : routeOf(request);
       }
     } catch (error) {
       // Even a refusal needs the bucket's CORS headers, or a browser hides it from the page.
@@ -235,7 +238,8 @@ export class Handler {
       return exchange.abort();
     if (operation === STS.name) return await sendReply(exchange, stsErrorReply(error, exchange.id));
     const resource = trace.request?.rawPath ?? '/';
-    await sendReply(exchange, errorReply(error, resource, exchange.id));
+    const replyOf = operation === ADMIN.name ? adminErrorReply : errorReply;
+    await sendReply(exchange, replyOf(error, resource, exchange.id));
   }
 }
 

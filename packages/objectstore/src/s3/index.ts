@@ -38,6 +38,9 @@ export interface S3GatewayOptions {
   readonly allowedOrigins?: readonly string[] | undefined;
   readonly allowAnonymousWrites?: boolean | undefined;
   readonly autoEncrypt?: boolean | undefined;
+  readonly publicMetrics?: boolean | undefined;
+  /** For `mc admin info` and MinIO's metrics. */
+  readonly cluster?: Services['cluster'];
   /** For MinIO's health checks. */
   readonly health?: Pick<Services, 'checkReady' | 'isSafeToStop'> | undefined;
   readonly data: DataAccess;
@@ -155,6 +158,9 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     allowsAnonymousWrites: options.allowAnonymousWrites ?? false,
     defaultCors: corsOfOrigins(options.allowedOrigins),
     isClosing: () => isClosing,
+    logger,
+    cluster: options.cluster,
+    hasPublicMetrics: options.publicMetrics ?? false,
     encryptsAll: options.autoEncrypt ?? false,
     prepareEncryption: keyNamesOf(om, runtime),
   };

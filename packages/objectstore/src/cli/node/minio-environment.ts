@@ -9,7 +9,8 @@ import { readTextFile } from '../text-files.js';
 const WEBHOOK =
   /^MINIO_NOTIFY_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN|QUEUE_DIR|QUEUE_LIMIT)(?:_(.+))?$/;
 const SECRET = /^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|(KMS_)?SECRET_KEY)(_FILE)?$/;
-const OTHER = /^MINIO_(DOMAIN|API_CORS_ALLOW_ORIGIN|DEFAULT_BUCKETS|KMS_AUTO_ENCRYPTION)$/;
+const OTHER =
+  /^MINIO_(DOMAIN|API_CORS_ALLOW_ORIGIN|DEFAULT_BUCKETS|KMS_AUTO_ENCRYPTION|PROMETHEUS_AUTH_TYPE)$/;
 
 const DOCKER_SECRETS = '/run/secrets';
 
@@ -49,6 +50,14 @@ export function isAutoEncryptionOn(): boolean {
   if (/^(on|true|yes|enabled|t|1)$/i.test(value)) return true;
   if (/^(off|false|no|disabled|f|0|)$/i.test(value)) return false;
   throw badArgument(`MINIO_KMS_AUTO_ENCRYPTION must be on or off, and not ${value}`);
+}
+
+export function isPrometheusPublic(): boolean {
+  const value = process.env['MINIO_PROMETHEUS_AUTH_TYPE']?.trim() ?? '';
+  // The list form of a Compose file leaves the quotes in the value.
+  const type = value.replace(/^(["'])(.*)\1$/, '$2').toLowerCase();
+  if (/^(public|jwt|)$/.test(type)) return type === 'public';
+  throw badArgument(`MINIO_PROMETHEUS_AUTH_TYPE must be public or jwt, and not ${value}`);
 }
 
 export function minioRoot(): Credentials | undefined {

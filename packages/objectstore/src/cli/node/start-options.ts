@@ -13,6 +13,7 @@ import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
 import {
   ignoredVariables,
   isAutoEncryptionOn,
+  isPrometheusPublic,
   listVariable,
   minioDeclarations,
   minioRoot,
@@ -112,6 +113,7 @@ export function nodeOptionsOf(
       allowedOrigins: flags.allowedOrigins ?? listVariable('MINIO_API_CORS_ALLOW_ORIGIN'),
       allowAnonymousWrites: flags.allowAnonymousWrites,
       autoEncrypt: autoEncryptOf(flags, masterKeys),
+      publicMetrics: isPrometheusPublic(),
       tls: httpsOf(flags),
       settings: settingsOf('s3'),
     },

@@ -1,6 +1,8 @@
 /** Why a request is allowed or denied, and whether a new access key could do anything at all. */
 import { ACTION_NAMES, ACTIONS, type Action } from '../../model/access/actions.js';
-import type { Principal } from '../../model/access/decide.js';
+import { ADMIN_ACTIONS } from '../../model/access/admin-actions.js';
+import { decideAdmin } from '../../model/access/admin-rights.js';
+import { NEEDS_CREDENTIALS, type Principal } from '../../model/access/decide.js';
 import {
   type AccessExplanation,
   explanationOf,
@@ -16,7 +18,7 @@ import { CURRENT, type OmClient } from '../../rpc/api/om-api.js';
 export interface AccessQuestion {
   /** Default: a request without credentials. */
   readonly accessKeyId?: string | undefined;
-  /** Such as `s3:GetObject`. */
+  /** Such as `s3:GetObject` or `admin:CreateUser`. */
   readonly action: string;
   readonly bucket?: string | undefined;
   readonly key?: string | undefined;
@@ -52,12 +54,37 @@ function withExpiry(key: EffectiveKey, nowMs: number): EffectiveKey {
   return why === undefined ? key : { suspension: `The access key ${why}. Use another.`, ...key };
 }
 
+const noSuchKey = (id: string): StoreError =>
+  new StoreError('NoSuchAccessKey', `there is no access key ${id}: list the keys`);
+
+async function explainAdmin(om: OmClient, question: AccessQuestion, nowMs: number) {
+  const { accessKeyId, action: given } = question;
+  const action = ADMIN_ACTIONS.find((one) => `admin:${one}`.toLowerCase() === given.toLowerCase());
+  if (action === undefined) {
+    const next = 'name one such as admin:CreateUser';
+    throw new StoreError('InvalidArgument', `no request needs the action ${given}: ${next}`);
+  }
+  if (accessKeyId === undefined) {
+    return { isAllowed: false, reason: NEEDS_CREDENTIALS, statements: [], assumptions: [] };
+  }
+  const { values } = parseContext(question.context ?? {}, nowMs);
+  const { accessKey } = await om.call('lookup', { volume: S3_VOLUME, accessKeyId, ...CURRENT });
+  if (accessKey === undefined) throw noSuchKey(accessKeyId);
+  const decision = decideAdmin({ principal: withExpiry(accessKey, nowMs), action, values });
+  return {
+    ...decision,
+    statements: [],
+    assumptions: ['The call is taken to be about another user.'],
+  };
+}
+
 export async function explainAccess(
   om: OmClient,
   question: AccessQuestion,
   nowMs: number,
 ): Promise<AccessExplanation> {
   const { accessKeyId, bucket: name, key } = question;
+  if (/^admin:/i.test(question.action)) return await explainAdmin(om, question, nowMs);
   const action = actionOf(question);
   const context = parseContext(question.context ?? {}, nowMs);
   const [versionId] = context.values('s3:VersionId') ?? [];
@@ -72,7 +99,7 @@ export async function explainAccess(
   });
   const principal = found.accessKey && withExpiry(found.accessKey, nowMs);
   if (accessKeyId !== undefined && principal === undefined) {
-    throw new StoreError('NoSuchAccessKey', `there is no access key ${accessKeyId}: list the keys`);
+    throw noSuchKey(accessKeyId);
   }
   const isNew = action === 'CreateBucket' && name !== undefined;
   const bucket = isNew ? { name, owner: principal?.user ?? '' } : found.bucket;

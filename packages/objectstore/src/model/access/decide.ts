@@ -129,6 +129,16 @@ export function decideDenial(request: AccessRequest): Decision | undefined {
   return withinBudget(request, findAnyDenial);
 }
 
+/** For an action outside S3, which has the condition keys that all actions have. */
+export function decideByValues(
+  principal: Principal,
+  values: RequestValues | undefined,
+  decide: (values: RequestValues) => Decision,
+): Decision {
+  const request = { principal, values, action: 'ListAllMyBuckets' } as const;
+  return withinBudget(request, (question) => decide(valuesOf(question)));
+}
+
 function findAnyDenial(question: Question): Decision | undefined {
   return [question, ...originalsOf(question)].map(findDenial).find(Boolean);
 }

@@ -8,6 +8,7 @@
  */
 import { ACTION_NAMES, type Action } from './actions.js';
 import { type AdminStatement, ALL_ADMIN_ACTIONS, adminActionsOf } from './admin-actions.js';
+import { isCommonKey } from './condition-keys.js';
 import { bucketAtMinio, type Flaw, flawsOf } from './flaws.js';
 import { matches, type Pattern, textOf } from './patterns.js';
 import { type Policy, parseKeyStatement, type Statement, statementsIn } from './policy.js';
@@ -21,6 +22,7 @@ export interface MinioPolicy {
   /** With all actions that those stand for at MinIO. */
   readonly statements: Policy;
   readonly admin: readonly AdminStatement[];
+  readonly isEmpty: boolean;
 }
 
 type Covered = readonly (readonly [named: Action, covered: Action])[];
@@ -60,6 +62,7 @@ export function parseMinioPolicy(text: string): MinioPolicy {
       written: parts.flatMap(({ written }) => written ?? []),
       statements: parts.flatMap(({ written, isNot }) => (written ? widen(written, isNot) : [])),
       admin: parts.flatMap(({ admin }) => admin ?? []),
+      isEmpty: parts.length === 0,
     };
     if (cache.size >= MAX_CACHED_POLICIES) cache.clear();
     cache.set(text, policy);
@@ -116,6 +119,11 @@ function parseParts(given: unknown, index: number): Parts {
   );
   const { name, isDeny, conditions } = parsed;
   if (isDeny && !isNot) checkDeniable(name, texts);
+  const foreign = conditions.find(({ key }) => !isCommonKey(key));
+  if (!isOfS3 && foreign !== undefined) {
+    const what = `the statement ${name} has a condition on ${foreign.name}`;
+    throw malformedPolicy(`${what}, which only requests to S3 have. Remove it`);
+  }
   const actions = adminActionsIn(texts, parsed, isNot);
   return {
     isNot,

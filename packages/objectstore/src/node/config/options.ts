@@ -72,6 +72,8 @@ export interface S3Options extends ListenOptions {
   readonly allowAnonymousWrites?: boolean | undefined;
   /** Encrypts all that is written through this node's S3 and console. Default: false. */
   readonly autoEncrypt?: boolean | undefined;
+  /** MinIO's paths for Prometheus need no token. Default: false. */
+  readonly publicMetrics?: boolean | undefined;
   /** Gets one line for each request. */
   readonly accessLog?: ((line: string) => void) | undefined;
   readonly settings?: Partial<S3Settings> | undefined;
@@ -206,6 +208,7 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
       allowedOrigins: texts,
       allowAnonymousWrites: flag,
       autoEncrypt: flag,
+      publicMetrics: flag,
       accessLog: callback,
       settings: anyObject,
     }),

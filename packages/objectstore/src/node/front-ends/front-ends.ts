@@ -55,6 +55,8 @@ async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<Fr
   const gateway = await startS3Gateway({
     om: client.om,
     data: client.data,
+    cluster: client,
+    publicMetrics: options.s3?.publicMetrics,
     host,
     port,
     ...(tls && { tls }),

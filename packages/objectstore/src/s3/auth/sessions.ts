@@ -75,7 +75,8 @@ export function authenticate<Result>(
   const { accessKey, session } = found;
   if (accessKey === undefined) throw unknownAccessKey(accessKeyId);
   if (session && session.serial !== (accessKey.serial ?? 0)) throw unknownAccessKey(accessKeyId);
-  const result = verify(session ? secretOf(accessKey, session.token) : accessKey.secret);
+  const secret = session ? secretOf(accessKey, session.token) : accessKey.secret;
+  const result = verify(secret);
   const why = whyUnusable(accessKey, nowMs);
   if (why !== undefined) {
     throw new S3Error('InvalidAccessKeyId', `This access key ${why}. Use another.`);
@@ -86,5 +87,8 @@ export function authenticate<Result>(
   }
   const sessionPolicy = session.policy;
   const expiresMs = Math.min(session.expiresMs, accessKey.expiresMs ?? session.expiresMs);
-  return [{ ...accessKey, isSession: true, sessionPolicy, expiresMs }, result];
+  return [
+    { ...accessKey, isSession: true, sessionSecret: secret, sessionPolicy, expiresMs },
+    result,
+  ];
 }

@@ -11,13 +11,19 @@ export interface Reply {
   /** The root element. */
   readonly xml?: string;
   readonly json?: string;
+  /** Any other body. Its type is in `headers`. */
+  readonly bytes?: Buffer;
 }
 
 export const NO_CONTENT: Reply = { status: 204 };
 export const XML_TYPE = ['Content-Type', 'application/xml'] as const;
 
 export function sendReply(exchange: Exchange, reply: Reply): Promise<void> {
-  const { status = 200, headers = [], xml, json } = reply;
+  const { status = 200, headers = [], xml, json, bytes } = reply;
+  if (bytes !== undefined) {
+    exchange.begin(status, headers, bytes.length);
+    return exchange.end(bytes);
+  }
   // A slow operation has sent its head and the declaration already.
   if (exchange.status !== 0) return exchange.end(Buffer.from(xml ?? ''));
   if (xml === undefined && json === undefined) {
@@ -34,7 +40,7 @@ export function errorReply(
   error: S3Error,
   resource: string,
   requestId: string,
-): Required<Omit<Reply, 'json'>> {
+): Required<Omit<Reply, 'json' | 'bytes'>> {
   const xml = element(
     'Error',
     leaf('Code', error.code),

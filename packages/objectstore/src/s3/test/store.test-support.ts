@@ -27,12 +27,12 @@ async function connect(address: string) {
     await client.close();
     await connections.close();
   };
-  return { om: client.om, data: client.data, close };
+  return { om: client.om, data: client.data, cluster: client, close };
 }
 
 export async function startTestStore(settings: Partial<OmSettings> = {}) {
   const store = await startObjectStore({ om: { settings } });
-  const { om, data, close } = await connect(store.node.address);
+  const { om, data, cluster, close } = await connect(store.node.address);
   const port = Number(new URL(store.endpoint).port);
   const spool = await mkdtemp(join(tmpdir(), 'kontiki-spool-'));
   let count = 0;
@@ -71,7 +71,7 @@ export async function startTestStore(settings: Partial<OmSettings> = {}) {
         runtime: nodeRuntime(),
         logger: NULL_LOGGER,
       };
-      const gateway = await startS3Gateway({ om, data, metrics, ...basics, ...options });
+      const gateway = await startS3Gateway({ om, data, cluster, metrics, ...basics, ...options });
       return {
         ...gateway,
         client: new HttpClient(gateway.port, alice.credentials),

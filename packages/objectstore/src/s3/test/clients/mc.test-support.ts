@@ -161,9 +161,9 @@ const STEPS: Record<string, (trial: McTrial) => Promise<void>> = {
     await sh(`curl --fail --silent --cacert $SSL_CERT_FILE '${url}' | cmp - up/large`);
   },
 
-  async 'admin is refused by name'({ sh }) {
-    for (const line of ['info store', 'user add store app app-secret', 'policy ls store']) {
-      await assert.rejects(sh(`mc admin ${line}`), /does not support `mc admin`/);
+  async 'the rest of admin is refused by name'({ sh }) {
+    for (const line of ['config get store api', 'replicate info store']) {
+      await assert.rejects(sh(`mc admin ${line}`), /does not support the call .* of `mc admin`/);
     }
   },
 };

@@ -230,7 +230,7 @@ export function describeAccess(store: TestStore): void {
       delete expect['expect'];
       assert.equal((await collect(await alice.open('PUT', `${b}/k`, expect))).status, 200);
       for (const name of ['live', 'ready', 'cluster']) await anonymous.get(`/minio/health/${name}`);
-      assert.match((await alice.expect(501, 'GET /minio/admin/v3/info')).text, /mc admin/);
+      assert.match((await alice.expect(501, 'GET /minio/admin/v3/heal')).text, /mc admin/);
     });
 
     it("S3-83: answers what MinIO's clients add to Amazon's requests", async () => {

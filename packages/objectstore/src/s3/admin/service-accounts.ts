@@ -1,0 +1,232 @@
+/** `mc admin accesskey` and `mc admin user svcacct`. */
+import * as v from 'valibot';
+import { allAccessKeys, generateCredentials } from '../../client/access/access-keys.js';
+import { BUILT_IN_POLICIES } from '../../model/access/identities.js';
+import { shown } from '../../model/access/policy-errors.js';
+import { parsePolicyJson } from '../../model/access/policy-json.js';
+import { isUnlimited } from '../../model/access/rights.js';
+import { type AccessKey, S3_VOLUME } from '../../model/namespace.js';
+import { CURRENT, type KeyChanges } from '../../rpc/api/om-api.js';
+import { enforce } from '../access.js';
+import { S3Error } from '../errors.js';
+import { parseIsoDate } from '../http/encoding.js';
+import { NO_CONTENT, type Reply } from '../http/reply.js';
+import { type AdminCall, optionalText, parseBody, timeText } from './admin-call.js';
+import { AdminError } from './errors.js';
+import { logReading } from './policies.js';
+import { checkedId, checkedSecret } from './users.js';
+
+/** Of a user who makes them without an `Allow`, and could otherwise use up the store's keys. */
+const MAX_OWN_ACCOUNTS = 100;
+
+const policy = v.nullish(v.looseObject({}));
+const NEW_ACCOUNT = v.object({
+  targetUser: optionalText,
+  accessKey: optionalText,
+  secretKey: optionalText,
+  name: optionalText,
+  description: optionalText,
+  comment: optionalText,
+  status: optionalText,
+  expiration: optionalText,
+  policy,
+});
+const CHANGES = v.object({
+  newSecretKey: optionalText,
+  newName: optionalText,
+  newDescription: optionalText,
+  newStatus: optionalText,
+  newExpiration: optionalText,
+  newPolicy: policy,
+});
+
+type Given = Record<'name' | 'description' | 'status' | 'expiration', string> & {
+  readonly policy?: object | null | undefined;
+};
+
+/** What is empty stays as it is. `body` is the text that the policy was in. */
+function changesOf(call: AdminCall, given: Given, body: string): KeyChanges {
+  const { name, description, status, expiration, policy } = given;
+  if (!/^(|on|off|enabled|disabled)$/.test(status)) {
+    throw new AdminError('InvalidArgument', `the status is on or off, not ${shown(status)}`);
+  }
+  // It refuses a member that is there twice, of which `policy` has only the last.
+  if (policy) parsePolicyJson(body);
+  // A document without any content means the parent's rights. One with a `Version` is a policy.
+  const isBlank = Object.values(policy ?? {}).every((value) => !value || value.length === 0);
+  return {
+    ...(name && { name }),
+    ...(description && { description }),
+    ...(status && { isDisabled: status === 'off' || status === 'disabled' }),
+    ...(expiration && { expiresMs: expiryOf(expiration, call.timeMs) }),
+    ...(policy && { limitPolicy: isBlank ? '' : JSON.stringify(policy) }),
+  };
+}
+
+/** Clients write "never" as the start of 1970 or of the year 1. */
+function expiryOf(text: string, nowMs: number): number {
+  const expiresMs = text.startsWith('0001-01-01T') ? 0 : parseIsoDate(text);
+  if (expiresMs === 0 || (expiresMs ?? 0) > nowMs)
+    return 1000 * Math.floor((expiresMs ?? 0) / 1000);
+  const form = 'a time in the future, such as 2099-01-31T12:00:00Z';
+  throw new AdminError('InvalidArgument', `the expiration must be ${form}, and is ${shown(text)}`);
+}
+
+/** The user that a call is about if it names none. */
+const ownUserOf = ({ key }: AdminCall): string => key.parentId ?? key.id;
+
+/** Whoever may manage other users' accounts must not become an administrator by that. */
+function protectAdministrator({ key }: AdminCall, parent: Partial<AccessKey> | undefined): void {
+  if (!parent?.isAdmin || (key.isAdmin && isUnlimited(key))) return;
+  const message = "Only an administrator's key without limits may do that for an administrator.";
+  throw new S3Error('AccessDenied', message);
+}
+
+export async function addAccount(call: AdminCall): Promise<Reply> {
+  const body = await call.readSecretText();
+  const given = parseBody(body, NEW_ACCOUNT);
+  const parentId = given.targetUser || ownUserOf(call);
+  call.authorize(parentId);
+  const { id, secret } = credentialsOf(call, given);
+  const parent = await call.findKey(parentId);
+  if (parent?.parentId !== undefined) {
+    const what = `${parentId} is itself a service account: name ${parent.parentId}`;
+    throw new AdminError('AccountNotAllowed', what);
+  }
+  protectAdministrator(call, parent);
+  const taken = await call.findKey(id);
+  if (taken !== undefined) {
+    const what = 'the service account access key already taken: choose another, or edit it';
+    throw new AdminError(taken.isAdmin ? 'ReservedKey' : 'AccountNotAllowed', what);
+  }
+  if (!call.isAllowedForAll() && (await accountsOf(call, parentId)).length >= MAX_OWN_ACCOUNTS) {
+    const what = `a user may make ${MAX_OWN_ACCOUNTS} service accounts: remove some`;
+    throw new AdminError('AccountNotAllowed', what);
+  }
+  const changes = changesOf(
+    call,
+    { ...given, description: given.description || given.comment },
+    body,
+  );
+  await call.om.call('createManagedKey', { ...call.caller, ...changes, id, secret, parentId });
+  if (changes.limitPolicy) logReading(call, `of ${id}`, changes.limitPolicy);
+  const expiration = timeText(changes.expiresMs);
+  return await call.secretReply({ credentials: { accessKey: id, secretKey: secret, expiration } });
+}
+
+function credentialsOf(call: AdminCall, given: { accessKey: string; secretKey: string }) {
+  const { accessKey, secretKey } = given;
+  if (accessKey === '' && secretKey === '')
+    return generateCredentials(call.services.runtime.random);
+  if (accessKey === '' || secretKey === '') {
+    throw new AdminError(accessKey ? 'NoSecretKey' : 'NoAccessKey', 'give both keys, or neither');
+  }
+  return { id: checkedId(accessKey), secret: checkedSecret(secretKey) };
+}
+
+async function accountsOf(call: AdminCall, parentId: string) {
+  return (await allAccessKeys(call.om)).filter((key) => key.parentId === parentId);
+}
+
+/** A caller who may see only its own accounts does not learn which others exist. */
+async function requireAccount(call: AdminCall) {
+  const id = call.parameter('accessKey');
+  const account = await call.findKey(id);
+  call.authorize(account?.parentId);
+  if (account?.parentId !== undefined) return { ...account, id, parentId: account.parentId };
+  throw new AdminError('NoSuchAccount', `${shown(id)} is none: list the access keys`);
+}
+
+export async function changeAccount(call: AdminCall): Promise<Reply> {
+  const { id, parentId, secret: former } = await requireAccount(call);
+  protectAdministrator(call, await call.findKey(parentId));
+  const body = await call.readSecretText();
+  const given = parseBody(body, CHANGES);
+  const { newName: name, newDescription: description, newStatus: status } = given;
+  const named = {
+    name,
+    description,
+    status,
+    expiration: given.newExpiration,
+    policy: given.newPolicy,
+  };
+  const changes = changesOf(call, named, body);
+  const secret = given.newSecretKey && checkedSecret(given.newSecretKey);
+  const ofSecret = secret !== '' && secret !== former && { secret };
+  await call.om.call('changeManagedKey', { ...call.caller, ...changes, ...ofSecret, id });
+  if (changes.limitPolicy) logReading(call, `of ${id}`, changes.limitPolicy);
+  return NO_CONTENT;
+}
+
+export async function removeAccount(call: AdminCall): Promise<Reply> {
+  const { id } = await requireAccount(call);
+  await call.om.call('revokeAccessKey', { ...call.caller, id });
+  return NO_CONTENT;
+}
+
+const entryOf = (account: Partial<AccessKey>) => ({ accessKey: account.id, ...summaryOf(account) });
+
+function summaryOf(account: Partial<AccessKey>) {
+  return {
+    parentUser: account.parentId,
+    accountStatus: account.isDisabled ? 'off' : 'on',
+    impliedPolicy: account.limitPolicy === undefined,
+    name: account.name,
+    description: account.description,
+    expiration: timeText(account.expiresMs),
+  };
+}
+
+/** The statements of all policies of a key, in one document. */
+async function mergedPolicyOf({ om }: AdminCall, accessKeyId: string): Promise<string> {
+  const { accessKey } = await om.call('lookup', { volume: S3_VOLUME, accessKeyId, ...CURRENT });
+  const { isAdmin, policy, attached = [] } = accessKey ?? {};
+  const own = policy ?? (isAdmin ? BUILT_IN_POLICIES.get('consoleAdmin')?.text : undefined);
+  const Statement = [own ?? '{}', ...attached.map(({ text }) => text)]
+    .flatMap((text) => Object.entries(JSON.parse(text)))
+    .flatMap(([name, value]) => (/^statement$/i.test(name) ? (value ?? []) : []));
+  return JSON.stringify({ Version: '2012-10-17', Statement });
+}
+
+export async function getAccount(call: AdminCall, more: object = {}): Promise<Reply> {
+  const account = await requireAccount(call);
+  const policy = account.limitPolicy ?? (await mergedPolicyOf(call, account.parentId));
+  const expiration = account.expiresMs && timeText(account.expiresMs);
+  return await call.secretReply({ ...summaryOf(account), policy, expiration, ...more });
+}
+
+export function getAccessKey(call: AdminCall): Promise<Reply> {
+  return getAccount(call, {
+    AccessKey: call.parameter('accessKey'),
+    userType: 'Service Account',
+    userProvider: 'builtin',
+  });
+}
+
+export async function listAccounts(call: AdminCall): Promise<Reply> {
+  const parentId = call.parameter('user') || ownUserOf(call);
+  call.authorize(parentId);
+  const accounts = (await accountsOf(call, parentId)).map(entryOf);
+  return await call.secretReply({ accounts: accounts.length > 0 ? accounts : null });
+}
+
+/** Sessions are stored nowhere, so it lists none. */
+export async function listAccountsOfUsers(call: AdminCall): Promise<Reply> {
+  const isOfAll = call.parameter('all') === 'true';
+  const named = call.parameters('users');
+  const users = new Set(named.length > 0 ? named : [ownUserOf(call)]);
+  if (isOfAll) enforce(call.decide('ListUsers'));
+  for (const user of isOfAll ? [undefined] : users) call.authorize(user);
+  const listType = call.parameter('listType');
+  const keys = await allAccessKeys(call.om);
+  const parents = keys.filter(({ id, parentId }) => !parentId && (isOfAll || users.has(id)));
+  const accounts = new Map(parents.map(({ id }) => [id, [] as object[]]));
+  if (listType === 'all' || listType === 'svcacc-only') {
+    for (const key of keys) accounts.get(key.parentId ?? '')?.push(entryOf(key));
+  }
+  const needsKeys = listType === 'svcacc-only' || listType === 'sts-only';
+  const entries = [...accounts]
+    .filter(([, list]) => list.length > 0 || !needsKeys)
+    .map(([id, list]) => [id, { serviceAccounts: list.length > 0 ? list : null, stsKeys: null }]);
+  return await call.secretReply(Object.fromEntries(entries));
+}
