@@ -20,7 +20,8 @@ import type { WaitingEvent, WebhookStatus } from '../../rpc/api/protection-api.j
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { LeaderClient } from '../../rpc/control/leader-client.js';
 import { allAccessKeys, generateCredentials } from '../access/access-keys.js';
-import { applyDeclarations, type Declarations } from '../access/declarations.js';
+import { applyDeclarations } from '../access/apply-declarations.js';
+import type { Declarations } from '../access/declarations.js';
 import type { DeclaredWebhook } from '../access/declared-webhooks.js';
 import {
   type AccessExplanation,
@@ -217,6 +218,7 @@ export class ClusterAdmin {
       bucket: text,
       key: text,
       context,
+      allowAnonymousWrites: flag,
     });
     return await explainAccess(
       this.#cluster.om,

@@ -1,7 +1,7 @@
 /** The calls with which a starting node takes its place in the cluster. */
 import type { Logger, Runtime } from 'kontiki';
 import { type Credentials, generateCredentials } from '../../client/access/access-keys.js';
-import { applyDeclarations } from '../../client/access/declarations.js';
+import { applyDeclarations } from '../../client/access/apply-declarations.js';
 import type { ClusterClient } from '../../client/cluster-client.js';
 import { DEFAULT_USER, type ObjectStore } from '../../client/object-store.js';
 import { sleep } from '../../common/time.js';
