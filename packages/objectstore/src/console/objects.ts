@@ -19,6 +19,7 @@ import type { ClusterClient } from '../client/cluster-client.js';
 import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/data/encryption.js';
 import { attributesOf } from '../client/keys/put.js';
 import { compareNames } from '../client/pages.js';
+import { pacer } from '../common/time.js';
 import { type Action, forVersion } from '../model/access/actions.js';
 import { reachesOtherUsers } from '../model/access/principal.js';
 import { isBucketShown, ownershipOf } from '../model/access/rights.js';
@@ -81,14 +82,23 @@ export class Objects {
       ...(!reachesOtherUsers(this.#key) && { owner: this.#key.user }),
     };
     const found: BucketInfo[] = [];
+    // Each bucket is compared with the key's policy, and each that is shown with its own.
+    const pace = pacer(this.#cluster.runtime);
     let after: string | undefined = cursor ?? '';
     while (after !== undefined && found.length <= BUCKETS_PER_PAGE) {
       const args: typeof scope & { after: string } = { ...scope, after };
       const { items, isTruncated } = await this.#cluster.om.call('listBuckets', args);
-      found.push(...items.filter((bucket) => isBucketShown(this.#key, bucket)));
+      for (const bucket of items) {
+        if (isBucketShown(this.#key, bucket)) found.push(bucket);
+        await pace();
+      }
       after = isTruncated ? items.at(-1)?.name : undefined;
     }
-    const items = found.slice(0, BUCKETS_PER_PAGE).map((bucket) => this.#summaryOf(bucket));
+    const items: BucketSummary[] = [];
+    for (const bucket of found.slice(0, BUCKETS_PER_PAGE)) {
+      items.push(this.#summaryOf(bucket));
+      await pace();
+    }
     return { items, next: found.length > items.length ? (items.at(-1)?.name ?? null) : null };
   }
 

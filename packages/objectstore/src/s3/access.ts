@@ -25,7 +25,7 @@ import { parseIsoDate, parsePairs } from './http/encoding.js';
 import type { Headers } from './http/request.js';
 
 /** What differs from the request's own bucket, key and object, or is only in its body. */
-export interface Subject extends Pick<AccessRequest, 'bucket' | 'key' | 'object'> {
+export interface Subject extends Pick<AccessRequest, 'bucket' | 'key' | 'object' | 'onSteps'> {
   readonly headers?: Headers | undefined;
   readonly tags?: Pairs | undefined;
   /** A key that is here with `undefined` has no value, whatever the headers say. */

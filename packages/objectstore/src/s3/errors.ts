@@ -28,6 +28,7 @@ const STATUSES = {
   InvalidURI: 400,
   KeyTooLongError: 400,
   'KMS.NotFoundException': 400,
+  MalformedACLError: 400,
   MalformedPolicy: 400,
   MalformedPolicyDocument: 400,
   MalformedPOSTRequest: 400,
@@ -40,6 +41,7 @@ const STATUSES = {
   PackedPolicyTooLarge: 400,
   RequestHeaderSectionTooLarge: 400,
   RequestTimeout: 400,
+  UnexpectedContent: 400,
   UnresolvableGrantByEmailAddress: 400,
   ValidationError: 400,
   XAmzContentSHA256Mismatch: 400,
@@ -159,6 +161,11 @@ export function toS3Error(error: unknown): S3Error {
   if (isStoreError(error) && error.details['lacksMasterKey']) {
     const message = 'The store lacks the master key that protects this object or access key.';
     return new S3Error('InternalError', `${message} Its operator must supply it.`, options);
+  }
+  if (isStoreError(error) && error.details['needsEncryption']) {
+    // The gateway would have encrypted the bytes if it had known, so a retry succeeds.
+    const message = 'The bucket got a default encryption during this request. Send it again.';
+    return new S3Error('SlowDown', message);
   }
   if (isStoreError(error)) {
     const named = `${error.details['s3Code']}`;

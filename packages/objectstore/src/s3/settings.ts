@@ -40,6 +40,8 @@ export interface S3Settings {
   readonly hashThreadIdleMs: number;
   /** What slow uploads may keep on the disk of the node's directory. */
   readonly maxSpoolBytes?: number;
+  /** The steps that policies may take for one DeleteObjects. Further keys get SlowDown. */
+  readonly maxBatchSteps?: number;
   /** Clients that listen to events at a time. */
   readonly maxListeners?: number;
   /** How often a transfer or a listener is checked against the present keys and policies. */
@@ -68,6 +70,7 @@ export const DEFAULT_S3_SETTINGS: Required<S3Settings> = {
   maxHashThreads: 4,
   hashThreadIdleMs: 30_000,
   maxSpoolBytes: 32 * 1024 ** 3,
+  maxBatchSteps: 200_000_000,
   maxListeners: 100,
   recheckMs: 10_000,
   inlineBytes: 16 * 1024,

@@ -22,6 +22,7 @@ export function addAccessCommands(program: Command): void {
     .argument('<action>', 'such as s3:GetObject')
     .argument('[path]', 'BUCKET or BUCKET/KEY')
     .option('--context <name=value>', 'a condition key, such as aws:SourceIp; repeatable', pairs)
+    .option('--allow-anonymous-writes', 'ask about a gateway that was started with this flag')
     .action(explain);
   clientCommand(program, 'declare', 'create or update the keys, buckets and webhooks of a file')
     .argument('<file>', 'YAML or JSON')
@@ -43,17 +44,18 @@ function report(flags: ClientFlags, value: object, text: string): void {
   else printLine(text);
 }
 
-function explain(
-  id: string,
-  action: string,
-  path: string | undefined,
-  flags: ClientFlags & { readonly context?: readonly (readonly [string, string])[] },
-) {
+interface ExplainFlags extends ClientFlags {
+  readonly context?: readonly (readonly [string, string])[];
+  readonly allowAnonymousWrites?: boolean;
+}
+
+function explain(id: string, action: string, path: string | undefined, flags: ExplainFlags) {
   return withStore(flags, async ({ admin }) => {
     const question = {
       action,
       ...(path !== undefined && parseKeyPath(path)),
       context: Object.fromEntries(flags.context ?? []),
+      allowAnonymousWrites: flags.allowAnonymousWrites,
     };
     const decision = await admin.explain(
       id === 'anonymous' ? question : { ...question, accessKeyId: id },

@@ -28,6 +28,8 @@ export interface AccessQuestion {
    * chooses the version of the object.
    */
   readonly context?: Readonly<Record<string, string>> | undefined;
+  /** Whether the gateway in question runs with the option of this name. Default: false. */
+  readonly allowAnonymousWrites?: boolean | undefined;
 }
 
 export type { AccessExplanation };
@@ -107,7 +109,8 @@ export async function explainAccess(
     throw new StoreError('NoSuchBucket', `there is no bucket ${name}: check its name`);
   }
   const object = found.key?.isDeleteMarker ? undefined : found.key;
-  return explanationOf({ principal, action, bucket, key, object }, context);
+  const allowsAnonymousWrites = question.allowAnonymousWrites;
+  return explanationOf({ principal, action, bucket, key, object, allowsAnonymousWrites }, context);
 }
 
 /** Refuses a key whose limits leave it nothing. A bucket that is missing may still be created. */

@@ -68,6 +68,8 @@ export interface AccessRequest {
    */
   readonly values?: RequestValues | undefined;
   readonly allowsAnonymousWrites?: boolean | undefined;
+  /** Is told the steps that the decision has taken, so that a batch can limit their sum. */
+  readonly onSteps?: ((steps: number) => void) | undefined;
 }
 
 export interface Decision {
@@ -111,6 +113,8 @@ function withinBudget<Result>(request: AccessRequest, decide: (question: Questio
   } catch (error) {
     if (error instanceof TooCostly) return TOO_COSTLY;
     throw error;
+  } finally {
+    request.onSteps?.(MAX_DECISION_STEPS - left);
   }
 }
 

@@ -121,9 +121,13 @@ function assumptionsOf(request: AccessRequest, context: Context): string[] {
     });
   const isTurnedOff =
     request.principal === undefined &&
+    !request.allowsAnonymousWrites &&
     ACTIONS[request.action].isWrite &&
     decideAccess({ ...request, allowsAnonymousWrites: true }).isAllowed;
-  if (isTurnedOff) sentences.push('The gateway is taken to run without --allow-anonymous-writes.');
+  if (isTurnedOff) {
+    const next = 'If it has that flag, give it here too';
+    sentences.push(`The gateway is taken to run without --allow-anonymous-writes. ${next}.`);
+  }
   return sentences;
 }
 

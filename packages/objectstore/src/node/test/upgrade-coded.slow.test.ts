@@ -1,12 +1,18 @@
-/** Opens what 0.2.0 has stored, and rebuilds it with nodes of both releases. */
+/** Opens what 0.2.0 has stored, and rebuilds it and sends events with nodes of both releases. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '../../client/object-store.js';
+import { HttpClient } from '../../s3/test/http-client.test-support.js';
+import { x } from '../../s3/test/store.test-support.js';
 import { NodeProcess } from '../../testing/index.js';
 import { reservePorts } from '../ports.js';
 import { WAIT_MS } from './cluster.test-support.js';
@@ -136,5 +142,73 @@ test('0.2.0 takes a node back until the last member is upgraded (O-94)', { skip 
   } finally {
     await Promise.all(nodes.map((node) => node.kill()));
     await ports.release();
+  }
+});
+
+interface EventMessage {
+  readonly Records: { eventName: string; eventSource: string; s3: { object: { key: string } } }[];
+}
+
+test('a webhook of 0.2.0 keeps its backlog and its record in a rolling upgrade', {
+  skip,
+}, async (t) => {
+  const taken = new Set<string>();
+  let isRefusing = false;
+  const receiver = createServer(async (request, response) => {
+    const { eventName, eventSource, s3 } = ((await json(request)) as EventMessage).Records[0]!;
+    if (!isRefusing) taken.add(`${eventSource} ${eventName} ${s3.object.key}`);
+    response.writeHead(isRefusing ? 503 : 200).end();
+  });
+  await once(receiver.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => receiver.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
+  await using cluster = await release.StoreCluster.start({ args: ['--bucket', 'data'] });
+  await using store = await ObjectStore.connect(cluster.addresses);
+  await store.admin.putWebhook({ name: 'old', url });
+  // With MinIO's ARN, a webhook of this release would get MinIO's record.
+  const rule = x('Queue', 'arn:minio:sqs::old:webhook') + x('Event', 's3:ObjectCreated:*');
+  const rules = x('NotificationConfiguration', x('QueueConfiguration', rule));
+  const { id: accessKeyId, secret: secretAccessKey } = cluster.credentials;
+  const nodes = [...cluster.nodes];
+  const gateway = (index: number) =>
+    new HttpClient(nodes[index]!.s3Port, { accessKeyId, secretAccessKey });
+  await gateway(0).put('/data?notification', rules);
+  const expected: string[] = [];
+  const write = async (index: number): Promise<void> => {
+    const key = `key${expected.length}`;
+    await gateway(index).put(`/data/${key}`);
+    expected.push(`aws:s3 ObjectCreated:Put ${key}`);
+  };
+  const assertDelivered = async (): Promise<void> => {
+    await eventually('the events arrive', async () => taken.size >= expected.length, WAIT_MS);
+    assert.deepEqual([...taken].sort(), expected);
+  };
+  try {
+    for (const [index, { directory, port }] of cluster.nodes.entries()) {
+      isRefusing = true;
+      await write(index);
+      await nodes[index]!.stop();
+      nodes[index] = new NodeProcess({ directory, port });
+      await nodes[index]!.start();
+      await write(index);
+      isRefusing = false;
+      await assertDelivered();
+    }
+    // Only a store at the new level takes a format, and the rule is then stored in the new way.
+    const addNew = () => store.admin.putWebhook({ name: 'new', url, format: 'minio' });
+    await eventually(
+      'the level rises',
+      () =>
+        addNew().then(
+          () => true,
+          () => false,
+        ),
+      WAIT_MS,
+    );
+    await gateway(0).put('/data?notification', rules);
+    await write(0);
+    await assertDelivered();
+  } finally {
+    await Promise.all(nodes.map((node) => node.kill()));
   }
 });

@@ -19,6 +19,7 @@ import {
   blocksPublicAcls,
   checkConditions,
   checkNotPublic,
+  checkSourceTags,
   withVersion,
   writeKey,
 } from '../state/key-writes.js';
@@ -72,6 +73,7 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
     etag: v.optional(schema.etag),
     isForm: flag,
     isCopy: flag,
+    sourceTags: v.optional(schema.pairs),
     ifRevision: v.optional(count),
   }),
   apply(tx, given, { timeMs, level }) {
@@ -96,6 +98,10 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
         return writtenOf({ ...row, etag });
       }
       checkDefaultEncryption(bucket, cipher !== undefined);
+      const source = args.sourceTags && findSlot(tx, bucket, key)?.row;
+      if (source && source.id === conditions?.ifObjectId) {
+        checkSourceTags(tx, key, source, args.sourceTags);
+      }
       const size = sizeOf(data.size, cipher !== undefined);
       const sum = storedChecksum(args.checksum);
       const attrs = compact(args.attributes);
@@ -119,6 +125,7 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
     conditions,
     source: v.object(versionRef),
     sourceObjectId: v.optional(count),
+    sourceTags: v.optional(schema.pairs),
     kms: v.nullish(schema.kms),
   }),
   apply(tx, args, { timeMs, level }) {
@@ -131,6 +138,7 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
         const message = `the source ${quoted(key)} was overwritten meanwhile: copy it again`;
         throw new StoreError('PreconditionFailed', message, { details: { sourceChanged: true } });
       }
+      checkSourceTags(tx, key, source, args.sourceTags);
       const isCustomers = source.cipher?.kind === 'customer';
       if (
         args.cipher === undefined ? isCustomers : !isCustomers || args.cipher.kind !== 'customer'

@@ -1,10 +1,11 @@
 /** What the commands that write or delete a key have in common. */
+import { isDeepStrictEqual } from 'node:util';
 import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { hasPublicGrant } from '../../model/access/acl.js';
 import { StoreError } from '../../model/errors.js';
 import type { EventName } from '../../model/events.js';
-import type { KeyAttributes } from '../../model/namespace.js';
+import type { KeyAttributes, Pairs } from '../../model/namespace.js';
 import type { Caller, Conditions, Written } from '../../rpc/api/om-api.js';
 import { aclOfNewKey, checkWritable, findSlot, makeSlot, notAFile, type Slot } from './entries.js';
 import { noteChange } from './events.js';
@@ -78,6 +79,17 @@ export function checkConditions(
     const message = `${quoted(key)} exists, which the condition forbids: read it before you retry`;
     throw new StoreError('PreconditionFailed', message);
   }
+}
+
+/**
+ * From level 3, the source of a copy must still have the tags that the gateway has read. A copy
+ * onto itself would otherwise bring back a tag that was removed meanwhile (S3-35a).
+ */
+export function checkSourceTags(reader: Reader, key: string, source: KeyRow, seen?: Pairs): void {
+  if (seen === undefined || levelOf(reader) < 3) return;
+  if (isDeepStrictEqual(seen, source.attrs?.tags ?? [])) return;
+  const message = `the tags of the source ${quoted(key)} have changed meanwhile: copy it again`;
+  throw new StoreError('PreconditionFailed', message, { details: { sourceChanged: true } });
 }
 
 export function matchesEtag(row: KeyRow, etags: readonly string[]): boolean {

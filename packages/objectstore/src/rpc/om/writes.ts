@@ -135,6 +135,8 @@ export interface WriteCommands {
         isForm?: boolean;
         /** For the event of a copy whose bytes were written anew. */
         isCopy?: boolean;
+        /** As in `copyKey`, for a copy of the object `conditions.ifObjectId` onto itself. */
+        sourceTags?: Pairs;
         data: WrittenData;
         /** That of a lookup. If a bucket has changed since: `PreconditionFailed`. From level 2. */
         ifRevision?: number;
@@ -162,6 +164,8 @@ export interface WriteCommands {
       Protection & {
         source: VersionRef;
         sourceObjectId?: number;
+        /** From level 3, it is also `sourceChanged` if the source has other tags than these. */
+        sourceTags?: Pairs;
         /** For a source under the store's key. Default: that of the source. From level 3. */
         kms?: KmsEncryption | null;
         owner: string;

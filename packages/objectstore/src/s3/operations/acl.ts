@@ -83,6 +83,16 @@ function grantOfXml({ Grantee, Permission }: ValueOf<typeof GRANT>): Grant {
   return grantee(URI === undefined ? 'id' : 'uri', named[1], Permission);
 }
 
+async function parseAcl(body: Buffer): Promise<{ owner: string | undefined; grants: Grant[] }> {
+  try {
+    const { Owner, AccessControlList } = await parseXml(body, ACCESS_CONTROL_POLICY);
+    return { owner: Owner?.ID, grants: AccessControlList?.Grant.map(grantOfXml) ?? [] };
+  } catch (error) {
+    if (!(error instanceof S3Error) || error.code !== 'MalformedXML') throw error;
+    throw new S3Error('MalformedACLError', error.message);
+  }
+}
+
 /** `isKept`: even the owner's grant is stored, since it gives that user rights (S3-75). */
 async function toStored(
   call: Call,
@@ -188,17 +198,17 @@ async function requestedAcl(
   else authorizeEarly(call, action);
   const body = await readBody(call, { maxBytes: MAX_DOCUMENT_BYTES });
   if (hasHeaders && body.length > 0) {
-    throw new S3Error('InvalidRequest', 'Send the ACL either in headers or as a document.');
+    throw new S3Error('UnexpectedContent', 'Send the ACL either in headers or as a document.');
   }
-  const document = body.length === 0 ? undefined : await parseXml(body, ACCESS_CONTROL_POLICY);
-  const listed = document?.AccessControlList?.Grant.map(grantOfXml) ?? [];
+  const document = body.length === 0 ? undefined : await parseAcl(body);
+  const listed = document?.grants ?? [];
   if (!hasHeaders) {
     const said = document && headersOfGrants(listed, (call.object ?? bucket).owner, bucket.owner);
     authorize(call, action, { headers: new Map([...request.headers, ...(said ?? [])]) });
     if (!document) throw new S3Error('MissingSecurityHeader', 'The request needs an ACL.');
   }
   const { owner, grants: before } = holderOf();
-  if ((document?.Owner?.ID ?? owner) !== owner) {
+  if ((document?.owner ?? owner) !== owner) {
     throw new S3Error('AccessDenied', 'An ACL cannot change the owner. Name the present one.');
   }
   const grants = grantsOfHeaders(request.headers, owner, bucket.owner) ?? listed;

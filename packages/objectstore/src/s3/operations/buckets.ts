@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { pacer } from '../../common/time.js';
 import { reachesOtherUsers } from '../../model/access/principal.js';
 import { isBucketShown } from '../../model/access/rights.js';
 import { isStoreError } from '../../model/errors.js';
@@ -24,7 +25,7 @@ import { parseXml } from '../xml/parse.js';
 import { element, escapeXml, leaf, root, userXml } from '../xml/write.js';
 import { aclOfNewBucket } from './acl.js';
 import { decodeToken, encodeToken } from './listing.js';
-import { parseOwnership } from './ownership.js';
+import { ownershipOfHeader } from './ownership.js';
 import { MAX_BUCKET_TAGS, tagsOf } from './tagging.js';
 
 const DEFAULT_REGION = 'us-east-1';
@@ -51,10 +52,12 @@ export async function listBuckets(call: Call): Promise<Reply> {
     limit: 1000,
   };
   const found: Pick<BucketInfo, 'name' | 'createdMs' | 'location'>[] = [];
+  const pace = pacer(call.services.runtime);
   let after = decodeToken(query.get('continuation-token'));
   do {
     const page = await call.services.om.call('listBuckets', compact({ ...scope, after }));
     for (const bucket of page.items) {
+      await pace();
       const { name, createdMs } = bucket;
       const location = regionOf(bucket);
       if (!isBucketShown(caller, bucket) || (region ?? location) !== location) continue;
@@ -119,7 +122,7 @@ async function requestedBucket(
 ): Promise<Wanted> {
   const { headers } = call.request;
   const ownership = headers.get('x-amz-object-ownership');
-  const objectOwnership = ownership === undefined ? undefined : parseOwnership(ownership);
+  const objectOwnership = ownership === undefined ? undefined : ownershipOfHeader(ownership);
   const lock = headers.get(LOCK_HEADER)?.toLowerCase() ?? 'false';
   if (lock !== 'true' && lock !== 'false')
     throw invalidArgument(LOCK_HEADER, 'Write true or false.');

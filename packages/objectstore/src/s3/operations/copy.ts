@@ -33,7 +33,7 @@ import { tagsOfHeader } from './tagging.js';
 
 export const COPY_SOURCE = 'x-amz-copy-source';
 const RANGE = 'x-amz-copy-source-range';
-/** How often a copy starts again because its source was overwritten meanwhile. */
+/** How often a copy starts again because its source has changed meanwhile. */
 const MAX_ATTEMPTS = 10;
 
 interface Source {
@@ -259,6 +259,7 @@ async function shareBlocks(call: BucketCall, source: Source, target: NewObject):
       versionId: source.versionId,
     }),
     sourceObjectId: source.object.objectId,
+    sourceTags: source.object.tags ?? [],
   });
 }
 
@@ -266,16 +267,18 @@ async function shareBlocks(call: BucketCall, source: Source, target: NewObject):
 async function copyBytes(call: BucketCall, named: Source, target: NewObject): Promise<Written> {
   const { headers } = call.request;
   const object = await wholeSource(call, named);
-  // A copy onto itself must not undo a write that came in between.
+  // A copy onto itself must not undo a write or a change of tags that came in between.
   const isItself =
     named.bucket.id === call.bucket.id && named.key === target.key && !named.versionId;
   const conditions = {
     ...writeConditions(headers),
     ...(isItself && { ifObjectId: object.objectId }),
   };
+  const sourceTags = isItself && { sourceTags: named.object.tags ?? [] };
+  const more = { conditions, isCopy: true, ...sourceTags };
   const algorithm = requestedAlgorithm(headers) ?? object.checksum?.algorithm;
   const work = withBytes(call, object, { start: 0, end: object.size }, (payload) =>
-    writeObject(call, target, { ...payload, algorithm }, headers, { conditions, isCopy: true }),
+    writeObject(call, target, { ...payload, algorithm }, headers, more),
   );
   return (await withHeartbeat(call, sourceHeaders(named), work)).written;
 }

@@ -11,6 +11,7 @@ import { notImplemented, S3Error, toS3Error } from '../errors.js';
 import { clientGone } from '../http/exchange.js';
 import type { Reply } from '../http/reply.js';
 import { checkKey, invalidVersionId, versionIdOf } from '../http/request.js';
+import { DEFAULT_S3_SETTINGS } from '../settings.js';
 import { DELETE, type OBJECT_TO_DELETE } from '../xml/documents.js';
 import { malformedXml, type ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
@@ -25,8 +26,8 @@ function subjectOf({ key, versionId, ifMatch }: KeyToDelete): Subject {
   return { key, values: { 's3:VersionId': versionId, 's3:if-match': ifMatch?.join() } };
 }
 
-function withBypass(call: BucketCall, key: KeyToDelete): KeyToDelete {
-  return compact({ ...key, bypassesGovernance: bypassesGovernance(call, subjectOf(key)) });
+function withBypass(call: BucketCall, key: KeyToDelete, subject = subjectOf(key)): KeyToDelete {
+  return compact({ ...key, bypassesGovernance: bypassesGovernance(call, subject) });
 }
 
 async function deleteKeys(call: BucketCall, keys: readonly KeyToDelete[]) {
@@ -52,16 +53,7 @@ export async function deleteObjects(call: BucketCall): Promise<Reply> {
   const { Object: objects, Quiet: isQuiet } = await readXml(call, DELETE);
   if (objects.length > MAX_KEYS) throw malformedXml(`it must name 1 to ${MAX_KEYS} objects`);
   const keys = objects.map(parseObject);
-  const refusals: (S3Error | undefined)[] = [];
-  const allowed: KeyToDelete[] = [];
-  const pace = pacer(call.services.runtime);
-  for (const key of keys) {
-    const refusal = refusalOf(call, key);
-    refusals.push(refusal);
-    if (refusal === undefined) allowed.push(withBypass(call, key));
-    await pace();
-    if (call.exchange.isGone) throw clientGone();
-  }
+  const { refusals, allowed } = await judge(call, keys);
   const [first] = refusals;
   // A caller who has nothing to do with the bucket gets a plain refusal.
   const lacksAllRights = allowed.length === 0 && first?.code === 'AccessDenied' && !mayList(call);
@@ -76,9 +68,35 @@ export async function deleteObjects(call: BucketCall): Promise<Reply> {
   return { xml: root('DeleteResult', entries) };
 }
 
-function refusalOf(call: BucketCall, key: KeyToDelete): S3Error | undefined {
+/** Each key is decided as it would be alone, until the batch has used its steps (S3-70b). */
+async function judge(call: BucketCall, keys: readonly KeyToDelete[]) {
+  const { runtime, settings } = call.services;
+  const refusals: (S3Error | undefined)[] = [];
+  const allowed: KeyToDelete[] = [];
+  const pace = pacer(runtime);
+  let stepsLeft = settings.maxBatchSteps ?? DEFAULT_S3_SETTINGS.maxBatchSteps;
+  const onSteps = (steps: number): void => {
+    stepsLeft -= steps;
+  };
+  for (const key of keys) {
+    const subject = { ...subjectOf(key), onSteps };
+    const refusal = stepsLeft < 0 ? outOfSteps() : refusalOf(call, key, subject);
+    refusals.push(refusal);
+    if (refusal === undefined) allowed.push(withBypass(call, key, subject));
+    await pace();
+    if (call.exchange.isGone) throw clientGone();
+  }
+  return { refusals, allowed };
+}
+
+function outOfSteps(): S3Error {
+  const what = 'The policies take too long to compare with so many keys';
+  return new S3Error('SlowDown', `${what}. Delete this one in another request.`);
+}
+
+function refusalOf(call: BucketCall, key: KeyToDelete, subject: Subject): S3Error | undefined {
   const { versionId } = key;
-  const { isAllowed, reason } = decide(call, forVersion('DeleteObject', versionId), subjectOf(key));
+  const { isAllowed, reason } = decide(call, forVersion('DeleteObject', versionId), subject);
   if (!isAllowed) return new S3Error('AccessDenied', reason);
   return versionId === undefined || isVersionId(versionId)
     ? undefined

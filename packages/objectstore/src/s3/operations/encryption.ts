@@ -194,7 +194,9 @@ export async function putBucketEncryption(call: BucketCall): Promise<Reply> {
   const keyId = KMSMasterKeyID?.trim() || undefined;
   const isKms = algorithm === KMS || undefined;
   if (algorithm === `${KMS}:dsse`) throw noDoubleEncryption();
-  if (keyId && !isKms) throw invalidArgument('KMSMasterKeyID', 'AES256 takes no KMSMasterKeyID.');
+  if (keyId && !isKms) {
+    throw invalidArgument('ApplyServerSideEncryptionByDefault', 'AES256 takes no KMSMasterKeyID.');
+  }
   requireCurrent(call, 'encryption');
   if (isKms) requireCurrent(call, KMS, KMS_LEVEL);
   await checkedKeyId(call, keyId);

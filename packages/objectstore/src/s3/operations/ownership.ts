@@ -1,19 +1,15 @@
 /** Who owns the objects of a bucket. */
-import type { BucketSettings } from '../../model/namespace.js';
 import { readXml } from '../body/transfer.js';
 import { type BucketCall, refOf } from '../call.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import type { Reply } from '../http/reply.js';
-import { OWNERSHIP_CONTROLS } from '../xml/documents.js';
+import { OWNERSHIP_CONTROLS, OWNERSHIPS } from '../xml/documents.js';
 import { element, leaf, root } from '../xml/write.js';
 
-export function parseOwnership(text: string): NonNullable<BucketSettings['objectOwnership']> {
-  if (text === 'ObjectWriter' || text === 'BucketOwnerPreferred' || text === 'BucketOwnerEnforced')
-    return text;
-  throw invalidArgument(
-    'ObjectOwnership',
-    'Use ObjectWriter, BucketOwnerPreferred or BucketOwnerEnforced.',
-  );
+export function ownershipOfHeader(text: string): (typeof OWNERSHIPS)[number] {
+  const found = OWNERSHIPS.find((one) => one === text);
+  if (found !== undefined) return found;
+  throw invalidArgument('x-amz-object-ownership', `Use one of ${OWNERSHIPS.join(', ')}.`);
 }
 
 export function getOwnershipControls({ bucket }: BucketCall): Reply {
@@ -26,7 +22,7 @@ export function getOwnershipControls({ bucket }: BucketCall): Reply {
 
 export async function putOwnershipControls(call: BucketCall): Promise<Reply> {
   const { Rule } = await readXml(call, OWNERSHIP_CONTROLS);
-  const set = { objectOwnership: parseOwnership(Rule.ObjectOwnership) };
+  const set = { objectOwnership: Rule.ObjectOwnership };
   await call.services.om.call('updateBucket', { ...refOf(call), set });
   return {};
 }

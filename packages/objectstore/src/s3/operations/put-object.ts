@@ -1,5 +1,5 @@
 import { MAX_INLINE_BYTES } from '../../model/inline.js';
-import type { KeyAttributes, ObjectLock } from '../../model/namespace.js';
+import type { KeyAttributes, ObjectLock, Pairs } from '../../model/namespace.js';
 import type { Conditions, Written } from '../../rpc/api/om-api.js';
 import { authorize, type Subject } from '../access.js';
 import { checksumHeaders, requestedAlgorithm, requestedType } from '../body/checksums.js';
@@ -71,7 +71,7 @@ export async function writeObject(
   object: NewObject,
   payload: Payload,
   headers: Headers,
-  more: { conditions?: Conditions; isForm?: boolean; isCopy?: boolean } = {},
+  more: { conditions?: Conditions; isForm?: boolean; isCopy?: boolean; sourceTags?: Pairs } = {},
 ): Promise<{ written: Written; headers: string[] }> {
   if (requestedType(headers) === 'COMPOSITE') {
     throw new S3Error('InvalidRequest', 'Only a multipart upload has a COMPOSITE checksum.');

@@ -44,7 +44,8 @@ export function tagsOfHeader(headers: Headers): Pairs {
   } catch {
     throw invalidArgument('x-amz-tagging', 'The tags must be UTF-8, encoded like a URL query.');
   }
-  return checkedTags(tags);
+  if (new Map(tags).size === tags.length) return checkedTags(tags);
+  throw invalidArgument('x-amz-tagging', 'Two tags have the same key.');
 }
 
 export function tagsOf(tags: readonly ValueOf<typeof TAG>[], maxCount?: number): Pairs {

@@ -1,6 +1,7 @@
 /** The behaviour of the gateway, rule by rule, on one real store. */
 import { after } from 'node:test';
 import { describeAccess } from './rules/access.test-support.js';
+import { describeBatches } from './rules/batches.test-support.js';
 import { describeBodies } from './rules/bodies.test-support.js';
 import { describeBrowsers } from './rules/browsers.test-support.js';
 import { describeBuckets } from './rules/buckets.test-support.js';
@@ -14,6 +15,7 @@ import { describeMultipart, MIN_PART_BYTES } from './rules/multipart.test-suppor
 import { describeObjects } from './rules/objects.test-support.js';
 import { describeOmissions } from './rules/omissions.test-support.js';
 import { describeProtection } from './rules/protection.test-support.js';
+import { describeRaces } from './rules/races.test-support.js';
 import { describeSignatures } from './rules/signatures.test-support.js';
 import { describeSnapshots } from './rules/snapshots.test-support.js';
 import { describeStrictness } from './rules/strictness.test-support.js';
@@ -47,3 +49,5 @@ describeEvents(store);
 describeLinks(store);
 describeSnapshots(store);
 describeWithdrawals(store);
+describeRaces(store);
+describeBatches(store);

@@ -40,9 +40,13 @@ export const VERSIONING = {
   }),
 };
 
+export const OWNERSHIPS = ['ObjectWriter', 'BucketOwnerPreferred', 'BucketOwnerEnforced'] as const;
+
 export const OWNERSHIP_CONTROLS = {
   roots: ['OwnershipControls'],
-  shape: elements({ Rule: required(elements({ ObjectOwnership: required(word) })) }),
+  shape: elements({
+    Rule: required(elements({ ObjectOwnership: required(oneOf(...OWNERSHIPS)) })),
+  }),
 };
 
 const USER = { ID: optional(word), DisplayName: optional(text) };

@@ -98,7 +98,7 @@ export function checkFileName(bucket: Bucket, key: string): void {
 
 /** A write that has read the bucket before it got its default encryption is refused. */
 export function checkEncrypted({ settings }: Bucket, encryption: string | undefined): void {
-  if (settings.isEncrypted && !encryption) refuse('501 NotImplemented', 'NotSupported');
+  if (settings.isEncrypted && !encryption) refuse('503 SlowDown', 'NotSupported');
 }
 
 /** The block also holds for a write that has read the bucket before it. */

@@ -280,6 +280,7 @@ function copyObject(call: BucketCall): Plan {
     args.cipher?.kind === description.encryption &&
     args.checksum?.value === checksum?.value &&
     (description.encryption === 'customer' || args.etag === md5Of(bytes));
+  const hasOtherTags = ({ tags }: Description): boolean => !isDeepStrictEqual(tags, object.tags);
   const commit = (change: Change): Reply => {
     const bucket = change.open(found);
     if (isShared) {
@@ -291,12 +292,14 @@ function copyObject(call: BucketCall): Plan {
       if (now?.kind === 'directory') refuse('409 PathConflict');
       if (now?.kind !== 'object') refuse(source.versionId ? '404 NoSuchVersion' : '404 NoSuchKey');
       // The gateway begins again, and gives up only after many attempts.
-      if (now.id !== object.id) refuse('503 SlowDown');
+      if (now.id !== object.id || hasOtherTags(now)) refuse('503 SlowDown');
     }
     checkEncrypted(bucket, description.encryption);
     checkFileName(bucket, key);
-    if (!isShared && isItself && currentOf(bucket, key)?.id !== object.id) {
-      refuse('412 PreconditionFailed');
+    if (!isShared && isItself) {
+      const now = currentOf(bucket, key);
+      if (now?.id !== object.id) refuse('412 PreconditionFailed');
+      if (hasOtherTags(now)) refuse('503 SlowDown');
     }
     const etag = isShared ? object.etag : etagOf(change, bytes, description);
     const parts = isShared ? object.parts : undefined;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHmac, randomBytes } from 'node:crypto';
 import { describe, it } from 'node:test';
-import { digest, hmacV4, texts } from '../http-client.test-support.js';
+import { digest, HttpClient, hmacV4, texts } from '../http-client.test-support.js';
 import { type TestStore, x } from '../store.test-support.js';
 import { tagging } from './objects.test-support.js';
 
@@ -144,6 +144,14 @@ export function describeBrowsers(store: TestStore): void {
         location,
         `http://localhost/done?a=1&bucket=${b.slice(1)}&key=a%20b&etag=%22${digest('md5', 'data')}%22`,
       );
+    });
+
+    it("S3-75a: lets a form without credentials set an ACL, by the bucket's ACL", async () => {
+      const b = await store.bucket({ 'x-amz-acl': 'public-read-write' });
+      await using open = await store.gateway({ allowAnonymousWrites: true });
+      const fields = { key: 'k', acl: 'public-read' };
+      await new HttpClient(open.port).expect(204, `POST ${b}`, form(fields));
+      assert.equal((await anonymous.get(`${b}/k`)).text, 'data');
     });
 
     it('S3-59: keeps CORS rules, and answers preflight requests by them', async () => {

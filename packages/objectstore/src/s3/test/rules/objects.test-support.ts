@@ -234,6 +234,8 @@ export function describeObjects(store: TestStore): void {
       for (const tags of bad) {
         await alice.expect('400 InvalidTag', `PUT ${b}/k?tagging`, { body: tagging(...tags) });
       }
+      const headers = { 'x-amz-tagging': 'k=1&k=2' };
+      await alice.expect('400 InvalidArgument', `PUT ${b}/k`, { headers });
       await alice.put(`${b}/k?tagging`, tagging(...many(10)));
       assert.equal((await tagsOf(`${b}/k`)).length, 10);
       await alice.expect(204, `DELETE ${b}/k?tagging`);

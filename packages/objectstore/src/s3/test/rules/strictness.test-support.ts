@@ -55,8 +55,8 @@ export function describeStrictness(store: TestStore): void {
         [200, `PUT ${b}?versioning`, versioning('Enabled')],
         [200, `POST ${b}?delete`, x('Delete', x('Object', x('Key', 'k'), x('VersionId', 'null')))],
       ] as const) {
-        for (const slip of slipsOf(body))
-          await alice.expect('400 MalformedXML', line, { body: slip });
+        const refusal = line.endsWith('?acl') ? '400 MalformedACLError' : '400 MalformedXML';
+        for (const slip of slipsOf(body)) await alice.expect(refusal, line, { body: slip });
         await alice.expect(status, line, { body });
       }
     });
@@ -231,6 +231,8 @@ export function describeStrictness(store: TestStore): void {
       await alice.expect('404 OwnershipControlsNotFoundError', `GET ${b}?ownershipControls`);
       const headers = { 'x-amz-object-ownership': 'Nonsense' };
       await alice.expect('400 InvalidArgument', `PUT ${b}-new`, { headers });
+      const body = text.replace('BucketOwnerPreferred', 'Nonsense');
+      await alice.expect('400 MalformedXML', `PUT ${b}?ownershipControls`, { body });
     });
 
     it('S3-33: answers a suffix range of an empty object with all of it', async () => {

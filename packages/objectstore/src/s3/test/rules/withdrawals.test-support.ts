@@ -88,6 +88,8 @@ export function describeWithdrawals(store: TestStore): void {
         await bob.expect(DENIED, `PUT ${b}/k?acl`, { body: open!.text });
         await bob.put(`${b}/k?acl`, closed!.text);
       }
+      const both = { body: closed!.text, headers: PUBLIC };
+      await alice.expect('400 UnexpectedContent', `PUT ${b}/k?acl`, both);
     });
 
     it('S3-75a: gives a writer by policy no further right, unless it owns objects', async () => {
@@ -115,6 +117,17 @@ export function describeWithdrawals(store: TestStore): void {
       const headers = { ...PUBLIC, 'x-amz-tagging': 'a=b' };
       await new HttpClient(open.port).put(`${b}/k`, '', headers);
       await anonymous.get(`${b}/k`);
+      for (const allowAnonymousWrites of [false, true]) {
+        const question = { action: 's3:PutObject', bucket: b.slice(1), key: 'k' };
+        const { isAllowed, assumptions } = await admin.explain({
+          ...question,
+          allowAnonymousWrites,
+        });
+        assert.deepEqual(
+          [isAllowed, assumptions.length],
+          allowAnonymousWrites ? [true, 0] : [false, 1],
+        );
+      }
       await alice.put(`${b}?acl`, '', { 'x-amz-acl': 'private' });
       await setPolicy(b, statement('Allow', 's3:PutObject', b, { Principal: '*' }));
       await new HttpClient(open.port).expect(DENIED, `PUT ${b}/k`, { headers: PUBLIC });
