@@ -10,6 +10,7 @@ import { CURRENT } from '../../rpc/api/om-api.js';
 import { deriveArgon2Key } from '../admin/argon2.js';
 import { decryptPayload, PayloadCipher } from '../admin/payload-cipher.js';
 import { ADMIN_ROUTES } from '../admin/routes.js';
+import { createSession } from '../auth/sessions.js';
 import { HttpClient, outcome } from './http-client.test-support.js';
 import { startTestStore } from './store.test-support.js';
 
@@ -195,6 +196,18 @@ test('a service account keeps its limits until a request removes them (S3-91)', 
     '403 AccessDenied',
   );
   assert.equal(await call(owner, 'DELETE delete-service-account?accessKey=svc'), '204');
+});
+
+test("a session cannot outlast itself by its user's own calls (S3-91)", async () => {
+  await userWith('brief', statement('Allow', 's3:*'));
+  const lasting = { expiresMs: Date.now() + 3_600_000 };
+  const { id, secret, token } = createSession(await admin.getAccessKey('brief'), lasting, random);
+  const options = { headers: { 'x-amz-security-token': token } };
+  const session = clientOf(id, secret);
+  await session.expect(200, 'GET /', options);
+  for (const path of ['add-service-account', 'add-user?accessKey=brief']) {
+    assert.equal((await session.send('PUT', `/minio/admin/v3/${path}`, options)).status, 403);
+  }
 });
 
 test('a declared key stays as mc admin has left it, with a warning', async () => {
