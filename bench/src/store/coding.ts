@@ -17,7 +17,8 @@ const SYSTEMS: readonly System[] = [
   {
     id: 'kontiki',
     name: 'Kontiki',
-    start: (options, use) => withKontiki(options, { redundancy, disks: WIDTH }, use),
+    start: (options, use) =>
+      withKontiki(options, { redundancy, disks: WIDTH, hasMasterKey: true }, use),
   },
   { id: 'minio', name: 'MinIO', start: (options, use) => withMinio(options, use, WIDTH) },
 ];

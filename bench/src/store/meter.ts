@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { readProcessUsage } from 'kontiki/testing';
 import { resetPeakMemory } from '../memory.js';
 import { figure, printTable, quotient } from './markdown.js';
@@ -22,24 +23,46 @@ export function usageOf(pid: number): NonNullable<ReturnType<typeof readProcessU
   throw new Error(`cannot read /proc/${pid}: the process has exited, or this is not Linux`);
 }
 
-/** Runs `action`, and adds to its result what each role used meanwhile. */
+export interface ProcessTime {
+  readonly cpuSeconds: number;
+  readonly mainThreadSeconds: number;
+}
+
+/** Linux counts in hundredths of a second here, on every processor that Node supports. */
+function mainThreadSecondsOf(pid: number): number {
+  const stat = readFileSync(`/proc/${pid}/task/${pid}/stat`, 'latin1');
+  const [user, system] = stat
+    .slice(stat.lastIndexOf(')') + 2)
+    .split(' ')
+    .slice(11, 13);
+  return (Number(user) + Number(system)) / 100;
+}
+
+/** Runs `action`, and adds to its result what each role, and each process, used meanwhile. */
 export async function metered<T extends object>(
   processes: readonly RoleProcess[],
   action: () => Promise<T>,
-): Promise<T & { readonly usage: Usage }> {
+): Promise<T & { readonly usage: Usage; readonly times: readonly ProcessTime[] }> {
   for (const { pid } of processes) resetPeakMemory(pid);
-  const started = processes.map((one) => ({ ...one, before: usageOf(one.pid).cpuSeconds }));
+  const started = processes.map((one) => ({
+    ...one,
+    before: usageOf(one.pid).cpuSeconds,
+    mainBefore: mainThreadSecondsOf(one.pid),
+  }));
   const result = await action();
   const usage = new Map<string, RoleUsage>();
-  for (const { role, pid, before } of started) {
+  const times: ProcessTime[] = [];
+  for (const { role, pid, before, mainBefore } of started) {
     const now = usageOf(pid);
+    const mainThreadSeconds = mainThreadSecondsOf(pid) - mainBefore;
+    times.push({ cpuSeconds: now.cpuSeconds - before, mainThreadSeconds });
     const { cpuSeconds = 0, peakBytes = 0 } = usage.get(role) ?? {};
     usage.set(role, {
       cpuSeconds: cpuSeconds + now.cpuSeconds - before,
       peakBytes: Math.max(peakBytes, now.peakMemoryBytes),
     });
   }
-  return { ...result, usage };
+  return { ...result, usage, times };
 }
 
 export interface UsageRow {

@@ -19,7 +19,8 @@ Options of upload, dfsio, keys, s3, coding, node, million and slow (several may 
                       (all but garage, which adds four minutes)
   --nodes LIST        s3: 1, beside MinIO; 3, beside SeaweedFS and Garage; coding: likewise (1,3)
   --rows NAMES        s3: of put-N and get-N (the SDK, with N KiB), put, get and sse (all sizes),
-                      puts, latency, gets, list, ranges and multipart (all)
+                      puts, latency, gets, list, ranges, multipart, sse-ranges and
+                      sse-multipart (all)
   --size SIZE         of the file of upload and coding (1GB), and of the multipart object of s3
                       and coding (256MiB) and of node (512MiB)
   --files N           dfsio: files, all in parallel (8)
@@ -29,6 +30,7 @@ Options of upload, dfsio, keys, s3, coding, node, million and slow (several may 
   --all-rows          also the rows that no target needs, with --connections 1,2,4 --compose off,on
   --seconds N         of each timed measurement, and of its warm-up (8); 2.5 times that for Ozone;
                       s3 measures a row for half of it, after a quarter of warm-up
+  --warm-turns N      s3 and coding: repeats a row's warm-up, so that V8 has compiled more (1)
   --in-flight N       small requests at a time (32)
   --keys N            million: the final number of keys (1000000); s3: keys to list (3000)
   --replicas N        1 to 3; Ozone has 1 or 3 (3)
@@ -56,6 +58,7 @@ export interface StoreOptions {
   readonly compose: readonly boolean[];
   readonly allRows: boolean;
   readonly seconds: number;
+  readonly warmTurns: number;
   readonly inFlight: number;
   readonly millionKeys: number;
   readonly listedKeys: number;
@@ -106,6 +109,7 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
       ...{ connections: optional, compose: optional, seconds: text('8') },
       ...{ 'in-flight': text('32'), replicas: text('3'), datanodes: optional },
       ...{ tls: flag, 'separate-roles': flag, 'all-rows': flag },
+      'warm-turns': text('1'),
       set: { type: 'string', multiple: true, default: [] },
     },
   });
@@ -128,6 +132,7 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
     compose: among('--compose', compose.split(','), ['off', 'on']).map((is) => is === 'on'),
     allRows,
     seconds: whole('seconds', values.seconds, 1, 600),
+    warmTurns: whole('warm-turns', values['warm-turns'], 1, 100),
     inFlight: whole('in-flight', values['in-flight'], 1, 1024),
     millionKeys: whole('keys', values.keys ?? '1000000', 10, 100_000_000),
     listedKeys: whole('keys', values.keys ?? '3000', 10, 100_000_000),

@@ -18,7 +18,7 @@ export interface S3Row {
   readonly title: string;
   /** The sizes of cluster at which it runs. */
   readonly nodes: readonly number[];
-  /** The same workload without encryption, with which it is compared instead of other systems. */
+  /** The same workload without encryption, with which it is also compared. */
   readonly plain?: string;
   prepare?(clients: Clients): Promise<unknown>;
   /** `prefix` is new in each call. */
@@ -29,6 +29,7 @@ export interface S3Row {
 const SDK_SIZES_KIB = [4, 64, 300, 1024, 4096];
 const SDK_IN_FLIGHT = 8;
 const SDK_READ_KEYS = 64;
+const RANGED_BYTES = 8 * PART_BYTES;
 
 const megabytesPerSecond = ({ bytes = 0, seconds }: Sample): number => bytes / 1e6 / seconds;
 
@@ -71,8 +72,22 @@ function multipart({ multipartBytes: bytes }: StoreOptions, isEncrypted: boolean
   };
 }
 
+function ranges(isEncrypted: boolean): S3Row {
+  const name = isEncrypted ? 'sse-ranges' : 'ranges';
+  return {
+    name,
+    title: `ranged GET${isEncrypted ? ' with SSE-S3' : ''}, MB/s`,
+    nodes: isEncrypted ? [1] : [1, 3],
+    ...(isEncrypted && { plain: 'ranges' }),
+    prepare: ({ lean }) => lean.putMultipart(name, RANGED_BYTES, isEncrypted),
+    run: ({ lean }, _, seconds) =>
+      lean.getRanges(name, RANGED_BYTES, { inFlight: PARTS_IN_FLIGHT, seconds }),
+    figureOf: megabytesPerSecond,
+  };
+}
+
 function leanRows({ inFlight, listedKeys: keys }: StoreOptions): S3Row[] {
-  const [nodes, rangedBytes] = [[1, 3], 8 * PART_BYTES];
+  const nodes = [1, 3];
   return [
     {
       ...{ name: 'puts', title: `4 KiB PUT/s, ${inFlight} in flight`, nodes, figureOf: perSecond },
@@ -94,12 +109,8 @@ function leanRows({ inFlight, listedKeys: keys }: StoreOptions): S3Row[] {
       run: ({ lean }, _, seconds) => lean.list('list', keys, { inFlight: 1, seconds }),
       figureOf: (sample) => perSecond(sample) * keys,
     },
-    {
-      ...{ name: 'ranges', title: 'ranged GET, MB/s', nodes, figureOf: megabytesPerSecond },
-      prepare: ({ lean }) => lean.putMultipart('ranges', rangedBytes),
-      run: ({ lean }, _, seconds) =>
-        lean.getRanges('ranges', rangedBytes, { inFlight: PARTS_IN_FLIGHT, seconds }),
-    },
+    ranges(false),
+    ranges(true),
   ];
 }
 

@@ -55,6 +55,7 @@ export function withMinio(options: StoreOptions, action: Action, drives = 1): Pr
     const environment = [
       ...['MINIO_UPDATE=off', 'MINIO_CALLHOME_ENABLE=off', 'MINIO_BROWSER=off'],
       ...[`MINIO_ROOT_USER=${s3.id}`, `MINIO_ROOT_PASSWORD=${s3.secret}`, `HOME=${directory}`],
+      `MINIO_KMS_SECRET_KEY=bench:${randomBytes(32).toString('base64')}`,
       // Otherwise it refuses several drives on the file system of the root directory.
       ...(drives > 1 ? ['MINIO_CI_CD=1'] : []),
     ];

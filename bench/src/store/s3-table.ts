@@ -3,8 +3,9 @@
  * that a change in the machine's speed hits all alike.
  */
 import { type Failures, figure, printTable, quotient } from './markdown.js';
-import { metered, printUsage, type RoleUsage, type UsageRow } from './meter.js';
+import { metered, type ProcessTime, printUsage, type RoleUsage, type UsageRow } from './meter.js';
 import type { StoreOptions, SystemName } from './options.js';
+import { type CpuSample, cpuCells, cpuHead } from './s3-cpu.js';
 import { S3Load } from './s3-load.js';
 import type { Clients, S3Row, Sample } from './s3-rows.js';
 import { SdkLoad } from './s3-sdk-load.js';
@@ -26,19 +27,28 @@ export interface S3Table {
   readonly copies: number;
 }
 
-/** The measurements of a row, after one turn of warm-up. */
+/** The measurements of a row, after its warm-up. */
 const TURNS = 4;
 /** The first row. Up to its end all objects have 4 KiB, and show the use of the disk. */
 const DISK_ROW = 'puts';
 
 /** The turns of one row on one system, added up. */
-class Total {
+class Total implements CpuSample {
+  servers: readonly ProcessTime[] = [];
   seconds = 0;
   bytes = 0;
   taskSeconds: readonly number[] = [];
   readonly usage = new Map<string, RoleUsage>();
 
-  add(sample: Sample & Pick<UsageRow, 'usage'>): void {
+  get requests(): number {
+    return this.taskSeconds.length;
+  }
+
+  add(sample: Sample & Pick<UsageRow, 'usage'>, servers: readonly ProcessTime[]): void {
+    this.servers = servers.map(({ cpuSeconds, mainThreadSeconds }, n) => ({
+      cpuSeconds: cpuSeconds + (this.servers[n]?.cpuSeconds ?? 0),
+      mainThreadSeconds: mainThreadSeconds + (this.servers[n]?.mainThreadSeconds ?? 0),
+    }));
     this.seconds += sample.seconds;
     this.bytes += sample.bytes ?? 0;
     this.taskSeconds = this.taskSeconds.concat(sample.taskSeconds);
@@ -49,12 +59,6 @@ class Total {
         peakBytes: Math.max(peakBytes, used.peakBytes),
       });
     }
-  }
-
-  get serverSecondsPerGigabyte(): number | undefined {
-    const servers = [...this.usage].filter(([role]) => role !== 'client');
-    const seconds = servers.reduce((sum, [, { cpuSeconds }]) => sum + cpuSeconds, 0);
-    return quotient(seconds * 1e9, this.bytes);
   }
 }
 
@@ -103,15 +107,18 @@ class Contender {
     if (isWarmUp) return;
     const total = this.totals.get(row.name) ?? new Total();
     this.totals.set(row.name, total);
-    total.add(sample);
+    total.add(sample, sample.times.slice(0, processes.length));
   }
 }
 
-async function measure(row: S3Row, all: readonly Contender[], seconds: number): Promise<void> {
-  const contenders = all.filter(({ system }) => row.plain === undefined || system.id === 'kontiki');
+async function measure(
+  row: S3Row,
+  contenders: readonly Contender[],
+  { seconds, warmTurns }: StoreOptions,
+): Promise<void> {
   for (const one of contenders) {
     await row.prepare?.(one.clients);
-    await one.takeTurn(row, seconds / 4, true);
+    for (let turn = 0; turn < warmTurns; turn++) await one.takeTurn(row, seconds / 4, true);
   }
   for (let turn = 0; turn < TURNS; turn++) {
     // The client is still getting faster, which would favor the system that always comes last.
@@ -155,10 +162,6 @@ function printFigures(heading: string, rows: readonly S3Row[], all: readonly Con
     if (row.plain !== undefined) {
       const share = (one: Contender) => quotient(figureOf(one), figureOf(one, row.plain));
       found.push(line('divided by the same without', share));
-    } else if (row.name === 'multipart') {
-      found.push(
-        line('its CPU, s/GB', (one) => one.totals.get(row.name)?.serverSecondsPerGigabyte),
-      );
     } else if (row.name === DISK_ROW) {
       found.push(line('disk per object, all nodes, KiB', (one) => one.kibibytesPerObject));
     }
@@ -171,6 +174,24 @@ function printFigures(heading: string, rows: readonly S3Row[], all: readonly Con
   printTable(
     `${heading} Parts and ranges have 16 MiB, with 4 in flight.`,
     ['S3 workload', ...head],
+    lines,
+  );
+}
+
+function printCpu(rows: readonly S3Row[], all: readonly Contender[]): void {
+  const own = all.find(({ system }) => system.id === 'kontiki');
+  if (own === undefined) return;
+  const others = all.filter((one) => one !== own);
+  const lines = rows.flatMap(({ name }) => {
+    const total = own.totals.get(name);
+    const theirs = others.map(({ totals }) => totals.get(name));
+    return total === undefined ? [] : [[name, ...cpuCells(total, theirs)]];
+  });
+  const names = others.map(({ system }) => system.name);
+  printTable(
+    'CPU time of the servers. The ceiling is the rate at which the busiest main thread would ' +
+      'have no time left, however many cores there are. It is calculated, not measured.',
+    ['row', ...cpuHead(names, own.service.processes.length > 1)],
     lines,
   );
 }
@@ -198,14 +219,15 @@ export async function runS3Table(
   if (rows.length === 0 || systems.length === 0) return;
   const contenders: Contender[] = [];
   await failures.attempt(name, () => {
-    const uploads = 2 * (TURNS + 1) * systems.length;
+    const uploads = 2 * (TURNS + options.warmTurns) * systems.length;
     requireFreeSpace(options.directory, uploads * copies * options.multipartBytes);
     return withAll(systems, options, contenders, async () => {
       for (const row of rows) {
-        await failures.attempt(row.name, () => measure(row, contenders, options.seconds));
+        await failures.attempt(row.name, () => measure(row, contenders, options));
       }
     });
   });
   printFigures(heading, rows, contenders);
+  printCpu(rows, contenders);
   printUsage(usageRowsOf(rows, contenders));
 }

@@ -5,6 +5,7 @@ import { runLoop } from './loop.js';
 import { extreme, figure, quotient, verdict } from './markdown.js';
 import { parseStoreOptions } from './options.js';
 import { ReplyParser } from './reply-parser.js';
+import { cpuCells } from './s3-cpu.js';
 import { s3RowsOf } from './s3-rows.js';
 import { dfsioFigures } from './transfer-report.js';
 import { nameOf, planRuns } from './transfer-runs.js';
@@ -39,6 +40,20 @@ test('selects S3 rows by name, with those that they are compared with', () => {
   assert.deepEqual(names('latency,sse-4,get-4'), ['put-4', 'sse-4', 'get-4', 'latency']);
   assert.deepEqual(names('put'), ['put-4', 'put-64', 'put-300', 'put-1024', 'put-4096']);
   assert.throws(() => names('put-5'), /not put-5/);
+});
+
+test("derives the ratio, the main thread's share and the ceiling from CPU time", () => {
+  const first = { cpuSeconds: 4, mainThreadSeconds: 1 };
+  const follower = { cpuSeconds: 2.5, mainThreadSeconds: 2 };
+  const other = { servers: [{ cpuSeconds: 8, mainThreadSeconds: 0 }], bytes: 1e9, requests: 9 };
+  assert.equal(
+    cpuCells({ servers: [first], bytes: 2e9, requests: 9 }, [other]).join('; '),
+    '2.00 s/GB; 8.00 s/GB; 0.25; 25.0 %; 2,000 MB/s',
+  );
+  assert.equal(
+    cpuCells({ servers: [first, follower], bytes: 0, requests: 1000 }, [undefined]).join('; '),
+    '6.50 ms; –; –; 25.0 %; 80.0 %; 500 requests/s',
+  );
 });
 
 test('prints a dash for a figure that cannot be computed', () => {
