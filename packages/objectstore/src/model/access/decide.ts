@@ -109,7 +109,8 @@ function withinBudget<Result>(request: AccessRequest, decide: (question: Questio
     if (left < 0) throw new TooCostly();
   };
   try {
-    return decide({ ...request, spend });
+    // A spread with a further field would give each question a hidden class of its own.
+    return decide(Object.assign({}, request, { spend }));
   } catch (error) {
     if (error instanceof TooCostly) return TOO_COSTLY;
     throw error;

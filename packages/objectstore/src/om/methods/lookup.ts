@@ -101,8 +101,9 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
           const values = row.values && { values: row.values };
           return { ...result, upload: { ...row.info, ...cipher, ...values } };
         }
+        // A spread with a further field would give each result a hidden class of its own.
         const withKey = (found: FoundKey | undefined) =>
-          found ? { ...result, key: found } : result;
+          found ? Object.assign(result, { key: found }) : result;
         const found = findObject(reader, keyring, bucket, { key, args });
         return found instanceof Promise ? found.then(withKey) : withKey(found);
       },

@@ -147,7 +147,7 @@ function ownInfo(reader: Reader, row: Bucket & Caller): BucketInfo {
     ...bucket
   } = row;
   const { bytes, keys } = usageOf(reader, bucket.id);
-  return { ...bucket, usedBytes: bytes, keyCount: keys };
+  return Object.assign(bucket, { usedBytes: bytes, keyCount: keys });
 }
 
 export function usageOf(reader: Pick<Reader, 'get'>, id: number): Usage {

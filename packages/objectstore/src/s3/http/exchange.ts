@@ -157,7 +157,7 @@ export class Exchange {
   /** Writes the head. `Content-Length` comes last: Node alters a Content-Disposition after it. */
   begin(status: number, headers: readonly string[], length: number | undefined): void {
     if (status < 400) this.#sendContinue();
-    const all = this.commonHeaders.concat(headers);
+    const all = [...this.commonHeaders, ...headers];
     if (!this.message.complete && !this.#canSkipBody()) this.#mustClose = true;
     if (this.#mustClose || this.#context.isClosing()) all.push('Connection', 'close');
     if (length !== undefined) all.push('Content-Length', String(length));
