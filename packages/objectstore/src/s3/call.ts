@@ -30,7 +30,7 @@ import type { InlineCommits } from './inline-commits.js';
 import type { S3Settings } from './settings.js';
 
 type Slots = Pick<Semaphore, 'acquire' | 'release'>;
-type Places = Pick<Semaphore, 'tryAcquire' | 'release'>;
+type Places = Pick<Semaphore, 'tryAcquire' | 'release' | 'used'>;
 
 /** So little memory that the limit on requests bounds it. */
 export const TINY_BODY_BYTES = 16 * 1024;

@@ -1,3 +1,4 @@
+import { loanOf } from 'kontiki/internal';
 import { RunningChecksums } from '../../model/checksums.js';
 
 /** The source has ended with fewer bytes than were announced. */
@@ -35,6 +36,23 @@ export class ArrivingBlock {
         this.#wake = resolve;
       });
     }
+  }
+
+  /**
+   * These bytes without a copy, if one lent part has them all. The caller releases their loan.
+   * Other parts belong to the writer again when its write fails, while a connection may still hold
+   * them.
+   */
+  borrow(start: number, length: number): Uint8Array | undefined {
+    let skip = start;
+    for (const part of this.#parts) {
+      if (skip < part.length) {
+        const loan = skip + length <= part.length ? loanOf(part)?.retain() : undefined;
+        return loan && part.subarray(skip, skip + length);
+      }
+      skip -= part.length;
+    }
+    return undefined;
   }
 
   /** Fills `target` with the bytes from `start` on, which have arrived. */

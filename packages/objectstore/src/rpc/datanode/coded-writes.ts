@@ -110,7 +110,8 @@ function dataSegment(write: CodedWrite, piece: number, offset: number): Segment 
   const size = Math.max(0, Math.min(SEGMENT_BYTES, left));
   // Cells are multiples of what a checksum covers, so the block's checksums serve its pieces.
   const chunk = size === 0 ? undefined : data.checksums.chunk(start, size);
-  return { bytes: data.copy(start, allocate(write, size)), chunk: chunk && { ...chunk, offset } };
+  const bytes = data.borrow(start, size) ?? data.copy(start, allocate(write, size));
+  return { bytes, chunk: chunk && { ...chunk, offset } };
 }
 
 /** The range of each piece that begins at `offset`. */

@@ -57,8 +57,8 @@ type Order = 'in order' | 'alone';
 
 /** Larger packets save little more, and a server holds one for each connection. */
 const PACKET_BYTES = 2 * 1024 * 1024;
-/** The least that bypasses the page cache, and the size of the buffers of an S3 upload. */
-const LOCAL_WRITE_BYTES = 512 * 1024;
+/** A multiple of the buffers of an S3 upload. Each write costs two switches between threads. */
+const LOCAL_WRITE_BYTES = 2 * 1024 * 1024;
 const POOLED_BYTES = 32 * 1024;
 const WRITE_CHUNK_BYTES = 1024 * 1024;
 /** WriteChunk requests of one block in flight. */

@@ -54,9 +54,12 @@ test('a body that is refused yields no last slab, and keeps no buffer', async (t
   const refusal = new Error('another digest');
   await assert.rejects(async () => {
     using hashes = new BodyHashes(services, ['MD5']);
-    const slabs = hashes.pass(sourceOf(BODY, 65_536), ['MD5'], ({ MD5 }) => {
-      assert.equal(MD5?.toString('hex'), hash('md5', BODY));
-      throw refusal;
+    const slabs = hashes.pass(sourceOf(BODY, 65_536), {
+      verified: ['MD5'],
+      verify({ MD5 }) {
+        assert.equal(MD5?.toString('hex'), hash('md5', BODY));
+        throw refusal;
+      },
     });
     for await (const slab of slabs) lengths.push(slab.length);
   }, refusal);

@@ -5,7 +5,7 @@ import { createDigester, type Digester, type DigestName, type Digests } from './
 import { flowOf, type Source } from './flow.js';
 import type { Md5Job, Md5Lanes } from './md5-lanes.js';
 
-/** A slab takes up to 10 ms to hash and encrypt. */
+/** Each MiB takes up to 10 ms to hash and encrypt. */
 const SLABS_PER_TICK = 4;
 
 /**
@@ -43,6 +43,14 @@ export interface HashServices {
   readonly slabPermits: Pick<SlabPermits, 'acquire'>;
 }
 
+export interface PassOptions {
+  /** A multiple of `SLAB_BYTES`, which is the default. */
+  readonly slabBytes?: number;
+  /** The digests that `verify` needs. */
+  readonly verified?: readonly DigestName[];
+  readonly verify?: (digests: Digests) => void;
+}
+
 /** The digests of one body. */
 export class BodyHashes {
   readonly #services: HashServices;
@@ -57,12 +65,11 @@ export class BodyHashes {
 
   /**
    * Yields the source in slabs, each of which is lent until the next is asked for. It ends only
-   * after `verify` has accepted the digests in `verified`, and before that yields only full slabs.
+   * after `verify` has returned, and before that yields only full slabs.
    */
   async *pass(
     source: Source,
-    verified: readonly DigestName[] = [],
-    verify?: (digests: Digests) => void,
+    { slabBytes, verified = [], verify }: PassOptions = {},
   ): AsyncGenerator<Uint8Array, void> {
     const { md5, slabPermits } = this.#services;
     const digesters = new Map<DigestName, Digester>();
@@ -74,7 +81,7 @@ export class BodyHashes {
       for (const digester of digesters.values()) digester.update(slab);
       this.#md5?.update(slab);
     };
-    using slabs = new Slabs(this.#services.slabs);
+    using slabs = new Slabs(this.#services.slabs, slabBytes);
     const take = (bytes: Uint8Array): boolean => {
       slabs.add(bytes);
       return slabs.peek() === undefined;

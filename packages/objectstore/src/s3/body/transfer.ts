@@ -2,11 +2,12 @@
 import { createHmac } from 'node:crypto';
 import type { ByteSource, WriteDataOptions } from '../../client/data/data-access.js';
 import { encrypt } from '../../client/data/encryption.js';
+import { SLAB_BYTES } from '../../client/data/slabs.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
 import { storedSizeOf } from '../../model/segments.js';
 import type { WrittenData } from '../../rpc/api/om-api.js';
-import { type BucketCall, type Call, hold, TINY_BODY_BYTES } from '../call.js';
+import { type BucketCall, type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
 import { S3Error } from '../errors.js';
 import { countOf } from '../http/request.js';
 import { inlineDataOf } from '../inline-commits.js';
@@ -50,6 +51,7 @@ export interface StoreOptions {
 
 /** What a slow upload hands on at a time, as one block. It is a multiple of every buffer's size. */
 const BURST_BYTES = 4 * 1024 * 1024;
+const FEW_TRANSFERS = 16;
 
 /**
  * Stores and verifies the payload, and only then calls `commit`. After any failure its blocks are
@@ -87,9 +89,13 @@ export async function store<Result>(
   } else {
     using hashes = new BodyHashes(services, names);
     const sizeOf = encryption ? storedSizeOf : (bytes: number): number => bytes;
+    const verified = payload.digestNames;
     const verify = (found: Digests): void => payload.verify(found);
     data = await writeLarge(call, payload, sizeOf, (source, options) =>
-      write(hashes.pass(source, payload.digestNames, verify), options),
+      write(
+        hashes.pass(source, { slabBytes: slabBytesOf(services, options), verified, verify }),
+        options,
+      ),
     );
     digests = await hashes.digests();
   }
@@ -107,6 +113,16 @@ export async function store<Result>(
     services.data.discard(data);
     throw error;
   }
+}
+
+/**
+ * Larger slabs halve the steps of a long body, and are what a coded write sends at a time, so that
+ * it needs no copy. Many such bodies would hold too much memory in slabs that are still filling.
+ */
+function slabBytesOf({ transfers }: Services, { expectedBytes = 0 }: WriteDataOptions): number {
+  return expectedBytes >= BURST_BYTES && transfers.used <= FEW_TRANSFERS
+    ? 2 * SLAB_BYTES
+    : SLAB_BYTES;
 }
 
 type Write<Bytes = ByteSource> = (source: Bytes, options: WriteDataOptions) => Promise<WrittenData>;

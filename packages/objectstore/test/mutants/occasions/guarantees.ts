@@ -17,7 +17,7 @@ export const GUARANTEE_OCCASIONS: readonly Occasion[] = [
   },
   { title: /^rule guarantee, counted replicas/, faults: [], afterMs: 8000, shape: CODED },
   {
-    title: /^rule guarantee, (verified reads|reported losses)/,
+    title: /^rule guarantee, (verified reads|reported losses|right bytes: a gateway)/,
     faults: thrice('flipped bit in a block'),
     shape: { ...ONE, operations: ['put', 'get'], scrubIntervalMs: 600_000 },
   },
