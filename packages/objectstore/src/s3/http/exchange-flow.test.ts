@@ -71,13 +71,11 @@ test('a flow times out exactly one idle limit after the last 16 KiB', async () =
     .catch((error) => {
       code = error.code;
     });
-  for (let n = 0; n < 3; n++) {
+  for (const kib of [16, 16, 16, 1]) {
     await put.passTime(IDLE_MS - 1);
-    await put.send(16 * KIB);
+    assert.equal(code, undefined);
+    await put.send(kib * KIB);
   }
-  await put.passTime(IDLE_MS - 1);
-  await put.send(KIB);
-  assert.equal(code, undefined);
   await put.passTime(1);
   assert.equal(code, 'RequestTimeout');
 });
