@@ -13,7 +13,13 @@ const FORMAT_VERSION = 1;
 const IDENTITY_FILE = 'disk.json';
 export const LOCK_FILE = 'in_use.lock';
 /** What a disk may hold before it is formatted. A node without `--dir` begins in `metadata`. */
-const LEFTOVERS = new Set(['lost+found', `${IDENTITY_FILE}.new`, LOCK_FILE, 'metadata']);
+const LEFTOVERS = new Set([
+  'lost+found',
+  `${IDENTITY_FILE}.new`,
+  'mark.new',
+  LOCK_FILE,
+  'metadata',
+]);
 
 /** A node cannot tell what a disk that it cannot open has, so it never advises to empty one. */
 const KEEP_IT =

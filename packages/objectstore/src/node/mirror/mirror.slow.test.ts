@@ -68,6 +68,24 @@ test('a node starts whatever has happened to its directory, and fills that again
   await bed.until('no finding', async () => (await bed.codes()).length === 0);
 });
 
+test('the number of copies follows a later policy, before any object is written', async () => {
+  await using bed = await nodeOnDrives(FOUR, {});
+  await bed.start();
+  for (const [policy, copies] of [
+    ['rs-3-1', 2],
+    ['rs-2-2', 3],
+  ] as const) {
+    await bed.store.admin.setRedundancy(policy);
+    await bed.until(`${copies} copies`, async () => {
+      const { nodes = [] } = await bed.store.admin.status();
+      return nodes[0]?.metadata?.paths.length === copies;
+    });
+  }
+  await bed.stop();
+  await bed.start();
+  assert.equal((await bed.copies()).length, 3);
+});
+
 test('an outdated copy does not start the node while the current ones are away', async () => {
   await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-3-1' });
   const move = (names: readonly string[], from: string, to: string) => {
