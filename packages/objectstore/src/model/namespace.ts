@@ -12,7 +12,12 @@ export const STORAGE_CLASS = 'x-amz-storage-class';
 
 /** Whether any version could have this id. */
 export function isVersionId(text: string): boolean {
-  return text === NULL_VERSION || /^[01][0-9a-f]{13}$/.test(text);
+  return text === NULL_VERSION || /^[01][0-9a-f]{13}$/.test(text) || isImportedVersionId(text);
+}
+
+/** A version that was imported keeps the UUID that it had. */
+export function isImportedVersionId(text: string): boolean {
+  return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(text);
 }
 
 /** Names and values that users choose. Not an object, where `__proto__` would be special. */

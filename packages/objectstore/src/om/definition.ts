@@ -16,6 +16,7 @@ import { deletionCommand } from './methods/deletion.js';
 import { directoryCommands, directoryQueries } from './methods/directories.js';
 import { eventCommands, eventQueries } from './methods/events.js';
 import { groupCommands, identityQueries, policyCommands } from './methods/identities.js';
+import { importCommands, importQueries } from './methods/imports.js';
 import { inlineCommands } from './methods/inline.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
 import { keyCommands } from './methods/keys.js';
@@ -82,6 +83,7 @@ export function omDefinition(
       ...recoveryCommands,
       ...propertyCommands,
       ...linkCommands,
+      ...importCommands,
       ...aclCommands,
       ...syncCommands(settings),
       ...snapshotCommands,
@@ -94,6 +96,7 @@ export function omDefinition(
       ...lookupQueries(keyring),
       ...eventQueries,
       ...listingQueries,
+      ...importQueries,
       ...directoryQueries,
       ...multipartQueries,
       ...accessKeyQueries,

@@ -21,6 +21,7 @@ import {
 import { addGarbage } from '../state/content.js';
 import { addCount, admit, nextId } from '../state/counters.js';
 import { hasChildren } from '../state/entries.js';
+import { checkNotImporting } from '../state/imports.js';
 import { checkName, MAX_PREFIX_ACLS } from '../state/limits.js';
 import { brokenLink } from '../state/links.js';
 import { RESTORED } from '../state/snapshot-tables.js';
@@ -186,6 +187,7 @@ export async function admitBucket(
       details: { owner: existing.owner, ...(existing.source && { isLink: true }) },
     });
   }
+  checkNotImporting(tx, volume, name);
   if (level >= 2) await checkBucketQuota(tx, parent);
   admit(tx, 'buckets');
   return { id: nextId(tx), volumeId: parent.id };

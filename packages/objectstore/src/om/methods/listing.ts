@@ -3,11 +3,12 @@
 import { endOfPrefix, numberKey, textKey, textOfKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
-import { NULL_VERSION } from '../../model/namespace.js';
+import { isImportedVersionId, NULL_VERSION } from '../../model/namespace.js';
 import type { ListArgs, Listing } from '../../rpc/api/om-api.js';
 import { listThrough } from '../snapshots/paths.js';
 import { requireBucket } from '../state/buckets.js';
 import { findSlot } from '../state/entries.js';
+import { requireBucketOrImport } from '../state/imports.js';
 import { summaryOf } from '../state/key-rows.js';
 import { quoted } from '../state/limits.js';
 import { groupSource, keySource, type Source, versionSource } from '../state/sources.js';
@@ -23,7 +24,8 @@ export const listingQueries: SomeQueries<'listKeys' | 'listVersions' | 'listMult
   },
   listVersions: {
     parse: fields({ ...listArgs, afterVersionId: optionalName }),
-    run: (reader, args) => listThrough(reader, requireBucket(reader, args), args, listVersions),
+    run: (reader, args) =>
+      listThrough(reader, requireBucketOrImport(reader, args), args, listVersions),
   },
   listMultipartUploads: {
     parse: fields({ ...listArgs, afterUploadId: optionalName }),
@@ -80,6 +82,8 @@ function positionOf(reader: Reader, bucket: Bucket, key: string, versionId?: str
   if (!versionId || slot === undefined) return 0;
   const id = idOfVersion(reader, slot, versionId);
   if (id !== undefined || versionId === NULL_VERSION) return id ?? 0;
+  // All versions that the key had then are gone.
+  if (bucket.hasImportedIds && isImportedVersionId(versionId)) return 0;
   const message = `${quoted(versionId)} is not a version id: use one from the previous page`;
   throw new StoreError('InvalidArgument', message);
 }

@@ -13,6 +13,7 @@ import { addGarbage, releaseContent } from '../state/content.js';
 import { admit, nextId } from '../state/counters.js';
 import { checkedSlot, notAFile } from '../state/entries.js';
 import { collect } from '../state/garbage.js';
+import { requireBucketOrImport } from '../state/imports.js';
 import { blockRefsOf, opaqueEtag } from '../state/key-rows.js';
 import type { Keyring } from '../state/keyring.js';
 import { MAX_PARTS } from '../state/limits.js';
@@ -52,7 +53,7 @@ export function startUploadCommand(
     conceal: concealCipher(keyring),
     apply(tx, args, { timeMs, level }) {
       const { key, owner, lock, cipher } = args;
-      const bucket = requireBucket(tx, args);
+      const bucket = requireBucketOrImport(tx, args);
       if (checkedSlot(tx, bucket, key)?.row?.kind === 'directory') throw notAFile(key);
       if (lock !== undefined) requireObjectLock(bucket);
       checkDefaultEncryption(bucket, cipher !== undefined);
@@ -85,7 +86,7 @@ export const multipartCommands: SomeCommands<'commitPart' | 'abortMultipartUploa
       const { partNumber, data, checksum } = args;
       const target = [args.volume, args.bucket, args.key, args.uploadId, partNumber];
       return commitData(tx, { data, target, timeMs, level }, (claim) => {
-        const bucket = requireBucket(tx, args);
+        const bucket = requireBucketOrImport(tx, args);
         const upload = requireUpload(tx, bucket, args);
         const etag = args.etag ?? opaqueEtag(nextId(tx));
         const { isEncrypted = false } = args;

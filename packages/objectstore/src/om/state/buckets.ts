@@ -144,6 +144,7 @@ function ownInfo(reader: Reader, row: Bucket & Caller): BucketInfo {
     prefixAcls,
     hasDirectoryDefaults,
     lastSnapshotId,
+    hasImportedIds,
     ...bucket
   } = row;
   const { bytes, keys } = usageOf(reader, bucket.id);

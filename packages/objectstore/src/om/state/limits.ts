@@ -11,6 +11,8 @@ export const MAX_BLOCKS_PER_KEY = 250_000;
 export const MAX_BLOCKS_PER_OPEN_KEY = 300_000;
 export const MAX_BLOCKS_PER_CALL = 1024;
 export const MAX_PARTS = 10_000;
+/** The versions of one key in an import. */
+export const MAX_IMPORTED_VERSIONS = 100_000;
 export const MAX_KEYS_PER_DELETE = 1000;
 export const MAX_PAGE_ITEMS = 1024;
 export const MAX_BLOCK_PAGE_ITEMS = 10_000;

@@ -23,6 +23,7 @@ import type {
 } from '../../model/namespace.js';
 import type { WriteIntent } from '../../rpc/api/om-api.js';
 import type { Cipher, Webhook } from '../../rpc/api/protection-api.js';
+import type { ImportRecord } from '../../rpc/om/imports.js';
 
 export const FORMAT_VERSION = 1;
 
@@ -59,6 +60,14 @@ export interface Bucket extends Omit<BucketInfo, 'usedBytes' | 'keyCount' | 'lin
   readonly hasDirectoryDefaults?: true;
   /** The id of its latest snapshot; 0 if all were deleted. Absent if it never had one. */
   readonly lastSnapshotId?: number;
+  /** It may have rows in `IMPORTED_IDS`. */
+  readonly hasImportedIds?: true;
+}
+
+export interface ImportRow {
+  readonly source: string;
+  readonly fingerprint: string;
+  readonly bucket: Bucket;
 }
 
 /** A bucket's time between two snapshots, named by the id of the earlier one, or else by 0. */
@@ -93,6 +102,8 @@ export interface KeyRow {
   readonly kind?: 'marker' | 'directory';
   /** Absent in the null version. */
   readonly hasVersionId?: true | undefined;
+  /** The version id that it had in another store, and has here too. From level 3. */
+  readonly importedId?: string | undefined;
   /** Present if it was changed after the write. */
   readonly modifiedMs?: number | undefined;
   /** The multipart upload that made it. */
@@ -250,6 +261,12 @@ export const HISTORY = table<KeyRow>('h');
  * version for as long as the key has others, so that a listing can continue after it.
  */
 export const NULL_VERSIONS = table<number>('null');
+/** By `groupKey` and `importedId`: the id of that version, which it outlives in the same way. */
+export const IMPORTED_IDS = table<number>('alias');
+/** By name: the buckets of the S3 volume that are being imported. */
+export const IMPORTS = table<ImportRow>('import', { isCached: true });
+/** By the id of the other store, a NUL and the subject. */
+export const IMPORT_RECORDS = table<ImportRecord>('imported');
 /** By `groupKey` and upload id. */
 export const UPLOADS = table<UploadRow>('upload');
 /** By the id of the upload and the part number. */

@@ -5,24 +5,37 @@
 
 import { numberKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
-import { isVersionId, NULL_VERSION } from '../../model/namespace.js';
+import { isImportedVersionId, isVersionId, NULL_VERSION } from '../../model/namespace.js';
 import { assertRule } from '../../model/rules.js';
 import { addUsage } from './buckets.js';
 import { releaseContent } from './content.js';
 import { nextId } from './counters.js';
 import { attach, destroy, type Slot } from './entries.js';
+import { MAX_IMPORTED_VERSIONS } from './limits.js';
 import { protectionOf } from './locks.js';
 import { dropPlace, epochOf, setKeyRow } from './saved-rows.js';
-import { groupKey, HISTORY, historyKey, type KeyRow, NULL_VERSIONS } from './tables.js';
+import {
+  groupKey,
+  HISTORY,
+  historyKey,
+  IMPORTED_IDS,
+  type KeyRow,
+  NULL_VERSIONS,
+} from './tables.js';
 
 export type NewVersion = Omit<KeyRow, 'id' | 'ms' | 'hasVersionId'>;
 
 export function versionIdOf(row: KeyRow): string {
-  return row.hasVersionId ? numberKey(row.id) : NULL_VERSION;
+  return row.hasVersionId ? (row.importedId ?? numberKey(row.id)) : NULL_VERSION;
 }
 
 /** The `id` that a version has or had. Undefined if that is unknown. */
 export function idOfVersion(reader: Reader, slot: Slot, versionId: string): number | undefined {
+  if (isImportedVersionId(versionId)) {
+    // A snapshot may hold a version whose key has lost its rows in `IMPORTED_IDS` since.
+    if (slot.row?.importedId === versionId) return slot.row.id;
+    return reader.get(IMPORTED_IDS, groupKey(slot.bucket.id, slot.key) + versionId);
+  }
   if (versionId !== NULL_VERSION) {
     return isVersionId(versionId) ? Number.parseInt(versionId, 16) : undefined;
   }
@@ -71,6 +84,7 @@ export function addVersion(tx: Transaction, slot: Slot, version: NewVersion, tim
   }
   if (row.kind === 'marker') putInHistory(tx, slot, row);
   else attach(tx, slot, row);
+  if (row.importedId) tx.put(IMPORTED_IDS, groupKey(bucket.id, slot.key) + row.importedId, row.id);
   return row;
 }
 
@@ -83,10 +97,17 @@ export async function removeVersion(tx: Transaction, slot: Slot, row: KeyRow, ti
   const [newest] = await historyOf(tx, slot, 1);
   if (newest === undefined) {
     tx.delete(NULL_VERSIONS, rowKey);
+    if (bucket.hasImportedIds) await dropImportedIds(tx, slot);
   } else if (newest.kind !== 'marker') {
     tx.delete(HISTORY, historyKey(bucket.id, key, newest.id));
     setKeyRow(tx, slot, newest);
   }
+}
+
+async function dropImportedIds(tx: Transaction, { bucket, key }: Slot): Promise<void> {
+  const prefix = groupKey(bucket.id, key);
+  const ids = tx.scan(IMPORTED_IDS, { prefix, to: `${prefix}\xff` });
+  for (const [rowKey] of await ids.take(MAX_IMPORTED_VERSIONS)) tx.delete(IMPORTED_IDS, rowKey);
 }
 
 /** Stores a changed row in the place of the version with its id. */

@@ -10,6 +10,7 @@ import type { AccessKeyCommands, AccessKeyQueries } from '../om/access-keys.js';
 import type { AccountingQueries } from '../om/accounting.js';
 import type { BucketCommands, BucketQueries } from '../om/buckets.js';
 import type { IdentityCommands, IdentityQueries } from '../om/identities.js';
+import type { ImportCommands, ImportQueries } from '../om/imports.js';
 import type { MultipartCommands, MultipartQueries } from '../om/multipart.js';
 import type { ReadQueries } from '../om/reads.js';
 import type { WriteCommands } from '../om/writes.js';
@@ -55,6 +56,7 @@ export interface OmCommands
   extends BucketCommands,
     WriteCommands,
     MultipartCommands,
+    ImportCommands,
     AccessKeyCommands,
     IdentityCommands,
     SnapshotCommands,
@@ -66,6 +68,7 @@ export interface OmQueries
   extends BucketQueries,
     ReadQueries,
     MultipartQueries,
+    ImportQueries,
     AccessKeyQueries,
     IdentityQueries,
     AccountingQueries,

@@ -1,0 +1,285 @@
+/**
+ * Imports buckets from another store (spec: O-100 to O-100b). These commands choose ids, times and
+ * locks freely, and remove locked versions. That is safe because they reach only buckets that no
+ * client has ever seen.
+ */
+import * as v from 'valibot';
+import { numberKey, textKey, textOfKey } from '../../db/keys.js';
+import type { Transaction } from '../../db/types.js';
+import { StoreError } from '../../model/errors.js';
+import { isImportedVersionId, NULL_VERSION, S3_VOLUME } from '../../model/namespace.js';
+import { count } from '../../rpc/control/parse.js';
+import type { ImportedContent } from '../../rpc/om/imports.js';
+import { commitData, discardData } from '../state/allocations.js';
+import { usageOf } from '../state/buckets.js';
+import { dissolveContent, storeContent } from '../state/content.js';
+import { addCount } from '../state/counters.js';
+import { makeSlot, type Slot } from '../state/entries.js';
+import { requireImport } from '../state/imports.js';
+import { storedChecksum } from '../state/key-rows.js';
+import { MAX_BLOCKS_PER_KEY, MAX_PARTS, quoted } from '../state/limits.js';
+import { versionSource } from '../state/sources.js';
+import {
+  BUCKETS,
+  type Bucket,
+  childKey,
+  IMPORT_RECORDS,
+  IMPORTS,
+  type KeyRow,
+  PARTS,
+  UPLOADS,
+} from '../state/tables.js';
+import { removeUpload, requireUpload } from '../state/uploads.js';
+import { addVersion, findVersion, removeVersion } from '../state/versions.js';
+import { compact } from './attributes.js';
+import { checkSettings, type PreparedSettings, prepareSettings } from './bucket-settings.js';
+import { admitBucket } from './buckets.js';
+import {
+  fields,
+  type PreparedCommand,
+  pageOf,
+  type SomeCommands,
+  type SomeQueries,
+} from './method-types.js';
+import { abortUpload } from './multipart.js';
+import * as schema from './schemas.js';
+
+const { flag, name, optionalName } = schema;
+const LEVEL = 3;
+const VERSIONS_PER_STEP = 500;
+/** An importer has far fewer at a time, and each of its starts aborts those that are left. */
+const MAX_OPEN_UPLOADS = 10_000;
+
+const source = schema.text(128);
+const importRef = { volume: v.literal(S3_VOLUME), bucket: name, bucketId: count };
+const recordKey = (source: string, subject: string): string => textKey(`${source}\0${subject}`);
+
+const beginImport: PreparedCommand<'beginImport', undefined> = {
+  since: LEVEL,
+  parse: fields({
+    source,
+    bucket: name,
+    fingerprint: schema.text(128),
+    owner: schema.owner,
+    createdMs: schema.instant,
+    hasVersions: v.boolean(),
+    isAgain: flag,
+  }),
+  async apply(tx, args, { level }) {
+    const { source, fingerprint, bucket: name, owner, createdMs, hasVersions } = args;
+    const begun = tx.get(IMPORTS, textKey(name));
+    if (begun?.source === source && begun.fingerprint === fingerprint) {
+      await abortUploads(tx, begun.bucket);
+      const bucketId = begun.bucket.id;
+      return { bucketId, usedBytes: usageOf(tx, bucketId).bytes, isNew: false };
+    }
+    const ids = await admitBucket(tx, { volume: S3_VOLUME, bucket: name }, level);
+    if (!args.isAgain && tx.get(IMPORT_RECORDS, recordKey(source, name)) !== undefined) {
+      const message = `the bucket ${name} was imported before: name it with --again if it is meant`;
+      throw new StoreError('PreconditionFailed', message);
+    }
+    const bucket: Bucket = {
+      ...ids,
+      volume: S3_VOLUME,
+      name,
+      layout: 'flat',
+      owner,
+      createdMs,
+      metadata: [],
+      ...(hasVersions && { versioning: 'suspended', hasImportedIds: true }),
+    };
+    tx.put(IMPORTS, textKey(name), { source, fingerprint, bucket });
+    return { bucketId: bucket.id, usedBytes: 0, isNew: true };
+  },
+};
+
+const importVersion: PreparedCommand<'importVersion', undefined> = {
+  since: LEVEL,
+  parse: fields({
+    ...importRef,
+    key: name,
+    versionId: v.optional(
+      v.pipe(
+        v.string(),
+        v.check((id) => id === NULL_VERSION || isImportedVersionId(id), 'expected a UUID or null'),
+      ),
+    ),
+    modifiedMs: schema.instant,
+    content: v.variant('kind', [
+      v.object({ kind: v.literal('marker') }),
+      v.object({ kind: v.literal('data'), data: schema.writtenData }),
+      v.object({ kind: v.literal('parts'), uploadId: name }),
+    ]),
+    etag: v.optional(schema.etag),
+    checksum: schema.checksum,
+    attributes: schema.attributes,
+    lock: schema.protection.lock,
+  }),
+  async apply(tx, args, { timeMs, level }) {
+    const { key, versionId, modifiedMs, content, etag, lock } = args;
+    const { bucket } = requireImport(tx, args);
+    const { owner } = bucket;
+    const slot = makeSlot(tx, bucket, key, { owner, timeMs });
+    if (versionId !== undefined && (await findVersion(tx, slot, versionId)) !== undefined) {
+      if (content.kind === 'data') discardData(tx, content.data);
+      return {};
+    }
+    const isNull = versionId === NULL_VERSION;
+    if (bucket.versioning === undefined && (!isNull || content.kind === 'marker')) {
+      const message = `the import of ${bucket.name} has begun without versions: begin it again`;
+      throw new StoreError('InvalidArgument', message);
+    }
+    if (((await findVersion(tx, slot))?.ms ?? 0) > modifiedMs) {
+      const message = `${quoted(key)} has a later version already: run one import at a time`;
+      throw new StoreError('PreconditionFailed', message);
+    }
+    const stored = await takeContent(tx, slot, content, { timeMs, level });
+    const version = {
+      owner,
+      ...stored,
+      etag,
+      sum: storedChecksum(args.checksum),
+      attrs: compact(args.attributes),
+      lock,
+      importedId: isNull ? undefined : versionId,
+    };
+    const target = isNull ? bucket : { ...bucket, versioning: 'enabled' as const };
+    addVersion(tx, { ...slot, bucket: target }, version, modifiedMs);
+    return {};
+  },
+  onRefusal(tx, { content }) {
+    if (content.kind === 'data') discardData(tx, content.data);
+  },
+};
+
+async function takeContent(
+  tx: Transaction,
+  { bucket, key }: Slot,
+  content: ImportedContent,
+  context: { readonly timeMs: number; readonly level: number },
+): Promise<Pick<KeyRow, 'size' | 'data' | 'kind'>> {
+  if (content.kind === 'marker') return { size: 0, kind: 'marker' };
+  if (content.kind === 'data') {
+    const { data } = content;
+    const taken: Pick<KeyRow, 'data'>[] = [];
+    // The receipt must not name the blocks: a repeated call would give them a second holder.
+    commitData(tx, { ...context, data, target: [bucket.id, key] }, (claim) =>
+      taken.push({ data: claim() }),
+    );
+    if (taken.length > 0) return { size: data.size, ...taken[0] };
+    throw new StoreError('InvalidArgument', 'the blocks are committed already: write them again');
+  }
+  const upload = requireUpload(tx, bucket, { key, uploadId: content.uploadId });
+  const rows = await tx.scan(PARTS, { prefix: numberKey(upload.id) }).take(MAX_PARTS);
+  const blocks = rows.flatMap(([rowKey, part]) => {
+    tx.delete(PARTS, rowKey);
+    return dissolveContent(tx, part.data);
+  });
+  if (blocks.length > MAX_BLOCKS_PER_KEY) {
+    const what = `a key can have ${MAX_BLOCKS_PER_KEY} blocks`;
+    throw new StoreError('LimitExceeded', `${what}: split the data over several keys`);
+  }
+  removeUpload(tx, bucket, upload);
+  const parts = rows.map(([, { info }]) => info);
+  return { size: upload.bytes, data: storeContent(tx, blocks, parts) };
+}
+
+const discardImport: PreparedCommand<'discardImport', undefined> = {
+  since: LEVEL,
+  parse: fields({ ...importRef, key: optionalName }),
+  async apply(tx, args, { timeMs }) {
+    const { bucket } = requireImport(tx, args);
+    const versions = versionSource(tx, bucket, textKey(args.key ?? ''), undefined);
+    const page: { key: string; row: KeyRow }[] = [];
+    while (page.length < VERSIONS_PER_STEP) {
+      const entry = await versions.next();
+      const key = entry && textOfKey(entry.name);
+      if (entry === undefined || key === undefined || (args.key ?? key) !== key) break;
+      page.push({ key, row: entry.row });
+    }
+    for (const { key, row } of page) {
+      const slot = makeSlot(tx, bucket, key, { owner: bucket.owner, timeMs });
+      await removeVersion(tx, slot, { ...row, lock: undefined }, timeMs);
+    }
+    const isDone = page.length < VERSIONS_PER_STEP;
+    if (isDone && args.key === undefined) {
+      await abortUploads(tx, bucket);
+      tx.delete(IMPORTS, textKey(bucket.name));
+      addCount(tx, 'buckets', -1);
+    }
+    return { isDone };
+  },
+};
+
+const finishImport: PreparedCommand<'finishImport', PreparedSettings> = {
+  since: LEVEL,
+  parse: fields({
+    ...importRef,
+    settings: v.omit(schema.bucketSettings, ['snapshotSchedule']),
+    objects: count,
+    lost: v.optional(v.object({ count, names: schema.listOf(name, 100) })),
+    isCheck: flag,
+  }),
+  prepare: ({ bucket, settings }) => prepareSettings(bucket, settings),
+  async apply(tx, args, { timeMs, prepared }) {
+    const { settings, objects, lost } = args;
+    const { source, fingerprint, bucket: hidden } = requireImport(tx, args);
+    const bucket = { ...hidden, ...settings };
+    checkSettings(tx, bucket, settings, prepared);
+    if (args.isCheck) return {};
+    const { keys } = usageOf(tx, bucket.id);
+    if (keys !== objects) {
+      const what = `the import of ${bucket.name} has ${keys} objects and not ${objects}`;
+      throw new StoreError('PreconditionFailed', `${what}: repeat it, one import at a time`);
+    }
+    await abortUploads(tx, bucket);
+    tx.delete(IMPORTS, textKey(bucket.name));
+    tx.put(BUCKETS, childKey(bucket.volumeId, bucket.name), bucket);
+    const record = { finishedMs: timeMs, fingerprint, ...(lost && { lost }) };
+    tx.put(IMPORT_RECORDS, recordKey(source, bucket.name), record);
+    return {};
+  },
+};
+
+async function abortUploads(tx: Transaction, bucket: Bucket): Promise<void> {
+  const uploads = await tx.scan(UPLOADS, { prefix: numberKey(bucket.id) }).take(MAX_OPEN_UPLOADS);
+  for (const [, upload] of uploads) abortUpload(tx, bucket, upload);
+}
+
+export const importCommands: SomeCommands<
+  'beginImport' | 'importVersion' | 'discardImport' | 'finishImport' | 'recordImport'
+> = {
+  beginImport,
+  importVersion,
+  discardImport,
+  finishImport,
+  recordImport: {
+    since: LEVEL,
+    parse: fields({ source, subject: name }),
+    apply(tx, { source, subject }, { timeMs }) {
+      const key = recordKey(source, subject);
+      tx.put(IMPORT_RECORDS, key, tx.get(IMPORT_RECORDS, key) ?? { finishedMs: timeMs });
+      return {};
+    },
+  },
+};
+
+export const importQueries: SomeQueries<'listImports' | 'getImportRecord'> = {
+  listImports: {
+    parse: fields({ after: optionalName, limit: schema.pageLimit }),
+    run: (reader, { after = '', limit }) =>
+      pageOf(reader.scan(IMPORTS, { from: `${textKey(after)}\0` }), limit, (row) => ({
+        bucket: row.bucket.name,
+        bucketId: row.bucket.id,
+        source: row.source,
+        fingerprint: row.fingerprint,
+      })),
+  },
+  getImportRecord: {
+    parse: fields({ source, subject: name }),
+    run(reader, { source, subject }) {
+      const record = reader.get(IMPORT_RECORDS, recordKey(source, subject));
+      return record === undefined ? {} : { record };
+    },
+  },
+};
