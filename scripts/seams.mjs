@@ -25,8 +25,8 @@ const FORBIDDEN = [
 
 /** The code that chooses or implements the real thing, and that which is not simulated. */
 const EXEMPT = [
-  /^(cli|testing|ozone|console)\//,
-  /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json)\.ts$/,
+  /^(cli|testing|ozone|console|minio)\//,
+  /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json|startup\/minio-check)\.ts$/,
   /^rpc\/(devices|file-system|transport)\.ts$/,
   /^s3\/http\/server\.ts$/,
   /^db\/(storage|engine\/(?!types).*)\.ts$/,

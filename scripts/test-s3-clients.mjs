@@ -54,6 +54,11 @@ const CLIENTS = {
     helpers: [MINIO],
     test: 'from-minio',
   },
+  'import-minio': {
+    ...MC,
+    helpers: [{ conda: ['minio-server=2025.01.20.14.49.07'] }],
+    test: '../../../minio/test/real-minio',
+  },
 };
 const TESTS = join(REPOSITORY, 'packages/objectstore/dist/s3/test/clients');
 const CACHE =

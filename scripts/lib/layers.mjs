@@ -48,6 +48,7 @@ export const STORE_TIERS = [
   ['datanode', 'scm', 'om'],
   ['client'],
   ['ozone', 's3', 'console'],
+  ['minio'],
   ['node'],
   ['testing'],
   ['cli'],

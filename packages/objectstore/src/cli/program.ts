@@ -12,6 +12,7 @@ import { addFsckCommand } from './admin/fsck-command.js';
 import { addStatusCommands } from './admin/status-commands.js';
 import { refuseEmptyValues } from './arguments.js';
 import { addDemoCommand } from './demo/demo-command.js';
+import { addImportCommand } from './minio/import-command.js';
 import { addRestoreCommands } from './node/restore-commands.js';
 import { addStartCommand } from './node/start-command.js';
 import { addObjectCommands } from './objects/object-commands.js';
@@ -36,6 +37,7 @@ function createProgram(): Command {
   addFreezeCommands(program);
   addBackupCommand(program);
   addRestoreCommands(program);
+  addImportCommand(program);
   addKeyCommands(program);
   addAccessCommands(program);
   addAdminCommands(program);

@@ -11,6 +11,7 @@ import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import type { S3Platform } from '../s3/index.js';
 import { postJson } from './post-json.js';
+import { refuseMinioFolders } from './startup/minio-check.js';
 
 /** Everything that a node takes from the machine it runs on. The simulator replaces all of it. */
 export interface Platform extends EngineChoice {
@@ -27,6 +28,8 @@ export interface Platform extends EngineChoice {
   isOwnHost(host: string): Promise<boolean>;
   /** What tells a directory from a copy of it at the same path. */
   readonly identityOf?: (path: string) => Promise<string>;
+  /** Rejects if a new node must not write into one of these. */
+  readonly checkFolders?: (paths: readonly string[]) => Promise<void>;
   /** Rejects if nothing could listen there now. */
   readonly tryPort?: (host: string, port: number) => Promise<void>;
   /** Rejects if nothing accepts a connection there. */
@@ -80,6 +83,7 @@ export function machinePlatform(): Platform {
     release: releaseOf(),
     isOwnHost,
     identityOf,
+    checkFolders: refuseMinioFolders,
     tryPort,
     reachPort,
     postJson,

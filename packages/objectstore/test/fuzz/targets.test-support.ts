@@ -1,5 +1,6 @@
 /** The store's targets for `npm run fuzz`, whose fuzzer is in the tests of `kontiki`. */
 import assert from 'node:assert/strict';
+import { MINIO_TARGETS } from '#src/minio/test/fuzz-targets.test-support.js';
 import { chunkOf } from '#src/model/checksums.js';
 import { isStoreError } from '#src/model/errors.js';
 import { callFrame, PREAMBLE, requestBytes } from '#src/ozone/fixture.test-support.js';
@@ -56,6 +57,7 @@ const RESPONSES = [
 const call = (id: number) => callFrame(id, requestBytes('ServiceList'));
 
 export const TARGETS = [
+  ...MINIO_TARGETS,
   {
     name: 'hadoop-rpc',
     seeds: [new Uint8Array(Buffer.concat([PREAMBLE, call(1), call(-4), call(-3)]))],

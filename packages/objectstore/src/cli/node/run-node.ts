@@ -10,6 +10,7 @@ import {
 import { formatAddress } from '../../model/address.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import { type StoreNode, startNode } from '../../node/store-node.js';
+import { settleOnMinioVolume } from '../minio/minio-volume.js';
 import { printJson, printLine, printTable } from '../output.js';
 import { openAccessLog } from './access-log.js';
 import { watchMainThread } from './hang-watch.js';
@@ -24,7 +25,7 @@ export async function runNode(
 ): Promise<void> {
   const logger = createConsoleLogger({ level: flags.logLevel, stream: process.stderr });
   const declarations = await declarationsOf(flags, logger);
-  const options = { ...nodeOptionsOf(flags, defaultDirectory, logger), declarations };
+  const given = { ...nodeOptionsOf(flags, defaultDirectory, logger), declarations };
   const controller = new AbortController();
   const { signal } = controller;
   const isStopped = new Promise<undefined>((done) => {
@@ -37,10 +38,12 @@ export async function runNode(
   });
   // A parent that started this process with an IPC channel takes it along when it dies.
   process.on('disconnect', () => controller.abort());
-  leaveRoot(foldersOf(options.directory, options.disks), logger);
-  const accessLog =
-    flags.accessLog === undefined ? undefined : openAccessLog(flags.accessLog, logger);
+  let accessLog: ReturnType<typeof openAccessLog> | undefined;
   try {
+    // An import reads MinIO's files as the user that the process was started as.
+    const options = await settleOnMinioVolume(given, signal);
+    leaveRoot(foldersOf(options.directory, options.disks), logger);
+    if (flags.accessLog !== undefined) accessLog = openAccessLog(flags.accessLog, logger);
     const s3 = { ...options.s3, accessLog: accessLog?.write };
     await using node = await startNode({ ...options, s3, signal });
     watchFiles(node, flags, logger);

@@ -1,7 +1,5 @@
 /** `server`: MinIO's command line for one node. */
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { createConsoleLogger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
@@ -52,11 +50,6 @@ function storageOf(
   paths: readonly string[],
   flags: ServerFlags,
 ): Pick<StartFlags, 'dir' | 'disk' | 'redundancy'> {
-  const taken = paths.find((path) => existsSync(join(path, '.minio.sys')));
-  if (taken !== undefined) {
-    const next = 'Use an empty directory, and copy the objects with `mc mirror`';
-    throw badArgument(`${taken} holds the data of MinIO, which this store cannot read. ${next}`);
-  }
   if (paths.length === 1) return { dir: paths[0] as string };
   const disk = [...paths, ...(flags.disk ?? [])];
   const storageClass = process.env['MINIO_STORAGE_CLASS_STANDARD'];

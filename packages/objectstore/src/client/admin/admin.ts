@@ -86,6 +86,11 @@ export class ClusterAdmin {
     this.#cluster = cluster;
   }
 
+  /** For the commands that work below this interface. @internal */
+  get cluster(): ClusterClient {
+    return this.#cluster;
+  }
+
   /** Returns within seconds, also when the OM or the SCM has no majority. */
   async status(options: Abortable = {}): Promise<ClusterStatus> {
     checkOptions('status', options, ABORTABLE);

@@ -86,6 +86,7 @@ const SCHEMA = v.object({
 });
 
 export type DirectoryOptions = Omit<MirrorOptions, 'identify' | 'isForced'> & {
+  readonly platform: Pick<Platform, 'checkFolders'>;
   /** Lost folders are no error, an unreadable record counts as none, and any copy will do. */
   readonly mayBeBroken?: boolean;
 };
@@ -107,6 +108,8 @@ export class NodeDirectory {
 
   static async open(options: DirectoryOptions): Promise<NodeDirectory> {
     const { mayBeBroken = false } = options;
+    const folders = [options.directory ?? [], options.disks].flat();
+    if (options.platform.checkFolders) await options.platform.checkFolders(folders);
     const mirror = await Mirror.open({ ...options, identify, isForced: mayBeBroken });
     const directory = new NodeDirectory(mirror);
     const { fileSystem: fs, root: path, copies } = mirror;

@@ -41,23 +41,10 @@ export class PayloadCipher {
     if (suite === undefined || payload.length < HEAD_BYTES + TAG_BYTES) return undefined;
     const key = await suite.derive(this.#password, payload.subarray(0, SALT_BYTES));
     const head = payload.subarray(0, HEAD_BYTES);
-    const parts: Buffer[] = [];
-    const sealed = payload.subarray(HEAD_BYTES);
-    for (const segment of segmentsOf(head, key, sealed, SEGMENT_BYTES + TAG_BYTES)) {
-      const { algorithm, nonce, associated, bytes } = segment;
-      if (bytes.length < TAG_BYTES) return undefined;
-      const decipher = createDecipheriv(algorithm, key, nonce, { authTagLength: TAG_BYTES });
-      decipher.setAAD(associated).setAuthTag(bytes.subarray(-TAG_BYTES));
-      parts.push(decipher.update(bytes.subarray(0, -TAG_BYTES)));
-      try {
-        decipher.final();
-      } catch {
-        // The tag does not fit, which is the result.
-        return undefined;
-      }
-    }
+    const plain = openSegments(head, key, payload.subarray(HEAD_BYTES));
+    if (plain === undefined) return undefined;
     this.#derived = { saltAndSuite: Buffer.from(head.subarray(0, SALT_BYTES + 1)), key };
-    return Buffer.concat(parts);
+    return plain;
   }
 
   async encrypt(plain: Buffer, random: Random): Promise<Buffer> {
@@ -87,9 +74,28 @@ export function decryptPayload(payload: Buffer, password: string): Promise<Buffe
   return new PayloadCipher(password).decrypt(payload);
 }
 
+/** `head` ends with the suite and the nonce. Undefined if a tag does not fit. */
+export function openSegments(head: Buffer, key: Uint8Array, sealed: Buffer): Buffer | undefined {
+  const parts: Buffer[] = [];
+  for (const segment of segmentsOf(head, key, sealed, SEGMENT_BYTES + TAG_BYTES)) {
+    const { algorithm, nonce, associated, bytes } = segment;
+    if (bytes.length < TAG_BYTES) return undefined;
+    const decipher = createDecipheriv(algorithm, key, nonce, { authTagLength: TAG_BYTES });
+    decipher.setAAD(associated).setAuthTag(bytes.subarray(-TAG_BYTES));
+    parts.push(decipher.update(bytes.subarray(0, -TAG_BYTES)));
+    try {
+      decipher.final();
+    } catch {
+      // The tag does not fit, which is the result.
+      return undefined;
+    }
+  }
+  return Buffer.concat(parts);
+}
+
 function* segmentsOf(head: Buffer, key: Uint8Array, all: Buffer, size: number) {
   // Both algorithms have the interface of GCM.
-  const algorithm = SUITES[head[SALT_BYTES] ?? 0]?.algorithm as CipherGCMTypes;
+  const algorithm = SUITES[head.at(-NONCE_BYTES - 1) ?? 0]?.algorithm as CipherGCMTypes;
   const nonceOf = (number: number): Buffer => {
     const nonce = Buffer.concat([head.subarray(-NONCE_BYTES), Buffer.alloc(4)]);
     nonce.writeUInt32LE(number, NONCE_BYTES);

@@ -45,7 +45,7 @@ export async function putBucketLifecycle(call: BucketCall): Promise<Reply> {
 type Rule = ValueOf<typeof LIFECYCLE_RULE>;
 type Predicates = NonNullable<NonNullable<Rule['Filter']>['And']>;
 
-function parseRule(xml: Rule, id: string): LifecycleRule {
+export function parseRule(xml: Rule, id: string): LifecycleRule {
   if (id.length > MAX_ID_CHARACTERS) {
     throw invalidArgument('ID', `The ID of a rule has at most ${MAX_ID_CHARACTERS} characters.`);
   }

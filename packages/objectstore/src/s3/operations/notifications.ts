@@ -23,7 +23,7 @@ import { element, leaf, root } from '../xml/write.js';
 import { eventGuard } from './listener-rights.js';
 
 const MAX_RULES = 100;
-const MINIO_ARN = /^arn:minio:sqs:[^:]*:([^:]+):webhook$/;
+export const MINIO_ARN = /^arn:minio:sqs:[^:]*:([^:]+):webhook$/;
 /** `mc mirror --watch` asks for these. A bucket's listener gets neither, and ends with it. */
 const BUCKET_EVENT = /^s3:Bucket(Created|Removed):\*$/;
 const AMAZON_ARN = /^arn:aws:(?:sqs|sns|lambda):[^:]*:[^:]*:(?:function:)?([^:]+)$/;
@@ -50,7 +50,7 @@ function checkedEvents(events: readonly string[]): readonly string[] {
   );
 }
 
-function filterOf(xml: ValueOf<typeof NOTIFICATION_FILTER> | undefined) {
+export function filterOf(xml: ValueOf<typeof NOTIFICATION_FILTER> | undefined) {
   const filter: { prefix?: string; suffix?: string } = {};
   for (const { Name, Value } of xml?.S3Key?.FilterRule ?? []) {
     const name = Name.toLowerCase();

@@ -1,0 +1,98 @@
+/** The import at a node's first start. It runs on a node of its own, which no client can reach. */
+import { once } from 'node:events';
+import { open, rename, writeFile } from 'node:fs/promises';
+import { createServer, type RequestListener } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
+import { join } from 'node:path';
+import { tuneServerProcess } from 'kontiki/cli';
+import { formatAddress } from '../../model/address.js';
+import { messageOf, notYetUsable } from '../../model/errors.js';
+import { FINISHED_FILE } from '../../model/minio-volume.js';
+import type { NodeOptions } from '../../node/config/options.js';
+import { DEFAULT_HOST, DEFAULT_S3_PORT } from '../../node/front-ends/front-ends.js';
+import { lookAtFolder } from '../../node/startup/minio-check.js';
+import { startNode } from '../../node/store-node.js';
+import { printWarning } from '../output.js';
+import { ImportRun } from './import-run.js';
+
+const GO_ON =
+  'See the lines that begin with "left out". To serve all the rest, set ' +
+  'KONTIKI_IMPORT_MINIO=partial';
+const BUSY =
+  '<?xml version="1.0" encoding="UTF-8"?><Error><Code>ServiceUnavailable</Code><Message>' +
+  "The store is importing MinIO's data. Try again later.</Message></Error>";
+
+/** Says that the process lives, so that no supervisor ends it, and that it serves nothing yet. */
+export const answerWhileImporting: RequestListener = (request, response) => {
+  const isAlive = /^\/minio\/health\/live\/?(\?|$)/.test(request.url ?? '');
+  response.setHeader('x-kontiki-status', 'importing').setHeader('connection', 'close');
+  if (isAlive) response.end();
+  else
+    response.writeHead(503, { 'content-type': 'application/xml', 'retry-after': '10' }).end(BUSY);
+};
+
+async function holdS3Port({ s3 = {} }: NodeOptions): Promise<AsyncDisposable> {
+  const { host = DEFAULT_HOST, port = DEFAULT_S3_PORT, tls } = s3;
+  const server = tls
+    ? createSecureServer(tls, answerWhileImporting)
+    : createServer(answerWhileImporting);
+  await once(server.listen(port, host), 'listening').catch((cause) => {
+    const what = `cannot serve S3 on ${formatAddress({ host, port })}: ${messageOf(cause)}`;
+    throw notYetUsable(`${what}. Stop what uses that port, such as MinIO`, cause);
+  });
+  return {
+    async [Symbol.asyncDispose]() {
+      const closed = once(server.close(), 'close');
+      server.closeAllConnections();
+      await closed;
+    },
+  };
+}
+
+export async function importAtStart(
+  drives: readonly string[],
+  options: NodeOptions,
+  mode: 'on' | 'partial',
+  signal: AbortSignal,
+): Promise<void> {
+  await using _port = await holdS3Port(options);
+  using run = new ImportRun('log');
+  const checkpoint = (): void => (mode === 'on' ? run.checkWhole(GO_ON) : undefined);
+  // The node starts first, since its monitoring port must answer during a long survey too.
+  await using node = await startNode({
+    ...options,
+    s3: { port: 0 },
+    console: undefined,
+    ozone: undefined,
+    // Buckets that the start declares would take the names of MinIO's.
+    buckets: undefined,
+    declarations: { webhooks: options.declarations?.webhooks ?? [] },
+    signal,
+  });
+  tuneServerProcess();
+  if (options.accessKey === undefined && node.accessKey?.isNew) {
+    const { id, secret } = node.accessKey;
+    printWarning(`The administrator's new access key is ${id}, and its secret key is ${secret}`);
+  }
+  const failed = new AbortController();
+  void node.stopped.then((failure) => failed.abort(failure));
+  const either = AbortSignal.any([signal, failed.signal]);
+  const inventory = await run.survey(drives, either);
+  await run.bring(node.client.admin.cluster, inventory, { signal: either }, checkpoint);
+  for (const folder of [options.directory ?? [], options.disks ?? []].flat()) {
+    // A file on a drive that the node has not formatted would keep it from doing so.
+    if ((await lookAtFolder(folder)).isNodes) {
+      await markFinished(folder, inventory.source.id);
+    }
+  }
+}
+
+async function markFinished(folder: string, source: string): Promise<void> {
+  const path = join(folder, FINISHED_FILE);
+  const text = `${JSON.stringify({ source, finished: new Date().toISOString() })}\n`;
+  await writeFile(`${path}.new`, text, { flush: true });
+  await rename(`${path}.new`, path);
+  if (process.platform === 'win32') return;
+  await using directory = await open(folder);
+  await directory.sync();
+}

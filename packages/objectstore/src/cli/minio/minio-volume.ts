@@ -1,0 +1,80 @@
+/**
+ * A node on a volume that MinIO has filled. It lives in the folder `.kontiki` of each drive, and
+ * serves only once a file there says that the import is finished (spec: O-100d).
+ */
+import { join, resolve } from 'node:path';
+import { badArgument } from 'kontiki/cli';
+import { STORE_FOLDER } from '../../model/minio-volume.js';
+import type { NodeOptions } from '../../node/config/options.js';
+import { type FolderLook, lookAtFolder } from '../../node/startup/minio-check.js';
+
+export type ImportMode = 'off' | 'on' | 'partial';
+
+export function importModeOf(text = ''): ImportMode {
+  const value = text.trim().toLowerCase();
+  if (/^(on|true|yes|1)$/.test(value)) return 'on';
+  if (/^(off|false|no|0|)$/.test(value)) return 'off';
+  if (value === 'partial') return value;
+  const shown = JSON.stringify(text.slice(0, 40));
+  throw badArgument(`KONTIKI_IMPORT_MINIO must be on, partial or off, and not ${shown}`);
+}
+
+const isMinios = ({ path, minioDrive }: FolderLook): boolean => minioDrive === resolve(path);
+
+/**
+ * Imports MinIO's data if the node's folders have some and that is asked for. Resolves to the
+ * options with the folders that the node is to use.
+ */
+export async function settleOnMinioVolume<Options extends NodeOptions>(
+  given: Options,
+  signal: AbortSignal,
+): Promise<Options> {
+  const mode = importModeOf(process.env['KONTIKI_IMPORT_MINIO']);
+  const paths = [given.directory ?? [], given.disks ?? []].flat();
+  const looks = await Promise.all(paths.map(lookAtFolder));
+  // Earlier releases could start a node in MinIO's own folder. It stays there.
+  const free = looks.filter(({ isNodes }) => !isNodes);
+  const taken = free.find((one) => isMinios(one) || one.hasStoreFolder);
+  if (taken === undefined) return given;
+  // A drive that was replaced is empty, and must stay so for MinIO.
+  const placeOf = (path: string): string =>
+    free.some((one) => one.path === path) ? join(path, STORE_FOLDER) : path;
+  const options = {
+    ...given,
+    directory: given.directory && placeOf(given.directory),
+    disks: given.disks?.map(placeOf),
+  };
+  const importedMs = free.find((one) => one.importedMs !== undefined)?.importedMs;
+  if (importedMs !== undefined) {
+    const used = free.find(({ minioMs = 0 }) => minioMs > importedMs);
+    if (used !== undefined) given.logger?.log('warn', minioHasRun(used.path));
+    return options;
+  }
+  const isOfOtherStore =
+    free.length < looks.length || !!given.peers?.length || !!given.join?.length;
+  if (mode === 'off' || isOfOtherStore) throw refusal(taken, isOfOtherStore);
+  const { importAtStart } = await import('./first-start.js');
+  const drives = free.some(isMinios) ? free.filter(isMinios) : free;
+  await importAtStart(
+    drives.map(({ path }) => path),
+    options,
+    mode,
+    signal,
+  );
+  return options;
+}
+
+function refusal({ path, hasStoreFolder }: FolderLook, isOfOtherStore: boolean): Error {
+  const command = 'give the node empty folders, and run `kontiki-objectstore import-minio`';
+  const what = `${path} holds the data of MinIO`;
+  if (isOfOtherStore) return badArgument(`${what}: ${command}`);
+  const state = hasStoreFolder ? ', and an import of it that is not finished' : '';
+  const next = "Set KONTIKI_IMPORT_MINIO=on to import it, which leaves MinIO's files as they are";
+  return badArgument(`${what}${state}. ${next}. Or ${command}`);
+}
+
+function minioHasRun(path: string): string {
+  const what = `MinIO seems to have run on ${path} after the import, and its changes are not here`;
+  const next = `To import anew and lose this store's changes, remove ${STORE_FOLDER} on each drive`;
+  return `${what}. ${next}`;
+}

@@ -1,0 +1,149 @@
+/**
+ * MinIO's file system mode, which a single drive had until 2022. An object is a plain file, and its
+ * metadata is in `.minio.sys/buckets/BUCKET/KEY/fs.json` unless the file was put there directly.
+ */
+import { createReadStream, lstatSync } from 'node:fs';
+import { extname } from 'node:path';
+import mime from 'mime';
+import { MINIO_FOLDER } from '../../model/minio-volume.js';
+import { NULL_VERSION } from '../../model/namespace.js';
+import { orUnreadable, type Report, unreadable } from '../report.js';
+import { entriesOf, failureOf, oddityOf, readSmallFile, statsOf } from './files.js';
+import {
+  type Source,
+  type SourceKey,
+  type SourcePart,
+  type SourceVersion,
+  unknownVersion,
+} from './source.js';
+import { fieldsOf, listOf, metadataOf, parseJson } from './values.js';
+import { partOf } from './xl-meta.js';
+
+const MAX_JSON_BYTES = 16 * 1024 * 1024;
+const READ_BYTES = 1024 * 1024;
+/** What MinIO shows for a file without metadata. */
+const NO_ETAG = '00000000000000000000000000000000-1';
+const EMPTY_MD5 = 'd41d8cd98f00b204e9800998ecf8427e';
+
+export class FolderSource implements Source {
+  readonly id: string;
+  readonly description = 'a folder in the file system mode';
+  readonly missingDrives = 0;
+  readonly #root: string;
+
+  constructor(id: string, root: string) {
+    this.id = id;
+    this.#root = root;
+  }
+
+  buckets(): { name: string; createdMs: number }[] {
+    return [...entriesOf(this.#root)]
+      .filter((entry) => entry.isDirectory() || entry.isSymbolicLink())
+      .map(({ name }) => name)
+      .sort()
+      .map((name) => ({ name, createdMs: statsOf(`${this.#root}/${name}`)?.mtimeMs ?? 0 }));
+  }
+
+  keys(folder: string, report: Report): Iterable<SourceKey | undefined> {
+    return this.#walk(folder, folder, report);
+  }
+
+  versions(path: string): readonly SourceVersion[] {
+    const version = orUnreadable(() => this.#describe(path));
+    if (version instanceof Error) return [unknownVersion(version.message)];
+    return version === undefined ? [] : [version];
+  }
+
+  *#walk(top: string, path: string, report: Report): Generator<SourceKey | undefined> {
+    const keyAt = (subject: string): SourceKey | undefined => {
+      const versions = this.versions(subject);
+      const key = subject.slice(top.length + 1);
+      return versions.length === 0 ? undefined : { key, versions, heldBytes: 0 };
+    };
+    const folder = `${this.#root}/${path}`;
+    let isEmpty = true;
+    for (const entry of entriesOf(folder)) {
+      isEmpty = false;
+      const subject = `${path}/${entry.name}`;
+      const oddity = oddityOf(entry, [folder]);
+      if (oddity !== undefined) report({ kind: 'left-out', subject, text: oddity });
+      else if (entry.isDirectory()) yield* this.#walk(top, subject, report);
+      else yield keyAt(subject);
+    }
+    // An empty folder is how this mode stores a key that ends with a slash.
+    yield isEmpty && path !== top ? keyAt(`${path}/`) : undefined;
+  }
+
+  #describe(path: string): SourceVersion | undefined {
+    const file = `${this.#root}/${path}`;
+    if (statsOf(file) === undefined) return undefined;
+    const stats = lstatSync(file, { bigint: true });
+    const isFolder = path.endsWith('/');
+    if (!isFolder && stats.isDirectory()) return undefined;
+    if (!isFolder && !stats.isFile()) throw unreadable('it is no regular file');
+    const size = isFolder ? 0 : Number(stats.size);
+    const stored = isFolder ? undefined : this.#readJson(path);
+    const metadata = stored?.metadata ?? new Map<string, string>();
+    if (!metadata.get('etag')) {
+      metadata.set('etag', isFolder ? EMPTY_MD5 : metadata.get('md5sum') || NO_ETAG);
+    }
+    if (!metadata.has('content-type')) {
+      metadata.set('content-type', mime.getType(extname(path)) ?? 'application/octet-stream');
+    }
+    const parts = stored?.parts.length ? stored.parts : [{ number: 1, size }];
+    return {
+      versionId: NULL_VERSION,
+      modifiedNs: stats.mtimeNs < 0n ? 0n : stats.mtimeNs,
+      isMarker: false,
+      size,
+      metadata,
+      parts,
+      hasChecksums: false,
+      read(part) {
+        const start = parts.slice(0, parts.indexOf(part)).reduce((sum, one) => sum + one.size, 0);
+        return readRange(file, start, part.size);
+      },
+    };
+  }
+
+  #readJson(path: string): { metadata: Map<string, string>; parts: SourcePart[] } | undefined {
+    const file = `${this.#root}/${MINIO_FOLDER}/buckets/${path}/fs.json`;
+    const parsed = orUnreadable(() => {
+      const bytes = readSmallFile(file, MAX_JSON_BYTES);
+      // MinIO creates the file empty, to lock it.
+      if (bytes === undefined || bytes.length === 0) return undefined;
+      return parseFsJson(bytes);
+    });
+    if (parsed instanceof Error) throw unreadable(`${file}: ${parsed.message}`);
+    return parsed;
+  }
+}
+
+export function parseFsJson(bytes: Buffer): { metadata: Map<string, string>; parts: SourcePart[] } {
+  const { version, meta, parts } = fieldsOf(parseJson(bytes), 'the content');
+  if (typeof version !== 'string' || !/^1\.0\.[012]$/.test(version)) {
+    throw unreadable('it has a version that this release does not know');
+  }
+  return {
+    metadata: metadataOf(meta),
+    parts: listOf(parts, 'parts').map((part) => {
+      const { number, size } = fieldsOf(part, 'a part');
+      return partOf(number, size);
+    }),
+  };
+}
+
+async function* readRange(path: string, start: number, size: number): AsyncGenerator<Uint8Array> {
+  if (size === 0) return;
+  const range = { start, end: start + size - 1, highWaterMark: Math.min(size, READ_BYTES) };
+  let left = size;
+  try {
+    for await (const chunk of createReadStream(path, range) as AsyncIterable<Buffer>) {
+      left -= chunk.length;
+      yield chunk;
+    }
+  } catch (error) {
+    throw failureOf(path, error);
+  }
+  if (left > 0) throw unreadable('the file has become shorter');
+}

@@ -1,0 +1,89 @@
+/** What the drives of a MinIO hold, in either of its formats. */
+import { MINIO_FOLDER } from '../../model/minio-volume.js';
+import { type Report, unreadable } from '../report.js';
+
+/** Of a file of settings, such as a policy. */
+const MAX_SYSTEM_FILE_BYTES = 16 * 1024 * 1024;
+
+export interface SourcePart {
+  readonly number: number;
+  readonly size: number;
+}
+
+/** What a drive says about one version of a key. */
+export interface VersionFacts {
+  /** A UUID, or `null`. */
+  readonly versionId: string;
+  readonly modifiedNs: bigint;
+  readonly isMarker: boolean;
+  readonly size: number;
+  /** By lower-case name, with MinIO's own entries. Each character of a value is one byte. */
+  readonly metadata: ReadonlyMap<string, string>;
+  readonly parts: readonly SourcePart[];
+}
+
+export interface SourceVersion extends VersionFacts {
+  /** Why the drives cannot give it, if their metadata shows that already. */
+  readonly problem?: string | undefined;
+  /** Whether `read` verifies the bytes. */
+  readonly hasChecksums: boolean;
+  /** Yields exactly the bytes of a part, or throws. */
+  read(part: SourcePart): AsyncIterable<Uint8Array>;
+}
+
+export interface SourceKey {
+  readonly key: string;
+  /** Oldest first, and at least one. */
+  readonly versions: readonly SourceVersion[];
+  /** The memory that it holds. */
+  readonly heldBytes: number;
+}
+
+export interface Source {
+  /** MinIO's id of the deployment. */
+  readonly id: string;
+  /** Such as `4 drives in 1 erasure set`. */
+  readonly description: string;
+  readonly missingDrives: number;
+  /** The folders that MinIO takes for buckets, sorted, with the times of the folders. */
+  buckets(report: Report): { name: string; createdMs: number }[];
+  /**
+   * The keys below a folder of the drives, in any order. For each folder that is no key it yields
+   * `undefined`, so that the caller can let other work run.
+   */
+  keys(folder: string, report: Report): Iterable<SourceKey | undefined>;
+  /** The versions of the key at this path, oldest first. */
+  versions(path: string): readonly SourceVersion[];
+}
+
+export const UNKNOWN_ID = 'unknown';
+
+/** Stands for whatever unreadable metadata describes. That may be the newest version. */
+export function unknownVersion(problem: string): SourceVersion {
+  return {
+    versionId: UNKNOWN_ID,
+    modifiedNs: 2n ** 80n,
+    isMarker: false,
+    size: 0,
+    metadata: new Map(),
+    parts: [],
+    problem,
+    hasChecksums: false,
+    read() {
+      throw unreadable(problem);
+    },
+  };
+}
+
+/** Reads one of MinIO's own files, by its path below `.minio.sys`. Undefined if there is none. */
+export async function readSystemFile(source: Source, path: string): Promise<Buffer | undefined> {
+  const version = source.versions(`${MINIO_FOLDER}/${path}`).at(-1);
+  if (version?.problem !== undefined) throw unreadable(version.problem);
+  if (version === undefined || version.isMarker) return undefined;
+  if (version.size > MAX_SYSTEM_FILE_BYTES) {
+    throw unreadable(`it has more than ${MAX_SYSTEM_FILE_BYTES} bytes`);
+  }
+  const chunks: Uint8Array[] = [];
+  for (const part of version.parts) for await (const one of version.read(part)) chunks.push(one);
+  return Buffer.concat(chunks);
+}

@@ -1,0 +1,134 @@
+/** Imports the drives that a real MinIO has written into a store in this process. */
+import assert from 'node:assert/strict';
+import { copyFileSync, readdirSync, rmSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startObjectStore } from '../node/embedded.js';
+import { discardUnfinished } from './importer.js';
+import { clientOf, objectRepliesOf, ROOT, settingRepliesOf } from './test/content.test-support.js';
+import { assertSameReplies } from './test/differences.test-support.js';
+import { readFixture } from './test/fixture.test-support.js';
+import { drivesFor, runImport } from './test/importing.test-support.js';
+
+const webhooks = [{ name: 'hook', url: 'http://127.0.0.1:9/events' }];
+const newStore = () => startObjectStore({ accessKey: ROOT, declarations: { webhooks } });
+
+/** Options that interrupt the copy after this many object versions. */
+function stoppingAfter(count: number) {
+  const controller = new AbortController();
+  let left = count;
+  return {
+    signal: controller.signal,
+    onProgress({ objects = 0 }) {
+      left -= objects;
+      if (left === 0) controller.abort(new Error('interrupted'));
+    },
+  };
+}
+
+test('an import that was interrupted shows nothing, resumes, and replies as MinIO', async (t) => {
+  const drives = drivesFor(t);
+  await using store = await newStore();
+  const { objects, settings } = readFixture();
+  for (const count of [7, 30]) {
+    await assert.rejects(runImport(store, drives, stoppingAfter(count)), /interrupted/);
+    assert.deepEqual(await store.client.listBuckets(), []);
+  }
+  const { leftOut } = await runImport(store, drives.toReversed());
+  assert.deepEqual(leftOut, []);
+  assertSameReplies(await objectRepliesOf(store.endpoint), objects);
+  assertSameReplies(await settingRepliesOf(store.endpoint), settings);
+  const { top } = objects['list plain'] as { top: { Key: string; LastModified: string }[] };
+  for (const { Key, LastModified } of top) {
+    assert.equal((await store.client.head('plain', Key))?.modifiedMs, Date.parse(LastModified));
+  }
+  const { items } = await store.client.admin.cluster.om.call('listWebhooks', {});
+  assert.deepEqual(
+    items.map(({ name, hasToken }) => `${name} ${hasToken}`),
+    ['hook undefined', 'stored true'],
+  );
+
+  await store.client.delete('plain', 'grown');
+  await store.client.deleteBucket('nothing');
+  await store.client.admin.revokeAccessKey('bob');
+  const again = await runImport(store, drives);
+  assert.deepEqual([again.leftOut, again.space.neededBytes], [[], 0]);
+  assert.equal(await store.client.head('plain', 'grown'), undefined);
+  assert.equal((await store.client.listBuckets()).length, 3);
+  assert.ok(!(await store.client.admin.listAccessKeys()).some(({ id }) => id === 'bob'));
+  await runImport(store, drives, { again: ['nothing'] });
+  assert.equal((await store.client.listBuckets()).length, 4);
+});
+
+test('what the store has is neither changed nor opened to the imported users', async (t) => {
+  const drives = drivesFor(t, /plain|nothing/);
+  await using store = await newStore();
+  const { client } = store;
+  await client.createBucket('plain');
+  await client.put('plain', 'grown', 'mine');
+  await client.admin.createAccessKey({ user: 'someone', id: 'dave', secret: 'another-secret' });
+  const { leftOut } = await runImport(store, drives);
+  assert.deepEqual(leftOut, [
+    'the bucket plain',
+    'the service account alice-app',
+    'the service account alice-narrow',
+    'the service account root-app',
+    'the user alice',
+    'the user bob',
+    'the user carol',
+    'the user dave',
+  ]);
+  assert.equal((await client.head('plain', 'grown'))?.size, 4);
+  const shared = await runImport(store, drives, { sharesBuckets: true });
+  assert.deepEqual(shared.leftOut, ['the bucket plain', 'the user dave']);
+  assert.equal((await client.admin.getAccessKey('dave')).secret, 'another-secret');
+});
+
+test('a change at MinIO restarts an unfinished bucket, and a discard frees it', async (t) => {
+  const drives = drivesFor(t, /locked/);
+  await using store = await newStore();
+  await assert.rejects(runImport(store, drives, stoppingAfter(5)), /interrupted/);
+  const { om } = store.client.admin.cluster;
+  assert.deepEqual(await discardUnfinished(om, () => true), ['locked']);
+  await assert.rejects(runImport(store, drives, stoppingAfter(5)), /interrupted/);
+  const remove = (key: string): void => {
+    for (const drive of drives)
+      rmSync(join(drive, 'locked', key), { recursive: true, force: true });
+  };
+  remove('kept');
+  await runImport(store, drives);
+  assert.equal((await store.client.getBucket('locked')).keyCount, 3);
+  remove('held');
+  assert.deepEqual((await runImport(store, drives)).leftOut, ['the later changes of locked']);
+});
+
+test('a version whose shards are corrupt is named, also by a later run', async (t) => {
+  const drives = drivesFor(t, /history/);
+  await using store = await newStore();
+  for (const drive of drives.slice(1)) {
+    const folder = join(drive, 'history/many');
+    const data = readdirSync(folder).find((name) => name !== 'xl.meta') ?? '';
+    truncateSync(join(folder, data, 'part.1'), 1000);
+  }
+  await assert.rejects(runImport(store, drives, stoppingAfter(12)), /interrupted/);
+  for (const _ of ['first', 'later']) {
+    assert.deepEqual((await runImport(store, drives)).leftOut, ['history/many']);
+  }
+  const s3 = clientOf(store.endpoint);
+  const { Versions = [] } = await s3.listObjectVersions({ Bucket: 'history', Prefix: 'many' });
+  s3.destroy();
+  assert.deepEqual(
+    Versions.map(({ Size }) => Size),
+    [3, 2, 1, 0, 13],
+  );
+});
+
+test('shards that are intact and on the wrong drives fail the check of the ETag', async (t) => {
+  const drives = drivesFor(t, /plain/);
+  await using store = await newStore();
+  const [first = '', ...others] = drives.map((drive) => join(drive, 'plain/grown'));
+  const shard = join(readdirSync(first).find((name) => name !== 'xl.meta') ?? '', 'part.1');
+  for (const other of others) copyFileSync(join(first, shard), join(other, shard));
+  assert.deepEqual((await runImport(store, drives)).leftOut, ['plain/grown']);
+  assert.equal(await store.client.head('plain', 'grown'), undefined);
+});

@@ -1,0 +1,256 @@
+/**
+ * Brings an inventory into a store, in steps that an interruption may end anywhere:
+ *
+ * 1. `prepare` reserves the names of the buckets, and checks their settings and the free space.
+ * 2. `copy` fills the buckets, which stay hidden. A repetition continues it.
+ * 3. `importIdentities` creates the users.
+ * 4. `publish` makes each bucket appear whole, and records that it is never to be imported again.
+ */
+import type { ClusterClient } from '../client/cluster-client.js';
+import { requireCurrentOm } from '../client/keys/protection.js';
+import { DEFAULT_USER } from '../client/object-store.js';
+import { allPages, PAGE_SIZE } from '../client/pages.js';
+import { isStoreError, StoreError, withNextStep } from '../model/errors.js';
+import { type BucketInfo, type BucketSettings, S3_VOLUME } from '../model/namespace.js';
+import { codeOf } from '../model/redundancy.js';
+import { sizeText } from '../model/text.js';
+import type { OmClient } from '../rpc/api/om-api.js';
+import type { StorageStatus } from '../rpc/api/scm-api.js';
+import type { ImportRecord, ImportRef, UnfinishedImport } from '../rpc/om/imports.js';
+import { BucketCopy, type Copied, type CopyContext, discardImport } from './bucket-copy.js';
+import { IdentityImport, importWebhooks } from './identity-import.js';
+import type { FoundBucket, Inventory } from './inventory.js';
+import type { Report } from './report.js';
+import type { Amounts } from './survey.js';
+
+const LEVEL = 3;
+/** A guess of what the metadata of a version takes, with its logs and backups. */
+const BYTES_PER_VERSION = 1024;
+
+export interface ImportOptions {
+  readonly report: Report;
+  readonly signal: AbortSignal;
+  /** Buckets to import although an earlier import has brought them, and they were deleted since. */
+  readonly again?: readonly string[] | undefined;
+  /** Lets imported keys get rights to the buckets that the store has from elsewhere. */
+  readonly sharesBuckets?: boolean | undefined;
+}
+
+export interface Space {
+  /** Of all that is left to copy, with the store's redundancy. */
+  readonly neededBytes: number;
+  readonly freeBytes: number;
+}
+
+interface Job {
+  readonly found: FoundBucket;
+  readonly ref: ImportRef;
+  readonly settings: BucketSettings;
+  readonly isResumed: boolean;
+  readonly usedBytes: number;
+  copied?: Copied;
+}
+
+/**
+ * Removes the buckets of unfinished imports that `isMeant` chooses, and resolves to their names.
+ */
+export async function discardUnfinished(
+  om: OmClient,
+  isMeant: (one: UnfinishedImport) => boolean,
+): Promise<string[]> {
+  await requireCurrentOm(om, 'an import', LEVEL);
+  const all = await allPages((last: UnfinishedImport | undefined) =>
+    om.call('listImports', { after: last?.bucket ?? '', limit: PAGE_SIZE }),
+  );
+  const meant = all.filter(isMeant);
+  for (const { bucket, bucketId } of meant) {
+    await discardImport(om, { volume: S3_VOLUME, bucket, bucketId });
+  }
+  return meant.map(({ bucket }) => bucket);
+}
+
+export class Importer {
+  readonly #cluster: Pick<ClusterClient, 'om' | 'scm' | 'data'>;
+  readonly #inventory: Inventory;
+  readonly #options: ImportOptions;
+  readonly #jobs: Job[] = [];
+
+  constructor(
+    cluster: Pick<ClusterClient, 'om' | 'scm' | 'data'>,
+    inventory: Inventory,
+    options: ImportOptions,
+  ) {
+    this.#cluster = cluster;
+    this.#inventory = inventory;
+    this.#options = options;
+  }
+
+  /** The buckets that this run brings. */
+  get buckets(): FoundBucket[] {
+    return this.#jobs.map(({ found }) => found);
+  }
+
+  async prepare(): Promise<Space> {
+    const { om, scm } = this.#cluster;
+    const { source, buckets, identities } = this.#inventory;
+    const { report, signal } = this.#options;
+    const prints = new Map(buckets.map((one) => [one.name, fingerprintOf(one)]));
+    const isStale = (one: UnfinishedImport): boolean =>
+      one.source === source.id && prints.get(one.bucket) !== one.fingerprint;
+    for (const bucket of await discardUnfinished(om, isStale)) {
+      const text = 'it has changed at MinIO since its import began, so that begins again';
+      report({ kind: 'note', subject: `the bucket ${bucket}`, text });
+    }
+    await importWebhooks({ om, source: source.id, report }, identities.webhooks);
+    for (const found of buckets) {
+      signal.throwIfAborted();
+      await this.#begin(found);
+    }
+    const left = this.#jobs.reduce((sum, { found, usedBytes }) => {
+      const bytes = found.bytes + (found.objects + found.markers) * BYTES_PER_VERSION;
+      return sum + (usedBytes > 0 ? Math.max(0, found.bytes - usedBytes) : bytes);
+    }, 0);
+    return spaceFor(left, await scm.call('getStatus', {}, { signal }));
+  }
+
+  async copy(onProgress: (amounts: Partial<Amounts>) => void): Promise<void> {
+    const { source } = this.#inventory;
+    const context: CopyContext = { ...this.#options, source, target: this.#cluster, onProgress };
+    for (const job of this.#jobs) {
+      job.copied = await new BucketCopy(context, job.ref, job.isResumed).run(job.found.fingerprint);
+    }
+  }
+
+  async importIdentities(): Promise<void> {
+    const { om } = this.#cluster;
+    const { source, identities } = this.#inventory;
+    const { report, signal, sharesBuckets } = this.#options;
+    const all = await allPages((last: BucketInfo | undefined) =>
+      om.call('listBuckets', { volume: S3_VOLUME, after: last?.name ?? '', limit: PAGE_SIZE }),
+    );
+    const own: string[] = [];
+    for (const { name, createdMs } of sharesBuckets ? [] : all) {
+      // A bucket that was created after the import is another one with the same name.
+      if (createdMs > ((await this.#recordOf(name))?.finishedMs ?? -1)) own.push(name);
+    }
+    await new IdentityImport({ om, source: source.id, report }, identities, own).run(signal);
+  }
+
+  async publish(): Promise<void> {
+    for (const { ref, settings, copied } of this.#jobs) {
+      if (copied === undefined) throw new StoreError('Internal', `${ref.bucket} was not copied`);
+      await this.#cluster.om.call('finishImport', { ...ref, settings, ...copied });
+    }
+  }
+
+  async #recordOf(bucket: string): Promise<ImportRecord | undefined> {
+    const args = { source: this.#inventory.source.id, subject: bucket };
+    return (await this.#cluster.om.call('getImportRecord', args)).record;
+  }
+
+  async #begin(found: FoundBucket): Promise<void> {
+    const { name: bucket, createdMs, settings } = found;
+    const { report, again } = this.#options;
+    const isAgain = again?.includes(bucket) ?? false;
+    const record = await this.#recordOf(bucket);
+    if (record !== undefined && !isAgain) return reportFinished(found, record, report);
+    try {
+      const { bucketId, isNew, usedBytes } = await this.#cluster.om.call('beginImport', {
+        source: this.#inventory.source.id,
+        fingerprint: fingerprintOf(found),
+        bucket,
+        owner: DEFAULT_USER,
+        createdMs,
+        hasVersions: settings.versioning !== undefined,
+        isAgain,
+      });
+      const ref = { volume: S3_VOLUME, bucket, bucketId };
+      const accepted = await this.#acceptedSettings(ref, settings);
+      this.#jobs.push({ found, ref, settings: accepted, isResumed: !isNew, usedBytes });
+    } catch (error) {
+      if (!isStoreError(error, 'BucketExists', 'InvalidName')) throw error;
+      const isTaken = error.details['owner'] !== undefined;
+      const next = 'Delete that and repeat the import, or start MinIO and use `mc mirror`';
+      const text = isTaken ? `the store has a bucket with this name. ${next}` : error.message;
+      report({ kind: 'left-out', subject: `the bucket ${bucket}`, text });
+    }
+  }
+
+  /** Tries them one by one, so that a refusal costs only the setting that it is about. */
+  async #acceptedSettings(ref: ImportRef, wanted: BucketSettings): Promise<BucketSettings> {
+    const { versioning, objectLock, notifications = [], isEncrypted, encryptionRule } = wanted;
+    let settings: BucketSettings = {
+      ...(versioning && { versioning }),
+      ...(objectLock && { objectLock: {} }),
+    };
+    const attempt = async (what: string, more: BucketSettings): Promise<void> => {
+      const next = { ...settings, ...more };
+      try {
+        if (more.isEncrypted) await this.#cluster.om.call('prepareEncryption', {});
+        const args = { ...ref, settings: next, objects: 0, isCheck: true };
+        await this.#cluster.om.call('finishImport', args);
+        settings = next;
+      } catch (error) {
+        if (!isStoreError(error, 'InvalidArgument', 'NotSupported')) throw error;
+        const subject = `the ${what} of ${ref.bucket}`;
+        this.#options.report({ kind: 'left-out', subject, text: error.message });
+      }
+    };
+    if (objectLock?.defaultRetention) await attempt('default retention', { objectLock });
+    for (const name of ['policy', 'lifecycle', 'tags', 'quota'] as const) {
+      if (wanted[name] !== undefined) await attempt(name, { [name]: wanted[name] });
+    }
+    if (isEncrypted) {
+      await attempt('default encryption', {
+        isEncrypted,
+        ...(encryptionRule && { encryptionRule }),
+      });
+    }
+    for (const rule of notifications) {
+      const all = [...(settings.notifications ?? []), rule];
+      await attempt(`notification to ${rule.webhook}`, { notifications: all });
+    }
+    return settings;
+  }
+}
+
+/** Whether a bucket has versions is fixed when its import begins. */
+function fingerprintOf({ fingerprint, settings }: FoundBucket): string {
+  return `${fingerprint} ${settings.versioning === undefined ? 'plain' : 'versions'}`;
+}
+
+function reportFinished(found: FoundBucket, record: ImportRecord, report: Report): void {
+  const subject = `the bucket ${found.name}`;
+  const when = new Date(record.finishedMs).toISOString();
+  report({ kind: 'note', subject, text: `it was imported at ${when}, and is not imported again` });
+  if (record.fingerprint !== fingerprintOf(found)) {
+    const text = 'it has changed at MinIO since then. Start MinIO, and catch up with `mc mirror`';
+    report({ kind: 'left-out', subject: `the later changes of ${found.name}`, text });
+  }
+  const { count = 0, names = [] } = record.lost ?? {};
+  const text = 'that import could not read its bytes. Restore it from a backup';
+  for (const name of names) report({ kind: 'left-out', subject: name, text });
+  if (count > names.length) {
+    report({ kind: 'left-out', subject: `${count - names.length} more of ${found.name}`, text });
+  }
+}
+
+function spaceFor(bytes: number, { nodes, replicas, redundancy }: StorageStatus): Space {
+  const code = codeOf(redundancy?.policy);
+  // Folders on one drive share its free space.
+  const drives = new Map<string, number>();
+  for (const { id, disks } of nodes.filter(({ health }) => health !== 'dead')) {
+    for (const disk of disks) drives.set(`${id} ${disk.device ?? disk.id}`, disk.freeBytes);
+  }
+  return {
+    neededBytes: Math.ceil(bytes * (code === undefined ? replicas : (code.k + code.m) / code.k)),
+    freeBytes: [...drives.values()].reduce((sum, free) => sum + free, 0),
+  };
+}
+
+export function checkSpace({ neededBytes, freeBytes }: Space): void {
+  if (neededBytes <= freeBytes) return;
+  const sizes = `${sizeText(neededBytes)}, and the store has ${sizeText(freeBytes)} free`;
+  const next = 'Enlarge the volume, or import into a store on other drives';
+  throw withNextStep('ClusterFull', `the import needs ${sizes}`, next);
+}

@@ -1,0 +1,100 @@
+/** Reads the metadata of a bucket's keys, to count them and to name those that cannot be read. */
+import { hash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { NULL_VERSION } from '../model/namespace.js';
+import { metadataText } from './drives/quorum.js';
+import { type Source, type SourceKey, type SourceVersion, UNKNOWN_ID } from './drives/source.js';
+import { describeVersion } from './object-fields.js';
+import { orUnreadable, type Remark, type Report } from './report.js';
+
+/** The longest time for which the walk keeps other work of this process waiting. */
+const BUSY_MS = 10;
+
+export interface Amounts {
+  /** Versions that are no delete markers. */
+  objects: number;
+  markers: number;
+  bytes: number;
+}
+
+export interface BucketSurvey extends Readonly<Amounts> {
+  /** The versions that too few drives have. */
+  readonly lost: number;
+  readonly hasVersions: boolean;
+  readonly hasLocks: boolean;
+  readonly fingerprint: string;
+}
+
+/** A sum over all keys that does not depend on their order. */
+export class Fingerprint {
+  #sum = 0n;
+
+  add({ key, versions }: SourceKey): void {
+    const facts = versions.map(
+      (one) => `${one.versionId} ${one.modifiedNs} ${one.size} ${!one.problem}${metadataText(one)}`,
+    );
+    this.#sum += BigInt(`0x${hash('md5', `${key}\0${facts.join()}`)}`);
+  }
+
+  toString(): string {
+    return this.#sum.toString(16);
+  }
+}
+
+export async function* keysOf(
+  source: Source,
+  folder: string,
+  report: Report,
+  signal: AbortSignal,
+): AsyncGenerator<SourceKey> {
+  let pausedMs = performance.now();
+  for (const key of source.keys(folder, report)) {
+    if (performance.now() - pausedMs > BUSY_MS) {
+      await setImmediate();
+      pausedMs = performance.now();
+    }
+    signal.throwIfAborted();
+    if (key !== undefined) yield key;
+  }
+}
+
+export function remarkOn(
+  bucket: string,
+  key: string,
+  { versionId }: SourceVersion,
+): Pick<Remark, 'subject' | 'versionId'> {
+  return { subject: `${bucket}/${key}`, ...(versionId !== UNKNOWN_ID && { versionId }) };
+}
+
+export async function surveyBucket(
+  source: Source,
+  bucket: string,
+  context: { report: Report; signal: AbortSignal; onKey(): void },
+): Promise<BucketSurvey> {
+  const { report, signal } = context;
+  const fingerprint = new Fingerprint();
+  const found = { objects: 0, markers: 0, bytes: 0, lost: 0, hasVersions: false, hasLocks: false };
+  for await (const entry of keysOf(source, bucket, report, signal)) {
+    fingerprint.add(entry);
+    for (const version of entry.versions) {
+      const about = remarkOn(bucket, entry.key, version);
+      const described = orUnreadable(() => describeVersion(entry.key, version));
+      const hasId = about.versionId !== undefined && about.versionId !== NULL_VERSION;
+      found.hasVersions ||= hasId || version.isMarker || entry.versions.length > 1;
+      if (described instanceof Error) {
+        if (version.problem !== undefined) found.lost++;
+        report({ kind: 'left-out', ...about, text: described.message });
+        continue;
+      }
+      found[version.isMarker ? 'markers' : 'objects']++;
+      found.bytes += version.size;
+      found.hasLocks ||= described.fields.lock !== undefined;
+      if (described.dropped.length > 0) {
+        const text = `it comes without its metadata ${described.dropped.join(', ')}`;
+        report({ kind: 'note', ...about, text });
+      }
+    }
+    context.onKey();
+  }
+  return { ...found, fingerprint: fingerprint.toString() };
+}

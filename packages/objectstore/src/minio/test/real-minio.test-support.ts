@@ -1,0 +1,189 @@
+/** Fills a real MinIO, imports its drives, and compares the replies of the two. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+import { startObjectStore } from '../../node/embedded.js';
+import { reservePorts } from '../../node/ports.js';
+import { isServing, shellIn, type Variables } from '../../s3/test/clients/programs.test-support.js';
+import { COMMAND_PATH } from '../../testing/node-process.js';
+import {
+  bytesOf,
+  clientOf,
+  FILL_SETTINGS,
+  fillObjects,
+  objectRepliesOf,
+  ROOT,
+  settingRepliesOf,
+  VARIABLES,
+} from './content.test-support.js';
+import { assertSameReplies } from './differences.test-support.js';
+import { filesIn, writeFixture } from './fixture.test-support.js';
+import { ageDrive, toXlJson } from './older-formats.test-support.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'kontiki-import-'));
+const { port, release } = await reservePorts();
+const ADDRESS = `127.0.0.1:${port + 8}`;
+const URL = `http://${ADDRESS}`;
+const { sh, start } = shellIn(folder, {
+  ...VARIABLES,
+  COMMAND_PATH,
+  MC_HOST_old: `http://${ROOT.id}:${ROOT.secret}@${ADDRESS}`,
+  MINIO_UPDATE: 'off',
+  MINIO_CALLHOME_ENABLE: 'off',
+  MINIO_BROWSER: 'off',
+  // Otherwise it refuses several drives on the file system of the root directory.
+  MINIO_CI_CD: '1',
+});
+const receiver = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
+await once(receiver, 'listening');
+after(async () => {
+  receiver.close();
+  await release();
+  rmSync(folder, { recursive: true });
+});
+const HOOK = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/events`;
+const WEBHOOK = {
+  MINIO_NOTIFY_WEBHOOK_ENABLE_hook: 'on',
+  MINIO_NOTIFY_WEBHOOK_ENDPOINT_hook: HOOK,
+};
+
+async function serving<Result>(command: string, env: Variables, use: () => Promise<Result>) {
+  const server = start(`${command} --address ${ADDRESS}`, env);
+  try {
+    await server.until(() => isServing(`${URL}/minio/health/cluster`));
+    return await use();
+  } finally {
+    await server.stop();
+  }
+}
+
+const withMinio = <Result>(drives: string, env: Variables, use: () => Promise<Result>) =>
+  serving(`minio server ${drives}`, env, async () => {
+    // It answers its health check before it has loaded its buckets and users.
+    await sh('mc ls old');
+    return await use();
+  });
+
+async function fill(): Promise<void> {
+  const s3 = clientOf(URL);
+  await fillObjects(s3);
+  s3.destroy();
+}
+
+/** Runs `import-minio` against a new store. */
+async function imported(drives: string) {
+  const store = await startObjectStore({ accessKey: ROOT });
+  const command = `node "$COMMAND_PATH" import-minio ${drives} --node ${store.node.address}`;
+  const output = await sh(`set +e; ${command} 2>&1; echo "status $?"`);
+  return Object.assign(store, { output });
+}
+
+test('`server` takes over four drives, and MinIO can return to them', async () => {
+  const drives = "'four/d{1...4}'";
+  const replies = async () => ({
+    objects: await objectRepliesOf(URL),
+    settings: await settingRepliesOf(URL),
+  });
+  const expected = await withMinio(drives, WEBHOOK, async () => {
+    await fill();
+    await sh(FILL_SETTINGS, { HOOK });
+    await assert.rejects(
+      sh(`node "$COMMAND_PATH" import-minio ${drives} --dry-run`),
+      /MinIO still runs on these drives/,
+    );
+    return await replies();
+  });
+  const files = filesIn(join(folder, 'four'));
+  if (process.env['KONTIKI_WRITE_FIXTURE']) writeFixture({ files, ...expected });
+
+  const server = `node "$COMMAND_PATH" server ${drives} --port ${port}`;
+  await serving(server, { ...WEBHOOK, KONTIKI_IMPORT_MINIO: 'on' }, async () => {
+    const { objects, settings } = await replies();
+    assertSameReplies({ ...objects, ...settings }, { ...expected.objects, ...expected.settings });
+  });
+  const others = Object.entries(filesIn(join(folder, 'four'))).filter(
+    ([path]) => !/^d\d\/\.kontiki(\/|$)/.test(path),
+  );
+  assert.deepEqual(Object.fromEntries(others), files);
+  assert.deepEqual(await withMinio(drives, WEBHOOK, replies), expected);
+});
+
+test('pools and sets are read in any order, in older formats, with drives missing', async () => {
+  const drives = "'pools/a{1...8}' 'pools/b{1...4}'";
+  const env = { MINIO_ERASURE_SET_DRIVE_COUNT: '4' };
+  await withMinio(drives, env, fill);
+  const all = [...'12345678'].map((n) => `a${n}`).concat([...'1234'].map((n) => `b${n}`));
+  for (const drive of all.map((name) => join(folder, 'pools', name))) {
+    ageDrive(drive);
+    const grown = join(drive, 'plain/grown');
+    if (!existsSync(grown)) continue;
+    toXlJson(grown, 'highwayhash256S');
+    renameSync(join(grown, 'xl.json'), join(grown, 'xl.meta'));
+  }
+  const expected = await withMinio(drives, env, async () => {
+    // The JSON becomes a legacy version. MinIO moves its part only on drives from that time.
+    await sh(`mc version enable old/plain; echo later | mc pipe old/plain/grown
+      for key in pools/*/plain/grown; do mkdir $key/legacy; mv $key/part.1 $key/legacy; done`);
+    // MinIO's listing never ends if a page ends with that version.
+    return await objectRepliesOf(URL, 1000);
+  });
+  assert.equal(
+    (expected['get plain/grown null'] as { ContentLength: number }).ContentLength,
+    700_001,
+  );
+  await assert.rejects(
+    sh(`node "$COMMAND_PATH" import-minio 'pools/a{1...8}' --dry-run`),
+    /only 1 of MinIO's 2 pools are there/,
+  );
+  await using store = await imported('pools/{b4,a7,a1,b1,b2,a5,a3,a6,a2}');
+  assert.match(store.output, /on 9 of 12 drives in 3 erasure sets:.*status 0/s);
+  assertSameReplies(await objectRepliesOf(store.endpoint, 1000), expected);
+});
+
+test('five of twelve drives may be missing with EC:5', async () => {
+  const Body = bytesOf(3_000_001, 'wide');
+  const keys = [...'abcdefghijkl'];
+  await withMinio("'wide/d{1...12}'", { MINIO_STORAGE_CLASS_STANDARD: 'EC:5' }, async () => {
+    const s3 = clientOf(URL);
+    await s3.createBucket({ Bucket: 'wide' });
+    for (const Key of keys) await s3.putObject({ Bucket: 'wide', Key, Body });
+    s3.destroy();
+  });
+  await assert.rejects(
+    sh(`node "$COMMAND_PATH" import-minio 'wide/d{7...12}' --dry-run`),
+    /most objects cannot be read without the 6 missing drives/,
+  );
+  await using store = await imported("'wide/d{6...12}'");
+  assert.match(store.output, /status 0/);
+  for (const key of keys) assert.ok(Body.equals(await buffer(await store.client.get('wide', key))));
+});
+
+test('one drive is read, and what is encrypted or compressed is named', async () => {
+  mkdirSync(join(folder, 'one'));
+  await withMinio('one', { MINIO_COMPRESSION_ENABLE: 'on' }, () =>
+    sh(`seq 100000 >numbers; cp numbers numbers.txt; echo new >new
+      mc mb old/mixed; mc version enable old/mixed; mc cp numbers.txt old/mixed
+      for key in fine nest nest/inner sealed; do mc cp numbers old/mixed/$key; done
+      mc cp --enc-s3 old/mixed new old/mixed/sealed`),
+  );
+  await using store = await imported('one');
+  const lines = store.output.replace(/ \(version .*?\)/g, '').match(/^(left out|status).*/gm);
+  assert.deepEqual(lines?.sort(), [
+    'left out: mixed/numbers.txt: it is compressed. Start MinIO, and copy it with `mc cp`',
+    'left out: mixed/sealed: it is encrypted. Start MinIO, and copy it with `mc cp`',
+    'status 1',
+  ]);
+  const s3 = clientOf(store.endpoint);
+  const { Versions = [] } = await s3.listObjectVersions({ Bucket: 'mixed' });
+  s3.destroy();
+  assert.deepEqual(
+    Versions.map(({ Key, IsLatest, Size }) => `${Key} ${IsLatest} ${Size}`),
+    ['fine true 588895', 'nest true 588895', 'nest/inner true 588895', 'sealed false 588895'],
+  );
+});
