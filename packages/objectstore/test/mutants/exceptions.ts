@@ -161,7 +161,22 @@ const OUT_OF_REACH: readonly Exception[] = [
   },
 ];
 
+const OF_COPIES: readonly Exception[] = [
+  {
+    mutant: 'rule mirror: a node keeps one copy too few',
+    reason: 'The faults spare a node that has too few copies, as it does for a while after a loss.',
+    test: ['node/mirror/mirror.slow.test.ts', 'follows a later policy'],
+  },
+  {
+    mutant: 'rule mirror: a database that lacks the last batch',
+    reason:
+      'It takes a crash between the writes of one batch, and later the loss of the first copy.',
+    test: ['node/mirror/mirror.slow.test.ts', 'a database that is behind'],
+  },
+];
+
 const EXCEPTIONS = [
+  ...OF_COPIES,
   ...SAVINGS,
   ...SECOND_DEFENCES,
   ...OUT_OF_REACH,

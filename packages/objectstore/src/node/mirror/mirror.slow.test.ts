@@ -86,6 +86,26 @@ test('the number of copies follows a later policy, before any object is written'
   assert.equal((await bed.copies()).length, 3);
 });
 
+test('a database that is behind in one copy is complete before that copy is needed', async () => {
+  await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-3-1' });
+  const run = async (): Promise<string[]> => {
+    await bed.start();
+    await bed.fill();
+    await bed.until('two copies', async () => (await bed.copies()).length === 2);
+    return await bed.copies().finally(bed.stop);
+  };
+  const [, second] = await run();
+  const [database, old] = [bed.at(`${second}/store/metadata/om/db`), bed.at('old')];
+  cpSync(database, old, TREE);
+  await run();
+  rmSync(database, TREE);
+  cpSync(old, database, TREE);
+  await run();
+  rmSync(bed.at('ssd/meta'), TREE);
+  await bed.start();
+  await bed.verify();
+});
+
 test('an outdated copy does not start the node while the current ones are away', async () => {
   await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-3-1' });
   const move = (names: readonly string[], from: string, to: string) => {
