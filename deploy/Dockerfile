@@ -1,15 +1,19 @@
 # Build from the root of the repository: docker build --file deploy/Dockerfile --tag kontiki .
-FROM node:24-bookworm-slim AS package
+ARG BASE=node:24-bookworm-slim
+
+# This stage is the same in both Dockerfiles, so that a builder runs it once.
+FROM ${BASE} AS package
 WORKDIR /source
 COPY . .
-RUN npm ci --no-audit --no-fund \
+RUN npm ci --no-audit --no-fund --ignore-scripts --workspace packages --include-workspace-root \
   && mkdir /package \
-  && npm pack --workspace packages/kontiki --pack-destination /package
+  && npm pack --loglevel warn --workspace packages --pack-destination /package \
+  && rm -r node_modules packages
 
-FROM node:24-bookworm-slim
-COPY --from=package /package /package
-RUN npm install --global --no-audit --no-fund /package/kontiki-*.tgz \
-  && npm cache clean --force && rm -r /package \
+FROM ${BASE}
+COPY --from=package /package/kontiki-[0-9]*.tgz /package/
+RUN npm install --global --no-audit --no-fund --cache /package/cache /package/*.tgz \
+  && rm -r /package \
   && install --directory --owner=node --group=node /data
 USER node
 VOLUME /data

@@ -1,9 +1,6 @@
 # Three members on one machine, for a trial: docker compose --file deploy/compose.yaml up --build
 x-member: &member
   image: kontiki
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
   restart: unless-stopped
   # A graceful stop transfers leadership and may wait for the state machine.
   stop_grace_period: 90s
@@ -18,6 +15,10 @@ x-member: &member
 services:
   n1:
     <<: *member
+    # Only one service builds: Compose can fail if several build the same tag.
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
     command:
       - server
       - --id=n1
@@ -33,6 +34,7 @@ services:
     volumes: ["n1:/data"]
   n2:
     <<: *member
+    pull_policy: never
     command:
       - server
       - --id=n2
@@ -48,6 +50,7 @@ services:
     volumes: ["n2:/data"]
   n3:
     <<: *member
+    pull_policy: never
     command:
       - server
       - --id=n3

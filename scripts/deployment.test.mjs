@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -71,6 +71,11 @@ test('the Dockerfiles are valid', () => {
   }
 });
 
+test('the Dockerfiles share their first stage', () => {
+  const stageOf = (name) => /^ARG BASE=.*?^FROM \S+$/ms.exec(read(name))[0];
+  assert.equal(stageOf('Dockerfile'), stageOf('objectstore/Dockerfile'));
+});
+
 /** Parses a compose file, and checks it against the schema. */
 function validCompose(name) {
   // It names parts of itself in the manner of an older draft, and refers to none of these names.
@@ -81,6 +86,8 @@ function validCompose(name) {
   const isValid = new Ajv({ strict: false, validateFormats: false }).compile(schema);
   const compose = parse(read(name), { merge: true });
   assert.ok(isValid(compose), JSON.stringify(isValid.errors));
+  const sources = Object.values(compose.services).map((one) => one.pull_policy ?? 'build' in one);
+  assert.deepEqual(sources, [true, 'never', 'never'], 'one service builds, and none pulls');
   return compose;
 }
 
@@ -114,6 +121,7 @@ function validContainer(t, objects) {
     { encoding: 'utf8' },
   );
   assert.equal(status, 0, stdout);
+  assert.equal(podOf(objects).securityContext.fsGroupChangePolicy, 'OnRootMismatch');
   return podOf(objects).containers[0];
 }
 
@@ -135,7 +143,10 @@ function validUnit(t, name) {
     assert.equal(verified.stderr, '');
     assert.equal(verified.status, 0);
   } else t.diagnostic('there is no systemd to ask');
-  return read(name);
+  const unit = read(name);
+  const [, user] = /^User=(.*)$/m.exec(unit);
+  assert.match(unit, new RegExp(`^#.* useradd --system .* ${user}( |$)`, 'm'));
+  return unit;
 }
 
 test('systemd accepts the unit, and its server starts', async (t) => {
@@ -260,6 +271,34 @@ test("the chart's single node takes values and starts", withHelm, async (t) => {
   const { volumes, nodeSelector } = podOf(objects);
   assert.deepEqual([volumes.map(({ name }) => name), nodeSelector], [['conf'], { disk: 'ssd' }]);
   await assertStoreStarts(t, args);
+});
+
+test('a command in a pod of three finds its node and its certificate', withHelm, () => {
+  const [{ env, args }] = podOf(rendered()).containers;
+  const flags = env.slice(1).map(({ name, value }) => {
+    const flag = name.replace('KONTIKI_', '').replace('NODE', 'address').replace('_', '-');
+    return `--${flag.toLowerCase()}=${value}`;
+  });
+  assert.deepEqual(
+    flags,
+    args.filter((arg) => /^--(address|tls-)/.test(arg)),
+  );
+});
+
+test('an upgrade to another size or number of nodes is refused', withHelm, (t) => {
+  // Without a cluster `lookup` finds nothing, so a copy of the chart gets the installed set.
+  const installed = JSON.stringify(rendered().find(({ kind }) => kind === 'StatefulSet'));
+  const copy = temporaryFolder(t);
+  cpSync(CHART, copy, { recursive: true });
+  writeFileSync(join(copy, 'installed.json'), installed);
+  const file = join(copy, 'templates/stateful-set.yaml');
+  const found = '.Files.Get "installed.json" | fromJson -}}';
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/lookup "apps.*/, found));
+  const upgrade = (value) =>
+    spawnSync(HELM, ['template', 'store', copy, `--set=${value}`], { encoding: 'utf8' });
+  assert.match(upgrade('storage.size=200Gi').stderr, /size=100Gi, .* --cascade=orphan/);
+  assert.match(upgrade('nodes=1').stderr, /installed with nodes=3/);
+  for (const size of ['100Gi', '102400Mi']) assert.equal(upgrade(`storage.size=${size}`).status, 0);
 });
 
 test('the chart drops TLS only when it is told to, and refuses bad values', withHelm, () => {

@@ -9,12 +9,10 @@
  * conda-forge. The browser is `/usr/bin/chromium`, or what CHROMIUM names.
  */
 import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { REPOSITORY } from './lib/files.mjs';
+import { fail, install, MC, MINIO } from './lib/installed-clients.mjs';
 
 const PYTHON = { pip: ['boto3==1.45.8', 'botocore==1.45.8', 'awscli==1.46.3'] };
 const MINIO_PYTHON = { pip: ['minio==7.2.20', 's3cmd==2.4.0'] };
@@ -29,8 +27,6 @@ const S3_TESTS = {
     'pytz==2026.6',
   ],
 };
-const MC = { conda: ['minio-client=2025.08.13.08.35.41'] };
-const MINIO = { conda: ['minio-server=2025.01.20.14.49.07'] };
 const NGINX = { conda: ['nginx=1.31.1'] };
 /** The test finds the programs of `helpers` in CLIENT_HELPERS. */
 const CLIENTS = {
@@ -61,47 +57,6 @@ const CLIENTS = {
   },
 };
 const TESTS = join(REPOSITORY, 'packages/objectstore/dist/s3/test/clients');
-const CACHE =
-  process.env.KONTIKI_CLIENT_CACHE ??
-  join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'kontiki', 's3-clients');
-
-function fail(message) {
-  console.error(`test:s3-clients: ${message}`);
-  process.exit(1);
-}
-
-function run(command, ...args) {
-  const { status, error } = spawnSync(command, args, { stdio: 'inherit' });
-  if (error?.code === 'ENOENT') fail(`${command} is needed to install this client: install it`);
-  if (status !== 0) fail(`${command} ${args.join(' ')} failed`);
-}
-
-/** Returns the folder of the client's programs. Other versions get another folder. */
-function install({ pip, npm, conda }) {
-  const packages = pip ?? npm ?? conda;
-  if (packages === undefined) return '';
-  const version = createHash('sha256').update(packages.join(' ')).digest('hex').slice(0, 12);
-  const home = join(CACHE, `${packages[0].split(/[=@]/)[0]}-${version}`);
-  const marker = join(home, '.installed');
-  if (!existsSync(marker)) {
-    console.log(`installing ${packages.join(' ')} into ${home}`);
-    rmSync(home, { recursive: true, force: true });
-    mkdirSync(CACHE, { recursive: true });
-    if (npm !== undefined) {
-      const options = ['--no-audit', '--no-fund', '--ignore-scripts'];
-      run('npm', 'install', ...options, '--prefix', home, ...npm);
-    } else if (pip === undefined) {
-      const options = ['--yes', '--quiet', '--no-pyc', '--channel', 'conda-forge'];
-      run('micromamba', 'create', ...options, '--prefix', home, ...conda);
-    } else {
-      const options = ['--quiet', '--no-compile', '--disable-pip-version-check'];
-      run('python3', '-m', 'venv', home);
-      run(join(home, 'bin', 'pip'), 'install', ...options, ...pip);
-    }
-    writeFileSync(marker, '');
-  }
-  return join(home, 'bin');
-}
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

@@ -3,9 +3,6 @@
 #   docker compose --file deploy/objectstore/compose.yaml up --build
 x-node: &node
   image: kontiki-objectstore
-  build:
-    context: ../..
-    dockerfile: deploy/objectstore/Dockerfile
   restart: unless-stopped
   stop_grace_period: 60s
   environment:
@@ -22,6 +19,10 @@ x-node: &node
 services:
   store1:
     <<: *node
+    # Only one service builds: Compose can fail if several build the same tag.
+    build:
+      context: ../..
+      dockerfile: deploy/objectstore/Dockerfile
     command:
       - start
       - --dir=/data
@@ -36,6 +37,7 @@ services:
     volumes: ["store1:/data"]
   store2:
     <<: *node
+    pull_policy: never
     command:
       - start
       - --dir=/data
@@ -50,6 +52,7 @@ services:
     volumes: ["store2:/data"]
   store3:
     <<: *node
+    pull_policy: never
     command:
       - start
       - --dir=/data

@@ -54,6 +54,8 @@ spec:
         runAsNonRoot: true
         runAsUser: 1000
         fsGroup: 1000
+        # Otherwise Kubernetes visits every file at each start of a pod.
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
@@ -72,6 +74,11 @@ spec:
             - name: POD
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            # With these, a command of `kubectl exec` needs no flags.
+            - { name: KONTIKI_NODE, value: "$(POD).store:9854" }
+            - { name: KONTIKI_TLS_CA, value: /tls/ca.crt }
+            - { name: KONTIKI_TLS_CERT, value: /tls/tls.crt }
+            - { name: KONTIKI_TLS_KEY, value: /tls/tls.key }
           args:
             - start
             - --dir=/data

@@ -25,7 +25,11 @@ export async function bundleWeb(home, update) {
   });
   for (const { path, contents } of outputFiles) update(path, contents);
   for (const name of COPIED) update(out(name), readFileSync(join(home, 'web', name)));
-  const licenceOf = (name) => readFileSync(join(REPOSITORY, 'node_modules', name, 'LICENSE'));
+  // The root has another version of a package, or none, if the workspace has its own.
+  const licenceOf = (name) => {
+    const paths = [home, REPOSITORY].map((one) => join(one, 'node_modules', name, 'LICENSE'));
+    return readFileSync(paths.find(existsSync) ?? paths[0]);
+  };
   const licences = BUNDLED_PACKAGES.map((name) => `${name}\n\n${licenceOf(name)}`);
   update(out('licenses.txt'), licences.join('\n\n'));
   return OUTPUTS.map((name) => `web/${name}`);

@@ -13,6 +13,13 @@
 {{- if ne $formed (toString $nodes) -}}
 {{- fail (printf "this store was installed with nodes=%s, which cannot change: install a second release, and copy the objects" $formed) -}}
 {{- end -}}
+{{- /* Kubernetes may spell a size in another unit, so only those of one unit are compared. */ -}}
+{{- $wanted := $.Values.storage.size -}}
+{{- $size := dig "spec" "resources" "requests" "storage" $wanted . | toString -}}
+{{- $unit := regexFind "[A-Za-z]*$" $size -}}
+{{- if and (eq $unit (regexFind "[A-Za-z]*$" $wanted)) (ne (float64 (trimSuffix $unit $size)) (float64 (trimSuffix $unit $wanted))) -}}
+{{- fail (printf "this store was installed with storage.size=%s, which an upgrade cannot change: enlarge each PersistentVolumeClaim, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again" $size $name) -}}
+{{- end -}}
 {{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -39,6 +46,8 @@ spec:
         runAsNonRoot: true
         runAsUser: 1000
         fsGroup: 1000
+        # Otherwise Kubernetes visits every file at each start of a pod.
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       {{- range $field, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
       {{- if $value }}
@@ -62,6 +71,15 @@ spec:
             - name: POD
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            {{- if $isCluster }}
+            # With these, a command of `kubectl exec` needs no flags.
+            - { name: KONTIKI_NODE, value: "$(POD).{{ $name }}:9854" }
+            {{- end }}
+            {{- if $hasTls }}
+            - { name: KONTIKI_TLS_CA, value: /tls/ca.crt }
+            - { name: KONTIKI_TLS_CERT, value: /tls/tls.crt }
+            - { name: KONTIKI_TLS_KEY, value: /tls/tls.key }
+            {{- end }}
             {{- with .Values.secrets.masterKey }}
             - name: KONTIKI_MASTER_KEY
               valueFrom:
