@@ -209,8 +209,12 @@ const SET_UPS = {
     expected: { uid: 0 },
     async also(trial) {
       await trial.down();
-      await trial.up({ command: 'server /data/d{1...2}', volumes: ['./objects:/data'] });
+      const volumes = ['./objects:/data'];
+      const command = 'restore --disk /data/d1 --disk /data/d2 --yes';
+      const restore = await trial.start({ command, volumes });
+      assert.equal(await restore.ended, 0, restore.output);
       assert.equal(await trial.sh('find objects/* ! -uid 1000'), '');
+      await trial.up({ command: 'server /data/d{1...2}', volumes });
       await trial.get();
     },
   },
