@@ -290,6 +290,41 @@ describe('the images', { concurrency: 3, timeout: 1_200_000 }, () => {
     assert.deepEqual(await Promise.all(members.map((member) => member.stop())), [0, 0, 0]);
   });
 
+  it('the page on moving from MinIO brings its volume, and leaves its files alone', async (t) => {
+    const trial = await Trial.create(t);
+    const [, compose] = /^```yaml\n(.*?)^```/ms.exec(read('docs/objectstore/from-minio.md'));
+    const service = parse(compose).services.minio;
+    // With this mask, only root can read what MinIO writes.
+    const versions = await trial.sh(`mkdir objects; seq 200000 > object; umask 077
+      export MINIO_UPDATE=off MINIO_BROWSER=off
+      export MC_HOST_old=http://$MINIO_ROOT_USER:$MINIO_ROOT_PASSWORD@127.0.0.1:9000
+      timeout 170 minio server objects --address 127.0.0.1:9000 > minio.log 2>&1 &
+      trap 'kill $!; wait' EXIT
+      {
+        curl -fs --retry 150 --retry-delay 1 --retry-all-errors 127.0.0.1:9000/minio/health/cluster
+        mc mb --with-versioning old/trial
+        echo first | mc pipe old/trial/object; mc cp object old/trial/object
+        mc admin user add old app-user app-secret
+        mc admin policy attach old readwrite --user app-user
+      } > set-up.log
+      mc ls --versions old/trial`);
+    const list = "find objects -name .kontiki -prune -o -printf '%p %U %G %m' ! -path objects";
+    const files = `${list} -printf ' %s %T@ %C@\\n'`;
+    const before = await trial.sh(files);
+    const refused = await trial.start({ ...service, environment: ROOT });
+    assert.equal(await refused.ended, 2, refused.output);
+    assert.match(refused.output, /KONTIKI_IMPORT_MINIO/);
+    for (const start of ['the first start', 'a later start']) {
+      await trial.up(service);
+      assert.equal(await trial.sh('mc ls --versions s3/trial'), versions, start);
+      await trial.sh(`mc alias set app $S3 app-user app-secret
+        mc cat app/trial/object | cmp - object`);
+      await trial.sh('mc mb --ignore-existing s3/new; mc cp object s3/new');
+      await trial.down();
+    }
+    assert.equal(await trial.sh(files), before);
+  });
+
   for (const [title, setUp] of Object.entries(SET_UPS)) it(title, (t) => runSetUp(t, setUp));
 
   it('a refusal and a killed server give their exit statuses', async (t) => {

@@ -1,27 +1,26 @@
-/** Runs the commands of docs/objectstore/from-minio.md against a real MinIO. */
+/** Runs the commands of docs/objectstore/copy-from-minio.md against a real MinIO. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { parse } from 'yaml';
 import { reservePorts } from '../../../node/ports.js';
 import { COMMAND_PATH } from '../../../testing/node-process.js';
 import { assertFiles, writeFiles } from './files.test-support.js';
 import { isServing, shellIn } from './programs.test-support.js';
 
-const PAGE = new URL('../../../../../../docs/objectstore/from-minio.md', import.meta.url);
+const PAGE = new URL('../../../../../../docs/objectstore/copy-from-minio.md', import.meta.url);
 const blocks = [...readFileSync(PAGE, 'utf8').matchAll(/^```\w+\n(.*?)^```$/gms)];
 assert.equal(blocks.length, 4, 'the page has a block that this test does not run');
-const [compose = '', copy = '', prepare = '', admin = ''] = blocks.map(([, text]) => text);
-const { command, environment, healthcheck } = parse(compose).services.minio;
+const [copy = '', copyEnded = '', prepare = '', admin = ''] = blocks.map(([, text]) => text);
 
 const folder = mkdtempSync(join(tmpdir(), 'kontiki-from-minio-'));
 const [ports, minioPorts] = [await reservePorts(), await reservePorts()];
 const [oldAddress, newAddress] = [`127.0.0.1:${minioPorts.port}`, `127.0.0.1:${ports.port + 8}`];
 const shell = shellIn(folder, {
-  ...environment,
+  MINIO_ROOT_USER: 'my-admin',
+  MINIO_ROOT_PASSWORD: 'change-me-now',
   COMMAND_PATH,
   KONTIKI_NODE: `127.0.0.1:${ports.port}`,
   MINIO_KMS_SECRET_KEY: `my-key:${randomBytes(32).toString('base64')}`,
@@ -35,10 +34,8 @@ const minio = shell.start(`minio server old-data --address ${oldAddress}`, {
   MINIO_CALLHOME_ENABLE: 'off',
   MINIO_BROWSER: 'off',
 });
-// The page's command, on loopback and free ports.
-const line = command.replace('/data', 'new-data').replace(':9001', `127.0.0.1:${ports.port + 7}`);
 const flags = `--address ${newAddress} --port ${ports.port}`;
-const node = shell.start(`node "$COMMAND_PATH" ${line} ${flags}`);
+const node = shell.start(`node "$COMMAND_PATH" server new-data ${flags}`);
 after(async () => {
   await Promise.all([minio.stop(), node.stop()]);
   await Promise.all([ports.release(), minioPorts.release()]);
@@ -46,13 +43,6 @@ after(async () => {
 });
 await minio.until(() => isServing(`http://${oldAddress}/minio/health/cluster`));
 await node.until(() => node.output().includes('The object store is ready.'));
-
-test('the service of the Compose file is healthy, and serves the console', async () => {
-  const [, ...words] = healthcheck.test as string[];
-  const check = words.map((word) => JSON.stringify(word)).join(' ');
-  await sh(check.replace('127.0.0.1:9000', newAddress));
-  assert.ok(await isServing(`http://127.0.0.1:${ports.port + 7}/`));
-});
 
 test('objects and settings are copied', async () => {
   writeFiles(join(folder, 'up'));
@@ -66,8 +56,16 @@ test('objects and settings are copied', async () => {
     mc cp up/large old/private/open/a
     mc retention set --default governance 30d old/audit; mc cp up/empty old/audit/a
     mc legalhold set old/audit/a`);
+  const endMs = Date.now() + 10_000;
+  const end = `X-Amz-Object-Lock-Retain-Until-Date=${new Date(endMs).toISOString()}`;
+  await sh(
+    `mc cp --md5 --attr 'X-Amz-Object-Lock-Mode=GOVERNANCE;${end}' up/empty old/audit/ended`,
+  );
   await sh(prepare);
-  await sh(copy);
+  await minio.until(() => Date.now() > endMs);
+  // As at a prompt, the lines go on after one that reports an error.
+  assert.match(await sh(`set +e\n${copy}`), /^< .*\/audit\/ended$/m);
+  await sh(copyEnded);
   assert.equal(await sh('mc diff old new'), '');
   await sh('mc mirror new/photos/files down');
   assertFiles(join(folder, 'down'));
@@ -94,7 +92,7 @@ test('objects and settings are copied', async () => {
   const { headers } = await fetch(`http://${newAddress}/private/open/a`, { method: 'HEAD' });
   assert.equal(headers.get('x-amz-server-side-encryption'), 'AES256');
   assert.equal((await json('ls --versions new/photos/large')).size, 9_000_000);
-  const catchUp = 'mc mirror --preserve --overwrite old new';
+  const catchUp = 'mc mirror --preserve --skip-errors --overwrite old new';
   assert.ok(readFileSync(PAGE, 'utf8').includes(catchUp));
   await sh(`echo changed | mc pipe old/photos/large; ${catchUp}`);
   assert.equal(await sh('mc cat new/photos/large'), 'changed\n');
@@ -113,13 +111,6 @@ test('the commands in place of mc admin give a user the same rights', async () =
   assert.match(await sh('kontiki-objectstore webhook list'), /^thumbs /m);
   await sh('kontiki-objectstore key revoke app');
   await assert.rejects(sh('mc ls app/photos'), /access key/i);
-});
-
-test("MinIO's own directory is refused", async () => {
-  await assert.rejects(
-    sh(`kontiki-objectstore server old-data ${flags}`),
-    /holds the data of MinIO/,
-  );
 });
 
 /** MinIO returns the lists of a policy in any order, and drops the empty `Sid` that mc adds. */
