@@ -27,8 +27,9 @@ const FORBIDDEN = [
 const EXEMPT = [
   /^(cli|testing|ozone|console|minio)\//,
   /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json|startup\/minio-check)\.ts$/,
+  /^node\/gateway\/(machine-threads|thread-main)\.ts$/,
   /^rpc\/(devices|file-system|transport)\.ts$/,
-  /^s3\/http\/server\.ts$/,
+  /^s3\/http\/(server|acceptor)\.ts$/,
   /^db\/(storage|engine\/(?!types).*)\.ts$/,
   /^s3\/admin\/argon2\.ts$/,
 ];

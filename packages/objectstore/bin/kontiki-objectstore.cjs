@@ -2,12 +2,15 @@
 // A script, not a module: Node 20 has started its file threads by the first line of a module.
 'use strict';
 const { access, existsSync } = require('node:fs');
+const { availableParallelism } = require('node:os');
 const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 
-// A drive that hangs holds up to 40 threads, and a node must outlast several such drives.
+// A drive that hangs holds up to 40 threads, and about 100 with 16 gateway threads. A node must
+// outlast several such drives.
 if (process.env.UV_THREADPOOL_SIZE === undefined) {
-  const threads = ['start', 'server', 'minio'].includes(process.argv[2]) ? '160' : '32';
+  const ofNode = availableParallelism() > 4 ? '320' : '160';
+  const threads = ['start', 'server', 'minio'].includes(process.argv[2]) ? ofNode : '32';
   process.env.UV_THREADPOOL_SIZE = threads;
   access(__filename, () => undefined);
   delete process.env.UV_THREADPOOL_SIZE;

@@ -14,6 +14,12 @@ export {
   encodeAppendEntriesRequest,
 } from '../proto/wire/index.js';
 export { MessagePool } from '../rpc/message-pool.js';
+export {
+  canHandOver,
+  canShareSockets,
+  copySocketHandle,
+  type SocketHandle,
+} from '../rpc/threads/accepting.js';
 export { loadHttpsIdentity } from '../rpc/tls/https.js';
 export {
   OK_STATUS,

@@ -9,7 +9,7 @@ export interface WaitLimit {
 
 /** Hands out a number of permits. Callers that find none free get theirs in order of arrival. */
 export class Semaphore {
-  readonly #permits: number;
+  #permits: number;
   readonly #waitLimit: WaitLimit | undefined;
   readonly #waiting: (() => void)[] = [];
   #used = 0;
@@ -61,8 +61,14 @@ export class Semaphore {
 
   /** The permit goes straight to the first waiter, so that no later caller can overtake it. */
   release(): void {
-    const admit = this.#waiting.shift();
+    const admit = this.#used > this.#permits ? undefined : this.#waiting.shift();
     if (admit === undefined) this.#used--;
     else admit();
+  }
+
+  /** Changes the number of permits. Those in use beyond it end with their release. */
+  resize(permits: number): void {
+    this.#permits = permits;
+    while (this.#waiting.length > 0 && this.tryAcquire()) this.#waiting.shift()?.();
   }
 }

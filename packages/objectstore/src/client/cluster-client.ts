@@ -28,6 +28,7 @@ export interface ClusterClientOptions {
   readonly localNodeId?: string | undefined;
   readonly localDisks?: LocalDisks | undefined;
   readonly localReads?: BlockClientOptions['localReads'];
+  readonly localPieces?: BlockClientOptions['localPieces'];
   readonly localWrites?: BlockClientOptions['localWrites'];
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
@@ -55,7 +56,8 @@ export class ClusterClient {
 
   constructor(options: ClusterClientOptions) {
     const { cluster, connections, tls, runtime, logger, timeoutMs, raft } = options;
-    const local = { localReads: options.localReads, localWrites: options.localWrites };
+    const { localReads, localPieces, localWrites } = options;
+    const local = { localReads, localPieces, localWrites };
     const common = { clusterId: cluster.id, connections, runtime, timeoutMs };
     this.clusterId = cluster.id;
     this.runtime = runtime;

@@ -53,6 +53,7 @@ import { Cleanup } from './storage/cleanup.js';
 import { type ContainerEvents, ContainerSet } from './storage/container-set.js';
 import { INDEX_FORMAT } from './storage/rows.js';
 import { withRoutineRefusals } from './write/block-stream.js';
+import { BlockDrafts } from './write/drafts.js';
 import { LocalWrites } from './write/local-writes.js';
 import { Pipelines } from './write/pipelines.js';
 import type { LeaderMemory } from './write/state-machine.js';
@@ -86,6 +87,7 @@ export class Datanode implements DatanodeRole {
   readonly raft: RaftServer;
   readonly reads: LocalReads;
   readonly writes: LocalWrites;
+  readonly drafts: BlockDrafts;
   readonly backups: DiskBackups;
   readonly scrubber: Scrubber;
   readonly #balancer: DiskBalancer;
@@ -162,6 +164,7 @@ export class Datanode implements DatanodeRole {
     this.#readServer = this.#createReadServer(service);
     this.reads = new LocalReads(service, { ...node, runtime, signal, timeoutMs: PEER_TIMEOUT_MS });
     this.writes = new LocalWrites(shared, this.raft);
+    this.drafts = new BlockDrafts(shared, this.raft, shardWrites);
     this.#observe(registry, memory);
   }
 

@@ -14,7 +14,7 @@ export interface DriveOptions {
   readonly runtime: Pick<Runtime, 'timers'>;
   readonly timeoutMs: number;
   /** The operations at a time. Default: 16. */
-  readonly maxRunning?: number | undefined;
+  readonly maxRunning?: (() => number) | undefined;
   /** While this holds, operations wait for as long as it takes. */
   isIndispensable?(): boolean;
   /** The drive has become slow or hung, or has ceased to be. */
@@ -89,7 +89,7 @@ export class Drive {
   }
 
   get #hasCapacity(): boolean {
-    return this.#running.size < (this.#options.maxRunning ?? MAX_RUNNING);
+    return this.#running.size < (this.#options.maxRunning?.() ?? MAX_RUNNING);
   }
 
   #enqueue(start: Operation['start'], options: Operation['options'], isRelease: boolean) {

@@ -45,6 +45,17 @@ export class RunningChecksums {
     }
   }
 
+  /** Goes on with bytes that another thread has checksummed. False unless the chunk follows. */
+  append({ offset, length, checksumType, bytesPerChecksum, checksums }: Chunk): boolean {
+    const isOwnKind =
+      checksumType === ChecksumType.CRC32 && bytesPerChecksum === BYTES_PER_CHECKSUM;
+    if (!isOwnKind || offset !== this.#length || offset % BYTES_PER_CHECKSUM !== 0) return false;
+    if (checksums.length !== 4 * Math.ceil(length / BYTES_PER_CHECKSUM)) return false;
+    for (let at = 0; at < checksums.length; at += 4) this.#values.push(checksums.readUInt32BE(at));
+    this.#length += length;
+    return true;
+  }
+
   /** Undefined if the range does not start and end where checksums do. */
   chunk(offset: number, length: number): Chunk | undefined {
     const end = offset + length;

@@ -186,6 +186,10 @@ export class NodeCore {
       bindHost: addresses.bindHost,
       connections: this.#connections,
       client,
+      local: {
+        dispatch: (request) => this.#control.dispatch(request),
+        datanode: () => this.roles.datanode,
+      },
       platform: this.#deps.platform,
       runtime,
       logger,

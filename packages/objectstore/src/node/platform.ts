@@ -10,6 +10,8 @@ import type { PostJson } from '../om/index.js';
 import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import type { S3Platform } from '../s3/index.js';
+import { machineThreads } from './gateway/machine-threads.js';
+import type { ThreadPlatform } from './gateway/platform.js';
 import { postJson } from './post-json.js';
 import { refuseMinioFolders } from './startup/minio-check.js';
 
@@ -22,6 +24,8 @@ export interface Platform extends EngineChoice {
   readonly release?: string;
   /** Default: Node's HTTP server and worker threads. */
   readonly s3?: S3Platform;
+  /** Without it, or without a result, the gateway stays on the main thread. */
+  readonly threads?: () => ThreadPlatform | undefined;
   /** Sends an event to a webhook. */
   readonly postJson?: PostJson;
   /** Whether a host name or an IP address leads to this machine. */
@@ -87,5 +91,6 @@ export function machinePlatform(): Platform {
     tryPort,
     reachPort,
     postJson,
+    threads: machineThreads,
   };
 }

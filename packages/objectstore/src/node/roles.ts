@@ -19,7 +19,7 @@ import type { ControlHandler } from '../rpc/control/control-protocol.js';
 import { createDirectory } from '../rpc/file-system.js';
 import type { DatanodeRole, ServiceRole } from '../rpc/role.js';
 import type { StoreRuntime } from '../rpc/transport.js';
-import { checkS3Options } from '../s3/index.js';
+import { checkS3Options, s3SettingsOf } from '../s3/index.js';
 import { DEFAULT_SCM_SETTINGS, startScm } from '../scm/index.js';
 import { resolveSettings as scmSettings } from '../scm/settings.js';
 import { masterKeysOf } from './config/master-keys.js';
@@ -37,6 +37,8 @@ export interface RoleEnvironment {
   readonly bindHost: string;
   readonly connections: Connections;
   readonly client: ClusterClient;
+  /** The node itself, for its gateway threads. */
+  readonly local: { readonly dispatch: ControlHandler; datanode(): DatanodeRole | undefined };
   readonly platform: Platform;
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
@@ -50,6 +52,7 @@ export interface RoleEnvironment {
 export function checkRoleOptions(options: NodeOptions): void {
   parseMasterKeys(options.masterKeys ?? []);
   checkS3Options(options.s3);
+  s3SettingsOf(options.s3?.settings);
   checkDeclarations(options.declarations ?? {});
   omSettings(withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings));
   withDefaults('scm', DEFAULT_SCM_SETTINGS, options.scm?.settings);

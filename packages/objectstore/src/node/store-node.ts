@@ -247,6 +247,7 @@ async function start(
     stopped: life.stopped,
     updateTls({ cluster: clusterTls, https }) {
       if (clusterTls !== undefined) core.updateTls(clusterTls);
+      if (clusterTls !== undefined) frontEnds.s3?.updateClusterTls(clusterTls);
       const isOnlyForConsole = options.console?.tls && !options.s3?.tls;
       if (https !== undefined && !isOnlyForConsole) frontEnds.s3?.updateTls(https);
       if (https !== undefined) web?.updateHttps(https);

@@ -4,6 +4,7 @@ import type { Finding } from '../model/findings.js';
 import type { ClusterDescription, ScrubStatus } from './api/node-api.js';
 import type { DiskReport } from './api/scm-api.js';
 import type { ControlHandler } from './control/control-protocol.js';
+import type { Drafts } from './datanode/drafts.js';
 import type { LocalBlocks } from './datanode/local-blocks.js';
 import type { ReadSource } from './datanode/read-connections.js';
 import type { WriteTarget } from './datanode/write-target.js';
@@ -78,6 +79,8 @@ export interface DatanodeRole extends Role {
   /** For clients in this process, which need not go through the read port. */
   readonly reads: ReadSource & LocalBlocks;
   readonly writes: WriteTarget;
+  /** For clients on its other threads. */
+  readonly drafts: Drafts;
   /** From its start until it has the data that it should hold. */
   readonly isCatchingUp: boolean;
   /** The other members of its pipelines. */

@@ -31,7 +31,7 @@ import { selectionOf } from './operations/ranges.js';
 import { isStsRequest, serveSts, stsErrorReply } from './operations/sts.js';
 import { type Found, RecentLookups, recentNameOf } from './recent-lookups.js';
 import { type Route, routeOf } from './routes.js';
-import { accessLogLine, type RequestMeter, type Trace } from './telemetry.js';
+import { accessLogLine, type RequestMeter, recordOf, type Trace } from './telemetry.js';
 
 const STS: Route = { name: 'Sts', action: 'none', run: serveSts };
 const ADMIN: Route = { name: 'Admin', action: 'none', run: serveAdmin };
@@ -89,7 +89,7 @@ export class Handler {
       logger.log('error', 'S3 error reply failed', { requestId: exchange.id, error });
     }
     const durationMs = clock.nowMs() - startMs;
-    meter.record(trace, durationMs);
+    meter.record(recordOf(trace, durationMs));
     try {
       accessLog?.(accessLogLine(trace, clock.wallTimeMs(), durationMs));
     } catch (error) {

@@ -1,7 +1,7 @@
 /** The S3 gateway. It keeps no state, so any number of gateways can serve one store. */
 
 import type { Logger, MetricRegistries, Runtime, Timers } from 'kontiki';
-import { MessagePool, Semaphore } from 'kontiki/internal';
+import { MessagePool } from 'kontiki/internal';
 import type { DataAccess } from '../client/data/data-access.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { OmKeys } from '../rpc/api/protection-api.js';
@@ -10,19 +10,46 @@ import { SlabPermits } from './body/hashing.js';
 import { Md5Lanes } from './body/md5-lanes.js';
 import { Spool, type SpoolOptions } from './body/spool.js';
 import type { Services } from './call.js';
-import { S3Error } from './errors.js';
+import { GatewayMeter } from './gateway-meter.js';
 import { Handler } from './handler.js';
+import type { AcceptorOptions, ConnectionSource } from './http/acceptor.js';
 import { parseProxies } from './http/client-address.js';
 import { HttpServer, type HttpServerOptions, type S3Tls } from './http/server.js';
 import { Turnstile } from './http/turnstile.js';
 import { InlineCommits } from './inline-commits.js';
+import { Limits } from './limits.js';
 import { corsOfOrigins } from './operations/cors.js';
-import { DEFAULT_S3_SETTINGS, type S3Settings } from './settings.js';
-import { RequestMeter, S3_METRICS } from './telemetry.js';
+import { DEFAULT_S3_SETTINGS, type S3Settings, s3SettingsOf } from './settings.js';
+import { Tally } from './tally.js';
+import { type RequestRecord, S3_METRICS } from './telemetry.js';
 
-export { DEFAULT_S3_SETTINGS, S3_METRICS, type S3Settings, type S3Tls };
+export type { ConnectionSource, RequestRecord, S3Settings, S3Tls };
+export { DEFAULT_S3_SETTINGS, S3_METRICS, s3SettingsOf };
 
-type Listener = Pick<HttpServer, 'port' | 'connections' | 'updateTls' | 'close'>;
+type Steering = Pick<
+  HttpServer,
+  'descriptor' | 'adopt' | 'shed' | 'setAccepting' | 'stopListening' | 'abort'
+>;
+type Listener = Steering & Pick<HttpServer, 'port' | 'connections' | 'updateTls' | 'close'>;
+
+/** How a gateway works together with those on the node's other threads. */
+export interface GatewayTeam extends Pick<AcceptorOptions, 'source' | 'handOver'> {
+  readonly tally: Tally;
+  /** Takes the requests of a thread, whose own metrics nobody reads. */
+  onServed?(record: RequestRecord): void;
+  threads?(): number;
+}
+
+/** What the node does with a gateway that is one of several. */
+export interface GatewayMember extends Steering {
+  /** Keeps to this part of each limit for which requests wait. */
+  divideLimits(gateways: number): void;
+  /** Its open connections, and the requests that it has served since the last call or serves. */
+  takeLoad(): { readonly connections: number; readonly requests: number };
+  /** Adds a request of another thread to its metrics. */
+  count(record: RequestRecord): void;
+  countFailedThread(): void;
+}
 
 /** Stands in for Node's HTTP server. */
 export interface S3Platform {
@@ -54,6 +81,7 @@ export interface S3GatewayOptions {
   /** Called after each request with a line of JSON, without a line feed. */
   readonly accessLog?: ((line: string) => void) | undefined;
   readonly platform?: S3Platform | undefined;
+  readonly team?: GatewayTeam | undefined;
   readonly metrics: MetricRegistries;
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -62,6 +90,7 @@ export interface S3GatewayOptions {
 
 export interface S3Gateway {
   readonly port: number;
+  readonly member: GatewayMember;
   /** New connections get this certificate. If it is unusable, this throws and the old one stays. */
   updateTls(tls: S3Tls): void;
   /** Stops listening, lets requests in flight finish for `closeGraceMs`, and then breaks them. */
@@ -93,16 +122,9 @@ function domainsOf({ domains = [] }: S3GatewayOptions): string[] {
     .sort((left, right) => right.length - left.length);
 }
 
-/** Makes semaphores whose waiters get SlowDown after `timeoutMs`. */
-function limiterFactory(timeoutMs: number, timers: Timers): (permits: number) => Semaphore {
-  const error = (): S3Error =>
-    new S3Error('SlowDown', 'The gateway is busy. Reduce the request rate.');
-  return (permits) => new Semaphore(permits, { timers, timeoutMs, error });
-}
-
 /** The permits and buffers that requests share, apart from those of streaming transfers. */
-function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, timers: Timers) {
-  const limiter = limiterFactory(settings.queueTimeoutMs, timers);
+function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, limits: Limits, timers: Timers) {
+  const limiter = (permits: number) => limits.queue(permits);
   return {
     bursts: limiter(BURSTS),
     ranges: limiter(RANGES),
@@ -111,7 +133,6 @@ function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, timers: Timers)
     largeDocuments: limiter(settings.maxLargeDocuments),
     slowRanges: limiter(SLOW_RANGES),
     slowDownloads: new Set() as Services['slowDownloads'],
-    listeners: limiter(settings.maxListeners),
     slowReads: new Turnstile(SLOW_PER_TICK, timers),
     slowWrites: new Turnstile(SLOW_PER_TICK, timers),
     slices: new MessagePool(timers),
@@ -134,25 +155,41 @@ function keyNamesOf(om: S3GatewayOptions['om'], { clock }: Runtime): Services['p
   };
 }
 
+function memberOf(server: Listener, limits: Limits, meter: GatewayMeter): GatewayMember {
+  return {
+    descriptor: () => server.descriptor(),
+    adopt: (socket) => server.adopt(socket),
+    shed: (count) => server.shed(count),
+    setAccepting: (isAccepting) => server.setAccepting(isAccepting),
+    stopListening: () => server.stopListening(),
+    abort: () => server.abort(),
+    divideLimits: (gateways) => limits.divide(gateways),
+    takeLoad: () => ({ connections: server.connections, requests: meter.takeRequests() }),
+    count: (record) => meter.count(record),
+    countFailedThread: () => meter.countFailedThread(),
+  };
+}
+
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
   const { om, data, host, tls, accessLog, metrics, runtime, logger } = options;
   const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
   const domains = domainsOf(options);
-  const limiter = limiterFactory(settings.queueTimeoutMs, runtime.timers);
-  const requests = limiter(settings.maxRequests);
-  const transfers = limiter(settings.maxTransfers);
-  const spool = new Spool(options.spool, settings.maxSpoolBytes, runtime.random);
+  const { team = { tally: new Tally() } } = options;
+  const limits = new Limits(settings.queueTimeoutMs, runtime.timers);
+  const requests = limits.queue(settings.maxRequests);
+  const spool = new Spool(options.spool, settings.maxSpoolBytes, runtime.random, team.tally);
   let isClosing = false;
   const services: Services = {
     om,
     data,
     md5: new Md5Lanes(runtime.timers, logger),
-    transfers,
+    transfers: team.tally.count('transfers', settings.maxTransfers),
+    listeners: team.tally.count('listeners', settings.maxListeners),
     spool,
     settings,
     runtime,
     ...options.health,
-    ...sharedResourcesOf(settings, runtime.timers),
+    ...sharedResourcesOf(settings, limits, runtime.timers),
     commits: new InlineCommits(om, data, runtime),
     intakeMemory: { bytes: 0 },
     allowsAnonymousWrites: options.allowAnonymousWrites ?? false,
@@ -166,22 +203,25 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   };
   const proxies = parseProxies(options.trustedProxies);
   const registry = metrics.acquireSet(S3_METRICS, 'gateway');
-  const meter = new RequestMeter(registry);
+  const meter = new GatewayMeter(registry, team, requests);
   const handler = new Handler({ services, domains, requests, proxies, meter, accessLog, logger });
+  const connections = team.tally.count('connections', settings.maxConnections);
   let server: Listener;
   try {
-    const listener = { host, port: options.port, tls, settings, runtime, logger };
+    const listener = { host, port: options.port, tls, settings, connections, runtime, logger };
     server = await (options.platform ?? HttpServer).listen({
       ...listener,
-      serve: (exchange) => handler.serve(exchange),
+      source: team.source,
+      handOver: team.handOver,
+      serve: (exchange) => {
+        meter.begin();
+        return handler.serve(exchange);
+      },
     });
   } catch (error) {
     metrics.release(registry.info);
     throw error;
   }
-  registry.gauge('connections', () => server.connections);
-  registry.gauge('activeRequests', () => requests.used);
-  registry.gauge('activeTransfers', () => transfers.used);
   registry.gauge('spooled', () => spool.usedBytes);
   registry.gauge('hashThreads', () => 0);
 
@@ -194,6 +234,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   };
   return {
     port: server.port,
+    member: memberOf(server, limits, meter),
     updateTls: (renewed) => server.updateTls(renewed),
     close() {
       closed ??= close();

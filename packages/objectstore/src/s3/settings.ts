@@ -1,3 +1,6 @@
+import { withDefaults } from '../common/options.js';
+import { StoreError } from '../model/errors.js';
+
 /** The timings and limits of the S3 gateway. */
 export interface S3Settings {
   /** How long a client may take to send 16 KiB of a body, or to read 512 KiB of a response. */
@@ -48,6 +51,17 @@ export interface S3Settings {
   readonly recheckMs?: number;
   /** Objects up to this size, 60 KiB at most, are committed with their bytes. 0 turns that off. */
   readonly inlineBytes?: number;
+  /**
+   * The most threads that serve S3 in place of the main thread, up to 64. They start under load.
+   * Default: 0, and for the commands as many as the cores and the memory allow, up to 16.
+   */
+  readonly threads?: number;
+  /** So many threads start with the node, and stay. */
+  readonly minThreads?: number;
+  /** The interval at which the load of each thread is measured. */
+  readonly threadCheckMs?: number;
+  /** A thread that has not answered for this long is replaced. */
+  readonly threadTimeoutMs?: number;
 }
 
 export const DEFAULT_S3_SETTINGS: Required<S3Settings> = {
@@ -74,4 +88,29 @@ export const DEFAULT_S3_SETTINGS: Required<S3Settings> = {
   maxListeners: 100,
   recheckMs: 10_000,
   inlineBytes: 16 * 1024,
+  threads: 0,
+  minThreads: 0,
+  threadCheckMs: 1000,
+  threadTimeoutMs: 30_000,
 };
+
+const MAX_THREADS = 64;
+const MIN_THREAD_CHECK_MS = 10;
+const MAX_THREAD_CHECK_MS = 60_000;
+
+/** The defaults with these settings. Throws for an unknown or unusable one. */
+export function s3SettingsOf(given: Partial<S3Settings> | undefined): Required<S3Settings> {
+  const settings = withDefaults<Required<S3Settings>>('s3', DEFAULT_S3_SETTINGS, given);
+  const refuse = (name: keyof S3Settings, wanted: string): StoreError =>
+    new StoreError('InvalidConfiguration', `the setting s3.${name} must be ${wanted}`);
+  for (const name of ['threads', 'minThreads'] as const) {
+    if (Number.isInteger(settings[name]) && settings[name] <= MAX_THREADS) continue;
+    throw refuse(name, `a whole number from 0 to ${MAX_THREADS}`);
+  }
+  const { threadCheckMs, threadTimeoutMs } = settings;
+  if (threadCheckMs < MIN_THREAD_CHECK_MS || threadCheckMs > MAX_THREAD_CHECK_MS) {
+    throw refuse('threadCheckMs', `from ${MIN_THREAD_CHECK_MS} to ${MAX_THREAD_CHECK_MS}`);
+  }
+  if (threadTimeoutMs < threadCheckMs) throw refuse('threadTimeoutMs', 'at least s3.threadCheckMs');
+  return settings;
+}

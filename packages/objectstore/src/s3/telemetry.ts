@@ -25,6 +25,8 @@ export const S3_METRICS = defineMetrics({
     }),
     receivedBytes: counter('Bytes of request bodies', { unit: 'bytes' }),
     sentBytes: counter('Bytes of response bodies', { unit: 'bytes' }),
+    threads: gauge('Threads that serve S3 in place of the main thread'),
+    failedThreads: counter('Gateway threads that have died, hung or failed to start'),
     connections: gauge('Open connections'),
     activeRequests: gauge('Requests being served'),
     activeTransfers: gauge('Bodies that stream at full speed'),
@@ -48,6 +50,20 @@ export interface Trace {
   error: S3Code | undefined;
 }
 
+/** What the metrics count of a request. */
+export interface RequestRecord {
+  readonly operation: string;
+  readonly status: number;
+  readonly durationMs: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+}
+
+export function recordOf({ operation, exchange }: Trace, durationMs: number): RequestRecord {
+  const { bytesIn, bytesOut } = exchange;
+  return { operation, status: exchange.status || CLIENT_CLOSED, durationMs, bytesIn, bytesOut };
+}
+
 export class RequestMeter {
   readonly #registry: MetricRegistry;
   readonly #bytes: { readonly receivedBytes: Counter; readonly sentBytes: Counter };
@@ -58,8 +74,7 @@ export class RequestMeter {
     this.#bytes = registry.instruments(S3_METRICS);
   }
 
-  record({ operation, exchange }: Trace, durationMs: number): void {
-    const status = exchange.status || CLIENT_CLOSED;
+  record({ operation, status, durationMs, bytesIn, bytesOut }: RequestRecord): void {
     let meters = this.#operations.get(operation);
     if (meters === undefined) {
       const time = this.#registry.timer('<operation>_duration', { operation });
@@ -74,8 +89,8 @@ export class RequestMeter {
     }
     count.increment();
     meters.time.record(durationMs);
-    this.#bytes.receivedBytes.increment(exchange.bytesIn);
-    this.#bytes.sentBytes.increment(exchange.bytesOut);
+    this.#bytes.receivedBytes.increment(bytesIn);
+    this.#bytes.sentBytes.increment(bytesOut);
   }
 }
 

@@ -26,7 +26,11 @@ interface Outage {
 }
 
 export const NODES = [0, 1, 2] as const;
-const WRITE_PATHS = ['auto', 'raft', 'stream'] as const;
+const OWN_SETTINGS = [
+  ['transfer.writePath=auto'],
+  ['transfer.writePath=raft'],
+  ['transfer.writePath=stream', 's3.minThreads=1'],
+] as const;
 const DISK_MB = 128;
 
 /** Three node processes with their disks, the clients, and a record of who was down when. */
@@ -71,7 +75,7 @@ export class TestBed {
       redundancy,
       args: (node) => [
         ...['--disk', this.diskOf(node), '--bucket', BUCKET, '--log-level', 'info'],
-        ...[`transfer.writePath=${WRITE_PATHS[node]}`, ...settings].flatMap((s) => ['--set', s]),
+        ...[...OWN_SETTINGS[node as 0 | 1 | 2], ...settings].flatMap((s) => ['--set', s]),
       ],
       env: this.#lossyDisks(),
       onLog: this.#options.onLog,

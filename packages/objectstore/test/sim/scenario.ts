@@ -5,6 +5,7 @@ import type { Redundancy } from '#src/model/redundancy.js';
 import { CODING_FAULTS } from './faults/coding.js';
 import { DRIVE_FAULTS, MIRROR_FAULTS } from './faults/drive-faults.js';
 import { FAULTS, FAULTS_WITHOUT_DIRECTORY, START_FAULTS } from './faults/index.js';
+import { THREAD_FAULTS } from './faults/thread-faults.js';
 import { OPERATIONS } from './workload/operations.js';
 
 export interface PlannedFault {
@@ -54,6 +55,8 @@ export interface Scenario {
   readonly syncUs: number;
   /** A careless operator destroys a node's metadata although the cluster cannot spare it. */
   readonly isCareless: boolean;
+  /** The threads on which each node serves S3. Default: none. */
+  readonly gatewayThreads?: number | undefined;
   readonly clients: number;
   readonly operations: readonly string[];
   /** Default: none. */
@@ -235,7 +238,25 @@ export function visited(base: Scenario): Scenario {
 /** One seed in so many is crowded. */
 export const CROWDED_EVERY = 5;
 
+/** Its nodes serve S3 on threads, which die and hang among its other faults. */
+export function threaded(base: Scenario): Scenario {
+  const random = new SeededRandom(mix(base.seed, 0x7ead));
+  // A crowded run without a fault stays calm.
+  const count = base.faults.length === 0 ? 0 : 2 + random.below(3);
+  const ofThreads = plan(random, THREAD_FAULTS, count, base.durationMs);
+  const faults = [...base.faults, ...ofThreads].sort((a, b) => a.atMs - b.atMs);
+  return { ...base, gatewayThreads: 2, faults };
+}
+
+/** One seed in so many has gateway threads. */
+const THREADED_EVERY = 7;
+
 export function drawScenario(seed: number): Scenario {
+  const base = drawUnthreaded(seed);
+  return seed % THREADED_EVERY === THREADED_EVERY - 1 ? threaded(base) : base;
+}
+
+function drawUnthreaded(seed: number): Scenario {
   if (seed % CROWDED_EVERY !== 0) return visited(drawFaulty(seed));
   return crowded(seed % 2 === 0 ? drawFaulty(seed) : drawReplicated(seed));
 }

@@ -66,6 +66,8 @@ export const isCrowded = ({ clients, visitors }: Scenario): boolean =>
 
 export const minPartBytesOf = (scenario: Scenario): number => (isCrowded(scenario) ? 40 : 0);
 
+const THREADS = { threadCheckMs: 200, threadTimeoutMs: 1000 };
+
 const TRASH = { trashIntervalMs: TRASH_INTERVAL_MS, trashCheckpointMs: 300 };
 
 export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
@@ -128,7 +130,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     insecure: true,
     accessKey: ACCESS_KEY,
     ...(isCrowded(scenario) && { masterKeys: [MASTER_KEY] }),
-    s3: { settings: { inlineBytes: 1200 } },
+    s3: { settings: { inlineBytes: 1200, minThreads: scenario.gatewayThreads ?? 0, ...THREADS } },
     om: { settings: om, raft: { ...RAFT, ...sizes } },
     scm: { settings: scm, raft: RAFT },
     datanode: { settings: datanode, raft: { ...PIPELINE_RAFT, ...sizes } },

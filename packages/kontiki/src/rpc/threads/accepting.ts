@@ -22,6 +22,24 @@ export function canShareSockets(): boolean {
   return process.platform === 'linux';
 }
 
+/** A listening socket on which nothing accepts. `Server.listen` takes it as `{ _handle }`. */
+export interface SocketHandle {
+  readonly fd: number;
+  close(): void;
+}
+
+/**
+ * See `copyListeningSocket`, which is loaded only now, because child processes are slow to load.
+ */
+export async function copySocketHandle(
+  descriptor: number,
+  port: number,
+  backlog: number,
+): Promise<SocketHandle> {
+  const { copyIdleSocket } = await import('./worker/socket-copy.js');
+  return await copyIdleSocket(descriptor, port, backlog);
+}
+
 /** Whether a socket can be posted to another thread, as on Node 24.24. Windows is not relied on. */
 export function canHandOver(): boolean {
   const isTransfer = ({ description }: symbol) => description === 'messaging_transfer_symbol';

@@ -7,6 +7,7 @@
  */
 import { Worker } from 'node:worker_threads';
 import { isAnyDriveHung } from '../../drive/drive.js';
+import { isAnyThreadStuck } from '../../node/gateway/machine-threads.js';
 
 const BEAT_MS = 1000;
 /** Beats are counted, and not seconds, so that a pause of the whole process does no harm. */
@@ -42,7 +43,7 @@ export function watchMainThread(): void {
 
 /** Call it when the node is closed. A service manager takes an end by SIGTERM for a clean one. */
 export function endIfHung(): void {
-  if (!isAnyDriveHung()) return;
+  if (!isAnyDriveHung() && !isAnyThreadStuck()) return;
   process.removeAllListeners('SIGTERM');
   process.kill(process.pid, process.exitCode ? 'SIGKILL' : 'SIGTERM');
 }

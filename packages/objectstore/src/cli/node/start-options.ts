@@ -8,6 +8,7 @@ import { checkDeclarations, type Declarations } from '../../client/access/declar
 import { parseRedundancy } from '../../model/redundancy.js';
 import type { HttpsOptions, NodeOptions, OzoneOptions } from '../../node/config/options.js';
 import { directoryIn } from '../../node/config/ozone-properties.js';
+import { affordableThreads } from '../../node/gateway/machine-threads.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
 import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
 import {
@@ -115,7 +116,7 @@ export function nodeOptionsOf(
       autoEncrypt: autoEncryptOf(flags, masterKeys),
       publicMetrics: isPrometheusPublic(),
       tls: httpsOf(flags),
-      settings: settingsOf('s3'),
+      settings: { threads: affordableThreads(), ...settingsOf('s3') },
     },
     ozone: ozoneOf(flags, settingsOf('ozone')),
     monitoring: { host: flags.metricsHost, port: flags.metricsPort },

@@ -33,7 +33,7 @@ export interface LocalDisks {
    * The reads at a time on each disk. A disk that hangs keeps as many of the process's file
    * threads, so several readers should divide the default of 8 among them.
    */
-  readonly readsPerDisk?: number | undefined;
+  readonly readsPerDisk?: (() => number) | undefined;
 }
 
 export interface PlacedReadsDependencies extends LocalDisks {
@@ -147,7 +147,8 @@ export class PlacedReads {
   #diskOf({ disk: path, diskTimeoutMs }: BlockPlace): DiskReader {
     const known = this.#disks.get(path);
     if (known !== undefined) return known;
-    const { runtime, logger, fileSystem, readsPerDisk: maxRunning = READS_PER_DISK } = this.#deps;
+    const { runtime, logger, fileSystem, readsPerDisk } = this.#deps;
+    const maxRunning = readsPerDisk ?? (() => READS_PER_DISK);
     const timeoutMs = diskTimeoutMs * DEADLINE_SHARE;
     const drive = new Drive({ path, runtime, timeoutMs, maxRunning });
     const files = new OpenFiles(queuedFileSystem(drive, fileSystem), OPEN_FILES_PER_DISK, logger);

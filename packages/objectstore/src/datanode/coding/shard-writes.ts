@@ -42,15 +42,36 @@ export class ShardWrites {
 
   /** Stores a segment of a piece. If the request has `whole`, the piece is durable afterwards. */
   async write(request: DatanodeRequest, isVerified: boolean): Promise<void> {
+    const container = this.admit(request, (shard) => checkRequest(request, shard, isVerified));
+    await this.#track(container, this.#write(container, request));
+  }
+
+  /** Commits a piece that another thread has written, once `adopt` has given its file its name. */
+  async commitDraft(request: DatanodeRequest, adopt: () => Promise<void>): Promise<void> {
+    const end = lengthOf(request.chunks);
+    const container = this.admit(request, (shard) => checkPiece(request, shard, end));
+    const commit = async (): Promise<void> => {
+      await adopt();
+      await this.#commitFile(container, request);
+      await this.#flush(container, request);
+    };
+    await this.#track(container, commit());
+  }
+
+  /** Throws unless the shard takes this piece. */
+  admit(request: DatanodeRequest, check?: (shard: ShardOf) => void): Container {
     const container = this.#containers.get(request.containerId);
     const shard = container?.row.shard;
     if (container === undefined || shard === undefined) throw notOpen(request, 'is not here');
-    checkRequest(request, shard, isVerified);
+    check?.(shard);
     if (container.isClosing || container.disk?.freeBytes === 0) {
       throw notOpen(request, 'is closed or full');
     }
     this.#checkWritable(container, request);
-    const written = this.#write(container, request);
+    return container;
+  }
+
+  async #track(container: Container, written: Promise<void>): Promise<void> {
     container.pieceWrites.add(written);
     try {
       await written;
@@ -69,7 +90,7 @@ export class ShardWrites {
   }
 
   async #write(container: Container, request: DatanodeRequest): Promise<void> {
-    const { index, metrics } = this.#environment;
+    const { metrics } = this.#environment;
     const { localId, chunk, data, whole, chunks } = request;
     container.disk?.consume(data?.length ?? 0);
     metrics.written.increment(data?.length ?? 0);
@@ -86,14 +107,24 @@ export class ShardWrites {
         container.packs.staged.delete(entry.index);
       }
     } else {
-      const file = container.openBlock(localId);
-      await file.write(chunk, data);
+      await container.openBlock(localId).write(chunk, data);
       if (whole === undefined) return;
-      if (!chunks.every((one) => file.holds(one))) throw notOpen(request, 'lacks earlier segments');
-      await file.sync();
-      this.#commit(container, request, undefined);
-      container.openBlocks.delete(localId);
+      await this.#commitFile(container, request);
     }
+    await this.#flush(container, request);
+  }
+
+  async #commitFile(container: Container, request: DatanodeRequest): Promise<void> {
+    const { localId, chunks } = request;
+    const file = container.openBlock(localId);
+    if (!chunks.every((one) => file.holds(one))) throw notOpen(request, 'lacks earlier segments');
+    await file.sync();
+    this.#commit(container, request, undefined);
+    container.openBlocks.delete(localId);
+  }
+
+  async #flush(container: Container, request: DatanodeRequest): Promise<void> {
+    const { index } = this.#environment;
     // No log could replay the row, so even without `syncWrites` it must not wait in memory.
     await index.flush();
     if (!container.isReplica || container.row.isUnsynced === true) {
@@ -116,9 +147,8 @@ export class ShardWrites {
 }
 
 function checkRequest(request: DatanodeRequest, shard: ShardOf, isVerified: boolean): void {
-  const { containerId, localId, chunk, data, whole, chunks } = request;
-  const refuse = (why: string): StoreError =>
-    new StoreError('InvalidArgument', `a piece of ${nameOf(request)} ${why}`);
+  const { localId, chunk, data, whole, chunks } = request;
+  const refuse = (why: string): StoreError => invalidPiece(request, why);
   if (localId < 1) throw refuse('has no id');
   if (chunk === undefined || data === undefined) {
     if (whole === undefined || chunks.length > 0) throw refuse('has no bytes');
@@ -126,14 +156,24 @@ function checkRequest(request: DatanodeRequest, shard: ShardOf, isVerified: bool
     throw refuse('is out of range');
   } else if (!isVerified && !matchesChunk(chunk, data)) throw refuse('fails its checksums');
   if (whole === undefined) return;
+  checkPiece(request, shard, chunk === undefined ? 0 : chunk.offset + chunk.length);
+}
+
+/** For the request that commits a piece whose bytes go up to `end`. */
+function checkPiece(request: DatanodeRequest, shard: ShardOf, end: number): void {
+  const { containerId, localId, whole, chunks } = request;
+  const refuse = (why: string): StoreError => invalidPiece(request, why);
+  if (whole === undefined) throw refuse('does not describe its block');
   const piece = pieceAt(shard, localId, containerId - shard.firstId);
-  const end = chunk === undefined ? 0 : chunk.offset + chunk.length;
   const isComplete = isGapless(chunks) && end === lengthOf(chunks);
   if (!isComplete || end !== pieceBytesOf(shard, whole.length, piece)) {
     throw refuse('has the wrong length');
   }
   if (keepsChunks(shard, piece) && !isDescribed(whole)) throw refuse("lacks its block's checksums");
 }
+
+const invalidPiece = (request: DatanodeRequest, why: string): StoreError =>
+  new StoreError('InvalidArgument', `a piece of ${nameOf(request)} ${why}`);
 
 const isGapless = (chunks: readonly Chunk[]): boolean =>
   chunks.every(({ offset }, n) => offset === lengthOf(chunks.slice(0, n)));

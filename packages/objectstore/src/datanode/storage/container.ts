@@ -98,6 +98,10 @@ export class Container extends ContainerState {
     return block;
   }
 
+  isWritingDraft(path: string): boolean {
+    return [...this.openBlocks.values()].some((one) => one.hasStream && one.draftPath === path);
+  }
+
   blockPath(localId: number): string {
     return `${this.directory}/${localId}.block`;
   }

@@ -87,8 +87,10 @@ export async function sweep(
   }
   const unused: number[] = [];
   for (const { name } of await environment.fs.list(container.directory)) {
-    if (/^\d+\.block\.new$/.test(name))
-      await environment.files.remove(`${container.directory}/${name}`);
+    const path = `${container.directory}/${name}`;
+    if (/^\d+\.block\.new$/.test(name) && !container.isWritingDraft(path)) {
+      await environment.files.remove(path);
+    }
     if (!/^\d+\.block$/.test(name)) continue;
     const localId = Number.parseInt(name, 10);
     const found = container.find(localId);

@@ -5,6 +5,7 @@ import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import {
   ChecksumType,
   type Chunk,
+  lengthOf,
   matchesChunk,
   RunningChecksums,
   sameChunk,
@@ -62,6 +63,8 @@ export class OpenBlock {
   /** The last commit that is not applied yet. */
   logged: LoggedCommit | undefined;
   usedAtMs: number;
+  /** The file in which another thread writes the bytes of the stream; see `write/drafts.ts`. */
+  #draftPath: string | undefined;
   readonly #environment: Environment;
   readonly #owner: BlockOwner;
   readonly #order = new Semaphore(1);
@@ -72,6 +75,7 @@ export class OpenBlock {
   #generation = 0;
   /** The checksums of the data stream that may write to the file. */
   #stream: RunningChecksums | undefined;
+  #uncheckedBytes = 0;
   /** A data stream of this process has created the file, so no fsync has failed unseen. */
   #isCreatedHere = false;
   #hasDurableName = false;
@@ -88,6 +92,10 @@ export class OpenBlock {
   /** The end of the chunks that are known. */
   get heldEnd(): number {
     return this.#heldEnd;
+  }
+
+  get draftPath(): string | undefined {
+    return this.#draftPath;
   }
 
   get hasStream(): boolean {
@@ -142,11 +150,61 @@ export class OpenBlock {
   appendToStream(stream: RunningChecksums, parts: readonly Uint8Array[]): Promise<void> {
     return this.#run(async () => {
       if (this.#isFinished) return;
-      if (this.#stream !== stream) {
-        throw new StoreError('Unavailable', 'the block no longer takes this data stream');
-      }
+      this.#checkStream(stream);
       await this.#write(parts, stream.length, 'existing');
       for (const part of parts) stream.add(part);
+    });
+  }
+
+  /** For a writer in this process, which brings the checksums itself, with `vouch`. */
+  writeUnchecked(stream: RunningChecksums, parts: readonly Uint8Array[]): Promise<void> {
+    return this.#run(async () => {
+      this.#checkStream(stream);
+      await this.#write(parts, this.#uncheckedBytes, 'existing');
+      for (const part of parts) this.#uncheckedBytes += part.length;
+    });
+  }
+
+  /** Without effect unless the file has just these bytes. A commit then reads them itself. */
+  vouch(stream: RunningChecksums, chunks: readonly Chunk[]): void {
+    if (lengthOf(chunks) !== this.#uncheckedBytes) return;
+    for (const chunk of chunks) stream.append(chunk);
+  }
+
+  /** Its name is of the kind that every release sweeps, and the zero sets it apart from an id. */
+  createDraft(stream: RunningChecksums): Promise<string> {
+    const { files, runtime } = this.#environment;
+    const number = Buffer.from(runtime.random.bytes(8)).readBigUInt64BE();
+    const path = `${this.#owner.directory}/0${number}.block.new`;
+    this.#draftPath = path;
+    return this.#run(async () => {
+      this.#checkStream(stream);
+      await files.use(path, 'new', async () => undefined);
+      files.forget(path);
+      return path;
+    });
+  }
+
+  /** Replaces the empty file of a stream by its draft, whose writer has closed it (spec: O-110). */
+  adoptDraft(stream: RunningChecksums, chunks: readonly Chunk[]): Promise<void> {
+    const { fs, files } = this.#environment;
+    return this.#run(async () => {
+      this.#checkStream(stream);
+      if (this.#draftPath === undefined) throw new StoreError('Internal', 'it has no draft');
+      await fs.rename(this.#draftPath, this.path);
+      this.#draftPath = undefined;
+      this.#hasDurableName = false;
+      files.forget(this.path);
+      if (chunks.every((chunk) => stream.append(chunk))) return;
+      throw new StoreError('Internal', `the checksums of ${this.path} have a gap`);
+    });
+  }
+
+  removeDraft(): Promise<void> {
+    return this.#run(async () => {
+      const path = this.#draftPath;
+      this.#draftPath = undefined;
+      if (path !== undefined) await this.#environment.files.remove(path);
     });
   }
 
@@ -229,6 +287,11 @@ export class OpenBlock {
     if (data !== undefined && !this.#isCreatedHere)
       await this.#write([data], chunk.offset, 'existing');
     return data !== undefined;
+  }
+
+  #checkStream(stream: RunningChecksums): void {
+    if (this.#stream === stream) return;
+    throw new StoreError('Unavailable', 'the block no longer takes this data stream');
   }
 
   #hold(chunk: Chunk): void {

@@ -1,6 +1,6 @@
 import type { DataStreamSink, Logger } from 'kontiki';
 import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
-import type { RunningChecksums } from '../../model/checksums.js';
+import type { Chunk, RunningChecksums } from '../../model/checksums.js';
 import { decodeRequest, splitFrame } from '../../proto/datanode-request.js';
 import { Command, commandName, type DatanodeRequest } from '../../proto/datanode-types.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
@@ -30,30 +30,63 @@ export class BlockSink implements DataStreamSink {
     this.#target = target;
   }
 
+  get container(): Container {
+    return this.#target.container;
+  }
+
   write(data: Uint8Array, offset: number): Promise<void> {
     return this.writev([data], offset);
   }
 
   async writev(parts: readonly Uint8Array[], offset: number): Promise<void> {
-    const { environment, containers, container, block, stream } = this.#target;
-    const { id, disk, row } = container;
+    const { block, stream } = this.#target;
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     if (offset + length > MAX_BLOCK_BYTES + MAX_TRAILER_BYTES) {
       throw refusal(`a block has at most ${MAX_BLOCK_BYTES} bytes`);
     }
+    // The PutBlock will be refused, unless it came before and this is its trailer.
+    if (!this.account(length)) return;
+    await this.#onDisk(block.appendToStream(stream, parts));
+  }
+
+  /** Appends the bytes of a writer in this process, which ends with `vouch`. */
+  async writeUnchecked(parts: readonly Uint8Array[]): Promise<void> {
+    const { block, stream } = this.#target;
+    const length = parts.reduce((sum, part) => sum + part.length, 0);
+    if (this.account(length)) await this.#onDisk(block.writeUnchecked(stream, parts));
+  }
+
+  vouch(chunks: readonly Chunk[]): void {
+    this.#target.block.vouch(this.#target.stream, chunks);
+  }
+
+  /** Counts bytes against the disk, or throws. False if the container takes no more. */
+  account(bytes: number): boolean {
+    const { environment, container } = this.#target;
+    const { id, disk, row } = container;
     if (disk === undefined || disk.isExhausted) {
       throw notOpen(`the disk of container ${id} is full or has failed`);
     }
-    // The PutBlock will be refused, unless it came before and this is its trailer.
-    if (row.state !== 'open') return;
-    disk.consume(length);
-    environment.metrics.written.increment(length);
-    try {
-      await block.appendToStream(stream, parts);
-    } catch (error) {
-      containers.onWriteError(container, error);
-      throw error;
+    if (row.state !== 'open') return false;
+    disk.consume(bytes);
+    environment.metrics.written.increment(bytes);
+    return true;
+  }
+
+  /** Resolves to the path at which another thread writes the stream; see `drafts.ts`. */
+  createDraft(): Promise<string> {
+    const { block, stream } = this.#target;
+    return this.#onDisk(block.createDraft(stream));
+  }
+
+  async adoptDraft(chunks: readonly Chunk[]): Promise<void> {
+    const { container, localId, block, stream } = this.#target;
+    // A repair may put the block there as soon as the container is no longer open.
+    const isOpen = container.row.state === 'open' && container.isReplica;
+    if (!isOpen || container.openBlocks.get(localId) !== block) {
+      throw notOpen(`container ${container.id} is closed`);
     }
+    await this.#onDisk(block.adoptDraft(stream, chunks));
   }
 
   /** Nothing of a stream counts before its PutBlock, which fsyncs it. */
@@ -63,6 +96,7 @@ export class BlockSink implements DataStreamSink {
 
   async cleanUp(): Promise<void> {
     const { container, localId, block, stream } = this.#target;
+    if (block.draftPath !== undefined) await block.removeDraft();
     const isCurrent = container.openBlocks.get(localId) === block;
     if (!isCurrent || !block.endStream(stream)) return;
     // A repair may have put the block there since. If not, the container's sweep removes the file.
@@ -71,6 +105,14 @@ export class BlockSink implements DataStreamSink {
     if (block.heldEnd === 0 && block.logged === undefined) {
       container.openBlocks.delete(localId);
     }
+  }
+
+  #onDisk<Result>(work: Promise<Result>): Promise<Result> {
+    const { containers, container } = this.#target;
+    return work.catch((error) => {
+      containers.onWriteError(container, error);
+      throw error;
+    });
   }
 }
 
@@ -104,11 +146,22 @@ export async function openBlockStream(
   header: Uint8Array,
 ): Promise<BlockSink> {
   const request = parseStreamHeader(header);
-  const { localId } = request;
   const container = writableContainer(containers, pipelineId, request);
+  return await openSink(environment, containers, container, request.localId);
+}
+
+/** The same in a container that is known to take writes. */
+export async function openSink(
+  environment: Environment,
+  containers: ContainerSet,
+  container: Container,
+  localId: number,
+): Promise<BlockSink> {
   const isUsed = container.openBlocks.has(localId) || container.proposed.has(localId);
   if (isUsed || container.find(localId) !== undefined) {
-    throw notOpen(`${nameOf(request)} was written or deleted before`);
+    throw notOpen(
+      `${nameOf({ containerId: container.id, localId })} was written or deleted before`,
+    );
   }
   const block = container.openBlock(localId);
   const stream = await block.openStream().catch((error) => {

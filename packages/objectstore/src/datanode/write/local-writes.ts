@@ -65,20 +65,19 @@ export class LocalWrites implements WriteTarget {
     return opening.then((sink) => this.#streamOf(sink));
   }
 
-  #streamOf(sink: Pick<BlockSink, 'writev' | 'cleanUp'>): LocalStream {
+  #streamOf(sink: Pick<BlockSink, 'writeUnchecked' | 'vouch' | 'cleanUp'>): LocalStream {
     const { runtime, signal, tasks } = this.#deps.environment;
     const cleanUp = (): void => {
       if (!signal.aborted) tasks.add('end a stream', sink.cleanUp());
     };
-    let offset = 0;
     return {
       async write(parts) {
         signal.throwIfAborted();
-        await sink.writev(parts, offset);
-        for (const part of parts) offset += part.length;
+        await sink.writeUnchecked(parts);
       },
       abandon: cleanUp,
-      close: () => {
+      close: (chunks) => {
+        sink.vouch(chunks);
         const timeoutMs = this.#server.properties.get('kontiki.datastream.server.link.timeout');
         runtime.timers.schedule(timeoutMs, cleanUp, true);
       },

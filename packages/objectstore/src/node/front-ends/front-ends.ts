@@ -1,30 +1,28 @@
 /** The ports that users reach. The optional ones are loaded only if they are wanted. */
-import { type MetricRegistries, withPrefix } from 'kontiki';
 import type { RunningConsole } from 'kontiki-console';
 import type { ClusterClient } from '../../client/cluster-client.js';
-import { SharedClock } from '../../client/shared-clock.js';
 import { checkStop } from '../../client/status/stop-check.js';
-import { withDefaults } from '../../common/options.js';
 import { formatAddress, parseAddress } from '../../model/address.js';
 import type { NodeRef } from '../../model/blocks.js';
-import { DEFAULT_S3_SETTINGS, type S3Gateway, startS3Gateway } from '../../s3/index.js';
-import type { Resources } from '../resources.js';
-import type { RoleEnvironment } from '../roles.js';
+import {
+  type GatewayEnvironment,
+  type NodeGateway,
+  startNodeGateway,
+} from '../gateway/node-gateway.js';
+import { DEFAULT_HOST, DEFAULT_S3_PORT } from '../gateway/start-gateway.js';
 import { CONSOLE_PORT_OFFSET, startConsole } from './console.js';
 import { type OzoneAddress, startOzone } from './ozone.js';
 
-export const DEFAULT_S3_PORT = 9878;
+export { DEFAULT_HOST, DEFAULT_S3_PORT };
+
 const GATE_REUSE_MS = 5000;
-export const DEFAULT_HOST = '127.0.0.1';
 
 export interface FrontEnds {
-  readonly s3?: S3Gateway & { readonly endpoint: string };
+  readonly s3?: NodeGateway & { readonly endpoint: string };
   readonly ozone?: OzoneAddress;
 }
 
-export interface FrontEndEnvironment extends RoleEnvironment {
-  readonly metrics: MetricRegistries;
-  readonly resources: Resources;
+export interface FrontEndEnvironment extends GatewayEnvironment {
   /** Rejects unless the node is ready. */
   readonly checkReady?: () => Promise<void>;
 }
@@ -46,35 +44,10 @@ export function localUrl(isSecure: boolean, host: string, port: number): string 
 }
 
 async function startS3(environment: FrontEndEnvironment): Promise<NonNullable<FrontEnds['s3']>> {
-  const { options, client, metrics, runtime, logger, resources } = environment;
-  const { host = DEFAULT_HOST, port = DEFAULT_S3_PORT, tls, domains, accessLog } = options.s3 ?? {};
-  const { trustedProxies, allowedOrigins, allowAnonymousWrites, autoEncrypt } = options.s3 ?? {};
-  const { directory, record, platform, checkReady } = environment;
-  const clock = new SharedClock(client.om, runtime.clock, logger);
-  await clock.refresh();
-  const gateway = await startS3Gateway({
-    om: client.om,
-    data: client.data,
-    cluster: client,
-    publicMetrics: options.s3?.publicMetrics,
-    host,
-    port,
-    ...(tls && { tls }),
-    ...(domains && { domains }),
-    ...(accessLog && { accessLog }),
-    settings: withDefaults('s3', DEFAULT_S3_SETTINGS, options.s3?.settings),
-    trustedProxies,
-    allowedOrigins,
-    allowAnonymousWrites,
-    autoEncrypt,
-    spool: directory.mirror.scratch,
-    health: { checkReady, isSafeToStop: stopGateOf(client, record) },
-    platform: platform.s3,
-    metrics,
-    runtime: { ...runtime, clock },
-    logger: withPrefix(logger, 's3'),
-  });
-  resources.add('S3 gateway', gateway);
+  const { options, client, record, checkReady } = environment;
+  const { host = DEFAULT_HOST, tls } = options.s3 ?? {};
+  const health = { checkReady, isSafeToStop: stopGateOf(client, record) };
+  const gateway = await startNodeGateway(environment, health);
   return Object.assign(gateway, { endpoint: localUrl(tls !== undefined, host, gateway.port) });
 }
 

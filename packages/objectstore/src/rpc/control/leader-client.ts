@@ -41,6 +41,11 @@ export class LeaderClient<Api> implements ServiceClient<Api> {
     this.#idPrefix = Buffer.from(options.runtime.random.bytes(12)).toString('base64url');
   }
 
+  /** The addresses at which it looks for members. */
+  get members(): readonly string[] {
+    return this.#members;
+  }
+
   /** Adds addresses at which members may be found. */
   learn(addresses: readonly string[]): void {
     this.#members = [...new Set([...addresses, ...this.#members])].slice(0, MAX_MEMBERS);

@@ -26,7 +26,7 @@ export interface CodedWrite {
   readonly data: ArrivingBlock;
   readonly signal: AbortSignal | undefined;
   readonly buffers: Pick<MessagePool, 'lend'>;
-  connect(node: NodeRef): ReadSource;
+  connect(node: NodeRef): Pick<ReadSource, 'call'>;
 }
 
 /**

@@ -54,6 +54,8 @@ export interface BlockClientOptions {
   readonly settings?: Partial<BlockClientSettings>;
   /** The read service of a datanode, if it runs in this process. */
   readonly localReads?: ((nodeId: string) => ReadSource | undefined) | undefined;
+  /** Takes the pieces for that datanode, if it runs on another thread. */
+  readonly localPieces?: ((nodeId: string) => Pick<ReadSource, 'call'> | undefined) | undefined;
   /** The datanode of this process, if there is one. */
   readonly localWrites?: (() => WriteTarget | undefined) | undefined;
 }
@@ -212,7 +214,8 @@ class DatanodeClient implements BlockClient {
   ): Promise<BlockRef> {
     const { members } = block.pipeline;
     const buffers = this.#segments;
-    const connect = (node: NodeRef): ReadSource => this.connect(node);
+    const connect = (node: NodeRef): Pick<ReadSource, 'call'> =>
+      this.#options.localPieces?.(node.id) ?? this.connect(node);
     return writeCoded({ block, layout, members, data, signal, buffers, connect });
   }
 

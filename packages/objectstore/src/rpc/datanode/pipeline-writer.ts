@@ -1,7 +1,6 @@
 import {
   type Logger,
   type RaftClient,
-  type RaftClientReply,
   RaftException,
   RaftGroupId,
   RoutingTable,
@@ -22,7 +21,7 @@ import {
   Result,
 } from '../../proto/datanode-types.js';
 import type { WritePath } from './block-client.js';
-import type { LocalStream, WriteTarget } from './write-target.js';
+import type { LocalReply, LocalStream, WriteTarget } from './write-target.js';
 
 export interface PipelineWriterOptions {
   readonly pipeline: Pipeline;
@@ -91,7 +90,8 @@ function chunkAt(running: RunningChecksums, offset: number, size: number): Chunk
 }
 
 const isNotOpen = (error: unknown): boolean =>
-  error instanceof StateMachineException && error.causeClass === CONTAINER_NOT_OPEN_CLASS;
+  isStoreError(error, 'ContainerClosed') ||
+  (error instanceof StateMachineException && error.causeClass === CONTAINER_NOT_OPEN_CLASS);
 
 const closed = (): Error => new Error('its client is closed');
 
@@ -191,7 +191,7 @@ export class PipelineWriter {
 
   /** Sends the bytes to all members. Undefined if that failed. */
   async #stream(write: BlockStream): Promise<Chunk[] | undefined> {
-    const { pipeline, runtime, logger } = this.#options;
+    const { pipeline } = this.#options;
     const { id, signal } = write;
     const header = frameRequest(createRequest(Command.StreamInit, id.containerId, id.localId));
     const local = this.#options.localWrites?.();
@@ -199,37 +199,51 @@ export class PipelineWriter {
       .map((member) => member.id)
       .filter((one) => one !== local?.nodeId);
     // A stream to a single member has no routing table, and would be passed on to all others.
-    const opening = remote.length === 1 ? undefined : local?.openStream(this.#groupId, header);
+    const isLocal = remote.length !== 1 && remote.length < pipeline.members.length;
+    const opening = isLocal ? local?.openStream(this.#groupId, header) : undefined;
     const chain = opening === undefined ? pipeline.members.map((member) => member.id) : remote;
     const running = new RunningChecksums();
     const isAlone = chain.length === 0;
+    const written = opening && this.#streamLocally(opening, write, isAlone && running);
     const sends = [
-      opening && this.#untilClosed(this.#streamLocally(opening, write, isAlone && running)),
+      written && this.#untilClosed(written),
       !isAlone && this.#streamDown(chain, header, write, running),
     ];
     // The data is in use until both have ended.
     const failed = (await Promise.allSettled(sends)).find((one) => one.status === 'rejected');
-    if (failed === undefined) {
-      return Array.from({ length: Math.ceil(running.length / CHUNK_BYTES) }, (_, n) =>
+    try {
+      if (failed !== undefined) throw failed.reason;
+      const chunks = Array.from({ length: Math.ceil(running.length / CHUNK_BYTES) }, (_, n) =>
         chunkAt(running, n * CHUNK_BYTES, CHUNK_BYTES),
       );
+      if (written) await this.#untilClosed(written.then((stream) => stream.close(chunks)));
+      return chunks;
+    } catch (error) {
+      // A local stream that has failed has abandoned itself.
+      if (failed !== undefined) {
+        written?.then((stream) => stream.abandon()).catch(() => undefined);
+      }
+      signal?.throwIfAborted();
+      this.#noteFailedStream(error);
+      return undefined;
     }
-    signal?.throwIfAborted();
-    const error: unknown = failed.reason;
+  }
+
+  #noteFailedStream(error: unknown): void {
+    const { pipeline, runtime, logger } = this.#options;
     logger.log('debug', `a data stream to pipeline ${pipeline.id} failed: ${messageOf(error)}`);
     // A member that refuses a stream for its container's sake works.
     const text = error instanceof RaftException ? error.wireMessage : '';
     if (!isNotOpen(error) && !text.includes(CONTAINER_NOT_OPEN_CLASS)) {
       this.#streamPause = { untilMs: runtime.clock.nowMs() + STREAM_PAUSE_MS, index: undefined };
     }
-    return undefined;
   }
 
   async #streamLocally(
     opening: Promise<LocalStream>,
     { data, signal }: BlockStream,
     running: RunningChecksums | false,
-  ): Promise<void> {
+  ): Promise<LocalStream> {
     const stream = await opening;
     try {
       for await (const slice of slicesOf(data, LOCAL_WRITE_BYTES)) {
@@ -243,7 +257,7 @@ export class PipelineWriter {
       stream.abandon();
       throw error;
     }
-    stream.close();
+    return stream;
   }
 
   /** Sends the bytes down a chain of members, which begins with the leader if it has that. */
@@ -299,7 +313,7 @@ export class PipelineWriter {
   ): Promise<BlockRef> {
     const { id, length, signal } = write;
     const local = order === 'alone' ? this.#submitLocally(message, signal) : undefined;
-    let reply = local && (await local);
+    let reply: LocalReply | undefined = local && (await local);
     // A connection may still hold a message whose request has its reply, so it keeps the buffer.
     if (reply === undefined) reply = await this.client.async().send(message, signal && { signal });
     else loanOf(message)?.release();
@@ -342,7 +356,7 @@ export class PipelineWriter {
 
   #resumeStreams(
     pause: { readonly untilMs: number; index: number | undefined },
-    reply: RaftClientReply,
+    reply: LocalReply,
   ): void {
     pause.index ??= reply.logIndex;
     const { index } = pause;

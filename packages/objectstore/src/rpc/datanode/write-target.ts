@@ -1,11 +1,20 @@
 import type { RaftClientReply, RaftGroupId } from 'kontiki';
+import type { Chunk } from '../../model/checksums.js';
+
+/** What a writer needs of the reply of a pipeline's leader. */
+export interface LocalReply extends Pick<RaftClientReply, 'message' | 'logIndex'> {
+  readonly exception?: RaftClientReply['exception'];
+  readonly commitInfos: readonly { readonly commitIndex: number }[];
+}
 
 /** The bytes of one block, on their way into its file on this process's datanode. */
 export interface LocalStream {
   /** Appends bytes, which are in use until the promise settles. */
   write(parts: readonly Uint8Array[]): Promise<void>;
-  /** Keeps the bytes for a PutBlock. They are removed if none comes. */
-  close(): void;
+  /**
+   * Keeps the bytes, which have these checksums, for a PutBlock. They are removed if none comes.
+   */
+  close(chunks: Chunk[]): Promise<void> | void;
   /** Removes the bytes, unless a log entry refers to them. */
   abandon(): void;
 }
@@ -13,8 +22,8 @@ export interface LocalStream {
 /** The datanode of this process, which is written to without a socket. */
 export interface WriteTarget {
   readonly nodeId: string;
-  /** Undefined unless it leads the pipeline. */
-  submit(groupId: RaftGroupId, message: Uint8Array): Promise<RaftClientReply> | undefined;
+  /** Undefined, or a rejection, unless it leads the pipeline. */
+  submit(groupId: RaftGroupId, message: Uint8Array): Promise<LocalReply> | undefined;
   /** Undefined unless it runs a member of the pipeline. `header` is a StreamInit. */
   openStream(groupId: RaftGroupId, header: Uint8Array): Promise<LocalStream> | undefined;
 }

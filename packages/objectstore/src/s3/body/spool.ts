@@ -9,6 +9,7 @@ import type { VirtualFile, VirtualFileSystem } from 'kontiki';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { KEY_BYTES, type Random } from '../../model/sealing.js';
 import { S3Error } from '../errors.js';
+import { type SharedCount, Tally } from '../tally.js';
 
 export const SLOT_BYTES = 16 * 1024;
 /** The node's metadata is on the same file system, and needs this much. */
@@ -31,6 +32,8 @@ export interface Slot {
 export class Spool {
   readonly #options: SpoolOptions;
   readonly #maxSlots: number;
+  /** The slots in use, here and in the spools of the node's other threads. */
+  readonly #allSlots: SharedCount;
   readonly #key: Uint8Array;
   /** Its key stream goes on from slot to slot, in the order of their serial numbers. */
   readonly #cipher: Cipher;
@@ -41,15 +44,17 @@ export class Spool {
   #checkedSlots = 0;
   #serial = 0;
 
-  constructor(options: SpoolOptions, maxBytes: number, random: Random) {
+  constructor(options: SpoolOptions, maxBytes: number, random: Random, tally = new Tally()) {
+    this.#allSlots = tally.count('spoolSlots');
     this.#options = options;
     this.#maxSlots = maxBytes / SLOT_BYTES;
     this.#key = random.bytes(KEY_BYTES);
     this.#cipher = this.#cipherAt(0);
   }
 
+  /** With those of the node's other threads. */
   get usedBytes(): number {
-    return (this.#slots - this.#free.length) * SLOT_BYTES;
+    return this.#allSlots.used * SLOT_BYTES;
   }
 
   /** Stores slices of exactly `SLOT_BYTES` together. Fails with SlowDown if there is no space. */
@@ -57,13 +62,14 @@ export class Spool {
     const masked = slices.map((slice) => this.#cipher.update(slice));
     const crc = slices.reduce((sum, slice) => crc32c(slice, sum), 0);
     const index = this.#free.pop() ?? this.#slots++;
+    this.#allSlots.set(this.#slots - this.#free.length);
     return this.#write({ index, serial: this.#serial++, crc }, masked);
   }
 
   async #write(slot: Slot, masked: readonly Uint8Array[]): Promise<Slot> {
     const { fileSystem, directory } = this.#options;
     try {
-      if (slot.index >= this.#maxSlots) throw new Error('s3.maxSpoolBytes is reached');
+      if (this.#allSlots.used > this.#maxSlots) throw new Error('s3.maxSpoolBytes is reached');
       if (slot.index >= this.#checkedSlots) {
         if ((await fileSystem.freeBytes(directory)) < RESERVE_BYTES)
           throw new Error('the disk is nearly full');
@@ -97,7 +103,9 @@ export class Spool {
 
   /** With its last slot, the file gives its space back. */
   release({ index }: Slot): void {
-    if (this.#free.push(index) < this.#slots) return;
+    this.#free.push(index);
+    this.#allSlots.set(this.#slots - this.#free.length);
+    if (this.#free.length < this.#slots) return;
     const file = this.#file;
     [this.#file, this.#slots, this.#checkedSlots, this.#free.length] = [undefined, 0, 0, 0];
     const empty = async (open: VirtualFile): Promise<void> => {

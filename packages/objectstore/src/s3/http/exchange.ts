@@ -18,7 +18,8 @@ export interface ExchangeContext {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly timers: Pick<Timers, 'schedule'>;
   readonly settings: Pick<S3Settings, 'idleTimeoutMs' | 'lingerMs'>;
-  isClosing(): boolean;
+  /** Whether the response that begins now is the last of its connection. */
+  endsConnection(message: IncomingMessage): boolean;
 }
 
 /** The client has closed the connection, or is too slow: there is nobody to reply. */
@@ -159,7 +160,9 @@ export class Exchange {
     if (status < 400) this.#sendContinue();
     const all = [...this.commonHeaders, ...headers];
     if (!this.message.complete && !this.#canSkipBody()) this.#mustClose = true;
-    if (this.#mustClose || this.#context.isClosing()) all.push('Connection', 'close');
+    if (this.#mustClose || this.#context.endsConnection(this.message)) {
+      all.push('Connection', 'close');
+    }
     if (length !== undefined) all.push('Content-Length', String(length));
     this.#response.writeHead(status, all);
     this.status = status;

@@ -1,16 +1,16 @@
-import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Server as HttpsServer } from 'node:https';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContextOptions } from 'node:tls';
-import type { Logger, Runtime } from 'kontiki';
+import type { Runtime } from 'kontiki';
 import { loadHttpsIdentity } from 'kontiki/internal';
-import { formatAddress } from '../../model/address.js';
-import { messageOf, notYetUsable, StoreError } from '../../model/errors.js';
+import { messageOf, StoreError } from '../../model/errors.js';
 import { S3Error } from '../errors.js';
 import type { S3Settings } from '../settings.js';
+import type { SharedCount } from '../tally.js';
 import { XML_DECLARATION } from '../xml/write.js';
+import { Acceptor, type AcceptorOptions } from './acceptor.js';
 import { httpDate } from './encoding.js';
 import { Exchange, type ExchangeContext } from './exchange.js';
 import { errorReply } from './reply.js';
@@ -21,13 +21,11 @@ export interface S3Tls extends SecureContextOptions {
   readonly key: string | Buffer;
 }
 
-export interface HttpServerOptions {
-  readonly host: string;
-  readonly port: number;
+export interface HttpServerOptions extends AcceptorOptions {
   readonly tls: S3Tls | undefined;
   readonly settings: S3Settings;
   readonly runtime: Runtime;
-  readonly logger: Logger;
+  readonly connections: Pick<SharedCount, 'tryAcquire' | 'release'>;
   /** Serves a request. It never rejects. */
   serve(exchange: Exchange): Promise<void>;
 }
@@ -48,6 +46,7 @@ interface Queue {
 /** Listens for HTTP or HTTPS, with limits that fit long transfers. */
 export class HttpServer {
   readonly #server: Server | HttpsServer;
+  readonly #acceptor: Acceptor;
   readonly #options: HttpServerOptions;
   readonly #context: ExchangeContext;
   readonly #sockets = new Set<Socket>();
@@ -55,11 +54,12 @@ export class HttpServer {
   readonly #idPrefix: string;
   #lastId = 0;
   #inFlight = 0;
+  #toShed = 0;
   #onIdle: (() => void) | undefined;
   #closed: Promise<void> | undefined;
 
   static async listen(options: HttpServerOptions): Promise<HttpServer> {
-    const { host, port, tls, settings, logger } = options;
+    const { tls, settings, logger } = options;
     const limits = {
       requestTimeout: 0,
       headersTimeout: settings.headersTimeoutMs,
@@ -82,16 +82,9 @@ export class HttpServer {
       });
     }
     const listener = new HttpServer(server, options);
-    try {
-      await once(server.listen({ host, port, backlog: 4096 }), 'listening');
-    } catch (cause) {
-      throw notYetUsable(
-        `the S3 gateway cannot listen on ${formatAddress({ host, port })} (${messageOf(cause)}). ` +
-          'Stop the program that uses the port, or choose another address',
-        cause,
-      );
-    }
-    server.on('error', (error) => logger.log('warn', 'S3 connection not accepted', { error }));
+    await listener.#acceptor.listen();
+    // Node enforces `headersTimeout` from this event on. The connections come from `adopt`.
+    server.emit('listening');
     return listener;
   }
 
@@ -99,16 +92,16 @@ export class HttpServer {
     const { settings, runtime } = options;
     this.#server = server;
     this.#options = options;
-    const isClosing = (): boolean => this.#closed !== undefined;
-    this.#context = { settings, clock: runtime.clock, timers: runtime.timers, isClosing };
+    this.#acceptor = new Acceptor(options, (socket) => this.adopt(socket));
+    this.#context = {
+      settings,
+      clock: runtime.clock,
+      timers: runtime.timers,
+      endsConnection: (message) => this.#closed !== undefined || this.#sheds(message),
+    };
     this.#idPrefix = Buffer.from(runtime.random.bytes(4)).toString('hex').toUpperCase();
-    server.maxConnections = settings.maxConnections;
     // Node would drop the headers beyond its count silently. Their size is limited instead.
     server.maxHeadersCount = 0;
-    server.on('connection', (socket: Socket) => {
-      this.#sockets.add(socket);
-      socket.once('close', () => this.#sockets.delete(socket));
-    });
     server.on('request', (message, response) => this.#serve(message, response, false));
     server.on('checkExpectation', (message, response) => this.#serve(message, response, false));
     server.on('checkContinue', (message, response) => this.#serve(message, response, true));
@@ -116,11 +109,54 @@ export class HttpServer {
   }
 
   get port(): number {
-    return (this.#server.address() as AddressInfo).port;
+    return this.#acceptor.port;
   }
 
   get connections(): number {
     return this.#sockets.size;
+  }
+
+  /** That of the listening socket. */
+  descriptor(): number | undefined {
+    return this.#acceptor.descriptor;
+  }
+
+  /** Serves a connection of which nothing has been read. */
+  adopt(socket: Socket): void {
+    const { connections } = this.#options;
+    if (socket.destroyed || this.#closed !== undefined || !connections.tryAcquire()) {
+      socket.destroy();
+      return;
+    }
+    this.#sockets.add(socket);
+    socket.once('close', () => {
+      this.#sockets.delete(socket);
+      connections.release();
+    });
+    // A client may close its half and still wait for the response. TLS has no such half here.
+    socket.allowHalfOpen = this.#options.tls === undefined;
+    socket.setNoDelay(true);
+    this.#server.emit('connection', socket);
+    if (this.#options.tls === undefined) socket.resume();
+  }
+
+  /** Ends so many connections with their next responses, so that their clients connect anew. */
+  shed(count: number): void {
+    this.#toShed = count;
+  }
+
+  setAccepting(isAccepting: boolean): Promise<void> {
+    return this.#acceptor.setAccepting(isAccepting);
+  }
+
+  /** The open connections stay. */
+  stopListening(): void {
+    this.#acceptor.close();
+  }
+
+  abort(): void {
+    this.#acceptor.close();
+    for (const socket of this.#sockets) socket.destroy();
   }
 
   updateTls(tls: S3Tls): void {
@@ -145,7 +181,8 @@ export class HttpServer {
 
   async #close(): Promise<void> {
     const { runtime, settings } = this.#options;
-    const stopped = new Promise((resolve) => this.#server.close(resolve));
+    this.#acceptor.close();
+    this.#server.close();
     if (this.#inFlight > 0) {
       await new Promise<void>((resolve) => {
         const timer = runtime.timers.schedule(settings.closeGraceMs, resolve);
@@ -155,8 +192,18 @@ export class HttpServer {
         };
       });
     }
-    for (const socket of this.#sockets) socket.destroy();
-    await stopped;
+    const closed = [...this.#sockets].map(
+      (socket) => new Promise((resolve) => socket.once('close', resolve)),
+    );
+    this.abort();
+    await Promise.all(closed);
+  }
+
+  /** A connection stays if more of its client's bytes are on their way, which would be lost. */
+  #sheds({ complete, socket }: IncomingMessage): boolean {
+    if (this.#toShed <= 0 || !complete || this.#queues.get(socket)?.length !== 1) return false;
+    this.#toShed--;
+    return true;
   }
 
   #nextId(): string {

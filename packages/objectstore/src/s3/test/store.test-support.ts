@@ -30,8 +30,12 @@ async function connect(address: string) {
   return { om: client.om, data: client.data, cluster: client, close };
 }
 
-export async function startTestStore(settings: Partial<OmSettings> = {}) {
-  const store = await startObjectStore({ om: { settings } });
+/** The store's own gateway runs on `minThreads` threads. */
+export async function startTestStore(
+  settings: Partial<OmSettings> = {},
+  minThreads = Number(process.env['KONTIKI_TEST_S3_THREADS'] ?? 0),
+) {
+  const store = await startObjectStore({ om: { settings }, s3: { settings: { minThreads } } });
   const { om, data, cluster, close } = await connect(store.node.address);
   const port = Number(new URL(store.endpoint).port);
   const spool = await mkdtemp(join(tmpdir(), 'kontiki-spool-'));
@@ -50,6 +54,7 @@ export async function startTestStore(settings: Partial<OmSettings> = {}) {
     data,
     client: store.client,
     port,
+    isThreaded: minThreads > 0,
     alice,
     bob: await createKey({ user: 'bob' }),
     anonymous: new HttpClient(port),

@@ -14,6 +14,7 @@ import { PACK_FAULTS } from './pack-faults.js';
 import { PLANNED_WORK } from './planned-work.js';
 import { PROCESS_FAULTS, START_FAULTS } from './process-faults.js';
 import { RESTORES } from './restores.js';
+import { THREAD_FAULTS } from './thread-faults.js';
 import { UNTIMELY_WORK } from './untimely-work.js';
 
 export { START_FAULTS };
@@ -53,4 +54,9 @@ export const FAULTS_WITHOUT_DIRECTORY: readonly Fault[] = [
 ];
 
 /** All that a scenario may name. */
-export const ALL_FAULTS: readonly Fault[] = [...FAULTS, ...START_FAULTS, ...AIMED_FAULTS];
+export const ALL_FAULTS: readonly Fault[] = [
+  ...FAULTS,
+  ...START_FAULTS,
+  ...AIMED_FAULTS,
+  ...THREAD_FAULTS,
+];

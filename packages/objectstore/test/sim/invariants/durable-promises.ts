@@ -172,7 +172,8 @@ export function identities(run: Run): Observer {
     },
     onRename(machine, path, file) {
       const isDraft = /\.(new|tmp)$/.test(path) && !path.includes('/raft/');
-      if (!isDraft || file.isFullyDurable) return;
+      // The block of a gateway thread replaces an empty file, and its commit fsyncs it (O-110).
+      if (!isDraft || file.isFullyDurable || /\/0\d+\.block\.new$/.test(path)) return;
       run.fail(NAME, `${machine.host} renames ${path} before its content is durable`);
     },
     onCreate(machine, path) {

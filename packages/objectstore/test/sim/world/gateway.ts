@@ -11,6 +11,7 @@ import { isStsRequest } from '#src/s3/operations/sts.js';
 import { routeOf } from '#src/s3/routes.js';
 import type { Run } from '../run.js';
 import type { Machine } from './machine.js';
+import type { SimThread } from './threads.js';
 
 export interface HttpRequest {
   readonly method: string;
@@ -87,25 +88,54 @@ function operationOf(message: IncomingMessage): string {
   return isStsRequest(request) ? 'Sts' : routeOf(request).name;
 }
 
-export function s3PlatformOf(run: Run, machine: Machine): S3Platform {
+/** For the gateway of the main thread, or of another. */
+export function s3PlatformOf(run: Run, machine: Machine, thread?: SimThread): S3Platform {
   return {
     async listen({ port, settings, runtime: { clock, timers }, serve }) {
-      const context = { settings, clock, timers, isClosing: () => false };
+      const context = { settings, clock, timers, endsConnection: () => false };
       const open = new Set<Socket>();
       let lastId = 0;
-      machine.gateway = (request, done) => {
+      let isListening = true;
+      const gateway: Gateway = (request, done) => {
         const socket = new Socket().once('close', () => done());
         open.add(socket);
         const [message, response] = [messageOf(request, socket), responseOf(done)];
         run.reach(`S3: ${operationOf(message)}`);
         const exchange = new Exchange(`${++lastId}`, message, response, false, context);
-        void serve(exchange).then(() => open.delete(socket));
+        const begin = (): void => void serve(exchange).then(() => open.delete(socket));
+        if (thread === undefined) begin();
+        else timers.defer(begin);
       };
-      const close = async (): Promise<void> => {
-        machine.gateway = undefined;
+      const setAccepting = async (isAccepting: boolean): Promise<void> => {
+        if (isAccepting && isListening) machine.gateways.add(gateway);
+        else machine.gateways.delete(gateway);
+      };
+      const stopListening = (): void => {
+        isListening = false;
+        machine.gateways.delete(gateway);
+      };
+      const abort = (): void => {
+        stopListening();
         for (const socket of open) socket.destroy();
       };
-      return { port, connections: 0, updateTls: () => undefined, close };
+      thread?.closers.push(() => {
+        stopListening();
+        // Only the clients may notice: a thread that has ended runs no listener.
+        for (const socket of open) socket.listeners('close')[0]?.();
+      });
+      machine.gateways.add(gateway);
+      return {
+        port,
+        connections: 0,
+        descriptor: () => 0,
+        adopt: () => undefined,
+        shed: () => undefined,
+        updateTls: () => undefined,
+        setAccepting,
+        stopListening,
+        abort,
+        close: async () => abort(),
+      };
     },
   };
 }
@@ -130,8 +160,11 @@ export function sendHttp(
         else resolve(response);
       });
     if (server.process === undefined) done();
-    carry(client.host, server.process, () =>
-      server.gateway === undefined ? done() : server.gateway(request, done),
-    );
+    carry(client.host, server.process, () => {
+      const all = [...server.gateways];
+      const gateway = all.length > 1 ? client.random.pick(all) : all[0];
+      if (gateway === undefined) done();
+      else gateway(request, done);
+    });
   });
 }

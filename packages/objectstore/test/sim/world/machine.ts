@@ -10,6 +10,7 @@ import type { Run } from '../run.js';
 import { nodeSettings, transferSettings } from '../settings.js';
 import type { Gateway } from './gateway.js';
 import { loggerOf, platformOf } from './platform.js';
+import type { SimThread } from './threads.js';
 import { Volume } from './volume.js';
 
 export const HOME = '/srv/node';
@@ -54,7 +55,9 @@ export class Machine {
   process: SimProcess | undefined;
   /** Set once the process is ready. */
   node: StoreNode | undefined;
-  gateway: Gateway | undefined;
+  /** Those that accept connections. */
+  readonly gateways = new Set<Gateway>();
+  readonly threads = new Set<SimThread>();
   /** The starts in a row that have ended in a failure. */
   failures = 0;
   /** With which its process has last ended, unless it has been ready since. */
@@ -291,7 +294,7 @@ export class Machine {
       directory: this.directoryFlag,
       address: this.address,
       logger: loggerOf(run, this),
-      transfer: transferSettings(process.random.chance(30)),
+      transfer: transferSettings(process.random.chance(run.scenario.gatewayThreads ? 70 : 30)),
       ...this.flags,
       ...this.mistakenFlags,
     };
@@ -343,10 +346,11 @@ export class Machine {
     const { process } = this;
     if (process === undefined) return;
     process.end();
+    for (const thread of [...this.threads]) thread.end(noticedWithinUs);
     this.#run.world.network.processEnded(process, noticedWithinUs);
     this.process = undefined;
     this.node = undefined;
-    this.gateway = undefined;
+    this.gateways.clear();
     this.databases.clear();
     this.instances.clear();
     void this.#run.sleep(RESTART_MS * (1 + Math.min(this.failures, 4))).then(() => this.#start());

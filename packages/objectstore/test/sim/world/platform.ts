@@ -16,6 +16,7 @@ import { mountAll } from './file-system.js';
 import { s3PlatformOf } from './gateway.js';
 import type { Machine } from './machine.js';
 import { withWatchedReads } from './read-port.js';
+import { threadPlatformOf } from './threads.js';
 
 const DATABASE_PATH = /\/(om|scm|datanode)\/(?:db|index)$/;
 
@@ -112,6 +113,7 @@ export function platformOf(run: Run, machine: Machine, process: SimProcess): Pla
     databaseEngine: engineOf(run, machine),
     processId: process.number,
     s3: s3PlatformOf(run, machine),
+    threads: () => threadPlatformOf(run, machine, process, (own) => runtimeOf(run, own, machine)),
     async postJson(request, signal) {
       const receiverOf: typeof modelWebhookOf =
         request.url === WEBHOOK.url ? modelWebhookOf : webhookOf;

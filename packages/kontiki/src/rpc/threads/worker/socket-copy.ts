@@ -1,4 +1,4 @@
-import { fork } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { Server } from 'node:net';
 import { ConnectionError } from '../../grpc/errors.js';
@@ -24,11 +24,7 @@ export async function copyListeningSocket(
   port: number,
   take: (copy: Server) => Promise<void>,
 ): Promise<void> {
-  const { NODE_OPTIONS: _ofThisProgram, ...env } = process.env;
-  const child = fork(new URL('./socket-copy-process.js', import.meta.url), [`${port}`], {
-    ...{ env, execArgv: [], signal: AbortSignal.timeout(LIMIT_MS), killSignal: 'SIGKILL' },
-    stdio: ['ignore', 'ignore', 'ignore', descriptor, 'ipc'],
-  });
+  const child = forkWith(descriptor, [`${port}`]);
   const taken: Promise<void>[] = [];
   child.once('message', (_message, copy) => {
     if (!(copy instanceof Server)) return;
@@ -39,4 +35,28 @@ export async function copyListeningSocket(
   await once(child, 'close');
   if (taken.length === 0) throw new ConnectionError(`the socket of port ${port} was not copied`);
   await Promise.all(taken);
+}
+
+/** The same for a copy that accepts nothing yet. The socket gets this backlog. */
+export async function copyIdleSocket(
+  descriptor: number,
+  port: number,
+  backlog: number,
+): Promise<{ readonly fd: number; close(): void }> {
+  const child = forkWith(descriptor, [`${port}`, `${backlog}`]);
+  let copy: unknown;
+  child.once('message', (_message, handle) => {
+    copy = handle;
+  });
+  await once(child, 'close');
+  if (!copy) throw new ConnectionError(`the socket of port ${port} was not copied`);
+  return copy as { readonly fd: number; close(): void };
+}
+
+function forkWith(descriptor: number, args: readonly string[]): ChildProcess {
+  const { NODE_OPTIONS: _ofThisProgram, ...env } = process.env;
+  return fork(new URL('./socket-copy-process.js', import.meta.url), args, {
+    ...{ env, execArgv: [], signal: AbortSignal.timeout(LIMIT_MS), killSignal: 'SIGKILL' },
+    stdio: ['ignore', 'ignore', 'ignore', descriptor, 'ipc'],
+  });
 }

@@ -1,0 +1,172 @@
+/** Calls in both directions between two threads. Those of one tick share a message. */
+import type { Timer, Timers } from 'kontiki';
+import { type ErrorRecord, fromErrorRecord, toErrorRecord } from '../../model/errors.js';
+import type { ArgsOf, MethodName, ResultOf } from '../../rpc/control/service.js';
+
+/** One message. JSON costs far less than a structured clone of the same values. */
+export interface Batch {
+  readonly text: string;
+  readonly attachments: readonly unknown[];
+}
+
+/** Sends a message. What is `moved` belongs to the other thread afterwards. */
+export type Post = (batch: Batch, moved: readonly object[]) => void;
+
+/**
+ * Arguments and results are objects of JSON values. Their field `attached` alone may hold bytes, or
+ * anything else that can be cloned.
+ */
+type Value = { readonly attached?: unknown } | undefined;
+
+export type Handlers<Api> = {
+  readonly [Name in keyof Api]: (
+    args: ArgsOf<Api, Name>,
+  ) => ResultOf<Api, Name> | Promise<ResultOf<Api, Name>>;
+};
+
+const RESULT = 0;
+const FAILURE = 1;
+/** The id of a call that gets no reply. */
+const NOTICE = 0;
+const NO_ATTACHMENT = -1;
+/** How long a notice that is not urgent waits for a message to share. */
+const LINGER_MS = 20;
+
+type Kind = string | typeof RESULT | typeof FAILURE;
+type Item = readonly [id: number, kind: Kind, attachment: number, value: object | null];
+
+interface Pending {
+  resolve(result: unknown): void;
+  reject(error: Error): void;
+}
+
+export interface ChannelOptions<Own> {
+  readonly post: Post;
+  readonly timers: Pick<Timers, 'defer' | 'schedule'>;
+  readonly handlers: Handlers<Own>;
+  /** A message could not be sent, or the handler of a notice has failed. */
+  onFailure(error: unknown): void;
+}
+
+export class Channel<Own, Other> {
+  readonly #options: ChannelOptions<Own>;
+  readonly #pending = new Map<number, Pending>();
+  #items: string[] = [];
+  #attachments: unknown[] = [];
+  #moved: object[] = [];
+  #isDue = false;
+  #linger: Timer | undefined;
+  #lastId = 0;
+  #failure: Error | undefined;
+
+  constructor(options: ChannelOptions<Own>) {
+    this.#options = options;
+  }
+
+  /** Rejects with a StoreError. Attached bytes are copied at once. */
+  call<Name extends MethodName<Other>>(
+    name: Name,
+    args: ArgsOf<Other, Name>,
+  ): Promise<ResultOf<Other, Name>> {
+    return new Promise((resolve, reject) => {
+      if (this.#failure !== undefined) throw this.#failure;
+      this.#add(++this.#lastId, name, args as Value);
+      this.#pending.set(this.#lastId, { resolve: resolve as Pending['resolve'], reject });
+      this.#flushSoon();
+    });
+  }
+
+  /** A call without a reply. It keeps its place among the others, but may wait for them. */
+  notify<Name extends MethodName<Other>>(name: Name, args: ArgsOf<Other, Name>): void {
+    if (this.#failure !== undefined) return;
+    this.#add(NOTICE, name, args as Value);
+    this.#linger ??= this.#options.timers.schedule(LINGER_MS, () => {
+      this.#linger = undefined;
+      this.flush();
+    });
+  }
+
+  /** A notice that gives `attached` to the other thread now, or throws. */
+  move(name: MethodName<Other>, attached: object): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    const text = JSON.stringify([[NOTICE, name, 0, {}]]);
+    this.#options.post({ text, attachments: [attached] }, [attached]);
+  }
+
+  flush(): void {
+    if (this.#items.length === 0 || this.#failure !== undefined) return;
+    const batch = { text: `[${this.#items.join(',')}]`, attachments: this.#attachments };
+    const moved = this.#moved;
+    this.#items = [];
+    this.#attachments = [];
+    this.#moved = [];
+    try {
+      this.#options.post(batch, moved);
+    } catch (error) {
+      this.#options.onFailure(error);
+    }
+  }
+
+  receive({ text, attachments }: Batch): void {
+    for (const [id, kind, at, json] of JSON.parse(text) as Item[]) {
+      if (this.#failure !== undefined) return;
+      const value = at === NO_ATTACHMENT ? json : { ...json, attached: attachments[at] };
+      if (typeof kind === 'string') {
+        void this.#serve(id, kind, value);
+        continue;
+      }
+      const pending = this.#pending.get(id);
+      this.#pending.delete(id);
+      if (kind === RESULT) pending?.resolve(value ?? undefined);
+      else pending?.reject(fromErrorRecord(value as ErrorRecord));
+    }
+  }
+
+  /** All calls fail with this error, and whatever still arrives is ignored. */
+  close(failure: Error): void {
+    this.#failure ??= failure;
+    this.#linger?.cancel();
+    for (const { reject } of this.#pending.values()) reject(failure);
+    this.#pending.clear();
+  }
+
+  async #serve(id: number, name: string, args: unknown): Promise<void> {
+    const handler = this.#options.handlers[name as keyof Own] as (args: unknown) => unknown;
+    try {
+      const result = await handler(args);
+      if (id === NOTICE) return;
+      this.#add(id, RESULT, result as Value);
+    } catch (error) {
+      if (id === NOTICE) return this.#options.onFailure(error);
+      this.#add(id, FAILURE, toErrorRecord(error) as Value);
+    }
+    this.#flushSoon();
+  }
+
+  #add(id: number, kind: Kind, value: Value): void {
+    if (this.#failure !== undefined) return;
+    let attached = value?.attached;
+    if (attached === undefined) {
+      this.#items.push(JSON.stringify([id, kind, NO_ATTACHMENT, value]));
+      return;
+    }
+    const at = this.#attachments.length;
+    this.#items.push(JSON.stringify([id, kind, at, { ...value, attached: undefined }]));
+    if (attached instanceof Uint8Array) {
+      // A clone would take all of the buffer that the bytes are a view of.
+      const copy = new Uint8Array(attached);
+      this.#moved.push(copy.buffer);
+      attached = copy;
+    }
+    this.#attachments.push(attached);
+  }
+
+  #flushSoon(): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    this.#options.timers.defer(() => {
+      this.#isDue = false;
+      this.flush();
+    });
+  }
+}

@@ -1,0 +1,90 @@
+/** The main thread's side of one gateway thread's use of the local datanode. */
+import { RaftGroupId } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
+import { StoreError } from '../../model/errors.js';
+import { decodeRequest } from '../../proto/datanode-request.js';
+import type { Draft } from '../../rpc/datanode/drafts.js';
+import type { DatanodeRole } from '../../rpc/role.js';
+import type { Handlers } from './channel.js';
+import type { DatanodeApi, OpenDraft } from './protocol.js';
+
+export type LocalDatanode = Pick<DatanodeRole, 'reads' | 'writes' | 'drafts'>;
+
+const unavailable = (why: string): StoreError => new StoreError('Unavailable', why);
+
+export class DatanodeHost {
+  readonly #current: () => LocalDatanode | undefined;
+  readonly #drafts = new Map<number, Draft>();
+  #lastId = 0;
+  #isClosed = false;
+
+  constructor(current: () => LocalDatanode | undefined) {
+    this.#current = current;
+  }
+
+  readonly handlers: Handlers<DatanodeApi> = {
+    place: (range) => this.#datanode().reads.place(range),
+    read: async (range) => {
+      const lent = await this.#datanode().reads.read(range);
+      const attached = new Uint8Array(lent);
+      loanOf(lent)?.release();
+      return { attached };
+    },
+    noteRead: ({ bytes }) => this.#current()?.reads.noteRead(bytes),
+    writePiece: async ({ attached }) => {
+      await this.#datanode().reads.call(decodeRequest(attached), undefined);
+    },
+    submit: async ({ group, attached }) => {
+      const reply = await this.#datanode().writes.submit(RaftGroupId.parse(group), attached);
+      if (reply === undefined) return undefined;
+      // The writer repeats the request through its Raft client, which gets the exception itself.
+      if (reply.exception) throw unavailable(reply.exception.message);
+      return {
+        attached: reply.message ?? new Uint8Array(0),
+        logIndex: reply.logIndex,
+        commitIndexes: reply.commitInfos.map(({ commitIndex }) => commitIndex),
+      };
+    },
+    openStream: async ({ group, attached }) =>
+      this.#keep(await this.#datanode().drafts.openStream(RaftGroupId.parse(group), attached)),
+    openPiece: async ({ containerId, localId }) =>
+      this.#keep(await this.#datanode().drafts.openPiece(containerId, localId)),
+    account: ({ id, bytes }) => this.#find(id).account(bytes),
+    finish: ({ id, attached }) => {
+      const draft = this.#find(id);
+      const written = decodeRequest(attached);
+      this.#drafts.delete(id);
+      return draft.finish(written);
+    },
+    abandon: ({ id, failure }) => {
+      const error = failure && Object.assign(new Error(failure.message), { code: failure.code });
+      this.#drafts.get(id)?.abandon(error);
+      this.#drafts.delete(id);
+    },
+  };
+
+  /** The thread is given up. Whatever it still writes goes to files without a name. */
+  close(): void {
+    this.#isClosed = true;
+    for (const draft of this.#drafts.values()) draft.abandon();
+    this.#drafts.clear();
+  }
+
+  #datanode(): LocalDatanode {
+    const datanode = this.#current();
+    if (datanode === undefined) throw unavailable("this node's datanode does not run");
+    return datanode;
+  }
+
+  #keep(draft: Draft): OpenDraft {
+    this.#drafts.set(++this.#lastId, draft);
+    if (this.#isClosed) this.close();
+    return { ...draft.file, id: this.#lastId };
+  }
+
+  #find(id: number): Draft {
+    const draft = this.#drafts.get(id);
+    if (draft === undefined) throw unavailable('the draft of the block was given up');
+    return draft;
+  }
+}

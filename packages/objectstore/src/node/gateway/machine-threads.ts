@@ -1,0 +1,114 @@
+/** Gateway threads as Node's worker threads. */
+import { readFileSync } from 'node:fs';
+import { availableParallelism, cpus, totalmem } from 'node:os';
+import { posix } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { type Transferable, Worker } from 'node:worker_threads';
+import { canHandOver, canShareSockets } from 'kontiki/internal';
+import { threadsFor } from './demand.js';
+import type { BusyMeter, ThreadEvents, ThreadHandle, ThreadPlatform } from './platform.js';
+
+/** Node 24 would let it grow to 192 MB in each thread, and be no faster. */
+const YOUNG_GENERATION_MB = 24;
+
+/** The threads that were told to end, and have not. */
+const dying = new Set<Worker>();
+
+/** Node cannot exit while a thread waits for a drive that hangs. */
+export const isAnyThreadStuck = (): boolean => dying.size > 0;
+
+export function busyMeter(): BusyMeter {
+  let last = performance.eventLoopUtilization();
+  return () => {
+    const before = last;
+    last = performance.eventLoopUtilization();
+    return performance.eventLoopUtilization(last, before).utilization || 0;
+  };
+}
+
+function spareCoresMeter(): ThreadPlatform['spareCores'] {
+  let last = { idle: 0, total: 0 };
+  return () => {
+    const all = cpus().map(({ times }) => times);
+    const before = last;
+    last = {
+      idle: all.reduce((sum, { idle }) => sum + idle, 0),
+      total: all.reduce((sum, one) => sum + one.idle + one.user + one.nice + one.sys + one.irq, 0),
+    };
+    // Some sandboxes report no times.
+    if (last.total <= before.total) return Number.POSITIVE_INFINITY;
+    return (all.length * (last.idle - before.idle)) / (last.total - before.total);
+  };
+}
+
+function startThread({ onMessage, onExit }: ThreadEvents): ThreadHandle {
+  // Under `--input-type`, which a thread inherits, Node refuses a file as its entry point.
+  const program = `import ${JSON.stringify(new URL('./thread-main.js', import.meta.url).href)};`;
+  const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(program)}`), {
+    name: 's3 gateway',
+    resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
+  });
+  let failure: Error | undefined;
+  let hasExited = false;
+  worker.on('message', onMessage);
+  worker.on('messageerror', () => void worker.terminate());
+  worker.on('error', (error) => {
+    failure ??= error instanceof Error ? error : new Error(String(error));
+  });
+  worker.once('exit', () => {
+    hasExited = true;
+    dying.delete(worker);
+    onExit(failure);
+  });
+  return {
+    post: (batch, moved) => worker.postMessage(batch, moved as Transferable[]),
+    kill() {
+      if (hasExited) return;
+      dying.add(worker);
+      void worker.terminate();
+    },
+  };
+}
+
+/** Undefined where Node has no way to bring a connection to another thread. */
+export function machineThreads(): ThreadPlatform | undefined {
+  if (!canHandOver() && !canShareSockets()) return undefined;
+  return {
+    accepting: canHandOver() ? 'handOver' : 'sharedSocket',
+    start: startThread,
+    busy: busyMeter(),
+    spareCores: spareCoresMeter(),
+  };
+}
+
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    // Such a file exists only on Linux, and only where that limit can be set.
+    return '';
+  }
+}
+
+/** The least CPU quota and memory limit of this process's control group and those above it. */
+export function controlGroupLimits(read = textOf): { cores: number; memoryBytes: number } {
+  const positive = (value: number): number => (value > 0 ? value : Number.POSITIVE_INFINITY);
+  const numberIn = (path: string): number => Number(read(`/sys/fs/cgroup/${path}`));
+  let cores = positive(numberIn('cpu/cpu.cfs_quota_us') / numberIn('cpu/cpu.cfs_period_us'));
+  let memoryBytes = positive(numberIn('memory/memory.limit_in_bytes'));
+  const [, own = '/'] = /^0::(\/.*)$/m.exec(read('/proc/self/cgroup')) ?? [];
+  for (let group = posix.normalize(own); ; group = posix.dirname(group)) {
+    const [quota, period] = read(posix.join('/sys/fs/cgroup', group, 'cpu.max')).split(' ');
+    cores = Math.min(cores, positive(Number(quota) / Number(period)));
+    const limit = read(posix.join('/sys/fs/cgroup', group, 'memory.max'));
+    memoryBytes = Math.min(memoryBytes, positive(Number(limit)));
+    if (group === '/') return { cores, memoryBytes };
+  }
+}
+
+/** The most gateway threads that this machine, or this container, has the means for. */
+export function affordableThreads(): number {
+  if (!canHandOver() && !canShareSockets()) return 0;
+  const { cores, memoryBytes } = controlGroupLimits();
+  return threadsFor(Math.min(cores, availableParallelism()), Math.min(memoryBytes, totalmem()));
+}

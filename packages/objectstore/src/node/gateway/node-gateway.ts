@@ -1,0 +1,114 @@
+/** The S3 gateway of a node: on the main thread, and on more threads when that is busy. */
+import { LOG_LEVELS, type MetricRegistries, type TlsOptions } from 'kontiki';
+import { unlessAborted } from 'kontiki/internal';
+import { transferSettingsOf } from '../../client/settings.js';
+import { messageOf } from '../../model/errors.js';
+import { type S3GatewayOptions, type S3Tls, s3SettingsOf } from '../../s3/index.js';
+import type { Resources } from '../resources.js';
+import { datanodeSettingsOf, type RoleEnvironment } from '../roles.js';
+import { startGateway } from './start-gateway.js';
+import { ThreadPool, type ThreadPoolOptions } from './thread-pool.js';
+
+export interface GatewayEnvironment extends RoleEnvironment {
+  readonly metrics: MetricRegistries;
+  readonly resources: Resources;
+}
+
+export interface NodeGateway {
+  readonly port: number;
+  /** New connections get this certificate. If it is unusable, this throws and the old one stays. */
+  updateTls(tls: S3Tls): void;
+  /** For the connections of its threads to other nodes. */
+  updateClusterTls(tls: TlsOptions): void;
+}
+
+type Health = NonNullable<S3GatewayOptions['health']>;
+
+export async function startNodeGateway(
+  environment: GatewayEnvironment,
+  health: Health,
+): Promise<NodeGateway> {
+  const { options, client, directory, platform, metrics, logger, resources, signal } = environment;
+  const pool = poolOf(environment, health, () => gateway.port);
+  const gateway = await startGateway(options.s3 ?? {}, {
+    client,
+    logger,
+    metrics,
+    health,
+    spool: directory.mirror.scratch,
+    platform: platform.s3,
+    team: pool?.team,
+  });
+  const close = async (): Promise<void> => {
+    await Promise.all([pool?.close(), gateway.close()]);
+  };
+  resources.add('S3 gateway', { close });
+  if (pool !== undefined) await unlessAborted(pool.start(gateway.member), signal);
+  return {
+    port: gateway.port,
+    updateTls(https) {
+      gateway.updateTls(https);
+      pool?.updateTls({ https });
+    },
+    updateClusterTls: (cluster) => pool?.updateTls({ cluster }),
+  };
+}
+
+function poolOf(
+  environment: GatewayEnvironment,
+  health: Health,
+  port: () => number,
+): ThreadPool | undefined {
+  const { options, directory, runtime, logger, local } = environment;
+  const settings = s3SettingsOf(options.s3?.settings);
+  if (settings.threads === 0 && settings.minThreads === 0) return undefined;
+  const platform = environment.platform.threads?.();
+  if (platform === undefined) {
+    const why = 'this version of Node cannot bring a connection to another thread here';
+    logger.log('warn', `s3.threads has no effect, because ${why}. Use Node 24.24 or newer`);
+    return undefined;
+  }
+  return new ThreadPool({
+    platform,
+    runtime,
+    logger,
+    settings,
+    certificates: { cluster: options.tls, https: options.s3?.tls },
+    datanode: local.datanode,
+    setup: () => setupOf(environment, port()),
+    conditions: () => ({
+      spoolDirectory: directory.mirror.scratch.directory,
+      moves: directory.record?.moves,
+    }),
+    handlers: {
+      control: async (request) => ({ result: await local.dispatch(request) }),
+      checkReady: () => health.checkReady?.(),
+      isSafeToStop: async () => ({ isSafe: (await health.isSafeToStop?.()) === true }),
+      accessLog({ line }) {
+        try {
+          options.s3?.accessLog?.(line);
+        } catch (error) {
+          logger.log('warn', `s3: the access log has failed: ${messageOf(error)}`, { error });
+        }
+      },
+    },
+  });
+}
+
+function setupOf(
+  { options, record, cluster, client, logger }: RoleEnvironment,
+  port: number,
+): ReturnType<ThreadPoolOptions['setup']> {
+  const { accessLog, tls: _tls, ...s3 } = options.s3 ?? {};
+  return {
+    node: { id: record.id, address: record.address },
+    hasDatanode: record.roles.includes('datanode'),
+    cluster: { ...cluster, om: client.om.members, scm: client.scm.members },
+    s3: { ...s3, port },
+    hasAccessLog: accessLog !== undefined,
+    transfer: transferSettingsOf(options.transfer),
+    raft: { datanode: options.datanode, properties: options.properties },
+    diskTimeoutMs: datanodeSettingsOf(options).diskTimeoutMs,
+    logLevels: LOG_LEVELS.filter((level) => logger.isEnabled(level)),
+  };
+}

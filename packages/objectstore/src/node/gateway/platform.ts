@@ -1,0 +1,38 @@
+/** What gateway threads take from the machine. The simulator replaces all of it. */
+import type { StoreFileSystem } from '../../rpc/file-system.js';
+import type { StoreRuntime } from '../../rpc/transport.js';
+import type { S3Platform } from '../../s3/index.js';
+import type { Batch, Post } from './channel.js';
+
+/** The part of the time since its last call in which the calling thread did not wait. */
+export type BusyMeter = () => number;
+
+export interface ThreadEvents {
+  onMessage(batch: Batch): void;
+  /** The thread runs no more code, and its sockets and files are closed. */
+  onExit(error: Error | undefined): void;
+}
+
+export interface ThreadHandle {
+  readonly post: Post;
+  /** `onExit` follows, unless a drive holds the thread. */
+  kill(): void;
+}
+
+export interface ThreadPlatform {
+  /** Whether the main thread passes each connection on, or the threads accept from its socket. */
+  readonly accepting: 'handOver' | 'sharedSocket';
+  start(events: ThreadEvents): ThreadHandle;
+  readonly busy: BusyMeter;
+  /** How many of the machine's cores were idle since the last call. */
+  spareCores(): number;
+}
+
+/** The machine as a gateway thread sees it. */
+export interface InnerPlatform {
+  readonly runtime: StoreRuntime;
+  readonly fileSystem: StoreFileSystem;
+  readonly s3?: S3Platform | undefined;
+  readonly post: Post;
+  readonly busy: BusyMeter;
+}

@@ -1,0 +1,108 @@
+/** The calls between a node's main thread and each of its gateway threads. */
+import type { Socket } from 'node:net';
+import type { LogLevel, TlsOptions } from 'kontiki';
+import type { TransferSettings } from '../../client/settings.js';
+import type { NodeRef } from '../../model/blocks.js';
+import type { ClusterDescription } from '../../rpc/api/node-api.js';
+import type { ControlRequest } from '../../rpc/control/control-protocol.js';
+import type { Empty } from '../../rpc/control/service.js';
+import type { DraftFile } from '../../rpc/datanode/drafts.js';
+import type { BlockPlace, BlockRange } from '../../rpc/datanode/local-blocks.js';
+import type { ConnectionSource, RequestRecord, S3Tls } from '../../s3/index.js';
+import type { NodeOptions, S3Options } from '../config/options.js';
+import type { Moves } from '../recovery/moves.js';
+import type { Load } from './demand.js';
+
+export interface Certificates {
+  readonly cluster?: TlsOptions | undefined;
+  readonly https?: S3Tls | undefined;
+}
+
+/** What a thread is started with. */
+export interface ThreadSetup {
+  readonly node: NodeRef;
+  readonly hasDatanode: boolean;
+  readonly cluster: ClusterDescription;
+  readonly s3: Omit<S3Options, 'accessLog' | 'tls'>;
+  readonly hasAccessLog: boolean;
+  readonly certificates: Certificates;
+  readonly transfer: TransferSettings;
+  /** The options from which the settings of the pipelines' clients follow. */
+  readonly raft: Pick<NodeOptions, 'datanode' | 'properties'>;
+  readonly diskTimeoutMs: number;
+  readonly logLevels: readonly LogLevel[];
+  readonly source: ConnectionSource;
+  readonly tally: ArrayBufferLike;
+  /** Its row in the tally. */
+  readonly row: number;
+  readonly conditions: Conditions;
+}
+
+/** What may change while a thread runs. */
+export interface Conditions {
+  /** The number of threads that divide the limits. */
+  readonly threads: number;
+  readonly spoolDirectory: string;
+  readonly moves: Moves | undefined;
+}
+
+/** What a gateway thread serves. */
+export interface ThreadApi {
+  start(args: { readonly attached: ThreadSetup }): void;
+  check(args: Conditions & { readonly shed: number }): Load;
+  adopt(args: { readonly attached: Socket }): void;
+  updateTls(args: { readonly attached: Certificates }): void;
+  /** It takes no more connections, and closes each of its own after the next response. */
+  retire(args: Empty): void;
+  close(args: Empty): void;
+}
+
+interface Bytes {
+  readonly attached: Uint8Array;
+}
+
+/** The failure of a file operation. */
+export interface FileFailure {
+  readonly message: string;
+  readonly code: string;
+}
+
+export interface OpenDraft extends DraftFile {
+  readonly id: number;
+}
+
+/** What the datanode of the main thread serves. Requests and responses are in their wire format. */
+export interface DatanodeApi {
+  place(args: BlockRange): BlockPlace | undefined;
+  read(args: BlockRange): Bytes;
+  noteRead(args: { readonly bytes: number }): void;
+  /** A WriteChunk with all of a piece that goes into a pack. */
+  writePiece(args: Bytes): void;
+  /** The reply of the pipeline's leader. Undefined unless this node leads it. */
+  submit(
+    args: Bytes & { readonly group: string },
+  ): (Bytes & { readonly logIndex: number; readonly commitIndexes: readonly number[] }) | undefined;
+  openStream(args: Bytes & { readonly group: string }): OpenDraft;
+  openPiece(args: { readonly containerId: number; readonly localId: number }): OpenDraft;
+  account(args: { readonly id: number; readonly bytes: number }): void;
+  /** The bytes are a WriteChunk without data. */
+  finish(args: Bytes & { readonly id: number }): void;
+  abandon(args: { readonly id: number; readonly failure: FileFailure | undefined }): void;
+}
+
+export interface LogLine {
+  readonly level: LogLevel;
+  readonly message: string;
+  readonly fields: Readonly<Record<string, string | number | boolean>>;
+  readonly error: { readonly message: string; readonly stack: string | undefined } | undefined;
+}
+
+/** What the main thread serves. */
+export interface MainApi extends DatanodeApi {
+  control(args: ControlRequest): { readonly result: unknown };
+  checkReady(args: Empty): void;
+  isSafeToStop(args: Empty): { readonly isSafe: boolean };
+  served(args: RequestRecord): void;
+  accessLog(args: { readonly line: string }): void;
+  log(args: LogLine): void;
+}

@@ -1,0 +1,25 @@
+/** The entry point of a gateway thread. */
+import { parentPort, type Transferable } from 'node:worker_threads';
+import { nodeRuntime } from 'kontiki';
+import { StoreError } from '../../model/errors.js';
+import { machineFileSystem } from '../../rpc/file-system.js';
+import { GatewayThread } from './gateway-thread.js';
+import { busyMeter } from './machine-threads.js';
+
+if (parentPort === null) throw new StoreError('Internal', 'this file is the program of a thread');
+const port = parentPort;
+const thread = new GatewayThread({
+  runtime: nodeRuntime(),
+  fileSystem: machineFileSystem(),
+  post: (batch, moved) => port.postMessage(batch, moved as Transferable[]),
+  busy: busyMeter(),
+});
+port.on('message', (batch) => thread.receive(batch));
+// Node can abort the process when a request arrives at a thread that is ending, so the connections
+// are closed first.
+process.once('uncaughtException', (error) => {
+  thread.abort();
+  setImmediate(() => {
+    throw error;
+  });
+});

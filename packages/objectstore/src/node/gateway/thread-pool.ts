@@ -1,0 +1,256 @@
+/**
+ * Starts, watches and ends the gateway threads of a node (spec: O-111). The main thread owns the
+ * port and has a gateway of its own, which serves whenever no other thread does.
+ */
+import type { Socket } from 'node:net';
+import type { Logger, Runtime, Timer } from 'kontiki';
+import { within } from '../../common/time.js';
+import { messageOf } from '../../model/errors.js';
+import { durationText } from '../../model/text.js';
+import type { GatewayMember, GatewayTeam, S3Settings } from '../../s3/index.js';
+import { Tally, tallyBytesOf } from '../../s3/tally.js';
+import { connectionsToShed, Demand } from './demand.js';
+import type { ThreadPlatform } from './platform.js';
+import type { Certificates, Conditions, ThreadSetup } from './protocol.js';
+import { ThreadLink, type ThreadLinkOptions, type ThreadState } from './thread-link.js';
+import { writeLine } from './thread-log.js';
+
+type Settings = Pick<
+  Required<S3Settings>,
+  'threads' | 'minThreads' | 'threadCheckMs' | 'threadTimeoutMs' | 'closeGraceMs'
+>;
+
+export interface ThreadPoolOptions extends Pick<ThreadLinkOptions, 'datanode'> {
+  readonly platform: ThreadPlatform;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly settings: Settings;
+  readonly certificates: Certificates;
+  readonly handlers: Omit<ThreadLinkOptions['handlers'], 'served' | 'log'>;
+  setup(): Omit<ThreadSetup, 'certificates' | 'source' | 'tally' | 'row' | 'conditions'>;
+  conditions(): Omit<Conditions, 'threads'>;
+}
+
+/** A start loads all the code, which takes long on a machine that is short of CPU. */
+const START_TIMEOUT_MS = 60_000;
+/** What a thread gets beyond `closeGraceMs`, and then again to exit. */
+const CLOSE_MS = 3000;
+const MAX_PAUSE_CHECKS = 600;
+
+export class ThreadPool {
+  /** For the gateway of the main thread. */
+  readonly team: GatewayTeam;
+  readonly #options: ThreadPoolOptions;
+  readonly #demand: Demand;
+  readonly #tally: SharedArrayBuffer;
+  /** A thread keeps its row until it has exited, which a drive that hangs may delay. */
+  readonly #freeRows: number[];
+  readonly #links = new Set<ThreadLink>();
+  #certificates: Certificates;
+  #own: GatewayMember | undefined;
+  #timer: Timer | undefined;
+  #failedStarts = 0;
+  #pauseChecks = 0;
+  /**
+   * Whether the main thread accepts from a shared socket. It is `changing` while that is copied.
+   */
+  #accepts: boolean | 'changing' = true;
+  #mayPark = true;
+  #isClosed = false;
+
+  constructor(options: ThreadPoolOptions) {
+    const { platform, settings } = options;
+    const most = Math.max(settings.threads, settings.minThreads);
+    this.#options = options;
+    this.#certificates = options.certificates;
+    this.#demand = new Demand(settings.minThreads, most);
+    this.#freeRows = Array.from({ length: 2 * most }, (_, n) => n + 1);
+    this.#tally = new SharedArrayBuffer(tallyBytesOf(2 * most + 1));
+    const handOver = (socket: Socket): boolean => this.#handOver(socket);
+    this.team = {
+      tally: new Tally(this.#tally, 0),
+      threads: () => this.#in('serving').length,
+      ...(platform.accepting === 'handOver' && { handOver }),
+    };
+  }
+
+  /** Resolves when the threads that always run have started, or have failed to. */
+  async start(own: GatewayMember): Promise<void> {
+    this.#own = own;
+    this.#scheduleCheck();
+    this.#resize();
+    await Promise.all([...this.#links].map(({ started }) => started));
+    await this.#steer();
+  }
+
+  updateTls(renewed: Certificates): void {
+    this.#certificates = { ...this.#certificates, ...renewed };
+    for (const link of this.#in('starting', 'serving', 'retiring')) link.updateTls(renewed);
+  }
+
+  async close(): Promise<void> {
+    const { runtime, settings } = this.#options;
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    const links = [...this.#links];
+    if (links.length === 0) return;
+    const exited = Promise.all(links.map((link) => link.exited));
+    for (const link of links) link.close();
+    await within(runtime, settings.closeGraceMs + CLOSE_MS, exited);
+    for (const link of links) link.end(new Error('it did not close in time'));
+    await within(runtime, CLOSE_MS, exited);
+  }
+
+  #in(...states: readonly ThreadState[]): ThreadLink[] {
+    return [...this.#links].filter(({ state }) => states.includes(state));
+  }
+
+  #scheduleCheck(): void {
+    const { runtime, settings } = this.#options;
+    this.#timer = runtime.timers.schedule(settings.threadCheckMs, () => this.#check(), true);
+  }
+
+  #check(): void {
+    const { platform, settings } = this.#options;
+    this.#scheduleCheck();
+    const loads = this.#in('serving').map(({ load }) => load);
+    for (const link of [...this.#links].filter(({ state }) => state !== 'ended')) {
+      const { threadTimeoutMs, threadCheckMs } = settings;
+      const timeoutMs = Math.max(threadTimeoutMs, link.state === 'starting' ? START_TIMEOUT_MS : 0);
+      if (link.missedChecks * threadCheckMs >= timeoutMs) {
+        link.end(new Error(`it has not answered for ${durationText(timeoutMs)}`));
+      } else {
+        link.check(this.#conditions(), link.isAvailable ? connectionsToShed(link.load, loads) : 0);
+      }
+    }
+    const own = this.#own && { ...this.#own.takeLoad(), busy: platform.busy() };
+    if (own !== undefined && loads.length === this.#demand.threads) {
+      this.#demand.observe(loads.length === 0 ? [own] : loads, () => platform.spareCores());
+    }
+    if (this.#pauseChecks > 0) this.#pauseChecks--;
+    else this.#resize();
+    void this.#steer();
+  }
+
+  #conditions(): Conditions {
+    return { ...this.#options.conditions(), threads: Math.max(1, this.#demand.threads) };
+  }
+
+  #resize(): void {
+    const running = this.#in('starting', 'serving');
+    for (const link of running.slice(this.#demand.threads)) {
+      if (link.state === 'serving') link.retire();
+    }
+    // A thread that starts copies the descriptor, which must stay the same meanwhile.
+    if (this.#accepts === 'changing') return;
+    for (const row of this.#freeRows.splice(0, this.#demand.threads - running.length)) {
+      try {
+        this.#startThread(row);
+      } catch (error) {
+        this.#freeRows.push(row);
+        this.#onEnd('starting', error);
+      }
+    }
+  }
+
+  #startThread(row: number): void {
+    const { platform, runtime, logger, handlers, datanode } = this.#options;
+    const descriptor = this.#own?.descriptor() ?? -1;
+    const tally = new Tally(this.#tally, row);
+    const link: ThreadLink = new ThreadLink({
+      platform,
+      runtime,
+      datanode,
+      setup: {
+        ...this.#options.setup(),
+        certificates: this.#certificates,
+        source: platform.accepting === 'handOver' ? 'adopted' : { descriptor },
+        tally: this.#tally,
+        row,
+        conditions: this.#conditions(),
+      },
+      handlers: {
+        ...handlers,
+        served: (record) => this.#own?.count(record),
+        log: (line) => writeLine(logger, line),
+      },
+      onEnd: (state, failure) => {
+        tally.clear();
+        this.#onEnd(state, failure);
+      },
+      onExit: () => {
+        tally.clear();
+        this.#links.delete(link);
+        this.#freeRows.push(row);
+      },
+    });
+    this.#links.add(link);
+    void link.started.then(() => {
+      if (link.state !== 'serving') return;
+      this.#failedStarts = 0;
+      logger.log('info', `s3: a gateway thread has started; ${this.#in('serving').length} serve`);
+    });
+  }
+
+  #onEnd(state: ThreadState, failure: unknown): void {
+    if (failure === undefined) return;
+    const what =
+      state === 'starting'
+        ? 'cannot start, so fewer threads serve for now'
+        : 'has ended, and its connections with it';
+    const text = `s3: a gateway thread ${what}: ${messageOf(failure)}`;
+    this.#options.logger.log(state === 'starting' ? 'warn' : 'error', text, { error: failure });
+    this.#own?.countFailedThread();
+    if (state === 'starting') {
+      this.#pauseChecks = Math.min(MAX_PAUSE_CHECKS, 2 ** this.#failedStarts++);
+    }
+    void this.#steer();
+  }
+
+  /** Has the main thread serve clients exactly while no other thread can. Never rejects. */
+  async #steer(): Promise<void> {
+    const own = this.#own;
+    if (own === undefined || this.#isClosed) return;
+    const isNeeded = ![...this.#links].some(({ isAvailable }) => isAvailable);
+    own.shed(isNeeded ? 0 : Number.POSITIVE_INFINITY);
+    own.divideLimits(isNeeded ? 1 : Math.max(1, this.#demand.threads));
+    const accepts = this.#accepts;
+    if (this.#options.platform.accepting === 'handOver') return;
+    if (accepts === 'changing' || accepts === isNeeded) return;
+    if (!isNeeded && (!this.#mayPark || this.#in('starting').length > 0)) return;
+    this.#accepts = 'changing';
+    try {
+      await own.setAccepting(isNeeded);
+      this.#accepts = isNeeded;
+    } catch (error) {
+      this.#accepts = accepts;
+      this.#mayPark = false;
+      const text = `s3: the main thread keeps its share of the connections: ${messageOf(error)}`;
+      if (!this.#isClosed) this.#options.logger.log('warn', text);
+    }
+    await this.#steer();
+  }
+
+  #handOver(socket: Socket): boolean {
+    let least: ThreadLink | undefined;
+    for (const link of this.#links) {
+      if (link.isAvailable && (least === undefined || weightOf(link) < weightOf(least))) {
+        least = link;
+      }
+    }
+    if (least === undefined) return false;
+    try {
+      least.give(socket);
+    } catch (error) {
+      this.#options.logger.log('debug', `s3: a connection stays here: ${messageOf(error)}`);
+      return false;
+    }
+    // The connection no longer belongs to this object.
+    socket.destroy();
+    return true;
+  }
+}
+
+/** A connection that a busy thread has shed must not return to it, however few it has. */
+const weightOf = ({ connections, load }: ThreadLink): number =>
+  (connections + 1) * (0.25 + load.busy);

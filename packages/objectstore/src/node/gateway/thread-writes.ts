@@ -1,0 +1,113 @@
+/** The writes of a gateway thread to the datanode on the main thread. */
+import type { RaftGroupId, Runtime, Timer } from 'kontiki';
+import { unlessAborted } from 'kontiki/internal';
+import { within } from '../../common/time.js';
+import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { StoreError } from '../../model/errors.js';
+import { encodeRequest } from '../../proto/datanode-request.js';
+import { type DatanodeRequest, type DatanodeResponse, Result } from '../../proto/datanode-types.js';
+import type { LocalReply, LocalStream, WriteTarget } from '../../rpc/datanode/write-target.js';
+import { type DatanodeChannel, DraftWriter } from './draft-writer.js';
+import type { OpenDraft } from './protocol.js';
+import type { ThreadDrives } from './thread-drives.js';
+
+/** After this node has said that it does not lead a pipeline, it is not asked for this long. */
+const FOLLOWER_MS = 1000;
+/** Nothing tells a piece that the write of its block has failed, so it ends when it is idle. */
+const IDLE_PIECE_MS = 60_000;
+/** As long as a writer on the main thread waits for a segment. */
+const SEGMENT_TIMEOUT_MS = 15_000;
+
+export interface ThreadWritesOptions {
+  readonly nodeId: string;
+  readonly channel: DatanodeChannel;
+  readonly drives: Pick<ThreadDrives, 'at'>;
+  readonly runtime: Pick<Runtime, 'timers'>;
+}
+
+/** Whether a WriteChunk is a segment of a piece that gets a file of its own. */
+const isSegment = ({ data, whole, chunks }: DatanodeRequest): boolean =>
+  data !== undefined &&
+  (whole === undefined || chunks.length > 1 || data.length > SMALL_BLOCK_BYTES);
+
+export class ThreadWrites implements WriteTarget {
+  readonly nodeId: string;
+  readonly #options: ThreadWritesOptions;
+  readonly #followed = new Set<string>();
+  /** The pieces that wait for their next segments. */
+  readonly #pieces = new Map<string, { readonly writer: DraftWriter; readonly timer: Timer }>();
+
+  constructor(options: ThreadWritesOptions) {
+    this.nodeId = options.nodeId;
+    this.#options = options;
+  }
+
+  submit({ uuid: group }: RaftGroupId, message: Uint8Array): Promise<LocalReply> | undefined {
+    if (this.#followed.has(group)) return undefined;
+    const { channel, runtime } = this.#options;
+    return channel.call('submit', { group, attached: message }).then((reply) => {
+      if (reply === undefined) {
+        this.#followed.add(group);
+        runtime.timers.schedule(FOLLOWER_MS, () => this.#followed.delete(group), true);
+        throw new StoreError('Unavailable', 'this node does not lead the pipeline');
+      }
+      const commitInfos = reply.commitIndexes.map((commitIndex) => ({ commitIndex }));
+      return { message: reply.attached, logIndex: reply.logIndex, commitInfos };
+    });
+  }
+
+  async openStream({ uuid: group }: RaftGroupId, header: Uint8Array): Promise<LocalStream> {
+    const draft = await this.#options.channel.call('openStream', { group, attached: header });
+    const writer = this.#writerOf(draft);
+    return {
+      write: (parts) => writer.append(parts),
+      close: (chunks) => writer.finish({ chunks, whole: undefined }),
+      abandon: () => writer.abandon(),
+    };
+  }
+
+  /** For WriteChunk. It fails as a connection would, so that a writer moves on from a slow disk. */
+  async call(request: DatanodeRequest, signal: AbortSignal | undefined): Promise<DatanodeResponse> {
+    const work = isSegment(request) ? this.#writeSegment(request) : this.#sendPiece(request);
+    const response = work.then(() => ({ result: Result.SUCCESS }));
+    const timely = within(this.#options.runtime, SEGMENT_TIMEOUT_MS, response);
+    const done = await unlessAborted(timely, signal);
+    if (done !== undefined) return done;
+    const text = `this node's datanode has not stored a piece within ${SEGMENT_TIMEOUT_MS} ms`;
+    throw new StoreError('Unavailable', text);
+  }
+
+  #sendPiece(request: DatanodeRequest): Promise<void> {
+    const attached = Buffer.concat([encodeRequest(request), request.data ?? new Uint8Array(0)]);
+    return this.#options.channel.call('writePiece', { attached });
+  }
+
+  /** See `ShardWrites.write`. */
+  async #writeSegment(request: DatanodeRequest): Promise<void> {
+    const { channel, runtime } = this.#options;
+    const { containerId, localId, chunk, data, whole } = request;
+    const name = `${containerId}/${localId}`;
+    const waiting = this.#pieces.get(name);
+    this.#pieces.delete(name);
+    waiting?.timer.cancel();
+    const writer =
+      waiting?.writer ?? this.#writerOf(await channel.call('openPiece', { containerId, localId }));
+    if (data === undefined || chunk?.offset !== writer.length) {
+      writer.abandon();
+      throw new StoreError('ContainerClosed', `the shard ${containerId} lacks earlier segments`);
+    }
+    await writer.append([data]);
+    if (whole !== undefined) return await writer.finish(request);
+    await writer.rest();
+    const expire = (): void => {
+      if (this.#pieces.get(name)?.writer === writer) this.#pieces.delete(name);
+      writer.abandon();
+    };
+    this.#pieces.set(name, { writer, timer: runtime.timers.schedule(IDLE_PIECE_MS, expire, true) });
+  }
+
+  #writerOf(draft: OpenDraft): DraftWriter {
+    const { channel, drives } = this.#options;
+    return new DraftWriter(draft, channel, drives.at(draft.diskPath));
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * The gateway threads of a node. Each is a simulated process on the node's machine, so that it can
+ * be paused or killed between any two of its steps.
+ */
+import type { SimProcess } from 'kontiki/internal/simulator';
+import type { Batch } from '#src/node/gateway/channel.js';
+import { GatewayThread } from '#src/node/gateway/gateway-thread.js';
+import type { ThreadEvents, ThreadPlatform } from '#src/node/gateway/platform.js';
+import type { StoreRuntime } from '#src/rpc/transport.js';
+import type { Run } from '../run.js';
+import { mountAll } from './file-system.js';
+import { s3PlatformOf } from './gateway.js';
+import type { Machine } from './machine.js';
+
+/** A thread that was given up may wake, and goes on for up to this long before it ends. */
+const LINGER_MS = 300;
+
+export class SimThread {
+  readonly process: SimProcess;
+  /** Called as it ends. */
+  readonly closers: (() => void)[] = [];
+  readonly #run: Run;
+  readonly #machine: Machine;
+  readonly #onExit: () => void;
+
+  constructor(run: Run, machine: Machine, onExit: () => void) {
+    this.process = run.world.startProcess(machine.host);
+    this.#run = run;
+    this.#machine = machine;
+    this.#onExit = onExit;
+    machine.threads.add(this);
+  }
+
+  end(noticedWithinUs = 5000): void {
+    if (!this.#machine.threads.delete(this)) return;
+    this.process.end();
+    this.#run.world.network.processEnded(this.process, noticedWithinUs);
+    for (const close of this.closers) close();
+    this.#onExit();
+  }
+}
+
+export function threadPlatformOf(
+  run: Run,
+  machine: Machine,
+  main: SimProcess,
+  runtimeOf: (process: SimProcess) => StoreRuntime,
+): ThreadPlatform {
+  const start: ThreadPlatform['start'] = ({ onMessage, onExit }: ThreadEvents) => {
+    const thread = new SimThread(run, machine, () => main.timers.defer(() => onExit(undefined)));
+    const { process } = thread;
+    Object.defineProperty(process, 'wallShiftMs', { get: () => main.wallShiftMs });
+    const program = new GatewayThread({
+      runtime: runtimeOf(process),
+      fileSystem: mountAll(run, machine, process),
+      s3: s3PlatformOf(run, machine, thread),
+      post: (batch: Batch) => main.timers.defer(() => onMessage(batch)),
+      busy: () => 0,
+    });
+    return {
+      post: (batch) => process.timers.defer(() => program.receive(batch)),
+      kill() {
+        if (process.isFrozen) process.thaw();
+        main.timers.schedule(main.random.below(LINGER_MS), () => thread.end());
+      },
+    };
+  };
+  return { accepting: 'sharedSocket', start, busy: () => 0, spareCores: () => 0 };
+}
