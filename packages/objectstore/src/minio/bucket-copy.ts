@@ -19,6 +19,8 @@ const PARALLEL_KEYS = 16;
 const PARALLEL_PARTS = 3;
 /** Of MinIO's metadata, with the inline data, for the keys that are being copied. */
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
+/** What a large object counts toward that, so that four of them are copied at a time. */
+const LARGE_KEY_BYTES = 17 * 1024 * 1024;
 const MAX_LOST_NAMES = 100;
 /** Stands for the id of the delete marker that takes the place of an unreadable newest version. */
 const STAND_IN = 'stand-in';
@@ -70,7 +72,8 @@ export class BucketCopy {
     try {
       for await (const entry of keysOf(source, bucket, () => undefined, signal)) {
         fingerprint.add(entry);
-        await window.add(this.#copyKey(entry), entry.heldBytes);
+        const size = entry.versions.reduce((most, one) => Math.max(most, one.size), 0);
+        await window.add(this.#copyKey(entry), entry.heldBytes + Math.min(size, LARGE_KEY_BYTES));
       }
     } finally {
       await window.drain();

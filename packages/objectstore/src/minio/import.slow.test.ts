@@ -1,6 +1,6 @@
 /** Imports the drives that a real MinIO has written into a store in this process. */
 import assert from 'node:assert/strict';
-import { copyFileSync, readdirSync, rmSync, truncateSync } from 'node:fs';
+import { copyFileSync, readdirSync, rmSync, statfsSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startObjectStore } from '../node/embedded.js';
@@ -121,6 +121,14 @@ test('a version whose shards are corrupt is named, also by a later run', async (
     Versions.map(({ Size }) => Size),
     [3, 2, 1, 0, 13],
   );
+});
+
+test('the free space is that of all disks, also if they are folders on one drive', async (t) => {
+  const drives = drivesFor(t, /nothing/);
+  await using store = await startObjectStore({ disks: drives.map((one) => join(one, '.kontiki')) });
+  const { space } = await runImport(store, drives);
+  const { bavail, bsize } = statfsSync(drives[0]!);
+  assert.ok(space.freeBytes > (bavail * bsize) / 3, `${space.freeBytes} of ${bavail * bsize}`);
 });
 
 test('shards that are intact and on the wrong drives fail the check of the ETag', async (t) => {

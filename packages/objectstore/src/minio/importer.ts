@@ -237,14 +237,10 @@ function reportFinished(found: FoundBucket, record: ImportRecord, report: Report
 
 function spaceFor(bytes: number, { nodes, replicas, redundancy }: StorageStatus): Space {
   const code = codeOf(redundancy?.policy);
-  // Folders on one drive share its free space.
-  const drives = new Map<string, number>();
-  for (const { id, disks } of nodes.filter(({ health }) => health !== 'dead')) {
-    for (const disk of disks) drives.set(`${id} ${disk.device ?? disk.id}`, disk.freeBytes);
-  }
+  const disks = nodes.flatMap((node) => (node.health === 'dead' ? [] : node.disks));
   return {
     neededBytes: Math.ceil(bytes * (code === undefined ? replicas : (code.k + code.m) / code.k)),
-    freeBytes: [...drives.values()].reduce((sum, free) => sum + free, 0),
+    freeBytes: disks.reduce((sum, disk) => sum + disk.freeBytes, 0),
   };
 }
 
