@@ -8,9 +8,10 @@ import { checkDeclarations, type Declarations } from '../../client/access/declar
 import { parseRedundancy } from '../../model/redundancy.js';
 import type { HttpsOptions, NodeOptions, OzoneOptions } from '../../node/config/options.js';
 import { directoryIn } from '../../node/config/ozone-properties.js';
-import { affordableThreads } from '../../node/gateway/machine-threads.js';
+import { affordableThreads, machineMeans } from '../../node/gateway/machine-threads.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
 import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
+import { workerGroupsFor } from './large-machine.js';
 import {
   ignoredVariables,
   isAutoEncryptionOn,
@@ -87,6 +88,8 @@ export function nodeOptionsOf(
     );
   const properties = Object.fromEntries(entries.filter(([key]) => !SETTING.test(key)));
   const masterKeys = masterKeysOf(flags);
+  const means = machineMeans();
+  const raft = workerGroupsFor(flags, means);
   return {
     directory: flags.dir ?? directoryIn(properties) ?? defaultDirectory,
     disks: flags.disk,
@@ -116,14 +119,14 @@ export function nodeOptionsOf(
       autoEncrypt: autoEncryptOf(flags, masterKeys),
       publicMetrics: isPrometheusPublic(),
       tls: httpsOf(flags),
-      settings: { threads: affordableThreads(), ...settingsOf('s3') },
+      settings: { threads: affordableThreads(means), ...settingsOf('s3') },
     },
     ozone: ozoneOf(flags, settingsOf('ozone')),
     monitoring: { host: flags.metricsHost, port: flags.metricsPort },
     console: flags.console === false ? undefined : consoleOf(flags),
     om: { settings: settingsOf('om') },
     scm: { settings: settingsOf('scm') },
-    datanode: { settings: settingsOf('datanode') },
+    datanode: { settings: settingsOf('datanode'), ...(raft && { raft }) },
     transfer: settingsOf('transfer'),
     properties,
     logger,

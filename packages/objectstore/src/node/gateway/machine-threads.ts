@@ -90,8 +90,13 @@ function textOf(path: string): string {
   }
 }
 
+export interface Means {
+  readonly cores: number;
+  readonly memoryBytes: number;
+}
+
 /** The least CPU quota and memory limit of this process's control group and those above it. */
-export function controlGroupLimits(read = textOf): { cores: number; memoryBytes: number } {
+export function controlGroupLimits(read = textOf): Means {
   const positive = (value: number): number => (value > 0 ? value : Number.POSITIVE_INFINITY);
   const numberIn = (path: string): number => Number(read(`/sys/fs/cgroup/${path}`));
   let cores = positive(numberIn('cpu/cpu.cfs_quota_us') / numberIn('cpu/cpu.cfs_period_us'));
@@ -106,9 +111,16 @@ export function controlGroupLimits(read = textOf): { cores: number; memoryBytes:
   }
 }
 
-/** The most gateway threads that this machine, or this container, has the means for. */
-export function affordableThreads(): number {
-  if (!canHandOver() && !canShareSockets()) return 0;
+/** What this process may use of its machine. */
+export function machineMeans(): Means {
   const { cores, memoryBytes } = controlGroupLimits();
-  return threadsFor(Math.min(cores, availableParallelism()), Math.min(memoryBytes, totalmem()));
+  return {
+    cores: Math.min(cores, availableParallelism()),
+    memoryBytes: Math.min(memoryBytes, totalmem()),
+  };
+}
+
+/** The most gateway threads that these means allow here. */
+export function affordableThreads({ cores, memoryBytes }: Means): number {
+  return canHandOver() || canShareSockets() ? threadsFor(cores, memoryBytes) : 0;
 }

@@ -118,7 +118,7 @@ describe('gateway threads', { skip: !hasThreads }, () => {
     await eventually('a successor', async () => (await store.metric('threads')) === 1);
   });
 
-  it('start under load, and take the connections of the main thread', async () => {
+  it('start under load, take the connections of the main thread, and end when it is calm', async () => {
     let busy = 0;
     const platform = { busy: () => busy, spareCores: () => 1 };
     await using store = await startThreadedNode({ settings: { threads: 1 }, platform });
@@ -139,7 +139,14 @@ describe('gateway threads', { skip: !hasThreads }, () => {
     });
     second.socket.write('body');
     await second.until(/200 OK.*Connection: close/s);
-    assert.equal((await client.get('/bucket/key')).text, 'body');
+    busy = 0;
+    await eventually('the end of the thread', async () => {
+      assert.equal((await client.get('/bucket/key')).text, 'body');
+      await delay(100);
+      return threads.size === 0;
+    });
+    assert.equal((await client.get('/bucket/key')).headers.connection, 'keep-alive');
+    assert.equal(await metric('failed_threads_total'), 0);
   });
 
   it('keep limits together, report to one log and metrics, and finish at a stop', async () => {

@@ -29,7 +29,11 @@ function watched(real: ThreadPlatform, threads: Set<TestThread>): ThreadPlatform
     start({ onMessage, onExit }) {
       let isSilent = false;
       const handle = real.start({
-        onMessage: (batch) => (isSilent ? undefined : onMessage(batch)),
+        onMessage({ text, attachments }) {
+          // How busy a thread is depends on the machine, so here none is.
+          const calm = text.replace(/"busy":[\d.e-]+/, '"busy":0');
+          if (!isSilent) onMessage({ text: calm, attachments });
+        },
         onExit(error) {
           threads.delete(thread);
           onExit(error);
@@ -74,7 +78,7 @@ export async function startThreadedNode(options: ThreadedOptions) {
       directory: join(root, 'node'),
       port: ports.port,
       buckets: ['bucket'],
-      s3: { ...rest.s3, port: 0, settings: { threadCheckMs: 50, ...settings } },
+      s3: { ...rest.s3, port: 0, settings: { threadCheckMs: 25, ...settings } },
       monitoring: { port: 0 },
       logger,
     },
