@@ -21,6 +21,7 @@ import {
 } from './call.js';
 import { compact } from './compact.js';
 import { toS3Error } from './errors.js';
+import type { GatewayMeter } from './gateway-meter.js';
 import { bare, clientOf } from './http/client-address.js';
 import type { Exchange } from './http/exchange.js';
 import { errorReply, type Reply, sendReply } from './http/reply.js';
@@ -31,7 +32,7 @@ import { selectionOf } from './operations/ranges.js';
 import { isStsRequest, serveSts, stsErrorReply } from './operations/sts.js';
 import { type Found, RecentLookups, recentNameOf } from './recent-lookups.js';
 import { type Route, routeOf } from './routes.js';
-import { accessLogLine, type RequestMeter, recordOf, type Trace } from './telemetry.js';
+import { accessLogLine, recordOf, type Trace } from './telemetry.js';
 
 const STS: Route = { name: 'Sts', action: 'none', run: serveSts };
 const ADMIN: Route = { name: 'Admin', action: 'none', run: serveAdmin };
@@ -42,7 +43,7 @@ export interface HandlerOptions {
   readonly domains: readonly string[];
   readonly requests: Pick<Semaphore, 'acquire' | 'release'>;
   readonly proxies: readonly IpRange[];
-  readonly meter: Pick<RequestMeter, 'record'>;
+  readonly meter: Pick<GatewayMeter, 'begin' | 'record'>;
   readonly accessLog: ((line: string) => void) | undefined;
   readonly logger: Logger;
 }
@@ -68,6 +69,7 @@ export class Handler {
     const { services, requests, meter, accessLog, logger } = this.#options;
     const { clock } = services.runtime;
     const startMs = clock.nowMs();
+    meter.begin();
     const trace: Trace = {
       exchange,
       remote: accessLog && (bare(exchange.message.socket.remoteAddress ?? '') || undefined),

@@ -213,10 +213,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
       ...listener,
       source: team.source,
       handOver: team.handOver,
-      serve: (exchange) => {
-        meter.begin();
-        return handler.serve(exchange);
-      },
+      serve: (exchange) => handler.serve(exchange),
     });
   } catch (error) {
     metrics.release(registry.info);

@@ -118,7 +118,7 @@ describe('gateway threads', { skip: !hasThreads }, () => {
     await eventually('a successor', async () => (await store.metric('threads')) === 1);
   });
 
-  it('start under load, take the connections of the main thread, and end when it is calm', async () => {
+  it('start under load, take over connections, and end when calm', async () => {
     let busy = 0;
     const platform = { busy: () => busy, spareCores: () => 1 };
     await using store = await startThreadedNode({ settings: { threads: 1 }, platform });
