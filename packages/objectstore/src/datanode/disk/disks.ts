@@ -101,7 +101,9 @@ export class Disks {
       }
     }
     for (const [id, path] of used) {
-      if (this.find(id) === undefined) await this.#openUnnamed(id, [...fallback, path]);
+      if (this.find(id) !== undefined) continue;
+      const own = paths.disks.length === 0 ? fallback : [];
+      await this.#openUnnamed(id, [...fallback, path], own);
     }
     this.#divideSpace();
   }
@@ -309,15 +311,17 @@ export class Disks {
     return this.#opener.open(path, wasUsed, (id) => this.find(id) ?? isReturning(id));
   }
 
-  async #openUnnamed(id: string, paths: readonly string[]): Promise<void> {
+  /** The default disk, `own`, needs no name. Its path changes when the node's directory moves. */
+  async #openUnnamed(id: string, paths: readonly string[], own: readonly string[]): Promise<void> {
     const { logger } = this.#environment;
     for (const path of paths) {
       if (this.all.some((disk) => disk.path === path)) continue;
       try {
         if ((await this.#opener.identify(path))?.id !== id) continue;
         const disk = await this.#open(path, true);
-        disk.isNamed = false;
+        disk.isNamed = own.includes(path);
         this.all.push(disk);
+        if (disk.isNamed) return;
         logger.log('warn', `the disk ${path} holds containers, and is used: name it with --disk`);
         return;
       } catch (error) {
