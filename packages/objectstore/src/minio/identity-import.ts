@@ -7,7 +7,7 @@ import { allGroups, allPolicies } from '../client/access/identities.js';
 import { findStoredKey } from '../client/access/replaced-keys.js';
 import { DEFAULT_USER } from '../client/object-store.js';
 import { allPages, PAGE_SIZE } from '../client/pages.js';
-import { BUILT_IN_POLICIES, type Group } from '../model/access/identities.js';
+import { BUILT_IN_POLICIES, type Group, isUserKey } from '../model/access/identities.js';
 import { parseMinioPolicy } from '../model/access/minio-policy.js';
 import { matches, mayBeginWith, widened } from '../model/access/patterns.js';
 import { isStoreError } from '../model/errors.js';
@@ -21,6 +21,8 @@ export interface IdentityContext {
   readonly om: OmClient;
   readonly source: string;
   readonly report: Report;
+  /** `withdrawIdentities` has removed what earlier runs have created. */
+  readonly isAfresh: boolean;
 }
 
 type StoredKey = Omit<AccessKey, 'secret'>;
@@ -34,14 +36,48 @@ interface Steps {
   readonly exists: boolean;
 }
 
+async function hasRecord({ om, source }: IdentityContext, subject: string): Promise<boolean> {
+  return (await om.call('getImportRecord', { source, subject })).record !== undefined;
+}
+
+const allKeys = (om: OmClient): Promise<StoredKey[]> =>
+  allPages((last: StoredKey | undefined) =>
+    om.call('listAccessKeys', { after: last?.id ?? '', limit: PAGE_SIZE }),
+  );
+
+/**
+ * Removes what earlier runs have created in a store that has never served. MinIO may have run since
+ * then, and a user or a right that it has withdrawn would otherwise be back (spec: O-100e).
+ */
+export async function withdrawIdentities(context: IdentityContext): Promise<void> {
+  const { om } = context;
+  const isImported = (subject: string): Promise<boolean> => hasRecord(context, `begun: ${subject}`);
+  const keys = await allKeys(om);
+  // Each kind goes before those that it refers to.
+  for (const { id } of keys.filter(({ parentId }) => parentId !== undefined)) {
+    if (await isImported(`the service account ${id}`)) await om.call('revokeAccessKey', { id });
+  }
+  for (const { id } of keys.filter(isUserKey)) {
+    if (await isImported(`the user ${id}`)) await om.call('revokeAccessKey', { id });
+  }
+  for (const { name } of await allGroups(om)) {
+    if (await isImported(`the group ${name}`)) await om.call('removeGroup', { name });
+  }
+  for (const { name, createdMs } of await allPolicies(om)) {
+    if (createdMs === undefined) continue;
+    if (await isImported(`the policy ${name}`)) await om.call('removePolicy', { name });
+  }
+  for (const { name } of (await om.call('listWebhooks', {})).items) {
+    if (await isImported(`the webhook ${name}`)) await om.call('removeWebhook', { name });
+  }
+}
+
 /** Resolves to whether it was imported, now or earlier. */
 async function importOnce(context: IdentityContext, subject: string, steps: Steps) {
   const { om, source, report } = context;
-  const has = async (name: string): Promise<boolean> =>
-    (await om.call('getImportRecord', { source, subject: name })).record !== undefined;
-  if (await has(subject)) return true;
+  if (!context.isAfresh && (await hasRecord(context, subject))) return true;
   try {
-    if (steps.exists && !(await has(`begun: ${subject}`))) {
+    if (steps.exists && !(await hasRecord(context, `begun: ${subject}`))) {
       throw unreadable('the store has one with this name, which stays as it is');
     }
     steps.check();
@@ -87,9 +123,8 @@ export class IdentityImport {
 
   async run(signal: AbortSignal): Promise<void> {
     const { om } = this.#context;
-    const keys = await allPages((last: StoredKey | undefined) =>
-      om.call('listAccessKeys', { after: last?.id ?? '', limit: PAGE_SIZE }),
-    );
+    await this.#noteEarlierRun();
+    const keys = await allKeys(om);
     this.#keys = new Map(keys.map((key) => [key.id, key]));
     const groups = await allGroups(om);
     await this.#importPolicies([...keys, ...groups]);
@@ -99,6 +134,18 @@ export class IdentityImport {
       await this.#importUser(user);
     }
     for (const account of this.#found.accounts) await this.#importAccount(account);
+  }
+
+  async #noteEarlierRun(): Promise<void> {
+    const { om, source, report, isAfresh } = this.#context;
+    const subject = "MinIO's users and their rights";
+    if (!isAfresh && (await hasRecord(this.#context, subject))) {
+      const text = 'those that were imported before stay as they are here';
+      const next =
+        'If you have changed or removed some at MinIO since, repeat that with `mc admin`';
+      report({ kind: 'note', subject, text: `${text}. ${next}` });
+    }
+    await om.call('recordImport', { source, subject });
   }
 
   async #importPolicies(holders: readonly Pick<Group, 'policyNames'>[]): Promise<void> {
@@ -171,7 +218,8 @@ export class IdentityImport {
           throw unreadable(`its user ${parentId} was left out`);
         }
         if (!this.#keys.get(parentId)?.isAdmin) {
-          const next = "If that is MinIO's root user, start the store with its key, and repeat";
+          const next =
+            "If that is MinIO's root user, give the store that MINIO_ROOT_USER, and repeat";
           throw unreadable(`it belongs to ${parentId}, who is none of MinIO's users. ${next}`);
         }
         this.#checkReach([limitPolicy || this.#textOf('consoleAdmin')]);

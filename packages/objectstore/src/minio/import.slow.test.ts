@@ -4,11 +4,12 @@ import { copyFileSync, readdirSync, rmSync, statfsSync, truncateSync } from 'nod
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startObjectStore } from '../node/embedded.js';
-import { discardUnfinished } from './importer.js';
+import type { Identities } from './identities.js';
+import { discardUnfinished, Importer } from './importer.js';
 import { clientOf, objectRepliesOf, ROOT, settingRepliesOf } from './test/content.test-support.js';
 import { assertSameReplies } from './test/differences.test-support.js';
 import { readFixture } from './test/fixture.test-support.js';
-import { drivesFor, runImport } from './test/importing.test-support.js';
+import { drivesFor, inventoryOf, leftOutIn, runImport } from './test/importing.test-support.js';
 
 const webhooks = [{ name: 'hook', url: 'http://127.0.0.1:9/events' }];
 const newStore = () => startObjectStore({ accessKey: ROOT, declarations: { webhooks } });
@@ -34,8 +35,14 @@ test('an import that was interrupted shows nothing, resumes, and replies as MinI
     await assert.rejects(runImport(store, drives, stoppingAfter(count)), /interrupted/);
     assert.deepEqual(await store.client.listBuckets(), []);
   }
+  const unfinished = async () =>
+    (await store.client.admin.status()).findings.filter(({ code }) => code === 'ImportUnfinished');
+  assert.deepEqual(
+    (await unfinished()).map(({ fields }) => fields?.bucket),
+    ['history'],
+  );
   const { leftOut } = await runImport(store, drives.toReversed());
-  assert.deepEqual(leftOut, []);
+  assert.deepEqual([leftOut, await unfinished()], [[], []]);
   assertSameReplies(await objectRepliesOf(store.endpoint), objects);
   assertSameReplies(await settingRepliesOf(store.endpoint), settings);
   const { top } = objects['list plain'] as { top: { Key: string; LastModified: string }[] };
@@ -53,11 +60,59 @@ test('an import that was interrupted shows nothing, resumes, and replies as MinI
   await store.client.admin.revokeAccessKey('bob');
   const again = await runImport(store, drives);
   assert.deepEqual([again.leftOut, again.space.neededBytes], [[], 0]);
+  assert.ok(again.remarks.some(({ subject }) => subject === "MinIO's users and their rights"));
   assert.equal(await store.client.head('plain', 'grown'), undefined);
   assert.equal((await store.client.listBuckets()).length, 3);
   assert.ok(!(await store.client.admin.listAccessKeys()).some(({ id }) => id === 'bob'));
   await runImport(store, drives, { again: ['nothing'] });
   assert.equal((await store.client.listBuckets()).length, 4);
+});
+
+test('a right that MinIO has withdrawn between two first starts is gone (O-100e)', async (t) => {
+  const { inventory, remarks, report } = await inventoryOf(drivesFor(t, /nothing/));
+  await using store = await newStore();
+  const { admin } = store.client;
+  const { om } = admin.cluster;
+  const attempt = async (identities: Identities): Promise<Importer> => {
+    const options = { report, signal: t.signal, isFirstStart: true };
+    const importer = new Importer(admin.cluster, { ...inventory, identities }, options);
+    await importer.prepare();
+    await importer.copy(() => undefined);
+    await importer.importIdentities();
+    return importer;
+  };
+  const keys = async (): Promise<string[]> =>
+    (await om.call('listAccessKeys', { limit: 100 })).items
+      .filter(({ id }) => id !== ROOT.id)
+      .map(({ id, policyNames = [], groups = [] }) => [id, ...policyNames, ...groups].join(' '));
+  await attempt(inventory.identities);
+  assert.ok((await keys()).includes('bob readwrite limited'));
+  const text = inventory.identities.policies.get('no-history') ?? '';
+  const later = await attempt({
+    policies: new Map([['team', text]]),
+    groups: [],
+    users: [{ id: 'bob', secret: 'rotated-secret', policyNames: ['team'], groups: [] }],
+    accounts: [],
+    webhooks: [],
+  });
+  assert.deepEqual([leftOutIn(remarks), await keys()], [[], ['bob team']]);
+  assert.equal((await admin.getAccessKey('bob')).secret, 'rotated-secret');
+  const policies = await om.call('listPolicies', { limit: 100 });
+  assert.deepEqual(
+    policies.items.map((one) => [one.name, one.text]),
+    [['team', text]],
+  );
+  assert.deepEqual((await om.call('listGroups', { limit: 100 })).items, []);
+  assert.deepEqual(
+    (await om.call('listWebhooks', {})).items.map(({ name }) => name),
+    ['hook'],
+  );
+
+  // Once a bucket has appeared, clients may have used the store, so its own changes count.
+  await later.publish();
+  await admin.revokeAccessKey('bob');
+  await attempt(inventory.identities);
+  assert.ok(!(await keys()).some((one) => one.startsWith('bob')));
 });
 
 test('what the store has is neither changed nor opened to the imported users', async (t) => {

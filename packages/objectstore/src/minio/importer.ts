@@ -18,7 +18,12 @@ import type { OmClient } from '../rpc/api/om-api.js';
 import type { StorageStatus } from '../rpc/api/scm-api.js';
 import type { ImportRecord, ImportRef, UnfinishedImport } from '../rpc/om/imports.js';
 import { BucketCopy, type Copied, type CopyContext, discardImport } from './bucket-copy.js';
-import { IdentityImport, importWebhooks } from './identity-import.js';
+import {
+  type IdentityContext,
+  IdentityImport,
+  importWebhooks,
+  withdrawIdentities,
+} from './identity-import.js';
 import type { FoundBucket, Inventory } from './inventory.js';
 import type { Report } from './report.js';
 import type { Amounts } from './survey.js';
@@ -34,6 +39,8 @@ export interface ImportOptions {
   readonly again?: readonly string[] | undefined;
   /** Lets imported keys get rights to the buckets that the store has from elsewhere. */
   readonly sharesBuckets?: boolean | undefined;
+  /** The store serves nobody before this import has ended. */
+  readonly isFirstStart?: boolean;
 }
 
 export interface Space {
@@ -74,6 +81,7 @@ export class Importer {
   readonly #inventory: Inventory;
   readonly #options: ImportOptions;
   readonly #jobs: Job[] = [];
+  #isAfresh = false;
 
   constructor(
     cluster: Pick<ClusterClient, 'om' | 'scm' | 'data'>,
@@ -98,10 +106,14 @@ export class Importer {
     const isStale = (one: UnfinishedImport): boolean =>
       one.source === source.id && prints.get(one.bucket) !== one.fingerprint;
     for (const bucket of await discardUnfinished(om, isStale)) {
-      const text = 'it has changed at MinIO since its import began, so that begins again';
+      const text = prints.has(bucket)
+        ? 'it has changed at MinIO since its import began, so that begins again'
+        : 'MinIO no longer has it, so its unfinished import is discarded';
       report({ kind: 'note', subject: `the bucket ${bucket}`, text });
     }
-    await importWebhooks({ om, source: source.id, report }, identities.webhooks);
+    this.#isAfresh = await this.#hasNeverServed();
+    if (this.#isAfresh) await withdrawIdentities(this.#identityContext);
+    await importWebhooks(this.#identityContext, identities.webhooks);
     for (const found of buckets) {
       signal.throwIfAborted();
       await this.#begin(found);
@@ -123,8 +135,8 @@ export class Importer {
 
   async importIdentities(): Promise<void> {
     const { om } = this.#cluster;
-    const { source, identities } = this.#inventory;
-    const { report, signal, sharesBuckets } = this.#options;
+    const { identities } = this.#inventory;
+    const { signal, sharesBuckets } = this.#options;
     const all = await allPages((last: BucketInfo | undefined) =>
       om.call('listBuckets', { volume: S3_VOLUME, after: last?.name ?? '', limit: PAGE_SIZE }),
     );
@@ -133,7 +145,7 @@ export class Importer {
       // A bucket that was created after the import is another one with the same name.
       if (createdMs > ((await this.#recordOf(name))?.finishedMs ?? -1)) own.push(name);
     }
-    await new IdentityImport({ om, source: source.id, report }, identities, own).run(signal);
+    await new IdentityImport(this.#identityContext, identities, own).run(signal);
   }
 
   async publish(): Promise<void> {
@@ -141,6 +153,24 @@ export class Importer {
       if (copied === undefined) throw new StoreError('Internal', `${ref.bucket} was not copied`);
       await this.#cluster.om.call('finishImport', { ...ref, settings, ...copied });
     }
+  }
+
+  get #identityContext(): IdentityContext {
+    const { om } = this.#cluster;
+    const { report } = this.#options;
+    return { om, source: this.#inventory.source.id, report, isAfresh: this.#isAfresh };
+  }
+
+  /**
+   * A store that has served comes here too, if it has lost the file that marks the import's end.
+   */
+  async #hasNeverServed(): Promise<boolean> {
+    if (!this.#options.isFirstStart) return false;
+    for (const { name } of this.#inventory.buckets) {
+      if ((await this.#recordOf(name)) !== undefined) return false;
+    }
+    const args = { volume: S3_VOLUME, after: '', limit: 1 };
+    return (await this.#cluster.om.call('listBuckets', args)).items.length === 0;
   }
 
   async #recordOf(bucket: string): Promise<ImportRecord | undefined> {

@@ -34,17 +34,19 @@ export interface InventoryOptions {
   onKey(): void;
 }
 
+export async function openStoppedMinio(drives: readonly string[], report: Report): Promise<Source> {
+  const processId = findRunningMinio(drives);
+  if (processId === undefined) return await openDrives(drives, report);
+  const problem = `MinIO still runs on these drives, as the process ${processId}`;
+  throw withNextStep('PreconditionFailed', problem, 'Stop it, and repeat the import');
+}
+
 export async function takeInventory(
   drives: readonly string[],
   options: InventoryOptions,
 ): Promise<Inventory> {
   const { report, secrets, signal } = options;
-  const processId = findRunningMinio(drives);
-  if (processId !== undefined) {
-    const problem = `MinIO still runs on these drives, as the process ${processId}`;
-    throw withNextStep('PreconditionFailed', problem, 'Stop it, and repeat the import');
-  }
-  const source = await openDrives(drives, report);
+  const source = await openStoppedMinio(drives, report);
   const buckets: FoundBucket[] = [];
   for (const { name, createdMs } of source.buckets(report)) {
     if (name.startsWith('.') || name === 'lost+found') continue;

@@ -215,6 +215,7 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   TooFewVoters: tended,
   NodeDecommissioning: tended,
   NodeDecommissioned: tended,
+  ImportUnfinished: unexpected,
   NodeOutdated: unexpected,
   MasterKeyMissing: unexpected,
   FormerMasterKeyNeeded: unexpected,

@@ -4,7 +4,8 @@ import { open, rename, writeFile } from 'node:fs/promises';
 import { createServer, type RequestListener } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import { join } from 'node:path';
-import { tuneServerProcess } from 'kontiki/cli';
+import { badArgument, tuneServerProcess } from 'kontiki/cli';
+import { openStoppedMinio } from '../../minio/inventory.js';
 import { formatAddress } from '../../model/address.js';
 import { messageOf, notYetUsable } from '../../model/errors.js';
 import { FINISHED_FILE } from '../../model/minio-volume.js';
@@ -49,12 +50,27 @@ async function holdS3Port({ s3 = {} }: NodeOptions): Promise<AsyncDisposable> {
   };
 }
 
+/**
+ * A node's first start fixes its layout and its redundancy. If one began on too few drives, the
+ * corrected command would find a store that does not fit them.
+ */
+async function checkDrives(drives: readonly string[], folders: readonly string[]): Promise<void> {
+  // The survey opens the drives again, and prints the remarks then.
+  const { driveCount } = await openStoppedMinio(drives, () => undefined);
+  if (folders.length >= driveCount) return;
+  const what = `MinIO had ${driveCount} drives, and the command names ${folders.length}`;
+  const next = 'Name all of them, with an empty folder in the place of one that is lost';
+  throw badArgument(`${what}, so the store would have less redundancy. ${next}`);
+}
+
 export async function importAtStart(
   drives: readonly string[],
   options: NodeOptions,
   mode: 'on' | 'partial',
   signal: AbortSignal,
 ): Promise<void> {
+  const folders = [options.directory ?? [], options.disks ?? []].flat();
+  await checkDrives(drives, folders);
   await using _port = await holdS3Port(options);
   using run = new ImportRun('log');
   const checkpoint = (): void => (mode === 'on' ? run.checkWhole(GO_ON) : undefined);
@@ -78,8 +94,9 @@ export async function importAtStart(
   void node.stopped.then((failure) => failed.abort(failure));
   const either = AbortSignal.any([signal, failed.signal]);
   const inventory = await run.survey(drives, either);
-  await run.bring(node.client.admin.cluster, inventory, { signal: either }, checkpoint);
-  for (const folder of [options.directory ?? [], options.disks ?? []].flat()) {
+  const how = { signal: either, isFirstStart: true };
+  await run.bring(node.client.admin.cluster, inventory, how, checkpoint);
+  for (const folder of folders) {
     // A file on a drive that the node has not formatted would keep it from doing so.
     if ((await lookAtFolder(folder)).isNodes) {
       await markFinished(folder, inventory.source.id);

@@ -45,7 +45,7 @@ export class ImportRun implements Disposable {
       secrets: { root: minioRoot() ?? DEFAULT_ROOT, masterKeys },
       report: (remark) => this.#report(remark),
       signal,
-      onKey: () => this.#progress.show(`reading MinIO's metadata: ${++keys} keys`),
+      onKey: () => this.#progress.show(`reading MinIO's metadata: ${counted(++keys, 'key')}`),
     });
     const { source, buckets, identities } = inventory;
     const counts = {

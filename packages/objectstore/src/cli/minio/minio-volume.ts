@@ -2,9 +2,12 @@
  * A node on a volume that MinIO has filled. It lives in the folder `.kontiki` of each drive, and
  * serves only once a file there says that the import is finished (spec: O-100d).
  */
+import { existsSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import type { Logger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
-import { STORE_FOLDER } from '../../model/minio-volume.js';
+import { MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import { type FolderLook, lookAtFolder } from '../../node/startup/minio-check.js';
 
@@ -35,7 +38,11 @@ export async function settleOnMinioVolume<Options extends NodeOptions>(
   // Earlier releases could start a node in MinIO's own folder. It stays there.
   const free = looks.filter(({ isNodes }) => !isNodes);
   const taken = free.find((one) => isMinios(one) || one.hasStoreFolder);
-  if (taken === undefined) return given;
+  if (taken === undefined) {
+    const isNew = free.length === looks.length;
+    if (mode !== 'off' && isNew) await explainNoImport(free, given.logger);
+    return given;
+  }
   // A drive that was replaced is empty, and must stay so for MinIO.
   const placeOf = (path: string): string =>
     free.some((one) => one.path === path) ? join(path, STORE_FOLDER) : path;
@@ -64,6 +71,23 @@ export async function settleOnMinioVolume<Options extends NodeOptions>(
   return options;
 }
 
+/** A new volume is no mistake, since a Compose file keeps the variable. A wrong path is one. */
+async function explainNoImport(looks: readonly FolderLook[], logger?: Logger): Promise<void> {
+  // A folder that hangs has not said what it has, and the node refuses one inside MinIO's drive.
+  const known = looks.filter((one) => one.hasStoreFolder === false && !one.minioDrive);
+  for (const { path } of known) {
+    // The node creates a missing folder, and reports one that it cannot read.
+    const names = await readdir(path).catch(() => []);
+    const drive = names.sort().find((name) => existsSync(join(path, name, MINIO_FOLDER)));
+    if (drive === undefined) continue;
+    const what = `${path} is no drive of MinIO's, but ${JSON.stringify(join(path, drive))} is one`;
+    throw badArgument(`${what}. Name the directories that \`minio server\` was given`);
+  }
+  if (known[0] === undefined) return;
+  const what = `nothing is imported, because ${known[0].path} has no ${MINIO_FOLDER}`;
+  logger?.log('warn', `${what}. The store starts empty: if MinIO had data, check path and volume`);
+}
+
 function refusal({ path, hasStoreFolder }: FolderLook, isOfOtherStore: boolean): Error {
   const command = 'give the node empty folders, and run `kontiki-objectstore import-minio`';
   const what = `${path} holds the data of MinIO`;
@@ -75,6 +99,7 @@ function refusal({ path, hasStoreFolder }: FolderLook, isOfOtherStore: boolean):
 
 function minioHasRun(path: string): string {
   const what = `MinIO seems to have run on ${path} after the import, and its changes are not here`;
-  const next = `To import anew and lose this store's changes, remove ${STORE_FOLDER} on each drive`;
-  return `${what}. ${next}`;
+  const copy = 'Start it on another port, and copy them with `mc`';
+  const anew = `to import anew and lose this store's changes, remove ${STORE_FOLDER} on each drive`;
+  return `${what}. ${copy}. Or, ${anew}`;
 }

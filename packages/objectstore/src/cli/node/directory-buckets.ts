@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import type { Logger } from 'kontiki';
 import { badArgument, lineOf } from 'kontiki/cli';
 import { codeOf } from '../../common/files.js';
+import { MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
 import { isBucketName } from '../../s3/http/request.js';
 import { isOwnEntry, type NodeFolder } from './own-entries.js';
 
@@ -12,7 +13,7 @@ const MAX_BUCKETS = 1000;
 const MAX_ENTRIES = 100;
 const MAX_NAMED = 10;
 
-type Verdict = 'bucket' | 'has-files' | 'bad-name';
+type Verdict = 'bucket' | 'has-files' | 'bad-name' | 'drive';
 
 function isReadable(path: string): boolean {
   try {
@@ -46,7 +47,7 @@ function isEmpty(path: string): boolean {
 
 function judge({ path, kind }: NodeFolder, inUse: readonly string[]): Map<string, Verdict> {
   const verdicts = new Map<string, Verdict>();
-  const isOfMinio = existsSync(join(path, '.minio.sys'));
+  const isOfMinio = existsSync(join(path, MINIO_FOLDER));
   // Before the first start, even a directory named `blocks` or `backups` is the user's.
   const hasNode = !isOfMinio && existsSync(join(path, kind === 'disk' ? 'disk.json' : 'node.json'));
   for (const entry of readdirSync(path, { withFileTypes: true })) {
@@ -56,7 +57,9 @@ function judge({ path, kind }: NodeFolder, inUse: readonly string[]): Map<string
     if (inUse.some((one) => `${one}/`.startsWith(`${folder}/`))) continue;
     const isOwn = isOwnEntry(kind, name);
     if (isOwn && hasNode) continue;
-    if (isEmpty(folder)) verdicts.set(name, isBucketName(name) ? 'bucket' : 'bad-name');
+    const isDrive = [MINIO_FOLDER, STORE_FOLDER].some((one) => existsSync(join(folder, one)));
+    if (isDrive) verdicts.set(name, 'drive');
+    else if (isEmpty(folder)) verdicts.set(name, isBucketName(name) ? 'bucket' : 'bad-name');
     else if (!isOfMinio && !isOwn) verdicts.set(name, 'has-files');
   }
   return verdicts;
@@ -88,6 +91,11 @@ export function directoryBuckets(drives: readonly NodeFolder[], logger: Logger):
     'has-files',
     'the files in these directories are not served',
     'Upload them with `kontiki-objectstore put -r`',
+  );
+  warn(
+    'drive',
+    "these directories are drives of MinIO's, whose data is not served",
+    'Name them in the command, and not the folder above them',
   );
   warn(
     'bad-name',

@@ -109,6 +109,9 @@ test("empty directories become buckets, except the node's own", (t) => {
   const ofMinio = treeOf(t, '.minio.sys/', 'photos/a/xl.meta', 'new/');
   assert.deepEqual(directoryBuckets(foldersOf(ofMinio), logger), ['new']);
   assert.equal(lines.length, 2);
+  const above = treeOf(t, 'disk1/.minio.sys/', 'disk2/.kontiki/node.json');
+  assert.deepEqual(directoryBuckets(foldersOf(above), logger), []);
+  assert.match(lines.slice(2).join(), /^these directories are drives.*: "disk1", "disk2"\. Name/);
   const many = treeOf(t, ...Array.from({ length: 1001 }, (_, n) => `b-${n}/`));
   assert.throws(() => directoryBuckets(foldersOf(many), logger), /at most 1000/);
 });

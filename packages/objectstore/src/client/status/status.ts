@@ -18,6 +18,7 @@ import type { CallOptions } from '../../rpc/control/service.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { backupKeyFindings, keyGenerationOf } from './backup-findings.js';
 import { causesFirst } from './causes.js';
+import { importFindings } from './import-findings.js';
 import { boundByMetadata, type LossOutcome, lossesOf } from './losses.js';
 import { type Clock, memberFindings, type NodeReply } from './member-findings.js';
 import { policyFindings } from './policy-findings.js';
@@ -79,11 +80,12 @@ export async function readStatus(
   cluster: StatusSource,
   signal: AbortSignal | undefined,
 ): Promise<ClusterStatus> {
-  const [{ status }, ofPolicies] = await Promise.all([
+  const [{ status }, ofPolicies, ofImports] = await Promise.all([
     examineCluster(cluster, signal),
     policyFindings(cluster.om, { timeoutMs: STATUS_TIMEOUT_MS, signal }),
+    importFindings(cluster.om, { timeoutMs: STATUS_TIMEOUT_MS, signal }),
   ]);
-  return { ...status, findings: [...status.findings, ...ofPolicies] };
+  return { ...status, findings: [...status.findings, ...ofPolicies, ...ofImports] };
 }
 
 /** The status, and the replies of the single nodes that it rests on. */

@@ -40,6 +40,7 @@ interface Found {
 export class ErasureSource implements Source {
   readonly id: string;
   readonly description: string;
+  readonly driveCount: number;
   readonly missingDrives: number;
   readonly #sets: readonly ErasureSet[];
   readonly #roots: readonly string[];
@@ -51,6 +52,7 @@ export class ErasureSource implements Source {
     this.#roots = sets.flatMap(({ drives }) => drives.map(({ path }) => path));
     this.#hashes = hashes;
     const all = sets.reduce((sum, { size }) => sum + size, 0);
+    this.driveCount = all;
     this.missingDrives = all - this.#roots.length;
     const drives = `${this.missingDrives > 0 ? `${this.#roots.length} of ` : ''}${all} drives`;
     this.description =

@@ -28,6 +28,7 @@ const EMPTY_MD5 = 'd41d8cd98f00b204e9800998ecf8427e';
 export class FolderSource implements Source {
   readonly id: string;
   readonly description = 'a folder in the file system mode';
+  readonly driveCount = 1;
   readonly missingDrives = 0;
   readonly #root: string;
 

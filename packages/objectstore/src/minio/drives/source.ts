@@ -44,6 +44,8 @@ export interface Source {
   readonly id: string;
   /** Such as `4 drives in 1 erasure set`. */
   readonly description: string;
+  /** With the missing ones. */
+  readonly driveCount: number;
   readonly missingDrives: number;
   /** The folders that MinIO takes for buckets, sorted, with the times of the folders. */
   buckets(report: Report): { name: string; createdMs: number }[];

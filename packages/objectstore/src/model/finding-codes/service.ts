@@ -173,6 +173,13 @@ export const SERVICE_FINDINGS = {
     meaning: 'A statement in the policy of a bucket or an access key does not do what it says.',
     remedy: 'Correct the statement as the finding says, and store the policy again.',
   },
+  ImportUnfinished: {
+    severity: 'warning',
+    fields: ['bucket'],
+    meaning:
+      'An import from MinIO runs or was interrupted. Its buckets are hidden, and take space.',
+    remedy: 'Let it end, repeat `import-minio`, or run `import-minio --discard`.',
+  },
   WebhookBehind: {
     severity: 'warning',
     fields: ['webhook', 'events'],
