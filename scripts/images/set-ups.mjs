@@ -269,6 +269,26 @@ async function composeUp(project, path, environment) {
   return containers;
 }
 
+async function checkExitStatuses(t) {
+  const trial = await Trial.create(t);
+  for (const [service, status, text] of [
+    [{ command: '--version' }, 0, /^\d+\.\d+\.\d+$/m],
+    [{ command: 'minio server /data --sftp address=:22' }, 2, /serves no SFTP/],
+    [{ ...SERVER, cap_drop: ['ALL'] }, 2, /--user 1000:1000\), or set KONTIKI_RUN_AS=root/],
+    [{ ...SERVER, user: '4321', volumes: ['./of-root:/data'] }, 2, /Name a writable one/],
+  ]) {
+    const container = await trial.start(service);
+    assert.equal(await container.ended, status, container.output);
+    assert.match(container.output, text);
+  }
+  // A node that hangs on a drive ends itself in this way, which process 1 cannot.
+  const container = await trial.up({ entrypoint: 'minio server /data' });
+  const pid = trial.server().field('NSpid').split('\t').at(-1);
+  await container.exec('sh', '-c', `kill -KILL ${pid}`);
+  assert.notEqual(pid, '1');
+  assert.equal(await container.ended, 137);
+}
+
 describe('the images', { concurrency: 3, timeout: 1_200_000 }, () => {
   it("the store's Compose file runs three nodes", async (t) => {
     const trial = await Trial.create(t);
@@ -327,23 +347,5 @@ describe('the images', { concurrency: 3, timeout: 1_200_000 }, () => {
 
   for (const [title, setUp] of Object.entries(SET_UPS)) it(title, (t) => runSetUp(t, setUp));
 
-  it('a refusal and a killed server give their exit statuses', async (t) => {
-    const trial = await Trial.create(t);
-    for (const [service, status, text] of [
-      [{ command: '--version' }, 0, /^\d+\.\d+\.\d+$/m],
-      [{ command: 'minio server /data --sftp address=:22' }, 2, /serves no SFTP/],
-      [{ ...SERVER, cap_drop: ['ALL'] }, 2, /--user 1000:1000\), or set KONTIKI_RUN_AS=root/],
-      [{ ...SERVER, user: '4321', volumes: ['./of-root:/data'] }, 2, /Name a writable one/],
-    ]) {
-      const container = await trial.start(service);
-      assert.equal(await container.ended, status, container.output);
-      assert.match(container.output, text);
-    }
-    // A node that hangs on a drive ends itself in this way, which process 1 cannot.
-    const container = await trial.up({ entrypoint: 'minio server /data' });
-    const pid = trial.server().field('NSpid').split('\t').at(-1);
-    await container.exec('sh', '-c', `kill -KILL ${pid}`);
-    assert.notEqual(pid, '1');
-    assert.equal(await container.ended, 137);
-  });
+  it('a refusal and a killed server give their exit statuses', checkExitStatuses);
 });

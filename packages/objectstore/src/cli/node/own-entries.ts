@@ -3,7 +3,8 @@ import { isMirrored } from '../../node/mirror/trees.js';
 
 const OF_BOTH = /^(in_use\.lock|s3-spool)$/;
 const OF_DIRECTORY = /^(blocks|update|copy|mirror\.json(\.\w+)?)$/;
-const OF_DISK = /^(metadata|containers|backups|incoming|set-aside|probe|(mark|disk\.json)(\.new)?)$/;
+const OF_DISK =
+  /^(metadata|containers|backups|incoming|set-aside|probe|(mark|disk\.json)(\.new)?)$/;
 
 export interface NodeFolder {
   readonly path: string;
