@@ -6,14 +6,18 @@ import { logEvent } from '../common/log-events.js';
 import { backoffMs, sleep, within } from '../common/time.js';
 import { parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
-import { codeOf } from '../model/redundancy.js';
 import { DEFAULT_OM_SETTINGS } from '../om/index.js';
 import type { ClusterDescription, NodeDescription, RoleName } from '../rpc/api/node-api.js';
 import { Connections } from '../rpc/control/connections.js';
 import { ControlServer } from '../rpc/control/control-server.js';
 import type { DatanodeRole, Role, ServiceRole } from '../rpc/role.js';
 import type { StoreRuntime } from '../rpc/transport.js';
-import { defaultPolicyOf, mirrorOfReplicas, setFirstPolicy } from './config/first-policy.js';
+import {
+  defaultPolicyOf,
+  mirrorOfReplicas,
+  setFirstPolicy,
+  soleParityOf,
+} from './config/first-policy.js';
 import { checkMasterKey } from './config/master-keys.js';
 import type { NodeOptions } from './config/options.js';
 import type { Addresses } from './config/own-address.js';
@@ -88,7 +92,7 @@ export class NodeCore {
   readonly #startId: string;
   readonly #upkeep: Upkeep;
   readonly #claims: AddressClaims;
-  /** That of the policy which this start has set, before any shard shows it. */
+  /** That of the policy at the start. It counts until shards show one, which may be later. */
   #firstParity: number | undefined;
   #record: NodeRecord;
   #auditor: Auditor | undefined;
@@ -118,7 +122,10 @@ export class NodeCore {
       logger,
       checkMs,
       scrubIntervalMs,
-      wish: () => wishOf(this.roles, deps.directory.mirror, this.#firstParity),
+      wish: () => {
+        if (this.roles.datanode?.parity !== undefined) this.#firstParity = undefined;
+        return wishOf(this.roles, deps.directory.mirror, this.#firstParity);
+      },
       beforeSecondCopy: () => deps.directory.raiseFormat().then(() => this.#record.id),
     });
     deps.resources.add('watch of the metadata', this.#upkeep);
@@ -248,9 +255,8 @@ export class NodeCore {
     const isFirstStart = !isSetUp && cluster.founders.some((founder) => founder.id === id);
     const isDefault = policy === undefined;
     const wish = policy ?? defaultPolicyOf(options, cluster, this.#deps.directory.mirror);
-    const inForce =
-      wish && (await setFirstPolicy(context, cluster, { policy: wish, isFirstStart, isDefault }));
-    this.#firstParity = cluster.om.length === 1 ? (codeOf(inForce)?.m ?? 0) : 0;
+    if (wish) await setFirstPolicy(context, cluster, { policy: wish, isFirstStart, isDefault });
+    this.#firstParity = await soleParityOf(context, cluster);
   }
 
   /** Waits a little for the copies of the metadata, so that no write is taken with too few. */

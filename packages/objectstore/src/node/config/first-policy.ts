@@ -88,7 +88,7 @@ export async function setFirstPolicy(
     readonly isFirstStart: boolean;
     readonly isDefault: boolean;
   },
-): Promise<Redundancy> {
+): Promise<void> {
   const { client, runtime, logger, signal } = context;
   const policy = parseRedundancy(wish.policy);
   const datanodes = founders.filter(({ roles }) => roles.includes('datanode'));
@@ -113,8 +113,19 @@ export async function setFirstPolicy(
     if (!isStoreError(cause, 'InvalidArgument')) throw cause;
     throw new StoreError('InvalidConfiguration', cause.message, { cause });
   });
-  if (inForce.policy === policy || wish.isDefault) return inForce.policy;
+  if (inForce.policy === policy || wish.isDefault) return;
   const what = `the redundancy policy stays ${inForce.policy}, because a start never changes it`;
   logger.log('warn', `${what}. To change it, run \`kontiki-objectstore redundancy ${policy}\``);
-  return inForce.policy;
+}
+
+/** The parity of the policy in force, if one node alone has the OM's metadata, and otherwise 0. */
+export async function soleParityOf(
+  context: SetUpContext,
+  cluster: ClusterDescription,
+): Promise<number> {
+  if (cluster.om.length > 1) return 0;
+  const { redundancy } = await untilAvailable(context, (call) =>
+    context.client.scm.call('getStatus', {}, call),
+  );
+  return codeOf(redundancy?.policy)?.m ?? 0;
 }

@@ -22,7 +22,8 @@ export const copiesFor = (parity: number, { places }: Mirror): number =>
 /**
  * A node's metadata must survive as many losses of drives as the data that depends on it
  * (spec: O-87). Where other nodes have all of that, one copy in `--dir` is enough, and the logs
- * then wait for no slower drive. Until the start knows the policy, the node keeps what it has.
+ * then wait for no slower drive. While neither the start nor a shard shows the policy, the node
+ * keeps what it has.
  */
 export function wishOf(
   { om, scm, datanode }: Roles,
