@@ -11,6 +11,7 @@ import { copiesOf, describeBlock, holdersOf } from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
 import { isFullyCoded } from '../workload/pieces.js';
 import { HOME, type Machine } from '../world/machine.js';
+import { currentPlaces, stampedPlaces } from '../world/places.js';
 import { changesOf, durableRow, findDisk } from './index-rows.js';
 import { reportsOf } from './reports.js';
 
@@ -186,6 +187,9 @@ export function identities(run: Run): Observer {
       )
         return;
       if (volume.isDurable(record)) return;
+      // A copy that is being made is fsynced as a whole, before any roster names it.
+      const isCurrent = currentPlaces(machine).some((place) => place.volume === volume);
+      if (!isCurrent && stampedPlaces(machine).length > 0) return;
       run.fail(NAME, `${machine.host} creates ${path}, and its node.json is not durable`);
     },
     onCall(from, { method }) {

@@ -8,8 +8,8 @@ import { SimFolder } from 'kontiki/internal/simulator';
 import type { GroupMembers } from '#src/rpc/api/group-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
-import type { Machine } from '../world/machine.js';
-import { currentPlaces, type StampedPlace } from '../world/places.js';
+import { HOME, type Machine } from '../world/machine.js';
+import { currentPlaces, type StampedPlace, stampedPlaces } from '../world/places.js';
 
 /** A lookup is answered from a state with all commands that any member had applied on arrival. */
 export function freshLookups(run: Run): Observer {
@@ -64,8 +64,12 @@ export function hasRequest(
   return false;
 }
 
-const hasDurably = (machine: Machine, service: string, requestId: string): boolean =>
-  currentPlaces(machine).some((place) => hasRequest(place, service, requestId));
+function hasDurably(machine: Machine, service: string, requestId: string): boolean {
+  // A node that has started before its directory was mounted lives in the mount point.
+  const [volume, path] = machine.locate(HOME);
+  const places = stampedPlaces(machine).length > 0 ? currentPlaces(machine) : [{ volume, path }];
+  return places.some((place) => hasRequest(place, service, requestId));
+}
 
 /** The reply to a write leaves only when its entry is durable on a majority of the voters. */
 export function committedReplies(run: Run): Observer {
