@@ -6,6 +6,7 @@ import { posix } from 'node:path';
 import { SimInode } from 'kontiki/internal/simulator';
 import { APPLIED, CONTAINERS, INDEX_ID, MARKS, PIPELINES } from '#src/datanode/storage/rows.js';
 import { numberKey } from '#src/db/keys.js';
+import { STAMP_FILE } from '#src/node/mirror/roster.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { HOME, type Machine } from '../world/machine.js';
@@ -45,7 +46,13 @@ export function renames(run: Run): Observer {
       later(() => later(() => targets.get(folder) === rename && check(machine, folder)));
     },
     onDirectorySync: ({ process }, path) => unsynced.get(process ?? run)?.delete(path),
-    onCreate: (machine, path) => check(machine, posix.dirname(path)),
+    onCreate(machine, path) {
+      const folder = posix.dirname(path);
+      const pending = unsynced.get(machine.process ?? run)?.get(folder)?.to;
+      // A copy may fail amid any series of renames, and the roster that drops it relies on none.
+      const stamp = `${folder}/${STAMP_FILE}`;
+      if (path !== `${stamp}.new` || pending === stamp) check(machine, folder);
+    },
   };
 }
 

@@ -61,8 +61,8 @@ export function eventQueues(run: Run): Observer {
  * write if any bucket has changed since, whether or not the change has taken this right away.
  */
 export function revisions(run: Run): Observer {
-  /** The revision that the latest commit has named, in each cluster. */
-  const named = new Map<string | undefined, number>();
+  /** The revision that the latest commit has named, and when, in each cluster. */
+  const named = new Map<string | undefined, { revision: number; atMs: number }>();
   /** In each cluster: the latest acknowledged change, and a revision from before it. */
   const outdated = new Map<string | undefined, { revision: number; change: Span }>();
   /** A later attempt of a request may get the result of an earlier one. */
@@ -73,17 +73,17 @@ export function revisions(run: Run): Observer {
       const startedMs = run.nowMs;
       if (method === 'updateBucket') {
         seen.add(requestId);
-        const revision = named.get(clusterId) ?? -1;
+        // After a setback the OM counts anew, also if that came between the commit and the change.
+        const { revision = -1, atMs = startedMs } = named.get(clusterId) ?? {};
         const note = () =>
-          outdated.set(clusterId, { revision, change: { startedMs, endedMs: run.nowMs } });
+          outdated.set(clusterId, { revision, change: { startedMs: atMs, endedMs: run.nowMs } });
         // The caller gets the failure.
         reply.then(note, () => undefined);
       }
       const { ifRevision } = method === 'commitKey' ? (args as { ifRevision?: number }) : {};
       if (ifRevision === undefined) return;
       seen.add(requestId);
-      const isCertain = !run.tolerance.mayBeUndone({ startedMs, endedMs: startedMs });
-      named.set(clusterId, isCertain ? ifRevision : -1);
+      named.set(clusterId, { revision: ifRevision, atMs: startedMs });
       const { revision = -1, change } = outdated.get(clusterId) ?? {};
       if (change === undefined || ifRevision > revision) return;
       run.reach('commit by outdated settings');
