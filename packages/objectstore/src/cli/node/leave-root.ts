@@ -70,6 +70,28 @@ function giveTree(path: string, user: User): void {
   if (stats.uid !== user.uid) give(path, user);
 }
 
+/**
+ * The folders that exist or may be created. One that would lie in an empty folder may belong on a
+ * drive that is not mounted, and would pass for its replacement. Only a new node gets that one.
+ */
+export function presentOrNew(folders: readonly NodeFolder[]): NodeFolder[] {
+  const namesIn = (path: string): string[] => {
+    try {
+      return readdirSync(path);
+    } catch {
+      // The node reports a drive that it cannot read.
+      return [];
+    }
+  };
+  const isUsed = ({ path }: NodeFolder): boolean =>
+    namesIn(path).some((name) => name === 'node.json' || name === 'disk.json');
+  if (!folders.some(isUsed)) return [...folders];
+  return folders.filter(({ path }) => {
+    const [own, ...above] = lineage(path);
+    return own !== undefined || namesIn(above.find(Boolean)?.[0] ?? '/').length > 0;
+  });
+}
+
 /** Creates the folder if need be, and lets the user write to it and to the node's files in it. */
 export function handOver({ path: given, kind }: NodeFolder, user: User): void {
   mkdirSync(dirname(resolve(given)), { recursive: true, mode: 0o755 });
@@ -106,7 +128,7 @@ export function leaveRoot(folders: readonly NodeFolder[], logger: Logger): void 
   // Those of `--group-add` stay.
   const added = process.getgroups?.().filter((gid) => gid !== 0) ?? [];
   const groups = [...added, ...groupsToReach(folders, user)];
-  for (const folder of folders) {
+  for (const folder of presentOrNew(folders)) {
     try {
       handOver(folder, user);
     } catch (error) {

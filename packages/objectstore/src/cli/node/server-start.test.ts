@@ -16,7 +16,7 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { createConsoleLogger } from 'kontiki';
 import { directoryBuckets } from './directory-buckets.js';
-import { groupsToReach, handOver, parseUser, userFor } from './leave-root.js';
+import { groupsToReach, handOver, parseUser, presentOrNew, userFor } from './leave-root.js';
 import { withoutMinio } from './minio-arguments.js';
 import { parseEnvironmentFile } from './minio-environment.js';
 import { foldersOf } from './own-entries.js';
@@ -125,6 +125,18 @@ test('KONTIKI_RUN_AS is a pair of numbers, or root', () => {
   ]);
   for (const text of ['node', '-1', '1:', '4294967295'])
     assert.throws(() => parseUser(text), /UID/);
+});
+
+test('the folder of a drive that may be unmounted is created only for a new node', (t) => {
+  const folder = treeOf(t, 'a/data/', 'unmounted/', 'empty/');
+  const names = ['a/data', 'a/second', 'unmounted/data', 'unmounted/deep/data', 'empty'];
+  const drives = foldersOf(
+    undefined,
+    names.map((name) => join(folder, name)),
+  );
+  assert.deepEqual(presentOrNew(drives), drives);
+  writeFileSync(join(folder, 'a/data/disk.json'), '');
+  assert.deepEqual(presentOrNew(drives), [drives[0], drives[1], drives[4]]);
 });
 
 const asRoot = { skip: process.getuid?.() !== 0 && 'only root can give files away' };
