@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { S3, type _Object as S3Object } from '@aws-sdk/client-s3';
+import { statusOf } from '../../s3/test/clients/programs.test-support.js';
 
 process.env['AWS_EC2_METADATA_DISABLED'] = 'true';
 process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
@@ -24,6 +25,8 @@ export function clientOf(endpoint: string, id = ROOT.id): S3 {
     region: 'us-east-1',
     forcePathStyle: true,
     maxAttempts: 1,
+    // MinIO closes some connections without notice, and no request is repeated here.
+    requestHandler: { httpAgent: { keepAlive: false } },
   });
 }
 
@@ -251,9 +254,7 @@ export async function settingRepliesOf(endpoint: string): Promise<Replies> {
   s3.destroy();
   const paths = ['plain/grown', 'plain/private/secret', 'plain/private/secret?versionId=null'];
   for (const path of [...paths, 'plain', 'history/many', 'locked/free']) {
-    const response = await fetch(`${endpoint}/${path}`);
-    await response.arrayBuffer();
-    replies[`anonymous ${path}`] = response.status;
+    replies[`anonymous ${path}`] = await statusOf(`${endpoint}/${path}`);
   }
   for (const id of KEYS) {
     const user = clientOf(endpoint, id);

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { get } from 'node:http';
 import { delimiter, dirname, join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export type Variables = Readonly<Record<string, string>>;
@@ -86,7 +88,14 @@ function inBackground(child: ChildProcess): Background {
 
 /** False while nothing listens there. */
 export const isServing = (url: string): Promise<boolean> =>
-  fetch(url).then(
-    ({ ok }) => ok,
+  statusOf(url).then(
+    (status) => status === 200,
     () => false,
   );
+
+/** On a connection of its own, because a server may close a kept one as the next request leaves. */
+export async function statusOf(url: string): Promise<number | undefined> {
+  const [response] = await once(get(url, { agent: false }), 'response');
+  await buffer(response);
+  return response.statusCode;
+}
