@@ -65,13 +65,19 @@ export async function writeFile(
   }
 }
 
-/** Creates or replaces a small file, atomically and durably. */
+/**
+ * Creates or replaces a small file, atomically and durably. A drive may be mounted or unmounted at
+ * any moment. If `checkDrive` passes, the new content lies on the right one, and on any other the
+ * rename finds no file.
+ */
 export async function replaceFile(
   fs: VirtualFileSystem,
   path: string,
   content: Uint8Array,
+  checkDrive?: () => Promise<void>,
 ): Promise<void> {
   await writeFile(fs, `${path}.new`, (append) => append(content));
+  if (checkDrive !== undefined) await checkDrive();
   await fs.rename(`${path}.new`, path);
   await fs.syncDirectory(dirname(path));
 }

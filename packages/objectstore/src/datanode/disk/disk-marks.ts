@@ -8,7 +8,7 @@
  * any step leaves the disk's mark among those of the index.
  */
 
-import { readBuffer, unlessMissing, writeFile } from '../../common/files.js';
+import { readBuffer, replaceFile, unlessMissing } from '../../common/files.js';
 import { randomUuid } from '../../common/ids.js';
 import type { Environment } from '../environment.js';
 import { MARKS } from '../storage/rows.js';
@@ -47,13 +47,9 @@ export async function renewMark(deps: Dependencies, disk: Disk): Promise<void> {
   const [old = present, next = randomUuid(runtime)] = unfinished ?? [];
   index.write((tx) => tx.put(MARKS, disk.id, [old, next]));
   await index.flush();
-  // The drive may be unmounted at any moment. A mark in its empty mount point would let that folder
-  // pass for the disk, and the disk itself would pass for an old copy when it returns.
-  const temporary = `${pathOf(disk)}.new`;
-  await writeFile(fs, temporary, (append) => append(Buffer.from(next)));
-  await assertMounted(fs, disk);
-  await fs.rename(temporary, pathOf(disk));
-  await fs.syncDirectory(disk.path);
+  // A mark in an empty mount point would let that folder pass for the disk, and the disk itself
+  // would pass for an old copy when it returns.
+  await replaceFile(fs, pathOf(disk), Buffer.from(next), () => assertMounted(fs, disk));
   await assertMounted(fs, disk);
   index.write((tx) => tx.put(MARKS, disk.id, [next]));
 }

@@ -61,8 +61,10 @@ export class DiskOpener {
         if (!isReadOnly(error)) throw error;
         disk.isReadOnly = true;
       });
-      if (!disk.isReadOnly && !(await fs.exists(disk.containersDirectory))) {
-        await fs.mkdir(disk.containersDirectory, { recursive: false });
+      if (!disk.isReadOnly) {
+        const folder = disk.containersDirectory;
+        if (!(await fs.exists(folder))) await fs.mkdir(folder, { recursive: false });
+        // An earlier attempt may have made it, or the disk's identity, and failed at the fsync.
         await fs.syncDirectory(path);
       }
       await disk.measure();

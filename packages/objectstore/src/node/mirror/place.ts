@@ -89,8 +89,9 @@ export class Place {
 
   write(stamp: Stamp): Promise<void> {
     return this.#stampOrder.run(async () => {
-      await this.#checkIdentity();
-      await replaceFile(this.fs, join(this.path, STAMP_FILE), encodeStamp(stamp));
+      const check = (): Promise<void> => this.#checkIdentity();
+      await check();
+      await replaceFile(this.fs, join(this.path, STAMP_FILE), encodeStamp(stamp), check);
       this.stamp = stamp;
     });
   }
@@ -141,7 +142,11 @@ export class Place {
   /** Removes a copy that its stamp no longer claims. */
   async clear(): Promise<void> {
     const names = await this.contents();
-    for (const name of names) await this.fs.removeTree(join(this.path, name));
+    for (const name of names) {
+      // A drive with a copy that nobody has judged may have been mounted here since.
+      await this.check();
+      await this.fs.removeTree(join(this.path, name));
+    }
     if (names.length > 0) await this.fs.syncDirectory(this.path);
     this.isClean = true;
   }
