@@ -7,7 +7,7 @@
  */
 import { type Reader, table } from './types.js';
 
-/** The highest level that this release knows. Release 0.1.0 knows 1, and 0.2.0 knows 2. */
+/** The highest level that this release knows: 1 in 0.1.0, 2 in 0.2.0, and 3 in 0.3.0. */
 export const RELEASE_LEVEL = 3;
 
 /** The highest level of an applied entry. Absent while that is 1. */
