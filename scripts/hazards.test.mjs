@@ -1,6 +1,6 @@
 /**
  * The hazards of the specification (consensus 11.2): each has a test that is named by its id, or a
- * line in docs/divergence.md that says why it cannot occur here.
+ * line in contributing/ratis-departures.md that says why it cannot occur here.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -9,6 +9,7 @@ import { test } from 'node:test';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
 
 const LIBRARY = join(REPOSITORY, 'packages/kontiki');
+const PAGE = 'contributing/ratis-departures.md';
 const HAZARDS = Array.from({ length: 30 }, (_, i) => `H-${i + 1}`);
 const TEST_NAME = /\b(?:test|it)\(\s*(['"`])(.*?)\1,/gs;
 const ID = /\bH-\d+\b/g;
@@ -25,7 +26,7 @@ function testNames() {
 
 /** Hazards that the page says cannot occur: `- H-n cannot occur: ...`. */
 function excluded() {
-  const page = readFileSync(join(REPOSITORY, 'docs/divergence.md'), 'utf8');
+  const page = readFileSync(join(REPOSITORY, PAGE), 'utf8');
   return [...page.matchAll(/^- (H-\d+) cannot occur: \S/gm)].map(([, id]) => id);
 }
 
@@ -37,7 +38,7 @@ for (const id of HAZARDS) {
     assert.notEqual(
       NAMED.has(id),
       EXCLUDED.includes(id),
-      `${id} must have either a test or a line "- ${id} cannot occur: ..." in docs/divergence.md`,
+      `${id} must have either a test or a line "- ${id} cannot occur: ..." in ${PAGE}`,
     );
   });
 }
