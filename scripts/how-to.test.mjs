@@ -1,5 +1,4 @@
 import { test } from 'node:test';
-import { findFreePorts } from 'kontiki/testing';
 import { followPage } from './lib/shell-page.mjs';
 
 for (const page of [
@@ -10,12 +9,5 @@ for (const page of [
   'large-values.md',
   'data-streams.md',
 ]) {
-  test(`${page} does what it says, typed by a reader`, async (t) => {
-    const ports = await findFreePorts(6);
-    await followPage(
-      t,
-      page,
-      ports.map((port, i) => [`:700${i + 1}`, `:${port}`]),
-    );
-  });
+  test(`${page} does what it says, typed by a reader`, (t) => followPage(t, page));
 }

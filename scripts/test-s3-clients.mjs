@@ -12,7 +12,7 @@ import { spawnSync } from 'node:child_process';
 import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { REPOSITORY } from './lib/files.mjs';
-import { fail, install, MC, MINIO } from './lib/installed-clients.mjs';
+import { AWS_CLI, fail, install, MC, MINIO } from './lib/installed-clients.mjs';
 
 const PYTHON = { pip: ['boto3==1.45.8', 'botocore==1.45.8', 'awscli==1.46.3'] };
 const MINIO_PYTHON = { pip: ['minio==7.2.20', 's3cmd==2.4.0'] };
@@ -31,7 +31,7 @@ const NGINX = { conda: ['nginx=1.31.1'] };
 /** The test finds the programs of `helpers` in CLIENT_HELPERS. */
 const CLIENTS = {
   boto3: { ...PYTHON, test: 'boto3' },
-  'aws-cli': { conda: ['awscli=2.36.47'], test: 'aws-cli' },
+  'aws-cli': { ...AWS_CLI, test: 'aws-cli' },
   'aws-cli-1': { ...PYTHON, test: 'aws-cli' },
   rclone: { conda: ['rclone=1.73.3'], test: 'rclone' },
   restic: { conda: ['restic=0.18.1'], test: 'restic' },

@@ -5,10 +5,11 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
 
+export const AWS_CLI = { conda: ['awscli=2.36.47'] };
 export const MC = { conda: ['minio-client=2025.08.13.08.35.41'] };
 export const MINIO = { conda: ['minio-server=2025.01.20.14.49.07'] };
 
-const CACHE =
+export const CACHE =
   process.env.KONTIKI_CLIENT_CACHE ??
   join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'kontiki', 's3-clients');
 
@@ -23,29 +24,36 @@ function run(command, ...args) {
   if (status !== 0) fail(`${command} ${args.join(' ')} failed`);
 }
 
-/** Returns the folder of the client's programs. Other versions get another folder. */
-export function install({ pip, npm, conda }) {
+/** Other versions of a client get another folder. */
+function homeOf({ pip, npm, conda }) {
   const packages = pip ?? npm ?? conda;
-  if (packages === undefined) return '';
   const version = createHash('sha256').update(packages.join(' ')).digest('hex').slice(0, 12);
-  const home = join(CACHE, `${packages[0].split(/[=@]/)[0]}-${version}`);
-  const marker = join(home, '.installed');
-  if (!existsSync(marker)) {
-    console.log(`installing ${packages.join(' ')} into ${home}`);
-    rmSync(home, { recursive: true, force: true });
-    mkdirSync(CACHE, { recursive: true });
-    if (npm !== undefined) {
-      const options = ['--no-audit', '--no-fund', '--ignore-scripts'];
-      run('npm', 'install', ...options, '--prefix', home, ...npm);
-    } else if (pip === undefined) {
-      const options = ['--yes', '--quiet', '--no-pyc', '--channel', 'conda-forge'];
-      run('micromamba', 'create', ...options, '--prefix', home, ...conda);
-    } else {
-      const options = ['--quiet', '--no-compile', '--disable-pip-version-check'];
-      run('python3', '-m', 'venv', home);
-      run(join(home, 'bin', 'pip'), 'install', ...options, ...pip);
-    }
-    writeFileSync(marker, '');
+  return join(CACHE, `${packages[0].split(/[=@]/)[0]}-${version}`);
+}
+
+export const isInstalled = (client) => existsSync(join(homeOf(client), '.installed'));
+
+function installInto(home, { pip, npm, conda }) {
+  console.log(`installing ${(pip ?? npm ?? conda).join(' ')} into ${home}`);
+  rmSync(home, { recursive: true, force: true });
+  mkdirSync(CACHE, { recursive: true });
+  if (npm !== undefined) {
+    const options = ['--no-audit', '--no-fund', '--ignore-scripts'];
+    run('npm', 'install', ...options, '--prefix', home, ...npm);
+  } else if (pip === undefined) {
+    const options = ['--yes', '--quiet', '--no-pyc', '--channel', 'conda-forge'];
+    run('micromamba', 'create', ...options, '--prefix', home, ...conda);
+  } else {
+    const options = ['--quiet', '--no-compile', '--disable-pip-version-check'];
+    run('python3', '-m', 'venv', home);
+    run(join(home, 'bin', 'pip'), 'install', ...options, ...pip);
   }
-  return join(home, 'bin');
+  writeFileSync(join(home, '.installed'), '');
+}
+
+/** Returns the folder of the client's programs. */
+export function install(client) {
+  if ((client.pip ?? client.npm ?? client.conda) === undefined) return '';
+  if (!isInstalled(client)) installInto(homeOf(client), client);
+  return join(homeOf(client), 'bin');
 }

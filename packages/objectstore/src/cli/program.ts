@@ -20,7 +20,7 @@ import { addSnapshotCommands } from './objects/snapshot-commands.js';
 
 const NAME = 'kontiki-objectstore';
 
-function createProgram(): Command {
+export function createProgram(): Command {
   const manifest = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
   const program = new Command(NAME)
     .description("A replicated object store that speaks S3 and Apache Ozone's protocols")
