@@ -8,6 +8,16 @@ for (const page of [
   'lost-majority.md',
   'large-values.md',
   'data-streams.md',
+  'storage.md',
+  'recipes.md',
+  'compatibility.md',
+  'state-machines.md',
 ]) {
   test(`${page} does what it says, typed by a reader`, (t) => followPage(t, page));
 }
+
+test('console.md does what it says, typed by a reader', (t) =>
+  // The default port has to be named, so that the test can move it.
+  followPage(t, 'console.md', [
+    ['npx kontiki-console', 'node_modules/.bin/kontiki-console --port 9870'],
+  ]));
