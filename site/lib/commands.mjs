@@ -23,7 +23,8 @@ async function describe(words) {
   const help = await helpOf(words);
   if (help === '') throw new Error(`kontiki ${words.join(' ')} has no help`);
   const entries = [
-    ...(LIST.exec(help)?.[1] ?? '').matchAll(ENTRY),
+    // The overview has its commands in several groups.
+    ...(words.length === 0 ? help : (LIST.exec(help)?.[1] ?? '')).matchAll(ENTRY),
     ...(words.length === 1 ? help.matchAll(SHELL_ENTRY) : []),
   ];
   const names = entries.map(([, name]) => name);

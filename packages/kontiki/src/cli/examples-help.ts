@@ -1,8 +1,37 @@
 import type { Command } from 'commander';
+import { type HelpGroup, showExamples, showInGroups } from '../internal/help.js';
 
 const PEERS = '-r n0:host0:6000,n1:host1:6000,n2:host2:6000';
 const GROUP = '02511d47-d67c-49a3-9011-abb3109a44c1';
 const SERVER = `kontiki server --id n0 ${PEERS} --storage /data`;
+
+export const COMMAND_GROUPS: readonly HelpGroup[] = [
+  {
+    title: 'Run servers',
+    names: ['server', 'demo', 'config'],
+    example: `${SERVER} -m store`,
+  },
+  {
+    title: 'Use a group',
+    names: ['kv', 'lock', 'counter', 'filestore', 'arithmetic'],
+    example: `kontiki kv put config/color blue ${PEERS}`,
+  },
+  {
+    title: 'Watch a group',
+    names: ['status', 'top', 'doctor', 'bench'],
+    example: `kontiki doctor ${PEERS}`,
+  },
+  {
+    title: 'Change and repair a group',
+    names: ['member', 'leader', 'storage', 'sh'],
+    example: `kontiki member add n3:host3:6000 ${PEERS}`,
+  },
+  {
+    title: 'This command',
+    names: ['completion', 'version', 'help'],
+    example: 'kontiki help server',
+  },
+];
 
 /** Help examples by command path. A parent command shows those of its sub-commands. */
 export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
@@ -55,16 +84,46 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'arithmetic assign': [`kontiki arithmetic assign --name a --value 1+2 ${PEERS}`],
 };
 
-/** Appends the examples to the help of each command. */
-export function addExamples(command: Command, path = ''): void {
-  for (const one of command.commands) {
-    const words = path === '' ? one.name() : `${path} ${one.name()}`;
-    const examples = Object.entries(EXAMPLES)
-      .filter(([name]) => name === words || name.startsWith(`${words} `))
-      .flatMap(([, lines]) => lines);
-    if (examples.length > 0) {
-      one.addHelpText('after', `\nExamples:\n${examples.map((line) => `  ${line}`).join('\n')}`);
-    }
-    addExamples(one, words);
+/** The flags that servers and clients share, each group with the flags of its example. */
+const SHARED_FLAGS = [
+  {
+    title: 'TLS',
+    isMember: (flag: string) => flag.startsWith('--tls-'),
+    flags: '--tls-ca ca.pem --tls-cert own.pem --tls-key own.key',
+  },
+  {
+    title: 'Settings and logging',
+    isMember: (flag: string) => ['--conf', '--define', '--log-level'].includes(flag),
+    flags: '--conf raft.properties --log-level debug',
+  },
+];
+
+/** The groups of the flags of a command that talks to a cluster, or none. */
+export function flagGroupsOf(command: Command, words: string): HelpGroup[] {
+  const flags = command.options.flatMap(({ long }) => long ?? []);
+  const example = EXAMPLES[words]?.[0];
+  if (example === undefined || !flags.includes('--tls-ca')) return [];
+  return SHARED_FLAGS.map(({ title, isMember, flags: more }) => ({
+    title,
+    names: flags.filter(isMember),
+    // Arguments after `--` belong to another program.
+    example: example.replace(/(?= -- )|$/, ` ${more}`),
+  }));
+}
+
+function groupFlags(parent: Command, path: string): void {
+  for (const command of parent.commands) {
+    const words = `${path} ${command.name()}`.trimStart();
+    showInGroups(command, flagGroupsOf(command, words));
+    groupFlags(command, words);
   }
+}
+
+/**
+ * Groups the commands and their flags, and appends the examples. Call it after the last command.
+ */
+export function addExamples(program: Command): void {
+  showInGroups(program, COMMAND_GROUPS);
+  groupFlags(program, '');
+  showExamples(program, EXAMPLES);
 }

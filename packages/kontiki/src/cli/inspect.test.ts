@@ -170,7 +170,8 @@ test('every help example has all required options and no unknown ones', async ()
 /** The commands without sub-commands, with their help. */
 async function leaves(words: readonly string[] = []): Promise<(readonly [string, string])[]> {
   const { out } = await kontiki(...words, '--help');
-  const list = /^Commands:\n((?: {2}.*\n?)+)/m.exec(out)?.[1] ?? '';
+  // The overview has its commands in several groups.
+  const list = words.length === 0 ? out : (/^Commands:\n((?: {2}.*\n?)+)/m.exec(out)?.[1] ?? '');
   const names = [...list.matchAll(/^ {2}([a-z][\w-]*)/gm)].map(([, name = '']) => name);
   if (names.length === 0) return [[words.join(' '), out]];
   // The arguments of `sh` follow Ratis' rules.

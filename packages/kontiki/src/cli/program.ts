@@ -15,8 +15,8 @@ interface CommandEntry {
 }
 
 /**
- * The commands, in help order. Loading dominates the run time of a short command, so each is loaded
- * on demand, and the help lists them without loading any.
+ * Loading dominates the run time of a short command, so each command is loaded on demand,
+ * and the help lists them without loading any.
  */
 const COMMANDS: Readonly<Record<string, CommandEntry>> = {
   server: {
@@ -144,7 +144,7 @@ export async function createProgram(args: readonly string[], io: ConsoleIo): Pro
     else (await load())(program, io);
     program.commands.find((command) => command.name() === name)?.description(description);
   }
-  if (isOverview(args)) return program;
+  if (wanted.length === 0) return program;
   (await import('./examples-help.js')).addExamples(program);
   (await import('./kebab-aliases.js')).addKebabAliases(program);
   return program;

@@ -38,3 +38,4 @@ export { crc32c } from '../storage/crc32c.js';
 export { openLog, openStorage } from '../storage/index.js';
 export { syncAncestors } from '../storage/sync-ancestors.js';
 export type { RaftLog, RaftLogConfig } from '../storage/types.js';
+export { type HelpGroup, showExamples, showInGroups, wrapExample } from './help.js';
