@@ -1,7 +1,7 @@
 /**
  * Generates the code of our `.proto` files, those of the wire protocol, the examples, the recipes
- * and the object store, the WebAssembly kernels of Reed-Solomon and MD5, the reference of
- * configuration keys in `docs`, the list of what the object store stores, and the fields of the
+ * and the object store, the WebAssembly kernels of Reed-Solomon and MD5, the reference pages
+ * in `docs`, the list of what the object store stores, and the fields of the
  * root `package.json` that mirror the library.
  * Works without a network: the plugin and the assembler are dev dependencies.
  *

@@ -8,14 +8,14 @@ import { build } from 'esbuild';
 import { accessTable } from './access-table.mjs';
 import { dependenciesPage } from './dependencies.mjs';
 import { errorsPage } from './errors-page.mjs';
-import { STORE_SOURCES, storeSettingsPage } from './store-settings-page.mjs';
+import { storePages } from './store-reference/pages.mjs';
+import { STORE_SOURCES } from './store-reference/sources.mjs';
 
 const SOURCE = 'packages/kontiki/src/config/markdown.ts';
 const METRICS_SOURCE = 'packages/kontiki/src/metrics/markdown.ts';
 const PAGE = 'docs/configuration.md';
 const METRICS_PAGE = 'docs/metrics.md';
 const ERRORS_PAGE = 'docs/errors.md';
-const STORE_SETTINGS_PAGE = 'docs/objectstore/settings.md';
 const ACCESS_PAGE = 'docs/objectstore/access.md';
 const ACCESS_BLOCK = /(<!-- generated: actions and keys -->\n)[\s\S]*?(<!-- end of generated -->)/;
 const LICENCES = 'contributing/dependencies.md';
@@ -71,7 +71,7 @@ async function expectedPages(root) {
     pages.set(METRICS_PAGE, metricsPage());
   }
   if (existsSync(join(root, STORE_SOURCES))) {
-    pages.set(STORE_SETTINGS_PAGE, await storeSettingsPage(root));
+    for (const [path, page] of await storePages(root)) pages.set(path, page);
     pages.set(ACCESS_PAGE, await accessPage(root));
   }
   if (existsSync(join(root, 'package-lock.json'))) pages.set(LICENCES, dependenciesPage(root));

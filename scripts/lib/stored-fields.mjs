@@ -6,6 +6,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { listFiles } from './files.mjs';
+import { typeProgram } from './type-program.mjs';
 
 const PACKAGE = 'packages/objectstore';
 const LISTING = `${PACKAGE}/api/stored-fields.txt`;
@@ -45,16 +46,13 @@ function* leavesOf(ts, checker, type, path, above = []) {
 
 /** What the sources below `root` can store, without levels. */
 export async function storedFieldsOf(root) {
-  const { default: ts } = await import('typescript');
   const source = join(root, PACKAGE, 'src');
   const declares = new RegExp(`\\btable[<(]|interface (${RECORDS.join('|')})\\b`);
   const files = listFiles(root, `${PACKAGE}/src`)
     .filter((path) => path.endsWith('.ts') && !/\.test(-support)?\.ts$/.test(path))
     .map((path) => join(root, path))
     .filter((path) => declares.test(readFileSync(path, 'utf8')));
-  const host = { ...ts.sys, onUnRecoverableConfigFileDiagnostic: () => undefined };
-  const config = ts.getParsedCommandLineOfConfigFile(join(root, 'tsconfig.verify.json'), {}, host);
-  const program = ts.createProgram(files, { ...config.options, types: [] });
+  const { ts, program } = await typeProgram(root, files);
   const checker = program.getTypeChecker();
   const fields = new Set();
   for (const path of files) {

@@ -144,7 +144,7 @@ export function Loaded<Data>(props: {
 export const Findings = ({ findings }: { findings: readonly Finding[] }) =>
   findings.length === 0 ? null : (
     <ul class="findings" aria-label="Findings">
-      {findings.map(({ severity, what, next }) => (
+      {findings.map(({ severity, what, next, code }) => (
         <li key={what} class={severity}>
           <Icon name="alert" />
           <div>
@@ -153,6 +153,7 @@ export const Findings = ({ findings }: { findings: readonly Finding[] }) =>
             <p>
               Next: <Prose text={next} />
             </p>
+            {code && <p>See docs/objectstore/findings.md#{code.toLowerCase()} in the manual.</p>}
           </div>
         </li>
       ))}

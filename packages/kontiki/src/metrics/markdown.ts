@@ -36,10 +36,8 @@ liveness probes.
 ## The object store
 
 A node of the object store serves the same three paths on its \`--metrics-port\`, 9860 by default.
-It reports the Raft metrics of this page with the label \`store_role\`, and its own, each with a
-help text, as \`objectstore_ROLE_*\`. The leader of the OM also reports what \`status\` finds, as
-\`objectstore_cluster_*\`. [Operations](objectstore/operations.md#watching) says when a node is
-ready, and \`deploy/objectstore/\` has alert rules and a dashboard.
+It reports the Raft metrics of this page with the label \`store_role\`, and
+[its own](objectstore/metrics.md).
 
 ## Reading metrics in a program
 

@@ -1,5 +1,7 @@
+import { lineOf } from 'kontiki/cli';
 import { printable } from 'kontiki/internal';
 import { sizeText } from '../model/text.js';
+import type { CommandError, JsonOutputs } from './json-outputs.js';
 
 export { sizeText };
 
@@ -13,9 +15,28 @@ export function printWarning(text: string): void {
   process.stderr.write(`${printable(text)}\n`);
 }
 
-/** `printable` writes the escapes of JSON, so the line stays valid. */
-export function printJson(value: unknown): void {
+/**
+ * Prints one line of `--json`. The caller must name its entry in `JsonOutputs`, from which the
+ * manual is generated. `printable` writes the escapes of JSON, so the line stays valid.
+ */
+export function printJson<Name extends keyof JsonOutputs = never>(
+  value: NoInfer<JsonOutputs[Name]>,
+): void {
   printLine(JSON.stringify(value));
+}
+
+/** Prints `value` with `--json`, and otherwise `text`. */
+export function printResult<Name extends keyof JsonOutputs = never>(
+  flags: { readonly json?: boolean | undefined },
+  value: NoInfer<JsonOutputs[Name]>,
+  text: string,
+): void {
+  if (flags.json) printJson<Name>(value);
+  else printLine(text);
+}
+
+export function failureOf(error: unknown): CommandError {
+  return { code: (error as Partial<CommandError> | undefined)?.code, message: lineOf(error) };
 }
 
 /** Prints rows in aligned columns. */

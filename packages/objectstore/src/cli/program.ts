@@ -12,13 +12,14 @@ import { addFsckCommand } from './admin/fsck-command.js';
 import { addStatusCommands } from './admin/status-commands.js';
 import { refuseEmptyValues } from './arguments.js';
 import { addDemoCommand } from './demo/demo-command.js';
+import { NAME } from './help/commands.js';
+import { addHelp } from './help/help.js';
 import { addImportCommand } from './minio/import-command.js';
 import { addRestoreCommands } from './node/restore-commands.js';
 import { addStartCommand } from './node/start-command.js';
 import { addObjectCommands } from './objects/object-commands.js';
 import { addSnapshotCommands } from './objects/snapshot-commands.js';
-
-const NAME = 'kontiki-objectstore';
+import { failureOf, printJson } from './output.js';
 
 export function createProgram(): Command {
   const manifest = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
@@ -41,6 +42,7 @@ export function createProgram(): Command {
   addKeyCommands(program);
   addAccessCommands(program);
   addAdminCommands(program);
+  addHelp(program);
   return program;
 }
 
@@ -57,8 +59,7 @@ export async function runCommand(args: readonly string[]): Promise<number> {
       return ExitCode.BAD_ARGUMENT;
     }
     if (args.includes('--json')) {
-      const code = (error as { code?: unknown } | undefined)?.code;
-      console.log(JSON.stringify({ error: { code, message: lineOf(error) } }));
+      printJson<'failure'>({ error: failureOf(error) });
     }
     console.error(`${NAME}: ${lineOf(error)}`);
     return exitCodeOf(error);

@@ -15,7 +15,7 @@ export const MAX_PACKED_BYTES = CHUNK_BYTES;
 /** A node. Its id is also its Raft peer id in every role. */
 export interface NodeRef {
   readonly id: string;
-  /** See `PORT_OFFSETS`. */
+  /** `HOST:PORT` of the first of its six cluster ports. */
   readonly address: string;
 }
 

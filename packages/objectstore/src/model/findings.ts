@@ -13,7 +13,9 @@ export type FindingCode = keyof typeof FINDINGS;
 /** A problem that `status` reports. Programs check `code` and `fields`, never the text. */
 export interface Finding {
   readonly severity: 'error' | 'warning';
+  /** The problem, for people. */
   readonly what: string;
+  /** The next step in this case, for people. */
   readonly next: string;
   /**
    * The kind of problem, such as `DiskFailed`. Later releases may add codes. It is absent if the

@@ -5,7 +5,7 @@ import { parseBucket, parseKeyPath } from '../../client/paths.js';
 import { bucketPolicyText } from '../../model/access/named-policies.js';
 import { pairs } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
-import { printJson, printLine, printWarning } from '../output.js';
+import { printJson, printLine, printResult, printWarning } from '../output.js';
 import { readDeclarations, readPolicyFile } from '../text-files.js';
 import { printFlaws } from './policy-flaws.js';
 import { addWebhookCommands } from './webhook-commands.js';
@@ -30,18 +30,13 @@ export function addAccessCommands(program: Command): void {
       const declared = await readDeclarations(file);
       await withStore(flags, async ({ admin }) => {
         const changed = await admin.declare(declared, { onWarning: printWarning });
-        report(
+        printResult<'declare'>(
           flags,
           { changed },
           `Applied ${file}. Changed: ${changed.join(', ') || 'no key or bucket'}.`,
         );
       });
     });
-}
-
-function report(flags: ClientFlags, value: object, text: string): void {
-  if (flags.json) printJson(value);
-  else printLine(text);
 }
 
 interface ExplainFlags extends ClientFlags {
@@ -61,7 +56,11 @@ function explain(id: string, action: string, path: string | undefined, flags: Ex
       id === 'anonymous' ? question : { ...question, accessKeyId: id },
     );
     if (!decision.isAllowed) process.exitCode = ExitCode.FAILURE;
-    report(flags, decision, `${decision.isAllowed ? 'Allowed' : 'Denied'}. ${decision.reason}`);
+    printResult<'explain'>(
+      flags,
+      decision,
+      `${decision.isAllowed ? 'Allowed' : 'Denied'}. ${decision.reason}`,
+    );
     if (flags.json) return;
     for (const line of [...decision.statements, ...decision.assumptions]) printLine(`  ${line}`);
   });
@@ -73,8 +72,9 @@ function addPolicyCommands(policy: Command): void {
     .action((bucket: string, flags: ClientFlags) =>
       withStore(flags, async (store, signal) => {
         const { policy: text } = await store.getBucket(bucket, { signal });
-        if (text === undefined) return report(flags, {}, `${bucket} has no policy`);
-        if (flags.json) return printJson(JSON.parse(text));
+        if (text === undefined)
+          return printResult<'policy show'>(flags, {}, `${bucket} has no policy`);
+        if (flags.json) return printJson<'policy show'>(JSON.parse(text));
         for (const line of JSON.stringify(JSON.parse(text), null, 2).split('\n')) printLine(line);
       }),
     );
@@ -87,7 +87,7 @@ function addPolicyCommands(policy: Command): void {
           given === 'download' ? bucketPolicyText(given, bucket) : readPolicyFile(given, 'bucket');
         await store.updateBucket(bucket, { set: { policy: text }, signal });
         printFlaws(text, parseBucket(bucket).bucket);
-        report(flags, { bucket }, `set the policy of ${bucket}`);
+        printResult<'policy set, policy remove'>(flags, { bucket }, `set the policy of ${bucket}`);
       }),
     );
   clientCommand(policy, 'remove', "remove a bucket's policy")
@@ -95,7 +95,7 @@ function addPolicyCommands(policy: Command): void {
     .action((bucket: string, flags: ClientFlags) =>
       withStore(flags, async (store, signal) => {
         await store.updateBucket(bucket, { unset: ['policy'], signal });
-        report(flags, { bucket }, `${bucket} has no policy`);
+        printResult<'policy set, policy remove'>(flags, { bucket }, `${bucket} has no policy`);
       }),
     );
 }

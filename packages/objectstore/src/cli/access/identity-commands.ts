@@ -9,7 +9,7 @@ export function addIdentityCommands(key: Command): void {
   clientCommand(key, 'groups', 'list the groups of `mc admin`').action((flags: ClientFlags) =>
     withStore(flags, async ({ admin }) => {
       const groups = await admin.listGroups();
-      if (flags.json) return groups.forEach((group) => void printJson(group));
+      if (flags.json) return groups.forEach((group) => void printJson<'key groups'>(group));
       const rows = groups.map(({ name, isDisabled, policyNames, members }) => [
         name,
         isDisabled ? 'disabled' : 'enabled',
@@ -23,7 +23,7 @@ export function addIdentityCommands(key: Command): void {
     (flags: ClientFlags) =>
       withStore(flags, async ({ admin }) => {
         const policies = await admin.listNamedPolicies();
-        if (flags.json) return policies.forEach((policy) => void printJson(policy));
+        if (flags.json) return policies.forEach((policy) => void printJson<'key policies'>(policy));
         printLine('These are read as at MinIO: BUCKET/* covers the bucket too.');
         for (const { name, text } of policies) {
           printLine(`${name}: ${JSON.stringify(JSON.parse(text))}`);

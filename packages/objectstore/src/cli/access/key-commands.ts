@@ -4,6 +4,7 @@ import { KEY_POLICY_NAMES } from '../../model/access/named-policies.js';
 import { withoutStraySpace } from '../../model/credentials.js';
 import { list } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
+import type { JsonOutputs } from '../json-outputs.js';
 import { printJson, printLine, printTable, printWarning } from '../output.js';
 import { readPolicyFile, readTextFile } from '../text-files.js';
 import { addIdentityCommands } from './identity-commands.js';
@@ -45,7 +46,7 @@ export function addKeyCommands(program: Command): void {
   clientCommand(key, 'list', 'list the access keys, without secrets').action((flags: ClientFlags) =>
     withStore(flags, async ({ admin }) => {
       const keys = await admin.listAccessKeys();
-      if (flags.json) for (const one of keys) printJson(one);
+      if (flags.json) for (const one of keys) printJson<'key list'>(one);
       else printTable([['ID', 'USER', 'ACCESS', 'BUCKETS'], ...keys.map(rowOf)]);
     }),
   );
@@ -59,7 +60,7 @@ export function addKeyCommands(program: Command): void {
     .action((id: string, flags: ClientFlags) =>
       withStore(flags, async ({ admin }) => {
         await admin.revokeAccessKey(id);
-        if (flags.json) printJson({ id });
+        if (flags.json) printJson<'key revoke'>({ id });
         else printLine(`revoked ${id}`);
       }),
     );
@@ -102,9 +103,9 @@ function rowOf(key: AccessKeyInfo): string[] {
   return [id, user, access.filter(Boolean).join(', '), buckets?.join(',') ?? reach];
 }
 
-function printKey(flags: ClientFlags, key: { readonly id: string; readonly secret: string }): void {
+function printKey(flags: ClientFlags, key: JsonOutputs['key create, key show']): void {
   if (flags.json) {
-    printJson(key);
+    printJson<'key create, key show'>(key);
     return;
   }
   printLine(`AWS_ACCESS_KEY_ID=${key.id}`);

@@ -67,7 +67,7 @@ function add(name: string, url: string, flags: AddFlags): Promise<void> {
       { onWarning: printWarning },
     );
     const arn = `arn:minio:sqs::${name}:webhook`;
-    if (flags.json) printJson({ name, arn });
+    if (flags.json) printJson<'webhook add'>({ name, arn });
     else printLine(`Buckets can now send their events to ${arn}`);
   });
 }
@@ -82,7 +82,7 @@ function list(flags: ClientFlags): Promise<void> {
       `${dropped}`,
       format,
     ]);
-    if (flags.json) for (const one of all) printJson(one);
+    if (flags.json) for (const one of all) printJson<'webhook list'>(one);
     else printTable([['NAME', 'URL', 'BACKLOG', 'DROPPED', 'FORMAT'], ...rows]);
   });
 }
@@ -117,7 +117,7 @@ function backlog(name: string, path: string | undefined, flags: BacklogFlags): P
       if (events.push(event) > flags.limit) break;
     }
     const hasMore = events.splice(flags.limit).length > 0;
-    if (flags.json) for (const event of events) printJson(event);
+    if (flags.json) for (const event of events) printJson<'webhook backlog'>(event);
     else if (events.length === 0) printLine(`No such event waits for ${name}.`);
     else printTable([['TIME', 'EVENT', 'KEY', 'ATTEMPTS', 'LAST FAILURE'], ...events.map(rowOf)]);
     if (hasMore && !flags.json) printLine('More events wait. Raise --limit to see them.');
@@ -145,7 +145,7 @@ function drop(name: string, path: string | undefined, flags: ConfirmedFlags): Pr
     while (sequences.length > 0) {
       dropped += await admin.dropEvents(name, sequences.splice(-EVENTS_PER_DROP), { signal });
     }
-    if (flags.json) printJson({ name, dropped });
+    if (flags.json) printJson<'webhook drop, webhook remove'>({ name, dropped });
     else printLine(`dropped ${counted(dropped, 'event')} of ${name}`);
   });
 }
@@ -153,7 +153,7 @@ function drop(name: string, path: string | undefined, flags: ConfirmedFlags): Pr
 function remove(name: string, flags: ConfirmedFlags): Promise<void> {
   return withStore(flags, async ({ admin }) => {
     const dropped = await admin.removeWebhook(name, { dropsBacklog: flags.yes });
-    if (flags.json) printJson({ name, dropped });
+    if (flags.json) printJson<'webhook drop, webhook remove'>({ name, dropped });
     else printLine(`removed ${name}, and dropped ${counted(dropped, 'event')}`);
   });
 }

@@ -37,7 +37,8 @@ export function addAdminCommands(program: Command): void {
         withStore(flags, async ({ admin }) => {
           await admin[method](node);
           const advice = name === 'remove' ? await adviceAfterRemoval(admin) : undefined;
-          if (flags.json) return printJson({ node, advice });
+          if (flags.json)
+            return printJson<'node decommission, node recommission, node remove'>({ node, advice });
           printLine(`${node} ${done}`);
           if (advice !== undefined) printLine(advice);
         }),
@@ -53,7 +54,7 @@ export function addAdminCommands(program: Command): void {
     .action((node: string, path: string, flags: ClientFlags) =>
       withStore(flags, async ({ admin }) => {
         const containers = await admin.writeOffDisk(node, path);
-        if (flags.json) printJson({ node, path, containers });
+        if (flags.json) printJson<'disk write-off'>({ node, path, containers });
         else
           printLine(`${node} no longer waits for ${counted(containers, 'container')} of ${path}`);
       }),
@@ -65,7 +66,7 @@ export function addAdminCommands(program: Command): void {
   ).action((flags: ClientFlags) =>
     withStore(flags, async ({ admin }) => {
       await admin.acceptClock();
-      if (flags.json) printJson({ isAccepted: true });
+      if (flags.json) printJson<'accept-clock'>({ isAccepted: true });
       else printLine('the clock is trusted, and lifecycle rules and deletion go on');
     }),
   );

@@ -22,7 +22,7 @@ async function toDisks({ admin }: ObjectStore, flags: ClientFlags, signal: Abort
   const report = await admin.backUpToDisks({ signal });
   const { metadata, index, failures } = report;
   if (failures.length > 0 || metadata.length === 0) process.exitCode = ExitCode.FAILURE;
-  if (flags.json) return printJson(report);
+  if (flags.json) return printJson<'backup'>(report);
   for (const { node, message } of failures) printLine(`error: ${node}: ${message}`);
   printLine(`The OM and the SCM are on the disks of ${metadata.join(', ') || 'no node'}.`);
   printLine(`Datanodes that have stored their block index: ${index.length}.`);
@@ -51,7 +51,7 @@ async function toFile(store: ObjectStore, file: string, flags: ClientFlags, sign
     await rename(unfinished, path);
     await fs.syncDirectory(dirname(path));
     progress.end();
-    if (flags.json) printJson({ path, bytes, clusterId: cluster.id, createdMs });
+    if (flags.json) printJson<'backup FILE'>({ path, bytes, clusterId: cluster.id, createdMs });
     else printLine(`${path} (${sizeText(bytes)}) is verified. It holds the secrets of all keys.`);
   } finally {
     await handle.close();

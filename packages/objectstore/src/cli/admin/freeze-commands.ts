@@ -22,7 +22,7 @@ export function addFreezeCommands(program: Command): void {
     clientCommand(program, name, help).action((flags: ClientFlags) =>
       withStore(flags, async ({ admin }) => {
         await admin[name]();
-        if (flags.json) printJson({ isFrozen: name === 'freeze' });
+        if (flags.json) printJson<'freeze, unfreeze'>({ isFrozen: name === 'freeze' });
         else printLine(done);
       }),
     );

@@ -48,7 +48,7 @@ export function addFsckCommand(program: Command): void {
 async function check({ admin }: ObjectStore, options: FsckOptions, flags: FsckFlags) {
   const report = await admin.fsck(options);
   if (!report.isHealthy) process.exitCode = ExitCode.FAILURE;
-  if (flags.json) return printJson(report);
+  if (flags.json) return printJson<'fsck'>(report);
   const status = await admin.status({ signal: options.signal });
   const isCoded = status.storage !== undefined && usesCoding(status.storage);
   if (isCoded) for (const line of redundancyLines(status)) printLine(line);
@@ -68,7 +68,7 @@ async function repair({ admin }: ObjectStore, options: FsckOptions, flags: FsckF
   };
   const report = await admin.repair({ ...options, confirm, recordsLosses: flags.recordLosses });
   if (!report.isDone && !isEmpty(report)) process.exitCode = ExitCode.FAILURE;
-  if (flags.json) printJson(report);
+  if (flags.json) printJson<'fsck --repair'>(report);
   else if (report.recordedBlocks) {
     const blocks = counted(report.recordedBlocks, 'block');
     printLine(

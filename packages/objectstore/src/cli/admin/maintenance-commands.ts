@@ -33,7 +33,7 @@ export function addPauseCommands(nodes: Command): void {
     .action((node: string, flags: ClientFlags & { readonly for: number }) =>
       withStore(flags, async ({ admin }) => {
         const { untilMs } = await admin.pauseNode(node, { durationMs: flags.for });
-        if (flags.json) return printJson({ node, untilMs });
+        if (flags.json) return printJson<'node pause'>({ node, untilMs });
         printLine(`${node} is in maintenance until ${timeText(untilMs)}`);
         printLine(`Before you stop it, run \`kontiki-objectstore safe-to-stop ${node}\`.`);
       }),
@@ -43,7 +43,7 @@ export function addPauseCommands(nodes: Command): void {
     .action((node: string, flags: ClientFlags) =>
       withStore(flags, async ({ admin }) => {
         await admin.resumeNode(node);
-        if (flags.json) printJson({ node });
+        if (flags.json) printJson<'node resume'>({ node });
         else printLine(`${node} is not in maintenance`);
       }),
     );
@@ -70,7 +70,7 @@ export function addEmptyCommand(disks: Command): void {
       progress.end();
       const isHeldUp = disk.containersLeft === 0 && disk.keepsData === true;
       if (isHeldUp) process.exitCode = ExitCode.FAILURE;
-      if (flags.json) printJson({ node, ...disk });
+      if (flags.json) printJson<'disk empty'>({ node, ...disk });
       else if (flags.cancel) printLine(`${path} of ${node} is in use`);
       else if (isHeldUp) {
         const what = `${path} keeps data that ${node} does not account for`;
@@ -94,7 +94,7 @@ export function addScrubCommand(program: Command): void {
         const method = flags.cancel ? 'cancelScrub' : flags.status ? 'getScrub' : 'scrub';
         const first = await admin[method]({ node, signal });
         const report = flags.wait ? await untilScrubbed(admin, first, { node, signal }) : first;
-        if (flags.json) printJson(report);
+        if (flags.json) printJson<'scrub'>(report);
         else for (const one of report.nodes) printLine(`${one.address}: ${scrubText(one)}`);
         const isClean = ({ last }: NodeScrub, n: number): boolean =>
           last?.corrupt === 0 &&

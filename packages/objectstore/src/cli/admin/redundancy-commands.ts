@@ -48,17 +48,26 @@ async function statusOf({ store, signal }: Context) {
 
 async function show(context: Context): Promise<void> {
   const status = await statusOf(context);
-  if (context.flags.json) printJson(status.storage.redundancy ?? { policy: 'replicas' });
+  if (context.flags.json)
+    printJson<'redundancy'>(status.storage.redundancy ?? { policy: 'replicas' });
   else for (const line of redundancyLines(status)) printLine(line);
 }
 
 /** `more` is added to the JSON. */
-async function change(context: Context, policy: Redundancy, more: object = {}): Promise<void> {
+async function change(
+  context: Context,
+  policy: Redundancy,
+  more: { readonly replicas?: number } = {},
+): Promise<void> {
   const { store, flags, signal } = context;
   await store.admin.setRedundancy(policy, { signal });
   const status = await statusOf(context);
   if (flags.json)
-    return printJson({ ...more, policy, willSurvive: toleranceOf(policy, status.storage) });
+    return printJson<'redundancy POLICY'>({
+      ...more,
+      policy,
+      willSurvive: toleranceOf(policy, status.storage),
+    });
   printLine(
     `The policy is ${policy}. Existing data follows in the background; \`status\` shows how far.`,
   );
@@ -77,7 +86,13 @@ async function ofBucket(
   const status = await statusOf(context);
   const policy = own ?? status.storage.redundancy?.policy ?? 'replicas';
   const willSurvive = toleranceOf(policy, status.storage);
-  if (flags.json) return printJson({ bucket, policy, isOwn: own !== undefined, willSurvive });
+  if (flags.json)
+    return printJson<'redundancy --bucket'>({
+      bucket,
+      policy,
+      isOwn: own !== undefined,
+      willSurvive,
+    });
   const whose = own === undefined ? "the cluster's" : "the bucket's own";
   printLine(`New objects in ${bucket} get ${whose} policy, ${policy}. Earlier ones keep theirs.`);
   for (const line of promiseLines(policy, status)) printLine(line);
@@ -93,7 +108,7 @@ async function setReplicas(context: Context, replicas: number): Promise<void> {
   if (replicas === 1 && storage.nodes.length === 1 && code?.k === 1) {
     return await change(context, 'replicas', { replicas });
   }
-  if (context.flags.json) return printJson({ replicas });
+  if (context.flags.json) return printJson<'replicas'>({ replicas });
   printLine(`the replica count is ${replicas}; \`status\` shows the progress of copying`);
   if (code)
     printLine(`The policy stays ${policy}, so the count is that of data that is not coded.`);

@@ -2,7 +2,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { ExitCode } from 'kontiki/cli';
 import type { ObjectStore } from '../../client/object-store.js';
-import { foldEffects } from '../../client/status/causes.js';
 import type { ClusterStatus } from '../../client/status/status.js';
 import { counted } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
@@ -10,6 +9,7 @@ import type { DiskReport } from '../../rpc/api/scm-api.js';
 import { integer } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
 import { printJson, printLine, printTable, sizeText } from '../output.js';
+import { findingLines } from './findings-text.js';
 import { placementLines } from './placement-text.js';
 import { redundancyLines, usesCoding } from './redundancy-text.js';
 
@@ -23,7 +23,8 @@ export function addStatusCommands(program: Command): void {
   ).action((flags: ClientFlags) =>
     withStore(flags, async (store, signal) => {
       const status = await store.admin.status({ signal });
-      (flags.json ? printJson : printStatus)(status);
+      if (flags.json) printJson<'status'>(status);
+      else printStatus(status);
       const hasError = status.findings.some(({ severity }) => severity === 'error');
       if (hasError) process.exitCode = ExitCode.FAILURE;
     }),
@@ -46,7 +47,7 @@ async function safeToStop(
   for (let printed = ''; ; await sleep(1000, undefined, { signal })) {
     const check = await store.admin.checkStop({ node, signal });
     const isLast = check.isSafe || performance.now() >= deadlineMs;
-    if (flags.json && isLast) printJson(check);
+    if (flags.json && isLast) printJson<'safe-to-stop'>(check);
     if (!flags.json && check.reasons.join() !== printed) {
       for (const reason of check.reasons) printLine(`${isLast ? 'no' : 'not yet'}: ${reason}`);
     }
@@ -127,10 +128,5 @@ function printStatus(status: ClusterStatus): void {
   const titles = ['NODE', 'ID', 'OM', 'SCM', 'DATANODE', 'USED', 'FREE', 'LAG', 'CLOCK', 'RELEASE'];
   printTable([hasZones ? [...titles, 'ZONE'] : titles, ...rows.sort()]);
   printLine();
-  for (const { severity, what, next, effects } of foldEffects(findings)) {
-    printLine(`${severity}: ${what}`);
-    for (const effect of effects) printLine(`  effect: ${effect}`);
-    printLine(`  next: ${next}`);
-  }
-  if (findings.length === 0) printLine('No problems found.');
+  for (const line of findingLines(findings)) printLine(line);
 }

@@ -13,18 +13,12 @@ interface ImportFlags extends ClientFlags {
   readonly discard?: boolean;
 }
 
-const ENVIRONMENT_HELP = `
-If MinIO has encrypted its users, set MINIO_KMS_SECRET_KEY, or MINIO_ROOT_USER and
-MINIO_ROOT_PASSWORD, as it had them. With KONTIKI_IMPORT_MINIO=on, \`server\` imports the volume
-that it is given at its first start.`;
-
 export function addImportCommand(program: Command): void {
   clientCommand(program, 'import-minio [directory...]', 'import the drives of a stopped MinIO')
     .option('--dry-run', 'only show what the drives hold; needs no store')
     .option('--again <buckets>', 'import these once more, after you have deleted them', list)
     .option('--share-buckets', "let MinIO's users get rights to the buckets that the store has")
     .option('--discard', 'remove what unfinished imports have copied')
-    .addHelpText('after', ENVIRONMENT_HELP)
     .action((patterns: string[], flags: ImportFlags) =>
       flags.discard ? discard(patterns, flags) : run(expandDrives(patterns), flags),
     );
@@ -55,7 +49,7 @@ async function discard(patterns: readonly string[], flags: ImportFlags): Promise
   const { discardUnfinished } = await import('../../minio/importer.js');
   await withStore(flags, async ({ admin }) => {
     const discarded = await discardUnfinished(admin.cluster.om, () => true);
-    if (flags.json) printJson({ discarded });
+    if (flags.json) printJson<'import-minio --discard'>({ discarded });
     else
       printLine(`Discarded: ${discarded.join(', ') || 'nothing, since no import is unfinished'}.`);
   });

@@ -8,6 +8,7 @@ import type { Amounts } from '../../minio/survey.js';
 import { parseMasterKeys } from '../../model/master-keys.js';
 import { NULL_VERSION } from '../../model/namespace.js';
 import { counted, sizeText } from '../../model/text.js';
+import type { JsonOutputs } from '../json-outputs.js';
 import { minioRoot, variable } from '../node/minio-environment.js';
 import { ProgressLine, printJson, printLine, printWarning } from '../output.js';
 import { masterKeysIn } from '../text-files.js';
@@ -121,14 +122,14 @@ export class ImportRun implements Disposable {
     const { kind, subject, versionId = NULL_VERSION, text } = remark;
     if (kind === 'left-out') this.#leftOut++;
     this.#progress.end();
-    if (this.#style === 'json') printJson(remark);
+    if (this.#style === 'json') printJson<'import-minio'>(remark);
     const version = versionId === NULL_VERSION ? '' : ` (version ${versionId})`;
     printWarning(`${kind.replace('-', ' ')}: ${subject}${version}: ${text}`);
   }
 
-  #print(value: object, lines: readonly string[]): void {
+  #print(value: JsonOutputs['import-minio'], lines: readonly string[]): void {
     this.#progress.end();
-    if (this.#style === 'json') printJson(value);
+    if (this.#style === 'json') printJson<'import-minio'>(value);
     else for (const line of lines) (this.#style === 'log' ? printWarning : printLine)(line);
   }
 }

@@ -68,7 +68,7 @@ async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promi
     },
   }).finally(stopListening);
   if (!result.isDone) process.exitCode = ExitCode.FAILURE;
-  if (flags.json) return printJson(result);
+  if (flags.json) return printJson<'restore, recover'>(result);
   if (!result.isDone) return printLine('Nothing was changed. Repeat the command with --yes.');
   progress.end();
   if (result.action === 'none') printPlan(result);

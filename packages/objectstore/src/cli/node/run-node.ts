@@ -10,6 +10,7 @@ import {
 import { formatAddress } from '../../model/address.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import { type StoreNode, startNode } from '../../node/store-node.js';
+import type { JsonOutputs } from '../json-outputs.js';
 import { settleOnMinioVolume } from '../minio/minio-volume.js';
 import { printJson, printLine, printTable } from '../output.js';
 import { openAccessLog } from './access-log.js';
@@ -49,7 +50,7 @@ export async function runNode(
     watchFiles(node, flags, logger);
     tuneServerProcess();
     if (options.disks?.length) watchMainThread();
-    if (flags.json) printJson(readyLine(node, options));
+    if (flags.json) printJson<'start, server'>(readyLine(node, options));
     else printWelcome(node, options);
     const failure = await Promise.race([isStopped, node.stopped]);
     if (failure !== undefined) throw failure;
@@ -75,7 +76,7 @@ function secretToShow({ accessKey }: StoreNode, options: NodeOptions): string | 
   return accessKey?.isNew || process.stdout.isTTY ? accessKey?.secret : undefined;
 }
 
-function readyLine(node: StoreNode, options: NodeOptions): object {
+function readyLine(node: StoreNode, options: NodeOptions): JsonOutputs['start, server'] {
   const { id, address, clusterId, roles, s3Endpoint, ozone, monitoringUrl, consoleUrl } = node;
   const credentials = { accessKeyId: node.accessKey?.id, secretKey: secretToShow(node, options) };
   return {

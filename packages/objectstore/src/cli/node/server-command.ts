@@ -97,12 +97,12 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
         'the same for the console (default: loopback)',
       ).env('MINIO_CONSOLE_ADDRESS'),
     )
-    .option('--console-allowed-hosts <names>', 'host names that browsers use for it', list)
+    .option('--console-allowed-hosts <names>', 'host names that browsers use for the console', list)
     .option(
       '-S, --certs-dir <directory>',
       'serve HTTPS if it has public.crt and private.key (default: ~/.minio/certs)',
     )
-    .option('-C, --config-dir <directory>', 'the same for its folder certs')
+    .option('-C, --config-dir <directory>', 'stands for ~/.minio, whose folder certs is read')
     .option('--port <port>', "the first of the node's six cluster ports, on loopback", port)
     .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
     .option('--redundancy <policy>', 'rs-K-M or mirror-N, if the store has no policy yet')

@@ -7,10 +7,6 @@ import type { StartFlags } from './start-options.js';
 
 const DEFAULT_DIRECTORY = 'objectstore-data';
 
-const ENVIRONMENT_HELP = `
-KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY preset the administrator's access key, as do
-MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. KONTIKI_MASTER_KEY stands for --master-key-file.`;
-
 export function addStartCommand(program: Command): void {
   const command = program
     .command('start')
@@ -33,16 +29,19 @@ export function addStartCommand(program: Command): void {
     .option('--s3-port <port>', 'the port for S3 (default: 9878)', port)
     .option('--s3-domain <domains>', 'domains below which host names are buckets', list)
     .option('--https-cert <file>', 'serve S3 and the console over HTTPS with this PEM chain')
-    .option('--https-key <file>', 'the key of that certificate')
+    .option('--https-key <file>', 'the key of --https-cert')
     .option('--access-log <file>', 'append a line for each S3 request; - is standard output')
     .option('--ozone', "serve Apache Ozone's clients, without authentication")
-    .option('--ozone-host <host>', 'their interface (default: that of the cluster ports)')
-    .option('--ozone-port <port>', 'their port for Hadoop RPC (default: 9862)', port)
-    .option('--ozone-grpc-port <port>', 'their port for gRPC (default: 8981)', port)
+    .option(
+      '--ozone-host <host>',
+      "the interface for Ozone's clients (default: that of the cluster ports)",
+    )
+    .option('--ozone-port <port>', 'the port for Hadoop RPC (default: 9862)', port)
+    .option('--ozone-grpc-port <port>', 'the port for gRPC (default: 8981)', port)
     .option('--peers <addresses>', 'form a cluster of these nodes, this one included', list)
     .option('--join <addresses>', 'join the running cluster of any of these nodes', list)
     .option('--address <host:port>', "this node's address (default: 127.0.0.1:9854)")
-    .option('--port <port>', "the first of the node's six cluster ports", integer(1, 65_529))
+    .option('--port <port>', 'the first of six cluster ports (default: 9854)', integer(1, 65_529))
     .option('--moved <old=new,...>', 'the old and new addresses of nodes that have moved', list)
     .option('--bind <host>', "the interface for the cluster ports (default: the address's host)")
     .option('--roles <roles>', 'some of om, scm, datanode and s3 (default: all)', list)
@@ -54,18 +53,17 @@ export function addStartCommand(program: Command): void {
     .option('--redundancy <policy>', 'rs-K-M or mirror-N, if the store has no policy yet')
     .option('--insecure', 'let ports without authentication listen beyond loopback')
     .option('--metrics-host <host>', 'the interface for /metrics and /readyz (default: 127.0.0.1)')
-    .option('--metrics-port <port>', 'their port (default: the one after the cluster ports)', port)
+    .option('--metrics-port <port>', 'the port for those (default: --port + 6)', port)
     .option('--console-host <host>', 'the interface for the web console (default: 127.0.0.1)')
-    .option('--console-port <port>', 'its port (default: the first cluster port + 7)', port)
-    .option('--console-allowed-hosts <names>', 'host names that browsers use for it', list)
-    .option('--console-allow-changes', 'let it decommission and remove nodes')
-    .option('--console-s3-url <url>', "the S3 endpoint in its share links (default: this node's)")
+    .option('--console-port <port>', 'the port for the console (default: --port + 7)', port)
+    .option('--console-allowed-hosts <names>', 'host names that browsers use for the console', list)
+    .option('--console-allow-changes', 'let the console decommission and remove nodes')
+    .option('--console-s3-url <url>', "the S3 endpoint in share links (default: this node's)")
     .option('--no-console', 'serve no web console')
     .option('--conf <file>', 'read an ozone-site.xml or a properties file; repeatable', repeated)
     .option('--set <name=value>', 'a setting such as scm.containerBytes, or a key of --conf', pairs)
     .addOption(new Option('--log-level <level>', 'what to log').choices(LOG_LEVELS).default('warn'))
     .option('--json', 'print one line of JSON when the node is ready')
-    .addHelpText('after', ENVIRONMENT_HELP)
     .action(async (flags: StartFlags) => {
       const { runNode } = await import('./run-node.js');
       // A node that has begun in the default directory stays there.

@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { KontikiError } from 'kontiki';
 import { CliError, lineOf } from 'kontiki/cli';
 import { isStoreError } from '../../model/errors.js';
-import { ProgressLine, printJson, printWarning } from '../output.js';
+import { failureOf, ProgressLine, printJson, printWarning } from '../output.js';
 
 /** The work on one file or key. */
 export interface Task {
@@ -53,7 +53,7 @@ export async function runBatch(tasks: AsyncIterable<Task>, options: BatchOptions
       if (isGeneral(error)) general ??= error;
       progress.end();
       const message = lineOf(error);
-      if (options.json) printJson({ ...subject, error: { code: codeOf(error), message } });
+      if (options.json) printJson<'failure in a folder'>({ ...subject, error: failureOf(error) });
       printWarning(`not ${verb}: ${'key' in subject ? subject.key : subject.file}: ${message}`);
     }
   };

@@ -2,6 +2,7 @@
 import type { PutOptions } from '../../client/object-options.js';
 import type { ObjectStore } from '../../client/object-store.js';
 import { StoreError } from '../../model/errors.js';
+import type { JsonOutputs } from '../json-outputs.js';
 import { printJson, printLine, sizeText } from '../output.js';
 import { runBatch, type Task } from './batch.js';
 import { type SourceEntry, walkFolder } from './source-folder.js';
@@ -40,14 +41,14 @@ function transferAll(
   { json, signal }: RemoteFolder,
   verb: string,
   place: string,
-  tasks: (record: <Result extends { size: number }>(result: Result) => void) => AsyncIterable<Task>,
+  tasks: (record: (result: JsonOutputs['put --recursive' | 'get']) => void) => AsyncIterable<Task>,
 ): Promise<void> {
   let files = 0;
   let bytes = 0;
   const all = tasks((result) => {
     files += 1;
     bytes += result.size;
-    if (json) printJson(result);
+    if (json) printJson<'put --recursive' | 'get'>(result);
   });
   const summarize = (): void => {
     if (!json) printLine(`${verb} ${counted(files, 'file')} (${sizeText(bytes)}) in ${place}`);
@@ -142,7 +143,7 @@ export async function removeFolder(remote: RemoteFolder): Promise<void> {
     }
   }
   const summarize = (): void => {
-    if (json) printJson({ bucket, key: root, deleted });
+    if (json) printJson<'rm'>({ bucket, key: root, deleted });
     else printLine(`deleted ${counted(deleted, 'key')}`);
   };
   await runBatch(tasks(), { verb: 'deleted', parallel: PARALLEL_DELETES, json, signal, summarize });

@@ -9,7 +9,7 @@ import type { BucketInfo, BucketLayout } from '../../model/namespace.js';
 import { parseRedundancy } from '../../model/redundancy.js';
 import { pairs } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
-import { ProgressBar, printJson, printLine, printTable, sizeText } from '../output.js';
+import { ProgressBar, printJson, printResult, printTable, sizeText } from '../output.js';
 import {
   getFolder,
   hasKeysBelow,
@@ -72,14 +72,9 @@ export function addObjectCommands(program: Command): void {
     .action((path: string, flags: ClientFlags) =>
       withStore(flags, async (store, signal) => {
         await store.deleteBucket(bucketOf(path), { signal });
-        report(flags, { bucket: path }, `deleted the bucket ${path}`);
+        printResult<'rb'>(flags, { bucket: path }, `deleted the bucket ${path}`);
       }),
     );
-}
-
-function report(flags: ClientFlags, value: object, text: string): void {
-  if (flags.json) printJson(value);
-  else printLine(text);
 }
 
 function bucketOf(path: string): string {
@@ -135,7 +130,7 @@ async function put(file: string, path: string, flags: PutFlags): Promise<void> {
         onProgress: ({ bytes, totalBytes }) => bar.update(bytes, totalBytes),
       })
       .finally(() => bar.end());
-    report(
+    printResult<'put'>(
       flags,
       { bucket, key, ...written },
       `stored ${bucket}/${key} (${sizeText(written.size)})`,
@@ -177,7 +172,7 @@ async function get(path: string, given: string | undefined, flags: GetFlags): Pr
     await save(download, file).finally(() => bar.end());
     const { size, etag, versionId } = download.info;
     const text = `saved ${file} (${sizeText(size)})`;
-    if (file !== '-') report(flags, { bucket, key, file, size, etag, versionId }, text);
+    if (file !== '-') printResult<'get'>(flags, { bucket, key, file, size, etag, versionId }, text);
   });
 }
 
@@ -188,14 +183,15 @@ function ls(path: string | undefined, flags: RecursiveFlags): Promise<void> {
   }
   return withStore(flags, async (store, signal) => {
     if (path === '/') {
-      for (const one of await store.listVolumes({ signal })) report(flags, one, `/${one.name}`);
+      for (const one of await store.listVolumes({ signal }))
+        printResult<'ls /'>(flags, one, `/${one.name}`);
     } else if (path === undefined || volume !== undefined) {
       await listBuckets(store, volume, flags);
     } else {
       const { bucket, key: prefix } = parseKeyPath(path);
       const delimiter = flags.recursive ? '' : '/';
       for await (const entry of store.list(bucket, { prefix, delimiter, signal })) {
-        report(flags, entry, entryText(entry));
+        printResult<'ls BUCKET'>(flags, entry, entryText(entry));
         if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain', { signal });
       }
     }
@@ -208,7 +204,7 @@ async function listBuckets(
   flags: ClientFlags,
 ): Promise<void> {
   const buckets = await store.listBuckets(volume);
-  if (flags.json) for (const bucket of buckets) printJson(bucket);
+  if (flags.json) for (const bucket of buckets) printJson<'ls, mb'>(bucket);
   else printTable(buckets.map(bucketRow));
 }
 
@@ -232,7 +228,7 @@ function remove(path: string, flags: RecursiveFlags): Promise<void> {
     if (!(await store.delete(bucket, key, { signal }))) {
       throw new StoreError('NoSuchKey', `there is no key ${path}; for a prefix, add --recursive`);
     }
-    report(flags, { bucket, key, deleted: 1 }, 'deleted 1 key');
+    printResult<'rm'>(flags, { bucket, key, deleted: 1 }, 'deleted 1 key');
   });
 }
 
@@ -249,6 +245,6 @@ function makeBucket(
       await store.createVolume(parseBucket(bucket).volume, { signal });
       return await create();
     });
-    report(flags, info, `created the bucket ${bucket}`);
+    printResult<'ls, mb'>(flags, info, `created the bucket ${bucket}`);
   });
 }

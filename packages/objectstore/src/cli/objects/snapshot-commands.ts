@@ -13,7 +13,15 @@ import {
 import { counted, durationText } from '../../model/text.js';
 import { integer, parseDuration } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
-import { ProgressLine, printJson, printLine, printTable, sizeText } from '../output.js';
+import type { JsonOutputs } from '../json-outputs.js';
+import {
+  ProgressLine,
+  printJson,
+  printLine,
+  printResult,
+  printTable,
+  sizeText,
+} from '../output.js';
 
 type ConfirmedFlags = ClientFlags & { readonly yes?: boolean };
 interface ScheduleFlags extends ConfirmedFlags {
@@ -89,32 +97,32 @@ function namesOf({ key, to, isDirectory }: SnapshotChange): string {
   return to === undefined ? key + end : `${key}${end} -> ${to}${end}`;
 }
 
-function report(flags: ClientFlags, value: object, text: string): void {
-  if (flags.json) printJson(value);
-  else printLine(text);
-}
-
-function unconfirmed(flags: ClientFlags, plan: object, text: string): void {
+function unconfirmed<Name extends keyof JsonOutputs = never>(
+  flags: ClientFlags,
+  plan: NoInfer<JsonOutputs[Name]>,
+  text: string,
+): void {
   process.exitCode = ExitCode.FAILURE;
-  report(
-    flags,
-    { ...plan, isDone: false },
-    `${text} Nothing was changed. Repeat the command with --yes.`,
-  );
+  printResult<Name>(flags, plan, `${text} Nothing was changed. Repeat the command with --yes.`);
 }
 
 function create(bucket: string, name: string | undefined, flags: ClientFlags): Promise<void> {
   return withStore(flags, async ({ snapshots }, signal) => {
     const made = await snapshots.create(bucket, { name, signal });
     const size = `${counted(made.keyCount, 'key')}, ${sizeText(made.usedBytes)}`;
-    report(flags, made, `created the snapshot ${made.name} of ${bucket} (${size})`);
+    printResult<'snapshot create, snapshot list'>(
+      flags,
+      made,
+      `created the snapshot ${made.name} of ${bucket} (${size})`,
+    );
   });
 }
 
 function list(bucket: string, flags: ClientFlags): Promise<void> {
   return withStore(flags, async ({ snapshots }, signal) => {
     const all = await snapshots.list(bucket, { signal });
-    if (flags.json) return all.forEach(printJson);
+    if (flags.json)
+      return all.forEach((one) => void printJson<'snapshot create, snapshot list'>(one));
     printTable(
       all.map((one) => [
         one.name,
@@ -140,7 +148,7 @@ function diff(
   const { bucket, key: prefix } = parseKeyPath(path);
   return withStore(flags, async ({ snapshots }, signal) => {
     for await (const change of snapshots.diff(bucket, from, { to, prefix, signal })) {
-      report(flags, change, `${change.type}  ${namesOf(change)}`);
+      printResult<'snapshot diff'>(flags, change, `${change.type}  ${namesOf(change)}`);
       if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain', { signal });
     }
   });
@@ -172,9 +180,9 @@ async function preview(
   const what = Object.entries(counts)
     .map(([type, count]) => `${UNDO[type as keyof typeof UNDO]} ${count}`)
     .join(', ');
-  unconfirmed(
+  unconfirmed<'snapshot restore'>(
     flags,
-    { changes: counts },
+    { changes: counts, isDone: false },
     `The restore would undo ${counted(total, 'change')}: ${what}.`,
   );
 }
@@ -191,7 +199,7 @@ function restore(path: string, name: string, flags: ConfirmedFlags): Promise<voi
     const result = await snapshots.restore(bucket, name, { prefix, signal, onProgress });
     line.end();
     if (result.skipped > 0) process.exitCode = ExitCode.FAILURE;
-    if (flags.json) return printJson({ ...result, isDone: true });
+    if (flags.json) return printJson<'snapshot restore --yes'>({ ...result, isDone: true });
     printLine(`restored ${path} from ${name}: ${progressText(result)}`);
     if (result.restored + result.deleted + result.skipped === 0) printLine(noChanges(prefix));
     if (result.skipped > 0)
@@ -208,14 +216,18 @@ function remove(bucket: string, name: string, flags: ConfirmedFlags): Promise<vo
     const snapshot = await snapshots.get(bucket, name, { signal });
     if (!flags.yes) {
       const what = `the snapshot ${name} of ${timeText(snapshot.createdMs)}`;
-      return unconfirmed(
+      return unconfirmed<'snapshot delete'>(
         flags,
-        snapshot,
+        { ...snapshot, isDone: false },
         `This would delete ${what}, and the data that only it holds.`,
       );
     }
     await snapshots.delete(bucket, name, { signal });
-    report(flags, { ...snapshot, isDone: true }, `deleted the snapshot ${name} of ${bucket}`);
+    printResult<'snapshot delete'>(
+      flags,
+      { ...snapshot, isDone: true },
+      `deleted the snapshot ${name} of ${bucket}`,
+    );
   });
 }
 
@@ -241,14 +253,18 @@ function schedule(bucket: string, flags: ScheduleFlags): Promise<void> {
   return withStore(flags, async (store, signal) => {
     const surplus = wanted && !flags.yes ? await surplusOf(store, bucket, wanted.keep) : 0;
     if (surplus > 0) {
-      return unconfirmed(
+      return unconfirmed<'snapshot schedule'>(
         flags,
-        { bucket, surplus },
+        { bucket, surplus, isDone: false },
         `This would delete ${counted(surplus, 'scheduled snapshot')}.`,
       );
     }
     if (wanted || flags.off) await store.snapshots.schedule(bucket, wanted, { signal });
     const { snapshotSchedule = null } = await store.getBucket(bucket, { signal });
-    report(flags, { bucket, schedule: snapshotSchedule }, scheduleText(bucket, snapshotSchedule));
+    printResult<'snapshot schedule'>(
+      flags,
+      { bucket, schedule: snapshotSchedule },
+      scheduleText(bucket, snapshotSchedule),
+    );
   });
 }

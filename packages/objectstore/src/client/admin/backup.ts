@@ -11,8 +11,9 @@ import type { StatusSource } from '../status/status.js';
 /** What became of a backup to the datanodes' own disks. */
 export interface DiskBackupReport {
   readonly schema: 'kontiki.objectstore.disk-backup/1';
-  /** The nodes that hold a copy of the OM and the SCM, and those that hold their block index. */
+  /** The nodes that hold a copy of the OM and the SCM. */
   readonly metadata: readonly string[];
+  /** The nodes that hold their block index. */
   readonly index: readonly string[];
   readonly failures: readonly { readonly node: string; readonly message: string }[];
 }

@@ -27,6 +27,7 @@ export interface FsckProblem {
    */
   readonly kind: 'lost' | 'underReplicated' | 'corrupt' | 'leaked' | 'unreachable';
   readonly containerId: number;
+  /** The number of the block. */
   readonly localId?: number;
   /** The address of the replica. */
   readonly node?: string;

@@ -26,11 +26,13 @@ export interface FsckReport {
   readonly bytes: number;
   /** Blocks on datanodes whose upload or deletion is in progress. They are no problem. */
   readonly pendingBlocks: number;
+  /** How many problems there are of each kind. */
   readonly counts: Readonly<Record<FsckProblem['kind'], number>>;
   /** The first 1,000 problems. */
   readonly problems: readonly FsckProblem[];
-  /** The versions of keys that have a lost block, and the first 100,000 of them. */
+  /** The versions of keys that have a lost block. */
   readonly lostKeyCount: number;
+  /** The first 100,000 of them. */
   readonly lostKeys: readonly LostKey[];
   /** The first 100,000 versions whose loss a repair has recorded, if any. They are no problem. */
   readonly recordedLosses?: readonly LostKey[];

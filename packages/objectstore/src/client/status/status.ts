@@ -29,8 +29,11 @@ export type { Finding, FindingFields } from '../../model/findings.js';
 export interface ClusterStatus {
   readonly schema: 'kontiki.objectstore.status/1';
   readonly clusterId: string;
+  /** The members of the OM, and what it holds. */
   readonly om?: GroupMembers & OmStatistics;
+  /** The members of the SCM. */
   readonly scm?: GroupMembers;
+  /** The datanodes and the containers, as the SCM sees them. */
   readonly storage?: StorageStatus;
   /** What each node that replies says of itself. */
   readonly nodes?: readonly NodeSummary[];

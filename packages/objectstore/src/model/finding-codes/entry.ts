@@ -12,6 +12,7 @@ export interface FindingFields {
   readonly diskState?: 'working' | 'failed' | 'missing' | 'replaced';
   /** The state of the disk at `path`, as in its report. */
   readonly state?: string;
+  /** The free space that there is. */
   readonly availableBytes?: number;
   /** The free space that a copy needs on one disk. */
   readonly neededBytes?: number;
@@ -19,9 +20,11 @@ export interface FindingFields {
   readonly bytes?: number;
   /** Whether `node` counts as dead, and the other nodes have all its data. */
   readonly isRemovable?: boolean;
+  /** Which backup has failed: that of the OM and the SCM, or that of the block index. */
   readonly backup?: 'metadata' | 'index';
   /** The address of the node that `node` cannot reach. */
   readonly peer?: string;
+  /** The ports of `peer` that cannot be reached. */
   readonly ports?: readonly number[];
   readonly containerId?: number;
   readonly containers?: number;
@@ -57,7 +60,34 @@ export interface FindingFields {
   readonly events?: number;
 }
 
-/** What holds for every finding with one code. */
+/** The guides of the manual to which a finding leads. */
+export type Guide =
+  | 'failed-disk'
+  | 'lost-node'
+  | 'lost-metadata'
+  | 'deleted-objects'
+  | 'growing'
+  | 'upgrades'
+  | 'monitoring'
+  | 'cluster'
+  | 'maintenance'
+  | 'zones'
+  | 'clean-up'
+  | 'backups'
+  | 'freeze'
+  | 'clocks'
+  | 'drives-apart'
+  | 'set-aside'
+  | 'erasure-coding'
+  | 'encryption'
+  | 'access'
+  | 'events'
+  | 'import-minio';
+
+/**
+ * What holds for every finding with one code. `npm run generate` turns the entries into
+ * docs/objectstore/findings.md.
+ */
 export interface CatalogueEntry {
   readonly severity: 'error' | 'warning';
   readonly fields: readonly (keyof FindingFields)[];
@@ -65,6 +95,8 @@ export interface CatalogueEntry {
   readonly meaning: string;
   /** What to do in general. A finding's own `next` fits its case. */
   readonly remedy: string;
+  /** The guides that have the steps, the likeliest first. */
+  readonly guides: readonly [Guide, ...Guide[]];
 }
 
 export type Catalogue = Readonly<Record<string, CatalogueEntry>>;

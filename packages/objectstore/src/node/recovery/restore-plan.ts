@@ -36,6 +36,7 @@ export interface PlannedBackup {
 
 export interface RestorePlan {
   readonly schema: 'kontiki.objectstore.restore/1';
+  /** What the node does at its next start. With `none` its metadata is intact. */
   readonly action: RestoreAction;
   readonly address: string;
   readonly formerClusterId: string;

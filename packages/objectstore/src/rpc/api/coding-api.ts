@@ -62,9 +62,11 @@ export interface RedundancyStatus {
    * Closed containers that do not have the encoding of their policy yet, with those in conversion.
    */
   readonly unconverted: number;
+  /** The containers that are being converted now. */
   readonly converting: number;
-  /** The size of the data in coded containers, and that of their shards. */
+  /** The size of the data in coded containers. */
   readonly codedBytes: number;
+  /** The size of their shards. */
   readonly storedBytes: number;
   /** What the cluster's number of replicas would take, less `storedBytes`. It may be negative. */
   readonly savedBytes: number;

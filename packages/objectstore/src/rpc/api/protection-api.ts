@@ -51,7 +51,9 @@ export interface WaitingEvent extends BucketEvent {
 export interface WebhookStatus extends Omit<Webhook, 'token' | 'maxBacklog'> {
   readonly maxBacklog: number;
   readonly hasToken?: true;
+  /** The events that wait. */
   readonly backlog: number;
+  /** The events that were dropped. */
   readonly dropped: number;
   /** When the oldest event of the backlog happened. */
   readonly oldestMs?: number;

@@ -85,7 +85,9 @@ export interface DiskReport {
   readonly capacityBytes: number;
   /** What the store may still use, after the reserve. */
   readonly freeBytes: number;
+  /** The size of its blocks. */
   readonly usedBytes: number;
+  /** Why the disk cannot be used, for people. */
   readonly failure?: string;
   /** The parts of `failure`. Earlier releases do not send them. */
   readonly failureParts?: {
@@ -250,7 +252,9 @@ export interface HeartbeatReply {
 }
 
 export interface NodeStatus extends NodeRef {
+  /** Without heartbeats a node becomes `stale`, and later `dead`, when its data is copied. */
   readonly health: 'healthy' | 'stale' | 'dead';
+  /** How far `node decommission` has got with it. */
   readonly service: 'inService' | 'decommissioning' | 'decommissioned';
   readonly zone?: string;
   /** When its maintenance ends, if it is in maintenance. */
@@ -261,7 +265,9 @@ export interface NodeStatus extends NodeRef {
   readonly lastHeartbeatAgoMs?: number;
   readonly disks: readonly DiskReport[];
   readonly containerCount: number;
+  /** What clients have written to it since it started. */
   readonly bytesWritten: number;
+  /** What it has sent to readers since it started. */
   readonly bytesRead: number;
 }
 
@@ -295,6 +301,7 @@ export interface BalancerStatus {
 }
 
 export interface StorageStatus {
+  /** The replica count of data that is not coded. */
   readonly replicas: number;
   readonly nodes: readonly NodeStatus[];
   readonly pipelines: readonly PipelineStatus[];
@@ -314,12 +321,14 @@ export interface StorageStatus {
   readonly balancer?: BalancerStatus;
   /** Absent in 0.1.0. */
   readonly redundancy?: RedundancyStatus;
+  /** The copies that are in progress, each with the node that makes it. */
   readonly repairs: readonly {
     containerId: number;
     nodeId: string;
     copiedBytes: number;
     totalBytes: number;
   }[];
+  /** Blocks that wait to be deleted on the datanodes. */
   readonly pendingDeletions: number;
   /** No block or replica is deleted until `unfreeze`. */
   readonly isFrozen?: boolean;

@@ -64,10 +64,15 @@ export interface AccountingQueries {
 export interface OmStatistics {
   readonly volumes: number;
   readonly buckets: number;
+  /** With their noncurrent versions. */
   readonly keys: number;
+  /** The size of all keys and parts. */
   readonly usedBytes: number;
+  /** Uploads that are not yet committed. */
   readonly openKeys: number;
+  /** Leases of block ids for small keys. */
   readonly leases: number;
+  /** Those that are unfinished. */
   readonly multipartUploads: number;
   /** Freed blocks, and deleted directories whose contents are not yet freed. */
   readonly pendingDeletions: number;

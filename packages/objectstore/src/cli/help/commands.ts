@@ -1,0 +1,141 @@
+/** The groups of the commands, and the examples and notes of each. */
+import type { HelpGroup } from 'kontiki/internal';
+
+export const NAME = 'kontiki-objectstore';
+
+export const COMMAND_GROUPS: readonly HelpGroup[] = [
+  {
+    title: 'Run a store',
+    names: ['start', 'server', 'demo', 'import-minio'],
+    example: `${NAME} start --bucket photos`,
+  },
+  {
+    title: 'Buckets and objects',
+    names: ['mb', 'rb', 'ls', 'put', 'get', 'rm', 'snapshot'],
+    example: `${NAME} put cat.jpg photos/2026/`,
+  },
+  {
+    title: 'Access and events',
+    names: ['key', 'policy', 'explain', 'declare', 'webhook'],
+    example: `${NAME} key create --bucket photos --read-only`,
+  },
+  {
+    title: 'Check the store',
+    names: ['status', 'safe-to-stop', 'fsck', 'scrub'],
+    example: `${NAME} status --node host1:9854`,
+  },
+  {
+    title: 'Change nodes and disks',
+    names: ['node', 'disk', 'redundancy', 'replicas', 'accept-clock'],
+    example: `${NAME} node pause host2:9854 --for 2h`,
+  },
+  {
+    title: 'Back up and recover',
+    names: ['backup', 'freeze', 'unfreeze', 'restore', 'recover'],
+    example: `${NAME} backup store.backup`,
+  },
+  {
+    title: 'Help',
+    names: ['help'],
+    example: `${NAME} help start`,
+  },
+];
+
+const DISKS = '--disk /mnt/a/store --disk /mnt/b/store';
+
+/** What follows the words of each command in its examples. */
+const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
+  start: ['', '--dir /var/lib/store --bucket photos'],
+  server: ['./data', "'/data{1...4}' --console-address :9001"],
+  demo: ['', '--coded --console'],
+  'import-minio': ['/mnt/minio --dry-run', "'/mnt/minio{1...4}'"],
+  mb: ['photos', 'archive --redundancy rs-2-1'],
+  rb: ['photos'],
+  ls: ['', 'photos/2026/ --recursive'],
+  put: ['cat.jpg photos/2026/', './album photos/album --recursive'],
+  get: ['photos/2026/cat.jpg', 'photos/album ./album --recursive'],
+  rm: ['photos/2026/cat.jpg', 'photos/album --recursive'],
+  'snapshot create': ['photos before-cleanup'],
+  'snapshot list': ['photos'],
+  'snapshot diff': ['photos before-cleanup'],
+  'snapshot restore': ['photos/2026/ before-cleanup --yes'],
+  'snapshot delete': ['photos before-cleanup --yes'],
+  'snapshot schedule': ['photos --every 1h --keep 48'],
+  'key create': ['--bucket photos --read-only', 'alice --id alice --secret-file secret.txt'],
+  'key list': [''],
+  'key show': ['alice'],
+  'key revoke': ['alice'],
+  'key groups': [''],
+  'key policies': [''],
+  'policy show': ['photos'],
+  'policy set': ['photos download', 'photos policy.json'],
+  'policy remove': ['photos'],
+  explain: ['anonymous s3:GetObject photos/2026/cat.jpg'],
+  declare: ['store.yaml'],
+  'webhook add': ['thumbnails http://127.0.0.1:8080/events'],
+  'webhook list': [''],
+  'webhook backlog': ['thumbnails --failed'],
+  'webhook drop': ['thumbnails photos/2026/ --yes'],
+  'webhook remove': ['thumbnails'],
+  status: ['', '--json'],
+  'safe-to-stop': ['host2:9854 --wait 600'],
+  fsck: ['', '--repair'],
+  scrub: ['--wait', 'host2:9854 --status'],
+  'node decommission': ['host2:9854'],
+  'node recommission': ['host2:9854'],
+  'node remove': ['host2:9854'],
+  'node pause': ['host2:9854 --for 2h'],
+  'node resume': ['host2:9854'],
+  'disk empty': ['host2:9854 /mnt/a/store --wait'],
+  'disk write-off': ['host2:9854 /mnt/a/store'],
+  redundancy: ['', 'rs-2-1', 'replicas --bucket hot'],
+  replicas: ['3'],
+  'accept-clock': [''],
+  backup: ['', 'store.backup'],
+  freeze: [''],
+  unfreeze: [''],
+  restore: [`--dir /var/lib/store ${DISKS}`, '--dir /var/lib/store --from store.backup --yes'],
+  recover: [`--dir /var/lib/store ${DISKS} --yes`],
+};
+
+/** Whole command lines, by the words of their command. */
+export const EXAMPLES: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
+  Object.entries(ARGUMENTS).map(([words, all]) => [
+    words,
+    all.map((rest) => `${NAME} ${words} ${rest}`.trimEnd()),
+  ]),
+);
+
+/** A paragraph for the end of a command's help. */
+export const NOTES: Readonly<Record<string, string>> = {
+  start:
+    '`KONTIKI_ACCESS_KEY` and `KONTIKI_SECRET_KEY` preset the access key of the administrator, ' +
+    'as do `MINIO_ROOT_USER` and `MINIO_ROOT_PASSWORD`. `KONTIKI_MASTER_KEY` holds the content ' +
+    'of `--master-key-file`.',
+  server:
+    '`MINIO_ROOT_USER` and `MINIO_ROOT_PASSWORD` preset the access key of the administrator. ' +
+    'For several nodes use `start`.',
+  'import-minio':
+    'If MinIO has encrypted its users, set `MINIO_KMS_SECRET_KEY`, or `MINIO_ROOT_USER` and ' +
+    '`MINIO_ROOT_PASSWORD`, as it had them. With `KONTIKI_IMPORT_MINIO=on`, `server` imports the ' +
+    'volume that it is given at its first start.',
+  status:
+    "It shows nodes, leaders, space and repairs, each member's lag in log entries, clock and " +
+    'release, and each problem with its next step. It asks every node about its disks, its clock ' +
+    'and the ports of its peers. It reads no blocks, so corruption shows only after a read, a ' +
+    '`scrub` or `fsck` has found it.',
+  'safe-to-stop': 'It reads no blocks. Run `fsck` before you wipe several nodes one by one.',
+  fsck:
+    'It finds missing, corrupt and leaked blocks, and names the first 100,000 keys that are ' +
+    'lost. It may run under load, and changes nothing without `--repair`.',
+  'disk write-off':
+    'It acts at once, and deletes nothing. Afterwards leave out that `--disk`, unless a new disk ' +
+    'is at its path.',
+  backup:
+    'A backup has buckets, keys, snapshots, and the access keys with their secrets. The store ' +
+    'also backs itself up to its disks, by default every 15 minutes.',
+  restore:
+    'Stop the node first, and name all its disks. To bring back deleted keys, first look for a ' +
+    'snapshot or an earlier version: `--from` undoes every change in all buckets.',
+  recover: 'Stop the node first, and make sure that the other members are stopped or gone.',
+};
