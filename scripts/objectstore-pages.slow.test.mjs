@@ -1,14 +1,44 @@
-import assert from 'node:assert/strict';
+/** The guides to starting and using the object store. Each passes by not throwing. */
 import { test } from 'node:test';
-import { runPage } from './lib/page.mjs';
+import { followPage, followTexts } from './lib/shell-page.mjs';
 
-process.env.AWS_EC2_METADATA_DISABLED = 'true';
+for (const page of [
+  'objectstore/install.md',
+  'objectstore/quick-start.md',
+  'objectstore/s3-clients.md',
+  'objectstore/files.md',
+  'objectstore/access.md',
+  'objectstore/versions.md',
+  'objectstore/snapshots.md',
+  'objectstore/lock.md',
+  'objectstore/encryption.md',
+  'objectstore/events.md',
+  'objectstore/testing.md',
+  'objectstore/client.md',
+  'objectstore/mc-admin.md',
+]) {
+  test(`${page} does what it says, typed by a reader`, (t) => followPage(t, page));
+}
 
-test("the quick start's test talks S3 to an embedded store, and exits", async (t) => {
-  assert.match(await runPage(t, 'objectstore/quick-start.md', 'store.test.mjs'), /^hello$/m);
-});
-
-test("the client page's program runs", async (t) => {
-  const output = await runPage(t, 'objectstore/client.md', 'client.mjs');
-  assert.equal(output, '23 bytes are durable\nsecond of 23\n2026/q4.txt\n');
+test('the export that a start prints for a preset key never sets an empty secret', (t) => {
+  const page = `
+<!-- terminal: store -->
+\`\`\`sh
+KONTIKI_ACCESS_KEY=my-key KONTIKI_SECRET_KEY=my-secret kontiki-objectstore start > log
+\`\`\`
+<!-- repeat -->
+\`\`\`sh
+grep export log > line
+\`\`\`
+\`\`\`sh
+bash line || echo refused
+KONTIKI_SECRET_KEY=my-secret bash -c '. ./line; echo "it is $AWS_SECRET_ACCESS_KEY"'
+\`\`\`
+\`\`\`text
+… KONTIKI_SECRET_KEY: set it to the secret of this key
+refused
+it is my-secret
+\`\`\`
+`;
+  return followTexts(t, [['the welcome', page]]);
 });

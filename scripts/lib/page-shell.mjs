@@ -8,9 +8,9 @@ import { REPOSITORY } from './files.mjs';
 const DONE = /the commands are done with (\d+)\n/;
 /** How long commands may take, and servers to print something. Lower it while you write a page. */
 export const WAIT_MS = Number(process.env.PAGE_WAIT_SECONDS ?? 300) * 1000;
-/** Variables by which a page would reach the test runner, or servers and keys of the developer. */
+/** The variables of the test runner, and those that name servers and keys of the developer. */
 const FOREIGN =
-  /^(NODE_TEST_CONTEXT|AWS_|MC_|MINIO_|KONTIKI_(NODE|PEERS|ACCESS|SECRET|MASTER|TLS))/;
+  /^(NODE_TEST_|FORCE_COLOR|AWS_|MC_|MINIO_|KONTIKI_(NODE|PEERS|ACCESS|SECRET|MASTER|TLS))/;
 const BACKGROUND = /(?<![&>|])&(?![&>])/;
 
 /** Adds a flag for each port that a node would take by default, if the test has moved those. */

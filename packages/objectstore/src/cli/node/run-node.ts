@@ -122,7 +122,9 @@ function printWelcome(node: StoreNode, options: NodeOptions): void {
   if (s3Endpoint === undefined || accessKey === undefined) return;
   const words = ['kontiki-objectstore', 'key', 'show', accessKey.id, '--node', address];
   const show = words.map(shellWord).join(' ');
-  const secretWord = secret === undefined ? `"$${secretVariable()}"` : shellWord(secret);
+  // The terminal that the line is pasted into may lack the variable, and must not get an empty key.
+  const preset = `"\${${secretVariable()}:?set it to the secret of this key}"`;
+  const secretWord = secret === undefined ? preset : shellWord(secret);
   const variables =
     secret === undefined && options.accessKey === undefined
       ? `$(${show})`

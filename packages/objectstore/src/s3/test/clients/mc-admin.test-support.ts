@@ -6,7 +6,8 @@ import { startBoth } from './beside-minio.test-support.js';
 
 const PAGE = new URL('../../../../../../docs/objectstore/mc-admin.md', import.meta.url);
 const blocks = [...readFileSync(PAGE, 'utf8').matchAll(/^```sh\n(.*?)^```/gms)];
-const [setUp = '', ownCommands = '', prometheus = ''] = blocks.map(([, text]) => text);
+// The first two blocks start a store and name it, which `startBoth` does here.
+const [setUp = '', ownCommands = '', prometheus = ''] = blocks.slice(2).map(([, text]) => text);
 
 const { sh, addresses, nodeAddress } = await startBoth();
 const aliasOf = (address: string) => ({ MC_HOST_store: `http://my-admin:my-password@${address}` });
