@@ -2,6 +2,7 @@ import { test } from 'node:test';
 import { followPage } from './lib/shell-page.mjs';
 
 for (const page of [
+  'command.md',
   'membership.md',
   'tls.md',
   'backup.md',

@@ -136,8 +136,11 @@ for (const [name, viewport] of Object.entries({
   test(`no page is wider than a ${name} window`, { skip }, async (t) => {
     const page = await open(t, 'guide.html', { viewport });
     const links = page.locator('.vp-doc table a');
-    const paths = await links.evaluateAll((all) => all.map((link) => new URL(link.href).pathname));
-    assert.ok(paths.length > 15);
+    const linked = () => links.evaluateAll((all) => all.map((link) => new URL(link.href).pathname));
+    const paths = await linked();
+    await page.goto(`${origin}/objectstore/index.html`);
+    paths.push(...(await linked()));
+    assert.ok(paths.length > 70);
     for (const path of ['/', ...paths]) {
       await page.goto(origin + path);
       const width = await page.evaluate(() => document.documentElement.scrollWidth);

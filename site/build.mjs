@@ -1,18 +1,18 @@
 /**
  * Builds the documentation as a static site into `site/dist`: the pages of `docs`, the references
  * of the command and of the API, and a full-text search over all. Needs a build of the packages.
- * Fails on dead links, and on pages that the index does not name.
+ * Fails on dead links, and on pages that no index names.
  *
  *   node site/build.mjs [--without-api]     --without-api is for a quick look at a changed page
  */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Application } from 'typedoc';
 import { build } from 'vitepress';
 import { listFiles, REPOSITORY, report } from '../scripts/lib/files.mjs';
 import { commandsPage } from './lib/commands.mjs';
 import { deadLinks } from './lib/links.mjs';
-import { pagesWithoutPlace, sidebarOf } from './lib/navigation.mjs';
+import { pagesWithoutPlace, sidebarsOf } from './lib/navigation.mjs';
 import { stagePages } from './lib/stage.mjs';
 
 const SITE = join(REPOSITORY, 'site');
@@ -36,10 +36,10 @@ if (!process.argv.includes('--without-api')) await describeApi();
 rmSync(TARGET, { recursive: true, force: true });
 await build(SITE);
 
-const sidebar = sidebarOf(readFileSync(join(PAGES, 'guide.md'), 'utf8'));
+const sidebar = Object.values(sidebarsOf(PAGES)).flat();
 const files = listFiles(TARGET).filter((path) => path.endsWith('.html'));
 const problems = [
-  ...pagesWithoutPlace(sidebar, pages).map((page) => `${page}: docs/README.md does not name it`),
+  ...pagesWithoutPlace(sidebar, pages).map((page) => `${page}: no index names it`),
   ...deadLinks(TARGET, files).map((link) => `dead link in ${link}`),
 ];
 const seconds = ((performance.now() - started) / 1000).toFixed(1);

@@ -1,14 +1,14 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitepress';
 import { REPOSITORY } from '../../scripts/lib/files.mjs';
-import { sidebarOf } from '../lib/navigation.mjs';
+import { sidebarsOf } from '../lib/navigation.mjs';
 
 const SITE = join(REPOSITORY, 'site');
 const PAGES = join(SITE, 'build-pages');
 
 /** Their tables need the room of the outline. */
-const WIDE_PAGES = ['errors.md', 'metrics.md'];
+const WIDE_PAGES = ['errors.md', 'metrics.md', 'objectstore/metrics.md'];
 
 const ENTRY_POINTS = ['', 'recipes', 'testing', 'inspect', 'examples', 'opentelemetry'];
 const api = {
@@ -18,12 +18,11 @@ const api = {
     return { text: path, link: `/api/${path}/` };
   }),
 };
-const guide = sidebarOf(readFileSync(join(PAGES, 'guide.md'), 'utf8'));
 const hasApi = existsSync(join(PAGES, 'api'));
 
 export default defineConfig({
   title: 'Kontiki',
-  description: 'Raft consensus for Node.js, compatible with Apache Ratis',
+  description: 'An S3 object store and Raft consensus for Node.js',
   lang: 'en',
   head: [['link', { rel: 'icon', type: 'image/svg+xml', href: '/icon.svg' }]],
   srcDir: PAGES,
@@ -37,11 +36,12 @@ export default defineConfig({
   themeConfig: {
     logo: '/icon.svg',
     nav: [
-      { text: 'Guide', link: '/guide' },
+      { text: 'Object store', link: '/objectstore/', activeMatch: '^/objectstore/' },
+      { text: 'Raft library', link: '/guide' },
       { text: 'Commands', link: '/commands' },
       ...(hasApi ? [{ text: 'API', link: '/api/kontiki/', activeMatch: '^/api/' }] : []),
     ],
-    sidebar: { '/': guide, '/api/': [api] },
+    sidebar: { ...sidebarsOf(PAGES), '/api/': [api] },
     outline: [2, 3],
     search: { provider: 'local' },
   },

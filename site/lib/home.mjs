@@ -2,12 +2,12 @@
 
 const INTRODUCTION = /^# Kontiki\n\n([\s\S]+?)\n\n/;
 const CLAIM = /^- \*\*(.+?)\.\*\* ((?:.+\n(?: {2}.+\n)*))/gm;
-const EXAMPLES = /^## Install\n[\s\S]+?^## A first state machine\n[\s\S]+?(?=^## Documentation$)/m;
+const EXAMPLES = /^## S3 in a minute\n[\s\S]+?^## Raft in a minute\n[\s\S]+?(?=^## )/m;
 
 const ACTIONS = [
-  { theme: 'brand', text: 'Tutorial', link: '/tutorial' },
+  { theme: 'brand', text: 'Object store', link: '/objectstore/' },
+  { theme: 'alt', text: 'Raft tutorial', link: '/tutorial' },
   { theme: 'alt', text: 'Raft in your browser', link: '/cluster' },
-  { theme: 'alt', text: 'All pages', link: '/guide' },
 ];
 
 const PLAIN = [
@@ -15,7 +15,7 @@ const PLAIN = [
   [/&/g, '&amp;'],
   [/</g, '&lt;'],
   [/`([^`]+)`/g, '<code>$1</code>'],
-  [/\[([^\]]+)\]\((?:docs\/)?([\w/-]+)\.md\)/g, '<a href="./$2.html">$1</a>'],
+  [/\[([^\]]+)\]\((?:docs\/)?([\w/-]+)\.md(#[\w-]+)?\)/g, '<a href="./$2.html$3">$1</a>'],
   [/\[([^\]]+)\]\((https:[^)]+)\)/g, '<a href="$2">$1</a>'],
 ];
 
@@ -32,9 +32,9 @@ export function homePage(readme) {
     details: paragraph(details),
   }));
   if (introduction === undefined || examples === undefined || features.length === 0) {
-    throw new Error('README.md lacks its introduction, claims, installation or first program');
+    throw new Error('README.md lacks its introduction, claims or examples');
   }
-  const [text, tagline, kinship] = introduction.split(/, in TypeScript: |(?<=server\.)\s/);
+  const [text, tagline, kinship] = introduction.split(/, in TypeScript: |\s(?=The library)/);
   const front = {
     layout: 'home',
     hero: {

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { REPOSITORY } from '../../scripts/lib/files.mjs';
 import { homePage } from './home.mjs';
 import { deadLinks } from './links.mjs';
-import { pagesWithoutPlace, sidebarOf } from './navigation.mjs';
+import { pagesWithoutPlace, sidebarOf, sidebarsOf } from './navigation.mjs';
 import { enclose, entitle, relink, stagePages } from './stage.mjs';
 
 const INDEX = `# Documentation
@@ -30,6 +30,18 @@ test('the side bar has the sections of the index, and finds pages that it lacks'
   ]);
   const pages = ['guide.md', 'locks.md', 'schemas/index.md', 'forgotten.md'];
   assert.deepEqual(pagesWithoutPlace(sidebar, pages), ['/forgotten']);
+});
+
+test("an index names every page, and the store's book has its six parts", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'kontiki-site-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const pages = stagePages(REPOSITORY, folder);
+  const sidebars = sidebarsOf(folder);
+  assert.deepEqual(pagesWithoutPlace(Object.values(sidebars).flat(), pages), []);
+  assert.deepEqual(
+    sidebars['/objectstore/'].map(({ text }) => text),
+    ['Start', 'Use', 'Deploy', 'Operate', 'Reference', 'Design'],
+  );
 });
 
 test('links between pages lead to their places on the site', () => {
@@ -86,7 +98,7 @@ test('the home page is made of the README, which must have what it needs', () =>
   assert.match(features.at(-1).details, /<a href="https:/);
   for (const { details } of features) assert.doesNotMatch(details, /\]\(|`|\n/);
   assert.match(page, /defineStateMachine\(/);
-  assert.throws(() => homePage(readme.replace('## A first state machine', '## Else')), /README/);
+  assert.throws(() => homePage(readme.replace('## Raft in a minute', '## Else')), /README/);
 });
 
 test('dead links are found: to pages, to parts of pages, and to files', (t) => {
@@ -123,4 +135,6 @@ test('a link to a page for contributors keeps only its label', () => {
 test('a page in a folder keeps its links to the pages above it', () => {
   const text = '[a](../tls.md) [b](../../CHANGELOG.md) [c](../../bench/README.md)';
   assert.equal(relink(text, 'objectstore/s3.md'), '[a](../tls.md) [b](../CHANGELOG.md) c');
+  const indexes = '[a](README.md) [b](../README.md)';
+  assert.equal(relink(indexes, 'objectstore/s3.md'), '[a](index.md) [b](../guide.md)');
 });

@@ -1,6 +1,6 @@
 /** Puts all pages of the site into one folder, in the places that they have on it. */
 import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, posix } from 'node:path';
 import { listFiles } from '../../scripts/lib/files.mjs';
 import { homePage } from './home.mjs';
 
@@ -10,8 +10,8 @@ const TOP_PAGES = ['CHANGELOG.md', 'CONTRIBUTING.md'];
 const isPage = (path) => path.endsWith('.md');
 const isPicture = (path) => /\.(?:svg|png)$/.test(path);
 /** The index of all pages gives way to the home page. */
-const placeOf = (page) =>
-  page.replace(/(?<=^|\()README\.md$/, 'guide.md').replace(/README\.md$/, 'index.md');
+const indexNameOf = (page) => (page === 'README.md' ? 'guide.md' : 'index.md');
+const placeOf = (page) => page.replace(/README\.md$/, indexNameOf(page));
 
 /** A link to a page for contributors. Those are not on the site, so only its label stays. */
 const OUTSIDE_LINK = /\[([^\]]*)\]\((?:\.\.\/)*(?:contributing|spec|bench|interop)\/[^)]*\)/g;
@@ -23,7 +23,10 @@ export function relink(text, place = '') {
     .replace(OUTSIDE_LINK, '$1')
     .replaceAll('](docs/', '](')
     .replaceAll(`](${toDocs}../`, `](${toDocs}`)
-    .replace(/\]\((?!\w+:)[^)#]*README\.md/g, placeOf);
+    .replace(/\]\((?!\w+:)([^)#]*)README\.md/g, (_, folder) => {
+      const target = posix.join(posix.dirname(place), folder, 'README.md');
+      return `](${folder}${indexNameOf(target)}`;
+    });
 }
 
 /** A link whose text is the name of a page's file has the title of that page, instead. */
