@@ -161,7 +161,25 @@ const OUT_OF_REACH: readonly Exception[] = [
   },
 ];
 
+const BY_CRASHES = [
+  ['sync node/mirror/place.ts clear:', 'no file of a cleared copy'],
+  ['sync node/mirror/place.ts setAside: fs.syncDirectory(path)', 'set aside whole'],
+  ['sync node/mirror/trees.ts syncFolders:', 'an update leaves'],
+  ['guard node/mirror/trees.ts finishUpdate: record', 'an update leaves'],
+] as const;
+
 const OF_COPIES: readonly Exception[] = [
+  ...['place.ts setAside: fs.syncDirectory(unfinished)', 'trees.ts stageUpdate:'].map((site) => ({
+    mutant: `sync node/mirror/${site}`,
+    reason: "It is for file systems that reorder a folder's changes. The simulated one does not.",
+  })),
+  ...BY_CRASHES.map(
+    ([mutant, title]): Exception => ({
+      mutant,
+      reason: 'It takes a power failure at one step of a rare change.',
+      test: ['node/mirror/crashes.test.ts', title],
+    }),
+  ),
   {
     mutant: 'rule mirror: a node keeps one copy too few',
     reason: 'The faults spare a node that has too few copies, as it does for a while after a loss.',

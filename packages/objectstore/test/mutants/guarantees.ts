@@ -94,6 +94,19 @@ export const GUARANTEE_ROWS: readonly Row[] = [
       name === 'untilMs' ? value - 1 : value))`,
   ],
   [
+    'guarantee, imports: a late discard reaches the bucket that has appeared',
+    'om/state/imports.ts',
+    'row?.bucket.id === bucketId ? row : undefined',
+    `row?.bucket.id === bucketId ? row : bucket.startsWith('imported')
+      ? { bucket: requireBucket(reader, { volume: S3_VOLUME, bucket }) } : undefined`,
+  ],
+  [
+    'guarantee, imports: the discard of a key takes longer names along',
+    'om/methods/imports.ts',
+    '(args.key ?? key) !== key',
+    'false',
+  ],
+  [
     'guarantee, event queues: a delivered event confirms the earlier ones of other keys',
     'om/leader/event-delivery.ts',
     'this.#delivered.push(sequence)',

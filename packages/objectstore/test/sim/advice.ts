@@ -4,6 +4,7 @@ import { posix } from 'node:path';
 import type { Finding } from '#src/index.js';
 import { isStoreError } from '#src/model/errors.js';
 import type { FieldsOf, FindingCode } from '#src/model/findings.js';
+import { S3_VOLUME } from '#src/model/namespace.js';
 import { parseRedundancy } from '#src/model/redundancy.js';
 import { FORMER_COPY } from '#src/node/mirror/place.js';
 import { whileDown } from './faults/fault.js';
@@ -215,7 +216,14 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   TooFewVoters: tended,
   NodeDecommissioning: tended,
   NodeDecommissioned: tended,
-  ImportUnfinished: unexpected,
+  async ImportUnfinished(run) {
+    await command(run, async ({ cluster: { om } }) => {
+      for (const { bucket, bucketId } of (await om.call('listImports', { limit: 100 })).items) {
+        await om.call('discardImport', { volume: S3_VOLUME, bucket, bucketId });
+      }
+    });
+    return true;
+  },
   NodeOutdated: unexpected,
   MasterKeyMissing: unexpected,
   FormerMasterKeyNeeded: unexpected,

@@ -104,6 +104,8 @@ const OTHERS = [
   'move of inline bytes: used',
   'move of inline bytes: spare',
   'write refused after the loss of its right',
+  'import discarded',
+  'late discard of an import refused',
   'trash emptied',
   'synced file read',
   'lease recovered',

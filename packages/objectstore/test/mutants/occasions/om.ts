@@ -24,6 +24,11 @@ export const OM_OCCASIONS: readonly Occasion[] = [
     faults: ['crash'],
     shape: { ...ONE, clients: 4, operations: ['put a locked version', 'delete a locked version'] },
   },
+  {
+    title: /^rule guarantee, imports/,
+    faults: ['crash'],
+    shape: { ...ONE, operations: ['import a bucket'] },
+  },
   { title: /^rule the trash ignores a clock/, faults: ['clock step'], shape: TRASH },
   { title: /^rule the trash/, faults: ['freeze'], shape: TRASH },
   {

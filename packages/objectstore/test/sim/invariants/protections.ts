@@ -1,10 +1,11 @@
 /** The causes of the promises on object lock, events and access (O-32, O-33, O-36). */
 import { numberKey, numberOfKey } from '#src/db/keys.js';
-import { EVENTS, HISTORY, ID_LENGTH, KEYS, QUEUES } from '#src/om/state/tables.js';
+import { EVENTS, HISTORY, ID_LENGTH, IMPORTS, KEYS, QUEUES } from '#src/om/state/tables.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Span } from '../setbacks.js';
 import { DAY_MS } from '../settings.js';
+import type { Machine } from '../world/machine.js';
 import { changesOf, durableRow } from './index-rows.js';
 
 /** More than the time by which a member's clock is ever right to differ from the OM's time. */
@@ -12,13 +13,18 @@ const CLOCK_MARGIN_MS = 1000 * DAY_MS;
 
 /**
  * No change of the OM's rows drops a version under a compliance retention, or weakens that,
- * whichever command makes it. A later deletion would succeed, and look legitimate.
+ * whichever command makes it. A later deletion would succeed, and look legitimate. Only a bucket
+ * that is being imported may lose one, because no client has seen it (O-100).
  */
 export function retentions(run: Run): Observer {
+  const imports = new Set<string>();
+  const isBeingImported = (machine: Machine, bucketId: number): boolean =>
+    [...imports].some((key) => durableRow(machine, ['om', IMPORTS], key)?.bucket.id === bucketId);
   return {
     onBatch(machine, database, batch) {
       const { process, host } = machine;
       if (database !== 'om' || process === undefined) return;
+      for (const [key] of changesOf(batch, IMPORTS)) imports.add(key);
       const trueTimeMs = process.clock.wallTimeMs() - process.wallShiftMs;
       const changes = [KEYS, HISTORY].flatMap((table) =>
         changesOf(batch, table).map(([key, row]) => ({ table, key, row })),
@@ -29,6 +35,7 @@ export function retentions(run: Run): Observer {
         if (mode !== 'COMPLIANCE' || untilMs < trueTimeMs + CLOCK_MARGIN_MS) continue;
         const after = changes.find(({ row }) => row?.id === id)?.row?.lock?.retention;
         if (after?.mode === mode && after.untilMs >= untilMs) continue;
+        if (isBeingImported(machine, numberOfKey(key))) continue;
         run.fail('retentions', `the OM on ${host} drops or unlocks the retained version ${id}`);
       }
     },

@@ -8,6 +8,7 @@ import { DAY_MS } from '../settings.js';
 import { BRIEF, FLAT, TREE } from './buckets.js';
 import type { Client } from './client.js';
 import { type Endpoint, type S3Endpoint, split } from './endpoints.js';
+import { IMPORT_OPERATIONS } from './imports.js';
 import { PROTECTION_OPERATIONS } from './protection.js';
 import { RIGHTS_OPERATIONS } from './rights.js';
 import { SNAPSHOT_OPERATIONS } from './snapshots.js';
@@ -221,4 +222,5 @@ export const OPERATIONS: readonly Operation[] = [
   ...TRASH_OPERATIONS,
   ...SYNC_OPERATIONS,
   ...SNAPSHOT_OPERATIONS,
+  ...IMPORT_OPERATIONS,
 ];

@@ -1,0 +1,111 @@
+/** The changes of a whole copy of the metadata, ended by a kill or a power failure at any step. */
+import assert from 'node:assert/strict';
+import { dirname } from 'node:path';
+import { test } from 'node:test';
+import { SimDisk, SimWorld } from 'kontiki/internal/simulator';
+import { replaceFile } from '../../common/files.js';
+import { createDirectory, type StoreFileSystem } from '../../rpc/file-system.js';
+import { Place } from './place.js';
+import { finishUpdate, stageUpdate, treeOf } from './trees.js';
+
+const SPEED = { accessUs: [1, 10], syncUs: [10, 100] } as const;
+const OLD = { 'node.json': 'old', 'om/raft/g/log_1': 'one', 'om/raft/g/log_2': 'two' };
+const NEW = { 'node.json': 'new', 'om/raft/g/log_1': 'longer', 'scm/raft/g/log_1': 'added' };
+
+function machineOf(seed: number) {
+  const world = new SimWorld(seed, [1, 1]);
+  const disk = new SimDisk(world.loop, world.random('disk'), SPEED);
+  const random = world.random('steps');
+  /** Runs a task in a new process, which ends after some operations. Tells whether it finished. */
+  const run = async (task: (at: (path: string) => Place) => Promise<unknown>, steps = Infinity) => {
+    const runtime = world.startProcess('machine');
+    const fileSystem = disk.mount(runtime) as StoreFileSystem;
+    const options = { timeoutMs: 1e6, isIndispensable: () => true, onHung: () => undefined };
+    const platform = { fileSystem, runtime, processId: 1 };
+    let taken = 0;
+    const count = () => void taken++;
+    disk.faults.add(count);
+    let isDone = false;
+    const done = task((path) => new Place(path, true, { ...options, platform })).finally(() => {
+      isDone = true;
+    });
+    await world.loop.run(() => isDone || taken >= steps);
+    runtime.end();
+    disk.faults.delete(count);
+    if (isDone) await done;
+    return isDone;
+  };
+  return {
+    disk,
+    run,
+    random,
+    fill: (path: string, files: Record<string, string>) =>
+      run(async (at) => {
+        for (const [name, text] of Object.entries(files)) {
+          await createDirectory(at(path).fs, dirname(`${path}/${name}`));
+          await replaceFile(at(path).fs, `${path}/${name}`, Buffer.from(text));
+        }
+      }),
+    async filesIn(path: string) {
+      const files: Record<string, string> = {};
+      await run(async (at) => {
+        for (const [name, kind] of await treeOf(at(path))) {
+          if (kind !== 'file') continue;
+          files[name.slice(1)] = Buffer.from(await at(path).fs.readFile(path + name)).toString();
+        }
+      });
+      return files;
+    },
+  };
+}
+
+test('an update leaves the old copy or the new one, and later writes stay (O-86)', async () => {
+  const outcomes = new Set<string>();
+  for (let seed = 0; seed < 160; seed++) {
+    const { disk, run, random, fill, filesIn } = machineOf(seed);
+    await fill('/copy', OLD);
+    await fill('/best', NEW);
+    const isDone = await run(
+      async (at) => {
+        const trees = ['/copy', '/best'].map((path) => treeOf(at(path), { hasDigests: true }));
+        await stageUpdate(at('/copy'), [await trees[0]!, await trees[1]!], () => at('/best'));
+        await finishUpdate(at('/copy'));
+      },
+      35 + (seed % 80),
+    );
+    if (random.chance(50)) await run((at) => finishUpdate(at('/copy')), random.below(30));
+    disk.losePower();
+    await run((at) => finishUpdate(at('/copy')));
+    const files = await filesIn('/copy');
+    outcomes.add(isDone ? 'done' : files['node.json']!);
+    assert.deepEqual(files, isDone || files['node.json'] === 'new' ? NEW : OLD, `seed ${seed}`);
+    // A plan that came back would remove this file again.
+    await fill('/copy', { 'om/raft/g/log_2': 'later' });
+    disk.losePower();
+    await run((at) => finishUpdate(at('/copy')));
+    assert.deepEqual(await filesIn('/copy'), { ...files, 'om/raft/g/log_2': 'later' });
+  }
+  assert.deepEqual([...outcomes].sort(), ['done', 'new', 'old']);
+});
+
+test('a copy is set aside whole, in one folder (O-85)', async () => {
+  for (let seed = 0; seed < 100; seed++) {
+    const { disk, run, fill, filesIn } = machineOf(seed);
+    await fill('/copy', NEW);
+    const isDone = await run((at) => at('/copy').setAside(), 5 + (seed % 20));
+    disk.losePower();
+    if (!isDone) await run((at) => at('/copy').setAside());
+    const found = [await filesIn('/copy'), await filesIn('/copy/copy.former-1')];
+    assert.deepEqual(found, [{}, NEW], `seed ${seed}`);
+  }
+});
+
+test('no file of a cleared copy comes back', async () => {
+  for (let seed = 0; seed < 10; seed++) {
+    const { disk, run, fill, filesIn } = machineOf(seed);
+    await fill('/copy', OLD);
+    await run((at) => at('/copy').clear());
+    disk.losePower();
+    assert.deepEqual(await filesIn('/copy'), {});
+  }
+});
