@@ -100,6 +100,6 @@ function refusal({ path, hasStoreFolder }: FolderLook, isOfOtherStore: boolean):
 function minioHasRun(path: string): string {
   const what = `MinIO seems to have run on ${path} after the import, and its changes are not here`;
   const copy = 'Start it on another port, and copy them with `mc`';
-  const anew = `to import anew and lose this store's changes, remove ${STORE_FOLDER} on each drive`;
-  return `${what}. ${copy}. Or, ${anew}`;
+  const anew = `to import anew, move ${STORE_FOLDER} off each drive`;
+  return `${what}. ${copy}. Or, ${anew}, and keep it: only it has this store's changes`;
 }
