@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,7 +13,10 @@ import { Ajv } from 'ajv';
 import { createTlsIssuer, findFreePorts } from 'kontiki/testing';
 import { StoreCluster } from 'kontiki-objectstore/testing';
 import { parse, parseAllDocuments } from 'yaml';
+import { createProgram } from '../packages/objectstore/dist/cli/program.js';
 import { REPOSITORY } from './lib/files.mjs';
+import { usageProblems } from './lib/page-commands.mjs';
+import { textOf } from './lib/page-steps.mjs';
 import { manifestOf } from './lib/workspaces.mjs';
 
 const require = createRequire(import.meta.url);
@@ -188,6 +191,22 @@ test("the object store's files are valid, and their nodes start", async (t) => {
   await assertStoreStarts(t, validContainer(t, objects).args);
   const unit = validUnit(t, 'objectstore/kontiki-objectstore.service');
   assert.match(unit, /^ExecStart=\S+ kontiki-objectstore start --dir=\S+ \$OPTIONS$/m);
+});
+
+test("the files on the store's page on systemd have flags and keys that exist", (t) => {
+  const blocks = [...textOf('objectstore/systemd.md').matchAll(/^```ini\n(.*?)^```$/gms)];
+  const [single, clustered, dropIn] = blocks.map(([, text]) => text);
+  for (const variables of [single, clustered]) {
+    const [, options] = /^OPTIONS=(.*)/ms.exec(variables);
+    assert.deepEqual(usageProblems(`kontiki-objectstore start ${options}`, createProgram()), []);
+  }
+  const unit = join(temporaryFolder(t), 'kontiki-objectstore.service');
+  writeFileSync(unit, read('objectstore/kontiki-objectstore.service'));
+  mkdirSync(`${unit}.d`);
+  writeFileSync(`${unit}.d/disks.conf`, dropIn);
+  const { error, status, stderr } = spawnSync('systemd-analyze', ['verify', unit]);
+  if (error === undefined) assert.deepEqual([status, `${stderr}`], [0, '']);
+  else t.diagnostic('there is no systemd to ask');
 });
 
 const CHART = join(REPOSITORY, 'deploy/objectstore/chart');

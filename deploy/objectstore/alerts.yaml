@@ -17,7 +17,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The OM or the SCM has no leader, so requests fail.
-          next: Start the nodes that are down. If a majority is lost, follow the runbook.
+          next: Start the nodes that are down. If a majority is lost, follow docs/objectstore/lost-metadata.md.
       - alert: ObjectStoreNodeDown
         expr: up{job="objectstore"} == 0
         for: 5m

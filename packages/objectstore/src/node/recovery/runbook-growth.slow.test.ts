@@ -1,4 +1,4 @@
-/** The procedures of `docs/objectstore/runbook.md` for growth and for planned work. */
+/** The procedures of `docs/objectstore/growing.md`, and those for planned work. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** The procedures of `docs/objectstore/runbook.md`. */
+/** The procedures that `docs/objectstore/runbook.md` leads to, with their exceptions. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
