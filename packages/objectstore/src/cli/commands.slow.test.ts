@@ -65,7 +65,7 @@ test('put, ls, get, fsck, status and rm', async () => {
   );
   assert.match(text.out, /^\S+ +0 B {2}a\/\\u001b\[2J\\n\n\S+ +1\.9 MiB {2}a\/in\.bin\n$/);
   assert.deepEqual([report.isHealthy, report.bytes], [true, bytes.length]);
-  assert.match(status.out, /1 buckets, 3 keys.*leader +leader +healthy/s);
+  assert.match(status.out, /1 bucket, 3 keys.*leader +leader +healthy/s);
   const { out: plan } = await run('fsck', '--repair', '--quick');
   assert.match(plan, /^There is nothing to delete\.\nIf `status` advises.*\nWith --quick, /);
   assert.ok(bytes.equals(await readFile(join(folder, 'out.bin'))));

@@ -83,7 +83,8 @@ function printStatus(status: ClusterStatus): void {
   const { clusterId, om, scm, storage, backupMs, findings } = status;
   printLine(`Cluster ${clusterId}`);
   if (om !== undefined) {
-    printLine(`${om.buckets} buckets, ${om.keys} keys, ${sizeText(om.usedBytes)}`);
+    const content = `${counted(om.buckets, 'bucket')}, ${counted(om.keys, 'key')}`;
+    printLine(`${content}, ${sizeText(om.usedBytes)}`);
     const uploads = counted(om.multipartUploads, 'unfinished multipart upload');
     if (om.multipartUploads > 0) printLine(`${uploads}. A lifecycle rule can end abandoned ones.`);
   }
