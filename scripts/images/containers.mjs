@@ -136,6 +136,8 @@ class Container {
 
   /** Its processes, with the ids that this machine gives them. The entry point comes first. */
   processes() {
+    // By now, the id of a process that has ended may belong to another container.
+    if (this.#child.exitCode !== null || this.#child.signalCode !== null) return [];
     const depthOf = (status) => /^NSpid:(.*)/m.exec(status)[1].split('\t').length;
     return descendantsOf(this.#child.pid).flatMap((pid) => {
       const status = procFile(`${pid}/status`);

@@ -11,13 +11,12 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { type Logger, nodeRuntime, RaftGroupId, RaftProperties, type TlsOptions } from 'kontiki';
 import { loanOf } from 'kontiki/internal';
 import { eventually } from 'kontiki/testing';
-import { PORTS_PER_NODE } from '../model/address.js';
 import type { BlockRef, NodeRef, Pipeline } from '../model/blocks.js';
+import { type PortRange, reservePorts } from '../node/ports.js';
 import type { DatanodeCommand, Heartbeat, ReplicaReport, ScmClient } from '../rpc/api/scm-api.js';
 import type { BlockClient, WritePath } from '../rpc/datanode/block-client.js';
 import { type BlockClientSettings, createBlockClient } from '../rpc/datanode/index.js';
@@ -29,7 +28,7 @@ import { LossyFileSystem } from './lossy-file-system.test-support.js';
 export const KIB = 1024;
 export const MIB = 1024 * KIB;
 
-/** The log of this process: the nodes' warnings, and all that the clients say. */
+/** The log of the latest cluster: the nodes' warnings, and all that the clients say. */
 export const logged: string[] = [];
 
 const isPrinting = process.env['DATANODE_TEST_LOG'] !== undefined;
@@ -44,34 +43,7 @@ const logger: Logger = {
 };
 
 export function until(what: string, condition: () => unknown): Promise<unknown> {
-  return eventually(what, async () => Boolean(await condition()), 30_000);
-}
-
-function bind(port: number): Promise<Server | undefined> {
-  return new Promise((resolve) => {
-    const server = createServer().once('error', () => resolve(undefined));
-    server.listen(port, '127.0.0.1', () => resolve(server.unref()));
-  });
-}
-
-const release = (server: Server | undefined) =>
-  server && new Promise((closed) => server.close(closed));
-
-/**
- * Below the ephemeral range, so that no outgoing connection takes a port between restarts. The
- * control port stays bound, which keeps other tests away.
- */
-async function reserveAddress(): Promise<{ address: string; guard: Server }> {
-  for (;;) {
-    const port = 12_000 + PORTS_PER_NODE * (runtime.random.nextUint32() % 1000);
-    const guard = await bind(port);
-    if (guard === undefined) continue;
-    const probes = Array.from({ length: PORTS_PER_NODE - 1 }, (_, n) => bind(port + 1 + n));
-    const others = await Promise.all(probes);
-    await Promise.all(others.map(release));
-    if (others.every(Boolean)) return { address: `127.0.0.1:${port}`, guard };
-    await release(guard);
-  }
+  return eventually(what, async () => Boolean(await condition()));
 }
 
 export interface TestOptions {
@@ -233,7 +205,7 @@ export class Datanodes {
   readonly client: BlockClient;
   readonly #root = mkdtempSync(`${tmpdir()}/kontiki-datanode-`);
   readonly #written = new Map<number, Uint8Array>();
-  readonly #guards: Server[] = [];
+  readonly #ports: PortRange[] = [];
   #lastLocalId = 0;
 
   private constructor({ tls, client }: TestOptions) {
@@ -242,11 +214,12 @@ export class Datanodes {
   }
 
   static async start(count: number, options: TestOptions = {}): Promise<Datanodes> {
+    logged.length = 0;
     const cluster = new Datanodes(options);
     for (let n = 0; n < count; n++) {
-      const { address, guard } = await reserveAddress();
-      cluster.#guards.push(guard);
-      const ref = { id: randomUUID(), address };
+      const ports = await reservePorts();
+      cluster.#ports.push(ports);
+      const ref = { id: randomUUID(), address: `127.0.0.1:${ports.port}` };
       const node = new TestNode(ref, `${cluster.#root}/${n}`, options);
       cluster.nodes.push(node);
       await node.start();
@@ -327,7 +300,7 @@ export class Datanodes {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.client.close();
     await Promise.all(this.nodes.map((node) => node.stop()));
-    await Promise.all(this.#guards.map(release));
+    await Promise.all(this.#ports.map((ports) => ports.release()));
     rmSync(this.#root, { recursive: true, force: true });
   }
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Runtime } from '../../common/runtime.js';
 import { nodeRuntime } from '../../runtime/node-runtime.js';
+import { findFreePorts } from '../../testing/process/free-ports.js';
 import { call, open, TEST_LIMITS, text } from '../conformance/harness.test-support.js';
 import { StatusCode } from '../transport.js';
 import { FRAME, RawServer, rawFrame } from './raw-peer.test-support.js';
@@ -19,12 +20,9 @@ function steppedRuntime() {
   return { runtime, state };
 }
 
-/** A port without a listener. */
+/** A port without a listener, which no other test takes meanwhile. */
 async function freePort(): Promise<number> {
-  const server = new RawServer();
-  const port = await server.listen();
-  server.close();
-  return port;
+  return (await findFreePorts(1))[0]!;
 }
 
 /** A header block of literal fields without Huffman coding (RFC 7541, 6.2.2). */

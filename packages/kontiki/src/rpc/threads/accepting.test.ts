@@ -6,6 +6,7 @@ import { connect as connectSocket } from 'node:net';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
+import { findFreePorts } from '../../testing/process/free-ports.js';
 import { bytes, call, ECHO, open, TEST_LIMITS } from '../conformance/harness.test-support.js';
 import { GrpcTransport } from '../grpc/transport.js';
 import { ListenError } from '../listen-error.js';
@@ -102,8 +103,9 @@ for (const [accepting, isPossible] of Object.entries(WAYS) as [Accepting, boolea
     });
 
     it('keep their port from others, until they close', async () => {
-      await using served = await serve(accepting);
-      const options = { host: HOST, port: served.port, ...PLAIN };
+      const [port = 0] = await findFreePorts(1);
+      await using served = await serve(accepting, { port });
+      const options = { host: HOST, port, ...PLAIN };
       const [early, late] = [options, options].map((one) => served.transport.createServer(one));
       assert.ok(early !== undefined && late !== undefined);
       await assert.rejects(early.listen(), ListenError);

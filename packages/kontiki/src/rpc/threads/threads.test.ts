@@ -7,6 +7,7 @@ import { after, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { LogLevel } from '../../common/logger.js';
 import { createCertificateAuthority } from '../../runtime/certificates.js';
+import { findFreePorts } from '../../testing/process/free-ports.js';
 import {
   bytes,
   call,
@@ -172,10 +173,7 @@ describe('event-loop threads', () => {
   });
 
   it('stop listening when their server closes before all of them do', async () => {
-    const other = createServer().listen(0, HOST);
-    await once(other, 'listening');
-    const { port } = other.address() as { port: number };
-    await new Promise((resolve) => other.close(resolve));
+    const [port = 0] = await findFreePorts(1);
     const server = transport.createServer({ host: HOST, port, tls: undefined, limits });
     const listening = server.listen();
     await server.close(0);

@@ -86,7 +86,8 @@ async function killUnderLoad(options: Omit<ThreadedOptions, 'settings'>): Promis
     assert.ok(status === 200 && bytes.equals(body), `${path}: ${status}`);
   }
   assert.equal(await metric('failed_threads_total'), KILLS + Math.floor(KILLS / 2));
-  assert.equal(await metric('active_transfers'), 0);
+  // A thread counts the end of a download only after the client has its last byte.
+  await eventually('no transfer', async () => (await metric('active_transfers')) === 0);
   await eventually('no draft', async () => (await draftsIn(store.root)).length === 0);
   const errors = store.log.filter((line) => line.startsWith('error'));
   assert.deepEqual(

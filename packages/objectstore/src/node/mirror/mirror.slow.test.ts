@@ -224,7 +224,7 @@ test('a node without --dir names the copies that it lacks, and can be restored',
 
 test('a drive that hangs is not used, and returns when it answers', async () => {
   await using bed = await nodeOnDrives(FOUR, { directory: undefined, redundancy: 'rs-3-1' });
-  await bed.start();
+  await bed.start({ datanode: { settings: { diskCheckMs: 100, diskTimeoutMs: 5000 } } });
   await bed.fill();
   const [hung] = (await bed.copies()) as [string];
   let answer = () => {};

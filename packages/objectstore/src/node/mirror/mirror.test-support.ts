@@ -42,7 +42,7 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
         { ...platform, fileSystem },
         {
           ...QUICK,
-          datanode: { settings: { diskCheckMs: 100, diskTimeoutMs: 3000 } },
+          datanode: { settings: { diskCheckMs: 100 } },
           directory: bed.at('ssd/meta'),
           disks: names.map((name) => bed.at(`${name}/store`)),
           port: ports.port,

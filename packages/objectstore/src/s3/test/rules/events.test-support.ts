@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { describe, it, type TestContext } from 'node:test';
+import type { WaitingEvent } from '../../../rpc/api/protection-api.js';
 import { texts } from '../http-client.test-support.js';
 import { eventually, type TestStore, x } from '../store.test-support.js';
 
@@ -53,8 +54,13 @@ export function describeEvents(store: TestStore): void {
       await client.put(name, 'good', '');
       await eventually('it is confirmed', async () => (await statusOf('picky'))?.backlog === 300);
       assert.deepEqual(taken, ['s3:ObjectCreated:Put good']);
-      const waiting = [];
-      for await (const event of admin.listWaitingEvents('picky')) waiting.push(event);
+      let waiting: WaitingEvent[] = [];
+      // The first attempts of different keys end in any order.
+      await eventually('each key has failed', async () => {
+        waiting = [];
+        for await (const event of admin.listWaitingEvents('picky')) waiting.push(event);
+        return waiting.every(({ failure }) => failure !== undefined);
+      });
       assert.deepEqual(
         waiting.map(({ failure }) => failure?.reason),
         Array(300).fill('it answers with the status 400'),
