@@ -3,16 +3,19 @@
  * `MaxListenersExceededWarning` in any process.
  *
  *   node scripts/test.mjs [FILE_FILTER ...] [--name PATTERN] [--unit | --long | --slow]
- *                         [--skip FILE_FILTER] [--half 0|1] [--list]
+ *                         [--skip FILE_FILTER] [--half 0|1] [--both FILE_FILTER] [--list]
  *
  *   (no option)   all tests but the long ones (see `lib/test-suites.mjs`)
  *   --unit        only tests without clusters and processes
  *   --long        only the long tests, and random tests with their full numbers of cases
  *   --slow        all tests
- *   --half N      every other one of the selected files; 0 and 1 together are all of them
+ *   --half N      one half of the selected files; 0 and 1 together are all of them
+ *   --both PART   these of the selected files are in both halves
  *
  * A file filter is a part of the path, such as `core/` or `storage/segment`. A filter or a name
  * also finds long tests, except those named `*.slow.test.*`, and turns on source maps.
+ *
+ * Short files share processes. A file that is selected with at most two others has its own.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
@@ -23,20 +26,25 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { REPOSITORY } from './lib/files.mjs';
 import {
+  halves,
   hasCaseCounts,
   isLong,
   isSlow,
   isUnit,
   longestFirst,
+  sharesProcess,
   testFiles,
 } from './lib/test-suites.mjs';
 
 /** What takes longer hangs. Node 20 counts this for a whole file, later versions for each test. */
 const TEST_TIMEOUT_MS = 900_000;
-/** One more than there are cores, since clusters often wait. More would starve their timers. */
-const FILES_AT_ONCE = Math.min(availableParallelism() + 1, 6);
-/** Starting Node and loading the library costs more than most unit test files do. */
+/** More files than there are cores run at once, since clusters often wait. */
+const SHORT_FILES_AT_ONCE = Math.min(availableParallelism() + 2, 6);
+/** Most long files start several processes, whose timers would starve beside more. */
+const LONG_FILES_AT_ONCE = Math.min(availableParallelism() + 1, 6);
+/** Starting Node, loading the library and compiling its hot code costs more than most files do. */
 const UNIT_FILES_PER_PROCESS = 20;
+const OTHER_FILES_PER_PROCESS = 12;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -47,6 +55,7 @@ const { values, positionals } = parseArgs({
     long: { type: 'boolean', default: false },
     slow: { type: 'boolean', default: false },
     half: { type: 'string' },
+    both: { type: 'string', multiple: true, default: [] },
     list: { type: 'boolean', default: false },
   },
 });
@@ -62,27 +71,43 @@ function isInSuite(path) {
   return values.slow || !(isFiltered ? isSlow(path) : isLong(path));
 }
 
-/** Writes modules into `folder` that each run some of the files, one after the other. */
-function writeBatches(paths, folder) {
+/** Writes modules named `prefix`… that each run up to `most` of the files, one after the other. */
+function writeBatches(paths, most, prefix) {
+  const size = Math.min(most, Math.ceil(paths.length / SHORT_FILES_AT_ONCE));
   const batches = [];
-  for (let start = 0; start < paths.length; start += UNIT_FILES_PER_PROCESS) {
+  for (let start = 0; start < paths.length; start += size) {
     // A suite for each file keeps its `before` and `after` hooks to itself.
-    const suites = paths.slice(start, start + UNIT_FILES_PER_PROCESS).map((path) => {
+    const suites = paths.slice(start, start + size).map((path) => {
       const url = pathToFileURL(join(REPOSITORY, path));
       return `describe(${JSON.stringify(path)}, () => import(${JSON.stringify(url)}));`;
     });
-    const batch = join(folder, `unit-${batches.length}.test.mjs`);
+    const batch = `${prefix}-${batches.length}.test.mjs`;
     writeFileSync(batch, ["import { describe } from 'node:test';", ...suites].join('\n'));
     batches.push(batch);
   }
   return batches;
 }
 
-const files = testFiles()
+/** The modules to run, in their order. Each gets a process. */
+function planProcesses(paths, folder) {
+  if (values.long) return longestFirst(paths);
+  const units = paths.filter(isUnit);
+  const others = paths.filter((path) => !units.includes(path) && sharesProcess(path));
+  const alone = paths.filter((path) => !units.includes(path) && !others.includes(path));
+  const computing = writeBatches(units, UNIT_FILES_PER_PROCESS, join(folder, 'unit'));
+  const waiting = writeBatches(others, OTHER_FILES_PER_PROCESS, join(folder, 'other'));
+  // Unit tests use the cores while clusters wait, and being short they come last.
+  const mixed = waiting.flatMap((batch, index) => [batch, ...computing.slice(index, index + 1)]);
+  return [...longestFirst(alone), ...mixed, ...computing.slice(waiting.length)];
+}
+
+const selected = testFiles()
   .filter((path) => positionals.length === 0 || positionals.some((part) => path.includes(part)))
   .filter((path) => !values.skip.some((part) => path.includes(part)))
-  .filter(isInSuite)
-  .filter((_, index) => values.half === undefined || index % 2 === Number(values.half));
+  .filter(isInSuite);
+const isInBoth = (path) => values.both.some((part) => path.includes(part));
+const otherHalf = halves(selected.filter((path) => !isInBoth(path)))[1 - values.half] ?? [];
+const files = selected.filter((path) => !otherHalf.includes(path));
 if (files.length === 0) {
   console.error('test: no test file found (was it built? does the filter match?)');
   process.exit(1);
@@ -95,6 +120,8 @@ if (values.list) {
 console.log(`test: ${files.length} files on Node ${process.version}`);
 process.chdir(REPOSITORY);
 if (values.long) process.env.KONTIKI_TEST_LONG = '1';
+// Node 20 spends up to 0.2 s on these certificates at each start. Only long tests reach a registry.
+if (!files.some(isLong)) delete process.env.NODE_EXTRA_CA_CERTS;
 // The runner passes these options on to the process of each file.
 if (isFiltered) process.execArgv.push('--enable-source-maps');
 
@@ -111,11 +138,9 @@ process.on('exit', () => {
   console.error(`test: a process has warned of too many listeners:\n${text}`);
   process.exitCode = 1;
 });
-const batched = values.long ? [] : files.filter(isUnit);
-const alone = files.filter((path) => !batched.includes(path));
 const results = run({
-  files: [...writeBatches(batched, folder), ...longestFirst(alone)],
-  concurrency: FILES_AT_ONCE,
+  files: planProcesses(files, folder),
+  concurrency: files.some(isLong) ? LONG_FILES_AT_ONCE : SHORT_FILES_AT_ONCE,
   // One long file installs the packages several times, and builds them for an install from Git.
   timeout: values.long ? 2 * TEST_TIMEOUT_MS : TEST_TIMEOUT_MS,
   ...(values.name.length > 0 ? { testNamePatterns: values.name } : {}),

@@ -4,10 +4,7 @@ import { dirname, join, relative, sep } from 'node:path';
 import { REPOSITORY } from './files.mjs';
 import { workspaces } from './workspaces.mjs';
 
-/**
- * Files that `npm test` leaves to `npm run test:long`, as parts of their paths. They start in this
- * order.
- */
+/** Files that `npm test` leaves to `npm run test:long`, as parts of their paths. */
 export const LONG = [
   // A compiler process for each case.
   'scripts/verify.test.',
@@ -37,12 +34,22 @@ export const LONG = [
   'cluster/lifecycle/process-end.',
   'testing/process/process-cluster.',
   'vfs/fcntl-lock.',
+  'client/fsck/spare-folders.',
   // Campaigns.
+  'cluster/over-netty.',
+  'cluster/lifecycle/many-groups.',
+  'testing/sim/faults/timed-faults.',
+  'testing/sim/data-streams.',
+  'scm/random-faults.',
   'kontiki/build-test/sim/',
   'build-test/fuzz/',
   'cluster/snapshot/install-crash.',
   'testing/compliance/',
   'recipes/trials/simulated.',
+  // Many clusters each, of subjects that shorter files cover too.
+  'cluster/snapshot/install-snapshot.',
+  'datanode/coding/shards.',
+  'datanode/orphans/adoption.',
   // Threads, connections and memory under load.
   'cluster/lifecycle/event-loop-threads.',
   'rpc/threads/thread-death.',
@@ -54,13 +61,60 @@ export const LONG = [
   'runtime/young-generation.',
 ];
 
+/**
+ * About how many seconds the longest files take among the long tests, on two cores. The figures
+ * only order the files and divide them into halves, so a wrong one costs time and nothing else.
+ */
+const SECONDS = {
+  'scripts/package.': 430,
+  'recovery/runbook.slow.': 300,
+  'node/test/upgrade.slow.': 180,
+  'node/test/pulled-drives.': 130,
+  'sim/restore/restore.': 120,
+  'node/test/upgrade-coded.': 110,
+  'scripts/how-to.': 90,
+  'snapshot/install-crash.': 80,
+  'snapshot/retry-after-snapshot.': 75,
+  'mutants/mutants.': 65,
+  'scripts/console-cluster.': 65,
+  'scripts/tutorial.': 65,
+  'recovery/runbook-growth.': 65,
+  'dist/cli/server.': 60,
+  'node/test/redundancy.': 55,
+  'node/test/rebuild.': 55,
+  'node/test/mistakes.': 55,
+  'node/test/failures.': 50,
+  'recovery/restore.slow.': 50,
+  'cli/commands.slow.': 50,
+  'cli/objects/snapshots.': 50,
+  'cli/shell/shell-cluster.': 50,
+  'mirror/mirror.slow.': 45,
+  'cluster/over-netty.': 40,
+  'datanode/coding/shards.': 40,
+  'sim/simulate.slow.': 40,
+};
+const USUAL_SECONDS = 18;
+
 /** Code that starts a cluster, a process or a thread, or that opens a socket. */
 const NOT_UNIT = new RegExp(
   [
     'from "node:(child_process|worker_threads|net|http2?|https|tls)"',
     String.raw`\b(MiniCluster|ProcessCluster|RaftServer|ServerProcess|RestartableServer)\b`,
-    String.raw`\b(GrpcTransport|ThreadedTransport|findFreePorts|simulate)\b`,
+    String.raw`\b(GrpcTransport|ThreadedTransport|findFreePorts|simulate|Datanodes)\b`,
   ].join('|'),
+);
+/**
+ * Code that changes or measures its whole process, or that would start something while the earlier
+ * files of a shared process run.
+ */
+const NEEDS_OWN_PROCESS = new RegExp(
+  [
+    String.raw`^((const|let) [^=]*= )?await `,
+    String.raw`process\.env\[[^\]]*\] = |\bprototype\.\w+ = |\bsetGlobal`,
+    String.raw`process\.(chdir|cpuUsage|getActiveResourcesInfo|memoryUsage)|/proc/self|"node:v8"`,
+    String.raw`mock\.(timers|method\((process|globalThis|Date|AbortSignal)\b)`,
+  ].join('|'),
+  'm',
 );
 const SUPPORT_IMPORT = /from "(\.[^"]*\.test-support\.js)"/g;
 
@@ -105,11 +159,26 @@ export function isUnit(path) {
 /** Whether the file runs more cases in `npm run test:long` than it does otherwise. */
 export const hasCaseCounts = (path) => /\bcaseCount\(/.test(codeOf(path));
 
+/** Whether a file that is no unit test may still run in one process with others. */
+export function sharesProcess(path) {
+  return path.startsWith('packages/') && !isLong(path) && !NEEDS_OWN_PROCESS.test(codeOf(path));
+}
+
+function secondsOf(path) {
+  return Object.entries(SECONDS).find(([part]) => path.includes(part))?.[1] ?? USUAL_SECONDS;
+}
+
 /** Long files start first, so that none of them runs alone at the end. */
-export function longestFirst(paths) {
-  const placeOf = (path) => {
-    const place = LONG.findIndex((part) => path.includes(part));
-    return isSlow(path) ? -1 : place < 0 ? LONG.length : place;
-  };
-  return paths.toSorted((a, b) => placeOf(a) - placeOf(b));
+export const longestFirst = (paths) => paths.toSorted((a, b) => secondsOf(b) - secondsOf(a));
+
+/** Divides files into two lists that take about equally long. */
+export function halves(paths) {
+  const lists = [[], []];
+  let leadOfFirst = 0;
+  for (const path of longestFirst(paths)) {
+    const isFirst = leadOfFirst <= 0;
+    lists[isFirst ? 0 : 1].push(path);
+    leadOfFirst += isFirst ? secondsOf(path) : -secondsOf(path);
+  }
+  return lists;
 }

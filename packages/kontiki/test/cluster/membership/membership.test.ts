@@ -301,7 +301,9 @@ test('a voter of higher priority takes over, under load (P-2, H-5)', async () =>
 });
 
 test('H-12: a higher-priority voter with paused elections does not take over', async () => {
-  await using cluster = await start(3, LASTING_LEADER);
+  // After a refusal the leader waits for several of the longest timeouts before it tries again.
+  const options = { ...LASTING_LEADER, 'raft.server.rpc.timeout.max': 2_200 };
+  await using cluster = await start(3, options);
   const [peer, division] = await followerOf(cluster);
   await cluster.admin(peer.id, { kind: 'electionPause' });
   const leader = await cluster.waitForLeader();
