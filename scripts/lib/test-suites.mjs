@@ -109,7 +109,7 @@ const NOT_UNIT = new RegExp(
  */
 const NEEDS_OWN_PROCESS = new RegExp(
   [
-    String.raw`^((const|let) [^=]*= )?await `,
+    '^((const|let) [^=]*= )?await ',
     String.raw`process\.env\[[^\]]*\] = |\bprototype\.\w+ = |\bsetGlobal`,
     String.raw`process\.(chdir|cpuUsage|getActiveResourcesInfo|memoryUsage)|/proc/self|"node:v8"`,
     String.raw`mock\.(timers|method\((process|globalThis|Date|AbortSignal)\b)`,
