@@ -71,7 +71,7 @@ function isInSuite(path) {
   return values.slow || !(isFiltered ? isSlow(path) : isLong(path));
 }
 
-/** Writes modules named `prefix`… that each run up to `most` of the files, one after the other. */
+/** Writes modules that each run up to `most` of the files, one after the other. */
 function writeBatches(paths, most, prefix) {
   const size = Math.min(most, Math.ceil(paths.length / SHORT_FILES_AT_ONCE));
   const batches = [];
