@@ -6,10 +6,19 @@ import { performance } from 'node:perf_hooks';
 import { type Transferable, Worker } from 'node:worker_threads';
 import { canHandOver, canShareSockets } from 'kontiki/internal';
 import { threadsFor } from './demand.js';
-import type { BusyMeter, ThreadEvents, ThreadHandle, ThreadPlatform } from './platform.js';
+import {
+  type BusyMeter,
+  END,
+  type ThreadEvents,
+  type ThreadHandle,
+  type ThreadPlatform,
+} from './platform.js';
 
 /** Node 24 would let it grow to 192 MB in each thread, and be no faster. */
 const YOUNG_GENERATION_MB = 24;
+
+/** How long a thread that was told to end may take, before it is stopped by force. */
+export const END_GRACE_MS = 10_000;
 
 /** The threads that were told to end, and have not. */
 const dying = new Set<Worker>();
@@ -50,24 +59,33 @@ function startThread({ onMessage, onExit }: ThreadEvents): ThreadHandle {
   });
   let failure: Error | undefined;
   let hasExited = false;
+  let hasSpoken = false;
+  let force: NodeJS.Timeout | undefined;
+  // Node aborts the whole process if `terminate` stops a thread within its HTTP parser, and more
+  // bytes of that request follow. So a thread that may have connections ends itself (spec: O-111b).
+  const kill = (): void => {
+    if (hasExited || dying.has(worker)) return;
+    dying.add(worker);
+    if (hasSpoken) {
+      worker.postMessage(END);
+      force = setTimeout(() => void worker.terminate(), END_GRACE_MS).unref();
+    } else void worker.terminate();
+  };
+  worker.once('message', () => {
+    hasSpoken = true;
+  });
   worker.on('message', onMessage);
-  worker.on('messageerror', () => void worker.terminate());
+  worker.on('messageerror', kill);
   worker.on('error', (error) => {
     failure ??= error instanceof Error ? error : new Error(String(error));
   });
   worker.once('exit', () => {
     hasExited = true;
+    clearTimeout(force);
     dying.delete(worker);
     onExit(failure);
   });
-  return {
-    post: (batch, moved) => worker.postMessage(batch, moved as Transferable[]),
-    kill() {
-      if (hasExited) return;
-      dying.add(worker);
-      void worker.terminate();
-    },
-  };
+  return { post: (batch, moved) => worker.postMessage(batch, moved as Transferable[]), kill };
 }
 
 /** Undefined where Node has no way to bring a connection to another thread. */

@@ -7,6 +7,9 @@ import type { Batch, Post } from './channel.js';
 /** The part of the time since its last call in which the calling thread did not wait. */
 export type BusyMeter = () => number;
 
+/** In place of a batch: tells a worker thread to break its connections and to exit. */
+export const END = 'end';
+
 export interface ThreadEvents {
   onMessage(batch: Batch): void;
   /** The thread runs no more code, and its sockets and files are closed. */

@@ -5,6 +5,7 @@ import { StoreError } from '../../model/errors.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
 import { GatewayThread } from './gateway-thread.js';
 import { busyMeter } from './machine-threads.js';
+import { END } from './platform.js';
 
 if (parentPort === null) throw new StoreError('Internal', 'this file is the program of a thread');
 const port = parentPort;
@@ -14,12 +15,25 @@ const thread = new GatewayThread({
   post: (batch, moved) => port.postMessage(batch, moved as Transferable[]),
   busy: busyMeter(),
 });
-port.on('message', (batch) => thread.receive(batch));
-// Node can abort the process when a request arrives at a thread that is ending, so the connections
-// are closed first.
-process.once('uncaughtException', (error) => {
+let isEnding = false;
+
+/**
+ * Node can abort the process when a request arrives at a thread that is ending, so the connections
+ * are closed first, and no later message can bring another.
+ */
+function endBy(exit: () => void): void {
+  isEnding = true;
   thread.abort();
-  setImmediate(() => {
-    throw error;
-  });
+  setImmediate(exit);
+}
+
+port.on('message', (batch) => {
+  if (isEnding) return;
+  if (batch === END) endBy(() => process.exit());
+  else thread.receive(batch);
 });
+process.once('uncaughtException', (error) =>
+  endBy(() => {
+    throw error;
+  }),
+);
