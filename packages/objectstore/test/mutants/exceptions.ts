@@ -1,5 +1,6 @@
 /** The mutants that drawn seeds do not find, each with the reason. */
 import { CODING_EXCEPTIONS } from './coding.js';
+import { DRAFT_EXCEPTIONS } from './drafts.js';
 import type { Mutant } from './mutant.js';
 import { ORPHAN_EXCEPTIONS } from './orphans.js';
 import { REBUILD_EXCEPTIONS } from './rules/rebuild.js';
@@ -199,6 +200,7 @@ const EXCEPTIONS = [
   ...SECOND_DEFENCES,
   ...OUT_OF_REACH,
   ...CODING_EXCEPTIONS,
+  ...DRAFT_EXCEPTIONS,
   ...ORPHAN_EXCEPTIONS,
   ...REBUILD_EXCEPTIONS,
 ];

@@ -1,6 +1,7 @@
 /** The mutants that each take out one rule of the store. Their rows are listed by subject. */
 
 import { CODING_ROWS } from './coding.js';
+import { DRAFT_ROWS } from './drafts.js';
 import { GUARANTEE_ROWS } from './guarantees.js';
 import { type Mutant, readSource } from './mutant.js';
 import { ORPHAN_ROWS } from './orphans.js';
@@ -26,6 +27,7 @@ const ROWS: readonly Row[] = [
   ...MIRROR_ROWS,
   ...CODING_ROWS,
   ...ORPHAN_ROWS,
+  ...DRAFT_ROWS,
   ...GUARANTEE_ROWS,
   ...REPLY_ROWS,
 ];

@@ -70,6 +70,7 @@ const OTHERS = [
   'read corrupted in transit',
   'corruption met in a read',
   'counted replica checked',
+  'draft of a block renamed',
   'restored rows checked',
   'commit by outdated settings',
   'change beside a snapshot checked',

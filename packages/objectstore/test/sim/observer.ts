@@ -58,10 +58,14 @@ export interface Observer {
   /** A write is about to change bytes of a container's file. `replacement` has the result. */
   onOverwrite?(removal: Removal): void;
   /** A file is about to get another name. */
-  onRename?(machine: Machine, path: string, file: SimInode): void;
+  onRename?(machine: Machine, path: string, file: SimInode, to: string): void;
   onRenamed?(machine: Machine, from: string, to: string): void;
   /** A file is about to be opened in a way that creates it if it is missing. */
   onCreate?(machine: Machine, path: string): void;
+  /** A gateway thread is about to open a file of a container for writing. */
+  onThreadOpen?(machine: Machine, path: string): void;
+  /** It has closed that file, or has failed to open it. */
+  onThreadClose?(machine: Machine, path: string): void;
   onDirectorySync?(machine: Machine, path: string): void;
   /** An old copy has replaced some volumes of a machine. */
   onRestore?(machine: Machine): void;

@@ -200,11 +200,11 @@ export class OpenBlock {
     });
   }
 
-  removeDraft(): Promise<void> {
+  /** If the draft is adopted first, nothing has that name any more. */
+  removeDraft(path: string): Promise<void> {
     return this.#run(async () => {
-      const path = this.#draftPath;
       this.#draftPath = undefined;
-      if (path !== undefined) await this.#environment.files.remove(path);
+      await this.#environment.files.remove(path);
     });
   }
 
@@ -290,7 +290,7 @@ export class OpenBlock {
   }
 
   #checkStream(stream: RunningChecksums): void {
-    if (this.#stream === stream) return;
+    if (stream === this.#stream) return;
     throw new StoreError('Unavailable', 'the block no longer takes this data stream');
   }
 

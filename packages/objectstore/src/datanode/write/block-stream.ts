@@ -96,7 +96,7 @@ export class BlockSink implements DataStreamSink {
 
   async cleanUp(): Promise<void> {
     const { container, localId, block, stream } = this.#target;
-    if (block.draftPath !== undefined) await block.removeDraft();
+    if (block.draftPath !== undefined) await block.removeDraft(block.draftPath);
     const isCurrent = container.openBlocks.get(localId) === block;
     if (!isCurrent || !block.endStream(stream)) return;
     // A repair may have put the block there since. If not, the container's sweep removes the file.

@@ -13,8 +13,8 @@ import { Datanodes, KIB, until } from '../datanodes.test-support.js';
 const BYTES = randomBytes(40 * KIB);
 const written = { chunks: [chunkOf(0, BYTES)], whole: undefined };
 
-async function start() {
-  const cluster = await Datanodes.start(1, { isReal: true });
+async function start(settings = {}) {
+  const cluster = await Datanodes.start(1, { isReal: true, settings });
   const pipeline = await cluster.pipeline();
   const node = cluster.node(0);
   const group = RaftGroupId.parse(pipeline.id);
@@ -74,6 +74,14 @@ describe('the draft of a block (O-110)', () => {
     throws(() => draft.account(1), { reason: 'ContainerClosed' });
     await rejects(draft.finish(written), { reason: 'ContainerClosed' });
     await until('its removal', () => node.filesOf(1).every((name) => !name.includes('.block')));
+  });
+
+  it('keeps its name in a closed container, which a repair may fill before its sweep', async () => {
+    await using one = await start({ compactionDelayMs: 3_600_000 });
+    const { cluster, pipeline, draft } = one;
+    await cluster.write(pipeline, 1, 100);
+    await cluster.closeContainer(pipeline, 1);
+    await rejects(draft.finish(written), { reason: 'ContainerClosed' });
   });
 
   it('fails the disk on which its writer has timed out', async () => {

@@ -5,10 +5,17 @@ import { readdir } from 'node:fs/promises';
 import { describe, it } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from 'node:tls';
+import { canShareSockets } from 'kontiki/internal';
 import { createCertificateAuthority } from 'kontiki/testing';
+import { overwriteReturnedBuffers } from '../../rpc/loans.test-support.js';
 import type { HttpClient } from '../../s3/test/http-client.test-support.js';
 import { eventually } from '../../s3/test/store.test-support.js';
-import { hasThreads, startThreadedNode, type ThreadedOptions } from './threads.test-support.js';
+import {
+  hasThreads,
+  ON_THIS_THREAD,
+  startThreadedNode,
+  type ThreadedOptions,
+} from './threads.test-support.js';
 
 const KILLS = Number(process.env['KONTIKI_TEST_THREAD_KILLS'] ?? 2);
 const SOURCE = randomBytes(6 * 1024 * 1024);
@@ -102,6 +109,27 @@ describe('gateway threads', { skip: !hasThreads }, () => {
 
   it('lose none with erasure coding either', () =>
     killUnderLoad({ diskCount: 3, redundancy: 'rs-2-1' }));
+
+  for (const [what, options] of [
+    ['replicas', {}],
+    ['pieces', { diskCount: 3, redundancy: 'rs-2-1' }],
+  ] as const) {
+    it(`keep the bytes of ${what} while buffers are reused`, {
+      skip: !canShareSockets(),
+    }, async (t) => {
+      const returned = overwriteReturnedBuffers(t);
+      const threaded = { ...options, settings: { minThreads: 1 }, platform: ON_THIS_THREAD };
+      await using store = await startThreadedNode(threaded);
+      const roundTrip = async (size: number): Promise<void> => {
+        const body = SOURCE.subarray(-size);
+        await store.client.put(`/bucket/${size}`, body, UNSIGNED);
+        assert.ok((await store.client.get(`/bucket/${size}`)).bytes.equals(body), `${size}`);
+      };
+      await Promise.all([...SIZES, SOURCE.length].map(roundTrip));
+      assert.equal(await store.metric('threads'), 1);
+      assert.ok(returned.count > 5, `${returned.count} buffers were reused`);
+    });
+  }
 
   it('are replaced when they hang, and their half-written blocks are removed', async () => {
     const settings = { minThreads: 1, threadTimeoutMs: 3000 };

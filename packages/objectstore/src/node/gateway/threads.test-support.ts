@@ -1,19 +1,24 @@
 /** A real node with real gateway threads, which a test can kill, break and silence. */
+import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Logger } from 'kontiki';
+import { text as textOf } from 'node:stream/consumers';
+import { type Logger, nodeRuntime } from 'kontiki';
+import { machineFileSystem } from '../../rpc/file-system.js';
 import type { S3Settings } from '../../s3/index.js';
 import { HttpClient } from '../../s3/test/http-client.test-support.js';
 import type { NodeOptions } from '../config/options.js';
 import { machinePlatform } from '../platform.js';
 import { reservePorts } from '../ports.js';
 import { startNodeOn } from '../store-node.js';
+import { GatewayThread } from './gateway-thread.js';
 import { machineThreads } from './machine-threads.js';
 import type { ThreadPlatform } from './platform.js';
 
 export interface TestThread {
-  /** Ends it between any two instructions. */
+  /** Ends it as one that was given up. */
   kill(): void;
   /** Makes it throw. */
   fail(): void;
@@ -51,6 +56,23 @@ function watched(real: ThreadPlatform, threads: Set<TestThread>): ThreadPlatform
     },
   };
 }
+
+/** Runs the program of each thread on this one, where a test's mocks reach it. Linux only. */
+export const ON_THIS_THREAD: Partial<ThreadPlatform> = {
+  accepting: 'sharedSocket',
+  start({ onMessage, onExit }) {
+    const program = new GatewayThread({
+      runtime: nodeRuntime(),
+      fileSystem: machineFileSystem(),
+      post: (batch) => void setImmediate(onMessage, batch),
+      busy: () => 0,
+    });
+    return {
+      post: (batch) => void setImmediate(() => program.receive(batch)),
+      kill: () => void setImmediate(onExit, undefined),
+    };
+  },
+};
 
 export interface ThreadedOptions extends Pick<NodeOptions, 'redundancy' | 's3' | 'transfer'> {
   readonly settings: Partial<S3Settings>;
@@ -93,7 +115,9 @@ export async function startThreadedNode(options: ThreadedOptions) {
     client: new HttpClient(port, { accessKeyId, secretAccessKey }),
     /** The sum of the S3 metrics whose names end so. */
     async metric(name: string): Promise<number> {
-      const text = await (await fetch(`${node.monitoringUrl}/metrics`)).text();
+      // The server may close a kept connection as the next request leaves.
+      const request = get(`${node.monitoringUrl}/metrics`, { agent: false });
+      const text = await textOf((await once(request, 'response'))[0]);
       const samples = text.matchAll(new RegExp(`^\\w+_s3_${name}\\{.* (\\S+)$`, 'gm'));
       return [...samples].reduce((sum, [, value]) => sum + Number(value), 0);
     },

@@ -5,6 +5,18 @@ import { CODED, type Occasion, ONE, THREE, thrice } from './occasion.js';
 export const GUARANTEE_OCCASIONS: readonly Occasion[] = [
   { title: /^rule reply: /, faults: [], isCrowded: true },
   {
+    title: /^rule guarantee, fenced drafts/,
+    faults: [],
+    shape: {
+      ...ONE,
+      gatewayThreads: 2,
+      clients: 4,
+      operations: ['put'],
+      largePercent: 100,
+      syncWrites: true,
+    },
+  },
+  {
     title: /^rule guarantee, (durable promises|committed replies|revisions|.* an append)/,
     faults: [],
     shape: { ...THREE, clients: 6, syncWrites: true, writesThrough: false },

@@ -1,14 +1,13 @@
 /** Gateway threads that die or stand still (O-110, O-111). Other scenarios have no such threads. */
+import { BLOCK_DRAFT } from '../invariants/drafts.js';
 import type { SimThread } from '../world/threads.js';
 import type { Fault, FaultContext } from './fault.js';
 import { atStep } from './steps.js';
 
-const DRAFT_STEP = /\/0\d+\.block\.new$/;
-
 /** Most often they are found while one of them has a block half written. */
 async function victimsOf(context: FaultContext): Promise<SimThread[]> {
   const { random, machine } = context;
-  if (random.chance(75)) await atStep(context, machine, DRAFT_STEP, 4);
+  if (random.chance(75)) await atStep(context, machine, BLOCK_DRAFT, 4);
   return [...machine.threads].filter(({ process }) => !process.isFrozen && random.chance(75));
 }
 

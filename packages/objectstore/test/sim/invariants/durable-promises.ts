@@ -12,6 +12,7 @@ import type { Block } from '../workload/ledger.js';
 import { isFullyCoded } from '../workload/pieces.js';
 import { HOME, type Machine } from '../world/machine.js';
 import { currentPlaces, stampedPlaces } from '../world/places.js';
+import { BLOCK_DRAFT } from './drafts.js';
 import { changesOf, durableRow, findDisk } from './index-rows.js';
 import { reportsOf } from './reports.js';
 
@@ -173,8 +174,9 @@ export function identities(run: Run): Observer {
     },
     onRename(machine, path, file) {
       const isDraft = /\.(new|tmp)$/.test(path) && !path.includes('/raft/');
-      // The block of a gateway thread replaces an empty file, and its commit fsyncs it (O-110).
-      if (!isDraft || file.isFullyDurable || /\/0\d+\.block\.new$/.test(path)) return;
+      // The draft of a block replaces only an empty file, which `fencedDrafts` checks, and is
+      // fsynced by its commit, which `acknowledgedBlocks` checks (O-110a).
+      if (!isDraft || file.isFullyDurable || BLOCK_DRAFT.test(path)) return;
       run.fail(NAME, `${machine.host} renames ${path} before its content is durable`);
     },
     onCreate(machine, path) {

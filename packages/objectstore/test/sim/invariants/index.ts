@@ -3,6 +3,7 @@ import type { Run } from '../run.js';
 import { commands } from './commands.js';
 import { containerMoves } from './container-moves.js';
 import { countedReplicas } from './counted-replicas.js';
+import { fencedDrafts } from './drafts.js';
 import { acknowledgedBlocks, heartbeats, identities } from './durable-promises.js';
 import { awaitedLogs, databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
 import { flushes } from './flushes.js';
@@ -44,6 +45,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   orders,
   indexOrder,
   renames,
+  fencedDrafts,
   rowsBeforeFiles,
   diskMarks,
   containerMoves,

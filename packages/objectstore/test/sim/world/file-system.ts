@@ -75,7 +75,7 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
         if (target !== volume) return refuse('EXDEV', from);
         const file = volume.tree.find(path);
         if (file instanceof SimInode) {
-          run.emit((observer) => observer.onRename?.(machine, from, file));
+          run.emit((observer) => observer.onRename?.(machine, from, file, to));
           shortens(run, { machine, volume, path: targetPath }, 0, file);
         }
         const tell = () => run.emit((observer) => observer.onRenamed?.(machine, from, to));

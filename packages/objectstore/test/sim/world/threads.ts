@@ -6,6 +6,7 @@ import type { SimProcess } from 'kontiki/internal/simulator';
 import type { Batch } from '#src/node/gateway/channel.js';
 import { GatewayThread } from '#src/node/gateway/gateway-thread.js';
 import type { ThreadEvents, ThreadPlatform } from '#src/node/gateway/platform.js';
+import type { StoreFileSystem } from '#src/rpc/file-system.js';
 import type { StoreRuntime } from '#src/rpc/transport.js';
 import type { Run } from '../run.js';
 import { mountAll } from './file-system.js';
@@ -40,6 +41,24 @@ export class SimThread {
   }
 }
 
+/** It shows the invariants which files of containers a thread could write to. */
+function threadFileSystem(run: Run, machine: Machine, process: SimProcess): StoreFileSystem {
+  const fs = mountAll(run, machine, process);
+  const open: StoreFileSystem['open'] = async (path, flags) => {
+    if (flags === 'r' || !path.includes('/containers/')) return await fs.open(path, flags);
+    const noteClosed = (): void => run.emit((one) => one.onThreadClose?.(machine, path));
+    run.emit((observer) => observer.onThreadOpen?.(machine, path));
+    const file = await fs.open(path, flags).catch((error) => {
+      noteClosed();
+      throw error;
+    });
+    const close = file.close.bind(file);
+    file.close = () => close().finally(noteClosed);
+    return file;
+  };
+  return { ...fs, open };
+}
+
 export function threadPlatformOf(
   run: Run,
   machine: Machine,
@@ -52,7 +71,7 @@ export function threadPlatformOf(
     Object.defineProperty(process, 'wallShiftMs', { get: () => main.wallShiftMs });
     const program = new GatewayThread({
       runtime: runtimeOf(process),
-      fileSystem: mountAll(run, machine, process),
+      fileSystem: threadFileSystem(run, machine, process),
       s3: s3PlatformOf(run, machine, thread),
       post: (batch: Batch) => main.timers.defer(() => onMessage(batch)),
       busy: () => 0,

@@ -144,7 +144,7 @@ export function describeGateway(store: TestStore): void {
         assert.ok(body.equals((await alice.get(`${b}/copy${n}`)).bytes));
       };
       await Promise.all([0, 1, 2, 3].map(roundTrip));
-      // Only the buffers of this thread are counted.
+      // Another thread's buffers are out of reach. `node/gateway/threads.slow.test.ts` covers them.
       assert.ok(store.isThreaded || returned.count > 30, `${returned.count} buffers were reused`);
     });
 
