@@ -3,34 +3,13 @@ import { type KontikiCluster, withKontiki } from './kontiki-cluster.js';
 import { LoadProgram, type Measured } from './load-program.js';
 import { type Failures, figure, printTable, quotient } from './markdown.js';
 import type { StoreOptions } from './options.js';
-import { s3RowsOf } from './s3-rows.js';
-import { withMinio } from './s3-servers.js';
-import { runS3Table, type System } from './s3-table.js';
+import { runS3 } from './s3.js';
 import { diskUse, flushPageCache, requireFreeSpace } from './workspace.js';
 
 const redundancy = 'rs-2-1';
 const WIDTH = 3;
 const TURNS = 3;
 const ONE_KEY = { inFlight: 1, count: 1 };
-
-const SYSTEMS: readonly System[] = [
-  {
-    id: 'kontiki',
-    name: 'Kontiki',
-    start: (options, use) =>
-      withKontiki(options, { redundancy, disks: WIDTH, hasMasterKey: true }, use),
-  },
-  { id: 'minio', name: 'MinIO', start: (options, use) => withMinio(options, use, WIDTH) },
-];
-
-function onDisks(given: StoreOptions, failures: Failures): Promise<void> {
-  const rows = given.rows ?? ['puts', 'ranges', 'multipart'];
-  const options = { ...given, replicas: 1, datanodes: 1, rows };
-  const heading =
-    'One node with rs-2-1 on three disks, beside MinIO with three drives. Both fsync.';
-  const table = { name: 'three disks', heading, systems: SYSTEMS, copies: 2 };
-  return runS3Table({ ...table, rows: s3RowsOf(options) }, options, failures);
-}
 
 /** A cluster with its client, and what was measured on it. */
 class Side {
@@ -129,6 +108,6 @@ function onNodes(given: StoreOptions): Promise<void> {
 }
 
 export async function runCoding(options: StoreOptions, failures: Failures): Promise<void> {
-  if (options.nodes.includes(1)) await onDisks(options, failures);
+  if (options.nodes.includes(1)) await runS3({ ...options, tables: ['coded'] }, failures);
   if (options.nodes.includes(3)) await failures.attempt('three nodes', () => onNodes(options));
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { opendirSync, readFileSync } from 'node:fs';
 import { readProcessUsage } from 'kontiki/testing';
 import { resetPeakMemory } from '../memory.js';
 import { figure, printTable, quotient } from './markdown.js';
@@ -12,6 +12,7 @@ export interface RoleProcess {
 export interface RoleUsage {
   /** Of all processes of the role together. */
   readonly cpuSeconds: number;
+  readonly mainThreadSeconds: number;
   /** The peak resident memory of the largest. */
   readonly peakBytes: number;
 }
@@ -23,19 +24,56 @@ export function usageOf(pid: number): NonNullable<ReturnType<typeof readProcessU
   throw new Error(`cannot read /proc/${pid}: the process has exited, or this is not Linux`);
 }
 
+export function addUsage(sum: RoleUsage | undefined, more: RoleUsage): RoleUsage {
+  return {
+    cpuSeconds: (sum?.cpuSeconds ?? 0) + more.cpuSeconds,
+    mainThreadSeconds: (sum?.mainThreadSeconds ?? 0) + more.mainThreadSeconds,
+    peakBytes: Math.max(sum?.peakBytes ?? 0, more.peakBytes),
+  };
+}
+
 export interface ProcessTime {
   readonly cpuSeconds: number;
   readonly mainThreadSeconds: number;
+  /** Of Node: the threads on which V8 compiles and collects. */
+  readonly helperSeconds: number;
+}
+
+/**
+ * They have no names on Node 20, but are the first that it starts: a scheduler and four workers.
+ */
+const V8_THREADS = 5;
+
+/** Linux lists threads in the order of their starts, which `readdirSync` would not keep. */
+function firstThreadsOf(pid: number, count: number): string[] {
+  const directory = opendirSync(`/proc/${pid}/task`);
+  const entries = Array.from({ length: count }, () => directory.readSync());
+  directory.closeSync();
+  return entries.flatMap((entry) => entry?.name ?? []);
 }
 
 /** Linux counts in hundredths of a second here, on every processor that Node supports. */
-function mainThreadSecondsOf(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/task/${pid}/stat`, 'latin1');
+function threadSecondsOf(pid: number, thread: string): number {
+  let stat: string;
+  try {
+    stat = readFileSync(`/proc/${pid}/task/${thread}/stat`, 'latin1');
+  } catch (error) {
+    // A thread of another system may just have ended. Node's first ones never do.
+    if (['ENOENT', 'ESRCH'].includes(`${(error as NodeJS.ErrnoException).code}`)) return 0;
+    throw error;
+  }
   const [user, system] = stat
     .slice(stat.lastIndexOf(')') + 2)
     .split(' ')
     .slice(11, 13);
   return (Number(user) + Number(system)) / 100;
+}
+
+function timeOf(pid: number): ProcessTime {
+  const { cpuSeconds } = usageOf(pid);
+  const threads = firstThreadsOf(pid, 1 + V8_THREADS);
+  const [mainThreadSeconds = 0, ...helpers] = threads.map((one) => threadSecondsOf(pid, one));
+  return { cpuSeconds, mainThreadSeconds, helperSeconds: helpers.reduce((a, b) => a + b, 0) };
 }
 
 /** Runs `action`, and adds to its result what each role, and each process, used meanwhile. */
@@ -44,23 +82,20 @@ export async function metered<T extends object>(
   action: () => Promise<T>,
 ): Promise<T & { readonly usage: Usage; readonly times: readonly ProcessTime[] }> {
   for (const { pid } of processes) resetPeakMemory(pid);
-  const started = processes.map((one) => ({
-    ...one,
-    before: usageOf(one.pid).cpuSeconds,
-    mainBefore: mainThreadSecondsOf(one.pid),
-  }));
+  const started = processes.map((one) => ({ ...one, before: timeOf(one.pid) }));
   const result = await action();
   const usage = new Map<string, RoleUsage>();
   const times: ProcessTime[] = [];
-  for (const { role, pid, before, mainBefore } of started) {
-    const now = usageOf(pid);
-    const mainThreadSeconds = mainThreadSecondsOf(pid) - mainBefore;
-    times.push({ cpuSeconds: now.cpuSeconds - before, mainThreadSeconds });
-    const { cpuSeconds = 0, peakBytes = 0 } = usage.get(role) ?? {};
-    usage.set(role, {
-      cpuSeconds: cpuSeconds + now.cpuSeconds - before,
-      peakBytes: Math.max(peakBytes, now.peakMemoryBytes),
-    });
+  for (const { role, pid, before } of started) {
+    const now = timeOf(pid);
+    const time = {
+      cpuSeconds: now.cpuSeconds - before.cpuSeconds,
+      mainThreadSeconds: now.mainThreadSeconds - before.mainThreadSeconds,
+      helperSeconds: now.helperSeconds - before.helperSeconds,
+    };
+    times.push(time);
+    const peakBytes = usageOf(pid).peakMemoryBytes;
+    usage.set(role, addUsage(usage.get(role), { ...time, peakBytes }));
   }
   return { ...result, usage, times };
 }
@@ -71,22 +106,26 @@ export interface UsageRow {
   readonly amount: number;
   /** CPU time is given in seconds per GB of `bytes`, or in milliseconds per request. */
   readonly of: 'bytes' | 'requests';
+  /** The main threads of other systems are like any of their threads. */
+  readonly isKontiki: boolean;
 }
 
 export function printUsage(rows: readonly UsageRow[]): void {
-  const lines = rows.map(({ name, usage, amount, of }) => {
+  const lines = rows.map(({ name, usage, amount, of, isKontiki }) => {
     const [scale, unit] = of === 'bytes' ? [1e9, 's/GB'] : [1e3, 'ms'];
     const cpu = (seconds: number) => figure(quotient(seconds * scale, amount), unit);
     const servers = [...usage].filter(([role]) => role !== 'client');
     const total = servers.reduce((sum, [, { cpuSeconds }]) => sum + cpuSeconds, 0);
+    const main = servers.reduce((sum, [, { mainThreadSeconds }]) => sum + mainThreadSeconds, 0);
+    const share = figure(isKontiki ? quotient(100 * main, total) : undefined, '%');
     const roles = [...usage].map(
       ([role, used]) => `${role} ${cpu(used.cpuSeconds)}, ${Math.round(used.peakBytes / 1e6)} MB`,
     );
-    return [name, cpu(total), roles.join('; ')];
+    return [name, cpu(total), share, roles.join('; ')];
   });
   printTable(
     'CPU time per GB or per request, of all processes of a role; peak memory of its largest:',
-    ['run', 'CPU of all servers', 'by role'],
+    ['run', 'CPU of all servers', "their main threads' share", 'by role'],
     lines,
   );
 }

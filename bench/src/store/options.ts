@@ -17,20 +17,22 @@ export const STORE_HELP = `
 Options of upload, dfsio, keys, s3, coding, node, million and slow (several may be named):
   --only NAMES        of kontiki, ozone, minio, seaweedfs and garage, separated by commas
                       (all but garage, which adds four minutes)
-  --nodes LIST        s3: 1, beside MinIO; 3, beside SeaweedFS and Garage; coding: likewise (1,3)
+  --tables NAMES      s3: of rates, cpu and coded (one node beside MinIO), balance, follower and
+                      cluster (three nodes beside SeaweedFS and Garage) (all but cluster)
+  --nodes LIST        s3 and coding: only the tables with 1 node, or with 3 (1,3)
   --rows NAMES        s3: of put-N and get-N (the SDK, with N KiB), put, get and sse (all sizes),
                       puts, latency, gets, list, ranges, multipart, sse-ranges and
                       sse-multipart (all)
   --size SIZE         of the file of upload and coding (1GB), and of the multipart object of s3
-                      and coding (256MiB) and of node (512MiB)
+                      and coding (128MiB) and of node (512MiB)
   --files N           dfsio: files, all in parallel (8)
   --file-size SIZE    dfsio: the size of each (64MiB)
   --connections LIST  dfsio: adds a row on the Raft path for each number of connections per peer
   --compose LIST      upload: off, on or off,on; all else uses the first (off)
   --all-rows          also the rows that no target needs, with --connections 1,2,4 --compose off,on
   --seconds N         of each timed measurement, and of its warm-up (8); 2.5 times that for Ozone;
-                      s3 measures a row for half of it, after a quarter of warm-up
-  --warm-turns N      s3 and coding: repeats a row's warm-up, so that V8 has compiled more (1)
+                      s3 (6) measures a row for half of it, after a sixth of warm-up
+  --warm-turns N      s3: the most warm-ups of a row for its CPU time, while V8 still compiles (6)
   --in-flight N       small requests at a time (32)
   --keys N            million: the final number of keys (1000000); s3: keys to list (3000)
   --replicas N        1 to 3; Ozone has 1 or 3 (3)
@@ -45,10 +47,14 @@ Options of upload, dfsio, keys, s3, coding, node, million and slow (several may 
 const SYSTEMS = ['kontiki', 'ozone', 'minio', 'seaweedfs', 'garage'] as const;
 export type SystemName = (typeof SYSTEMS)[number];
 
+const TABLE_NODES = { rates: 1, cpu: 1, coded: 1, balance: 1, follower: 3, cluster: 3 } as const;
+export type TableName = keyof typeof TABLE_NODES;
+
 export interface StoreOptions {
   readonly benchmarks: readonly BenchmarkName[];
   readonly systems: readonly SystemName[];
   readonly nodes: readonly number[];
+  readonly tables: readonly TableName[];
   readonly rows: readonly string[] | undefined;
   readonly uploadBytes: number;
   readonly multipartBytes: number;
@@ -106,10 +112,11 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
       },
       ...{ nodes: text('1,3'), rows: optional },
       ...{ size: optional, files: text('8'), 'file-size': text('64MiB'), keys: optional },
-      ...{ connections: optional, compose: optional, seconds: text('8') },
+      ...{ connections: optional, compose: optional, seconds: optional },
       ...{ 'in-flight': text('32'), replicas: text('3'), datanodes: optional },
       ...{ tls: flag, 'separate-roles': flag, 'all-rows': flag },
-      'warm-turns': text('1'),
+      tables: text('rates,cpu,coded,follower,balance'),
+      'warm-turns': text('6'),
       set: { type: 'string', multiple: true, default: [] },
     },
   });
@@ -119,19 +126,26 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
   const allRows = values['all-rows'];
   const connections = values.connections ?? (allRows ? '1,2,4' : undefined);
   const compose = values.compose ?? (allRows ? 'off,on' : 'off');
+  const nodes = among('--nodes', values.nodes.split(','), ['1', '3']).map(Number);
+  const tables = among(
+    '--tables',
+    values.tables.split(','),
+    Object.keys(TABLE_NODES) as TableName[],
+  );
   return {
     benchmarks: among('the list of benchmarks', positionals, names),
     systems: among('--only', values.only.split(','), SYSTEMS),
-    nodes: among('--nodes', values.nodes.split(','), ['1', '3']).map(Number),
+    nodes,
+    tables: tables.filter((name) => nodes.includes(TABLE_NODES[name])),
     rows: values.rows?.split(','),
     uploadBytes: size('size', values.size ?? '1GB'),
-    multipartBytes: size('size', values.size ?? (isBesideMinio ? '256MiB' : '512MiB')),
+    multipartBytes: size('size', values.size ?? (isBesideMinio ? '128MiB' : '512MiB')),
     files: whole('files', values.files, 1, 64),
     fileBytes: size('file-size', values['file-size']),
     connections: connections?.split(',').map((one) => whole('connections', one, 1, 16)) ?? [],
     compose: among('--compose', compose.split(','), ['off', 'on']).map((is) => is === 'on'),
     allRows,
-    seconds: whole('seconds', values.seconds, 1, 600),
+    seconds: whole('seconds', values.seconds ?? (isBesideMinio ? '6' : '8'), 1, 600),
     warmTurns: whole('warm-turns', values['warm-turns'], 1, 100),
     inFlight: whole('in-flight', values['in-flight'], 1, 1024),
     millionKeys: whole('keys', values.keys ?? '1000000', 10, 100_000_000),

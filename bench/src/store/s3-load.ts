@@ -39,12 +39,13 @@ export class S3Load {
   }
 
   /** Goes round the first `keys` objects that `put` has written. */
-  get(prefix: string, keys: number, loop: Loop): Promise<Timing> {
+  get(prefix: string, keys: number, loop: Loop, onHead?: (head: string) => void): Promise<Timing> {
     return this.#run(loop, async (connection, turn) => {
       const path = `/${BUCKET}/${keyOf(prefix, turn % keys)}`;
       const verifier = this.#content.verifier(turn % keys, 0, OBJECT_BYTES);
-      await connection.send({ method: 'GET', path, onData: verifier.take });
+      const { head } = await connection.send({ method: 'GET', path, onData: verifier.take });
       verifier.finish();
+      onHead?.(head);
     });
   }
 

@@ -1,13 +1,16 @@
 /** The workloads of `s3`, one for each row of its tables. */
 import { perSecond, type Timing } from './loop.js';
-import { figure, median } from './markdown.js';
+import { median } from './markdown.js';
 import type { StoreOptions } from './options.js';
+import type { CpuTarget } from './s3-cpu.js';
 import { PART_BYTES, PARTS_IN_FLIGHT, type S3Load } from './s3-load.js';
 import type { SdkLoad } from './s3-sdk-load.js';
 
 export interface Clients {
   readonly lean: S3Load;
   readonly sdk: SdkLoad;
+  /** Stores the objects that a row reads, unless an earlier row has done so under that name. */
+  once(name: string, store: () => Promise<unknown>): Promise<unknown>;
 }
 
 export type Sample = Timing & { readonly bytes?: number };
@@ -15,121 +18,153 @@ export type Sample = Timing & { readonly bytes?: number };
 export interface S3Row {
   /** As `--rows` names it. */
   readonly name: string;
-  readonly title: string;
-  /** The sizes of cluster at which it runs. */
-  readonly nodes: readonly number[];
-  /** The same workload without encryption, with which it is also compared. */
-  readonly plain?: string;
+  readonly subject: string;
+  /** What `figureOf` gives. */
+  readonly unit: string;
+  readonly usesSdk: boolean;
+  /** Whether the tables of rates have it. */
+  readonly isRated: boolean;
+  /** Its CPU time is measured on each kind of store for which it has a target. */
+  readonly targets?: Partial<Record<'plain' | 'coded' | 'follower', CpuTarget>> | undefined;
   prepare?(clients: Clients): Promise<unknown>;
   /** `prefix` is new in each call. */
   run(clients: Clients, prefix: string, seconds: number): Promise<Sample>;
   figureOf(sample: Sample): number | undefined;
 }
 
+const TARGETS: Readonly<Record<string, S3Row['targets']>> = {
+  gets: { plain: { ratio: 0.6, mainPercent: 10 } },
+  puts: { plain: { ratio: 0.7, mainPercent: 50 } },
+  'put-1024': { plain: { ratio: 1, mainPercent: 25 } },
+  'get-1024': { plain: { ratio: 1, mainPercent: 15 } },
+  multipart: {
+    plain: { ratio: 0.7, mainPercent: 15 },
+    coded: { ratio: 1, mainPercent: 20 },
+    follower: { mainPercent: 25 },
+  },
+  'sse-multipart': { plain: { ratio: 1, mainPercent: 20 } },
+  ranges: { plain: { ratio: 1.2, mainPercent: 10 }, coded: { ratio: 1.4, mainPercent: 15 } },
+  'sse-ranges': { plain: { ratio: 2, mainPercent: 10 } },
+};
+
 const SDK_SIZES_KIB = [4, 64, 300, 1024, 4096];
 const SDK_IN_FLIGHT = 8;
-const SDK_READ_KEYS = 64;
+const SDK_READ_KEYS = 32;
 const RANGED_BYTES = 8 * PART_BYTES;
 
-const megabytesPerSecond = ({ bytes = 0, seconds }: Sample): number => bytes / 1e6 / seconds;
+const OF_SDK = { unit: 'requests/s', usesSdk: true, isRated: true, figureOf: perSecond };
+const OF_LEAN = { ...OF_SDK, usesSdk: false };
+const OF_BYTES = {
+  ...OF_LEAN,
+  unit: 'MB/s',
+  figureOf: ({ bytes = 0, seconds }: Sample): number => bytes / 1e6 / seconds,
+};
+
+const sizeText = (kib: number): string => (kib < 1024 ? `${kib} KiB` : `${kib / 1024} MiB`);
+const sseText = (isEncrypted: boolean): string => (isEncrypted ? ' with SSE-S3' : '');
 
 function sdkPut(kib: number, isEncrypted: boolean): S3Row {
   return {
+    ...OF_SDK,
     name: `${isEncrypted ? 'sse' : 'put'}-${kib}`,
-    title: `SDK, PUT/s of ${kib} KiB${isEncrypted ? ' with SSE-S3' : ''}`,
-    nodes: [1],
-    ...(isEncrypted && { plain: `put-${kib}` }),
+    subject: `SDK, ${sizeText(kib)} PUT${sseText(isEncrypted)}`,
     run: ({ sdk }, prefix, seconds) =>
       sdk.put(prefix, kib * 1024, { inFlight: SDK_IN_FLIGHT, seconds }, isEncrypted),
-    figureOf: perSecond,
   };
 }
 
 function sdkGet(kib: number): S3Row {
-  const [name, size, inFlight] = [`get-${kib}`, kib * 1024, SDK_IN_FLIGHT];
+  const name = `get-${kib}`;
+  const size = kib * 1024;
+  const inFlight = SDK_IN_FLIGHT;
   return {
+    ...OF_SDK,
     name,
-    title: `SDK, GET/s of ${kib} KiB`,
-    nodes: [1],
+    subject: `SDK, ${sizeText(kib)} GET`,
     prepare: ({ sdk }) => sdk.put(name, size, { inFlight, count: SDK_READ_KEYS }),
     run: ({ sdk }, _, seconds) => sdk.get(name, size, SDK_READ_KEYS, { inFlight, seconds }),
-    figureOf: perSecond,
   };
 }
 
 function multipart({ multipartBytes: bytes }: StoreOptions, isEncrypted: boolean): S3Row {
-  const what = isEncrypted ? ' with SSE-S3' : '';
   return {
+    ...OF_BYTES,
     name: isEncrypted ? 'sse-multipart' : 'multipart',
-    title: `multipart PUT of ${figure(bytes / 1e6, 'MB')}${what}, MB/s`,
-    nodes: isEncrypted ? [1] : [1, 3],
-    ...(isEncrypted && { plain: 'multipart' }),
+    subject: `multipart PUT${sseText(isEncrypted)}`,
+    isRated: !isEncrypted,
     run: async ({ lean }, key) => ({
       ...(await lean.putMultipart(key, bytes, isEncrypted)),
       bytes,
     }),
-    figureOf: megabytesPerSecond,
   };
 }
 
 function ranges(isEncrypted: boolean): S3Row {
   const name = isEncrypted ? 'sse-ranges' : 'ranges';
   return {
+    ...OF_BYTES,
     name,
-    title: `ranged GET${isEncrypted ? ' with SSE-S3' : ''}, MB/s`,
-    nodes: isEncrypted ? [1] : [1, 3],
-    ...(isEncrypted && { plain: 'ranges' }),
+    subject: `ranged GET${sseText(isEncrypted)}`,
+    isRated: !isEncrypted,
     prepare: ({ lean }) => lean.putMultipart(name, RANGED_BYTES, isEncrypted),
     run: ({ lean }, _, seconds) =>
       lean.getRanges(name, RANGED_BYTES, { inFlight: PARTS_IN_FLIGHT, seconds }),
-    figureOf: megabytesPerSecond,
   };
 }
 
-function leanRows({ inFlight, listedKeys: keys }: StoreOptions): S3Row[] {
-  const nodes = [1, 3];
+function smallRows({ inFlight, listedKeys: keys }: StoreOptions): S3Row[] {
+  const prepare = ({ lean, once }: Clients) =>
+    once('keys', () => lean.put('keys', { inFlight, count: keys }));
   return [
     {
-      ...{ name: 'puts', title: `4 KiB PUT/s, ${inFlight} in flight`, nodes, figureOf: perSecond },
+      ...OF_LEAN,
+      name: 'puts',
+      subject: `4 KiB PUT, ${inFlight} in flight`,
       run: ({ lean }, prefix, seconds) => lean.put(prefix, { inFlight, seconds }),
     },
     {
-      ...{ name: 'latency', title: '4 KiB PUT, one in flight, median ms', nodes },
+      ...OF_LEAN,
+      name: 'latency',
+      subject: '4 KiB PUT, one in flight',
+      unit: 'median ms',
       run: ({ lean }, prefix, seconds) => lean.put(prefix, { inFlight: 1, seconds }),
       figureOf: ({ taskSeconds }) => median(taskSeconds.map((seconds) => seconds * 1000)),
     },
     {
-      ...{ name: 'gets', title: `4 KiB GET/s, ${inFlight} in flight`, nodes, figureOf: perSecond },
-      prepare: ({ lean }) => lean.put('gets', { inFlight, count: keys }),
-      run: ({ lean }, _, seconds) => lean.get('gets', keys, { inFlight, seconds }),
+      ...OF_LEAN,
+      name: 'gets',
+      subject: `4 KiB GET, ${inFlight} in flight`,
+      prepare,
+      run: ({ lean }, _, seconds) => lean.get('keys', keys, { inFlight, seconds }),
     },
     {
-      ...{ name: 'list', title: 'listed keys/s', nodes },
-      prepare: ({ lean }) => lean.put('list', { inFlight, count: keys }),
-      run: ({ lean }, _, seconds) => lean.list('list', keys, { inFlight: 1, seconds }),
+      ...OF_LEAN,
+      name: 'list',
+      subject: 'listing',
+      unit: 'keys/s',
+      prepare,
+      run: ({ lean }, _, seconds) => lean.list('keys', keys, { inFlight: 1, seconds }),
       figureOf: (sample) => perSecond(sample) * keys,
     },
-    ranges(false),
-    ranges(true),
   ];
 }
 
 /** The rows that `--rows` selects, in the order in which they run. `put` selects all `put-N`. */
 export function s3RowsOf(options: StoreOptions): S3Row[] {
-  const lean = leanRows(options);
   const all = [
-    ...lean.slice(0, 1),
+    ...smallRows(options),
     ...SDK_SIZES_KIB.map((kib) => sdkPut(kib, false)),
-    ...[4, 1024].map((kib) => sdkPut(kib, true)),
+    sdkPut(1024, true),
     ...SDK_SIZES_KIB.map(sdkGet),
-    ...lean.slice(1),
     multipart(options, false),
     multipart(options, true),
-  ];
+    ranges(false),
+    ranges(true),
+  ].map((row) => ({ ...row, targets: TARGETS[row.name] }));
   const named = (options.rows ?? all.map(({ name }) => name)).flatMap((word) => {
     const found = all.filter(({ name }) => name === word || name.startsWith(`${word}-`));
     if (found.length > 0) return found;
     throw new Error(`--rows takes ${all.map(({ name }) => name).join(', ')}, not ${word}`);
   });
-  return all.filter((row) => named.some((one) => one === row || one.plain === row.name));
+  return all.filter((row) => named.includes(row));
 }

@@ -5,6 +5,7 @@ import { runLoop } from './loop.js';
 import { extreme, figure, quotient, verdict } from './markdown.js';
 import { parseStoreOptions } from './options.js';
 import { ReplyParser } from './reply-parser.js';
+import { balanceCells } from './s3-balance.js';
 import { cpuCells } from './s3-cpu.js';
 import { s3RowsOf } from './s3-rows.js';
 import { dfsioFigures } from './transfer-report.js';
@@ -34,26 +35,37 @@ test('by default starts three clusters, and others on request', () => {
   assert.equal(clusters('--all-rows'), 6);
 });
 
-test('selects S3 rows by name, with those that they are compared with', () => {
+test('selects S3 rows by name, and tables by their nodes', () => {
   const names = (rows: string) =>
     s3RowsOf(parseStoreOptions(['s3', '--rows', rows])).map(({ name }) => name);
-  assert.deepEqual(names('latency,sse-4,get-4'), ['put-4', 'sse-4', 'get-4', 'latency']);
+  assert.deepEqual(names('get-4,sse-1024,latency'), ['latency', 'sse-1024', 'get-4']);
   assert.deepEqual(names('put'), ['put-4', 'put-64', 'put-300', 'put-1024', 'put-4096']);
   assert.throws(() => names('put-5'), /not put-5/);
+  assert.deepEqual(parseStoreOptions(['s3', '--nodes', '3']).tables, ['follower']);
 });
 
 test("derives the ratio, the main thread's share and the ceiling from CPU time", () => {
-  const first = { cpuSeconds: 4, mainThreadSeconds: 1 };
-  const follower = { cpuSeconds: 2.5, mainThreadSeconds: 2 };
-  const other = { servers: [{ cpuSeconds: 8, mainThreadSeconds: 0 }], bytes: 1e9, requests: 9 };
+  const first = { cpuSeconds: 4, mainThreadSeconds: 1, helperSeconds: 0.2 };
+  const second = { cpuSeconds: 4, mainThreadSeconds: 2, helperSeconds: 0 };
+  const other = { servers: [first, second], bytes: 1e9, requests: 9 };
+  const target = { ratio: 0.7, mainPercent: 15 };
   assert.equal(
-    cpuCells({ servers: [first], bytes: 2e9, requests: 9 }, [other]).join('; '),
-    '2.00 s/GB; 8.00 s/GB; 0.25; 25.0 %; 2,000 MB/s',
+    cpuCells({ servers: [first], bytes: 2e9, requests: 9 }, other, target).join('; '),
+    '2.00 s/GB; 8.00 s/GB; 0.25; 0.7; 25.0 %; 15 %, missed; 5.00 %; 2,000 MB/s',
   );
   assert.equal(
-    cpuCells({ servers: [first, follower], bytes: 0, requests: 1000 }, [undefined]).join('; '),
-    '6.50 ms; –; –; 25.0 %; 80.0 %; 500 requests/s',
+    cpuCells({ servers: [first, second], bytes: 0, requests: 1000 }).join('; '),
+    '8.00 ms; –; –; ; 25.0 %; ; 2.50 %; 500 requests/s',
   );
+});
+
+test('counts a thread that has served nothing in the mean load', () => {
+  assert.deepEqual(balanceCells([...'abaa'], 4), [
+    '75.0, 25.0, 0.00, 0.00',
+    '3.00',
+    'at most 2',
+    'no',
+  ]);
 });
 
 test('prints a dash for a figure that cannot be computed', () => {

@@ -113,7 +113,8 @@ export function printTransfers(results: readonly RunResult[], options: StoreOpti
       const name = `${result.benchmark}, ${phase === 'read' ? 'read' : 'write'}: ${nameOf(result)}`;
       const isSmall = result.benchmark === 'keys';
       const amount = measured.taskSeconds.length * (isSmall ? 1 : bytesOf(result, options));
-      return [{ name, usage: measured.usage, amount, of: isSmall ? 'requests' : 'bytes' }];
+      const of = isSmall ? 'requests' : 'bytes';
+      return [{ name, usage: measured.usage, amount, of, isKontiki: result.servers === 'Kontiki' }];
     }),
   );
   printUsage(usage);
