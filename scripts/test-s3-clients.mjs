@@ -2,7 +2,10 @@
  * Tries the S3 gateway with real clients, over HTTP and HTTPS. Those that people use with MinIO run
  * against the `server` command, directly and behind nginx.
  *
- *   node scripts/test-s3-clients.mjs [NAME ...] [--install-only]
+ *   node scripts/test-s3-clients.mjs [NAME ...] [--install-only] [--threads N] [--kill-threads]
+ *
+ * `--threads` serves them on so many gateway threads. `--kill-threads` kills each of those, or of
+ * two, after a few seconds. A request that its client does not repeat may then fail the test.
  *
  * The default is every client. They are installed once, into KONTIKI_CLIENT_CACHE or else
  * `~/.cache/kontiki/s3-clients`: with `python3` from PyPI, with `npm`, or with `micromamba` from
@@ -57,11 +60,24 @@ const CLIENTS = {
   },
 };
 const TESTS = join(REPOSITORY, 'packages/objectstore/dist/s3/test/clients');
+const KILLER = join(TESTS, '../../../node/gateway/kill-threads.test-support.js');
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { 'install-only': { type: 'boolean' } },
+  options: {
+    'install-only': { type: 'boolean' },
+    threads: { type: 'string' },
+    'kill-threads': { type: 'boolean' },
+  },
 });
+const threads = values.threads ?? (values['kill-threads'] ? '2' : undefined);
+if (threads !== undefined && !/^[1-9]$/.test(threads))
+  fail(`--threads takes 1 to 9, not ${threads}`);
+const ofThreads = threads && {
+  NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --require ${JSON.stringify(KILLER)}`,
+  KONTIKI_TEST_S3_THREADS: threads,
+  KONTIKI_TEST_THREAD_LIFE_MS: values['kill-threads'] ? '4000' : '0',
+};
 const unknown = positionals.find((name) => !Object.hasOwn(CLIENTS, name));
 if (unknown !== undefined) {
   fail(`there is no client ${unknown}: choose from ${Object.keys(CLIENTS).join(', ')}`);
@@ -69,7 +85,12 @@ if (unknown !== undefined) {
 const failed = [];
 for (const name of positionals.length > 0 ? positionals : Object.keys(CLIENTS)) {
   const helpers = (CLIENTS[name].helpers ?? []).map(install).join(delimiter);
-  const env = { ...process.env, CLIENT_BIN: install(CLIENTS[name]), CLIENT_HELPERS: helpers };
+  const env = {
+    ...process.env,
+    ...ofThreads,
+    CLIENT_BIN: install(CLIENTS[name]),
+    CLIENT_HELPERS: helpers,
+  };
   if (values['install-only']) continue;
   console.log(`== ${name}`);
   const file = join(TESTS, `${CLIENTS[name].test}.test-support.js`);

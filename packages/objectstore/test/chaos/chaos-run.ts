@@ -6,6 +6,7 @@ import {
   untilEmpty,
   untilRepaired,
   untilReplicated,
+  untilThreadsStay,
   type Waiting,
 } from './checks.js';
 import { FAULTS, type Fault, type FaultName } from './faults.js';
@@ -22,6 +23,8 @@ export interface ChaosOptions {
   readonly settings: readonly string[];
   readonly redundancy?: Redundancy | undefined;
   readonly requiresLossyDisk: boolean;
+  /** Each node has so many gateway threads, which are killed at random during the faults. */
+  readonly threads?: number | undefined;
   /** Gets the faults and the progress, as they happen. */
   onEvent(line: string): void;
   /** Gets slow requests, and what a check is still waiting for. */
@@ -29,6 +32,9 @@ export interface ChaosOptions {
   /** Gets the nodes' logs. */
   onLog(node: number, line: string): void;
 }
+
+/** Each thread that is replaced costs about a second of CPU time. */
+const THREAD_KILL_MS = 2500;
 
 /** One run. It ends at its first finding. */
 export class ChaosRun {
@@ -41,10 +47,11 @@ export class ChaosRun {
   readonly #workload: Workload;
 
   constructor(options: ChaosOptions) {
-    const { seed, settings, redundancy, requiresLossyDisk, onEvent, onLog } = options;
+    const { seed, redundancy, onEvent } = options;
     const onFinding = (what: string): void => this.#report(what);
     const bed = new TestBed({
-      ...{ settings, redundancy, requiresLossyDisk, onLog, onCrash: onFinding },
+      ...options,
+      onCrash: onFinding,
       onSkipped: (what, why) => onEvent(`without ${what}: ${why}`),
     });
     const history = new History({
@@ -71,7 +78,7 @@ export class ChaosRun {
     try {
       await this.#step('the start', WAIT_MS, this.#bed.start());
       this.#workload.start();
-      await this.#injectFaults();
+      await this.#whileKillingThreads(() => this.#injectFaults());
       await this.#step('the final checks', 5 * WAIT_MS, this.#finish());
     } catch (error) {
       if (!this.#failed.signal.aborted) this.#report(`${error}`);
@@ -108,6 +115,18 @@ export class ChaosRun {
         signal.removeEventListener('abort', stop);
       });
     });
+  }
+
+  async #whileKillingThreads(action: () => Promise<void>): Promise<void> {
+    const { seed, threads, onEvent } = this.#options;
+    if (threads === undefined) return await action();
+    const bed = this.#bed;
+    const random = new SeededRandom(seed + 1);
+    const timer = setInterval(() => bed.killThread(random.below(NODES.length)), THREAD_KILL_MS);
+    await action().finally(() => clearInterval(timer));
+    await untilThreadsStay(bed, this.#waiting);
+    onEvent(`${bed.threadKills.count} gateway threads were killed`);
+    if (bed.threadKills.count === 0) this.#report('no gateway thread was there to be killed');
   }
 
   /** Each fault comes once before any comes again. The seed decides the order and the victims. */

@@ -47,6 +47,13 @@ export function untilReplicated(bed: TestBed, waiting: Waiting): Promise<void> {
   return until('three replicas', waiting, () => complaintOfStatus(bed));
 }
 
+/** Waits until no request can fail any more for a gateway thread that was killed. */
+export function untilThreadsStay({ threadKills }: TestBed, waiting: Waiting): Promise<void> {
+  return until('the exit of a killed thread', waiting, async () =>
+    NODES.find((node) => threadKills.wasKilling(node, performance.now())),
+  );
+}
+
 /** Waits until every block, and every write from now on, has three intact replicas. */
 export async function untilRepaired(bed: TestBed, waiting: Waiting): Promise<FsckReport> {
   let report: FsckReport | undefined;

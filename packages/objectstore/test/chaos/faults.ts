@@ -86,9 +86,12 @@ async function killClients({ bed, node, random, workload }: FaultContext): Promi
   const key = (): string => random.pick(SHARED_KEYS) as string;
   const body = bytesOf(workload.newValue(3 * BLOCK_BYTES));
   const dropped = new AbortController();
+  const startMs = performance.now();
+  const isExcused = (error: unknown): boolean =>
+    dropped.signal.aborted || bed.threadKills.excuses(node, startMs, error);
   const upload = (bed.gateways[node] as Gateway).putAllButOneByte(key(), body, dropped.signal).then(
     () => 'it was acknowledged',
-    (error) => (dropped.signal.aborted ? undefined : `${error}`),
+    (error) => (isExcused(error) ? undefined : `${error}`),
   );
   const script = fileURLToPath(new URL('./dying-client.js', import.meta.url));
   const child = fork(script, [bed.addresses.join(), key()]);

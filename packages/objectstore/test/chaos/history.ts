@@ -13,7 +13,7 @@ import { EXPIRY_MS, GRACE_MS } from './settings.js';
 
 export interface HistoryDependencies {
   /** Whether the faults since then allow a request at this endpoint to fail. */
-  excuses(endpoint: Endpoint, sinceMs: number): boolean;
+  excuses(endpoint: Endpoint, sinceMs: number, error?: unknown): boolean;
   onFinding(what: string): void;
   onSlow(what: string): void;
 }
@@ -120,7 +120,8 @@ export class History {
     } catch (error) {
       if (input.kind === 'get') call.failed();
       else call.unknown();
-      if (this.#deps.excuses(endpoint, startMs) || this.#hasOutlasted(input, startMs, error)) {
+      const isExcused = this.#deps.excuses(endpoint, startMs, error);
+      if (isExcused || this.#hasOutlasted(input, startMs, error)) {
         this.counts.excused++;
       } else {
         const after = `after ${Math.round(performance.now() - startMs)} ms`;

@@ -16,6 +16,7 @@ interface Options {
   readonly faults?: readonly FaultName[];
   readonly set?: readonly string[];
   readonly redundancy?: Redundancy;
+  readonly threads?: string;
   readonly log?: string;
   readonly requireLossyDisk?: true;
 }
@@ -32,6 +33,12 @@ const command = testCommand(
   .addOption(new Option('--faults <name...>', 'only these').choices(NAMES))
   .option('--set <name=value...>', 'settings of the nodes, such as datanode.syncWrites=false')
   .option('--redundancy <policy>', 'the policy of the cluster, such as rs-2-1')
+  .addOption(
+    new Option(
+      '--threads <count>',
+      'gives each node gateway threads, and kills them at random',
+    ).choices(['1', '2', '3', '4']),
+  )
   .option('--log <file>', "writes the faults and the nodes' whole logs there")
   .option('--require-lossy-disk', 'fails if a disk that loses unsynced writes is unavailable');
 
@@ -49,6 +56,7 @@ async function main(): Promise<boolean> {
     faults: options.faults ?? NAMES,
     settings: options.set ?? [],
     redundancy: options.redundancy,
+    threads: options.threads === undefined ? undefined : Number(options.threads),
     requiresLossyDisk: options.requireLossyDisk === true,
     onEvent(text) {
       const line = `${new Date().toISOString()} ${text}`;

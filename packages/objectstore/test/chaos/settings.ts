@@ -1,5 +1,6 @@
 export const BUCKET = 'chaos';
-/** Above the largest block that goes into a pack, so that full blocks get files of their own. */
+/** Below `BLOCK_BYTES`, so that full blocks get files of their own. */
+export const PACKED_BYTES = 256 * 1024;
 export const BLOCK_BYTES = 288 * 1024;
 /** Of leases and open keys. The end of a run waits for both to expire. */
 export const EXPIRY_MS = 16_000;
@@ -10,6 +11,7 @@ export const WAIT_MS = 120_000;
 /** Small and short enough that a minute sees containers close, repairs, compaction and expiry. */
 export const NODE_SETTINGS: readonly string[] = [
   `transfer.blockBytes=${BLOCK_BYTES}`,
+  `transfer.packedBytes=${PACKED_BYTES}`,
   `om.leaseMs=${EXPIRY_MS}`,
   `om.openKeyMs=${EXPIRY_MS}`,
   `om.deletionGraceMs=${GRACE_MS}`,

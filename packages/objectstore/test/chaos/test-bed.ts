@@ -5,14 +5,17 @@ import type { Redundancy } from 'kontiki-objectstore';
 import { ObjectStore } from 'kontiki-objectstore';
 import { type NodeProcess, StoreCluster } from 'kontiki-objectstore/testing';
 import { clientEndpoint, type Endpoint, Gateway } from './endpoints.js';
-import { BLOCK_BYTES, BUCKET, NODE_SETTINGS } from './settings.js';
+import { BLOCK_BYTES, BUCKET, NODE_SETTINGS, PACKED_BYTES } from './settings.js';
 import { FaultyDisks, SmallDisk } from './shared.js';
+import { ThreadKills } from './thread-kills.js';
 
 export interface TestBedOptions {
   /** Further `NAME=VALUE` settings of the nodes. */
   readonly settings: readonly string[];
   readonly redundancy?: Redundancy | undefined;
   readonly requiresLossyDisk: boolean;
+  /** Each node has so many gateway threads, which `killThread` can kill. */
+  readonly threads?: number | undefined;
   onSkipped(what: string, why: string): void;
   onLog(node: number, line: string): void;
   /** A node ended, and no fault explains it. */
@@ -26,11 +29,9 @@ interface Outage {
 }
 
 export const NODES = [0, 1, 2] as const;
-const OWN_SETTINGS = [
-  ['transfer.writePath=auto'],
-  ['transfer.writePath=raft'],
-  ['transfer.writePath=stream', 's3.minThreads=1'],
-] as const;
+const WRITE_PATHS = ['auto', 'raft', 'stream'] as const;
+/** Unless all nodes get threads. Those of a node that streams write the drafts of its blocks. */
+const THREADS = [0, 0, 1] as const;
 const DISK_MB = 128;
 
 /** Three node processes with their disks, the clients, and a record of who was down when. */
@@ -40,6 +41,7 @@ export class TestBed {
   readonly clients: Endpoint[] = [];
   /** Empty if file systems cannot be mounted here. */
   readonly smallDisks: SmallDisk[] = [];
+  readonly threadKills = new ThreadKills();
   readonly #options: TestBedOptions;
   readonly #stores: ObjectStore[] = [];
   readonly #outages: Outage[] = [];
@@ -68,17 +70,25 @@ export class TestBed {
 
   async start(): Promise<void> {
     this.#mountDisks();
-    const { redundancy } = this.#options;
-    const settings = [...NODE_SETTINGS, ...this.#options.settings];
+    const { redundancy, threads, onLog } = this.#options;
+    const settingsOf = (node: number): string[] => [
+      `transfer.writePath=${WRITE_PATHS[node]}`,
+      `s3.minThreads=${threads ?? THREADS[node]}`,
+      ...NODE_SETTINGS,
+      ...this.#options.settings,
+    ];
     const cluster = await StoreCluster.start({
       parentDirectory: this.folder,
       redundancy,
       args: (node) => [
         ...['--disk', this.diskOf(node), '--bucket', BUCKET, '--log-level', 'info'],
-        ...[...OWN_SETTINGS[node as 0 | 1 | 2], ...settings].flatMap((s) => ['--set', s]),
+        ...settingsOf(node).flatMap((s) => ['--set', s]),
       ],
-      env: this.#lossyDisks(),
-      onLog: this.#options.onLog,
+      env: { ...this.#lossyDisks(), ...(threads !== undefined && ThreadKills.environment()) },
+      onLog: (node, line) => {
+        this.threadKills.onLog(node, line);
+        onLog(node, line);
+      },
     });
     this.#cluster = cluster;
     for (const node of NODES) {
@@ -88,7 +98,8 @@ export class TestBed {
     for (const writePath of ['raft', 'stream'] as const) {
       // One client has blocks that are large enough to be coded as they are written.
       const isCoding = redundancy !== undefined && writePath === 'stream';
-      const transfer = { blockBytes: isCoding ? 4 * BLOCK_BYTES : BLOCK_BYTES, writePath };
+      const blockBytes = isCoding ? 4 * BLOCK_BYTES : BLOCK_BYTES;
+      const transfer = { blockBytes, packedBytes: PACKED_BYTES, writePath };
       const options = { transfer, connectTimeoutMs: 60_000 };
       const store = await ObjectStore.connect(cluster.addresses, options);
       this.#stores.push(store);
@@ -125,6 +136,14 @@ export class TestBed {
   async kill(node: number): Promise<void> {
     this.#outages.push({ node, fromMs: performance.now(), toMs: Number.POSITIVE_INFINITY });
     await this.process(node).kill();
+    this.threadKills.end(node);
+  }
+
+  /** Does nothing while the node is down, or still loses another thread. */
+  killThread(node: number): void {
+    if (this.#wasDown(node, performance.now()) || this.threadKills.isPending(node)) return;
+    this.threadKills.begin(node);
+    this.process(node).signal('SIGUSR2');
   }
 
   async restart(node: number, args: readonly string[] = []): Promise<void> {
@@ -145,9 +164,13 @@ export class TestBed {
     }
   }
 
-  /** Whether a request since then may fail: its own gateway was down, or a majority was. */
-  excuses({ node }: Endpoint, sinceMs: number): boolean {
+  /**
+   * Whether a request since then may fail: its own gateway was down, or a majority was, or `error`
+   * may be the end of a gateway thread.
+   */
+  excuses({ node }: Endpoint, sinceMs: number, error?: unknown): boolean {
     if (node !== undefined && this.#wasDown(node, sinceMs)) return true;
+    if (node !== undefined && this.threadKills.excuses(node, sinceMs, error)) return true;
     const recent = this.#outages.filter(({ toMs }) => toMs >= sinceMs);
     return recent.some((a) =>
       recent.some((b) => a !== b && a.fromMs < b.toMs && b.fromMs < a.toMs),

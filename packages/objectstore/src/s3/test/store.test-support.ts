@@ -8,11 +8,14 @@ import { MetricRegistries, NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { ClusterClient, discoverCluster } from '../../client/cluster-client.js';
 import { transferSettingsOf } from '../../client/settings.js';
 import type { AccessKey } from '../../model/namespace.js';
+import type { S3Options } from '../../node/config/options.js';
 import { startObjectStore } from '../../node/embedded.js';
+import { reservePorts } from '../../node/ports.js';
+import { startNode } from '../../node/store-node.js';
 import type { OmSettings } from '../../om/index.js';
 import { Connections } from '../../rpc/control/connections.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
-import { type S3GatewayOptions, startS3Gateway } from '../index.js';
+import { type S3GatewayOptions, type S3Tls, startS3Gateway } from '../index.js';
 import { type Credentials, HttpClient } from './http-client.test-support.js';
 
 export type TestStore = Awaited<ReturnType<typeof startTestStore>>;
@@ -28,6 +31,20 @@ async function connect(address: string) {
     await connections.close();
   };
   return { om: client.om, data: client.data, cluster: client, close };
+}
+
+async function startGatewayNode(address: string, parent: string, s3: S3Options) {
+  const ports = await reservePorts();
+  const node = await startNode({
+    directory: await mkdtemp(join(parent, 'gateway-')),
+    port: ports.port,
+    join: [address],
+    roles: ['s3'],
+    s3: { ...s3, port: 0 },
+    logger: NULL_LOGGER,
+  });
+  const close = (): Promise<void> => node.close().finally(() => ports.release());
+  return { port: Number(new URL(node.s3Endpoint!).port), close };
 }
 
 /** The store's own gateway runs on `minThreads` threads. */
@@ -90,6 +107,9 @@ export async function startTestStore(
         [Symbol.asyncDispose]: gateway.close,
       };
     },
+    /** Adds a node that is only a gateway, with as many threads as the store's own. */
+    gatewayNode: (tls: S3Tls) =>
+      startGatewayNode(store.node.address, spool, { tls, settings: { minThreads } }),
     async close(): Promise<void> {
       await close();
       await store.close();

@@ -1,0 +1,52 @@
+/**
+ * Kills the gateway threads of a process that loads this file with `node --require`.
+ *
+ * - Each SIGUSR2 kills one. When that has exited, or if none serves, a line that begins with
+ *   `thread killer:` goes to standard error.
+ * - KONTIKI_TEST_S3_THREADS becomes the default of `s3.minThreads`, which `server` has no flag for.
+ * - With KONTIKI_TEST_THREAD_LIFE_MS, each thread serves for a random time up to that.
+ */
+import { randomInt } from 'node:crypto';
+import { syncBuiltinESMExports } from 'node:module';
+import threads, { type Worker } from 'node:worker_threads';
+import { DEFAULT_S3_SETTINGS } from '../../s3/settings.js';
+import { END } from './platform.js';
+
+const serving = new Set<Worker>();
+
+/** The first way is that of a thread that was given up, and the second that of a bug. */
+function kill(worker: Worker): void {
+  if (!serving.delete(worker)) return;
+  worker.once('exit', () => console.error('thread killer: one has exited'));
+  if (randomInt(2) === 0) worker.postMessage(END);
+  else worker.postMessage({ text: 'no JSON', attachments: [] });
+}
+
+function watch(worker: Worker): void {
+  const lifeMs = Number(process.env['KONTIKI_TEST_THREAD_LIFE_MS'] ?? 0);
+  worker.once('exit', () => serving.delete(worker));
+  worker.on('message', function onMessage({ text }: { text: string }) {
+    // Only a thread that has started is asked for its load.
+    if (!text.includes('"busy":')) return;
+    worker.off('message', onMessage);
+    serving.add(worker);
+    if (lifeMs > 0) setTimeout(kill, randomInt(lifeMs), worker).unref();
+  });
+}
+
+if (threads.isMainThread) {
+  threads.Worker = class extends threads.Worker {
+    constructor(...args: ConstructorParameters<typeof Worker>) {
+      super(...args);
+      if (String(args[0]).includes('thread-main.js')) watch(this);
+    }
+  };
+  syncBuiltinESMExports();
+  process.on('SIGUSR2', () => {
+    if (serving.size === 0) console.error('thread killer: none serves');
+    else kill([...serving][randomInt(serving.size)]!);
+  });
+  Object.assign(DEFAULT_S3_SETTINGS, {
+    minThreads: Number(process.env['KONTIKI_TEST_S3_THREADS'] ?? 0),
+  });
+}
