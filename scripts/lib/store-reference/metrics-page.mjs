@@ -35,7 +35,8 @@ const PATHS = [
   ],
 ];
 
-const NOTES = `\`deploy/objectstore/\` has alert rules and a Grafana dashboard. The S3 port also
+const NOTES = `[Monitoring](monitoring.md) sets up the alert rules and the Grafana dashboard of
+\`deploy/objectstore/\`. The S3 port also
 serves [some of MinIO's series](mc-admin.md#metrics). A histogram has the series \`_bucket\`,
 \`_sum\` and \`_count\`. A series with labels from a request appears with the first such request.`;
 

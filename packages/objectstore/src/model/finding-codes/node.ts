@@ -114,7 +114,7 @@ export const NODE_FINDINGS = {
     fields: ['node', 'path', 'containers', 'isFrozen'],
     meaning: 'The containers of a disk are being moved to other disks.',
     remedy: 'Wait. If the number stays, free or add disk space, or run `unfreeze`.',
-    guides: ['growing'],
+    guides: ['failed-disk'],
   },
   DiskEmptyingHasOrphans: {
     severity: 'warning',
@@ -129,14 +129,14 @@ export const NODE_FINDINGS = {
     fields: ['node', 'path'],
     meaning: 'A disk has been emptied.',
     remedy: 'Restart the node without that `--disk`, and take the disk out.',
-    guides: ['growing'],
+    guides: ['failed-disk'],
   },
   DiskMoveFailed: {
     severity: 'warning',
     fields: ['node', 'containerId'],
     meaning: 'A container cannot be moved off a disk that is being emptied.',
     remedy: 'Check both disks. The move is retried.',
-    guides: ['growing'],
+    guides: ['failed-disk'],
   },
   ContainersAbsent: {
     severity: 'error',
