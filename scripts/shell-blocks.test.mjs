@@ -1,6 +1,7 @@
 /** The shell blocks of the manual, and the runner of pages. The long tests follow the pages. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { createProgram } from '../packages/objectstore/dist/cli/program.js';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
@@ -17,6 +18,27 @@ const program = createProgram();
 const block = (language, text) => `\`\`\`${language}\n${text}\n\`\`\``;
 const sh = (text) => block('sh', text);
 const follow = (t, ...parts) => followTexts(t, [['page.md', `${parts.join('\n')}\n`]]);
+
+/** Whether code has the page's path, or makes it of its folder and its bare name. */
+const names = (code, page) =>
+  code.includes(`'${page}'`) ||
+  (code.includes(`${dirname(page)}/\${`) && code.includes(`'${basename(page, '.md')}'`));
+
+test('every shell block is run by a test, or is marked with what it needs', () => {
+  const followers = listFiles(REPOSITORY, 'scripts')
+    .filter((path) => path.endsWith('.test.mjs') && !import.meta.url.endsWith(path))
+    .map((path) => readFileSync(join(REPOSITORY, path), 'utf8'))
+    .filter((code) => code.includes('/shell-page.mjs'));
+  const problems = pages.flatMap(({ page, steps }) => {
+    const isFollowed = followers.some((code) => names(code, page));
+    return steps.flatMap(({ kind, needs, line }) => {
+      if (kind === 'other-shell') return `${page}:${line}: call this block sh`;
+      if (kind !== 'commands' || needs !== undefined || isFollowed) return [];
+      return `${page}:${line}: give the page to followPage in a test, or mark what this needs`;
+    });
+  });
+  assert.deepEqual(problems, []);
+});
 
 test('a block that no test can run is valid shell, with commands and flags that exist', () => {
   const problems = pages.flatMap(({ page, steps }) =>
