@@ -5,11 +5,13 @@ import { backoffMs, sleep } from '../../common/time.js';
 import type { BlockRef, ContainerLocation, NodeRef } from '../../model/blocks.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { bytesOfInline } from '../../model/inline.js';
+import type { LocatedShardSet } from '../../model/pieces.js';
 import type { ScmClient } from '../../rpc/api/scm-api.js';
 import type { BlockClient } from '../../rpc/datanode/block-client.js';
-import { type Range, readCoded } from '../../rpc/datanode/coded-reads.js';
+import { codedRoute, type PieceAccess } from '../../rpc/datanode/coded-reads.js';
 import type { BlockRange } from '../../rpc/datanode/local-blocks.js';
 import { Locations } from '../../rpc/datanode/locations.js';
+import { type Progress, ReadLoop, type Route, waitFor } from '../../rpc/datanode/read-loop.js';
 import { Suspects } from '../../rpc/datanode/suspects.js';
 import type { TransferSettings } from '../settings.js';
 import type { ReadDataOptions } from './data-access.js';
@@ -32,12 +34,6 @@ interface Slice {
   readonly block: BlockRef;
   readonly start: number;
   readonly end: number;
-}
-
-/** One way to read a block: a replica on `node`, or one shard set. */
-interface Attempt {
-  readonly node?: NodeRef;
-  read(range: Range): AsyncIterable<Uint8Array>;
 }
 
 const AVOID_NODE_MS = 10_000;
@@ -77,7 +73,7 @@ export class DataReader {
     const [only] = slices;
     return only !== undefined && slices.length === 1 && only.end - only.start <= FETCH_BYTES
       ? this.#readSlice(only, options.signal)
-      : this.#readLarge(slices, options.signal);
+      : new ReadLoop(0, () => this.#largeRoute(slices, options.signal));
   }
 
   async close(): Promise<void> {
@@ -85,120 +81,120 @@ export class DataReader {
   }
 
   /** Reads ahead if there is memory for it. No download ever waits for another's memory. */
-  async *#readLarge(slices: readonly Slice[], signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+  *#largeRoute(slices: readonly Slice[], signal: AbortSignal | undefined): Route {
     const length = slices.reduce((sum, { start, end }) => sum + end - start, 0);
     const bytes = Math.min(length, Math.min(slices.length, 2) * STREAM_BYTES);
     if (this.#reservedBytes + bytes > this.#deps.settings.downloadMemoryBytes) {
-      for (const slice of shortSlicesOf(slices)) yield* this.#readSlice(slice, signal);
+      for (const slice of shortSlicesOf(slices)) yield this.#readSlice(slice, signal);
       return;
     }
     this.#reservedBytes += bytes;
     try {
       const [only] = slices;
-      yield* only && slices.length === 1
-        ? this.#readSlice(only, signal)
-        : this.#readAhead(slices, signal);
+      if (only !== undefined && slices.length === 1) yield this.#readSlice(only, signal);
+      else yield* this.#aheadRoute(slices, signal);
     } finally {
       this.#reservedBytes -= bytes;
     }
   }
 
   /** The next block is requested, usually from another replica, while this one is consumed. */
-  async *#readAhead(slices: readonly Slice[], outer?: AbortSignal): AsyncGenerator<Uint8Array> {
+  *#aheadRoute(slices: readonly Slice[], outer: AbortSignal | undefined): Route {
     outer?.throwIfAborted();
     const controller = new AbortController();
     const abort = (): void => controller.abort(outer?.reason);
     addAbortListener(outer, abort);
-    const start = (slice: Slice | undefined) => {
-      if (slice === undefined) return undefined;
-      const rest = this.#readSlice(slice, controller.signal);
-      const first = rest.next();
-      // The failure is thrown where this promise is awaited. If it never is, the read has ended.
-      first.catch(() => undefined);
-      return { first, rest };
-    };
-    let current = start(slices[0]);
-    let next: typeof current;
+    const begin = (slice: Slice | undefined): ReadLoop | undefined =>
+      slice && this.#readSlice(slice, controller.signal).begin();
+    let next = begin(slices[0]);
     try {
-      for (let index = 1; current !== undefined; index++) {
-        next = start(slices[index]);
-        const first = await current.first;
-        if (!first.done) yield first.value;
-        yield* current.rest;
-        current = next;
+      for (let index = 1; next !== undefined; index++) {
+        const current = next;
+        next = begin(slices[index]);
+        yield current;
       }
     } finally {
       removeAbortListener(outer, abort);
       controller.abort(READ_ENDED);
-      await Promise.allSettled([current?.rest.return(undefined), next?.rest.return(undefined)]);
+      // Nobody wants the bytes of this block, or the reason why they cannot be had.
+      next?.return().catch(() => undefined);
     }
   }
 
-  async *#readSlice(slice: Slice, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array> {
+  #readSlice(slice: Slice, signal: AbortSignal | undefined): ReadLoop {
+    return new ReadLoop(slice.start, (progress) => this.#sliceRoute(slice, progress, signal));
+  }
+
+  /** Tries each replica and then each shard set, from the byte at which the last one has failed. */
+  *#sliceRoute({ block, end }: Slice, progress: Progress, signal: AbortSignal | undefined): Route {
     const { settings, runtime } = this.#deps;
-    const { block, end } = slice;
-    let { start } = slice;
-    if (block.inline !== undefined) return yield bytesOfInline(block.inline).subarray(start, end);
+    if (block.inline !== undefined) {
+      yield once(bytesOfInline(block.inline).subarray(progress.position, end));
+      return;
+    }
     let deadlineMs: number | undefined;
     let corruptRounds = 0;
     for (let round = 0; ; round++) {
       const failures: StoreError[] = [];
-      const location = await this.#locations.get(block.containerId);
-      for (const { node, read } of this.#attempts(location, block, signal)) {
+      const start = progress.position;
+      const known = this.#locations.get(block.containerId);
+      const location = known instanceof Promise ? yield* waitFor(known) : known;
+      for (const copy of this.#copiesOf(location, block)) {
+        const node = 'holders' in copy ? undefined : copy;
         try {
-          for await (const bytes of read({ start, end })) {
-            start += bytes.length;
-            deadlineMs = undefined;
-            yield bytes;
-          }
-          if (start === end) return;
-          throw new StoreError(
-            'Unavailable',
-            `${node?.address ?? 'a shard'} ended the block early`,
-          );
+          if ('holders' in copy)
+            yield* codedRoute(this.#access(signal), copy, block, progress, end);
+          else yield this.#replica(copy, { block, start: progress.position, end }, signal);
+          if (progress.position === end) return;
+          const what = node?.address ?? 'a shard';
+          throw new StoreError('Unavailable', `${what} ended the block early`);
         } catch (error) {
           signal?.throwIfAborted();
           if (!isStoreError(error) || error.reason === 'Closed') throw error;
-          if (start === end) return;
+          if (progress.position === end) return;
           if (error.reason === 'Unavailable' && node !== undefined) this.#suspects.add(node.id);
           failures.push(error);
         }
       }
       const isCorrupt = failures.length > 0 && failures.every((one) => one.reason === 'Corrupt');
       corruptRounds = isCorrupt ? corruptRounds + 1 : 0;
-      deadlineMs ??= runtime.clock.nowMs() + settings.retryTimeoutMs;
+      if (deadlineMs === undefined || progress.position > start) {
+        deadlineMs = runtime.clock.nowMs() + settings.retryTimeoutMs;
+      }
       if (corruptRounds === CORRUPT_ROUNDS || runtime.clock.nowMs() >= deadlineMs) {
         throw unreadable(block, failures, isCorrupt);
       }
       this.#locations.refresh(block.containerId);
-      await sleep(runtime, isCorrupt ? 500 : backoffMs(round, 500), signal);
+      yield sleep(runtime, isCorrupt ? 500 : backoffMs(round, 500), signal);
     }
   }
 
-  #attempts({ replicas, coded }: ContainerLocation, block: BlockRef, signal?: AbortSignal) {
-    const { blocks, localNodeId } = this.#deps;
-    const readLocally = (node: NodeRef, range: BlockRange) =>
-      node.id === localNodeId ? this.#placed?.read(range, signal) : undefined;
-    const whole = coded === undefined ? replicas : replicas.slice(0, coded.wholeCount);
-    const attempts = this.#inOrder(whole, block).map(
-      (node): Attempt => ({
-        node,
-        read: (range) =>
-          readLocally(node, { block, ...range }) ?? blocks.readBlock(node, block, range, signal),
-      }),
-    );
-    for (const layout of coded?.layouts ?? []) {
-      const connect = (node: NodeRef) => blocks.connect(node);
-      const access = {
-        connect,
-        readLocally,
-        suspects: this.#suspects,
-        signal,
-        buffers: this.#decoded,
-      };
-      attempts.push({ read: (range) => readCoded(access, layout, block, range) });
-    }
-    return attempts;
+  #copiesOf(
+    { replicas, coded }: ContainerLocation,
+    block: BlockRef,
+  ): readonly (NodeRef | LocatedShardSet)[] {
+    if (coded === undefined) return this.#inOrder(replicas, block);
+    return [...this.#inOrder(replicas.slice(0, coded.wholeCount), block), ...coded.layouts];
+  }
+
+  #replica(node: NodeRef, range: BlockRange, signal: AbortSignal | undefined) {
+    const { block, start, end } = range;
+    const local = this.#readLocally(node, range, signal);
+    return local ?? this.#deps.blocks.readBlock(node, block, { start, end }, signal);
+  }
+
+  #readLocally(node: NodeRef, range: BlockRange, signal: AbortSignal | undefined) {
+    return node.id === this.#deps.localNodeId ? this.#placed?.read(range, signal) : undefined;
+  }
+
+  #access(signal: AbortSignal | undefined): PieceAccess {
+    return {
+      connect: (node) => this.#deps.blocks.connect(node),
+      readLocally: (node, range) => this.#readLocally(node, range, signal),
+      suspects: this.#suspects,
+      signal,
+      buffers: this.#decoded,
+    };
   }
 
   /**
@@ -215,6 +211,10 @@ export class DataReader {
     };
     return replicas.toSorted((a, b) => rankOf(a) - rankOf(b));
   }
+}
+
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  yield bytes;
 }
 
 function slicesOf(blocks: readonly BlockRef[], from: number, to: number): Slice[] {

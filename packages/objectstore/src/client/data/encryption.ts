@@ -7,12 +7,13 @@ import { CIPHER, KEY_BYTES, openSealed, type Random } from '../../model/sealing.
 import {
   NONCE_BYTES,
   SEGMENT_BYTES,
+  type Segment,
   segmentsOf,
   storedRangeOf,
-  storedSizeOf,
 } from '../../model/segments.js';
 import type { FoundKey } from '../../rpc/api/om-api.js';
 import type { Cipher } from '../../rpc/api/protection-api.js';
+import { END, type Next } from '../../rpc/datanode/read-loop.js';
 import type { ByteSource, DataAccess } from './data-access.js';
 import { type Lender, SLAB_BYTES, Slabs } from './slabs.js';
 
@@ -151,54 +152,108 @@ export function readContent(
 ): AsyncIterable<Uint8Array> {
   const { start, end, signal } = range;
   if (start === end) return data.read([], { signal });
-  if (dataKey !== undefined) return decrypt(data, content, dataKey, range);
+  if (dataKey !== undefined) return new Decryption(data, content, dataKey, range);
   const offset = content.extent?.blocksOffset ?? 0;
   return data.read(content.blocks, { start: start - offset, end: end - offset, signal });
 }
 
-async function* decrypt(
-  data: Pick<DataAccess, 'read'>,
-  { blocks, size, parts = [{ partNumber: 0, size }], extent }: Content,
-  dataKey: Uint8Array,
-  { start, end, signal, buffers }: ReadRange,
-): AsyncGenerator<Uint8Array> {
-  const { blocksOffset = 0, partsOffset: offset = 0, partsStoredOffset = 0 } = extent ?? {};
-  const run = { parts, offset, storedOffset: partsStoredOffset };
-  const [from, to] = storedRangeOf(run, start, end);
-  const segments = segmentsOf(run, start, end);
-  let { value: segment } = segments.next();
-  let gathered = undefined as Buffer | undefined;
-  const isLarge = buffers !== undefined && end - start > SEGMENT_BYTES;
-  using slabs = isLarge ? new Slabs(buffers, Math.min(SLAB_BYTES, end - start)) : undefined;
-  let filled = 0;
-  const stored = data.read(blocks, { start: from - blocksOffset, end: to - blocksOffset, signal });
-  for await (const chunk of stored) {
-    for (let at = 0; segment && at < chunk.length; ) {
-      let bytes = chunk.subarray(at, at + segment.storedSize - filled);
-      at += bytes.length;
-      if (bytes.length < segment.storedSize) {
-        gathered ??= Buffer.allocUnsafe(Math.min(to - from, storedSizeOf(SEGMENT_BYTES)));
-        gathered.set(bytes, filled);
-        filled += bytes.length;
-        if (filled < segment.storedSize) break;
-        bytes = gathered.subarray(0, filled);
-        filled = 0;
+/** Opens the segments of a range as their stored bytes arrive, in chunks of any size. */
+class Decryption implements AsyncIterableIterator<Uint8Array, undefined> {
+  readonly #dataKey: Uint8Array;
+  readonly #range: ReadRange;
+  readonly #stored: AsyncIterator<Uint8Array>;
+  readonly #segments: ReturnType<typeof segmentsOf>;
+  /** With them, what one chunk gives is joined, so that it can be sent in one write. */
+  readonly #slabs: Slabs | undefined;
+  readonly #plain: Uint8Array[] = [];
+  /** The segment that comes next. */
+  #segment: Segment | undefined;
+  /** The start of that segment, if the last chunk has ended within it. */
+  #gathered: Buffer | undefined;
+  #filled = 0;
+
+  constructor(
+    data: Pick<DataAccess, 'read'>,
+    { blocks, size, parts = [{ partNumber: 0, size }], extent }: Content,
+    dataKey: Uint8Array,
+    range: ReadRange,
+  ) {
+    const { start, end, signal, buffers } = range;
+    const { blocksOffset = 0, partsOffset: offset = 0, partsStoredOffset = 0 } = extent ?? {};
+    const run = { parts, offset, storedOffset: partsStoredOffset };
+    const [from, to] = storedRangeOf(run, start, end);
+    const stored = { start: from - blocksOffset, end: to - blocksOffset, signal };
+    const isLarge = buffers !== undefined && end - start > SEGMENT_BYTES;
+    this.#dataKey = dataKey;
+    this.#range = range;
+    this.#stored = data.read(blocks, stored)[Symbol.asyncIterator]();
+    this.#segments = segmentsOf(run, start, end);
+    this.#segment = this.#segments.next().value ?? undefined;
+    this.#slabs = isLarge ? new Slabs(buffers, Math.min(SLAB_BYTES, end - start)) : undefined;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async next(): Promise<Next> {
+    try {
+      for (;;) {
+        const value = this.#slabs?.take() ?? this.#plain.shift();
+        if (value !== undefined) return { done: false, value };
+        const chunk = await this.#stored.next();
+        if (chunk.done === true) break;
+        this.#open(chunk.value);
+        loanOf(chunk.value)?.release();
       }
-      const plain = openSealed(dataKey, placeOf(segment.partNumber, segment.index), bytes);
+      if (this.#segment !== undefined) throw notAuthentic(this.#segment.offset);
+      return END;
+    } catch (error) {
+      await this.return();
+      throw error;
+    }
+  }
+
+  async return(): Promise<Next> {
+    this.#segment = undefined;
+    this.#plain.length = 0;
+    this.#slabs?.[Symbol.dispose]();
+    await this.#stored.return?.();
+    return END;
+  }
+
+  #open(chunk: Uint8Array): void {
+    const { start, end } = this.#range;
+    for (let at = 0; this.#segment !== undefined && at < chunk.length; ) {
+      const segment = this.#segment;
+      const part = chunk.subarray(at, at + segment.storedSize - this.#filled);
+      at += part.length;
+      const bytes = part.length === segment.storedSize ? part : this.#gather(part, segment);
+      if (bytes === undefined) break;
+      const plain = openSealed(this.#dataKey, placeOf(segment.partNumber, segment.index), bytes);
       if (plain === undefined) throw notAuthentic(segment.offset);
       const wanted = plain.subarray(Math.max(0, start - segment.offset), end - segment.offset);
-      if (slabs === undefined) yield wanted;
+      if (this.#slabs === undefined) this.#plain.push(wanted);
       else {
-        slabs.add(wanted);
+        this.#slabs.add(wanted);
         freeBytes(plain);
       }
-      segment = segments.next().value;
+      this.#segment = this.#segments.next().value ?? undefined;
     }
-    loanOf(chunk)?.release();
-    slabs?.endSlab();
-    for (let slab = slabs?.take(); slab !== undefined; slab = slabs?.take()) yield slab;
+    this.#slabs?.endSlab();
   }
-  if (segment) throw notAuthentic(segment.offset);
+
+  /** The segment, once it is complete. */
+  #gather(part: Uint8Array, { storedSize }: Segment): Uint8Array | undefined {
+    if (this.#gathered === undefined || this.#gathered.length < storedSize) {
+      this.#gathered = Buffer.allocUnsafe(storedSize);
+    }
+    this.#gathered.set(part, this.#filled);
+    this.#filled += part.length;
+    if (this.#filled < storedSize) return undefined;
+    this.#filled = 0;
+    return this.#gathered.subarray(0, storedSize);
+  }
 }
 
 function notAuthentic(offset: number): StoreError {

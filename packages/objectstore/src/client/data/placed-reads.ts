@@ -23,6 +23,7 @@ import {
   type LocalBlocks,
   type PlacedSlice,
 } from '../../rpc/datanode/local-blocks.js';
+import { END, type Next } from '../../rpc/datanode/read-loop.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 
 export interface LocalDisks {
@@ -46,6 +47,14 @@ interface DiskReader {
   readonly files: OpenFiles;
 }
 
+interface Ahead {
+  readonly place: BlockPlace;
+  readonly index: number;
+  /** Where the slice begins in its block. */
+  readonly offset: number;
+  readonly data: Promise<Uint8Array | undefined>;
+}
+
 /** A read here may take this share of the disk's deadline. */
 const DEADLINE_SHARE = 1 / 8;
 const READS_PER_DISK = 8;
@@ -54,6 +63,87 @@ const OPEN_FILES_PER_DISK = 64;
 const CLOSE_FILES_MS = 2000;
 const POOLED_BYTES = 32 * 1024;
 const FALLBACK_BYTES = 1024 * 1024;
+
+/** Never rejects. Undefined if the datanode must read the slice. */
+type ReadSlice = (place: BlockPlace, slice: PlacedSlice) => Promise<Uint8Array | undefined>;
+
+/** One range. The next slice is read while the last one is consumed, so two buffers take turns. */
+class PlacedRead implements AsyncIterableIterator<Uint8Array, undefined> {
+  readonly #blocks: LocalBlocks;
+  readonly #readSlice: ReadSlice;
+  readonly #range: BlockRange;
+  readonly #signal: AbortSignal | undefined;
+  #position: number;
+  #state: 'placed' | 'left-to-datanode' | 'ended' = 'placed';
+  /** The next slice of the current place, which is being read. */
+  #ahead: Ahead | undefined;
+
+  constructor(
+    blocks: LocalBlocks,
+    readSlice: ReadSlice,
+    range: BlockRange,
+    signal: AbortSignal | undefined,
+  ) {
+    this.#blocks = blocks;
+    this.#readSlice = readSlice;
+    this.#range = range;
+    this.#signal = signal;
+    this.#position = range.start;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async next(): Promise<Next> {
+    const { block, end } = this.#range;
+    const signal = this.#signal;
+    const start = this.#position;
+    if (start >= end || this.#state === 'ended') return END;
+    signal?.throwIfAborted();
+    let current = this.#ahead;
+    this.#ahead = undefined;
+    if (current === undefined && this.#state === 'placed') {
+      const asked = this.#blocks.place({ block, start, end });
+      const place = asked instanceof Promise ? await unlessAborted(asked, signal) : asked;
+      current = place && this.#begin(place, 0);
+    }
+    const data = current && (await current.data);
+    signal?.throwIfAborted();
+    if (current === undefined || data === undefined) return await this.#fromDatanode();
+    this.#ahead = this.#begin(current.place, current.index + 1);
+    const { offset } = current;
+    const isWhole = offset === start && offset + data.length <= end;
+    const value = isWhole ? data : data.subarray(start - offset, end - offset);
+    this.#position += value.length;
+    this.#blocks.noteRead(value.length);
+    return { done: false, value };
+  }
+
+  async return(): Promise<Next> {
+    this.#state = 'ended';
+    void this.#ahead?.data.then((unused) => loanOf(unused)?.release());
+    this.#ahead = undefined;
+    return END;
+  }
+
+  #begin(place: BlockPlace, index: number): Ahead | undefined {
+    const slice = place.slices[index];
+    if (slice === undefined || this.#state === 'ended') return undefined;
+    return { place, index, offset: slice[0], data: this.#readSlice(place, slice) };
+  }
+
+  async #fromDatanode(): Promise<Next> {
+    if (this.#state === 'ended') return END;
+    this.#state = 'left-to-datanode';
+    const { block } = this.#range;
+    const start = this.#position;
+    const end = Math.min(this.#range.end, start - (start % FALLBACK_BYTES) + FALLBACK_BYTES);
+    const value = await unlessAborted(this.#blocks.read({ block, start, end }), this.#signal);
+    this.#position = end;
+    return { done: false, value };
+  }
+}
 
 export class PlacedReads {
   readonly #deps: PlacedReadsDependencies;
@@ -71,7 +161,7 @@ export class PlacedReads {
   /** Like `BlockClient.readBlock`. Undefined while this process runs no datanode. */
   read(range: BlockRange, signal: AbortSignal | undefined): AsyncIterable<Uint8Array> | undefined {
     const blocks = this.#deps.blocks();
-    return blocks && this.#read(blocks, range, signal);
+    return blocks && new PlacedRead(blocks, this.#readSlice, range, signal);
   }
 
   async close(): Promise<void> {
@@ -80,49 +170,7 @@ export class PlacedReads {
     await this.#closeFiles();
   }
 
-  /** The next slice is read while the last one is consumed, so two buffers take turns. */
-  async *#read(
-    blocks: LocalBlocks,
-    { block, start, end }: BlockRange,
-    signal: AbortSignal | undefined,
-  ): AsyncGenerator<Uint8Array, void> {
-    let position = start;
-    let ahead: Promise<Uint8Array | undefined> | undefined;
-    try {
-      for (let isFailed = false; position < end && !isFailed; ) {
-        signal?.throwIfAborted();
-        const asked = blocks.place({ block, start: position, end });
-        const place = asked instanceof Promise ? await unlessAborted(asked, signal) : asked;
-        if (place === undefined) break;
-        for (const [index, slice] of place.slices.entries()) {
-          const reading = ahead ?? this.#readSlice(place, slice);
-          ahead = undefined;
-          const data = await reading;
-          signal?.throwIfAborted();
-          isFailed = data === undefined;
-          if (data === undefined) break;
-          const next = place.slices[index + 1];
-          ahead = next && this.#readSlice(place, next);
-          const [offset] = slice;
-          const isWhole = offset === position && offset + data.length <= end;
-          const bytes = isWhole ? data : data.subarray(position - offset, end - offset);
-          position += bytes.length;
-          blocks.noteRead(bytes.length);
-          yield bytes;
-        }
-      }
-    } finally {
-      void ahead?.then((unused) => loanOf(unused)?.release());
-    }
-    while (position < end) {
-      const stop = Math.min(end, position - (position % FALLBACK_BYTES) + FALLBACK_BYTES);
-      yield await unlessAborted(blocks.read({ block, start: position, end: stop }), signal);
-      position = stop;
-    }
-  }
-
-  /** Never rejects. Undefined if the datanode must read the slice. */
-  async #readSlice(place: BlockPlace, slice: PlacedSlice): Promise<Uint8Array | undefined> {
+  readonly #readSlice: ReadSlice = async (place, slice) => {
     const { runtime, logger } = this.#deps;
     const { drive, files } = this.#diskOf(place);
     if (this.#isClosed || drive.pace !== 'prompt') return undefined;
@@ -142,7 +190,7 @@ export class PlacedReads {
     // A repair may have put another file there.
     files.forget(place.path);
     return undefined;
-  }
+  };
 
   #diskOf({ disk: path, diskTimeoutMs }: BlockPlace): DiskReader {
     const known = this.#disks.get(path);

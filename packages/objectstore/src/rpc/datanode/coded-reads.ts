@@ -11,12 +11,12 @@ import {
   indexesOf,
   type LocatedShardSet,
   pieceBytesOf,
-  placeOf,
   shardIndexOf,
 } from '../../model/pieces.js';
 import { policyOf } from '../../model/redundancy.js';
-import type { BlockRange } from './local-blocks.js';
+import { type BlockRange, pieceRefOf } from './local-blocks.js';
 import type { ReadSource } from './read-connections.js';
+import { type Progress, ReadLoop, type Route } from './read-loop.js';
 import { nameOf, readBlock } from './reads.js';
 
 export interface Range {
@@ -52,28 +52,32 @@ const NO_BYTES = new Uint8Array(0);
  * block, and with `Unavailable` if a shard that is away could help. `details.isUnreachable` says
  * that a holder which was asked did not reply.
  */
-export async function* readCoded(
+export function readCoded(
   access: PieceAccess,
   layout: LocatedShardSet,
   block: BlockRef,
   { start, end }: Range,
-): AsyncGenerator<Uint8Array, void> {
-  let position = start;
+): AsyncIterable<Uint8Array> {
+  return new ReadLoop(start, (progress) => codedRoute(access, layout, block, progress, end));
+}
+
+/** The sources of `readCoded`, for a loop whose position is one in the block. */
+export function* codedRoute(
+  access: PieceAccess,
+  layout: LocatedShardSet,
+  block: BlockRef,
+  progress: Progress,
+  end: number,
+): Route {
   // A key may use only the first part of its block, but the pieces follow from the whole length. A
   // shard refuses a read that assumes another length and names the true one, so the read is
   // repeated once with that.
-  for (let { length } = block, isRetry = false; ; isRetry = true) {
-    try {
-      const read = new CodedBlock(access, layout, { ...block, length });
-      for await (const bytes of read.range(position, end)) {
-        position += bytes.length;
-        yield bytes;
-      }
-      return;
-    } catch (error) {
-      if (!isOtherLength(error) || isRetry) throw error;
-      length = Number(error.details['wholeLength']);
-    }
+  try {
+    yield* new CodedBlock(access, layout, block).route(progress, end);
+  } catch (error) {
+    if (!isOtherLength(error)) throw error;
+    const length = Number(error.details['wholeLength']);
+    yield* new CodedBlock(access, layout, { ...block, length }).route(progress, end);
   }
 }
 
@@ -113,11 +117,12 @@ export class CodedBlock {
     this.#block = block;
   }
 
-  async *range(start: number, end: number): AsyncGenerator<Uint8Array, void> {
+  *route(progress: Progress, end: number): Route {
     const cell = cellBytesOf(this.#layout, this.#block.length);
-    for (let piece = Math.floor(start / cell); piece * cell < end; piece++) {
+    for (let piece = Math.floor(progress.position / cell); piece * cell < end; piece++) {
       const base = piece * cell;
-      yield* this.#data(piece, Math.max(0, start - base), Math.min(cell, end - base));
+      const stop = Math.min(cell, end - base);
+      yield* this.#pieceRoute(piece, () => ({ start: progress.position - base, end: stop }));
     }
   }
 
@@ -138,21 +143,23 @@ export class CodedBlock {
     return bytes;
   }
 
-  async *#data(piece: number, from: number, end: number): AsyncGenerator<Uint8Array, void> {
-    let start = from;
+  /** `rest` is the part of the piece that has yet to be read. */
+  *#pieceRoute(piece: number, rest: () => Range): Route {
     for (const node of this.#holdersOf(piece)) {
       if (this.#access.suspects?.has(node.id) === true) continue;
       try {
-        for await (const bytes of this.#from(node, piece, { start, end })) {
-          start += bytes.length;
-          yield bytes;
-        }
+        yield this.#from(node, piece, rest());
         return;
       } catch (error) {
         // If decoding fails too, this piece is asked again, and its failure is reported.
         this.#noted(node, error);
       }
     }
+    yield this.#decoded(piece, rest());
+  }
+
+  async *#decoded(piece: number, { start: from, end }: Range): AsyncGenerator<Uint8Array, void> {
+    let start = from;
     const slices: Promise<Uint8Array>[] = [];
     const fetchAhead = (): void => {
       while (start < end && slices.length < SLICES_AHEAD) {
@@ -207,12 +214,8 @@ export class CodedBlock {
 
   #from(node: NodeRef, piece: number, range: Range): AsyncIterable<Uint8Array> {
     const { connect, readLocally, signal } = this.#access;
-    const containerId = this.#shardIdOf(piece);
-    const wholeLength = this.#block.length;
-    const length = this.#lengthOf(piece);
-    const shardPlace = placeOf(this.#layout, containerId);
-    const block = { ...this.#block, containerId, length, wholeLength, shardPlace };
-    const local = readLocally?.(node, { block, ...range });
+    const block = pieceRefOf(this.#layout, this.#block, piece);
+    const local = readLocally?.(node, { block, start: range.start, end: range.end });
     return local ?? readBlock(() => connect(node), block, range, signal);
   }
 

@@ -5,6 +5,7 @@
  */
 import type { BlockRef } from '../../model/blocks.js';
 import type { ChecksumType, Chunk } from '../../model/checksums.js';
+import { pieceBytesOf, placeOf, type ShardSet, shardIndexOf } from '../../model/pieces.js';
 
 /** A block, or with the last two fields a piece of one (spec: O-51). */
 export interface StoredRef extends BlockRef {
@@ -42,6 +43,9 @@ export interface BlockPlace {
   readonly slices: readonly PlacedSlice[];
 }
 
+/** A block or a piece, and the place of all of it. */
+export type PlacedBlock = readonly [block: StoredRef, place: BlockPlace];
+
 /** Both requests fail with the `StoreError` that a read through the read port would give. */
 export interface LocalBlocks {
   /**
@@ -56,6 +60,17 @@ export interface LocalBlocks {
   read(range: BlockRange): Promise<Uint8Array>;
   /** Counts bytes that were read at a place. Several calls may be added up into one. */
   noteRead(bytes: number): void;
+}
+
+/** How a read names one piece of a block. `block.length` is the whole length. */
+export function pieceRefOf(layout: ShardSet, block: BlockRef, piece: number): StoredRef {
+  const containerId = layout.firstId + shardIndexOf(layout, block.localId, piece);
+  return Object.assign({}, block, {
+    containerId,
+    length: pieceBytesOf(layout, block.length, piece),
+    wholeLength: block.length,
+    shardPlace: placeOf(layout, containerId),
+  });
 }
 
 export function toPlacedSlice(slice: Chunk): PlacedSlice {

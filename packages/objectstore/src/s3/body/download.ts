@@ -20,10 +20,14 @@ export interface Download {
   begin(): void;
 }
 
-/** How long memory is kept for a client that takes nothing. */
-const PATIENCE_MS = 1000;
+interface Pace {
+  readonly sliceBytes: number;
+  /** How long memory is kept for a client that takes nothing. */
+  readonly patienceMs: number;
+}
+
+const STREAM_PACE: Pace = { sliceBytes: 1024 * 1024, patienceMs: 1000 };
 const RANGE_PATIENCE_MS = 50;
-const STREAM_SLICE_BYTES = 1024 * 1024;
 const SLICE_BYTES = 16 * 1024;
 const MIN_RANGE_BYTES = 64 * 1024;
 const MAX_RANGE_BYTES = 512 * 1024;
@@ -48,7 +52,7 @@ export async function sendContent(call: Call, download: Download): Promise<void>
       const isTiny = end - start <= TINY_BODY_BYTES;
       if (fastRanges >= FAST_RANGES) slowDownloads.delete(call);
       if (isTiny || (fastRanges >= FAST_RANGES && transfers.tryAcquire(mostStreams))) {
-        start = await stream(call, download, { start, end }, isTiny);
+        start = await (isTiny ? send : stream)(call, download, { start, end }, STREAM_PACE);
         if (start < end) slowDownloads.add(call);
         fastRanges = 0;
       } else {
@@ -72,21 +76,20 @@ export async function sendContent(call: Call, download: Download): Promise<void>
   await exchange.end();
 }
 
-/** Unless the range is tiny, the caller has taken a transfer, which this releases. */
+/** The caller has taken a transfer, which this releases. */
 async function stream(
   call: Call,
   download: Download,
   range: ReadRange,
-  isTiny: boolean,
+  pace: Pace,
 ): Promise<number> {
-  const pace = { sliceBytes: STREAM_SLICE_BYTES, patienceMs: PATIENCE_MS };
   try {
     const position = await send(call, download, range, pace);
     // Its last slice keeps a large buffer alive, so the transfer stays taken for it.
-    if (!isTiny) await call.exchange.drained();
+    await call.exchange.drained();
     return position;
   } finally {
-    if (!isTiny) call.services.transfers.release();
+    call.services.transfers.release();
   }
 }
 
@@ -95,7 +98,7 @@ async function send(
   { exchange, services }: Call,
   { read, confirm, begin, end: last }: Download,
   { start, end }: ReadRange,
-  { sliceBytes, patienceMs }: { readonly sliceBytes: number; readonly patienceMs: number },
+  { sliceBytes, patienceMs }: Pace,
 ): Promise<number> {
   const signal = end - start > MAX_RANGE_BYTES ? exchange.signal : undefined;
   let position = start;
