@@ -219,6 +219,10 @@ export class Datanode implements DatanodeRole {
     return this.#heartbeats.isCatchingUp;
   }
 
+  get promptDisks(): readonly string[] {
+    return this.#containers.disks.working.flatMap(({ path, isPrompt }) => (isPrompt ? path : []));
+  }
+
   get lastingDisks(): readonly Disk[] {
     return this.#containers.disks.lasting.filter(({ isEmptying }) => !isEmptying);
   }

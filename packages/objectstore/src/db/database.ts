@@ -9,6 +9,7 @@ import { endOfPrefix, numberKey, numberOfKey } from './keys.js';
 import { RELEASE_LEVEL } from './levels.js';
 import { PendingChanges } from './pending.js';
 import { corruption, DatabaseError, encodeRecord, unavailable } from './records.js';
+import type { RowStamps } from './row-stamps.js';
 import type { Reader, Table, Transaction } from './types.js';
 import { View, type ViewSource } from './view.js';
 
@@ -27,6 +28,8 @@ export interface DatabaseOptions {
    * flush then also takes all changes up to that record, so that no crash separates the two.
    */
   readonly beforeFlush?: () => Promise<'again' | undefined>;
+  /** Told of each change before anything can read it, and of the database's end. */
+  readonly stamps?: Pick<RowStamps, 'raise' | 'raiseAll'> | undefined;
   /** Called once, when a read or a flush fails. The database then refuses all use. */
   readonly onFailure: (error: Error) => void;
 }
@@ -181,6 +184,7 @@ export class Database {
     } finally {
       this.#isOpen = false;
       this.#failure ??= new DatabaseError('Closed', `${this.#options.directory} is closed`);
+      this.#options.stamps?.raiseAll();
       this.#timer?.cancel();
       // `onFailure` has reported a flush that fails.
       await this.#flushing.catch(() => undefined);
@@ -217,7 +221,9 @@ export class Database {
   #commit(changes: ReadonlyMap<string, Change>): void {
     if (this.#failure !== undefined) throw this.#failure;
     if (changes.size === 0) return;
+    const { stamps } = this.#options;
     for (const [key, change] of changes) {
+      stamps?.raise(key);
       this.#source.pending.set(key, change);
       this.#unflushed.set(key, change);
     }
@@ -283,6 +289,7 @@ export class Database {
   #fail(cause: unknown): Error {
     if (this.#failure !== undefined) return this.#failure;
     this.#failure = unavailable(this.#options.directory, cause);
+    this.#options.stamps?.raiseAll();
     if (this.#isOpen) this.#options.onFailure(this.#failure);
     return this.#failure;
   }

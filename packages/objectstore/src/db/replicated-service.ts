@@ -9,9 +9,9 @@ import { upgradeNeeded } from '../rpc/api/upgrade.js';
 import { type ControlRequest, decodeJson, encodeJson } from '../rpc/control/control-protocol.js';
 import { parser } from '../rpc/control/parse.js';
 import type { ArgsOf, MethodName, ResultOf } from '../rpc/control/service.js';
-import type { ServiceGroup } from '../rpc/transport.js';
+import type { PeekedQuery, ServiceGroup } from '../rpc/transport.js';
 import { CopySource } from './copy.js';
-import type { Database } from './database.js';
+import type { Database, DatabaseOptions } from './database.js';
 import type { Query, ServiceDefinition } from './definition.js';
 import {
   type AnyCommand,
@@ -30,9 +30,12 @@ import { RaftMember } from './raft-member.js';
 import { DatabaseError } from './records.js';
 import { DatabaseStateMachine } from './state-machine.js';
 import { storageOf } from './storage.js';
+import { WatchedReader } from './watched-reader.js';
 
 /** What a node gives its OM and its SCM. */
-export type ServiceContext = RepairContext;
+export interface ServiceContext extends RepairContext {
+  readonly stamps?: DatabaseOptions['stamps'];
+}
 
 /** A member that hangs is shown as it last was, so that the call ends in good time. */
 const FRESH_PROBE_MS = 500;
@@ -86,6 +89,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
       storage: storageOf(context),
       runtime,
       logger,
+      stamps: context.stamps,
       startCopy: (address) =>
         this.#repair.startCopy(nodeAddressOf(address, `${definition.name}Raft`)),
       rebuild: (cause, storage, logStart) => this.#repair.rebuild(cause, storage, logStart),
@@ -97,6 +101,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
       onFailure: (error) => context.onFailure(error),
     });
     this.#member = new RaftMember(definition.name, context, founders, this.#machine);
+    runtime.observeMember?.(this.#group, (request) => this.#peek(request));
   }
 
   get raft(): RaftServer {
@@ -139,9 +144,9 @@ export class ReplicatedService<CommandApi, QueryApi> {
   }
 
   /** Serves the definition's methods and those of `GroupApi`. */
-  async handle({ method, args, requestId }: ControlRequest): Promise<unknown> {
+  async handle({ method, args, requestId, onRead }: ControlRequest): Promise<unknown> {
     const query = findMethod<Query<unknown, unknown>>(this.#definition.queries, method);
-    if (query !== undefined) return await this.#query(query, query.parse(args));
+    if (query !== undefined) return await this.#query(query, query.parse(args), onRead);
     const command = findMethod<AnyCommand>(this.#definition.commands, method);
     if (command === undefined) return await this.#handleGroupMethod(method, args);
     const parsed = command.parse(args);
@@ -188,18 +193,30 @@ export class ReplicatedService<CommandApi, QueryApi> {
     await this.#leading;
   }
 
-  async #query(query: Query<unknown, unknown>, args: unknown): Promise<unknown> {
+  async #query(
+    query: Query<unknown, unknown>,
+    args: unknown,
+    onRead: ControlRequest['onRead'],
+  ): Promise<unknown> {
     const observeState = this.#context.runtime.observeQuery?.(this.#group);
     await this.#member.barrier();
     try {
       return await this.database.read((reader) => {
         observeState?.(reader.get(APPLIED, '')?.index ?? -1);
-        return query.run(reader, args);
+        return query.run(onRead === undefined ? reader : new WatchedReader(reader, onRead), args);
       });
     } catch (error) {
       // Another member can reply.
       throw error instanceof DatabaseError ? this.#member.notLeader(error.message) : error;
     }
+  }
+
+  /** Runs a query without a barrier. */
+  #peek({ method, args }: ControlRequest): PeekedQuery {
+    const query = findMethod<Query<unknown, unknown>>(this.#definition.queries, method);
+    if (query === undefined) throw unknownMethod(this.#definition.name, method);
+    const index = this.database.get(APPLIED, '')?.index ?? -1;
+    return { index, result: this.database.read((reader) => query.run(reader, query.parse(args))) };
   }
 
   async #handleGroupMethod(method: string, args: unknown): Promise<unknown> {

@@ -12,7 +12,7 @@ import {
 import { StoreError } from '../model/errors.js';
 import { decodeJson, encodeJson } from '../rpc/control/control-protocol.js';
 import { type CopyPage, installCopy, receiveCopy, recoverCopy } from './copy.js';
-import { Database } from './database.js';
+import { Database, type DatabaseOptions } from './database.js';
 import type { ServiceDefinition } from './definition.js';
 import type { DatabaseStorage } from './engine/types.js';
 import {
@@ -47,6 +47,7 @@ export interface DatabaseStateMachineOptions {
   readonly storage: DatabaseStorage;
   readonly runtime: Runtime & { readonly observeCommand?: CommandObserver };
   readonly logger: Logger;
+  readonly stamps?: DatabaseOptions['stamps'];
   /** Starts a copy of the leader's database, and returns the function that fetches its pages. */
   startCopy(leaderRaftAddress: string): Promise<() => Promise<CopyPage>>;
   /** Replaces the database, which was found corrupt at the start, or rejects. */
@@ -243,12 +244,13 @@ export class DatabaseStateMachine extends BaseStateMachine {
 
   /** The database must have the entries before `logStart`, since the log cannot replay them. */
   async #open(logStart: number): Promise<void> {
-    const { directory, definition, storage, runtime } = this.#options;
+    const { directory, definition, storage, runtime, stamps } = this.#options;
     let isOpen = false;
     const database = await Database.open({
       directory,
       storage,
       runtime,
+      stamps,
       format: { name: definition.name, version: definition.formatVersion },
       mustExist: logStart > 0 ? 'the start of its Raft log has been purged' : undefined,
       onFailure: (error) => (isOpen ? this.#options.onFailure(error) : undefined),

@@ -4,6 +4,7 @@ import { ClusterClient } from '../client/cluster-client.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { logEvent } from '../common/log-events.js';
 import { backoffMs, sleep, within } from '../common/time.js';
+import { RowStamps } from '../db/row-stamps.js';
 import { parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import { DEFAULT_OM_SETTINGS } from '../om/index.js';
@@ -195,6 +196,7 @@ export class NodeCore {
       client,
       local: {
         dispatch: (request) => this.#control.dispatch(request),
+        omStamps: new RowStamps(),
         datanode: () => this.roles.datanode,
       },
       platform: this.#deps.platform,

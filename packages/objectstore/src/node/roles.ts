@@ -10,6 +10,7 @@ import {
 } from '../datanode/index.js';
 import { RebuildingRole } from '../db/rebuilding-role.js';
 import type { ServiceContext } from '../db/replicated-service.js';
+import type { RowStamps } from '../db/row-stamps.js';
 import { parseMasterKeys } from '../model/master-keys.js';
 import { DEFAULT_OM_SETTINGS, startOm } from '../om/index.js';
 import { omSettings } from '../om/settings.js';
@@ -38,7 +39,11 @@ export interface RoleEnvironment {
   readonly connections: Connections;
   readonly client: ClusterClient;
   /** The node itself, for its gateway threads. */
-  readonly local: { readonly dispatch: ControlHandler; datanode(): DatanodeRole | undefined };
+  readonly local: {
+    readonly dispatch: ControlHandler;
+    readonly omStamps: RowStamps;
+    datanode(): DatanodeRole | undefined;
+  };
   readonly platform: Platform;
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
@@ -79,6 +84,7 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
     startOm({
       ...context,
       ...keys,
+      stamps: environment.local.omStamps,
       isMasterKeyLost: options.masterKeyLost,
       scm: client.scm,
       access: client,

@@ -1,11 +1,11 @@
 import type { Logger, RaftProperties, RaftServer, TlsOptions } from 'kontiki';
-import type { NodeRef } from '../model/blocks.js';
+import type { BlockRef, NodeRef } from '../model/blocks.js';
 import type { Finding } from '../model/findings.js';
 import type { ClusterDescription, ScrubStatus } from './api/node-api.js';
 import type { DiskReport } from './api/scm-api.js';
 import type { ControlHandler } from './control/control-protocol.js';
 import type { Drafts } from './datanode/drafts.js';
-import type { LocalBlocks } from './datanode/local-blocks.js';
+import type { LocalBlocks, PlacedBlock } from './datanode/local-blocks.js';
 import type { ReadSource } from './datanode/read-connections.js';
 import type { WriteTarget } from './datanode/write-target.js';
 import type { StoreFileSystem } from './file-system.js';
@@ -77,7 +77,13 @@ export interface DatanodeRole extends Role {
   /** True while the SCM answers its heartbeats. */
   readonly isRegistered: boolean;
   /** For clients in this process, which need not go through the read port. */
-  readonly reads: ReadSource & LocalBlocks;
+  readonly reads: ReadSource &
+    LocalBlocks & {
+      /** Of a block or its data pieces, those that a reader would get now. It never fails. */
+      placesOf(block: BlockRef): PlacedBlock[];
+    };
+  /** The paths of the disks that work, and are not slow. */
+  readonly promptDisks: readonly string[];
   readonly writes: WriteTarget;
   /** For clients on its other threads. */
   readonly drafts: Drafts;

@@ -13,6 +13,12 @@ export interface ServiceGroup {
   readonly clusterId: string;
 }
 
+/** What a member would answer from its present state, whose last entry is `index`. */
+export interface PeekedQuery {
+  readonly index: number;
+  readonly result: unknown;
+}
+
 /** The clock, timers and randomness of a process, and its network if that is not the machine's. */
 export interface StoreRuntime extends Runtime {
   readonly transport?: RpcTransport;
@@ -22,6 +28,13 @@ export interface StoreRuntime extends Runtime {
   readonly observeApply?: (group: ServiceGroup, index: number) => void;
   /** Shows it that a query has arrived. The result gets the last entry of the answering state. */
   readonly observeQuery?: (group: ServiceGroup) => (index: number) => void;
+  /** Gives it a way to query each member that starts, at any moment and without a barrier. */
+  readonly observeMember?: (
+    group: ServiceGroup,
+    peek: (request: ControlRequest) => PeekedQuery,
+  ) => void;
+  /** Shows it that a thread may answer a lookup by itself. The result gets the JSON, if it does. */
+  readonly observeKeptLookup?: (request: ControlRequest) => (reply: string) => void;
   /** Shows it the folders that have the node's current metadata, whenever they change. */
   readonly observeCopies?: (paths: readonly string[]) => void;
   /** Draws the random offsets of the SCM's ids, so that the simulator can repeat them. */

@@ -79,16 +79,17 @@ export class Handler {
       error: undefined,
     };
     try {
-      const respond = async (): Promise<void> => {
-        const permit = requests.acquire();
-        if (permit !== undefined) await permit;
-        exchange.onWait = () => requests.release();
-        await this.#respond(trace).finally(() => exchange.leaveQueue());
-      };
-      await respond().catch((error) => this.#fail(trace, error));
-    } catch (error) {
-      exchange.abort();
-      logger.log('error', 'S3 error reply failed', { requestId: exchange.id, error });
+      const permit = requests.acquire();
+      if (permit !== undefined) await permit;
+      exchange.onWait = () => requests.release();
+      await this.#respond(trace);
+      exchange.leaveQueue();
+    } catch (thrown) {
+      exchange.leaveQueue();
+      await this.#fail(trace, thrown).catch((error) => {
+        exchange.abort();
+        logger.log('error', 'S3 error reply failed', { requestId: exchange.id, error });
+      });
     }
     const durationMs = clock.nowMs() - startMs;
     meter.record(recordOf(trace, durationMs));
@@ -215,6 +216,7 @@ export class Handler {
       uploadId: needs === 'upload' ? query.get('uploadId') : undefined,
       select: isOfObject && needs !== 'parts' ? selectionOf(request) : undefined,
       withBlocks: needs === 'blocks' || undefined,
+      withoutUsage: true,
     });
     return this.#options.services.om.call('lookup', args);
   }

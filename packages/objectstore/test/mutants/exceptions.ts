@@ -4,6 +4,7 @@ import { DRAFT_EXCEPTIONS } from './drafts.js';
 import type { Mutant } from './mutant.js';
 import { ORPHAN_EXCEPTIONS } from './orphans.js';
 import { REBUILD_EXCEPTIONS } from './rules/rebuild.js';
+import { THREAD_EXCEPTIONS } from './rules/threads.js';
 
 /** A file below `src/`, and a part of a test's title. */
 export type NamedTest = readonly [source: string, title: string];
@@ -203,6 +204,7 @@ const EXCEPTIONS = [
   ...DRAFT_EXCEPTIONS,
   ...ORPHAN_EXCEPTIONS,
   ...REBUILD_EXCEPTIONS,
+  ...THREAD_EXCEPTIONS,
 ];
 
 /** Throws for an exception that does not name exactly one of all mutants. */

@@ -13,6 +13,7 @@ import { NODE_ROWS } from './rules/node.js';
 import { OM_ROWS } from './rules/om.js';
 import { REBUILD_ROWS } from './rules/rebuild.js';
 import { SCM_ROWS } from './rules/scm.js';
+import { THREAD_ROWS } from './rules/threads.js';
 
 /** `from` is an expression that occurs exactly once in the source. */
 export type Row = readonly [title: string, source: string, from: string, to: string];
@@ -24,6 +25,7 @@ const ROWS: readonly Row[] = [
   ...OM_ROWS,
   ...CLIENT_ROWS,
   ...NODE_ROWS,
+  ...THREAD_ROWS,
   ...MIRROR_ROWS,
   ...CODING_ROWS,
   ...ORPHAN_ROWS,

@@ -45,7 +45,7 @@ export function occasionOf(mutant: Mutant): Occasion | undefined {
 
 export function scenarioFor(seed: number, occasion: Occasion | undefined): Scenario {
   if (occasion === undefined) return drawFaulty(seed);
-  if (occasion.isCrowded) return drawScenario(seed * CROWDED_EVERY);
+  if (occasion.isCrowded) return { ...drawScenario(seed * CROWDED_EVERY), ...occasion.shape };
   const { firstMs = FIRST_MS, gapMs = 1000, afterMs = AFTER_MS, shape } = occasion;
   const faults = occasion.faults.map((name, n) => ({
     ...{ name, atMs: firstMs + n * gapMs },

@@ -67,6 +67,7 @@ const OTHERS = [
   'status without findings',
   'safe to stop',
   'served bytes checked',
+  'kept lookup checked',
   'read corrupted in transit',
   'corruption met in a read',
   'counted replica checked',

@@ -6,7 +6,7 @@ import type { CommandObserver } from '#src/db/state-machine.js';
 import type { ClusterStatus } from '#src/index.js';
 import type { DatanodeRequest, DatanodeResponse } from '#src/proto/datanode-types.js';
 import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
-import type { ServiceGroup } from '#src/rpc/transport.js';
+import type { PeekedQuery, ServiceGroup } from '#src/rpc/transport.js';
 import type { Block } from './workload/ledger.js';
 import type { Machine } from './world/machine.js';
 import type { Volume } from './world/volume.js';
@@ -35,6 +35,19 @@ export interface Observer {
   onApply?(machine: Machine, group: ServiceGroup, index: number): void;
   /** A query has arrived at a member. `answered` is the last entry of the state that answers it. */
   onQuery?(machine: Machine, group: ServiceGroup, answered: Promise<number>): void;
+  /** A member starts. `peek` queries its present state. */
+  onMember?(
+    machine: Machine,
+    group: ServiceGroup,
+    peek: (request: ControlRequest) => PeekedQuery,
+  ): void;
+  /** A gateway thread answers a lookup by itself. `answered` resolves that of its `onQuery`. */
+  onKeptLookup?(
+    machine: Machine,
+    request: ControlRequest,
+    reply: string,
+    answered: (index: number) => void,
+  ): void;
   /** A datanode sends a reply on its read port. */
   onServed?(machine: Machine, request: DatanodeRequest, response: DatanodeResponse): void;
   /** A webhook has confirmed an event to the OM. */

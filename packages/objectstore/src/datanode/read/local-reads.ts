@@ -1,14 +1,19 @@
 import { unlessAborted } from 'kontiki/internal';
 import { StallWatch } from '../../common/stall-watch.js';
-import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { type BlockRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { ChecksumType } from '../../model/checksums.js';
-import { StoreError } from '../../model/errors.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
 import {
   Command,
   type DatanodeRequest,
   type DatanodeResponse,
 } from '../../proto/datanode-types.js';
-import type { BlockPlace, BlockRange, LocalBlocks } from '../../rpc/datanode/local-blocks.js';
+import type {
+  BlockPlace,
+  BlockRange,
+  LocalBlocks,
+  PlacedBlock,
+} from '../../rpc/datanode/local-blocks.js';
 import { type ReadSource, refusalOf } from '../../rpc/datanode/read-connections.js';
 import { readRequestOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
@@ -68,16 +73,28 @@ export class LocalReads implements ReadSource, LocalBlocks {
     }
   }
 
-  place({ block, start, end }: BlockRange): BlockPlace | undefined {
+  place(range: BlockRange): BlockPlace | undefined {
     if (this.#options.signal.aborted) throw this.#unavailable('it is closed');
-    const request = readRequestOf(Command.ReadBlock, block);
-    request.offset = start;
-    request.length = end - start;
     try {
-      return this.#deps.requests.place(request);
+      return this.#place(range);
     } catch (error) {
       throw this.#refusal(error);
     }
+  }
+
+  placesOf(whole: BlockRef): PlacedBlock[] {
+    const found: PlacedBlock[] = [];
+    if (this.#options.signal.aborted) return found;
+    try {
+      for (const block of this.#deps.requests.partsOf(whole)) {
+        const place = this.#place({ block, start: 0, end: block.length });
+        if (place !== undefined) found.push([block, place]);
+      }
+    } catch (error) {
+      // The reader asks for the places that it lacks, and then gets this failure.
+      if (!isStoreError(error)) throw error;
+    }
+    return found;
   }
 
   async read({ block, start, end }: BlockRange): Promise<Uint8Array> {
@@ -91,6 +108,13 @@ export class LocalReads implements ReadSource, LocalBlocks {
 
   noteRead(bytes: number): void {
     this.#deps.metrics.read.increment(bytes);
+  }
+
+  #place({ block, start, end }: BlockRange): BlockPlace | undefined {
+    const request = readRequestOf(Command.ReadBlock, block);
+    request.offset = start;
+    request.length = end - start;
+    return this.#deps.requests.place(request);
   }
 
   #counted(response: DatanodeResponse): DatanodeResponse {

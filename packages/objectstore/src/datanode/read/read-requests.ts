@@ -1,7 +1,7 @@
-import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { type BlockRef, MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { ChecksumType, type Chunk, chunkOf, digestOf } from '../../model/checksums.js';
 import { isStoreError, messageOf, type Reason, StoreError } from '../../model/errors.js';
-import { placeOf } from '../../model/pieces.js';
+import { pieceAt, pieceBytesOf, placeOf } from '../../model/pieces.js';
 import {
   type BlockData,
   Command,
@@ -15,6 +15,8 @@ import type { DecodedReads, ReadableBlock } from '../../rpc/datanode/decoded-rea
 import {
   type BlockPlace,
   type PlacedSlice,
+  pieceRefOf,
+  type StoredRef,
   toPlacedSlice,
 } from '../../rpc/datanode/local-blocks.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
@@ -147,6 +149,19 @@ export class ReadRequests {
     const [path, offset] = filePlaceOf(container, block);
     const { diskTimeoutMs } = this.#environment.settings;
     return { disk: disk.path, diskTimeoutMs, path, offset, slices };
+  }
+
+  /** What a read of a whole block would ask of this datanode: a replica, or data pieces. */
+  partsOf(block: BlockRef): StoredRef[] {
+    const { containerId, localId } = block;
+    const container = this.#containers.get(containerId);
+    if (container?.isReplica === true && container.row.shard === undefined) return [block];
+    return this.#containers.shards.of(containerId).flatMap(({ id, row: { shard } }) => {
+      if (shard === undefined) return [];
+      const piece = pieceAt(shard, localId, id - shard.firstId);
+      const hasData = piece < shard.k && pieceBytesOf(shard, block.length, piece) > 0;
+      return hasData ? pieceRefOf(shard, block, piece) : [];
+    });
   }
 
   /** A block with every write that was acknowledged (spec: O-61a). */

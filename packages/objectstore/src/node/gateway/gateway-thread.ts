@@ -12,12 +12,13 @@ import { Tally } from '../../s3/tally.js';
 import { raftPropertiesFor } from '../config/raft-properties.js';
 import { followingMoves } from '../recovery/moves.js';
 import { type Batch, Channel, type Handlers } from './channel.js';
+import { KeptLookups } from './kept-lookups.js';
 import type { InnerPlatform } from './platform.js';
 import type { Certificates, Conditions, MainApi, ThreadApi, ThreadSetup } from './protocol.js';
 import { startGateway } from './start-gateway.js';
 import { ThreadDrives } from './thread-drives.js';
 import { forwardingLogger } from './thread-log.js';
-import { threadReads } from './thread-reads.js';
+import { ThreadReads } from './thread-reads.js';
 import { ThreadWrites } from './thread-writes.js';
 
 interface Parts {
@@ -38,7 +39,7 @@ function withBuffers<Value>(value: Value): Value {
 export class GatewayThread {
   readonly #platform: InnerPlatform;
   readonly #channel: Channel<ThreadApi, MainApi>;
-  #conditions: Conditions = { threads: 1, spoolDirectory: '', moves: undefined };
+  #conditions: Conditions = { threads: 1, spoolDirectory: '', moves: undefined, promptDisks: [] };
   #parts: Parts | undefined;
   #isRetiring = false;
 
@@ -140,12 +141,11 @@ export class GatewayThread {
     const runtime = setup.conditions.moves
       ? followingMoves(own, () => this.#conditions.moves)
       : own;
-    const dispatch: ControlHandler = (request) =>
-      channel.call('control', request).then(({ result }) => result);
-    const local = { address: node.address, dispatch };
+    const promptDisks = (): readonly string[] => this.#conditions.promptDisks;
+    const reads = hasDatanode ? new ThreadReads({ channel, runtime, promptDisks }) : undefined;
+    const local = { address: node.address, dispatch: this.#dispatcher(setup, reads) };
     const connections = new Connections({ tls, runtime, local });
     const writes = new ThreadWrites({ nodeId: node.id, channel, drives, runtime });
-    const reads = hasDatanode ? threadReads(channel, runtime) : undefined;
     const client = new ClusterClient({
       cluster,
       connections,
@@ -164,6 +164,19 @@ export class GatewayThread {
       logger,
     });
     return { connections, client };
+  }
+
+  /** Serves the control calls to this thread's own node. */
+  #dispatcher({ omStamps: stamps }: ThreadSetup, reads: ThreadReads | undefined): ControlHandler {
+    const channel = this.#channel;
+    const { runtime } = this.#platform;
+    const lookups =
+      stamps &&
+      new KeptLookups({ channel, runtime, stamps, onPlaces: (places) => reads?.keep(places) });
+    return (request) =>
+      lookups !== undefined && request.service === 'om' && request.method === 'lookup'
+        ? lookups.lookUp(request)
+        : channel.call('control', request).then(({ result }) => result);
   }
 
   #updateTls({ cluster, https }: Certificates): void {

@@ -6,6 +6,7 @@ import { messageOf } from '../../model/errors.js';
 import { type S3GatewayOptions, type S3Tls, s3SettingsOf } from '../../s3/index.js';
 import type { Resources } from '../resources.js';
 import { datanodeSettingsOf, type RoleEnvironment } from '../roles.js';
+import { lookUpFor } from './lookup-host.js';
 import { startGateway } from './start-gateway.js';
 import { ThreadPool, type ThreadPoolOptions } from './thread-pool.js';
 
@@ -79,9 +80,11 @@ function poolOf(
     conditions: () => ({
       spoolDirectory: directory.mirror.scratch.directory,
       moves: directory.record?.moves,
+      promptDisks: local.datanode()?.promptDisks ?? [],
     }),
     handlers: {
       control: async (request) => ({ result: await local.dispatch(request) }),
+      lookUp: ({ args }) => lookUpFor(local, args),
       checkReady: () => health.checkReady?.(),
       isSafeToStop: async () => ({ isSafe: (await health.isSafeToStop?.()) === true }),
       accessLog({ line }) {
@@ -96,13 +99,14 @@ function poolOf(
 }
 
 function setupOf(
-  { options, record, cluster, client, logger }: RoleEnvironment,
+  { options, record, cluster, client, logger, local }: RoleEnvironment,
   port: number,
 ): ReturnType<ThreadPoolOptions['setup']> {
   const { accessLog, tls: _tls, ...s3 } = options.s3 ?? {};
   return {
     node: { id: record.id, address: record.address },
     hasDatanode: record.roles.includes('datanode'),
+    omStamps: record.roles.includes('om') ? local.omStamps.memory : undefined,
     cluster: { ...cluster, om: client.om.members, scm: client.scm.members },
     s3: { ...s3, port },
     hasAccessLog: accessLog !== undefined,

@@ -2,12 +2,13 @@
 import type { Socket } from 'node:net';
 import type { LogLevel, TlsOptions } from 'kontiki';
 import type { TransferSettings } from '../../client/settings.js';
+import type { SeenStamps } from '../../db/row-stamps.js';
 import type { NodeRef } from '../../model/blocks.js';
 import type { ClusterDescription } from '../../rpc/api/node-api.js';
 import type { ControlRequest } from '../../rpc/control/control-protocol.js';
 import type { Empty } from '../../rpc/control/service.js';
 import type { DraftFile } from '../../rpc/datanode/drafts.js';
-import type { BlockPlace, BlockRange } from '../../rpc/datanode/local-blocks.js';
+import type { BlockPlace, BlockRange, PlacedBlock } from '../../rpc/datanode/local-blocks.js';
 import type { ConnectionSource, RequestRecord, S3Tls } from '../../s3/index.js';
 import type { NodeOptions, S3Options } from '../config/options.js';
 import type { Moves } from '../recovery/moves.js';
@@ -22,6 +23,8 @@ export interface Certificates {
 export interface ThreadSetup {
   readonly node: NodeRef;
   readonly hasDatanode: boolean;
+  /** The memory of its `RowStamps`, if the node has a member of the OM. */
+  readonly omStamps: ArrayBufferLike | undefined;
   readonly cluster: ClusterDescription;
   readonly s3: Omit<S3Options, 'accessLog' | 'tls'>;
   readonly hasAccessLog: boolean;
@@ -44,6 +47,7 @@ export interface Conditions {
   readonly threads: number;
   readonly spoolDirectory: string;
   readonly moves: Moves | undefined;
+  readonly promptDisks: readonly string[];
 }
 
 /** What a gateway thread serves. */
@@ -97,9 +101,17 @@ export interface LogLine {
   readonly error: { readonly message: string; readonly stack: string | undefined } | undefined;
 }
 
+export interface StampedLookup {
+  readonly result: unknown;
+  /** Undefined if the result must not be used again. */
+  readonly seen: SeenStamps | undefined;
+  readonly places: readonly PlacedBlock[] | undefined;
+}
+
 /** What the main thread serves. */
 export interface MainApi extends DatanodeApi {
   control(args: ControlRequest): { readonly result: unknown };
+  lookUp(args: Pick<ControlRequest, 'args'>): StampedLookup;
   checkReady(args: Empty): void;
   isSafeToStop(args: Empty): { readonly isSafe: boolean };
   served(args: RequestRecord): void;

@@ -72,6 +72,7 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
         versionId: optionalName,
         uploadId: optionalName,
         withBlocks: flag,
+        withoutUsage: flag,
         ...readOptions,
       }),
       run(reader, args) {
@@ -91,7 +92,7 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
           level,
           ...(level >= 2 && args.knownLevel && { revision: revisionOf(reader) }),
           ...(accessKey && { accessKey }),
-          ...(named && bucket && { bucket: bucketInfo(reader, named) }),
+          ...(named && bucket && { bucket: bucketInfo(reader, named, !args.withoutUsage) }),
         };
         if (bucket === undefined || key === undefined) return result;
         if (uploadId !== undefined) {

@@ -118,23 +118,24 @@ export async function countBuckets(
   return count;
 }
 
-/** A link shows the real bucket under its own name. */
-export function bucketInfo(reader: Reader, row: Bucket): BucketInfo {
+/** A link shows the real bucket under its own name. Without its usage, it looks empty. */
+export function bucketInfo(reader: Reader, row: Bucket, withUsage = true): BucketInfo {
+  const infoOf = (own: Bucket) => ownInfo(own, withUsage ? usageOf(reader, own.id) : UNUSED);
   const { source, volume, name, createdMs } = row;
-  if (source === undefined) return ownInfo(reader, row);
+  if (source === undefined) return infoOf(row);
   const end = endOfLinks(reader, row);
-  if (end.kind !== 'bucket') return { ...ownInfo(reader, row), link: { source } };
+  if (end.kind !== 'bucket') return { ...infoOf(row), link: { source } };
   const { real, s3Name } = end;
   const link = {
     source,
     real: { volume: real.volume, bucket: real.name },
     ...(s3Name && { s3Name }),
   };
-  return { ...ownInfo(reader, real), volume, name, createdMs, link };
+  return { ...infoOf(real), volume, name, createdMs, link };
 }
 
 /** A bucket that was created at level 1 has the `Caller` in its row. */
-function ownInfo(reader: Reader, row: Bucket & Caller): BucketInfo {
+function ownInfo(row: Bucket & Caller, { bytes, keys }: Usage): BucketInfo {
   const {
     volumeId,
     accessKeyId,
@@ -147,7 +148,6 @@ function ownInfo(reader: Reader, row: Bucket & Caller): BucketInfo {
     hasImportedIds,
     ...bucket
   } = row;
-  const { bytes, keys } = usageOf(reader, bucket.id);
   return Object.assign(bucket, { usedBytes: bytes, keyCount: keys });
 }
 

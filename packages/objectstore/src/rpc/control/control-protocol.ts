@@ -17,6 +17,11 @@ export interface ControlRequest {
   readonly method: string;
   readonly requestId: string;
   readonly args: unknown;
+  /**
+   * Only within a process. A query calls it as it reads a row, with the prefix of its table and its
+   * key, and without a key as it begins a scan.
+   */
+  readonly onRead?: ((key: string | undefined) => void) | undefined;
 }
 
 export type ControlReply = { readonly result: unknown } | { readonly error: ErrorRecord };

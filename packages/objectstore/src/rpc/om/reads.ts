@@ -74,6 +74,8 @@ export interface ReadQueries {
       accessKeyId?: string;
       /** Leaves out what the access key has from its parent, its groups and named policies. */
       isAsStored?: boolean;
+      /** The bucket may look empty. The reply then stays the same during uploads (spec: O-115). */
+      withoutUsage?: boolean;
       volume: string;
       bucket?: string;
       key?: string;

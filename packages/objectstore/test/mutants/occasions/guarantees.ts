@@ -17,6 +17,24 @@ export const GUARANTEE_OCCASIONS: readonly Occasion[] = [
     },
   },
   {
+    title: /^rule thread, (barrier|stamps: a revocation)/,
+    faults: [],
+    isCrowded: true,
+    shape: { ...THREE, gatewayThreads: 2 },
+  },
+  {
+    title: /^rule thread, stamps/,
+    faults: [],
+    afterMs: 1000,
+    shape: {
+      ...ONE,
+      gatewayThreads: 1,
+      largePercent: 0,
+      clients: 4,
+      operations: ['overwrite', 'delete contended', 'get'],
+    },
+  },
+  {
     title: /^rule guarantee, (durable promises|committed replies|revisions|.* an append)/,
     faults: [],
     shape: { ...THREE, clients: 6, syncWrites: true, writesThrough: false },

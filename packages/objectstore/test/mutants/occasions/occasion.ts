@@ -12,7 +12,7 @@ export interface Occasion {
   /** From the start of the last fault to the end of all. */
   readonly afterMs?: number;
   readonly shape?: Partial<Scenario>;
-  /** Its seeds are the crowded ones among the default seeds, as they are. */
+  /** Its seeds are the crowded ones among the default seeds, with their own faults. */
   readonly isCrowded?: true;
 }
 

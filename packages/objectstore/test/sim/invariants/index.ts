@@ -12,6 +12,7 @@ import { backups, freezes, frozenBackups, repairs } from './incidents.js';
 import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
 import { keptBlocks } from './kept-blocks.js';
+import { keptLookups } from './kept-lookups.js';
 import { linearizability } from './linearizability.js';
 import { committedReplies, freshLookups } from './log-order.js';
 import { metadataCopies } from './metadata-copies.js';
@@ -61,6 +62,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   metadataCopies,
   reconciledLogs,
   freshLookups,
+  keptLookups,
   servedBytes,
   reportedCorruption,
   countedReplicas,

@@ -5,7 +5,7 @@ import { simulatedEngine } from '#src/db/engine/simulated-engine.test-support.js
 import type { DatabaseEngine, StoredRows } from '#src/db/engine/types.js';
 import type { CommandObserver } from '#src/db/state-machine.js';
 import type { Platform } from '#src/node/platform.js';
-import { type StoreRuntime, transportOf } from '#src/rpc/transport.js';
+import { type ServiceGroup, type StoreRuntime, transportOf } from '#src/rpc/transport.js';
 import { WEBHOOK } from '../model/events.js';
 import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
@@ -45,15 +45,30 @@ function nodeRuntimeOf(run: Run, process: SimProcess, machine: Machine): StoreRu
       machine.copies = paths;
       machine.updateDatabases();
     },
-    observeQuery(group) {
-      let answer: (index: number) => void = () => undefined;
-      const answered = new Promise<number>((resolve) => {
-        answer = resolve;
-      });
-      run.emit((observer) => observer.onQuery?.(machine, group, answered));
-      return answer;
+    observeQuery: (group) => announceQuery(run, machine, group),
+    observeMember: (group, peek) => run.emit((one) => one.onMember?.(machine, group, peek)),
+  };
+}
+
+/** That of a gateway thread shows them the lookups that it answers by itself. */
+function threadRuntimeOf(run: Run, process: SimProcess, machine: Machine): StoreRuntime {
+  return {
+    ...runtimeOf(run, process, machine),
+    observeKeptLookup(request) {
+      const group = { service: 'om', clusterId: request.clusterId ?? '' } as const;
+      const answered = announceQuery(run, machine, group);
+      return (reply) => run.emit((one) => one.onKeptLookup?.(machine, request, reply, answered));
     },
   };
+}
+
+function announceQuery(run: Run, machine: Machine, group: ServiceGroup): (index: number) => void {
+  let answer: (index: number) => void = () => undefined;
+  const answered = new Promise<number>((resolve) => {
+    answer = resolve;
+  });
+  run.emit((observer) => observer.onQuery?.(machine, group, answered));
+  return answer;
 }
 
 export function loggerOf(run: Run, machine: Machine): Logger {
@@ -113,7 +128,8 @@ export function platformOf(run: Run, machine: Machine, process: SimProcess): Pla
     databaseEngine: engineOf(run, machine),
     processId: process.number,
     s3: s3PlatformOf(run, machine),
-    threads: () => threadPlatformOf(run, machine, process, (own) => runtimeOf(run, own, machine)),
+    threads: () =>
+      threadPlatformOf(run, machine, process, (own) => threadRuntimeOf(run, own, machine)),
     async postJson(request, signal) {
       const receiverOf: typeof modelWebhookOf =
         request.url === WEBHOOK.url ? modelWebhookOf : webhookOf;

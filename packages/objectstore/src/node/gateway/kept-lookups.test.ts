@@ -1,0 +1,176 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { Database } from '../../db/database.js';
+import { ManualRuntime } from '../../db/manual-runtime.test-support.js';
+import { RowStamps } from '../../db/row-stamps.js';
+import { storageOf } from '../../db/storage.js';
+import { table } from '../../db/types.js';
+import { WatchedReader } from '../../db/watched-reader.js';
+import type { ControlHandler } from '../../rpc/control/control-protocol.js';
+import { Channel } from './channel.js';
+import { KeptLookups } from './kept-lookups.js';
+import { lookUpFor } from './lookup-host.js';
+import type { MainApi, ThreadApi } from './protocol.js';
+
+const ROWS = table<object>('r');
+const OTHERS = table<object>('s');
+
+type Api = Pick<MainApi, 'control' | 'lookUp'>;
+
+interface Args {
+  readonly key: string;
+  readonly scans?: boolean;
+  readonly moreRows?: number;
+}
+
+/** A thread, and a member whose lookup gives a row. `calls` has what the member was asked. */
+async function setUp(t: TestContext) {
+  const folder = await mkdtemp(join(tmpdir(), 'kontiki-kept-'));
+  const runtime = new ManualRuntime();
+  const stamps = new RowStamps();
+  const database = await Database.open({
+    directory: join(folder, 'db'),
+    format: { name: 'test', version: 1 },
+    storage: storageOf(),
+    runtime,
+    stamps,
+    onFailure: () => undefined,
+  });
+  t.after(() => database.close().then(() => rm(folder, { recursive: true })));
+  const calls: string[] = [];
+  const member = { barrier: async (): Promise<void> => undefined };
+  const dispatch: ControlHandler = async ({ method, args, onRead }) => {
+    calls.push(method);
+    if (method === 'catchUp') return await member.barrier();
+    const { key, scans, moreRows = 0 } = args as Args;
+    return await database.read(async (own) => {
+      const reader = new WatchedReader(own, onRead!);
+      for (let n = 0; n < moreRows; n++) reader.get(OTHERS, `${n}`);
+      const row = reader.get(ROWS, key);
+      if (scans) await reader.scan(OTHERS).next();
+      return { key: row && { blocks: [], ...row } };
+    });
+  };
+  const common = { timers: runtime.timers, onFailure: assert.ifError };
+  const main = new Channel<Api, ThreadApi>({
+    ...common,
+    post: (batch) => channel.receive(batch),
+    handlers: {
+      control: async (request) => ({ result: await dispatch(request) }),
+      lookUp: ({ args }) =>
+        lookUpFor({ dispatch, omStamps: stamps, datanode: () => undefined }, args),
+    },
+  });
+  const channel: Channel<unknown, Api> = new Channel<unknown, Api>({
+    ...common,
+    post: (batch) => main.receive(batch),
+    handlers: {},
+  });
+  const onPlaces = (): void => undefined;
+  const lookups = new KeptLookups({ channel, runtime, stamps: stamps.memory, onPlaces });
+  return {
+    database,
+    runtime,
+    calls,
+    member,
+    put: (key: string, row: object) => database.write((tx) => tx.put(ROWS, key, row)),
+    async sizeOf(key: string, more?: Omit<Args, 'key'>): Promise<number | undefined> {
+      const args = { key, ...more };
+      const reply = await lookups.lookUp({ service: 'om', method: 'lookup', requestId: '', args });
+      return (reply as { key?: { size: number } }).key?.size;
+    },
+  };
+}
+
+test('the repeated lookups of one tick cost the member one barrier (O-115)', async (t) => {
+  const { put, sizeOf, calls, database } = await setUp(t);
+  put('a', { size: 1 });
+  const both = () => Promise.all([sizeOf('a'), sizeOf('b')]);
+  assert.deepEqual(await both(), [1, undefined]);
+  put('c', { size: 3 });
+  database.write((tx) => tx.put(OTHERS, 'a', {}));
+  await database.flush();
+  assert.deepEqual(await both(), [1, undefined]);
+  assert.deepEqual(calls, ['lookup', 'lookup', 'catchUp']);
+});
+
+test('a row that is added, changed or deleted outdates its lookups (O-115a)', async (t) => {
+  const { put, sizeOf, calls, database } = await setUp(t);
+  assert.equal(await sizeOf('a'), undefined);
+  for (const size of [1, 2]) {
+    put('a', { size });
+    assert.equal(await sizeOf('a'), size);
+  }
+  database.write((tx) => tx.delete(ROWS, 'a'));
+  assert.equal(await sizeOf('a'), undefined);
+  assert.deepEqual(calls, ['lookup', 'lookup', 'lookup', 'lookup']);
+});
+
+test('a write that the member applies during the barrier is seen (O-115)', async (t) => {
+  const { put, sizeOf, member } = await setUp(t);
+  put('a', { size: 1 });
+  await sizeOf('a');
+  member.barrier = async () => put('a', { size: 2 });
+  assert.equal(await sizeOf('a'), 2);
+});
+
+test('a lookup does not share a barrier that began before it (O-115)', async (t) => {
+  const { put, sizeOf, member, calls } = await setUp(t);
+  put('a', { size: 1 });
+  await sizeOf('a');
+  let second: Promise<number | undefined> | undefined;
+  member.barrier = async () => {
+    member.barrier = async () => put('a', { size: 2 });
+    second = sizeOf('a');
+  };
+  await sizeOf('a');
+  assert.equal(await second, 2);
+  assert.equal(calls.filter((method) => method === 'catchUp').length, 2);
+});
+
+test('after a barrier that fails, the member gets the lookup itself (O-115)', async (t) => {
+  const { sizeOf, member, calls } = await setUp(t);
+  await sizeOf('a');
+  member.barrier = () => Promise.reject(new Error('there is no leader'));
+  await sizeOf('a');
+  assert.deepEqual(calls, ['lookup', 'catchUp', 'lookup']);
+});
+
+test('a database that is closed outdates every lookup (O-115a)', async (t) => {
+  const { sizeOf, database } = await setUp(t);
+  await sizeOf('a');
+  await database.close();
+  await assert.rejects(sizeOf('a'), { reason: 'Closed' });
+});
+
+test('a database that has failed outdates every lookup (O-115a)', async (t) => {
+  const { sizeOf, database } = await setUp(t);
+  await sizeOf('a');
+  database.condemn('the other members have other rows');
+  await assert.rejects(sizeOf('a'), { reason: 'Corrupt' });
+});
+
+test('a lookup with a scan, an open file or too many rows is not kept (O-115b)', async (t) => {
+  const { put, sizeOf, calls } = await setUp(t);
+  put('open', { size: 1, openId: 7 });
+  for (let round = 0; round < 2; round++) {
+    await sizeOf('a', { scans: true });
+    await sizeOf('open');
+    await sizeOf('a', { moreRows: 100 });
+  }
+  assert.deepEqual(calls, Array(6).fill('lookup'));
+});
+
+test('a reply that is not used for two minutes is dropped', async (t) => {
+  const { sizeOf, calls, runtime } = await setUp(t);
+  await Promise.all([sizeOf('used'), sizeOf('unused')]);
+  await runtime.advance(90_000);
+  await sizeOf('used');
+  await runtime.advance(30_000);
+  await sizeOf('used');
+  await sizeOf('unused');
+  assert.deepEqual(calls.slice(2), ['catchUp', 'catchUp', 'lookup']);
+});
