@@ -100,7 +100,8 @@ async function send(
   { start, end }: ReadRange,
   { sliceBytes, patienceMs }: Pace,
 ): Promise<number> {
-  const signal = end - start > MAX_RANGE_BYTES ? exchange.signal : undefined;
+  // A signal costs more than it can save of a read that is a single slice.
+  const signal = end - start > STREAM_PACE.sliceBytes ? exchange.signal : undefined;
   let position = start;
   let confirming = confirm?.();
   if (confirming !== undefined) await confirming;
