@@ -33,8 +33,7 @@ export interface ChaosOptions {
   onLog(node: number, line: string): void;
 }
 
-/** Each thread that is replaced costs about a second of CPU time. */
-const THREAD_KILL_MS = 2500;
+const THREAD_KILL_MS = 1500;
 
 /** One run. It ends at its first finding. */
 export class ChaosRun {

@@ -136,12 +136,12 @@ export class TestBed {
   async kill(node: number): Promise<void> {
     this.#outages.push({ node, fromMs: performance.now(), toMs: Number.POSITIVE_INFINITY });
     await this.process(node).kill();
-    this.threadKills.end(node);
+    this.threadKills.cancel(node);
   }
 
-  /** Does nothing while the node is down, or still loses another thread. */
+  /** Does nothing while the node is down, or the last victim has no successor. */
   killThread(node: number): void {
-    if (this.#wasDown(node, performance.now()) || this.threadKills.isPending(node)) return;
+    if (this.#wasDown(node, performance.now()) || this.threadKills.isReplacing) return;
     this.threadKills.begin(node);
     this.process(node).signal('SIGUSR2');
   }

@@ -14,6 +14,8 @@ export class ThreadKills {
   count = 0;
   /** By node: when the last kill was over, which is infinite while it lasts. */
   readonly #endedAtMs = new Map<number, number>();
+  /** The nodes whose last victim has no successor yet. */
+  readonly #replacing = new Set<number>();
 
   /** The variables with which a node kills one of its threads at each SIGUSR2. */
   static environment(): Record<string, string> {
@@ -21,21 +23,29 @@ export class ThreadKills {
     return { NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${preload}` };
   }
 
-  isPending(node: number): boolean {
-    return this.#endedAtMs.get(node) === Number.POSITIVE_INFINITY;
+  /** Threads that start all the time would leave a slow machine no CPU time for the requests. */
+  get isReplacing(): boolean {
+    const isDying = [...this.#endedAtMs.keys()].some((node) => this.#isPending(node));
+    return isDying || this.#replacing.size > 0;
   }
 
   begin(node: number): void {
     this.#endedAtMs.set(node, Number.POSITIVE_INFINITY);
+    this.#replacing.add(node);
   }
 
-  end(node: number): void {
-    if (this.isPending(node)) this.#endedAtMs.set(node, performance.now());
+  /** The node had no thread to kill, or has ended as a whole. */
+  cancel(node: number): void {
+    this.#end(node);
+    this.#replacing.delete(node);
   }
 
   onLog(node: number, line: string): void {
-    if (line.startsWith('thread killer:')) this.end(node);
-    if (line === 'thread killer: one has exited') this.count++;
+    if (line === 'thread killer: none serves') this.cancel(node);
+    else if (line === 'thread killer: one has exited') {
+      this.count++;
+      this.#end(node);
+    } else if (line === 'thread killer: a new one serves') this.#replacing.delete(node);
   }
 
   wasKilling(node: number, sinceMs: number): boolean {
@@ -45,5 +55,13 @@ export class ThreadKills {
   /** A thread costs its own connections, and nothing else (O-111). */
   excuses(node: number, sinceMs: number, error: unknown): boolean {
     return isBrokenConnection(error) && this.wasKilling(node, sinceMs);
+  }
+
+  #isPending(node: number): boolean {
+    return this.#endedAtMs.get(node) === Number.POSITIVE_INFINITY;
+  }
+
+  #end(node: number): void {
+    if (this.#isPending(node)) this.#endedAtMs.set(node, performance.now());
   }
 }

@@ -1,8 +1,8 @@
 /**
  * Kills the gateway threads of a process that loads this file with `node --require`.
  *
- * - Each SIGUSR2 kills one. When that has exited, or if none serves, a line that begins with
- *   `thread killer:` goes to standard error.
+ * - Each SIGUSR2 kills one. A line on standard error says when that has exited, that none serves,
+ *   or that a new one does.
  * - KONTIKI_TEST_S3_THREADS becomes the default of `s3.minThreads`, which `server` has no flag for.
  * - With KONTIKI_TEST_THREAD_LIFE_MS, each thread serves for a random time up to that.
  */
@@ -30,6 +30,7 @@ function watch(worker: Worker): void {
     if (!text.includes('"busy":')) return;
     worker.off('message', onMessage);
     serving.add(worker);
+    console.error('thread killer: a new one serves');
     if (lifeMs > 0) setTimeout(kill, randomInt(lifeMs), worker).unref();
   });
 }
