@@ -1,5 +1,6 @@
 import type { VirtualFile } from 'kontiki';
 import { codeOf } from '../../common/files.js';
+import { lengthOf } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { encodeRequest } from '../../proto/datanode-request.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
@@ -56,8 +57,16 @@ export class DraftWriter {
 
   async finish({ chunks, whole }: Parameters<Draft['finish']>[0]): Promise<void> {
     await this.rest();
-    const attached = encodeRequest({ ...createRequest(Command.WriteChunk, 0), chunks, whole });
-    await this.#step(() => this.#channel.call('finish', { id: this.#draft.id, attached }));
+    // A WriteChunk lists its chunks only together with `whole`.
+    const command = whole === undefined ? Command.PutBlock : Command.WriteChunk;
+    const attached = encodeRequest({ ...createRequest(command, 0), chunks, whole });
+    await this.#step(() => {
+      // The datanode commits these checksums without a look at the file.
+      if (lengthOf(chunks) !== this.#length) {
+        throw new StoreError('Internal', `the checksums of ${this.#draft.path} cover other bytes`);
+      }
+      return this.#channel.call('finish', { id: this.#draft.id, attached });
+    });
     this.#isOver = true;
   }
 

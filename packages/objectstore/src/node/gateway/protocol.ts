@@ -89,7 +89,7 @@ export interface DatanodeApi {
   openStream(args: Bytes & { readonly group: string }): OpenDraft;
   openPiece(args: { readonly containerId: number; readonly localId: number }): OpenDraft;
   account(args: { readonly id: number; readonly bytes: number }): void;
-  /** The bytes are a WriteChunk without data. */
+  /** The bytes are a PutBlock, or for a piece a WriteChunk without data. */
   finish(args: Bytes & { readonly id: number }): void;
   abandon(args: { readonly id: number; readonly failure: FileFailure | undefined }): void;
 }
