@@ -20,6 +20,8 @@ export {
   copySocketHandle,
   type SocketHandle,
 } from '../rpc/threads/accepting.js';
+export { ThreadedTransport } from '../rpc/threads/index.js';
+export { isRetainedBy } from '../rpc/threads/server-stream.js';
 export { loadHttpsIdentity } from '../rpc/tls/https.js';
 export {
   OK_STATUS,
@@ -29,6 +31,7 @@ export {
   type TransportLimits,
 } from '../rpc/transport.js';
 export { unlessAborted } from '../runtime/abort.js';
+export { ALIGNMENT_BYTES, isPageAligned } from '../runtime/page-aligned.js';
 export { Semaphore } from '../runtime/semaphore.js';
 export { readDiskSpace } from '../runtime/vfs/disk-space.js';
 export { nonBlockingFileSystem } from '../runtime/vfs/node-file-system.js';

@@ -18,6 +18,8 @@ export class MessagePool {
   readonly #stock: BufferStock | undefined;
   #lentBytes = 0;
   #isPageAligned = false;
+  /** Notices loans that were never released, which would use up the limit. */
+  #unreturned: FinalizationRegistry<number> | undefined;
 
   /** `isShared`: other threads can see the buffers. */
   constructor(timers: Timers, isShared = false) {
@@ -35,6 +37,14 @@ export class MessagePool {
   static pageAligned(timers: Timers): MessagePool {
     const pool = new MessagePool(timers);
     pool.#isPageAligned = true;
+    return pool;
+  }
+
+  /** The same in shared memory, for buffers that the calling thread lends out. @internal */
+  static sharedPages(timers: Timers): MessagePool {
+    const pool = new MessagePool(timers, true);
+    pool.#isPageAligned = true;
+    pool.#unreturned = new FinalizationRegistry((capacity) => pool.writeOff(capacity));
     return pool;
   }
 
@@ -64,12 +74,14 @@ export class MessagePool {
     if (this.#isShared && this.#lentBytes + capacity > SHARED_BYTES_MAX) return undefined;
     this.#lentBytes += capacity;
     const { buffer } = this.#buffers.take(capacity);
+    this.#unreturned?.register(buffer, capacity, buffer);
     Loan.start(buffer, () => this.giveBack(buffer));
     return new Uint8Array(buffer, 0, length);
   }
 
   /** Takes back a buffer that nobody uses any more. @internal */
   giveBack(buffer: ArrayBufferLike): void {
+    this.#unreturned?.unregister(buffer);
     this.writeOff(buffer.byteLength);
     this.#buffers.give(new Uint8Array(buffer));
   }
@@ -80,8 +92,9 @@ export class MessagePool {
   }
 
   #allocate(capacity: number): Uint8Array {
-    if (this.#isShared) return new Uint8Array(new SharedArrayBuffer(capacity));
     const isAligned = this.#isPageAligned && capacity >= ALIGNED_BYTES_MIN;
-    return isAligned ? allocatePageAligned(capacity) : Buffer.allocUnsafeSlow(capacity);
+    if (isAligned) return allocatePageAligned(capacity, this.#isShared);
+    if (this.#isShared) return new Uint8Array(new SharedArrayBuffer(capacity));
+    return Buffer.allocUnsafeSlow(capacity);
   }
 }

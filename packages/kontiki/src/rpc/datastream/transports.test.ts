@@ -81,6 +81,18 @@ const TRANSPORTS: Record<string, () => Transport> = {
 
 for (const [name, create] of Object.entries(TRANSPORTS)) {
   describe(`data stream connections over ${name}`, () => {
+    it('deliver many replies without data, and report each as written once, in order', async () => {
+      await using port = await serve(create());
+      const { seen, far } = await port.connect();
+      const offsets = Array.from({ length: 200 }, (_, n) => n);
+      const written: number[] = [];
+      for (const offset of offsets) {
+        far.connection.send(createHead(IDS, false, offset, 0), [], () => written.push(offset));
+      }
+      await eventually('all arrive', () => seen.packets.length + written.length >= 400);
+      assert.deepEqual([seen.packets.map(({ head }) => head.offset), written], [offsets, offsets]);
+    });
+
     it('carry packets both ways, stop while packets are held, and close in order', async () => {
       await using port = await serve(create());
       const { connection, seen, far } = await port.connect();

@@ -85,7 +85,7 @@ export const FromThread = {
 /** Bytes that are copied into the batch or are in shared memory already, or a slab. */
 export type LargePart =
   | Uint8Array
-  | readonly [slab: number, memory: SharedArrayBuffer, byteCount: number];
+  | readonly [slab: number, memory: SharedArrayBuffer, byteCount: number, offset: number];
 
 export interface StreamOptions {
   /** On the clock that all threads share (`Clock.nowMs`). */

@@ -1,4 +1,5 @@
 import { toError } from '../../common/errors.js';
+import { loanOf } from '../../common/loans.js';
 import type { Logger } from '../../common/logger.js';
 import type { Timers } from '../../common/runtime.js';
 import { localStatus } from '../grpc/status.js';
@@ -13,7 +14,7 @@ import {
 } from '../transport.js';
 import { packStatus } from './packed-errors.js';
 import { type AcceptedStream, ToThread } from './protocol.js';
-import type { ThreadLink } from './thread-link.js';
+import { PACKED_BYTES, type ThreadLink } from './thread-link.js';
 import { ThreadStream } from './thread-stream.js';
 
 export interface ServerStreamOrigin {
@@ -25,6 +26,11 @@ export interface ServerStreamOrigin {
 
 /** A placeholder. Nothing can arrive before the handler returns its listener, in the same tick. */
 const NO_LISTENER: StreamListener = { onMessage: () => undefined, onEnd: () => undefined };
+
+/** Whether the sender of this part of a message may release its loan as soon as `send` returns. */
+export function isRetainedBy(stream: ServerStream, part: Uint8Array): boolean {
+  return stream instanceof ThreadServerStream && stream.retains(part);
+}
 
 /** A stream that a peer opened over a thread's connection. */
 export class ThreadServerStream extends ThreadStream implements ServerStream {
@@ -56,6 +62,12 @@ export class ThreadServerStream extends ThreadStream implements ServerStream {
 
   lendMessages(): void {
     this.post([ToThread.LEND_MESSAGES, this.id]);
+  }
+
+  /** A server may end a stream right after its last message, and then hears no more of it. */
+  override retains(part: Uint8Array): boolean {
+    const isShared = part.buffer instanceof SharedArrayBuffer;
+    return isShared && part.length > PACKED_BYTES && loanOf(part) !== undefined;
   }
 
   end(status: RpcStatus): void {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { Loan, loanOf } from '../../common/loans.js';
 import { SlabPool } from './slab-pool.js';
 
 const PAYLOAD_BYTES = 100_000;
@@ -41,4 +42,18 @@ describe('slabs for payloads on their way to threads', () => {
     assert.equal(new Uint8Array(front.memory)[0], 0);
     assert.equal(new Uint8Array(back.memory)[0], 7);
   });
+});
+
+it('lent shared memory is not copied, and stays lent until its slab is released', () => {
+  const memory = new SharedArrayBuffer(PAYLOAD_BYTES);
+  let returns = 0;
+  Loan.start(memory, () => returns++);
+  const bytes = new Uint8Array(memory, 5);
+  const pool = new SlabPool();
+  const slab = pool.lease(bytes);
+  loanOf(bytes)?.release();
+  assert.deepEqual([slab.memory === memory, slab.offset, returns], [true, 5, 0]);
+  pool.release(slab.id);
+  assert.equal(returns, 1);
+  assert.notEqual(pool.lease(new Uint8Array(PAYLOAD_BYTES)).memory, memory);
 });

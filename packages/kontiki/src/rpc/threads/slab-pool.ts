@@ -1,13 +1,21 @@
+import { type Loan, loanOf } from '../../common/loans.js';
 import { copyInto } from '../../runtime/copy-into.js';
 import { BufferPool, roundedCapacity } from '../buffer-pool.js';
 
-/** Shared memory that other threads read from, with its number of readers. */
-interface Slab {
+export interface Lease {
   readonly id: number;
   readonly memory: SharedArrayBuffer;
+  /** Where the bytes begin in it. */
+  readonly offset: number;
+}
+
+/** Shared memory that other threads read from, with its number of readers. */
+interface Slab extends Lease {
   users: number;
   /** Another copy of `source` is not needed while this one is in use. */
   source: Uint8Array | undefined;
+  /** Of memory that is not the pool's. */
+  readonly loan: Loan | undefined;
 }
 
 /** The maximum total size of the free slabs that are kept for reuse. */
@@ -35,8 +43,16 @@ export class SlabPool {
     return this.#inUse.size;
   }
 
-  /** A slab that begins with `bytes`, for one more reader. */
-  lease(bytes: Uint8Array): { readonly id: number; readonly memory: SharedArrayBuffer } {
+  /** A slab with `bytes`, for one more reader. Lent shared memory is retained and not copied. */
+  lease(bytes: Uint8Array): Lease {
+    const { buffer, byteOffset: offset } = bytes;
+    const loan = loanOf(bytes);
+    if (loan !== undefined && buffer instanceof SharedArrayBuffer) {
+      const id = this.#nextId++;
+      const slab = { id, memory: buffer, offset, users: 1, source: undefined, loan: loan.retain() };
+      this.#inUse.set(id, slab);
+      return slab;
+    }
     const same = this.#bySource.get(bytes.buffer);
     if (same !== undefined && isSame(same, bytes)) {
       same.users++;
@@ -45,7 +61,14 @@ export class SlabPool {
     const copy = this.#buffers.take(bytes.length);
     copyInto(copy, 0, bytes);
     const memory = copy.buffer as SharedArrayBuffer;
-    const slab = { id: this.#nextId++, memory, users: 1, source: bytes };
+    const slab = {
+      id: this.#nextId++,
+      memory,
+      offset: 0,
+      users: 1,
+      source: bytes,
+      loan: undefined,
+    };
     this.#inUse.set(slab.id, slab);
     this.#bySource.set(bytes.buffer, slab);
     return slab;
@@ -59,7 +82,8 @@ export class SlabPool {
     if (slab.users > 0) return;
     this.#inUse.delete(id);
     slab.source = undefined;
-    this.#buffers.give(new Uint8Array(slab.memory));
+    if (slab.loan === undefined) this.#buffers.give(new Uint8Array(slab.memory));
+    else slab.loan.release();
   }
 }
 

@@ -18,7 +18,7 @@ import {
   ToThread,
   type ToThreadRecord,
 } from './protocol.js';
-import type { SlabPool } from './slab-pool.js';
+import type { Lease, SlabPool } from './slab-pool.js';
 
 /** The start-up data of a thread. */
 export interface ThreadData {
@@ -191,8 +191,8 @@ export class ThreadLink implements Guarded {
     this.#presence.plan(atMs, this.outbox.isWaiting);
   }
 
-  /** Copies `bytes` into a slab that the thread can read. The thread reports when it is done. */
-  lease(bytes: Uint8Array): { readonly id: number; readonly memory: SharedArrayBuffer } {
+  /** Puts `bytes` into a slab that the thread can read. The thread reports when it is done. */
+  lease(bytes: Uint8Array): Lease {
     const slab = this.#options.slabs.lease(bytes);
     if (this.isGone) {
       // No thread will read or return the slab.

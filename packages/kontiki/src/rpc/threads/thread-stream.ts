@@ -75,6 +75,11 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
     return false;
   }
 
+  /** Whether `send` keeps the loan of this part of a message until it is written. */
+  retains(_part: Uint8Array): boolean {
+    return false;
+  }
+
   pause(): void {
     this.#isPaused = true;
   }
@@ -164,11 +169,11 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
   #sendLarge(message: OutgoingMessage): void {
     const parts = message instanceof Uint8Array ? [message] : message;
     const largeParts = parts.map((part): LargePart => {
-      if (part.buffer instanceof SharedArrayBuffer) return part;
+      if (part.buffer instanceof SharedArrayBuffer && !this.retains(part)) return part;
       // Cloning a view would clone its whole underlying buffer.
       if (part.length <= PACKED_BYTES) return new Uint8Array(part);
-      const { id, memory } = this.link.lease(part);
-      return [id, memory, part.length];
+      const { id, memory, offset } = this.link.lease(part);
+      return [id, memory, part.length, offset];
     });
     this.post([ToThread.LARGE, this.#id, largeParts]);
   }

@@ -15,6 +15,8 @@ export type ToWorker =
   | { kind: 'listen'; owner: number; id: number; options: ListenOptions; copyOf?: number }
   | { kind: 'closeServer'; id: number }
   | { kind: 'send'; id: number; write: number; head: PacketHead; data: Uint8Array[] }
+  /** A reply without data, whose sender does not wait to hear that it was written. */
+  | { kind: 'sendAhead'; id: number; write: number; head: PacketHead }
   | { kind: 'close'; id: number }
   | { kind: 'destroy'; id: number; reason: string }
   | { kind: 'release'; packet: number };
@@ -40,14 +42,24 @@ export function portableHead(head: PacketHead): PacketHead {
   return { ...head, clientId: new Uint8Array(clientId), commitInfos: new Uint8Array(commitInfos) };
 }
 
-/** Collects messages, and posts those of one tick together. */
-export function createOutbox<T>(port: { postMessage(batch: T[]): void }): (message: T) => void {
+/**
+ * Collects messages, and posts those of one tick together. Each post wakes the other thread, so a
+ * message that `mayWait` stays until another one is posted.
+ */
+export function createOutbox<T>(port: {
+  postMessage(batch: T[]): void;
+}): (message: T, mayWait?: boolean) => void {
   let batch: T[] = [];
+  let isDue = false;
   const flush = (): void => {
+    isDue = false;
     port.postMessage(batch);
     batch = [];
   };
-  return (message) => {
-    if (batch.push(message) === 1) queueMicrotask(flush);
+  return (message, mayWait = false) => {
+    batch.push(message);
+    if (isDue || mayWait) return;
+    isDue = true;
+    queueMicrotask(flush);
   };
 }

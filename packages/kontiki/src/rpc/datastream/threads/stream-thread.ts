@@ -2,6 +2,7 @@ import { Worker } from 'node:worker_threads';
 import { assert } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import { RaftIOException } from '../../../protocol/exceptions.js';
+import { copyInto } from '../../../runtime/copy-into.js';
 import { createDeferred, type Deferred } from '../../../runtime/deferred.js';
 import { ListenError } from '../../listen-error.js';
 import { packetBuffers } from '../packet-buffers.js';
@@ -31,11 +32,19 @@ interface RemoteServer {
 
 /** Only one thread's share of a port. */
 export interface ThreadListener extends Listening {
+  /** Resolves when it is closed, or its thread has died. */
+  readonly ended: Promise<void>;
   close(): Promise<void>;
 }
 
 /** Outgoing data that is not in shared memory is copied into these. */
 const sendBuffers = packetBuffers(true);
+
+/**
+ * So many replies of a connection count as written at once, which saves two messages for each
+ * packet. A sender that reads none is still not read either, only that much later.
+ */
+const REPLIES_AHEAD_MAX = 64;
 
 /** The main thread's end of one worker thread. It keeps the process alive while it has sockets. */
 export class StreamThread {
@@ -98,7 +107,7 @@ export class StreamThread {
       this.post({ kind: 'closeServer', id });
       return server.closed.promise;
     };
-    return { ...(await server.bound.promise), close };
+    return { ...(await server.bound.promise), ended: server.closed.promise, close };
   }
 
   async stop(): Promise<void> {
@@ -108,8 +117,28 @@ export class StreamThread {
   }
 
   #connectionOf(id: number): PacketConnection {
+    const isAccepted = id < 0;
+    let aheadCount = 0;
+    let pendingCount = 0;
     return {
-      send: (head, data, onWritten) => this.#send(id, head, data, onWritten),
+      send: (head, data, onWritten) => {
+        const mayGoAhead = isAccepted && data.length === 0 && aheadCount < REPLIES_AHEAD_MAX;
+        // Those that are pending must not be overtaken: callbacks keep the order of the writes.
+        if (!mayGoAhead || pendingCount > 0 || !this.#isAlive) {
+          pendingCount++;
+          this.#send(id, head, data, () => {
+            pendingCount--;
+            onWritten();
+          });
+          return;
+        }
+        const write = ++this.#lastId;
+        aheadCount++;
+        this.#writes.set(write, () => aheadCount--);
+        // Before the post, so that what it releases shares the message.
+        queueMicrotask(onWritten);
+        this.post({ kind: 'sendAhead', id, write, head: portableHead(head) });
+      },
       close: () => this.post({ kind: 'close', id }),
       destroy: ({ message: reason }) => this.post({ kind: 'destroy', id, reason }),
     };
@@ -128,7 +157,7 @@ export class StreamThread {
       const copy = sendBuffers.take(head.dataLength);
       let position = 0;
       for (const part of data) {
-        copy.set(part, position);
+        copyInto(copy, position, part);
         position += part.length;
       }
       data = [copy.subarray(0, position)];

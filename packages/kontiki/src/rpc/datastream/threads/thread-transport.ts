@@ -13,6 +13,7 @@ import type {
   PacketServer,
 } from '../types.js';
 import { StreamThread, type ThreadListener } from './stream-thread.js';
+import { ThreadPort } from './thread-port.js';
 
 export interface ThreadTransportOptions extends SocketTransportOptions {
   /** For outgoing connections; 0 serves them in the calling thread. */
@@ -60,10 +61,11 @@ export class ThreadTransport implements OwnedStreamTransport {
   readonly #owner = ++lastOwner;
   readonly #inline: SocketTransport;
   readonly #clients: ClientThreads;
-  readonly #serverThreads: StreamThread[] = [];
+  readonly #serverThreads = new Set<StreamThread>();
   /** The threads that know this transport's certificates. */
   readonly #joined = new Set<StreamThread>();
   #tls: TlsOptions | undefined;
+  #startedCount = 0;
 
   constructor(options: ThreadTransportOptions) {
     this.#options = options;
@@ -100,21 +102,11 @@ export class ThreadTransport implements OwnedStreamTransport {
       memoryBytesMax: Math.max(options.memoryBytesMax / count, 2 * options.packetBytesMax),
       connectionsMax: Math.ceil(options.connectionsMax / count),
     };
-    const first = await this.#listenInThread(share, accept, undefined);
-    const listeners = [first];
-    const close = async (): Promise<void> => {
-      await Promise.all(listeners.map((listener) => listener.close()));
-    };
-    try {
-      const bound = { ...share, port: first.address.port };
-      while (listeners.length < count) {
-        listeners.push(await this.#listenInThread(bound, accept, first.descriptor));
-      }
-    } catch (error) {
-      await close();
-      throw error;
-    }
-    return { address: first.address, close };
+    return await ThreadPort.open(options.port, count, {
+      timers: this.#options.runtime.timers,
+      logger,
+      listen: (port, copyOf) => this.#listenInThread({ ...share, port }, accept, copyOf),
+    });
   }
 
   updateTls(tls: TlsOptions): void {
@@ -126,20 +118,33 @@ export class ThreadTransport implements OwnedStreamTransport {
   async close(): Promise<void> {
     for (const thread of this.#joined) thread.post({ kind: 'leave', owner: this.#owner });
     this.#joined.clear();
-    const stops = this.#serverThreads.splice(0).map((thread) => thread.stop());
+    const stops = [...this.#serverThreads].map((thread) => thread.stop());
+    this.#serverThreads.clear();
     if (--this.#clients.users === 0) stops.push(this.#clients.stop());
     await Promise.all([...stops, this.#inline.close()]);
   }
 
-  #listenInThread(
+  async #listenInThread(
     options: ListenOptions,
     accept: AcceptHandler,
     copyOf: number | undefined,
   ): Promise<ThreadListener> {
-    const name = `kontiki-stream-server-${this.#serverThreads.length}`;
+    const name = `kontiki-stream-server-${this.#startedCount++}`;
     const thread = new StreamThread(name, this.#options.logger);
-    this.#serverThreads.push(thread);
-    return this.#join(thread).listen(this.#owner, options, accept, copyOf);
+    const forget = (): void => {
+      this.#serverThreads.delete(thread);
+      this.#joined.delete(thread);
+    };
+    this.#serverThreads.add(thread);
+    try {
+      const listener = await this.#join(thread).listen(this.#owner, options, accept, copyOf);
+      void listener.ended.then(() => thread.isAlive || forget());
+      return listener;
+    } catch (error) {
+      await thread.stop();
+      forget();
+      throw error;
+    }
   }
 
   #join(thread: StreamThread): StreamThread {

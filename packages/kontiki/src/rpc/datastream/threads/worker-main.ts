@@ -80,8 +80,11 @@ async function closeServer(id: number): Promise<void> {
   post({ kind: 'serverClosed', id });
 }
 
-function send({ id, write, head, data }: ToWorker & { kind: 'send' }): void {
-  const onWritten = (): void => post({ kind: 'written', write });
+function send(
+  { id, write, head, data }: Omit<ToWorker & { kind: 'send' }, 'kind'>,
+  isAhead = false,
+): void {
+  const onWritten = (): void => post({ kind: 'written', write }, isAhead);
   const connection = connections.get(id);
   if (connection === undefined) onWritten();
   else connection.send(head, data, onWritten);
@@ -110,6 +113,8 @@ function receive(message: ToWorker): unknown {
       return closeServer(message.id);
     case 'send':
       return send(message);
+    case 'sendAhead':
+      return send({ ...message, data: [] }, true);
     case 'close':
       return connections.get(message.id)?.close();
     case 'destroy':

@@ -83,7 +83,7 @@ export class SocketStream implements StreamListener, WriteListener {
 
   sendLarge(parts: readonly LargePart[]): void {
     const message = parts.map((part) =>
-      part instanceof Uint8Array ? part : new Uint8Array(part[1], 0, part[2]),
+      part instanceof Uint8Array ? part : new Uint8Array(part[1], part[3], part[2]),
     );
     for (const part of message) this.#sentBytes += part.length;
     this.#sentBytes += FRAME_HEAD_BYTES;
