@@ -28,6 +28,7 @@ const EXEMPT = [
   /^(cli|testing|ozone|console|minio)\//,
   /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json|startup\/minio-check)\.ts$/,
   /^node\/gateway\/(machine-threads|thread-main)\.ts$/,
+  /^datanode\/threads\/(machine-checksums|checksum-main)\.ts$/,
   /^rpc\/(devices|file-system|transport)\.ts$/,
   /^s3\/http\/(server|acceptor)\.ts$/,
   /^db\/(storage|engine\/(?!types).*)\.ts$/,

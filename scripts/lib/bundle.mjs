@@ -18,6 +18,8 @@ const ENTRY = 'index.js';
 const PROTOBUF = '@bufbuild/protobuf';
 /** Marks the target of a dynamic import, which stays outside of the bundle. */
 const LAZY = 'dist:';
+/** Programs of threads that get a bundle of their own, so that they do not load the large one. */
+const PROGRAMS = ['datanode/threads/checksum-main.js'];
 const LAZY_DESCRIPTORS = fileURLToPath(new URL('./lazy-descriptors.mjs', import.meta.url));
 
 const sourceOf = (module) => module.replace(/\.js$/, '.ts');
@@ -102,6 +104,21 @@ function noticesOf(home, inputs) {
   return `// This file includes parts of ${PROTOBUF}:\n${[...new Set(notices)].join('//\n')}`;
 }
 
+async function bundleProgram(home, module) {
+  const { outputFiles } = await build({
+    absWorkingDir: home,
+    entryPoints: [join('src', sourceOf(module))],
+    bundle: true,
+    packages: 'external',
+    format: 'esm',
+    platform: 'node',
+    target: 'es2022',
+    write: false,
+    logLevel: 'warning',
+  });
+  return outputFiles[0].text;
+}
+
 /**
  * Bundles the library in `home`. `compiled` has the `text`, `imports` and `exports` of each module
  * by its path below `dist`. Returns the texts of the bundle, its source map and the re-exporting
@@ -148,6 +165,9 @@ export async function bundleLibrary(home, compiled, isTuned = false) {
     const bundle = `${'../'.repeat(module.split('/').length - 1) || './'}${BUNDLE}`;
     const reversed = pairs.map(([name, alias]) => [alias, name]);
     files.set(module, reExport(reversed, bundle));
+  }
+  for (const program of PROGRAMS.filter((one) => compiled.has(one))) {
+    files.set(program, await bundleProgram(home, program));
   }
   return { files, modules };
 }

@@ -9,7 +9,7 @@ import {
   type TlsOptions,
   type VirtualFileSystem,
 } from 'kontiki';
-import { MessagePool, Semaphore } from 'kontiki/internal';
+import { Semaphore } from 'kontiki/internal';
 import { logEvent } from '../common/log-events.js';
 import { Tasks, Throttle } from '../common/tasks.js';
 import { Database } from '../db/database.js';
@@ -27,7 +27,6 @@ import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.j
 import { Suspects } from '../rpc/datanode/suspects.js';
 import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { DatanodeRole, RoleContext } from '../rpc/role.js';
-import { transportOf } from '../rpc/transport.js';
 import { startChores } from './chores.js';
 import { ShardWrites } from './coding/shard-writes.js';
 import { Commands } from './commands.js';
@@ -52,13 +51,19 @@ import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
 import { Cleanup } from './storage/cleanup.js';
 import { type ContainerEvents, ContainerSet } from './storage/container-set.js';
 import { INDEX_FORMAT } from './storage/rows.js';
+import { PortThreads, type PortThreadsContext, workerGroupsOf } from './threads/port-threads.js';
 import { withRoutineRefusals } from './write/block-stream.js';
 import { BlockDrafts } from './write/drafts.js';
 import { LocalWrites } from './write/local-writes.js';
 import { Pipelines } from './write/pipelines.js';
 import type { LeaderMemory } from './write/state-machine.js';
 
-export interface DatanodeContext extends RoleContext, EngineChoice, DiskPaths, DiskQueuesContext {
+export interface DatanodeContext
+  extends RoleContext,
+    EngineChoice,
+    DiskPaths,
+    DiskQueuesContext,
+    PortThreadsContext {
   /** Whether a disk has a copy of the node's metadata. */
   readonly hasMetadata?: ((disk: string) => boolean) | undefined;
   /** The clusters that this one succeeds. Their disks are its own. */
@@ -102,6 +107,7 @@ export class Datanode implements DatanodeRole {
   readonly #commands: Commands;
   readonly #rebuilding: RebuildDependencies;
   readonly #heartbeats: Heartbeats;
+  readonly #threads: PortThreads;
   readonly #readServer: RpcServer;
   /** While it is set, the server leaves the groups that it finds on disk alone. */
   #opensGroupsLater = false;
@@ -122,9 +128,10 @@ export class Datanode implements DatanodeRole {
     const registry = this.raft.metrics.acquireSet(DATANODE_METRICS, node.id, { server: node.id });
     const metrics = registry.instruments(DATANODE_METRICS);
     const files = new OpenFiles(fs, settings.maxOpenFiles, logger);
-    const buffers = new MessagePool(runtime.timers);
+    this.#threads = new PortThreads(context, settings);
+    const { buffers, checksums } = this.#threads;
     const tasks = new Tasks(runtime, logger, signal);
-    const io = { fs, queues, files, buffers, index };
+    const io = { fs, queues, files, buffers, checksums, index };
     const environment: Environment = { settings, runtime, logger, metrics, tasks, signal, ...io };
     const onNews = (): void => this.#heartbeats.hurry();
     const containers = new ContainerSet(
@@ -325,7 +332,7 @@ export class Datanode implements DatanodeRole {
       part.stop();
     }
     await Promise.all([this.raft.close(), this.#readServer.close(0)]);
-    await this.#connections.close();
+    await Promise.all([this.#threads.close(), this.#connections.close()]);
     await this.#environment.tasks.settled();
     await Promise.all([...this.#containers.values()].map((one) => one.settled()));
     try {
@@ -351,6 +358,7 @@ export class Datanode implements DatanodeRole {
     const { node, directory, bindHost, tls, runtime, logger } = this.#context;
     const properties = raftPropertiesOf(this.#context, 'datanodeRaft', {
       ...RAFT_DEFAULTS,
+      ...workerGroupsOf(settings),
       'raft.server.log.segment.cache.size.max': `${settings.followerCacheBytes}`,
       'raft.netty.dataStream.host': bindHost,
       'raft.netty.dataStream.port': `${parseAddress(node.address).port + PORT_OFFSETS.dataStream}`,
@@ -369,8 +377,8 @@ export class Datanode implements DatanodeRole {
   }
 
   #createReadServer(service: ReadServiceDependencies): RpcServer {
-    const { node, bindHost, tls, runtime, logger } = this.#context;
-    const server = transportOf(runtime, logger).createServer({
+    const { node, bindHost, tls } = this.#context;
+    const server = this.#threads.transport.createServer({
       host: bindHost,
       port: parseAddress(node.address).port + PORT_OFFSETS.datanodeRead,
       tls,

@@ -24,6 +24,7 @@ import { machineFileSystem } from '../rpc/file-system.js';
 import type { DatanodeRole } from '../rpc/role.js';
 import { DATANODE_METRICS, type DatanodeSettings, startDatanode } from './index.js';
 import { LossyFileSystem } from './lossy-file-system.test-support.js';
+import type { ChecksumPlatform } from './threads/checksum-jobs.js';
 
 export const KIB = 1024;
 export const MIB = 1024 * KIB;
@@ -51,6 +52,7 @@ export interface TestOptions {
   readonly raft?: Readonly<Record<string, string>>;
   readonly client?: Partial<BlockClientSettings>;
   readonly disks?: number;
+  readonly checksumPlatform?: (node: TestNode) => ChecksumPlatform;
   readonly tls?: TlsOptions;
   /** Use the machine's file system as it is, with its fsyncs. */
   readonly isReal?: boolean;
@@ -99,6 +101,7 @@ export class TestNode {
       ...{ bindHost: '127.0.0.1', tls: this.#options.tls, disks: this.disks },
       scm: { call } as ScmClient,
       settings: this.settings,
+      checksumPlatform: this.#options.checksumPlatform?.(this),
       fileSystem: this.#options.isReal === true ? machineFileSystem() : this.lossy.fs,
       onFailure: (error) => logger.log('error', error.message),
     });

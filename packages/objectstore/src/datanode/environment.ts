@@ -7,6 +7,7 @@ import type { StoreFileSystem } from '../rpc/file-system.js';
 import type { DiskQueues } from './disk/disk-queues.js';
 import type { DatanodeMetrics } from './metrics.js';
 import type { DatanodeSettings } from './settings.js';
+import type { Checksums } from './threads/checksums.js';
 
 /** What all parts of a datanode work with. */
 export interface Environment {
@@ -20,6 +21,7 @@ export interface Environment {
   readonly files: OpenFiles;
   /** For large reads. */
   readonly buffers: MessagePool;
+  readonly checksums: Checksums;
   /** The block index. */
   readonly index: Database;
   readonly tasks: Tasks;

@@ -9,7 +9,13 @@ export { DATANODE_METRICS } from './metrics.js';
 export { type DatanodeSettings, DEFAULT_DATANODE_SETTINGS } from './settings.js';
 
 /** These may be 0. */
-const OPTIONAL_AMOUNTS = new Set(['diskReserveBytes', 'followerCacheBytes', 'compactionDelayMs']);
+const OPTIONAL_AMOUNTS = new Set([
+  'diskReserveBytes',
+  'followerCacheBytes',
+  'compactionDelayMs',
+  'portThreads',
+]);
+const MAX_PORT_THREADS = 16;
 
 function settingsOf(given: Partial<DatanodeSettings> | undefined): DatanodeSettings {
   const settings = { ...DEFAULT_DATANODE_SETTINGS, ...given };
@@ -19,6 +25,12 @@ function settingsOf(given: Partial<DatanodeSettings> | undefined): DatanodeSetti
     if (typeof value === typeof usual && (typeof value === 'boolean' || value >= least)) continue;
     const wanted = typeof usual === 'boolean' ? 'true or false' : `a number from ${least}`;
     const text = `the datanode setting ${name} must be ${wanted}, not ${value}`;
+    throw new StoreError('InvalidConfiguration', text);
+  }
+  const { portThreads } = settings;
+  if (!Number.isInteger(portThreads) || portThreads > MAX_PORT_THREADS) {
+    const wanted = `a whole number from 0 to ${MAX_PORT_THREADS}`;
+    const text = `the datanode setting portThreads must be ${wanted}, not ${portThreads}`;
     throw new StoreError('InvalidConfiguration', text);
   }
   return settings;
@@ -35,3 +47,4 @@ export async function startDatanode(context: DatanodeContext): Promise<DatanodeR
 export { listBackups } from './disk/backup-names.js';
 export { reconcileIndex } from './start/index-restore.js';
 export { INDEX_FORMAT, INDEX_ID } from './storage/rows.js';
+export type { ChecksumPlatform } from './threads/checksum-jobs.js';

@@ -13,6 +13,13 @@ export interface DatanodeSettings {
   readonly diskCheckMs: number;
   /** A disk that has not finished an operation after this long is hung, and is taken out of use. */
   readonly diskTimeoutMs: number;
+  /**
+   * The threads for the sockets of each of its three ports, up to 16. With any, one more computes
+   * checksums. `start` and `server` choose 2 on [a large machine](threads.md#the-datanodes-ports).
+   */
+  readonly portThreads: number;
+  /** A checksum thread that has not answered for this long is replaced. */
+  readonly threadTimeoutMs: number;
   /** A pack file of this size takes no more blocks. */
   readonly packBytes: number;
   /** The time from a deletion to the compaction of its pack, which lets deletions gather. */
@@ -52,6 +59,8 @@ export const DEFAULT_DATANODE_SETTINGS: DatanodeSettings = {
   diskReserveBytes: 512 * MIB,
   diskCheckMs: 2000,
   diskTimeoutMs: 15_000,
+  portThreads: 0,
+  threadTimeoutMs: 5000,
   packBytes: 16 * MIB,
   compactionDelayMs: 2000,
   maxOpenFiles: 256,

@@ -4,6 +4,7 @@ import { stat } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
+import type { ChecksumPlatform } from '../datanode/index.js';
 import type { EngineChoice } from '../db/storage.js';
 import { type HostAndPort, isLoopback } from '../model/address.js';
 import type { PostJson } from '../om/index.js';
@@ -26,6 +27,8 @@ export interface Platform extends EngineChoice {
   readonly s3?: S3Platform;
   /** Without it, or without a result, the gateway stays on the main thread. */
   readonly threads?: () => ThreadPlatform | undefined;
+  /** Default: Node's worker threads. */
+  readonly checksums?: ChecksumPlatform;
   /** Sends an event to a webhook. */
   readonly postJson?: PostJson;
   /** Whether a host name or an IP address leads to this machine. */

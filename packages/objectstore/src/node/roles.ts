@@ -109,6 +109,7 @@ export async function startDatanodeRole(environment: RoleEnvironment): Promise<D
     disks,
     defaultDisk,
     diskFileSystem: environment.platform.fileSystem,
+    checksumPlatform: environment.platform.checksums,
     hasMetadata: (disk) => mirror.copies.members.includes(mirror.places.ofDisk(disk)),
     raisesReplicas,
     formerClusterIds,

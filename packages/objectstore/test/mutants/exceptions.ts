@@ -115,6 +115,17 @@ const OUT_OF_REACH: readonly Exception[] = [
     test: ['datanode/storage/open-block.test.ts', 'an earlier process'],
   },
   {
+    mutant: 'rule the buffer of a lost checksum thread is used again',
+    reason: 'The thread must be lost between its two jobs for one chunk, and copy very late.',
+    test: ['datanode/threads/checksums.test.ts', 'may still fill'],
+  },
+  {
+    mutant: 'rule an entry overtakes one at the checksum thread',
+    reason:
+      'A commit that overtakes fetches its chunk. Only a truncation that does so loses bytes.',
+    test: ['datanode/write/log-order.test.ts', 'no step overtakes'],
+  },
+  {
     mutant: 'guard datanode/datanode.ts removeUnaccounted:',
     reason: 'The operator of a run names only the paths that the node has listed.',
     test: ['datanode/rebuild/rebuild.test.ts', 'not among its orphans'],

@@ -42,8 +42,8 @@ export const GUARANTEE_ROWS: readonly Row[] = [
   [
     'guarantee, verified reads: a datanode verifies only the first kilobyte of a file',
     'datanode/storage/open-block.ts',
-    'count === data.length && matchesChunk(chunk, data)',
-    '(count === data.length && (position > 1000 || matchesChunk(chunk, data)))',
+    'count === data.length && (await checksums.matches(chunk, data))',
+    '(count === data.length && (position > 1000 || (await checksums.matches(chunk, data))))',
   ],
   [
     'guarantee, right bytes: a gateway trusts the file at a place',

@@ -69,6 +69,7 @@ const OTHERS = [
   'served bytes checked',
   'kept lookup checked',
   'read corrupted in transit',
+  'job on a checksum thread',
   'corruption met in a read',
   'counted replica checked',
   'draft of a block renamed',

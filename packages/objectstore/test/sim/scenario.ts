@@ -55,7 +55,7 @@ export interface Scenario {
   readonly syncUs: number;
   /** A careless operator destroys a node's metadata although the cluster cannot spare it. */
   readonly isCareless: boolean;
-  /** The threads on which each node serves S3. Default: none. */
+  /** The threads on which each node serves S3. With any it has a checksum thread. Default: none. */
   readonly gatewayThreads?: number | undefined;
   readonly clients: number;
   readonly operations: readonly string[];

@@ -120,6 +120,8 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     packBytes: isCrowded(scenario) ? 20 * PACK_BYTES : PACK_BYTES,
     compactionDelayMs: 300,
     maxOpenFiles: 8,
+    portThreads: scenario.gatewayThreads ?? 0,
+    threadTimeoutMs: THREADS.threadTimeoutMs / 2,
     followerCacheBytes: 4000,
     fetchTimeoutMs: 2000,
     idleBlockMs: 3000,

@@ -11,7 +11,7 @@ import { directoryIn } from '../../node/config/ozone-properties.js';
 import { affordableThreads, machineMeans } from '../../node/gateway/machine-threads.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
 import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
-import { workerGroupsFor } from './large-machine.js';
+import { portThreadsFor } from './large-machine.js';
 import {
   ignoredVariables,
   isAutoEncryptionOn,
@@ -89,7 +89,7 @@ export function nodeOptionsOf(
   const properties = Object.fromEntries(entries.filter(([key]) => !SETTING.test(key)));
   const masterKeys = masterKeysOf(flags);
   const means = machineMeans();
-  const raft = workerGroupsFor(flags, means);
+  const portThreads = portThreadsFor(flags, means);
   return {
     directory: flags.dir ?? directoryIn(properties) ?? defaultDirectory,
     disks: flags.disk,
@@ -126,7 +126,7 @@ export function nodeOptionsOf(
     console: flags.console === false ? undefined : consoleOf(flags),
     om: { settings: settingsOf('om') },
     scm: { settings: settingsOf('scm') },
-    datanode: { settings: settingsOf('datanode'), ...(raft && { raft }) },
+    datanode: { settings: { ...(portThreads > 0 && { portThreads }), ...settingsOf('datanode') } },
     transfer: settingsOf('transfer'),
     properties,
     logger,

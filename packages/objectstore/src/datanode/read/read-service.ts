@@ -1,5 +1,5 @@
 import { type Loan, type ServerStream, StatusCode, type StreamListener } from 'kontiki';
-import { loanOf } from 'kontiki/internal';
+import { isRetainedBy, loanOf } from 'kontiki/internal';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import { decodeRequest } from '../../proto/datanode-request.js';
@@ -147,7 +147,8 @@ export class ReadStream implements StreamListener {
     if (!this.#stream.send(data === undefined ? head : [head, data])) this.#isFull = true;
     this.#sentBytes += data?.length ?? 0;
     const loan = loanOf(data);
-    if (loan !== undefined) this.#loans.push({ loan, end: this.#sentBytes });
+    if (data !== undefined && isRetainedBy(this.#stream, data)) loan?.release();
+    else if (loan !== undefined) this.#loans.push({ loan, end: this.#sentBytes });
     this.#releaseWritten();
   }
 

@@ -2,6 +2,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeRuntime } from 'kontiki';
 import { ChecksumType, chunkOf } from '../../model/checksums.js';
+import { Checksums } from '../threads/checksums.js';
 import { OpenBlock } from './open-block.js';
 
 const bytes = Buffer.from('the bytes of a chunk');
@@ -17,6 +18,7 @@ function blockWithFile() {
   const environment = {
     runtime: nodeRuntime(),
     settings: { syncWrites: true },
+    checksums: new Checksums({ lend: () => undefined }),
     fs: { syncDirectory() {} },
     files: {
       read: async (_path: string, into: Buffer) => bytes.copy(into),

@@ -6,7 +6,6 @@ import {
   ChecksumType,
   type Chunk,
   lengthOf,
-  matchesChunk,
   RunningChecksums,
   sameChunk,
 } from '../../model/checksums.js';
@@ -37,7 +36,7 @@ export type FetchChunk = (chunk: Chunk) => Promise<Uint8Array | undefined>;
  * checksums. Large ones are lent: a caller that reads many releases their `loanOf`.
  */
 export async function readChunkAt(
-  { files, buffers }: Pick<Environment, 'files' | 'buffers'>,
+  { files, buffers, checksums }: Pick<Environment, 'files' | 'buffers' | 'checksums'>,
   path: string,
   position: number,
   chunk: Chunk,
@@ -46,7 +45,7 @@ export async function readChunkAt(
   const data = lent === undefined ? Buffer.allocUnsafe(chunk.length) : asBuffer(lent);
   try {
     const count = await files.read(path, data, position);
-    return count === data.length && matchesChunk(chunk, data) ? data : undefined;
+    return count === data.length && (await checksums.matches(chunk, data)) ? data : undefined;
   } catch (error) {
     if (codeOf(error) === 'ENOENT' || isDriveError(error)) return undefined;
     throw error;
@@ -130,7 +129,11 @@ export class OpenBlock {
 
   write(chunk: Chunk, data: Uint8Array): Promise<void> {
     this.claim(chunk);
-    return this.#run(() => this.#write([data], chunk.offset));
+    const { checksums, settings } = this.#environment;
+    const write = (parts: readonly Uint8Array[]) => this.#write(parts, chunk.offset);
+    return this.#run(() =>
+      settings.uncachedWrites ? checksums.aligned(data, chunk.offset, write) : write([data]),
+    );
   }
 
   /** Creates the file for a data stream. The result is that stream's handle. */
@@ -151,8 +154,8 @@ export class OpenBlock {
     return this.#run(async () => {
       if (this.#isFinished) return;
       this.#checkStream(stream);
-      await this.#write(parts, stream.length, 'existing');
-      for (const part of parts) stream.add(part);
+      const written = this.#write(parts, stream.length, 'existing');
+      await this.#environment.checksums.add(stream, parts, written);
     });
   }
 

@@ -7,7 +7,6 @@ import {
   checksumBytesOf,
   chunksAgree,
   lengthOf,
-  matchesChunk,
   sameChunk,
 } from '../../model/checksums.js';
 import {
@@ -60,8 +59,8 @@ function checkChunk(chunk: Chunk): void {
   }
 }
 
-/** The checks that need no state. */
-export function checkWrite(request: DatanodeRequest, data: Uint8Array): void {
+/** The checks that need neither state nor the bytes. */
+export function checkWrite(request: DatanodeRequest): void {
   const { command, chunk, chunks, unsupported } = request;
   const isCommit = command === Command.PutBlock;
   if (!isCommit && command !== Command.WriteChunk && command !== Command.PutSmallFile) {
@@ -81,9 +80,11 @@ export function checkWrite(request: DatanodeRequest, data: Uint8Array): void {
   if (command === Command.PutSmallFile && chunk.length > MAX_PACKED_BYTES) {
     throw refusal(`PutSmallFile takes at most ${MAX_PACKED_BYTES} bytes: use WriteChunk`);
   }
-  if (!matchesChunk(chunk, data)) {
-    throw refusal(`a chunk of ${nameOf(request)} does not match its length or checksums`);
-  }
+}
+
+export function checkMatch(request: DatanodeRequest, isMatch: boolean): void {
+  if (isMatch) return;
+  throw refusal(`a chunk of ${nameOf(request)} does not match its length or checksums`);
 }
 
 /** The container for a new write, created if need be. Throws if it takes none. */

@@ -12,6 +12,7 @@ import type { Environment } from '../environment.js';
 import { readLogged } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
+import { LogOrder } from './log-order.js';
 
 /**
  * The state machine data of a PutBlock. With it, the log waits for `EntryData.write`, so that no
@@ -38,13 +39,28 @@ export class EntryData {
   #stopReason: Error | undefined;
   /** Tells entries that were written before the last truncation from those after it. */
   readonly #truncations: number[] = [];
+  /** No entry or truncation overtakes an entry whose bytes are being verified (spec: O-112b). */
+  readonly #order = new LogOrder();
 
   constructor(dependencies: EntryDataDependencies) {
     this.#deps = dependencies;
   }
 
   /** Resolves when this member may acknowledge the entry. */
-  async write(entry: LogEntry, request: DatanodeRequest, isVerified: boolean): Promise<void> {
+  write(entry: LogEntry, request: DatanodeRequest, isVerified: boolean): Promise<void> {
+    const { checksums } = this.#deps.environment;
+    const { chunk } = request;
+    const { data } = entry;
+    const isUnknown = !isVerified && request.command !== Command.PutBlock;
+    const isIntact = !isUnknown || (!!chunk && !!data && checksums.matches(chunk, data));
+    return this.#order.run(isIntact, (is) => this.#write(entry, request, is ? data : undefined));
+  }
+
+  async #write(
+    entry: LogEntry,
+    request: DatanodeRequest,
+    data: Uint8Array | undefined,
+  ): Promise<void> {
     const { containers, pipelineId } = this.#deps;
     const container = containers.ofPipeline(request.containerId, pipelineId);
     const { state } = container.row;
@@ -55,7 +71,7 @@ export class EntryData {
     if (state !== 'open') return;
     try {
       if (request.command === Command.PutBlock) await this.#commit(container, entry, request);
-      else await this.#store(container, entry, request, isVerified);
+      else await this.#store(container, entry, request, data);
     } catch (error) {
       // After a failed fsync the bytes can still be read, and a later fsync succeeds without them.
       if (isDriveError(error) && container.row.state === 'open') container.markUnsynced();
@@ -81,7 +97,11 @@ export class EntryData {
     return new Uint8Array(chunk.length);
   }
 
-  truncate(index: number): void {
+  truncate(index: number): Promise<void> {
+    return this.#order.run(index, async (from) => this.#truncate(from));
+  }
+
+  #truncate(index: number): void {
     this.#truncations.push(index);
     for (const [controller, waiting] of this.#fetching) {
       if (waiting >= index) controller.abort(new StoreError('Closed', 'the entry was truncated'));
@@ -109,7 +129,7 @@ export class EntryData {
     container: Container,
     entry: LogEntry,
     request: DatanodeRequest,
-    isVerified: boolean,
+    intact: Uint8Array | undefined,
   ): Promise<void> {
     const { localId } = request;
     const chunk = request.chunk as Chunk;
@@ -117,8 +137,7 @@ export class EntryData {
     if (found === 'deleted' || chunk.offset < (found?.length ?? 0)) return;
     const { disk } = container;
     if (disk?.isExhausted === true) throw new NoSpaceError(`the disk ${disk.path} is full`);
-    let data = entry.data;
-    if (data !== undefined && !isVerified && !matchesChunk(chunk, data)) data = undefined;
+    let data = intact;
     disk?.consume(chunk.length);
     this.#deps.environment.metrics.written.increment(chunk.length);
     if (request.command === Command.PutSmallFile) {

@@ -15,6 +15,7 @@ import {
 } from 'kontiki';
 import { logEvent } from '../../common/log-events.js';
 import type { BlockId, NodeRef, Pipeline } from '../../model/blocks.js';
+import { type Chunk, sameChunk } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
 import { decodeRequest, encodeRequest, splitFrame } from '../../proto/datanode-request.js';
 import { encodeResponse } from '../../proto/datanode-response.js';
@@ -25,7 +26,14 @@ import {
   Result,
 } from '../../proto/datanode-types.js';
 import { APPLIED } from '../storage/rows.js';
-import { admit, checkWrite, refusal, unknownChunks, writableContainer } from './admission.js';
+import {
+  admit,
+  checkMatch,
+  checkWrite,
+  refusal,
+  unknownChunks,
+  writableContainer,
+} from './admission.js';
 import { Applier, type ApplierDependencies } from './apply.js';
 import { openBlockStream, parseStreamHeader } from './block-stream.js';
 import { COMMIT_MARKER, EntryData, type EntryDataDependencies } from './entry-data.js';
@@ -68,6 +76,8 @@ export class PipelineMachine extends BaseStateMachine {
   readonly #data: EntryData;
   readonly #applier: Applier;
   readonly #ownMessages = new WeakSet<Uint8Array>();
+  /** Leader: the writes whose bytes another thread is verifying. */
+  readonly #verifying = new Set<DatanodeRequest>();
   #server: StateMachineServer | undefined;
   #leaderId: string | undefined;
   #leadership = { pendingBytes: 0 };
@@ -93,7 +103,7 @@ export class PipelineMachine extends BaseStateMachine {
       read: (entry, context) => this.#readData(entry, context),
       // `write` has done all that an acknowledgement needs.
       flush: () => DONE,
-      truncate: async (index) => this.#data.truncate(index),
+      truncate: (index) => this.#data.truncate(index),
     };
   }
 
@@ -154,12 +164,14 @@ export class PipelineMachine extends BaseStateMachine {
         return undefined;
       }
       const request = decodeRequest(header);
-      checkWrite(request, data);
+      checkWrite(request);
       context.stateMachineContext = newWrite(request);
       context.stateMachineData = request.command === Command.PutBlock ? COMMIT_MARKER : data;
-      if (request.command !== Command.PutBlock) return undefined;
+      if (request.command !== Command.PutBlock) return this.#verify(request, data);
       const container = writableContainer(containers, this.#id, request);
-      const unknown = unknownChunks(container, request);
+      const unknown = unknownChunks(container, request).filter(
+        (chunk) => !this.#isVerifying(request, chunk),
+      );
       if (unknown.length === 0) return undefined;
       return container.openBlock(request.localId).discover(unknown);
     } catch (error) {
@@ -268,6 +280,32 @@ export class PipelineMachine extends BaseStateMachine {
 
   async notifyInstallSnapshotFromLeader(): Promise<undefined> {
     this.#fail('this member needs entries that the leader has purged');
+  }
+
+  /** Raft keeps the writes of each client in order while one of them waits here. */
+  #verify(request: DatanodeRequest, data: Uint8Array): Promise<void> | undefined {
+    const verdict = this.#deps.environment.checksums.matches(request.chunk as Chunk, data);
+    if (typeof verdict === 'boolean') {
+      checkMatch(request, verdict);
+      return undefined;
+    }
+    this.#verifying.add(request);
+    return verdict
+      .then((isMatch) => {
+        this.#verifying.delete(request);
+        checkMatch(request, isMatch);
+      })
+      .catch((error) => {
+        throw this.#refused(error);
+      });
+  }
+
+  /** Such a chunk is not looked for in the file. `admit` sees whether it has arrived after all. */
+  #isVerifying({ containerId, localId }: BlockId, chunk: Chunk): boolean {
+    return [...this.#verifying].some(
+      (one) =>
+        one.containerId === containerId && one.localId === localId && sameChunk(chunk, one.chunk),
+    );
   }
 
   async #writeOwn(request: DatanodeRequest): Promise<void> {

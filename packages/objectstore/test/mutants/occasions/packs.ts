@@ -3,6 +3,12 @@ import { BUSY, type Occasion, ONE, THREE, thrice } from './occasion.js';
 
 export const PACK_OCCASIONS: readonly Occasion[] = [
   { title: /^sync .*database\.ts.* #commit:|compact: \(index/, faults: [], shape: ONE },
+  {
+    title: /^rule .* checksum thread/,
+    faults: thrice('gateway thread hangs'),
+    afterMs: 1500,
+    shape: { ...ONE, clients: 2, operations: ['put'], largePercent: 50, gatewayThreads: 1 },
+  },
   { title: /^sync .*scrubber/, faults: thrice('scrub'), shape: ONE },
   {
     title:

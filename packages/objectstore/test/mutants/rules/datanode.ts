@@ -17,8 +17,26 @@ export const DATANODE_ROWS: readonly Row[] = [
   [
     'a datanode serves bytes that fail their checksums',
     'datanode/storage/open-block.ts',
-    'count === data.length && matchesChunk(chunk, data)',
+    'count === data.length && (await checksums.matches(chunk, data))',
     'count === data.length',
+  ],
+  [
+    'the job of a lost checksum thread counts as done',
+    'datanode/threads/checksum-link.ts',
+    'resolve(undefined)',
+    'resolve(true)',
+  ],
+  [
+    'the buffer of a lost checksum thread is used again',
+    'datanode/threads/checksums.ts',
+    'await write([data])',
+    '(loanOf(target)?.release(), await write([data]))',
+  ],
+  [
+    'an entry overtakes one at the checksum thread',
+    'datanode/write/log-order.ts',
+    'this.#tail === undefined && !(input instanceof Promise)',
+    '!(input instanceof Promise)',
   ],
   [
     'a read accepts another block with the same id',

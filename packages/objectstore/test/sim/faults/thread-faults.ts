@@ -1,4 +1,4 @@
-/** Gateway threads that die or stand still (O-110, O-111). Other scenarios have no such threads. */
+/** Gateway and checksum threads that die or stand still (O-110 to O-112), where there are any. */
 import { BLOCK_DRAFT } from '../invariants/drafts.js';
 import type { SimThread } from '../world/threads.js';
 import type { Fault, FaultContext } from './fault.js';

@@ -12,6 +12,7 @@ import type { Run } from '../run.js';
 import { isCrowded } from '../settings.js';
 import { webhookOf } from '../workload/protection.js';
 import { modelWebhookOf } from '../workload/visitors/events.js';
+import { checksumPlatformOf } from './checksum-threads.js';
 import { mountAll } from './file-system.js';
 import { s3PlatformOf } from './gateway.js';
 import type { Machine } from './machine.js';
@@ -130,6 +131,7 @@ export function platformOf(run: Run, machine: Machine, process: SimProcess): Pla
     s3: s3PlatformOf(run, machine),
     threads: () =>
       threadPlatformOf(run, machine, process, (own) => threadRuntimeOf(run, own, machine)),
+    checksums: checksumPlatformOf(run, machine, process),
     async postJson(request, signal) {
       const receiverOf: typeof modelWebhookOf =
         request.url === WEBHOOK.url ? modelWebhookOf : webhookOf;
