@@ -7,6 +7,7 @@ export const STORE_BENCHMARKS = {
   keys: 'object store: keys of 4 KiB, beside Apache Ozone',
   s3: 'object store: S3 workloads, beside MinIO, SeaweedFS and Garage',
   coding: 'object store: erasure coding, beside MinIO and beside three replicas',
+  ports: "object store: the main thread's share on followers, and under Ozone's client",
   node: 'object store: start-up time, and memory when idle and under load',
   million: 'object store: memory, restart and listing with a million keys',
   slow: 'object store: one node with 5,000 slow downloads and uploads',
@@ -14,7 +15,7 @@ export const STORE_BENCHMARKS = {
 export type BenchmarkName = keyof typeof STORE_BENCHMARKS;
 
 export const STORE_HELP = `
-Options of upload, dfsio, keys, s3, coding, node, million and slow (several may be named):
+Options of upload, dfsio, keys, s3, coding, ports, node, million and slow (several may be named):
   --only NAMES        of kontiki, ozone, minio, seaweedfs and garage, separated by commas
                       (all but garage, which adds four minutes)
   --tables NAMES      s3: of rates, cpu and coded (one node beside MinIO), balance, follower and
@@ -24,7 +25,7 @@ Options of upload, dfsio, keys, s3, coding, node, million and slow (several may 
                       puts, latency, gets, list, ranges, multipart, sse-ranges and
                       sse-multipart (all)
   --size SIZE         of the file of upload and coding (1GB), and of the multipart object of s3
-                      and coding (128MiB) and of node (512MiB)
+                      and coding (128MiB) and of node and ports (512MiB)
   --files N           dfsio: files, all in parallel (8)
   --file-size SIZE    dfsio: the size of each (64MiB)
   --connections LIST  dfsio: adds a row on the Raft path for each number of connections per peer
@@ -32,7 +33,8 @@ Options of upload, dfsio, keys, s3, coding, node, million and slow (several may 
   --all-rows          also the rows that no target needs, with --connections 1,2,4 --compose off,on
   --seconds N         of each timed measurement, and of its warm-up (8); 2.5 times that for Ozone;
                       s3 (6) measures a row for half of it, after a sixth of warm-up
-  --warm-turns N      s3: the most warm-ups of a row for its CPU time, while V8 still compiles (6)
+  --warm-turns N      s3: the most warm-ups of a row for its CPU time, while V8 still compiles (6);
+                      ports: the warm-ups of each row
   --in-flight N       small requests at a time (32)
   --keys N            million: the final number of keys (1000000); s3: keys to list (3000)
   --replicas N        1 to 3; Ozone has 1 or 3 (3)

@@ -6,6 +6,7 @@ import { describeMachine } from '../machine.js';
 import { runCoding } from './coding.js';
 import { Failures, step } from './markdown.js';
 import { type BenchmarkName, parseStoreOptions, type SystemName } from './options.js';
+import { needsOzoneClient, runPorts } from './ports.js';
 import { runS3 } from './s3.js';
 import { installS3Servers } from './s3-servers.js';
 import { runMillion, runNode } from './single-node.js';
@@ -19,7 +20,7 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
   const runs = (...names: BenchmarkName[]) => names.some((one) => options.benchmarks.includes(one));
   const has = (...names: SystemName[]) => names.some((one) => options.systems.includes(one));
   const hasTransfers = runs('upload', 'dfsio', 'keys');
-  const needsOzone = hasTransfers && has('ozone');
+  const needsOzone = (hasTransfers && has('ozone')) || (runs('ports') && needsOzoneClient(options));
   const needsS3Servers =
     (runs('s3') && has('minio', 'seaweedfs', 'garage')) || (runs('coding') && has('minio'));
   requireDisk(options.directory, '--directory');
@@ -39,6 +40,7 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
   if (hasTransfers) await runTransfers(options, failures);
   if (runs('s3')) await runS3(options, failures);
   if (runs('coding')) await runCoding(options, failures);
+  if (runs('ports')) await runPorts(options, failures);
   if (runs('node')) await failures.attempt('node', () => runNode(options));
   if (runs('million')) await failures.attempt('million', () => runMillion(options));
   if (runs('slow')) await failures.attempt('slow', () => runSlowClients(options));
