@@ -131,7 +131,10 @@ function rename(change: Change, bucket: Bucket, key: string, to: string, overwri
   }
   for (const one of bucket.versions) {
     if (one !== moved && !(isDirectory && isBelow(one.key, key))) continue;
-    change.update(bucket, one, { key: to + one.key.slice(key.length) });
+    const place = { key: to + one.key.slice(key.length) };
+    change.update(bucket, one, place);
+    // It is the null version of its new key now, after which a listing may continue.
+    bucket.written = [{ ...one, ...place }, ...bucket.written];
   }
   change.disturb(bucket, to);
   change.tell(bucket, 'ObjectCreated:Copy', { ...moved, key: to });
