@@ -190,7 +190,7 @@ const OF_COPIES: readonly Exception[] = [
     ([mutant, title]): Exception => ({
       mutant,
       reason: 'It takes a power failure at one step of a rare change.',
-      test: ['node/mirror/crashes.test.ts', title],
+      test: ['../test/sim/copy-crashes.test.ts', title],
     }),
   ),
   {

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { test } from 'node:test';
 import { SimDisk, SimWorld } from 'kontiki/internal/simulator';
-import { replaceFile } from '../../common/files.js';
-import { createDirectory, type StoreFileSystem } from '../../rpc/file-system.js';
-import { Place } from './place.js';
-import { finishUpdate, stageUpdate, treeOf } from './trees.js';
+import { replaceFile } from '#src/common/files.js';
+import { Place } from '#src/node/mirror/place.js';
+import { finishUpdate, stageUpdate, treeOf } from '#src/node/mirror/trees.js';
+import { createDirectory, type StoreFileSystem } from '#src/rpc/file-system.js';
 
 const SPEED = { accessUs: [1, 10], syncUs: [10, 100] } as const;
 const OLD = { 'node.json': 'old', 'om/raft/g/log_1': 'one', 'om/raft/g/log_2': 'two' };
