@@ -21,6 +21,17 @@ function storageWith(health: string, repairs: readonly { nodeId: string }[] = []
 const shown = (findings: readonly Finding[], storage: StorageStatus) =>
   foldEffects(causesFirst(findings, storage)).map(({ what, effects }) => [what, ...effects]);
 
+test('of two failed disks, each has the effects that name it', () => {
+  const other = finding('DiskFailed', { node, path: '/bc', state: 'hung' }, 'too', 'swap it');
+  const fields = { node, available: 1, needed: 2, path: '/b/metadata' };
+  const copies = finding('MetadataCopiesLacking', fields, 'copies', 'add a disk');
+  const findings = [hung, other, copies, absent('/bc', 'failed'), lacking];
+  assert.deepEqual(shown(findings, storageWith('healthy')), [
+    ['hangs', 'copies'],
+    ['too', 'absent /bc', 'lacking'],
+  ]);
+});
+
 test('a disk comes first with its effects, and a loss or another disk stays apart', () => {
   const findings = [lacking, absent('/b', 'failed'), absent('/c', 'failed'), lost, hung];
   assert.deepEqual(shown(findings, storageWith('healthy')), [

@@ -54,13 +54,21 @@ export function causesFirst(
   return marked.sort((a, b) => a.severity.localeCompare(b.severity) || namesDisk(b) - namesDisk(a));
 }
 
-/** For people: the findings that are no effects. The last of the disks carries those. */
+/**
+ * For people: the findings that are no effects. An effect stands under the disk that it names, and
+ * otherwise under the last one.
+ */
 export function foldEffects(
   findings: readonly Finding[],
 ): (Finding & { readonly effects: readonly string[] })[] {
-  const effects = findings.filter(({ isEffect }) => isEffect).map(({ what }) => what);
-  const last = findings.findLast(isCause);
+  const causes = findings.filter(isCause);
+  const causeOf = ({ fields: own }: Finding): Finding | undefined =>
+    causes.find(
+      ({ fields }) => own?.node === fields?.node && `${own?.path}/`.startsWith(`${fields?.path}/`),
+    ) ?? causes.at(-1);
+  const effectsOf = (cause: Finding): string[] =>
+    findings.filter((one) => one.isEffect && causeOf(one) === cause).map(({ what }) => what);
   return findings
     .filter(({ isEffect }) => !isEffect)
-    .map((one) => ({ ...one, effects: one === last ? effects : [] }));
+    .map((one) => ({ ...one, effects: effectsOf(one) }));
 }
