@@ -31,6 +31,7 @@ export {
   type TransportLimits,
 } from '../rpc/transport.js';
 export { unlessAborted } from '../runtime/abort.js';
+export { openFilesMax } from '../runtime/open-files.js';
 export { ALIGNMENT_BYTES, isPageAligned } from '../runtime/page-aligned.js';
 export { Semaphore } from '../runtime/semaphore.js';
 export { readDiskSpace } from '../runtime/vfs/disk-space.js';

@@ -46,7 +46,11 @@ export function isCorrupt(error: unknown): error is DatabaseError {
 /** Any failure of a database's engine or files, as a DatabaseError. */
 export function unavailable(where: string, cause: unknown): DatabaseError {
   if (cause instanceof DatabaseError) return cause;
-  const next = 'Check that its disk works and has free space, then restart the node';
+  // LevelDB's errors have no code of the system, but this text.
+  const remedy = /too many open files/i.test(messageOf(cause))
+    ? 'Raise the limit on open files (`ulimit -n`)'
+    : 'Check that its disk works and has free space';
+  const next = `${remedy}, then restart the node`;
   const problem = `the database ${where} failed: ${messageOf(cause)}`;
   const details = { problem, next };
   return new DatabaseError('Unavailable', `${problem}. ${next}`, { cause, details });

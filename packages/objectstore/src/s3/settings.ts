@@ -15,7 +15,10 @@ export interface S3Settings {
   readonly closeGraceMs: number;
   /** The interval at which a slow copy sends a space, to keep its client waiting. */
   readonly heartbeatMs: number;
-  /** Connections beyond this number are closed at once. */
+  /**
+   * Connections beyond this number are closed at once. For the commands, the default is at most
+   * half of the limit on open files.
+   */
   readonly maxConnections: number;
   /** Requests served at a time, without those that wait for their clients. Others wait. */
   readonly maxRequests: number;
@@ -56,11 +59,11 @@ export interface S3Settings {
    * Default: 0, and for the commands as many as the cores and the memory allow, up to 16.
    */
   readonly threads?: number;
-  /** So many threads start with the node, and stay. */
+  /** So many threads start with the node, and stay. It raises the default of `threads`. */
   readonly minThreads?: number;
-  /** The interval at which the load of each thread is measured. */
+  /** The interval at which the load of each thread is measured, from 10 to 60,000. */
   readonly threadCheckMs?: number;
-  /** A thread that has not answered for this long is replaced. */
+  /** A thread that has not answered for this long is replaced. At least `threadCheckMs`. */
   readonly threadTimeoutMs?: number;
 }
 

@@ -3,12 +3,13 @@
 import { readFileSync } from 'node:fs';
 import { type Logger, type LogLevel, readConfigurationFile } from 'kontiki';
 import { badArgument, CliError, ExitCode, lineOf, type TlsFiles, tlsOf } from 'kontiki/cli';
+import { openFilesMax } from 'kontiki/internal';
 import type { Credentials } from '../../client/access/access-keys.js';
 import { checkDeclarations, type Declarations } from '../../client/access/declarations.js';
 import { parseRedundancy } from '../../model/redundancy.js';
 import type { HttpsOptions, NodeOptions, OzoneOptions } from '../../node/config/options.js';
 import { directoryIn } from '../../node/config/ozone-properties.js';
-import { affordableThreads, machineMeans } from '../../node/gateway/machine-threads.js';
+import { machineMeans } from '../../node/gateway/machine-threads.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
 import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
 import { portThreadsFor } from './large-machine.js';
@@ -21,6 +22,7 @@ import {
   minioRoot,
   variable,
 } from './minio-environment.js';
+import { s3SettingsFor } from './s3-defaults.js';
 
 export interface StartFlags extends TlsFiles {
   readonly dir?: string;
@@ -119,7 +121,7 @@ export function nodeOptionsOf(
       autoEncrypt: autoEncryptOf(flags, masterKeys),
       publicMetrics: isPrometheusPublic(),
       tls: httpsOf(flags),
-      settings: { threads: affordableThreads(means), ...settingsOf('s3') },
+      settings: s3SettingsFor(settingsOf('s3'), { ...means, openFiles: openFilesMax() }, logger),
     },
     ozone: ozoneOf(flags, settingsOf('ozone')),
     monitoring: { host: flags.metricsHost, port: flags.metricsPort },
