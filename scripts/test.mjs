@@ -71,6 +71,13 @@ function isInSuite(path) {
   return values.slow || !(isFiltered ? isSlow(path) : isLong(path));
 }
 
+/** No test begins before all files are loaded, since it may replace what a loading one uses. */
+const batchHead = (count) => `import { describe } from 'node:test';
+let left = ${count};
+let begin;
+const all = new Promise((resolve) => (begin = resolve));
+const loaded = (file) => file.finally(() => (--left === 0 ? begin() : all));`;
+
 /** Writes modules that each run up to `most` of the files, one after the other. */
 function writeBatches(paths, most, prefix) {
   const size = Math.min(most, Math.ceil(paths.length / SHORT_FILES_AT_ONCE));
@@ -79,10 +86,10 @@ function writeBatches(paths, most, prefix) {
     // A suite for each file keeps its `before` and `after` hooks to itself.
     const suites = paths.slice(start, start + size).map((path) => {
       const url = pathToFileURL(join(REPOSITORY, path));
-      return `describe(${JSON.stringify(path)}, () => import(${JSON.stringify(url)}));`;
+      return `describe(${JSON.stringify(path)}, () => loaded(import(${JSON.stringify(url)})));`;
     });
     const batch = `${prefix}-${batches.length}.test.mjs`;
-    writeFileSync(batch, ["import { describe } from 'node:test';", ...suites].join('\n'));
+    writeFileSync(batch, [batchHead(suites.length), ...suites].join('\n'));
     batches.push(batch);
   }
   return batches;

@@ -113,6 +113,8 @@ const NOT_UNIT = new RegExp(
 const NEEDS_OWN_PROCESS = new RegExp(
   [
     '^((const|let) [^=]*= )?await ',
+    // A simulation refuses the real clock, also to a timer that an earlier file has left.
+    String.raw`\b(simulate\w*|REAL_WORLD)\b`,
     String.raw`process\.env\[[^\]]*\] = |\bprototype\.\w+ = |\bsetGlobal`,
     String.raw`process\.(chdir|cpuUsage|getActiveResourcesInfo|memoryUsage)|/proc/self|"node:v8"`,
     String.raw`mock\.(timers|method\((process|globalThis|Date|AbortSignal)\b)`,
