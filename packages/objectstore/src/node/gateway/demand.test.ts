@@ -49,15 +49,15 @@ describe('the demand for gateway threads', () => {
 
   it('is limited by the cores and the memory', () => {
     const machines = [
-      [1.9, 64],
-      [2.5, 64],
+      [2.9, 64],
+      [3.5, 64],
       [64, 64],
       [8, 0.5],
       [8, 1],
       [8, 2],
     ] as const;
     const counts = machines.map(([cores, gib]) => threadsFor(cores, gib * GIB));
-    assert.deepEqual(counts, [0, 2, 16, 0, 1, 5]);
+    assert.deepEqual(counts, [0, 3, 16, 0, 1, 5]);
   });
 
   it('takes the least limits of the control groups above the process', () => {

@@ -73,6 +73,8 @@ export function connectionsToShed(own: Load, all: readonly Load[]): number {
   return Math.floor((active * (own.busy - mean)) / own.busy);
 }
 
+/** Two cores are taken by the main thread, the file pool and V8, and a thread lowers the rates. */
+const LEAST_CORES = 3;
 const MAX_THREADS = 16;
 /** What the node needs without threads, and what a thread may add under load. */
 const NODE_BYTES = 768 * 1024 * 1024;
@@ -80,7 +82,7 @@ const THREAD_BYTES = 256 * 1024 * 1024;
 
 /** The most threads for a process that may use so many cores and so much memory. */
 export function threadsFor(cores: number, memoryBytes: number): number {
-  if (cores < 2) return 0;
+  if (cores < LEAST_CORES) return 0;
   const affordable = Math.floor((memoryBytes - NODE_BYTES) / THREAD_BYTES);
   return Math.max(0, Math.min(MAX_THREADS, Math.floor(cores), affordable));
 }
