@@ -198,6 +198,8 @@ export function identities(run: Run): Observer {
       if (method !== 'heartbeat' || from === undefined) return;
       const { directory = '' } = from.databases.get('datanode') ?? {};
       const [volume, path] = from.locate(directory);
+      // Its drive was pulled, and the node has not written there since.
+      if (volume.isHarmed && !volume.tree.find(path)) return;
       if (!volume.isDurable(path))
         run.fail(NAME, `${from.host} reports, and ${directory} is not durable`);
     },

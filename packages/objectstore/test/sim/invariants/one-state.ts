@@ -15,8 +15,11 @@ function hashOf(key: string, record: string | undefined): number {
 }
 
 export function oneState(run: Run): Observer {
-  /** Of each open database: the sum of its rows' hashes after the last batch. */
-  const sums = new WeakMap<StoredRows, number>();
+  /**
+   * Of each machine's database: the sum of its rows' hashes after the last batch. Only the batches
+   * of the first copy are seen, so the sum begins anew whenever another one is first.
+   */
+  const sums = new Map<string, { readonly rows: StoredRows; readonly sum: number }>();
   /** By group and log position. */
   const states = new Map<
     string,
@@ -26,9 +29,12 @@ export function oneState(run: Run): Observer {
     onBatch(machine, database, batch) {
       const { directory, rows } = machine.databases.get(database) ?? {};
       if (database === 'datanode' || rows === undefined || machine.runsCommand) return;
-      let sum = sums.get(rows) ?? everyRowOf(rows).reduce((all, row) => all + hashOf(...row), 0);
+      const owner = `${run.machines.indexOf(machine)} ${database}`;
+      const last = sums.get(owner);
+      const whole = (): number => everyRowOf(rows).reduce((all, row) => all + hashOf(...row), 0);
+      let sum = last?.rows === rows ? last.sum : whole();
       for (const [key, record] of batch) sum += hashOf(key, record) - hashOf(key, rows.get(key));
-      sums.set(rows, sum);
+      sums.set(owner, { rows, sum });
       const applied = durableRow(machine, [database, APPLIED], '', batch);
       const [volume, logs] = machine.locate(`${machine.metadata}/${database}/raft`);
       if (applied === undefined || directory !== `${machine.metadata}/${database}/db`) return;
