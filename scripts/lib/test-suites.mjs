@@ -57,7 +57,6 @@ export const LONG = [
   'rpc/threads/accepting.',
   'rpc/grpc/channel.',
   'rpc/grpc/inbound-memory.',
-  'runtime/heap-headroom.',
   'runtime/young-generation.',
 ];
 

@@ -6,38 +6,17 @@ import { growthPercent } from './heap-headroom.js';
 
 const MEGABYTE = 1 << 20;
 
-/** Makes 800 MB of garbage over some live data; prints how many full collections that took. */
-const LOAD = `
-  import { constants, PerformanceObserver } from 'node:perf_hooks';
-  import { setImmediate as tick } from 'node:timers/promises';
-  let count = 0;
-  const note = (list) => {
-    for (const { detail } of list.getEntries()) {
-      if (detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR) count++;
-    }
-  };
-  const observer = new PerformanceObserver(note);
-  observer.observe({ entryTypes: ['gc'] });
-  const live = Array.from({ length: 100_000 }, (_, number) => ({ number, list: [number] }));
-  const kept = [];
-  for (let number = 0; number < 1_000; number++) {
-    kept[number % 16] = new Array(100_000).fill(number + 0.5);
-    await tick();
-  }
-  await tick();
-  note({ getEntries: () => observer.takeRecords() });
-  console.log(live.length === 100_000 ? count : -1);
+/** V8 derives this tag from its flags, and ignores a flag that it does not know. */
+const TAGS = `
+  import { cachedDataVersionTag as tag, setFlagsFromString } from 'node:v8';
+  import { keepHeapHeadroom } from '${new URL('./heap-headroom.js', import.meta.url).href}';
+  setFlagsFromString('--heap-growing-percent=0');
+  const before = tag();
+  const stop = keepHeapHeadroom();
+  const during = tag();
+  stop();
+  console.log(JSON.stringify({ isSet: during !== before, isReset: tag() === before }));
 `;
-
-/** Differences of up to this many collections are noise. */
-const NOISE = 5;
-
-async function fullCollections(before: string): Promise<number> {
-  const script = `${before}\n${LOAD}`;
-  const args = ['--input-type=module', '--eval', script];
-  const { stdout } = await promisify(execFile)(process.execPath, args);
-  return Number(stdout);
-}
 
 test('a small heap may grow by the headroom, a large one is left to V8', () => {
   assert.equal(growthPercent(16 * MEGABYTE), 300);
@@ -46,15 +25,8 @@ test('a small heap may grow by the headroom, a large one is left to V8', () => {
   assert.equal(growthPercent(300 * MEGABYTE), 0);
 });
 
-test('a small heap is collected less often with headroom', async () => {
-  const module = new URL('./heap-headroom.js', import.meta.url).href;
-  const without = await fullCollections('');
-  const withHeadroom = await fullCollections(
-    `import { keepHeapHeadroom } from '${module}'; keepHeapHeadroom();`,
-  );
-  const found = `${withHeadroom} with headroom, ${without} without`;
-  assert.ok(withHeadroom >= 0 && withHeadroom <= without + NOISE, found);
-  // Where V8 collects often by itself, headroom avoids most of that. V8 does not do so in versions
-  // after Node 20, nor in Node 20 on a busy machine.
-  if (without > 4 * NOISE) assert.ok(withHeadroom * 2 < without, found);
+test('this version of V8 takes the flag for headroom, which is reset at the end', async () => {
+  const args = ['--input-type=module', '--eval', TAGS];
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, args);
+  assert.deepEqual(JSON.parse(stdout), { isSet: true, isReset: true }, stderr);
 });
