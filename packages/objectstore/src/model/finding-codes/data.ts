@@ -147,8 +147,8 @@ export const DATA_FINDINGS = {
   ShardsCrowded: {
     severity: 'warning',
     fields: ['containers'],
-    meaning: 'One node has so many shards of some containers that they would not survive its loss.',
-    remedy: 'Wait while they are moved. If the number stays, add a node.',
+    meaning: 'A node or a drive has so many shards of some containers that they survive less.',
+    remedy: 'Wait while they are moved. If the number stays, add a node, or free space on drives.',
     guides: ['growing'],
   },
   NotCodedYet: {

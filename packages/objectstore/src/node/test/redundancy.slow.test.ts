@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -65,27 +65,25 @@ test('a single node with rs-3-1 serves without a disk, and rebuilds it on a new 
   const node = cluster.nodes[0]!;
   await using store = await ObjectStore.connect(node.address);
   const objects = objectsIn(store);
-  const untilDegraded = (isDegraded: boolean) =>
-    untilStorage(
-      store,
-      `${isDegraded ? 'some' : 'no'} container is degraded`,
-      ({ containers }) => containers.underReplicated > 0 === isDegraded,
+  const untilWhole = () =>
+    untilStorage(store, 'each disk has one shard of each container', (_, codes) =>
+      ['PolicyUnmet', 'ShardsLacking', 'ShardsCrowded'].every((code) => !codes.includes(code)),
     );
   await untilCoded(store, await objects.add(1, 4096, 300_000, 6 * MIB), 1.45);
-  await untilDegraded(false);
+  await untilWhole();
   assert.match(
     await command(node.address, 'status'),
     /^Right now the failure of a single drive can lose data. Folders on one drive fail together/m,
   );
 
-  rmSync(disks[0]!, { recursive: true, maxRetries: 5 });
+  renameSync(disks[0]!, `${disks[0]}.pulled`);
   await objects.verify();
-  await untilDegraded(true);
+  await untilStorage(store, 'the disk is missed', (_, codes) => codes.includes('PolicyUnmet'));
   await objects.add(4096, 3 * MIB);
   await objects.verify();
 
   mkdirSync(disks[0]!);
-  await untilDegraded(false);
+  await untilWhole();
   await untilHealthy(store, 1);
   await node.kill();
   rmSync(disks[1]!, { recursive: true });

@@ -7,7 +7,7 @@ import { WAIT_MS } from './cluster.test-support.js';
 export async function untilStorage(
   store: ObjectStore,
   what: string,
-  isDone: (storage: StorageStatus) => boolean,
+  isDone: (storage: StorageStatus, codes: readonly unknown[]) => boolean,
 ): Promise<StorageStatus> {
   let last: unknown;
   return await eventually(
@@ -15,7 +15,8 @@ export async function untilStorage(
     async () => {
       const { storage, findings } = await store.admin.status();
       last = [storage?.redundancy, storage?.containers, findings];
-      return storage !== undefined && isDone(storage) && storage;
+      const codes = findings.map(({ code }) => code);
+      return storage !== undefined && isDone(storage, codes) && storage;
     },
     WAIT_MS,
   );

@@ -222,6 +222,22 @@ test('shards that were opened on too few drives take no writes once there are mo
   ok(offered()! > first!);
 });
 
+test('shards that share a drive are a finding until they are spread over all drives', () => {
+  const bed = new CodingBed(1, { replicas: 1 });
+  const [node] = bed.nodes as [BedNode];
+  node.disks = 4;
+  coded(bed, 'rs-2-2');
+  const findingsWith = (disks: number, used: number) => {
+    node.disks = disks;
+    for (const [id, held] of node.held) held.diskId = `${id % used}`;
+    bed.run(1000);
+    return findingsOf(bed);
+  };
+  deepEqual(findingsWith(3, 3), []);
+  deepEqual(findingsWith(4, 3), ['One drive has too many shards of 1 container']);
+  deepEqual(findingsWith(4, 4), []);
+});
+
 test('a shard that lacks a block gets it, and a fragment is not fetched again and again', () => {
   const bed = coded(new CodingBed(3), 'rs-2-1');
   const [first, second] = bed.nodes.map(({ held, shards }) => held.get(shards[0]!.containerId)!);

@@ -1,6 +1,6 @@
 /** Decides how healthy a container is, and which losses a coded one would survive. Pure. */
 import type { ShardSet } from '../../model/pieces.js';
-import { driveOf } from '../../rpc/api/drives.js';
+import { domainsAmong, driveOf } from '../../rpc/api/drives.js';
 import type { ContainerStatus } from '../../rpc/api/scm-api.js';
 import { groupBy } from '../nodes/census.js';
 import {
@@ -136,12 +136,23 @@ export function codedConditionOf(
   return {
     survives: { nodes: survived(byNode), disks: survived(byDrive) },
     isCrowded: survived(byNode) === 0 && survived(byDisk) > 0,
+    spreadsOver: byNode.size === 1 && Number.isFinite(margin) ? spreadsOver(shards) : Infinity,
     neededNodes: needed(byNode),
     neededZones: needed(groupBy(shards, ({ node }) => node.row.zone)),
     builders,
     wholeBytes: wholeBytesOf(holders.all),
     storedBytes: sumOf(inEncoding(holders.live, set).map(({ report }) => report.usedBytes)),
   };
+}
+
+/** The fewest drives on which none would need as many of a node's shards as one has now. */
+function spreadsOver(shards: readonly Holder[]): number {
+  const byDomain = groupBy(shards, ({ node: { disks }, report }) => {
+    const disk = disks.find(({ id }) => id === report.diskId);
+    return disk ? domainsAmong(disks)(disk) : report.containerId;
+  });
+  const most = Math.max(...[...byDomain.values()].map(({ length }) => length));
+  return Math.ceil(shards.length / (most - 1));
 }
 
 const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, one) => sum + one, 0);

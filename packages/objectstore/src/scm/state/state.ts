@@ -124,6 +124,8 @@ export interface CodedCondition {
   readonly survives: Tolerance;
   /** It would survive the loss of any folder, and not that of any node. */
   readonly isCrowded: boolean;
+  /** With this many drives, the one node that has its shards could spread them better. */
+  readonly spreadsOver: number;
   /** Those without which it could not be read. */
   readonly neededNodes: readonly NodeState[];
   readonly neededZones: readonly string[];

@@ -13,7 +13,7 @@ import type { ContainerCoding, RedundancyStatus, Tolerance } from '../../rpc/api
 import { countDrives, takesNewData } from '../../rpc/api/drives.js';
 import type { Cluster } from '../cluster.js';
 import { usedToCode } from '../coding/converter.js';
-import { domainOf, lackOf, writeCodeOf } from '../coding/domains.js';
+import { countDomains, domainOf, lackOf, writeCodeOf } from '../coding/domains.js';
 import { isMissed } from '../review/audits.js';
 import { plannedSetOf } from '../review/encodings.js';
 import type { ContainerRow } from '../state/rows.js';
@@ -118,14 +118,7 @@ function policyFindings(cluster: Cluster): Finding[] {
     const what = `The policy ${lack.what}. ${instead}`;
     return [finding('PolicyUnmet', lack.fields, what, `${lack.next}. ${how}`)];
   }
-  const findings: Finding[] = [];
-  const conditions = replicas > 1 ? [...codedConditions(cluster)] : [];
-  const crowded = conditions.filter(({ isCrowded }) => isCrowded);
-  if (crowded.length > 0 && cluster.sets.lacking.size === 0) {
-    const what = `One node has too many shards of ${counted(crowded.length, 'container')}`;
-    const next = 'Wait while they are moved. If the number stays, add a node';
-    findings.push(finding('ShardsCrowded', { containers: crowded.length }, what, next));
-  }
+  const findings = cluster.sets.lacking.size === 0 ? crowdingFindings(cluster) : [];
   if (replicas === 1 && hasUncoded(cluster)) {
     const what = 'Some data has a single copy until it is coded';
     const isStuck = cluster.sets.unconverted.size > 0 && cluster.row.isFrozen === true;
@@ -135,6 +128,21 @@ function policyFindings(cluster: Cluster): Finding[] {
     findings.push(finding('NotCodedYet', { isFrozen: isStuck }, what, next));
   }
   return findings;
+}
+
+/** A single node crowds a drive with a shard whose repair was under way when another one failed. */
+function crowdingFindings(cluster: Cluster): Finding[] {
+  const { census, replicas, settings } = cluster;
+  const [only] = census.inServiceCount === 1 ? census.eligible : [];
+  const drives = only === undefined ? 0 : countDomains(only, settings.minFreeBytes);
+  const crowded = [...codedConditions(cluster)].filter(({ isCrowded, spreadsOver }) =>
+    replicas > 1 ? isCrowded : spreadsOver <= drives,
+  );
+  if (crowded.length === 0) return [];
+  const [place, cure] = replicas > 1 ? ['node', 'add a node'] : ['drive', 'free space'];
+  const what = `One ${place} has too many shards of ${counted(crowded.length, 'container')}`;
+  const next = `Wait while they are moved. If the number stays, ${cure}`;
+  return [finding('ShardsCrowded', { containers: crowded.length }, what, next)];
 }
 
 function hasUncoded(cluster: Cluster): boolean {
