@@ -9,7 +9,9 @@ import {
   encodeEntry,
   encodeRequest,
   encodeResult,
+  isMigrating,
   MIGRATE,
+  markMigrating,
   parseEntry,
   parseRequest,
   ReplyStatus,
@@ -20,7 +22,7 @@ import { type Handler, migrations, type Program, programAt } from './program.js'
 import { readSnapshot, snapshotContent } from './snapshot-file.js';
 import { Edit, State } from './state/state.js';
 import { Capture } from './state/tokens.js';
-import { errorReply, loggable, refusalOf } from './thrown.js';
+import { errorReply, isLikelyBug, loggable, refusalOf } from './thrown.js';
 import type { CommandContext, TypedMachineOptions } from './types.js';
 import { decodeInput, handlerOf, validated } from './validate.js';
 
@@ -34,7 +36,8 @@ function requireSynchronous(result: unknown, name: string): void {
 /**
  * Runs a definition. Each log entry names the version that runs it, and the state is migrated by
  * the first entry of a later version, so its history is the same on every server whenever each was
- * upgraded. A server that lacks an entry's version or command fails instead of skipping it.
+ * upgraded. A server that lacks an entry's version or command fails instead of skipping it. So does
+ * one whose `migrate` throws: a corrected one would otherwise replay the log to another state.
  */
 export class TypedStateMachine extends BaseStateMachine {
   readonly snapshotsByDefault = true;
@@ -44,6 +47,10 @@ export class TypedStateMachine extends BaseStateMachine {
   #version = 0;
   /** The time of the latest command. */
   #nowMs = 0;
+  /** The version and the log index of the last migration that was tried out with success. */
+  #tried = '';
+  /** The commands and queries of which a likely bug was logged. */
+  readonly #faulty = new Set<string>();
 
   constructor(program: Program, { fileSystem, logger }: TypedMachineOptions) {
     super({ ...(fileSystem && { fs: fileSystem }), ...(logger && { logger }) });
@@ -77,8 +84,19 @@ export class TypedStateMachine extends BaseStateMachine {
       this.#version = program.version;
     }
     if (program.version > this.#version) {
-      const failure = this.#migrate(this.#state, program);
-      if (failure !== undefined) return failure;
+      // A missing `previous` is fatal for an entry of any format.
+      programAt(this.#newest, this.#version);
+      try {
+        this.#state = this.#migrated(this.#state, program);
+      } catch (error) {
+        // Releases before 0.3.0 went on with the old version, and their logs have its later
+        // commands.
+        if (!isMigrating(entry)) return errorReply(error, {});
+        throw error;
+      }
+      const text = `migrated the state from version ${this.#version} to ${program.version}`;
+      this.logger.log('info', text);
+      this.#version = program.version;
     }
     if (handler === undefined) return encodeResult(null, program.codec);
     this.#nowMs = Math.max(this.#nowMs, timeOf(entry));
@@ -147,9 +165,18 @@ export class TypedStateMachine extends BaseStateMachine {
     });
   }
 
-  #log(context: TransactionContext, request: Uint8Array, { version }: Program): undefined {
+  /** A migration is tried out first, since none can fail once it is in the log. */
+  #log(context: TransactionContext, request: Uint8Array, program: Program): undefined {
     const { clock, random } = this.server.runtime;
-    context.logData = encodeEntry(request, version, Math.floor(clock.wallTimeMs()), random);
+    const { version, previous } = program;
+    const entry = encodeEntry(request, version, Math.floor(clock.wallTimeMs()), random);
+    if (version > this.#version && previous !== undefined) {
+      const trial = `${version} ${this.lastAppliedTermIndex?.index}`;
+      if (this.#state !== undefined && trial !== this.#tried) this.#migrated(this.#state, program);
+      this.#tried = trial;
+      markMigrating(entry);
+    }
+    context.logData = entry;
   }
 
   #query(request: Request): Promise<Uint8Array> | Uint8Array {
@@ -186,8 +213,7 @@ export class TypedStateMachine extends BaseStateMachine {
       reply = encodeResult(edit.plain(result), codec);
       if (context !== undefined) commit = edit.prepare();
     } catch (error) {
-      if (this.logger.isEnabled('debug'))
-        this.logger.log('debug', `${name} threw`, { error: loggable(error) });
+      this.#logThrown(name, error);
       reply = errorReply(error, errors);
     }
     commit?.();
@@ -195,8 +221,21 @@ export class TypedStateMachine extends BaseStateMachine {
     return reply;
   }
 
-  /** Returns an error reply if a `migrate` throws; the state then keeps its version. */
-  #migrate(before: State, { version, errors }: Program): Uint8Array | undefined {
+  /** A replayed command has no caller who would see the error of a changed definition. */
+  #logThrown(name: string, thrown: unknown): void {
+    if (!this.#faulty.has(name) && isLikelyBug(thrown)) {
+      this.#faulty.add(name);
+      const text =
+        `${name} threw, and had no effect. If the definition was changed without a new ` +
+        '"version", go back to the old one before a snapshot makes the loss permanent';
+      this.logger.log('error', text, { error: loggable(thrown) });
+    } else if (this.logger.isEnabled('debug')) {
+      this.logger.log('debug', `${name} threw`, { error: loggable(thrown) });
+    }
+  }
+
+  /** Leaves `before` as it is. Throws StateVersionError. */
+  #migrated(before: State, { version }: Program): State {
     const steps = migrations(this.#newest, this.#version, version);
     let state = before;
     try {
@@ -206,15 +245,13 @@ export class TypedStateMachine extends BaseStateMachine {
         requireSynchronous(migrated, 'migrate');
         state = State.of(migrated, 'migrate');
       }
-    } catch (error) {
-      this.logger.log('error', `the migration to version ${version} failed`, {
-        error: loggable(error),
-      });
-      return errorReply(error, errors);
+      return state;
+    } catch (thrown) {
+      const error = loggable(thrown);
+      const what = `the migration to version ${version} failed`;
+      this.logger.log('error', what, { error });
+      const next = 'Correct "migrate", and restart the servers';
+      throw new StateVersionError(`${what}: ${error.name}: ${error.message}. ${next}`);
     }
-    this.logger.log('info', `migrated the state from version ${this.#version} to ${version}`);
-    this.#state = state;
-    this.#version = version;
-    return undefined;
   }
 }

@@ -3,12 +3,14 @@
  *
  * - Request: format (1), version (u16), length of the name (u8), name (UTF-8), input.
  * - Log entry: a request with the version that runs it, then the time (f64) and a seed (16 bytes).
+ *   Its format is 2 if it may migrate the state: that migration must then succeed on every server.
  * - Reply: status (u8), then the result or the error.
  */
 import { bufferOf, type Codec, fromJsonText, jsonCodec, toJsonText } from './codec.js';
 import { InvalidInputError } from './errors.js';
 
 const FORMAT = 1;
+const MIGRATING_FORMAT = 2;
 const HEAD_BYTES = 4;
 const TIME_BYTES = 8;
 const SEED_BYTES = 16;
@@ -60,7 +62,8 @@ function parse(message: Uint8Array, trailerBytes: number): Request {
   const bytes = bufferOf(message);
   const inputStart = HEAD_BYTES + (bytes[3] ?? 0);
   const inputEnd = bytes.length - trailerBytes;
-  if (bytes[0] !== FORMAT || inputStart > inputEnd) {
+  const isKnown = bytes[0] === FORMAT || (bytes[0] === MIGRATING_FORMAT && trailerBytes > 0);
+  if (!isKnown || inputStart > inputEnd) {
     throw new InvalidInputError('the message is not a call of a typed state machine');
   }
   const name = bytes.toString('utf8', HEAD_BYTES, inputStart);
@@ -93,6 +96,14 @@ export function encodeEntry(
   let at = bytes.writeDoubleBE(timeMs, request.length);
   while (at < bytes.length) at = bytes.writeUInt32BE(random.nextUint32(), at);
   return bytes;
+}
+
+export function markMigrating(entry: Uint8Array): void {
+  entry[0] = MIGRATING_FORMAT;
+}
+
+export function isMigrating(entry: Request): boolean {
+  return entry.bytes[0] === MIGRATING_FORMAT;
 }
 
 export function timeOf(entry: Request): number {

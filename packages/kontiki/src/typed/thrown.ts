@@ -115,6 +115,11 @@ export function errorReply(thrown: unknown, classes: ErrorClasses): Uint8Array {
   return encodeError(description);
 }
 
+/** Whether it is what the language throws at a state of another shape than the code expects. */
+export function isLikelyBug(thrown: unknown): boolean {
+  return orNothing(() => thrown instanceof TypeError || thrown instanceof ReferenceError) === true;
+}
+
 /** An ordinary error with the name, message and stack of `thrown`, which any logger can print. */
 export function loggable(thrown: unknown): Error {
   const error = new Error(messageOf(thrown));

@@ -104,6 +104,87 @@ test('a migration that throws leaves the old version running', async () => {
   assert.equal(await old.add(1), 2);
 });
 
+/** Like `v2`, with a `migrate` that throws at this total. */
+const failingAt = (bad: number) =>
+  defineStateMachine({
+    version: 2,
+    previous: v1,
+    migrate({ total }) {
+      if (total === bad) throw new Error('a bug');
+      return { cents: total * 100 };
+    },
+    initial: v2.initial,
+    commands: { add: (state, n: number) => (state.cents += n) },
+    queries: { total: ({ cents }) => cents },
+  });
+
+test('after a migration has thrown, the old and a corrected version lose no write', async (t) => {
+  const start = await starterOf(t, false);
+  {
+    await using node = await start(failingAt(1));
+    await using old = await connect(v1, node.address);
+    await using current = await connect(v2, node.address);
+    await old.add(1);
+    await assert.rejects(current.add(7), /migration to version 2 failed: Error: a bug. Correct/);
+    await assert.rejects(current.total(), StateVersionError);
+    assert.equal(await old.add(1), 2);
+  }
+  for (const [definition, total] of [
+    [v1, 2],
+    [v2, 200],
+  ] as const) {
+    await using node = await start(definition);
+    await using client = await connect(definition as typeof v1, node.address);
+    assert.equal(await client.total(), total);
+  }
+});
+
+test('a server whose migration throws where that of the leader did not stops', async () => {
+  let ofLast: StateMachineDefinition = failingAt(1);
+  await using cluster = await MiniCluster.start({
+    servers: 1,
+    listeners: 1,
+    stateMachine: (id, _group, context) => (id === 'n1' ? ofLast : v2).create(context),
+  });
+  await using old = await connect(v1, cluster.client());
+  await using current = await connect(v2, cluster.client());
+  await old.add(1);
+  assert.equal(await current.add(1), 101);
+  const failure = () => cluster.server('n1').getDivision(old.raft.groupId).failure;
+  assert.match((await eventually('the server stops', failure)).message, /a bug/);
+  ofLast = v2;
+  await cluster.restartServer('n1');
+  const reply = await old.raft.io().sendReadOnly(v2.encode('total'), { serverId: 'n1' });
+  assert.equal(v2.decode(reply.message), 101);
+});
+
+test('a start warns of a mistyped setting, of another group, and of a changed state', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'kontiki-typed-'));
+  t.after(() => rmSync(dir, { recursive: true, force: true }));
+  const common = { id: 'n0', peers: `n0:127.0.0.1:${(await findFreePorts(1))[0]}`, dir };
+  const changed = defineStateMachine({
+    initial: () => ({ total: 0, log: [] as number[] }),
+    commands: { add: (state, n: number) => state.log.push(n) },
+  });
+  const lines: string[] = [];
+  t.mock.method(process.stderr, 'write', (line: string) => lines.push(line) > 0);
+  {
+    const options = { 'raft.server.snapshot.trigger-when-stop.enabled': true };
+    await using node = await startNode(v1, { ...common, options });
+    await using client = await connect(v1, node.address);
+    await client.add(1);
+  }
+  assert.deepEqual(lines, []);
+  const options = { 'raft.server.rpc.timeout.mn': 5 } as never;
+  await (await startNode(v1, { ...common, group: 'other', options })).close();
+  assert.match(lines.join(''), /did you mean raft.server.rpc.timeout.min/);
+  assert.match(lines.join(''), /is on disk, but there is no state machine for it/);
+  await using node = await startNode(changed, common);
+  await using client = await connect(changed, node.address, { group: node.groupId });
+  for (const n of [1, 2]) await assert.rejects(client.add(n), { name: 'TypeError' });
+  assert.equal(lines.filter((line) => line.includes('without a new "version"')).length, 1);
+});
+
 test('a server that lacks a logged command stops, and catches up once upgraded', async () => {
   const extended = defineStateMachine({
     initial: v1.initial,
