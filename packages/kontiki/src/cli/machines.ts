@@ -59,7 +59,9 @@ async function importModule(path: string): Promise<unknown> {
     const module: unknown = await import(pathToFileURL(resolve(path)).href);
     return (module as { default?: unknown }).default;
   } catch (error) {
-    const location = locationOf(error, path);
+    const isUncompiled =
+      (error as NodeJS.ErrnoException | null)?.code === 'ERR_UNKNOWN_FILE_EXTENSION';
+    const location = isUncompiled ? '; compile it to JavaScript first' : locationOf(error, path);
     const text = `cannot load --stateMachine ${path}: ${messageOf(error)}${location}`;
     throw new CliError(text, undefined, { cause: error });
   }

@@ -55,6 +55,8 @@ export class SeededRandom implements Random {
   }
 
   /** A random element, or undefined if there are none. */
+  pick<T>(elements: readonly [T, ...T[]]): T;
+  pick<T>(elements: readonly T[]): T | undefined;
   pick<T>(elements: readonly T[]): T | undefined {
     return elements[Math.floor(this.fraction() * elements.length)];
   }

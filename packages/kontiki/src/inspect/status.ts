@@ -1,9 +1,15 @@
 import { printable } from '../common/printable.js';
 import { STOPPED_SERVING } from '../protocol/misrouting.js';
 import { roleName } from '../protocol/peer.js';
-import type { Finding } from './finding.js';
 import { splitFindings } from './splits.js';
-import { groupOf, headLine, leaderOf, type MemberView, type Survey } from './survey.js';
+import {
+  configurationOf,
+  groupOf,
+  headLine,
+  leaderOf,
+  type MemberView,
+  type Survey,
+} from './survey.js';
 
 /** One member in `kontiki status --json`. */
 export interface MemberStatus {
@@ -21,7 +27,9 @@ export interface MemberStatus {
   /** Ratis servers report neither `logBytes` nor `uptimeMs`. */
   readonly logBytes: number | null;
   readonly uptimeMs: number | null;
-  /** Why the member did not reply or has stopped serving, or that it has met another history. */
+  /**
+   * Why it did not reply or has stopped serving, or that it has another history or is no member.
+   */
   readonly error: string | null;
 }
 
@@ -34,10 +42,12 @@ export interface GroupStatus {
   readonly members: readonly MemberStatus[];
 }
 
+const OUTSIDE = 'it is no member of the group: stop it if it was removed, or add it';
+
 function statusOfMember(
   member: MemberView,
   leaderCommit: number | undefined,
-  splits: readonly Finding[],
+  note: string | undefined,
 ): MemberStatus {
   const { peer, info, reason } = member;
   const { applied, committed, lastEntry, lastSnapshot } = info?.logInfo ?? {};
@@ -61,7 +71,7 @@ function statusOfMember(
     snapshotIndex: lastSnapshot?.index ?? null,
     logBytes: values?.['logBytes'] ?? null,
     uptimeMs: values === undefined ? null : Math.round(values['uptimeMs'] ?? 0),
-    error: reason ?? stopped ?? splits.find((split) => split.member === peer.id)?.what ?? null,
+    error: reason ?? stopped ?? note ?? null,
   };
 }
 
@@ -74,11 +84,18 @@ export function statusOf(survey: Survey): GroupStatus {
   const leader = leaderOf(survey);
   const commit = leader?.info?.logInfo.committed?.index;
   const splits = splitFindings(survey);
+  const members = configurationOf(survey).flatMap((set) => [...set.voters, ...set.listeners]);
+  const noteOn = ({ peer }: MemberView): string | undefined => {
+    const isOutside = leader !== undefined && !members.some(({ id }) => id === peer.id);
+    return (
+      splits.find(({ member }) => member === peer.id)?.what ?? (isOutside ? OUTSIDE : undefined)
+    );
+  };
   return {
     schema: 'kontiki.status/1',
     group: groupOf(survey),
     leader: leader?.peer.id ?? null,
-    members: survey.members.map((member) => statusOfMember(member, commit, splits)),
+    members: survey.members.map((member) => statusOfMember(member, commit, noteOn(member))),
   };
 }
 

@@ -15,7 +15,7 @@ import type { RaftServerOptions } from '../server/raft-server-options.js';
 import { programOf } from './program.js';
 import type { StateMachineDefinition } from './types.js';
 
-/** The options of `startNode`. Without a `logger`, errors are written to stderr. */
+/** The options of `startNode`. Without a `logger`, errors and a start's warnings go to stderr. */
 export interface NodeOptions
   extends Pick<
     RaftServerOptions,
@@ -113,7 +113,9 @@ export async function startNode(
   const self = peers.find((peer) => peer.id === id);
   if (self === undefined) refuse(`"id" must be one of ${peers.map((one) => one.id).join(', ')}`);
   const groupId = groupIdOf(group ?? DEFAULT_GROUP_NAME);
-  const { logger = createConsoleLogger({ level: 'error' }), fileSystem } = rest;
+  // A start warns of mistakes in its options. Later warnings are mostly about peers that are down.
+  const ownLogger = createConsoleLogger({ level: 'warn' });
+  const { logger = ownLogger, fileSystem } = rest;
   const create = () => definition.create({ logger, ...(fileSystem && { fileSystem }) });
   const server = RaftServer.create({
     ...rest,
@@ -124,6 +126,7 @@ export async function startNode(
     properties: propertiesOf(options, self),
   });
   await server.start();
+  ownLogger.level = 'error';
   let closing: Promise<void> | undefined;
   const close = () => {
     closing ??= server.handOver().then(() => server.close());

@@ -170,7 +170,7 @@ function reasonOf(error: unknown, { signal, timeoutSeconds }: GroupSession): str
     return `the change is not complete after ${timeoutSeconds} s, and may go on; ${advice}`;
   }
   if (!(error instanceof ReconfigurationTimeoutException)) return lineOf(error);
-  return `${lineOf(error)}; see the new server's log: it needs an empty directory and --join`;
+  return `${lineOf(error)}; check that the new server runs, with an empty directory and --join`;
 }
 
 function tableOf(view: GroupView): string {
