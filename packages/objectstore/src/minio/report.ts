@@ -13,7 +13,7 @@ export interface Remark {
 
 export type Report = (remark: Remark) => void;
 
-export const COPY_IT = 'Start MinIO, and copy it with `mc cp`';
+export const COPY_IT = 'Start MinIO, and copy it with `mc cp --preserve`';
 
 /** The error of one file or object of MinIO's. The import names that, and goes on. */
 export function unreadable(problem: string, cause?: unknown): StoreError {

@@ -86,7 +86,7 @@ test('`server` imports once, and serves a part only if it is told to (O-100d)', 
   await assert.rejects(sh(server), /Set KONTIKI_IMPORT_MINIO=on/);
   await assert.rejects(
     sh(server, { KONTIKI_IMPORT_MINIO: 'on' }),
-    /left out: locked\/free: .*=partial.*status is 1/s,
+    /d4 has none of MinIO's data.*left out: locked\/free: .*=partial.*status is 1/s,
   );
   await assert.rejects(sh(server), /an import of it that is not finished/);
   const remove = () => s3.deleteObject({ Bucket: 'locked', Key: 'held' });
@@ -96,6 +96,7 @@ test('`server` imports once, and serves a part only if it is told to (O-100d)', 
   assert.ok(existsSync(join(drives[3]!, '.kontiki/minio-import.json')));
   for (const drive of drives) rmSync(join(drive, '.minio.sys'), { recursive: true, force: true });
   assert.deepEqual(await keysAfter({ KONTIKI_IMPORT_MINIO: 'on' }), ['ended', 'kept']);
+  await assert.rejects(sh(`node "$COMMAND_PATH" restore --disk 'd{1...4}'`), /d1\/.kontiki: name/);
 });
 
 test("a start after MinIO has run again warns, and advises keeping the store's data", async (t) => {

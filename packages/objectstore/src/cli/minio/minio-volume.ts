@@ -62,12 +62,16 @@ export async function settleOnMinioVolume<Options extends NodeOptions>(
   if (mode === 'off' || isOfOtherStore) throw refusal(taken, isOfOtherStore);
   const { importAtStart } = await import('./first-start.js');
   const drives = free.some(isMinios) ? free.filter(isMinios) : free;
-  await importAtStart(
-    drives.map(({ path }) => path),
-    options,
-    mode,
-    signal,
-  );
+  for (const { path } of free.filter((one) => !drives.includes(one) && !one.hasStoreFolder)) {
+    const what = `${path} has none of MinIO's data, and is used as a new drive`;
+    given.logger?.log('warn', `${what}. If its drive is not mounted, stop now and mount it`);
+  }
+  const sources = drives.map(({ path }) => path);
+  await importAtStart(sources, options, mode, signal).catch((error) => {
+    const text = 'the import is not finished, and goes on at the next start';
+    if (signal.aborted) given.logger?.log('warn', text);
+    throw error;
+  });
   return options;
 }
 

@@ -55,6 +55,8 @@ function judge({ path, kind }: NodeFolder, inUse: readonly string[]): Map<string
     const folder = resolve(path, name);
     if (!entry.isDirectory() || name.startsWith('.') || name === 'lost+found') continue;
     if (inUse.some((one) => `${one}/`.startsWith(`${folder}/`))) continue;
+    // The import has made this bucket, and it may have been deleted since.
+    if (isOfMinio && existsSync(join(path, MINIO_FOLDER, 'buckets', name))) continue;
     const isOwn = isOwnEntry(kind, name);
     if (isOwn && hasNode) continue;
     const isDrive = [MINIO_FOLDER, STORE_FOLDER].some((one) => existsSync(join(folder, one)));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { countDrives, policyForDrives } from '../../node/config/default-policy.js';
-import { expandDrives, policyOfStorageClass } from './drive-paths.js';
+import { expandDrives, policyOfStorageClass, repeatedDisks } from './drive-paths.js';
 
 test("ranges of drives are expanded as MinIO's are", () => {
   assert.deepEqual(expandDrives(['/data{1...3}', '/x']), ['/data1', '/data2', '/data3', '/x']);
@@ -9,6 +9,7 @@ test("ranges of drives are expanded as MinIO's are", () => {
   for (const typo of ['/data{1..4}', '/data{1...4', '/data1...4}', '/data{a...d}']) {
     assert.throws(() => expandDrives([typo]), /write a range as \{1\.\.\.4\}/);
   }
+  assert.deepEqual(repeatedDisks('/d{1...2}/s', ['/a{b..']), ['/a{b..', '/d1/s', '/d2/s']);
   assert.throws(() => expandDrives(['/data{4...1}']), /runs backwards/);
   assert.throws(() => expandDrives(['/{1...99}/{1...99999999999}']), /at most 256 drives/);
 });

@@ -1,4 +1,5 @@
 /** The drives on MinIO's command line, and its setting for their parity. */
+import { existsSync } from 'node:fs';
 import { badArgument } from 'kontiki/cli';
 import { MAX_PARITY_PIECES, type Redundancy } from '../../model/redundancy.js';
 import { policyForDrives } from '../../node/config/default-policy.js';
@@ -27,6 +28,13 @@ export function expandDrives(patterns: readonly string[]): string[] {
     paths.splice(n, 1, ...Array.from({ length }, nameOf));
   }
   return paths;
+}
+
+/**
+ * For `--disk`. A directory that has a range in its name, as earlier releases made it, is meant.
+ */
+export function repeatedDisks(text: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, ...(RANGE.test(text) && !existsSync(text) ? expandDrives([text]) : [text])];
 }
 
 /** The policy that `MINIO_STORAGE_CLASS_STANDARD` asks for. */

@@ -6,6 +6,7 @@ import { counted, durationText } from '../../model/text.js';
 import type { RestorePlan, RestoreRequest } from '../../node/recovery/restore-plan.js';
 import { addTlsOptions, repeated } from '../arguments.js';
 import { ProgressLine, printJson, printLine } from '../output.js';
+import { repeatedDisks } from './drive-paths.js';
 
 interface RestoreFlags extends TlsFiles {
   readonly dir?: string;
@@ -24,7 +25,11 @@ export function addRestoreCommands(program: Command): void {
         .command(name)
         .description(help)
         .option('--dir <directory>', 'the directory of the stopped node, if it has one')
-        .option('--disk <directory>', 'each of its directories for blocks; repeatable', repeated)
+        .option(
+          '--disk <directory>',
+          'each of its directories for blocks; repeatable',
+          repeatedDisks,
+        )
         .option('--address <host:port>', 'its address from now on (default: the one that it had)')
         .option('--yes', 'make the change; without it, only show what would change')
         .option('--json', 'print JSON')

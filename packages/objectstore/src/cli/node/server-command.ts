@@ -3,8 +3,8 @@
 import { type Command, Option } from 'commander';
 import { createConsoleLogger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
-import { list, repeated } from '../arguments.js';
-import { expandDrives, policyOfStorageClass } from './drive-paths.js';
+import { list } from '../arguments.js';
+import { expandDrives, policyOfStorageClass, repeatedDisks } from './drive-paths.js';
 import { listVariable, loadEnvironmentFile } from './minio-environment.js';
 import type { ListenerFlags } from './server-listeners.js';
 import type { StartFlags } from './start-options.js';
@@ -104,7 +104,11 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     )
     .option('-C, --config-dir <directory>', 'stands for ~/.minio, whose folder certs is read')
     .option('--port <port>', "the first of the node's six cluster ports, on loopback", port)
-    .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
+    .option(
+      '--disk <directory>',
+      'a directory for blocks, one for each disk; repeatable',
+      repeatedDisks,
+    )
     .option('--redundancy <policy>', 'rs-K-M or mirror-N, if the store has no policy yet')
     .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')
     .option('--trusted-proxies <networks>', 'believe X-Forwarded-For and -Proto from these', list)

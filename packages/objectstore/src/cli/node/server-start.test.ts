@@ -106,7 +106,7 @@ test("empty directories become buckets, except the node's own", (t) => {
   assert.match(lines[0]!, /not served: "full"\./);
   assert.match(lines[1]!, /no buckets: "My_Files"\./);
   assert.deepEqual(directoryBuckets(foldersOf(treeOf(t, 'blocks/')), logger), ['blocks']);
-  const ofMinio = treeOf(t, '.minio.sys/', 'photos/a/xl.meta', 'new/');
+  const ofMinio = treeOf(t, '.minio.sys/buckets/old/', 'old/', 'photos/a/xl.meta', 'new/');
   assert.deepEqual(directoryBuckets(foldersOf(ofMinio), logger), ['new']);
   assert.equal(lines.length, 2);
   const above = treeOf(t, 'disk1/.minio.sys/', 'disk2/.kontiki/node.json');

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { LOG_LEVELS } from 'kontiki';
 import { addTlsOptions, integer, list, pairs, port, repeated } from '../arguments.js';
+import { repeatedDisks } from './drive-paths.js';
 import { addServerCommand } from './server-command.js';
 import type { StartFlags } from './start-options.js';
 
@@ -15,7 +16,11 @@ export function addStartCommand(program: Command): void {
       '--dir <directory>',
       `where the node keeps its metadata (default: on the disks, or ./${DEFAULT_DIRECTORY})`,
     )
-    .option('--disk <directory>', 'a directory for blocks, one for each disk; repeatable', repeated)
+    .option(
+      '--disk <directory>',
+      'a directory for blocks, one for each disk; repeatable',
+      repeatedDisks,
+    )
     .option('--zone <name>', 'the rack or site of the node; data is spread over zones')
     .option('--bucket <names>', 'create these buckets if they are missing', list)
     .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')

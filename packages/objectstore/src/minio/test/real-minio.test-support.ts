@@ -12,6 +12,7 @@ import { startObjectStore } from '../../node/embedded.js';
 import { reservePorts } from '../../node/ports.js';
 import { isServing, shellIn, type Variables } from '../../s3/test/clients/programs.test-support.js';
 import { COMMAND_PATH } from '../../testing/node-process.js';
+import { COPY_IT } from '../report.js';
 import {
   bytesOf,
   clientOf,
@@ -175,8 +176,8 @@ test('one drive is read, and what is encrypted or compressed is named', async ()
   await using store = await imported('one');
   const lines = store.output.replace(/ \(version .*?\)/g, '').match(/^(left out|status).*/gm);
   assert.deepEqual(lines?.sort(), [
-    'left out: mixed/numbers.txt: it is compressed. Start MinIO, and copy it with `mc cp`',
-    'left out: mixed/sealed: it is encrypted. Start MinIO, and copy it with `mc cp`',
+    `left out: mixed/numbers.txt: it is compressed. ${COPY_IT}`,
+    `left out: mixed/sealed: it is encrypted. ${COPY_IT}`,
     'status 1',
   ]);
   const s3 = clientOf(store.endpoint);
