@@ -88,6 +88,11 @@ function mayBeRemoved(observed: Observations, { id, address }: NodeRef): boolean
   );
 }
 
+const adviceOn = (failure: string): string =>
+  failure.includes('altnames')
+    ? 'Give it a certificate that names its address'
+    : 'Start it, or check its network and its log';
+
 function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string>): Finding[] {
   const { id, address } = reply.node;
   const groups = groupsOf(observed).filter(([, { members }]) =>
@@ -101,7 +106,7 @@ function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string
     const isRemovable = mayBeRemoved(observed, reply.node);
     const next = isRemovable
       ? `Start it. The others have all its data. If it is permanently lost, run \`${remove}\``
-      : 'Start it, or check its network and its log';
+      : adviceOn(reply.failure);
     const what = `${who} does not answer: ${reply.failure}`;
     return [finding('NodeUnreachable', { node: address, isRemovable }, what, next)];
   }

@@ -141,7 +141,7 @@ export class DiskOpener {
     const { fs, index, runtime, logger } = this.#environment;
     if (!(await fs.exists(path))) {
       if (wasUsed) {
-        const next = 'Mount it, or mount an empty drive and create that directory on it';
+        const next = 'Mount it. If a drive is mounted that lacks that directory, create it';
         throw unusable('it is missing', next, { isMissing: true });
       }
       await createDirectory(fs, path, 0o777);

@@ -15,6 +15,8 @@ import { DiskOpener, type DiskOwner } from './disk-opener.js';
 const MISSING: DiskFailure = { state: 'missing', problem: 'it is missing' };
 const REPLACED: DiskFailure = { state: 'replaced', problem: 'another disk is at its path' };
 
+const IF_TYPO = 'If that path is mistyped, run `kontiki-objectstore disk empty` for it';
+
 /** Where a node looks for its disks. */
 export interface DiskPaths {
   /** Those that the options name. */
@@ -79,7 +81,7 @@ export class Disks {
    * opens the disks in `usedIds` that no path has led to, so that an omission drops no disk.
    */
   async open(paths: DiskPaths, usedIds: ReadonlySet<string>): Promise<void> {
-    const { index, runtime, queues } = this.#environment;
+    const { index, runtime, queues, logger } = this.#environment;
     const known = await index.all(DISKS);
     const used = known.filter(([id]) => usedIds.has(id));
     await index.flush();
@@ -92,7 +94,10 @@ export class Disks {
     for (const path of named) {
       const formerId = known.findLast(([, formerPath]) => formerPath === path)?.[0];
       try {
-        this.all.push(await this.#open(path, formerId !== undefined));
+        const disk = await this.#open(path, formerId !== undefined);
+        this.all.push(disk);
+        const isKnown = formerId !== undefined || known.some(([id]) => id === disk.id);
+        if (used.length > 0 && !isKnown) logger.log('warn', `the disk ${path} is new. ${IF_TYPO}`);
       } catch (error) {
         const disk = new Disk(formerId ?? randomUuid(runtime), path, this.#environment);
         disk.isEmptying = index.get(EMPTYING, disk.id) === true;

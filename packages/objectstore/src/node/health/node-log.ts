@@ -27,6 +27,8 @@ const MEMBER = new RegExp(`(?<![\\w/.-])(${UUID})(?:@group-\\w+)?(?![\\w/-])`, '
 const LIBRARY_ADVICE = /`kontiki storage move`|`kontiki member`/;
 /** A datanode needs no help with a pipeline that has failed, or that it has not opened. */
 const PIPELINE_ADVICE = /\. (?:This is fatal, because|If it is the group that you mean,) .*$/s;
+/** A node that has lost its directory has a new id at its address, and the groups replace it. */
+const MISROUTING_ADVICE = /; correct the host name or .* was started with/;
 
 interface Silence {
   /** The latest failure in each group. */
@@ -62,10 +64,14 @@ export class NodeLog implements Logger {
     else {
       const event = logEventOf(fields);
       const isPassing = group !== undefined && event !== undefined && this.#track(group, event);
-      const located = event && logEvent({ ...event, nodeRole: role, group } as LogEvent, fields);
       const where = role === 'datanode' && group ? `${role}: ${group}` : role;
-      const line = `${where}: ${role === 'datanode' ? text.replace(PIPELINE_ADVICE, '') : text}`;
-      this.#write(isPassing && level === 'warn' ? 'info' : level, line, located ?? fields);
+      const own = role === 'datanode' ? text.replace(PIPELINE_ADVICE, '') : text;
+      const line = `${where}: ${own.replace(MISROUTING_ADVICE, '')}`;
+      // The stack of the error would repeat the advice.
+      const { error: _error, ...others } = fields ?? {};
+      const kept = own === text ? fields : others;
+      const located = event && logEvent({ ...event, nodeRole: role, group } as LogEvent, kept);
+      this.#write(isPassing && level === 'warn' ? 'info' : level, line, located ?? kept);
     }
   }
 

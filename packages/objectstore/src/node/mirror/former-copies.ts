@@ -35,10 +35,11 @@ export async function formerCopiesIn(
 export function describeDivergence(node: string, path: string): { what: string; next: string } {
   const what =
     `${node} has run on some of its drives without the others. The writes that it acknowledged ` +
-    `there are missing from the store, and their metadata is kept in ${path}`;
+    'there are missing from the store, unless other nodes have them. Their metadata is kept in ' +
+    path;
   const next = FORMER_COPY.test(path.slice(path.lastIndexOf('/') + 1))
-    ? 'To get them back, follow "Drives that have run apart" in the runbook. To go on without ' +
-      'them, move that folder out of the store'
+    ? 'To get them back on a single node, follow "Drives that have run apart" in the runbook. ' +
+      'In a cluster, or to go on without them, move that folder out of the store, and keep it'
     : 'Keep that drive. Once the node can write to it, `status` names a folder and the next step';
   return { what, next };
 }

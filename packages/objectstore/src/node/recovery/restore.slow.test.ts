@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { createTlsIssuer } from 'kontiki/testing';
 import type { NodeOptions } from '../config/options.js';
 import { machinePlatform } from '../platform.js';
 import { inProcessCluster, untilHealthy } from '../test/cluster.test-support.js';
@@ -13,8 +14,8 @@ import type { RestoreRequest } from './restore-plan.js';
 const wipe = (path: string) => rm(path, { recursive: true });
 
 /** Each node has one disk outside its directory. */
-async function store(size: number) {
-  const cluster = await inProcessCluster(size);
+async function store(size: number, common: Partial<NodeOptions> = {}) {
+  const cluster = await inProcessCluster(size, common);
   const diskOf = (n: number) => `${cluster.directoryOf(n)}-disk`;
   const start = (n: number, options: Partial<NodeOptions> = {}) =>
     cluster.start(n, { disks: [diskOf(n)], ...options });
@@ -101,6 +102,13 @@ test('a member that has lost its log replaces no other, and keeps its id and blo
   assert.deepEqual([node.id, node.clusterId], [id, clusterId]);
   await nodes.stop(0);
   await check(node.client);
+});
+
+test('without TLS, a recovery does not take running nodes with TLS for lost', async () => {
+  await using nodes = await store(3, { tls: createTlsIssuer()('node') });
+  await nodes.form();
+  await nodes.stop(2);
+  await assert.rejects(nodes.restore(2, { source: 'member' }), /seems to need TLS.*--tls-ca/);
 });
 
 test('a node without its directory rejoins with its disk, and that may return', async () => {

@@ -23,7 +23,14 @@ import { rejoinedRecord } from '../startup/rejoin.js';
 import { examineMember, type MemberCondition } from './condition.js';
 import { findRemains, noBackup, type Remains } from './remains.js';
 import type { PlannedBackup, RestorePlan, RestoreRequest } from './restore-plan.js';
-import { type Caller, clientOf, lookFor, type Member } from './running.js';
+import {
+  type Caller,
+  clientOf,
+  lookFor,
+  type Member,
+  type NoticingConnections,
+  noticingTls,
+} from './running.js';
 import { positionIn, type Source } from './sources.js';
 import { type Origin, Staging } from './staging.js';
 import { checkFormerIsDown, isSameStore } from './succession.js';
@@ -72,7 +79,7 @@ class Restore {
   readonly #platform: Platform;
   readonly #request: RestoreRequest;
   readonly #directory: NodeDirectory;
-  readonly #caller: Caller;
+  readonly #caller: Caller & { readonly connections: NoticingConnections };
   readonly #staging: Staging;
   readonly #warnings: string[] = [];
   readonly #warn = (text: string): void => void this.#warnings.push(text);
@@ -87,7 +94,7 @@ class Restore {
     this.#platform = platform;
     this.#request = request;
     this.#directory = directory;
-    this.#caller = { connections, signal };
+    this.#caller = { connections: noticingTls(connections), signal };
     this.#staging = new Staging({ platform, directory, signal, onProgress, warn: this.#warn });
   }
 
@@ -101,6 +108,7 @@ class Restore {
     });
     const isRepair = request.source === 'backup' && request.from === undefined;
     const change = await (isRepair ? this.#repair(remains) : this.#replace(remains));
+    this.#caller.connections.check();
     const plan = await this.#plan(remains, change);
     request.signal.throwIfAborted();
     if (change.record === undefined) return { ...plan, isDone: true };

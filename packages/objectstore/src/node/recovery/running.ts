@@ -1,5 +1,6 @@
 /** Finds out whether a store still runs on other nodes, and calls it from outside. */
 import type { Runtime } from 'kontiki';
+import { messageOf, withNextStep } from '../../model/errors.js';
 import type { GroupApi } from '../../rpc/api/group-api.js';
 import {
   type ClusterDescription,
@@ -42,6 +43,30 @@ export async function describeAll(
   return replies
     .flatMap((reply) => (reply.status === 'fulfilled' ? [reply.value] : []))
     .filter((node): node is Member => node.cluster !== undefined);
+}
+
+export type NoticingConnections = Caller['connections'] & {
+  /** Throws if a call has failed as one without TLS does at a port with TLS. */
+  check(): void;
+};
+
+/** A caller without TLS would otherwise take a node with TLS for one that is down. */
+export function noticingTls(connections: Caller['connections']): NoticingConnections {
+  let refusing: string | undefined;
+  const send: Caller['connections']['send'] = (address, ...rest) => {
+    const reply = connections.send(address, ...rest);
+    reply.catch((error) => {
+      if (messageOf(error).includes('does not speak HTTP/2')) refusing = address;
+    });
+    return reply;
+  };
+  const check = (): void => {
+    if (refusing === undefined) return;
+    const what = `${refusing} runs and seems to need TLS, so it may still serve this store`;
+    const next = 'Give --tls-ca, --tls-cert and --tls-key, or their variables';
+    throw withNextStep('PreconditionFailed', what, next);
+  };
+  return { send, localAddress: connections.localAddress, check };
 }
 
 /** Asks these addresses, and then the members that their nodes name. */

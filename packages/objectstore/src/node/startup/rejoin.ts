@@ -129,6 +129,7 @@ export async function rejoinWithDisks(
   }
   const text = `${lack}, so the node joins its cluster again with its disks`;
   logger.log('warn', text, logEvent({ code: 'member-rejoining' }));
+  warn('if --dir was only left out, or its drive is not mounted, stop the node and correct that');
   await directory.discardStaged();
   const staging = new Staging({ platform, directory, signal, warn, onProgress: () => undefined });
   await staging.addIndex(backup ?? 'empty', disks);

@@ -136,6 +136,10 @@ export async function presetKey(context: SetUpContext, given: Credentials): Prom
   return preset;
 }
 
+const secretReplaced = (id: string): string =>
+  `the secret of the key ${id} is replaced with that of this start, on all nodes. If that is a ` +
+  'mistake, start this node with the former secret';
+
 /** A secret that is stored with its white space stays, because clients may sign with it. */
 async function storePresetKey(
   context: SetUpContext,
@@ -158,6 +162,7 @@ async function storePresetKey(
         if (!replaces && (found === undefined || accessKey))
           await om.call('revokeAccessKey', { id: key.id }, call);
         await om.call('createAccessKey', { key, ...(replaces && { replaces }) }, call);
+        if (accessKey !== undefined) context.logger.log('warn', secretReplaced(key.id));
         return { ...preset, isNew: true };
       } catch (error) {
         // Another node is doing the same.
