@@ -8,6 +8,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -76,6 +77,7 @@ test('npm ci builds nothing, and packing leaves the clone clean', () => {
   assert.equal(isBuiltByInstall, false);
   assert.equal(runIn(clone, 'git', 'status', '--porcelain'), '');
   assert.equal(existsSync(join(library, 'docs')), false);
+  assert.equal(existsSync(join(clone, 'packages/objectstore/docs')), false);
   assert.equal(existsSync(join(clone, 'packages/objectstore/dist/node_modules')), false);
 });
 
@@ -359,6 +361,16 @@ test("the object store's tarball alone gives its command, its console and types"
   const demo = runIn(withStore, 'npx', '--offline', 'kontiki-objectstore', 'demo', '--size', '64');
   assert.match(demo, /They match/);
   useStore(withStore, 'kontiki-objectstore');
+});
+
+test("the store's tarball has the page that `status` points to, and its links work", () => {
+  const home = realpathSync(join(withStore, 'node_modules/kontiki-objectstore'));
+  const program = `import { findingLines } from '${home}/dist/cli/admin/findings-text.js';
+console.log(findingLines([{ severity: 'error', what: '', next: '', code: 'DiskFailed' }]).at(-1));`;
+  const line = runIn(withStore, process.execPath, '--input-type=module', '--eval', program);
+  assert.equal(line, `  see: ${home}/docs/objectstore/findings.md#diskfailed\n`);
+  const pages = packedStore.files.map(({ path }) => path).filter((path) => path.endsWith('.md'));
+  for (const page of pages) assert.deepEqual(deadLinks(home, page), [], page);
 });
 
 test('startObjectStore works in Jest with CommonJS, in Vitest and in node:test', () => {

@@ -5,8 +5,8 @@
  *   node scripts/prepack.mjs --clean    `postpack` of either
  *
  * It builds the package and its declarations. A workspace also gets a copy of the licence, and the
- * library gets the README and the manual. The object store gets the packages of ours that it needs,
- * and the root has all three. --clean removes the copies, except that of the licence.
+ * library gets the README and the manual. The object store gets the manual and the packages of ours
+ * that it needs, and the root has all three. --clean removes the copies, except the licence.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -24,7 +24,12 @@ const isRoot = home === REPOSITORY;
 const STORE = 'kontiki-objectstore';
 /** What is built, with the packages that it needs. */
 const target = isRoot ? STORE : name;
-const copies = name === 'kontiki' && !isRoot ? ['README.md', ...manualOf(REPOSITORY)] : [];
+/** The store has a README of its own. Its `status` points into the manual. */
+const MANUALS = {
+  kontiki: ['README.md', ...manualOf(REPOSITORY)],
+  [STORE]: ['docs', 'CHANGELOG.md'],
+};
+const copies = isRoot ? [] : (MANUALS[name] ?? []);
 
 /**
  * `prepare` is the only script that npm runs when it installs from Git. It also runs it for

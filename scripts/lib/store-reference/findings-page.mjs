@@ -36,12 +36,13 @@ const GUIDES = {
 };
 
 const INTRODUCTION = `[\`kontiki-objectstore status\`](commands.md#status) ends with the problems
-that it has found, errors first. Each has the next step for its case, and its place on this page:
+that it has found, errors first. Each has the next step for its case, and its place in the
+installed copy of this page:
 
 \`\`\`text
 warning: 10.0.0.3:9854 sends no heartbeats
   next: Start it. Once it counts as dead, \`status\` says whether the others have all its data
-  see: docs/objectstore/findings.md#nodesilent
+  see: /usr/lib/node_modules/kontiki-objectstore/docs/objectstore/findings.md#nodesilent
 \`\`\`
 
 The command exits with 1 if it finds an error, and with 0 if it finds only warnings. A line

@@ -9,7 +9,7 @@ const NOTE_COLUMNS = 80;
 const ENDING = `
 The exit status is 1 for a failure, and 2 for a wrong argument or setting.
 The manual begins at docs/objectstore/README.md, in the repository and in the
-package kontiki.`;
+folder of the installed package.`;
 
 /** Every command below `parent`, with its words, such as `node pause`. */
 export function commandsBelow(parent: Command, path = ''): (readonly [string, Command])[] {
