@@ -22,8 +22,8 @@ export interface FsckProblem {
   /**
    * `lost`: the running nodes have no intact replica of a block of a key, and too few pieces to
    * decode it. `underReplicated`: it lacks replicas or pieces. `corrupt`: one of them is bad.
-   * `leaked`: a node holds a block that nothing accounts for. `unreachable`: a replica could not be
-   * examined.
+   * `leaked`: nothing accounts for a replica of a block, or for a coded block, whose pieces count
+   * as one. `unreachable`: a replica could not be examined.
    */
   readonly kind: 'lost' | 'underReplicated' | 'corrupt' | 'leaked' | 'unreachable';
   readonly containerId: number;
@@ -48,7 +48,12 @@ export interface Examination {
   readonly recorded: Set<number>;
 }
 
-interface Scope extends FsckOptions {
+export interface StoreScope extends FsckOptions {
+  /** The id of a node whose replicas and shards do not count. */
+  readonly without?: string;
+}
+
+interface Scope extends StoreScope {
   /** The nodes that hold each container that the SCM does not know. */
   readonly unknown?: ReadonlyMap<number, readonly NodeRef[]>;
   /**
@@ -105,20 +110,22 @@ export async function examine(
     );
   }
   const pending = new Set<number>();
-  for (const {
-    node: { address: node },
-    blocks,
-  } of listings) {
+  const leakedCoded = new Set<number>();
+  for (const { node, blocks, layout: own } of listings) {
     for (const { localId, length: stored, whole } of blocks.values()) {
       const length = whole?.length ?? stored;
       // The remains of a recorded loss leak if a repair was interrupted before their deletion.
       const accounted = after.get(localId) ?? before.get(localId);
       const state = accounted?.isLost ? undefined : accounted?.state;
       if (state === undefined && !isDeleting(localId)) {
-        add('leaked', `${length} bytes`, { localId, node });
+        if (own === undefined) add('leaked', `${length} bytes`, { localId, node: node.address });
+        else leakedCoded.add(localId);
         found.lengths.set(localId, length);
       } else if (state !== 'used') pending.add(localId);
     }
+  }
+  for (const localId of leakedCoded) {
+    add('leaked', `${found.lengths.get(localId)} bytes, coded`, { localId });
   }
   found.pendingBlocks = pending.size;
   return found;
@@ -135,7 +142,7 @@ async function listHolders(cluster: Cluster, containerId: number, options: Scope
   const reported = status && [...status.replicas, ...(status.shards ?? [])];
   const holders: Holder[] =
     reported
-      ?.filter(({ isAlive }) => isAlive)
+      ?.filter(({ node, isAlive }) => isAlive && node.id !== options.without)
       .map(({ node, containerId: id, shard, isCorrupt }) => ({
         node,
         id,

@@ -51,6 +51,25 @@ test('a leaked block is found beside blocks that are being deleted', async () =>
   assert.deepEqual([found, pendingBlocks], [['leaked 8'], 2]);
 });
 
+test('a leaked coded block counts once, however many pieces it has', async () => {
+  const shard = { ownerId: 1, firstId: 2, k: 3, m: 1 };
+  const node = { id: 'a', address: '127.0.0.1:1' };
+  const shards = [2, 3, 4, 5].map((containerId) => ({ node, containerId, shard, isAlive: true }));
+  const replies: Record<string, (args: { after: number }) => unknown> = {
+    getStatus: () => ({ replicas: 1, containers: { total: 1 }, nodes: [] }),
+    listContainers: ({ after }) => ({
+      items: after === 0 ? [{ containerId: 1, replicas: [], shards }] : [],
+    }),
+  };
+  const call = async (method: string, args: never) => replies[method]?.(args) ?? { items: [] };
+  const listBlocks = async (_node: unknown, from: { localId: number }) =>
+    from.localId <= 7 ? [{ localId: 7, length: 100, whole: { length: 300 } }] : [];
+  const store = { om: { call }, scm: { call }, blocks: { listBlocks }, runtime: nodeRuntime() };
+  const { counts, problems } = await fsck(store as never, {});
+  const problem = { kind: 'leaked', containerId: 1, localId: 7, detail: '300 bytes, coded' };
+  assert.deepEqual([counts.leaked, problems], [1, [problem]]);
+});
+
 test('no block counts as leaked if the SCM cannot list its pending deletions', async () => {
   const store = storeWithDeletions(() => {
     throw new StoreError('NotSupported', 'there is no such method');

@@ -9,6 +9,7 @@ import {
   examine,
   type FsckOptions,
   type FsckProblem,
+  type StoreScope,
 } from './fsck-container.js';
 import { type LostKey, lostKeys } from './lost-keys.js';
 import { OpenLogs } from './open-logs.js';
@@ -48,7 +49,7 @@ const REVIEW_TIMEOUT_MS = 300_000;
  * Examines every container, while the cluster may be in use. Its memory grows with the blocks of
  * one container, and with the lost and leaked blocks of all.
  */
-export async function fsck(cluster: Cluster, options: FsckOptions): Promise<FsckReport> {
+export async function fsck(cluster: Cluster, options: StoreScope): Promise<FsckReport> {
   const { report, lost, recorded } = await examineStore(cluster, options);
   const keys = { lostKeyCount: 0, lostKeys: [] as LostKey[] };
   for await (const [key] of lost.size === 0 ? [] : lostKeys(cluster.om, lost, options.signal)) {
@@ -75,7 +76,7 @@ export interface StoreExamination {
 
 export async function examineStore(
   cluster: Cluster,
-  options: FsckOptions,
+  options: StoreScope,
 ): Promise<StoreExamination> {
   const { signal, onProgress } = options;
   const { replicas, containers } = await cluster.scm.call('getStatus', {}, { signal });
