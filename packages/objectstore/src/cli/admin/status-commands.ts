@@ -12,6 +12,7 @@ import { printJson, printLine, printTable, sizeText } from '../output.js';
 import { findingLines } from './findings-text.js';
 import { placementLines } from './placement-text.js';
 import { redundancyLines, usesCoding } from './redundancy-text.js';
+import { stopCheckLines } from './stop-check-text.js';
 
 type GateFlags = ClientFlags & { readonly wait?: number };
 
@@ -47,16 +48,15 @@ async function safeToStop(
   for (let printed = ''; ; await sleep(1000, undefined, { signal })) {
     const check = await store.admin.checkStop({ node, signal });
     const isLast = check.isSafe || performance.now() >= deadlineMs;
-    if (flags.json && isLast) printJson<'safe-to-stop'>(check);
-    if (!flags.json && check.reasons.join() !== printed) {
-      for (const reason of check.reasons) printLine(`${isLast ? 'no' : 'not yet'}: ${reason}`);
+    if (flags.json) {
+      if (isLast) printJson<'safe-to-stop'>(check);
+    } else {
+      const hasNews = check.reasons.join() !== printed;
+      for (const line of stopCheckLines(check, { node, isLast, hasNews })) printLine(line);
     }
     printed = check.reasons.join();
     if (!isLast) continue;
     if (!check.isSafe) process.exitCode = ExitCode.FAILURE;
-    if (flags.json) return;
-    if (check.isSafe) printLine(`${node ?? 'Any one node'} may be stopped or wiped now.`);
-    else printLine(`Do not stop or wipe ${node ?? 'a node'} now. \`status\` says what to do.`);
     return;
   }
 }

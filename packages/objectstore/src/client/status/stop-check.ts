@@ -10,6 +10,8 @@ export interface StopCheck {
   readonly isSafe: boolean;
   /** Why not. Empty if it is safe. */
   readonly reasons: readonly string[];
+  /** Set if the store has only one node, which is never safe to stop. */
+  readonly isSingleNode?: boolean;
 }
 
 /** Without `node`, it is safe only if any one node may go. */
@@ -47,7 +49,13 @@ export async function checkStop(
       reasons.push(...(blocked ?? []).map(({ what }) => what));
     }
   }
-  return { schema: 'kontiki.objectstore.stop-check/1', isSafe: reasons.length === 0, reasons };
+  const isSingleNode = om !== undefined && scm !== undefined && replies.length === 1;
+  return {
+    schema: 'kontiki.objectstore.stop-check/1',
+    isSafe: reasons.length === 0,
+    reasons,
+    ...(isSingleNode && { isSingleNode }),
+  };
 }
 
 function groupReasons(

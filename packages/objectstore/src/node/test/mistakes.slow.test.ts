@@ -354,3 +354,16 @@ test('a deleted Raft log is refused, and a deleted disk.json is written again', 
   await rm(pathOf('blocks/disk.json'));
   await check((await cluster.start(0)).client);
 });
+
+test('the gate knows a single node, and does not judge another store at its address', async () => {
+  await using cluster = await inProcessCluster(1);
+  await cluster.start(0);
+  const { admin } = await cluster.connect();
+  await eventually('it is single', async () => (await admin.checkStop()).isSingleNode, WAIT_MS);
+  assert.equal((await admin.checkStop()).isSafe, false);
+  await cluster.stop(0);
+  await rm(cluster.directoryOf(0), { recursive: true });
+  await cluster.start(0);
+  const foreign = await admin.checkStop();
+  assert.deepEqual([foreign.isSafe, foreign.isSingleNode], [false, undefined]);
+});
