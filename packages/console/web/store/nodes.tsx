@@ -25,7 +25,7 @@ const EFFECTS: Record<NodeAction, readonly [question: string, result: string]> =
     'is being decommissioned',
   ],
   recommission: ['It goes back into service, and gets new data.', 'is back in service'],
-  remove: ['It leaves the cluster for good. Data that only it has is lost.', 'was removed'],
+  remove: ['It leaves the cluster for good, unless a key needs its data.', 'was removed'],
 };
 
 const REMOVAL_WHEN_EMPTY = 'It leaves the cluster for good. The other nodes have all of its data.';

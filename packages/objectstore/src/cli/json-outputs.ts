@@ -218,7 +218,7 @@ export interface JsonOutputs {
   /** The node that was changed. */
   'node decommission, node recommission, node remove': OfNode & {
     /** After `node remove`: what to do if the other nodes cannot hold the cluster's code. */
-    readonly advice: string | undefined;
+    readonly advice?: string | undefined;
   };
   /** The maintenance that has begun. */
   'node pause': OfNode & {

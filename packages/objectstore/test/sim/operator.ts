@@ -187,7 +187,9 @@ export function retire(run: Run, machine: Machine): void {
  */
 export async function removeNode(run: Run, nodeId: string): Promise<'removed' | 'refused'> {
   for (let attempt = 0; attempt < 20; attempt++) {
-    const { error } = await command(run, ({ store }) => store.admin.removeNode(nodeId));
+    const { error } = await command(run, ({ store }) =>
+      store.admin.removeNode(nodeId, { acceptsLosses: true }),
+    );
     if (error === undefined || isStoreError(error, 'NoSuchNode')) return 'removed';
     run.note('fault', `node remove ${nodeId.slice(0, 8)} fails: ${error.message}`);
     if (isStoreError(error) && error.reason !== 'Unavailable') break;

@@ -44,7 +44,9 @@ export class Repairs {
     const ids = new Set(run.nodes.map(({ nodeId }) => nodeId));
     const gone = [...storage.nodes, ...om.members, ...scm.members].find(({ id }) => !ids.has(id));
     if (gone !== undefined) {
-      const { error } = await command(run, ({ store }) => store.admin.removeNode(gone.id));
+      const { error } = await command(run, ({ store }) =>
+        store.admin.removeNode(gone.id, { acceptsLosses: true }),
+      );
       this.#tell(`removes the node that was at ${gone.address}: ${error?.message ?? 'done'}`);
       if (error === undefined) return;
     }

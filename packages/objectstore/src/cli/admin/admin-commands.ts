@@ -20,12 +20,6 @@ const NODE_COMMANDS = [
     method: 'recommissionNode',
     done: 'is in service',
   },
-  {
-    name: 'remove',
-    help: 'take a decommissioned or lost node out of the cluster',
-    method: 'removeNode',
-    done: 'is removed; stop it if it still runs',
-  },
 ] as const satisfies readonly { method: keyof ClusterAdmin; [more: string]: string }[];
 
 export function addAdminCommands(program: Command): void {
@@ -36,14 +30,12 @@ export function addAdminCommands(program: Command): void {
       .action((node: string, flags: ClientFlags) =>
         withStore(flags, async ({ admin }) => {
           await admin[method](node);
-          const advice = name === 'remove' ? await adviceAfterRemoval(admin) : undefined;
-          if (flags.json)
-            return printJson<'node decommission, node recommission, node remove'>({ node, advice });
-          printLine(`${node} ${done}`);
-          if (advice !== undefined) printLine(advice);
+          if (flags.json) printJson<'node decommission, node recommission, node remove'>({ node });
+          else printLine(`${node} ${done}`);
         }),
       );
   }
+  addRemoveCommand(nodes);
   addPauseCommands(nodes);
   addScrubCommand(program);
   const disks = program.command('disk').description('empty disks, and give up those that are lost');
@@ -71,6 +63,23 @@ export function addAdminCommands(program: Command): void {
     }),
   );
   addRedundancyCommands(program);
+}
+
+function addRemoveCommand(nodes: Command): void {
+  clientCommand(nodes, 'remove', 'take a decommissioned or lost node out of the cluster')
+    .argument('<node>', 'its address, or the start of its id')
+    .option('--accept-losses', 'remove it even if keys cannot be read without it')
+    .action((node: string, flags: ClientFlags & { readonly acceptLosses?: boolean }) =>
+      withStore(flags, async ({ admin }, signal) => {
+        await admin.removeNode(node, { acceptsLosses: flags.acceptLosses, signal });
+        const advice = await adviceAfterRemoval(admin);
+        if (flags.json) {
+          return printJson<'node decommission, node recommission, node remove'>({ node, advice });
+        }
+        printLine(`${node} is removed; stop it if it still runs`);
+        if (advice !== undefined) printLine(advice);
+      }),
+    );
 }
 
 /** The pieces of a removed node are rebuilt only where the policy has capacity for them. */

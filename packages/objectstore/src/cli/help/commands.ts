@@ -124,7 +124,12 @@ export const NOTES: Readonly<Record<string, string>> = {
     'release, and each problem with its next step. It asks every node about its disks, its clock ' +
     'and the ports of its peers. It reads no blocks, so corruption shows only after a read, a ' +
     '`scrub` or `fsck` has found it.',
-  'safe-to-stop': 'It reads no blocks. Run `fsck` before you wipe several nodes one by one.',
+  'safe-to-stop':
+    'It reads no blocks. Run `fsck` before you wipe several nodes one by one. It asks only the ' +
+    'cluster that answered first, so run it again if the store was replaced meanwhile.',
+  'node remove':
+    'It is refused if a key cannot be read without the node. Until `status` offers the removal, ' +
+    'that check takes as long as `fsck --quick`.',
   fsck:
     'It finds missing, corrupt and leaked blocks, and names the first 100,000 keys that are ' +
     'lost. It may run under load, and changes nothing without `--repair`.',

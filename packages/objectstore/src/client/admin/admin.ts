@@ -17,7 +17,7 @@ import {
 } from '../../rpc/api/node-api.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
 import type { WaitingEvent, WebhookStatus } from '../../rpc/api/protection-api.js';
-import type { DiskReport } from '../../rpc/api/scm-api.js';
+import type { DiskReport, StorageStatus } from '../../rpc/api/scm-api.js';
 import type { LeaderClient } from '../../rpc/control/leader-client.js';
 import { allAccessKeys, generateCredentials } from '../access/access-keys.js';
 import { applyDeclarations } from '../access/apply-declarations.js';
@@ -46,6 +46,7 @@ import { type ClusterStatus, readStatus } from '../status/status.js';
 import { checkStop, type StopCheck } from '../status/stop-check.js';
 import { backUpToDisks, type DiskBackupReport, metadataBackup } from './backup.js';
 import { shortfallOf } from './redundancy.js';
+import { checkDataWithout } from './removal-check.js';
 import { type ScrubOptions, type ScrubReport, scrub } from './scrub.js';
 
 export interface AccessKeyOptions {
@@ -409,17 +410,29 @@ export class ClusterAdmin {
     await this.#cluster.scm.call('recommissionNode', { nodeId: (await this.#find(node)).id });
   }
 
-  /** Takes a decommissioned or lost node out of the cluster, with its OM and SCM memberships. */
-  async removeNode(node: string): Promise<void> {
+  /**
+   * Takes a decommissioned or lost node out of the cluster, with its OM and SCM memberships. It
+   * fails with `PreconditionFailed` if a key cannot be read without the node, unless you give
+   * `acceptsLosses`. Until `status` offers the removal, that check takes as long as a quick `fsck`.
+   */
+  async removeNode(
+    node: string,
+    options: Abortable & { readonly acceptsLosses?: boolean | undefined } = {},
+  ): Promise<void> {
+    checkOptions('removeNode', options, { ...ABORTABLE, acceptsLosses: flag });
     const { om, scm } = this.#cluster;
-    const { id: nodeId, isDatanode } = await this.#find(node);
+    const [{ id: nodeId }, storage] = await this.#findWithStatus(node);
+    const datanode = storage.nodes.find(({ id }) => id === nodeId);
     // Nothing changes unless every step is allowed. Release 0.1.0 cannot say so in advance.
     for (const group of [om, scm] as LeaderClient<GroupApi>[]) {
       await group.call('checkRemoval', { nodeId }).catch((error) => {
         if (!isStoreError(error, 'NotSupported')) throw error;
       });
     }
-    if (isDatanode) {
+    if (datanode !== undefined) {
+      if (!options.acceptsLosses) {
+        await checkDataWithout(this.#cluster, datanode, storage, options.signal);
+      }
       await scm.call('removeNode', { nodeId }).catch((error) => {
         // The attempt that a former leader did not answer has taken effect.
         if (!isStoreError(error, 'NoSuchNode')) throw error;
@@ -442,19 +455,24 @@ export class ClusterAdmin {
     return await scrub(this.#cluster, action, node, options.signal);
   }
 
-  async #find(name: string): Promise<NodeRef & { isDatanode: boolean }> {
+  async #find(name: string): Promise<NodeRef> {
+    const [node] = await this.#findWithStatus(name);
+    return node;
+  }
+
+  async #findWithStatus(name: string): Promise<[NodeRef, StorageStatus]> {
     const { om, scm } = this.#cluster;
-    const [{ nodes }, ...groups] = await Promise.all([
+    const [storage, ...groups] = await Promise.all([
       scm.call('getStatus', {}),
       scm.call('getMembers', {}),
       om.call('getMembers', {}),
     ]);
-    const all = [...nodes, ...groups.flatMap(({ members }) => members)];
+    const all = [...storage.nodes, ...groups.flatMap(({ members }) => members)];
     const matches = all.filter(({ id, address }) => address === name || id.startsWith(name));
     const [id, ...others] = new Set(matches.map((node) => node.id));
     if (id !== undefined && others.length === 0 && name !== '') {
       const address = matches[0]?.address ?? name;
-      return { id, address, isDatanode: nodes.some((node) => node.id === id) };
+      return [{ id, address }, storage];
     }
     const known = [...new Set(all.map((node) => `${node.address} (${node.id})`))].join(', ');
     const what = id === undefined ? 'no node' : 'more than one node';
