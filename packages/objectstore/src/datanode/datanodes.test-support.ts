@@ -9,6 +9,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -45,6 +46,25 @@ const logger: Logger = {
 
 export function until(what: string, condition: () => unknown): Promise<unknown> {
   return eventually(what, async () => Boolean(await condition()));
+}
+
+/** Copies an open index. LevelDB compacts on a thread of its own, which would tear the copy. */
+function copyAtRest(index: string, copy: string): void {
+  const sizeOf = (name: string) => statSync(`${index}/${name}`, { throwIfNoEntry: false })?.size;
+  const listing = (): string =>
+    readdirSync(index, { recursive: true, encoding: 'utf8' })
+      .map((name) => `${name} ${sizeOf(name)}`)
+      .join();
+  let before: string;
+  do {
+    before = listing();
+    rmSync(copy, { recursive: true, force: true });
+    try {
+      cpSync(index, copy, { recursive: true });
+    } catch (error) {
+      if (listing() === before) throw error;
+    }
+  } while (listing() !== before);
 }
 
 export interface TestOptions {
@@ -116,7 +136,7 @@ export class TestNode {
   /** Cuts the power now. The result stops the node, and leaves only what was durable. */
   cutPower(): () => Promise<void> {
     const [index, copy] = [`${this.directory}/index`, `${this.directory}/index-copy`];
-    cpSync(index, copy, { recursive: true });
+    copyAtRest(index, copy);
     const restore = this.lossy.capture([`${this.directory}/raft`, ...this.disks]);
     return async () => {
       await this.stop();

@@ -90,7 +90,11 @@ test('a new leader truncates a write that only the old one has stored', async ()
   const pipeline = await cluster.pipeline();
   const blocks = [await cluster.write(pipeline, 1, KIB)];
   await cluster.assertStored(blocks);
-  await Promise.all(others.map((node) => node.stop()));
+  // The disks of the others hang. If they were stopped first, the leader could step down before
+  // the writes arrive.
+  const gate = new Gate();
+  gate.close();
+  for (const { lossy } of others) lossy.intercept = () => gate.pass();
   const controller = new AbortController();
   const { signal } = controller;
   const doomed = [KIB, 300 * KIB].map((length, n) => {
@@ -101,6 +105,9 @@ test('a new leader truncates a write that only the old one has stored', async ()
   controller.abort();
   await Promise.all(doomed);
   await old.stop();
+  const finishes = others.map((node) => node.cutPower());
+  gate.open();
+  await Promise.all(finishes.map((finish) => finish()));
   for (const node of others) await node.start();
   for (let n = 0; n < 4; n++) blocks.push(await cluster.write(pipeline, 1, KIB));
   await old.start();

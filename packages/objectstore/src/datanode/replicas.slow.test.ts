@@ -3,6 +3,7 @@ import {
   existsSync,
   mkdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -205,7 +206,8 @@ test('containers are spread over the disks, and a wiped disk is replaced', async
     node.last?.disks.map(({ usedBytes }) => usedBytes),
     [KIB, KIB],
   );
-  rmSync(wiped?.path ?? '', { recursive: true });
+  // A removal would fail if the node wrote its mark meanwhile.
+  renameSync(wiped!.path, `${wiped!.path}.away`);
   await until('the failure', () => node.last?.disks[0]?.failure);
   equal(node.replicas.size, 1);
   ok(node.pipeline(pipeline.id)?.failure);

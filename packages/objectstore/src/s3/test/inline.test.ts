@@ -107,17 +107,24 @@ test('the OM refuses inline bytes that do not match their size or digest', async
   }
 });
 
-test('the OM moves inline bytes by itself, and takes none beyond its limit', async (t) => {
+test('the OM takes no inline bytes beyond its limit', async (t) => {
   const own = await startTestStore({
     maxInlineBytes: 3,
     maintenanceIntervalMs: 50,
-    inlineDelayMs: 1500,
+    inlineDelayMs: 3_600_000,
   });
   t.after(() => own.close());
   const bucket = await own.bucket();
   await untilInline(`${bucket}/a`, own);
   await own.alice.put(`${bucket}/b`, 'second');
   assert.equal(await isInline(`${bucket}/b`, own), false);
+});
+
+test('the OM moves inline bytes by itself', async (t) => {
+  const own = await startTestStore({ maintenanceIntervalMs: 50, inlineDelayMs: 1500 });
+  t.after(() => own.close());
+  const bucket = await own.bucket();
+  await untilInline(`${bucket}/a`, own);
   await eventually('the bytes are moved', async () => !(await isInline(`${bucket}/a`, own)));
   assert.equal((await own.alice.send('GET', `${bucket}/a`)).text, 'first');
 });
