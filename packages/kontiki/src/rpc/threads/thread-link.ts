@@ -19,6 +19,7 @@ import {
   type ToThreadRecord,
 } from './protocol.js';
 import type { Lease, SlabPool } from './slab-pool.js';
+import { StallWatch } from './stall-watch.js';
 
 /** The start-up data of a thread. */
 export interface ThreadData {
@@ -100,6 +101,7 @@ export class ThreadLink implements Guarded {
   );
   readonly #exited: Promise<void>;
   readonly #presence: Presence;
+  readonly #watch: StallWatch;
   readonly #received = new Received();
   readonly #isAborted = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #afterInput: (() => void)[] = [];
@@ -126,6 +128,15 @@ export class ThreadLink implements Guarded {
     this.#worker.on('message', (batch: Batch<FromThreadRecord>) => this.#receive(batch));
     this.#worker.on('error', (error) => {
       this.#error = toError(error);
+    });
+    this.#watch = new StallWatch({
+      worker: this.#worker,
+      timers: runtime.timers,
+      ask: () => this.afterInput(() => undefined),
+      onStall: (error) => {
+        this.#error ??= error;
+        void this.#worker.terminate();
+      },
     });
     this.#exited = new Promise((resolve) => {
       this.#worker.once('exit', () => {
@@ -224,6 +235,7 @@ export class ThreadLink implements Guarded {
   async stop(limitMs: number, stopRecord: ToThreadRecord): Promise<void> {
     if (this.isGone) return;
     this.#isStopping = true;
+    this.#watch.stop();
     this.#worker.ref();
     this.outbox.add(stopRecord);
     const { logger, name, runtime } = this.#options;
@@ -311,6 +323,7 @@ export class ThreadLink implements Guarded {
 
   #onExit(): void {
     unguard(this);
+    this.#watch.stop();
     const { name, logger } = this.#options;
     const reason = this.#error === undefined ? '' : `: ${this.#error.message}`;
     const cause = this.#error === undefined ? undefined : { cause: this.#error };

@@ -19,7 +19,8 @@ export type ToWorker =
   | { kind: 'sendAhead'; id: number; write: number; head: PacketHead }
   | { kind: 'close'; id: number }
   | { kind: 'destroy'; id: number; reason: string }
-  | { kind: 'release'; packet: number };
+  | { kind: 'release'; packet: number }
+  | { kind: 'ping' };
 
 export interface Listening {
   readonly address: PacketServer['address'];
@@ -34,6 +35,7 @@ export type FromWorker =
   | { kind: 'packet'; id: number; packet: number; head: PacketHead; data: Uint8Array }
   | { kind: 'written'; write: number }
   | { kind: 'closed'; id: number; reason: string | undefined }
+  | { kind: 'pong' }
   | { kind: 'log'; level: LogLevel; text: string };
 
 /** Posting a view copies all of the buffer beneath it, and small ones share a slab. */

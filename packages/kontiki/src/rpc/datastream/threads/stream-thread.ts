@@ -1,10 +1,12 @@
 import { Worker } from 'node:worker_threads';
 import { assert } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
+import type { Timers } from '../../../common/runtime.js';
 import { RaftIOException } from '../../../protocol/exceptions.js';
 import { copyInto } from '../../../runtime/copy-into.js';
 import { createDeferred, type Deferred } from '../../../runtime/deferred.js';
 import { ListenError } from '../../listen-error.js';
+import { StallWatch } from '../../threads/stall-watch.js';
 import { packetBuffers } from '../packet-buffers.js';
 import type {
   AcceptHandler,
@@ -58,15 +60,28 @@ export class StreamThread {
   #isAlive = true;
   #isStopping = false;
 
-  constructor(name: string, logger: Logger) {
+  constructor(name: string, logger: Logger, timers: Timers) {
     this.#logger = logger;
     this.#worker = new Worker(new URL('./worker-main.js', import.meta.url), { name });
     this.post = createOutbox(this.#worker);
     this.#worker.on('message', (batch: FromWorker[]) => {
       for (const message of batch) this.#receive(message);
     });
-    this.#worker.on('error', (error) => logger.log('error', `thread ${name} failed`, { error }));
-    this.#worker.once('exit', () => this.#onExit());
+    const report = (error: Error): void => logger.log('error', `thread ${name} failed`, { error });
+    const watch = new StallWatch({
+      worker: this.#worker,
+      timers,
+      ask: () => this.post({ kind: 'ping' }),
+      onStall: (error) => {
+        report(error);
+        void this.#worker.terminate();
+      },
+    });
+    this.#worker.on('error', report);
+    this.#worker.once('exit', () => {
+      watch.stop();
+      this.#onExit();
+    });
     this.#updateReference();
   }
 
@@ -205,6 +220,8 @@ export class StreamThread {
         break;
       case 'serverClosed':
         this.#endServer(message.id, undefined);
+        break;
+      case 'pong':
         break;
       case 'log':
         this.#logger.log(message.level, message.text);

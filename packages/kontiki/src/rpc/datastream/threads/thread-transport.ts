@@ -1,5 +1,4 @@
 import { messageOf } from '../../../common/errors.js';
-import type { Logger } from '../../../common/logger.js';
 import { canShareSockets } from '../../threads/accepting.js';
 import type { TlsOptions } from '../../transport.js';
 import { SocketTransport, type SocketTransportOptions } from '../socket-transport.js';
@@ -34,12 +33,13 @@ class ClientThreads {
     this.size = size;
   }
 
-  leastBusy(logger: Logger): StreamThread {
+  leastBusy({ logger, runtime }: SocketTransportOptions): StreamThread {
     this.#threads = this.#threads.filter(({ isAlive }) => isAlive);
     const [best] = this.#threads.toSorted((a, b) => a.connectionCount - b.connectionCount);
     const isFull = this.#threads.length >= this.size;
     if (best !== undefined && (isFull || best.connectionCount === 0)) return best;
-    const thread = new StreamThread(`kontiki-stream-client-${this.#threads.length}`, logger);
+    const name = `kontiki-stream-client-${this.#threads.length}`;
+    const thread = new StreamThread(name, logger, runtime.timers);
     this.#threads.push(thread);
     return thread;
   }
@@ -81,7 +81,7 @@ export class ThreadTransport implements OwnedStreamTransport {
     if (this.#clients.size === 0) return this.#inline.connect(options, listener);
     let thread: StreamThread;
     try {
-      thread = this.#clients.leastBusy(this.#options.logger);
+      thread = this.#clients.leastBusy(this.#options);
     } catch (error) {
       const text = `cannot start a data stream thread, using the main one: ${messageOf(error)}`;
       this.#options.logger.log('warn', text);
@@ -130,7 +130,7 @@ export class ThreadTransport implements OwnedStreamTransport {
     copyOf: number | undefined,
   ): Promise<ThreadListener> {
     const name = `kontiki-stream-server-${this.#startedCount++}`;
-    const thread = new StreamThread(name, this.#options.logger);
+    const thread = new StreamThread(name, this.#options.logger, this.#options.runtime.timers);
     const forget = (): void => {
       this.#serverThreads.delete(thread);
       this.#joined.delete(thread);

@@ -119,6 +119,8 @@ function receive(message: ToWorker): unknown {
       return connections.get(message.id)?.close();
     case 'destroy':
       return connections.get(message.id)?.destroy(new Error(message.reason));
+    case 'ping':
+      return post({ kind: 'pong' });
     case 'release':
       packets.get(message.packet)?.release();
       return packets.delete(message.packet);
