@@ -17,13 +17,10 @@ import {
 /** Node 24 would let it grow to 192 MB in each thread, and be no faster. */
 const YOUNG_GENERATION_MB = 24;
 
-/** How long a thread that was told to end may take, before it is stopped by force. */
-export const END_GRACE_MS = 10_000;
-
 /** The threads that were told to end, and have not. */
 const dying = new Set<Worker>();
 
-/** Node cannot exit while a thread waits for a drive that hangs. */
+/** Node cannot exit while a thread waits for a drive that hangs, and may abort if one spins. */
 export const isAnyThreadStuck = (): boolean => dying.size > 0;
 
 export function busyMeter(): BusyMeter {
@@ -59,21 +56,14 @@ function startThread({ onMessage, onExit }: ThreadEvents): ThreadHandle {
   });
   let failure: Error | undefined;
   let hasExited = false;
-  let hasSpoken = false;
-  let force: NodeJS.Timeout | undefined;
-  // Node aborts the whole process if `terminate` stops a thread within its HTTP parser, and more
-  // bytes of that request follow. So a thread that may have connections ends itself (spec: O-111b).
+  // The process may not survive it if `terminate` stops a thread within Node's HTTP parser. So a
+  // thread ends itself, and one that is stuck is left alone until it can (spec: O-111b).
   const kill = (): void => {
     if (hasExited || dying.has(worker)) return;
     dying.add(worker);
-    if (hasSpoken) {
-      worker.postMessage(END);
-      force = setTimeout(() => void worker.terminate(), END_GRACE_MS).unref();
-    } else void worker.terminate();
+    worker.postMessage(END);
+    worker.unref();
   };
-  worker.once('message', () => {
-    hasSpoken = true;
-  });
   worker.on('message', onMessage);
   worker.on('messageerror', kill);
   worker.on('error', (error) => {
@@ -81,7 +71,6 @@ function startThread({ onMessage, onExit }: ThreadEvents): ThreadHandle {
   });
   worker.once('exit', () => {
     hasExited = true;
-    clearTimeout(force);
     dying.delete(worker);
     onExit(failure);
   });

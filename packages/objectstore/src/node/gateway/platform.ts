@@ -18,7 +18,7 @@ export interface ThreadEvents {
 
 export interface ThreadHandle {
   readonly post: Post;
-  /** `onExit` follows, unless a drive holds the thread. */
+  /** `onExit` follows, unless the thread is stuck. */
   kill(): void;
 }
 

@@ -15,7 +15,7 @@ import type {
   ThreadSetup,
 } from './protocol.js';
 
-/** A thread that is `ended` may still run for a moment, but nothing that it says is heard. */
+/** A thread that is `ended` may still run, but nothing that it says is heard. */
 export type ThreadState = 'starting' | 'serving' | 'retiring' | 'closing' | 'ended';
 
 export interface ThreadLinkOptions {
@@ -100,7 +100,7 @@ export class ThreadLink {
   }
 
   check(conditions: Conditions, shed: number): void {
-    if (this.#isAsked || this.#state === 'starting' || this.#state === 'closing') {
+    if (this.#isAsked || (this.#state !== 'serving' && this.#state !== 'retiring')) {
       this.#missedChecks++;
       return;
     }
@@ -145,6 +145,7 @@ export class ThreadLink {
     const state = this.#state;
     if (state === 'ended') return;
     this.#state = 'ended';
+    this.#missedChecks = 0;
     this.#channel.close(new StoreError('Closed', 'the gateway thread has ended'));
     this.#datanode.close();
     this.#handle.kill();

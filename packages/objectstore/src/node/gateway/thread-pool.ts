@@ -37,13 +37,17 @@ const START_TIMEOUT_MS = 60_000;
 const CLOSE_MS = 3000;
 const MAX_PAUSE_CHECKS = 600;
 
+const STUCK =
+  's3: a gateway thread that was replaced is still stuck, and keeps its memory and perhaps a ' +
+  'core. Unless a drive hangs and recovers, restart the node to free them';
+
 export class ThreadPool {
   /** For the gateway of the main thread. */
   readonly team: GatewayTeam;
   readonly #options: ThreadPoolOptions;
   readonly #demand: Demand;
   readonly #tally: SharedArrayBuffer;
-  /** A thread keeps its row until it has exited, which a drive that hangs may delay. */
+  /** A thread keeps its row until it has exited, which limits how many can be stuck (O-111c). */
   readonly #freeRows: number[];
   readonly #links = new Set<ThreadLink>();
   #certificates: Certificates;
@@ -114,14 +118,16 @@ export class ThreadPool {
     const { platform, settings } = this.#options;
     this.#scheduleCheck();
     const loads = this.#in('serving').map(({ load }) => load);
-    for (const link of [...this.#links].filter(({ state }) => state !== 'ended')) {
+    for (const link of [...this.#links]) {
       const { threadTimeoutMs, threadCheckMs } = settings;
       const timeoutMs = Math.max(threadTimeoutMs, link.state === 'starting' ? START_TIMEOUT_MS : 0);
-      if (link.missedChecks * threadCheckMs >= timeoutMs) {
+      const checksMax = Math.ceil(timeoutMs / threadCheckMs);
+      if (link.state !== 'ended' && link.missedChecks >= checksMax) {
         link.end(new Error(`it has not answered for ${durationText(timeoutMs)}`));
-      } else {
-        link.check(this.#conditions(), link.isAvailable ? connectionsToShed(link.load, loads) : 0);
+        continue;
       }
+      if (link.missedChecks === checksMax) this.#options.logger.log('warn', STUCK);
+      link.check(this.#conditions(), link.isAvailable ? connectionsToShed(link.load, loads) : 0);
     }
     const own = this.#own && { ...this.#own.takeLoad(), busy: platform.busy() };
     if (own !== undefined && loads.length === this.#demand.threads) {
