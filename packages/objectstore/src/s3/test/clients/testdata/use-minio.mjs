@@ -1,9 +1,11 @@
 // Uses MinIO's SDK against $ENDPOINT, in buckets whose names start with $BUCKET.
 import assert from 'node:assert/strict';
 import { createReadStream, readFileSync } from 'node:fs';
+import http from 'node:http';
+import https from 'node:https';
 import { createRequire } from 'node:module';
 import { buffer, text } from 'node:stream/consumers';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 // The SDK is no dependency of the repository. It is installed beside $CLIENT_BIN.
@@ -21,11 +23,46 @@ const keys = {
 const client = new Minio.Client({ ...server, ...keys, partSize: 5 << 20 });
 const LARGE = readFileSync('up/large');
 
+// The SDK does not read a reply that it retries, and that connection would keep the process alive.
+after(() => {
+  http.globalAgent.destroy();
+  https.globalAgent.destroy();
+});
+
+/** How a broken connection shows in the SDK, in `fetch`, and behind nginx. */
+const isBroken = (error) =>
+  ['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'].includes(error.cause?.code ?? error.code) ||
+  /HTTP status: 502$/.test(error.message) ||
+  (error.actual instanceof Error && isBroken(error.actual));
+
+/**
+ * The SDK repeats no request whose connection breaks. So while the server's threads are killed,
+ * such a job starts again, as in an application. Any other failure counts.
+ */
+async function persistently(job) {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await job(attempt);
+    } catch (error) {
+      if (!(Number(process.env.THREAD_LIFE_MS) > 0 && isBroken(error))) throw error;
+    }
+  }
+}
+
 function inBucket(name, body) {
-  test(name, async () => {
-    await client.makeBucket(`${BUCKET}-${name}`, 'us-east-1', { ObjectLocking: name === 'lock' });
-    await body(`${BUCKET}-${name}`);
-  });
+  test(name, () =>
+    persistently(async (attempt) => {
+      const bucket = `${BUCKET}-${name}-${attempt}`;
+      await client.makeBucket(bucket, 'us-east-1', { ObjectLocking: name === 'lock' });
+      await body(bucket);
+    }),
+  );
+}
+
+async function fetched(url, options) {
+  const response = await fetch(url, options);
+  if (response.status === 502) throw new Error('HTTP status: 502');
+  return response;
 }
 
 function policy(bucket, more) {
@@ -60,8 +97,8 @@ inBucket('objects', async (b) => {
 });
 
 inBucket('urls', async (b) => {
-  await fetch(await client.presignedPutObject(b, 'open/a'), { method: 'PUT', body: 'put' });
-  assert.equal(await (await fetch(await client.presignedGetObject(b, 'open/a'))).text(), 'put');
+  await fetched(await client.presignedPutObject(b, 'open/a'), { method: 'PUT', body: 'put' });
+  assert.equal(await (await fetched(await client.presignedGetObject(b, 'open/a'))).text(), 'put');
   const form = client.newPostPolicy();
   form.setBucket(b);
   form.setKey('form');
@@ -69,12 +106,12 @@ inBucket('urls', async (b) => {
   const body = new FormData();
   for (const field of Object.entries(formData)) body.append(...field);
   body.append('file', new Blob(['posted']));
-  assert.equal((await fetch(postURL, { method: 'POST', body })).status, 204);
+  assert.equal((await fetched(postURL, { method: 'POST', body })).status, 204);
   assert.equal(await text(await client.getObject(b, 'form')), 'posted');
   await client.setBucketPolicy(b, policy(b, { Principal: { AWS: ['*'] } }));
-  assert.equal(await (await fetch(`${ENDPOINT}/${b}/open/a`)).text(), 'put');
+  assert.equal(await (await fetched(`${ENDPOINT}/${b}/open/a`)).text(), 'put');
   await client.setBucketPolicy(b, '');
-  assert.equal((await fetch(`${ENDPOINT}/${b}/open/a`)).status, 403);
+  assert.equal((await fetched(`${ENDPOINT}/${b}/open/a`)).status, 403);
 });
 
 inBucket('settings', async (b) => {
@@ -123,15 +160,21 @@ inBucket('listen', async (b) => {
   const listener = client.listenBucketNotification(b, '', '.jpg', events);
   const records = [];
   listener.on('notification', (record) => records.push(record));
-  // The SDK does not say when it has begun to listen.
-  for (let round = 0; records.length === 0 && round < 100; round++) {
-    await client.putObject(b, 'a.txt', '');
-    await client.putObject(b, 'a.jpg', '');
-    await sleep(200);
+  const errors = [];
+  listener.on('error', (error) => errors.push(error));
+  try {
+    // The SDK does not say when it has begun to listen.
+    for (let round = 0; records.length === 0 && round < 100; round++) {
+      if (errors.length > 0) throw errors[0];
+      await client.putObject(b, 'a.txt', '');
+      await client.putObject(b, 'a.jpg', '');
+      await sleep(200);
+    }
+  } finally {
+    listener.stop();
+    // It closes its connection only at the next event.
+    await persistently(() => client.putObject(b, 'a.jpg', ''));
   }
-  listener.stop();
-  // It closes its connection only at the next event.
-  await client.putObject(b, 'a.jpg', '');
   const [{ eventName, s3 }] = records;
   assert.deepEqual([eventName, s3.object.key], ['s3:ObjectCreated:Put', 'a.jpg']);
 });
