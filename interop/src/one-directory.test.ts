@@ -13,10 +13,24 @@ const PATIENT = { 'raft.server.rpc.timeout.min': '2s', 'raft.server.rpc.timeout.
 
 const other = (kind: MemberKind): MemberKind => (kind === 'java' ? 'kontiki' : 'java');
 
+/** There is none between the close of one segment and the creation of the next. */
+function openSegmentOf(directory: string): string | undefined {
+  const name = readdirSync(directory).find((one) => one.startsWith('log_inprogress_'));
+  return name === undefined ? undefined : join(directory, name);
+}
+
+/** The number of zeros at the end of the open segment. */
+function paddingOf(directory: string): number {
+  const path = openSegmentOf(directory);
+  if (path === undefined) return 0;
+  const content = readFileSync(path);
+  return content.length - 1 - content.findLastIndex((byte) => byte !== 0);
+}
+
 /** Simulates a power failure: the file ends within its last record. */
 function cutLastRecord(directory: string): void {
-  const name = readdirSync(directory).find((one) => one.startsWith('log_inprogress_')) ?? '';
-  const path = join(directory, name);
+  const path = openSegmentOf(directory);
+  if (path === undefined) return;
   const end = readFileSync(path).findLastIndex((byte) => byte !== 0);
   truncateSync(path, end - 2);
 }
@@ -113,11 +127,14 @@ describe('one directory, two readers', () => {
     await cluster.waitForLeader();
     const client = await cluster.client('kontiki');
     await client.sendMany('x'.repeat(200), 600);
-    // Write sequentially, so that the segment is extended.
-    for (let i = 0; i < 20; i++) await client.call('send', { text: `DATA:${i}${'y'.repeat(500)}` });
+    const current = join(cluster.directory, 'm0', cluster.group.groupId.uuid, 'current');
+    // Write sequentially, so that the segment is extended. The number of metadata entries varies,
+    // so twenty writes may happen to use up the zeros.
+    for (let i = 0; i < 20 || (i < 100 && paddingOf(current) < 1_000); i++) {
+      await client.call('send', { text: `DATA:${i}${'y'.repeat(500)}` });
+    }
     const { lastIndex } = await cluster.waitForAgreement();
     await cluster.member('m0').kill();
-    const current = join(cluster.directory, 'm0', cluster.group.groupId.uuid, 'current');
     const segments = readdirSync(current)
       .filter((name) => name.startsWith('log_'))
       .sort((a, b) => Number(/\d+/.exec(a)) - Number(/\d+/.exec(b)));

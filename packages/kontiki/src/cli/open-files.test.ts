@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePorts, kontiki, temporaryFolder } from './cli.test-support.js';
+import { freePorts, kontiki, stopped, temporaryFolder } from './cli.test-support.js';
 
 const RUN = fileURLToPath(new URL('./run.js', import.meta.url));
 const FILES_MAX = 200;
@@ -39,4 +39,6 @@ test('connections cannot use up the file descriptors of a server', {
   for (const socket of sockets) socket.destroy();
   const { out, err } = await kontiki('counter', 'increment', ...peers);
   assert.equal(out.trim(), '1', err);
+  // The server must not write to its folder while that is removed.
+  await stopped(server, 'SIGKILL');
 });

@@ -7,6 +7,7 @@ import { RaftClient } from '../client/index.js';
 import { COUNTER_GROUP_ID, decodeCounterValue, INCREMENT } from '../examples/counter/index.js';
 import { createGroup } from '../protocol/group.js';
 import { createPeer } from '../protocol/peer.js';
+import { ReplicationLevel } from '../protocol/requests.js';
 import { type CertificateAuthority, createCertificateAuthority } from '../runtime/certificates.js';
 import type { TlsSlots } from '../server/index.js';
 import { eventually } from '../testing/eventually.js';
@@ -101,6 +102,8 @@ test('servers load new certificates and revocations under load, and no call fail
   const client = RaftClient.create({ group, tls: { default: clientTls(authority) } });
   t.after(() => client.close());
   const stop = countWith(client);
+  // A server with an empty log could not help to elect a leader when another one stops.
+  await client.io().watch(1, ReplicationLevel.ALL);
   const lost = clientTls(authority);
   const shown = () => Promise.all(ports.map((port) => shownAt(port, authority.certificatePem)));
   const before = await shown();

@@ -95,13 +95,14 @@ test('commands run under a lock, one at a time', async (t) => {
   // The holder renews rarely, and runs for longer than --timeout.
   const end = join(await temporaryFolder(t), 'end');
   const waiting = 'setInterval(() => fs.existsSync(process.argv[1]) && process.exit(), 50)';
-  const long = ['lock', 'long', '--timeout', '3', '--ttl', '60', ...peers, '--', process.execPath];
-  const untilEnd = ['-e', waiting, end];
-  const holding = kontikiProcess(...long, ...untilEnd);
-  const enough = sleep(3_500);
+  const long = ['lock', 'long', '--ttl', '60', ...peers];
+  const untilEnd = ['--', process.execPath, '-e', waiting, end];
+  // A shorter timeout would make the holder report a slow first reply sooner than other commands.
+  const holding = kontikiProcess(...long, '--timeout', '6', ...untilEnd);
   const queueLength = async () =>
     (await run('kv', 'list', 'locks/long/')).out.split('\n').length - 1;
   while ((await queueLength()) < 1);
+  const enough = sleep(6_500);
   const waiter = spawn(process.execPath, [CLI, ...long, ...untilEnd], { stdio: 'ignore' });
   while ((await queueLength()) < 2);
   assert.equal(await stopped(waiter, 'SIGTERM'), 143);

@@ -1,7 +1,7 @@
 /** Jobs and their descendants, in their own process group and on a terminal. */
 import assert from 'node:assert/strict';
 import { ChildProcess } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { eventually } from '../../testing/eventually.js';
@@ -17,7 +17,7 @@ async function start(t: TestContext, script: string, isOnTerminal: boolean) {
   const job = new Job(['sh', '-c', script], { ...process.env, FILE: file }, isOnTerminal);
   const written = () => readFile(file, 'utf8').catch(() => '');
   const id = await eventually('it runs', async () => Number(await written()) || undefined);
-  return { job, isRunning: () => runningProcesses().some((one) => one.id === id) };
+  return { job, file, isRunning: () => runningProcesses().some((one) => one.id === id) };
 }
 
 for (const isOnTerminal of [false, true]) {
@@ -44,9 +44,13 @@ for (const isOnTerminal of [false, true]) {
 }
 
 test('a job has not ended while a child of it still runs', { skip }, async (t) => {
-  const { job, isRunning } = await start(t, 'sleep 1 & echo $! >"$FILE"', false);
+  // The child exits half a second after the file is removed.
+  const child = 'while [ -e "$FILE" ]; do sleep 0.1; done; sleep 0.5';
+  const script = `: >"$FILE"; (${child}) & echo $! >"$FILE"`;
+  const { job, file, isRunning } = await start(t, script, false);
   assert.equal(await job.status, 0);
   assert.ok(isRunning());
+  await rm(file);
   await job.ended();
   assert.ok(!isRunning());
 });

@@ -2,14 +2,16 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { ReplicationLevel } from '../../protocol/requests.js';
 import { bytes, text } from '../recording-state-machine.js';
 import { ProcessCluster } from './process-cluster.js';
 
 /** Counts writes. */
 const stateMachine = fileURLToPath(new URL('./stalling-machine.test-support.js', import.meta.url));
+/** A busy machine must not cause an election of its own. */
 const properties = {
-  'raft.server.rpc.timeout.min': '500ms',
-  'raft.server.rpc.timeout.max': '1s',
+  'raft.server.rpc.timeout.min': '2s',
+  'raft.server.rpc.timeout.max': '4s',
 };
 
 test('a cluster of processes loses leaders, grows, and loses no write', async () => {
@@ -22,6 +24,8 @@ test('a cluster of processes loses leaders, grows, and loses no write', async ()
     return reply.serverId;
   };
   await write();
+  // A server with an empty log could not help to elect a successor.
+  await client.io().watch(1, ReplicationLevel.ALL);
   const first = await cluster.waitForLeader();
   assert.equal((await cluster.leader())?.id, first);
 

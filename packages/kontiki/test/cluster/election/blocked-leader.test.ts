@@ -4,7 +4,9 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { RaftClient } from '#src/client/index.js';
 import type { RaftPeerId } from '#src/protocol/ids.js';
+import { ReplicationLevel } from '#src/protocol/requests.js';
 import { NO_RETRY } from '#src/protocol/retry/simple-policies.js';
+import { WAIT_MS } from '#src/testing/eventually.js';
 import { ProcessCluster } from '#src/testing/process/index.js';
 import { bytes, text } from '#src/testing/recording-state-machine.js';
 
@@ -46,6 +48,7 @@ function pinned(cluster: ProcessCluster, id: RaftPeerId): RaftClient {
     group: { ...cluster.group, peers },
     leaderId: id,
     retryPolicy: NO_RETRY,
+    options: { 'raft.client.rpc.request.timeout': WAIT_MS },
   });
 }
 
@@ -103,7 +106,9 @@ test('without I/O threads the same blocks cause a leader change', async () => {
 test('an I/O thread does not keep leadership for a hung main thread', async () => {
   await using cluster = await start(1);
   await using client = cluster.client();
-  const { serverId: leader } = await client.io().send(WRITE);
+  // A server with an empty log could not help to elect a successor.
+  const everywhere = { replication: ReplicationLevel.ALL };
+  const { serverId: leader } = await client.async().send(WRITE, everywhere);
   await using direct = pinned(cluster, leader);
   const hanging = direct.async().sendReadOnly(FOR_EVER);
   // The call never ends until the cluster is killed.
@@ -126,7 +131,9 @@ test('replies to I/O thread heartbeats do not extend the lease: no stale read', 
     assert.ok(attempt < ATTEMPTS_MAX, 'no leader was replaced while it was blocked');
     const { serverId: old } = await client.io().send(WRITE);
     await using direct = pinned(cluster, old);
-    await direct.io().sendReadOnly(READ);
+    // These reads open the connection and start the lease. Neither fails during an election.
+    await direct.io().sendStaleRead(READ, 0, old);
+    await client.io().sendReadOnly(READ);
     const block = direct.async().sendStaleRead(bytes('1500'), 0, old);
     const written = await client.io().send(WRITE);
     // These reads queue at the old leader, along with the replies that its I/O thread collected.

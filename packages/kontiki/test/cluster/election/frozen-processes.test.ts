@@ -65,7 +65,9 @@ for (const isLease of [true, false]) {
       for (let round = 0; round < 3; round++) {
         const { serverId: old } = await writeEverywhere(client);
         await using direct = pinned(cluster, old);
-        await direct.io().sendReadOnly(READ);
+        // These reads open the connection and start the lease. Neither fails during an election.
+        await direct.io().sendStaleRead(READ, 0, old);
+        await client.io().sendReadOnly(READ);
         cluster.server(old).suspend();
         const written = await client.io().send(WRITE);
         assert.notEqual(written.serverId, old);
