@@ -52,6 +52,8 @@ async function open(t, path, options = {}) {
     assert.deepEqual(errors, []);
   });
   await page.goto(`${origin}/${path}`);
+  // Vue may take the page over after it has loaded. Until then its buttons ignore a click.
+  await page.waitForFunction(() => document.querySelector('#app').__vue_app__ !== undefined);
   return page;
 }
 
