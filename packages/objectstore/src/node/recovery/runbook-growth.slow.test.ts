@@ -48,7 +48,7 @@ test('a disk is added, another is emptied and taken out, and a scrub finds a bad
 });
 
 test('a full cluster gets a node and zones, and a node is paused for maintenance', async () => {
-  const timers = set('scm.silentAfterMs=2000', 'scm.deadAfterMs=5000', 'scm.staleAfterMs=3000');
+  const timers = set('scm.deadAfterMs=8000');
   const sizes = set('scm.containerBytes=500000', 'scm.minFreeBytes=1000000');
   await using book = await runbook(3, [...timers, ...sizes]);
   await book.startAll([...book.peers(), ...set('datanode.diskCapacityBytes=3500000')]);
@@ -79,6 +79,12 @@ test('a full cluster gets a node and zones, and a node is paused for maintenance
 
   await Promise.all(book.nodes.map((node) => node.stop()));
   await Promise.all(book.nodes.map((node, n) => node.start(['--zone', 'abcc'[n]!])));
+  const twiceInZoneC = async () => {
+    const [third, fourth] = await Promise.all([2, 3].map((n) => containersOn(book.diskOf(n))));
+    return third!.filter((id) => fourth!.includes(id));
+  };
+  // No finding tells of a container that is still to be closed, or of a replica that is to go.
+  await eventually('the moves', async () => (await twiceInZoneC()).length === 0, WAIT_MS);
   await book.untilNoProblem(0, 3);
   const losses = (await book.on(0, 0, 'status')).match(/^Loss of .*/gm);
   const names = ['any one node', 'the zone a', 'the zone b', 'the zone c'];
@@ -99,11 +105,7 @@ test('a full cluster gets a node and zones, and a node is paused for maintenance
   const text = await book.on(0, 0, 'status');
   assert.match(text, /during its maintenance they are not replaced/);
   assert.match(text, /Loss of the zone a: no block is lost, but service stops/);
-  const holdings = await Promise.all([2, 3].map((n) => containersOn(book.diskOf(n))));
-  assert.deepEqual(
-    holdings[0]!.filter((id) => holdings[1]!.includes(id)),
-    [],
-  );
+  assert.deepEqual(await twiceInZoneC(), []);
   await paused.start();
   await book.on(0, 0, 'node', 'resume', paused.address);
   await book.untilNoProblem(0, 3);

@@ -1,7 +1,9 @@
 /** The procedures that `docs/objectstore/runbook.md` leads to, with their exceptions. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -266,13 +268,18 @@ test('during a move, clients get the new addresses, and no log has other advice'
   assert.doesNotMatch(book.nodes.flatMap(({ log }) => log).join('\n'), /kontiki storage move/);
 });
 
-test('a command that waits for the store ends when it is interrupted', async () => {
+test('a command that waits for the store ends when it is interrupted', async (t) => {
   await using book = await runbook(3);
   await book.startAll();
   await Promise.all([1, 2].map((n) => book.nodes[n]!.kill()));
-  const args = [COMMAND_PATH, 'ls', '--node', book.nodes[0]!.address];
+  // The command handles no signal while it loads. It has loaded when it asks this second address.
+  const witness = createServer((socket) => socket.destroy());
+  await once(witness.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => witness.close());
+  const { port } = witness.address() as AddressInfo;
+  const args = [COMMAND_PATH, 'ls', '--node', `${book.nodes[0]!.address},127.0.0.1:${port}`];
   const listing = promisify(execFile)(process.execPath, args);
-  setTimeout(() => listing.child.kill('SIGINT'), 5000);
+  witness.once('connection', () => setTimeout(() => listing.child.kill('SIGINT'), 4000));
   await assert.rejects(listing, { code: 1, stderr: /interrupted/ });
 });
 

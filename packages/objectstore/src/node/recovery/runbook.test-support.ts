@@ -9,8 +9,9 @@ import { COMMAND_PATH, NodeProcess, StoreCluster } from '../../testing/index.js'
 import { type PortRange, reservePorts } from '../ports.js';
 import { untilHealthy, WAIT_MS } from '../test/cluster.test-support.js';
 
+/** An upload that takes half of `om.leaseMs` may fail, so that must be long even for a test. */
 const SETTINGS = [
-  ...['om.deletionGraceMs=0', 'om.maintenanceIntervalMs=100', 'om.leaseMs=5000'],
+  ...['om.deletionGraceMs=0', 'om.maintenanceIntervalMs=100', 'om.leaseMs=20000'],
   ...['scm.heartbeatMs=200', 'scm.closeTimeoutMs=2000', 'scm.syncRetryMs=200'],
   ...['scm.trimDelayMs=500', 'scm.pipelinesPerNode=1', 'datanode.compactionDelayMs=100'],
 ].flatMap((setting) => ['--set', setting]);

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readdir } from 'node:fs/promises';
+import { get } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { basename, dirname } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { fromBinary } from '@bufbuild/protobuf';
@@ -151,6 +153,12 @@ async function callOzone(port: number): Promise<string> {
   return reply.toString('latin1');
 }
 
+/** It keeps no connection, which the server could close as the next request leaves. */
+async function assertServes(url: string): Promise<void> {
+  const [response] = await once(get(url, { agent: false }), 'response');
+  assert.equal(response.statusCode, 200, await textOf(response));
+}
+
 function s3Of({ s3Endpoint, accessKey }: StoreNode): S3Client & Disposable {
   const s3 = new S3Client({
     endpoint: s3Endpoint!,
@@ -183,10 +191,8 @@ test('every port refuses malformed frames, while a good client goes on', async (
     await s3.send(new PutObjectCommand({ Bucket: 'good', Key: 'large', Body: large }));
     assert.ok(small.equals(await getOverS3(s3, 'good', 'small')));
     assert.ok(large.equals(await store.getBytes('good', 'large')));
-    const ready = await fetch(`${node.monitoringUrl}/readyz`);
-    assert.equal(ready.status, 200, await ready.text());
-    const info = await fetch(`${node.consoleUrl}/api/info`);
-    assert.equal(info.status, 200, await info.text());
+    await assertServes(`${node.monitoringUrl}/readyz`);
+    await assertServes(`${node.consoleUrl}/api/info`);
     assert.equal(await sendCall(node.ozone!.grpcPort, GRPC_PATH, framed(OZONE_REQUEST)), '0');
     assert.match(await callOzone(node.ozone!.rpcPort), /s3v/);
   };

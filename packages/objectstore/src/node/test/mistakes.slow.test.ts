@@ -234,12 +234,7 @@ test('lowering the replica count keeps every block, although each replica has ro
     await writeFile(path, bytes);
   }
   await node!.client.admin.setReplicas(1);
-  // A folder may be removed while it is listed.
-  const count = () =>
-    Promise.all([0, 1, 2].map(filesOf)).then(
-      (all) => all.flat().length,
-      () => -1,
-    );
+  const count = async () => (await Promise.all([0, 1, 2].map(filesOf))).flat().length;
   await eventually('one replica is left', async () => (await count()) === 3, WAIT_MS);
   await check(node!.client);
 });

@@ -44,8 +44,14 @@ export function untilNoFinding(store: ObjectStore) {
   );
 }
 
+/** Begins again when the running node removes a folder below `directory` during the walk. */
 export async function blockFilesIn(directory: string): Promise<string[]> {
-  const names = await readdir(directory, { recursive: true });
+  const names = await eventually(`a listing of ${directory}`, () =>
+    readdir(directory, { recursive: true }).catch((error) => {
+      if (error.code !== 'ENOENT' || error.path === directory) throw error;
+      return undefined;
+    }),
+  );
   return names.filter((name) => name.endsWith('.block')).map((name) => join(directory, name));
 }
 

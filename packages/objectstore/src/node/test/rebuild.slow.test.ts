@@ -9,6 +9,7 @@ import { Database } from '../../db/database.js';
 import { filesOf, flipped } from '../../db/engine/files.test-support.js';
 import { storageOf } from '../../db/storage.js';
 import type { Transaction } from '../../db/types.js';
+import { isStoreError } from '../../model/errors.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
 import { Connections } from '../../rpc/control/connections.js';
 import { inProcessCluster, QUICK, WAIT_MS } from './cluster.test-support.js';
@@ -88,6 +89,20 @@ async function problemsOf(cluster: Cluster): Promise<string> {
   return states?.flatMap(({ detail }) => detail ?? []).join('\n') ?? 'there is no leader';
 }
 
+/** A write is acknowledged without the slowest member. */
+async function untilCaughtUp(address: string): Promise<void> {
+  const connections = new Connections({ tls: undefined, runtime: nodeRuntime() });
+  const request = { service: 'om', method: 'catchUp', requestId: '-', args: {} } as const;
+  const hasCaughtUp = () =>
+    connections.send(address, request, WAIT_MS).then(
+      () => true,
+      (error) => (isStoreError(error, 'Unavailable') ? false : Promise.reject(error)),
+    );
+  await eventually(`${address} catches up`, hasCaughtUp, WAIT_MS).finally(() =>
+    connections.close(),
+  );
+}
+
 const untilProblems = (cluster: Cluster, pattern: RegExp) =>
   eventually(`${pattern}`, async () => pattern.test(await problemsOf(cluster)), WAIT_MS);
 
@@ -99,6 +114,7 @@ test('a member that starts with a corrupt, missing or outdated database is rebui
   cpSync(database, `${database}-old`, { recursive: true });
   await cluster.start(2);
   const store = await fill(cluster);
+  await untilCaughtUp(cluster.addresses[2]!);
   // A copy that is ahead of the log empties it, and an empty log does not say where it starts.
   const assertRebuilt = async (): Promise<void> => {
     await store.put('data', 'filler', '');

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -34,7 +35,7 @@ const args = [
   'raft.server.log.purge.preservation.log.num=0',
 ]
   .flatMap((setting) => [`ozone.om.ha.${setting}`, `ozone.scm.ha.${setting}`])
-  .concat('om.deletionGraceMs=1000', 'om.leaseMs=10000', 'scm.containerBytes=4000000')
+  .concat('om.deletionGraceMs=1000', 'om.leaseMs=20000', 'scm.containerBytes=4000000')
   .flatMap((setting) => ['--set', setting]);
 const upgradedArgs = [...args, ...FEATURE_ARGS, '--set', 'scm.trimDelayMs=1000'];
 
@@ -89,8 +90,11 @@ test('three nodes of 0.1.0 are upgraded one by one under load, and then coded', 
     const mayStop = async () => (await store.admin.checkStop({ node })).isSafe;
     await eventually(`${node} may stop`, mayStop, WAIT_MS);
     await nodes[index]!.stop();
-    const inodeOf = () => statSync(join(next.directory, 'om/db'), { throwIfNoEntry: false })?.ino;
-    const before = inodeOf();
+    const database = join(next.directory, 'om/db');
+    // A slow member needs a second copy, which could reuse the inode of a folder that is not open.
+    await using held = await open(database);
+    const inodeOf = () => statSync(database, { throwIfNoEntry: false })?.ino;
+    const before = (await held.stat()).ino;
     await load.goOn();
     nodes[index] = next;
     await next.start();
