@@ -148,7 +148,9 @@ function crowdingFindings(cluster: Cluster): Finding[] {
 function hasUncoded(cluster: Cluster): boolean {
   if (!usedToCode(cluster).next().done) return true;
   for (const id of cluster.sets.unconverted) {
-    if (cluster.containers.get(id)?.row.layout === undefined) return true;
+    const { row, isCorrupt, health } = cluster.containers.get(id) ?? {};
+    // One with lost blocks has a finding of its own, and waiting would not get it coded.
+    if (row?.layout === undefined && !isCorrupt && health !== 'missing') return true;
   }
   return false;
 }
