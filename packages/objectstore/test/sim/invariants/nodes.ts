@@ -27,6 +27,12 @@ export function nodes(run: Run): Observer {
   const checkError = (who: string, error: unknown): void => {
     if (isProgrammingError(error)) run.fail('assertions', `${who}: ${error.stack}`);
   };
+  /** The node of a pulled drive misses the files on it until it has noticed that. */
+  const wasPulled = (id: number): boolean =>
+    run.volumes.some(
+      ({ pulledAtMs, blockFiles }) =>
+        pulledAtMs >= 0 && blockFiles.some(([path]) => path.includes(`/containers/${id}/`)),
+    );
   return {
     onLog(machine, _level, message, error, event) {
       // Metadata without a checksum can make an assertion fail, which is what it is there for.
@@ -46,6 +52,7 @@ export function nodes(run: Run): Observer {
         const id = numberOfKey(key);
         // A copy is as corrupt as its sources.
         if (!row?.isCorrupt || run.tolerance.isInDoubt(id) || run.tolerance.wasHarmed(id)) continue;
+        if (wasPulled(id)) continue;
         run.fail(
           'safe removals',
           `no fault has touched ${machine.host}, and it calls container ${id} corrupt`,
