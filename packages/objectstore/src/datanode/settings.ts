@@ -15,7 +15,8 @@ export interface DatanodeSettings {
   readonly diskTimeoutMs: number;
   /**
    * The threads for the sockets of each of its three ports, up to 16. With any, one more computes
-   * checksums. `start` and `server` choose 2 on [a large machine](threads.md#threads-for-the-ports).
+   * checksums. `start` and `server` choose 2 on
+   * [a large machine](threads.md#threads-for-the-ports).
    */
   readonly portThreads: number;
   /** A checksum thread that has not answered for this long is replaced. */
