@@ -111,7 +111,7 @@ export const SERVICE_FINDINGS = {
     severity: 'warning',
     fields: ['node', 'path'],
     meaning: 'A node cannot use its `--dir`, and runs from the copies on its disks.',
-    remedy: 'Repair or replace that drive. The directory is filled again by itself.',
+    remedy: 'Mount, repair or replace that drive. The directory is filled again by itself.',
     guides: ['failed-disk'],
   },
   MetadataCopiesLacking: {

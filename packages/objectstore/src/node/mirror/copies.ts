@@ -276,11 +276,15 @@ export class Copies {
   async #storeOnce(): Promise<void> {
     const before = this.#stamp as Omit<Stamp, 'placeId'>;
     const members = this.#members;
+    const places = [...members, ...this.witnesses];
+    const { path, mountPoint } = places.find(({ isDirectory }) => isDirectory) ?? {};
+    const lastDirectory = path && mountPoint ? { path, mountPoint } : before.roster.lastDirectory;
     const roster: Roster = {
       generation: this.#nextGeneration(),
       members: members.map(({ id }) => id as string),
       wanted: this.#wanted,
-      places: [...members, ...this.witnesses].map((one) => this.#entryOf(one, one.id as string)),
+      places: places.map((one) => this.#entryOf(one, one.id as string)),
+      ...(lastDirectory && { lastDirectory }),
     };
     const history = historyOf(before.history, [roster.generation]);
     const write = (place: Place, stamp: Omit<Stamp, 'placeId'>): Promise<void> =>

@@ -42,7 +42,9 @@ export function mirrorFindings(
   const { directory } = places;
   if (directory?.problem !== undefined && !members.includes(directory) && target !== directory) {
     const what = `${cause(directory)}. The node runs from its copy in ${members[0]?.path}`;
-    const next = 'Repair or replace that drive. The directory is then filled again by itself';
+    const next =
+      'Mount, repair or replace that drive, and the directory is filled again by itself. ' +
+      'To do without that drive, start with another --dir or with none';
     findings.push(finding('DirectoryUnused', { node, path: directory.path }, what, next));
   }
   return findings;

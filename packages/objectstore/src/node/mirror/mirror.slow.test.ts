@@ -68,6 +68,44 @@ test('a node starts whatever has happened to its directory, and fills that again
   await bed.until('no finding', async () => (await bed.codes()).length === 0);
 });
 
+test('the empty mount point of its directory gets no copy, which a mount would hide', async () => {
+  await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-3-1' });
+  const [point, away] = [bed.at('ssd'), bed.at('away')];
+  const untilRefused = () =>
+    bed.until('the finding, and two copies on disks', async () => {
+      const { findings } = await bed.store.admin.status();
+      const copies = await bed.copies();
+      const isNamed = JSON.stringify(findings).includes(`no drive is mounted at ${point}`);
+      return isNamed && copies.length === 2 && !copies.includes('ssd');
+    });
+  await bed.start();
+  await bed.fill();
+  renameSync(point, away);
+  bed.unmounted.add('ssd');
+  mkdirSync(point, TREE);
+  await untilRefused();
+  await bed.stop();
+  await bed.start();
+  await untilRefused();
+  await bed.stop();
+  assert.deepEqual(
+    readdirSync(`${point}/meta`).filter((name) => name !== 'in_use.lock'),
+    [],
+  );
+
+  rmSync(point, TREE);
+  renameSync(away, point);
+  bed.unmounted.clear();
+  await bed.start();
+  await bed.until('a copy in --dir', async () => (await bed.copies())[0] === 'ssd');
+  await bed.stop();
+  bed.unmounted.add('ssd');
+  rmSync(point, TREE);
+  await bed.start({ directory: bed.at('ssd/other') });
+  await bed.until('a copy in another --dir', async () => (await bed.copies())[0] === 'ssd');
+  await bed.verify();
+});
+
 test('the number of copies follows a later policy, before any object is written', async () => {
   await using bed = await nodeOnDrives(FOUR, {});
   await bed.start();

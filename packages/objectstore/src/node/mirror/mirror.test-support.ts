@@ -25,11 +25,14 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
   const bodies = new Map<string, Buffer>();
   /** File systems that stand in for those of some drives. */
   const broken = new Map<string, StoreFileSystem>();
+  /** The folders at the top that lie on the file system of `folder`. */
+  const unmounted = new Set<string>();
   const driveOf = (path: string) => path.slice(folder.length + 1).split('/')[0]!;
   let node: StoreNode | undefined;
-  const real = countingFolders(machineFileSystem(), folder);
+  const real = countingFolders(machineFileSystem(), folder, unmounted);
   const bed = {
     broken,
+    unmounted,
     real,
     at: (path: string) => `${folder}/${path}`,
     get store() {
@@ -87,10 +90,11 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
   return bed;
 }
 
-function countingFolders(fs: StoreFileSystem, folder: string): StoreFileSystem {
+function countingFolders(fs: StoreFileSystem, folder: string, unmounted: ReadonlySet<string>) {
   const deviceOf = async (path: string) => {
     await fs.deviceOf(path);
-    const drive = path.slice(folder.length + 1).split('/')[0]!;
+    const name = path.slice(folder.length + 1).split('/')[0]!;
+    const drive = unmounted.has(name) ? '' : name;
     return { drive, fileSystem: drive };
   };
   return { ...routedFileSystem(() => fs), deviceOf };

@@ -9,7 +9,7 @@ import type { Copies } from './copies.js';
 import { divergenceText } from './former-copies.js';
 import { MirroredRows } from './mirrored-rows.js';
 import type { Place } from './place.js';
-import { hasDiverged, isCovered, type Stamp } from './roster.js';
+import { hasDiverged, isCovered, type Roster, type Stamp } from './roster.js';
 import { copyTree, treeOf } from './trees.js';
 
 export interface CopyContext {
@@ -36,6 +36,7 @@ export async function claim({ copies, runtime, logger }: CopyContext, place: Pla
   await place.lock();
   await place.read();
   const own = copies.stamp as Omit<Stamp, 'placeId'>;
+  checkMounted(place, own.roster);
   const { stamp } = place;
   if (stamp?.nodeId !== own.nodeId || !isCovered(stamp, own.history)) {
     const isDiverged = hasDiverged(stamp, own);
@@ -51,6 +52,12 @@ export async function claim({ copies, runtime, logger }: CopyContext, place: Pla
   await place.clear();
   place.problem = undefined;
   copies.witnesses.add(place);
+}
+
+/** The return of the drive would hide a copy in its empty mount point (spec: O-87b). */
+function checkMounted({ path, mountPoint = path }: Place, { lastDirectory }: Roster): void {
+  if (lastDirectory?.path !== path || mountPoint.length >= lastDirectory.mountPoint.length) return;
+  throw new Error(`no drive is mounted at ${lastDirectory.mountPoint}`);
 }
 
 /**

@@ -46,6 +46,8 @@ export class Place {
   stamp: Stamp | undefined;
   /** Known after `read`, and certain after `lock`. */
   device = '';
+  /** Where the file system of `--dir` is mounted. Known after `lock`. */
+  mountPoint: string | undefined;
   /** Why it has lost its copy, or has not got one. */
   problem: unknown;
   /** This process has removed whatever it had, and has put nothing there since. */
@@ -119,7 +121,9 @@ export class Place {
     this.#lock = await fs.tryLock(join(path, 'in_use.lock'), String(this.#platform.processId));
     if (this.#lock === undefined) throw new PlaceInUse(path);
     this.#identity = await this.#identify();
-    this.device = (await fs.deviceOf(path)).drive;
+    const { drive, fileSystem } = await fs.deviceOf(path);
+    this.device = drive;
+    if (this.isDirectory) this.mountPoint = await this.#topOf(fileSystem);
   }
 
   /** An earlier process may have made the folders that lead to it, and ended before their fsync. */
@@ -167,6 +171,16 @@ export class Place {
     await fs.rename(unfinished, folder);
     await fs.syncDirectory(path);
     return folder;
+  }
+
+  /** The highest folder up to which its path stays on this file system. */
+  async #topOf(fileSystem: string): Promise<string> {
+    let top = this.path;
+    while (top !== dirname(top)) {
+      if ((await this.fs.deviceOf(dirname(top))).fileSystem !== fileSystem) break;
+      top = dirname(top);
+    }
+    return top;
   }
 
   async #readStamp(): Promise<Stamp | undefined> {

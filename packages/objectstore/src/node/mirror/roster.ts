@@ -39,6 +39,8 @@ const ROSTER = v.object({
       directory: v.optional(v.string()),
     }),
   ),
+  /** The last `--dir` that stored a roster, and where its file system was mounted. */
+  lastDirectory: v.optional(v.object({ path: v.string(), mountPoint: v.string() })),
 });
 
 const STAMP = v.object({
