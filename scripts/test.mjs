@@ -3,14 +3,14 @@
  * `MaxListenersExceededWarning` in any process.
  *
  *   node scripts/test.mjs [FILE_FILTER ...] [--name PATTERN] [--unit | --long | --slow]
- *                         [--skip FILE_FILTER] [--half 0|1] [--both FILE_FILTER] [--list]
+ *                         [--skip FILE_FILTER] [--part N/M] [--always FILE_FILTER] [--list]
  *
  *   (no option)   all tests but the long ones (see `lib/test-suites.mjs`)
  *   --unit        only tests without clusters and processes
  *   --long        only the long tests, and random tests with their full numbers of cases
  *   --slow        all tests
- *   --half N      one half of the selected files; 0 and 1 together are all of them
- *   --both PART   these of the selected files are in both halves
+ *   --part N/M    one of M parts of the selected files; 1/M to M/M together are all of them
+ *   --always F    these of the selected files are in every part
  *
  * A file filter is a part of the path, such as `core/` or `storage/segment`. A filter or a name
  * also finds long tests, except those named `*.slow.test.*`, and turns on source maps.
@@ -26,7 +26,7 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { REPOSITORY } from './lib/files.mjs';
 import {
-  halves,
+  divide,
   hasCaseCounts,
   isLong,
   isSlow,
@@ -54,13 +54,14 @@ const { values, positionals } = parseArgs({
     unit: { type: 'boolean', default: false },
     long: { type: 'boolean', default: false },
     slow: { type: 'boolean', default: false },
-    half: { type: 'string' },
-    both: { type: 'string', multiple: true, default: [] },
+    part: { type: 'string', default: '1/1' },
+    always: { type: 'string', multiple: true, default: [] },
     list: { type: 'boolean', default: false },
   },
 });
-if (![undefined, '0', '1'].includes(values.half)) {
-  console.error(`test: --half takes 0 or 1, not ${values.half}`);
+const [partNumber, partCount] = /^([1-9])\/([1-9])$/.exec(values.part)?.slice(1).map(Number) ?? [];
+if (partNumber === undefined || partNumber > partCount) {
+  console.error(`test: --part takes a value such as 2/3, not ${values.part}`);
   process.exit(1);
 }
 const isFiltered = positionals.length > 0 || values.name.length > 0;
@@ -112,9 +113,9 @@ const selected = testFiles()
   .filter((path) => positionals.length === 0 || positionals.some((part) => path.includes(part)))
   .filter((path) => !values.skip.some((part) => path.includes(part)))
   .filter(isInSuite);
-const isInBoth = (path) => values.both.some((part) => path.includes(part));
-const otherHalf = halves(selected.filter((path) => !isInBoth(path)))[1 - values.half] ?? [];
-const files = selected.filter((path) => !otherHalf.includes(path));
+const divided = selected.filter((path) => !values.always.some((part) => path.includes(part)));
+const otherParts = divide(divided, partCount).toSpliced(partNumber - 1, 1).flat();
+const files = selected.filter((path) => !otherParts.includes(path));
 if (files.length === 0) {
   console.error('test: no test file found (was it built? does the filter match?)');
   process.exit(1);

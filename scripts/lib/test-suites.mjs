@@ -62,7 +62,7 @@ export const LONG = [
 
 /**
  * About how many seconds the longest files take among the long tests, on two cores. The figures
- * only order the files and divide them into halves, so a wrong one costs time and nothing else.
+ * only order the files and divide them into parts, so a wrong one costs time and nothing else.
  */
 const SECONDS = {
   'scripts/package.': 430,
@@ -175,14 +175,13 @@ function secondsOf(path) {
 /** Long files start first, so that none of them runs alone at the end. */
 export const longestFirst = (paths) => paths.toSorted((a, b) => secondsOf(b) - secondsOf(a));
 
-/** Divides files into two lists that take about equally long. */
-export function halves(paths) {
-  const lists = [[], []];
-  let leadOfFirst = 0;
+/** Divides files into `count` lists that take about equally long. */
+export function divide(paths, count) {
+  const parts = Array.from({ length: count }, () => ({ paths: [], seconds: 0 }));
   for (const path of longestFirst(paths)) {
-    const isFirst = leadOfFirst <= 0;
-    lists[isFirst ? 0 : 1].push(path);
-    leadOfFirst += isFirst ? secondsOf(path) : -secondsOf(path);
+    const shortest = parts.reduce((a, b) => (b.seconds < a.seconds ? b : a));
+    shortest.paths.push(path);
+    shortest.seconds += secondsOf(path);
   }
-  return lists;
+  return parts.map((part) => part.paths);
 }
