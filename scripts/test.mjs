@@ -114,7 +114,9 @@ const selected = testFiles()
   .filter((path) => !values.skip.some((part) => path.includes(part)))
   .filter(isInSuite);
 const divided = selected.filter((path) => !values.always.some((part) => path.includes(part)));
-const otherParts = divide(divided, partCount).toSpliced(partNumber - 1, 1).flat();
+const otherParts = divide(divided, partCount)
+  .toSpliced(partNumber - 1, 1)
+  .flat();
 const files = selected.filter((path) => !otherParts.includes(path));
 if (files.length === 0) {
   console.error('test: no test file found (was it built? does the filter match?)');
