@@ -9,9 +9,10 @@
  */
 import { crc32c } from '@node-rs/crc32';
 import type { ClusterStatus } from '#src/index.js';
+import { findDisk } from './invariants/index-rows.js';
 import type { Run } from './run.js';
 import { Setbacks, type Span } from './setbacks.js';
-import { copiesOf, replicasAmong } from './workload/copies.js';
+import { type Copy, copiesOf, replicasAmong } from './workload/copies.js';
 import type { Block } from './workload/ledger.js';
 import { isRecoverable } from './workload/pieces.js';
 import type { Machine } from './world/machine.js';
@@ -34,6 +35,12 @@ function fingerprintsOf(volumes: readonly Volume[]): Map<string, string> {
     }
   }
   return fingerprints;
+}
+
+/** Such a copy has restored no redundancy yet, and a start discards it. */
+function isUnfinished({ volume, shardId }: Copy, { containerId }: Block): boolean {
+  const diskId = volume.owner.rebuilds.get(shardId ?? containerId);
+  return diskId !== undefined && findDisk(volume.owner, diskId)?.[0] === volume;
 }
 
 export class Tolerance {
@@ -228,18 +235,18 @@ export class Tolerance {
       machine.isDoomed || machine.isRetired || folders.get(name) !== after.get(name);
     const names = [...folders.keys(), ...after.keys()].filter(isHit);
     this.#harmContainers(machine, names.map(Number));
-    this.review(held);
+    this.review(held, isUnfinished);
   }
 
   /** Excuses the loss of those blocks to which a fault has left no reliable copy. */
-  review(blocks: readonly Block[], without?: object): void {
+  review(blocks: readonly Block[], isLeftOut?: (copy: Copy, block: Block) => boolean): void {
     const reliable = this.#reliableVolumes();
     const unreliable = this.#run.volumes.filter((volume) => !reliable.includes(volume));
     for (const block of blocks) {
       if (!this.wasHarmed(block.containerId) && copiesOf(block, unreliable).length === 0) continue;
       // Bytes that a failed fsync has left in the page cache are no copy to rely on.
       const copies = copiesOf(block, reliable).filter(
-        ({ file, isDurable }) => file !== without && (isDurable || !file.hasFailedSync),
+        (copy) => !isLeftOut?.(copy, block) && (copy.isDurable || !copy.file.hasFailedSync),
       );
       if (isRecoverable(block, copies)) continue;
       block.mayBeLost = true;

@@ -7,7 +7,14 @@ import type { HeartbeatReply, ScmApi } from '#src/rpc/api/scm-api.js';
 import { CONTAINERS as SCM_CONTAINERS } from '#src/scm/state/rows.js';
 import type { Observer, Removal } from '../observer.js';
 import type { Run } from '../run.js';
-import { copiesOf, describeBlock, holdersOf, holds, partIn } from '../workload/copies.js';
+import {
+  type Copy,
+  copiesOf,
+  describeBlock,
+  holdersOf,
+  holds,
+  partIn,
+} from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
 import { isFullyCoded, isRecoverable } from '../workload/pieces.js';
 import type { Machine } from '../world/machine.js';
@@ -39,10 +46,12 @@ export function bookkeeping(run: Run): Observer {
     isUsed.then(confirm, () => undefined);
   };
   return {
-    onBatch(_machine, database, batch) {
+    onBatch(machine, database, batch) {
       for (const [key, row] of database === 'datanode' ? changesOf(batch, CONTAINERS) : []) {
         if (row?.shard !== undefined) run.ledger.noteShard(numberOfKey(key), row.shard);
         run.tolerance.sawChange(numberOfKey(key), row?.state === 'open');
+        if (row?.state === 'copying') machine.rebuilds.set(numberOfKey(key), row.diskId);
+        else if (row?.state !== 'deleted') machine.rebuilds.delete(numberOfKey(key));
       }
       for (const [key, row] of database === 'scm' ? changesOf(batch, SCM_CONTAINERS) : []) {
         run.tolerance.sawChange(numberOfKey(key), row !== undefined && row.state !== 'closed');
@@ -207,7 +216,8 @@ function checkRemoval(
   const { tolerance, nowMs } = run;
   const part = partIn(block, id) ?? block;
   if (replacement && holds(`${block.localId}.block`, replacement.durable, part)) return;
-  const others = copiesOf(block, run.volumes).filter((copy) => copy.file !== file);
+  const isRemoved = (copy: Copy): boolean => copy.file === file;
+  const others = copiesOf(block, run.volumes).filter((copy) => !isRemoved(copy));
   const durable = others.filter(({ isDurable }) => isDurable);
   const isSame = ({ shardId = block.containerId }) => shardId === id;
   if (durable.some((copy) => isSame(copy) && copy.volume.owner === volume.owner)) return;
@@ -215,7 +225,7 @@ function checkRemoval(
   const isReplica = id === block.containerId;
   // As with an intact twin, the node keeps its replica, so the other nodes do not matter.
   if (isReplica && reliesOnRottenTwin(block, volume.owner, nowMs)) {
-    tolerance.review([block], file);
+    tolerance.review([block], isRemoved);
     return;
   }
   const sinceMs = decidedMs - VERIFIED_FOR_MS;
@@ -237,7 +247,7 @@ function checkRemoval(
     (block.pieceLostAtMs ?? Number.NEGATIVE_INFINITY) >= sinceMs;
   if (isCoded && block.shards.size > 0) run.reach('removal covered by shards');
   if (holders.size >= needed || (isCoded && block.shards.size > 0) || block.mayBeLost) {
-    tolerance.review([block], file);
+    tolerance.review([block], isRemoved);
     return;
   }
   const what = `${machine.host} removes ${path} with ${describeBlock(block)}`;

@@ -46,6 +46,8 @@ export class Machine {
   readonly instances = new Map<string, StoredRows>();
   /** Those in `metadata`. Their engines have only rows that are durable. */
   readonly databases = new Map<DatabaseName, { directory: string; rows: StoredRows }>();
+  /** The id of the disk of each replica or shard whose rebuild its index has not seen finish. */
+  readonly rebuilds = new Map<number, string>();
   flags: Partial<NodeOptions> = {};
   /** Override the flags while a mistake lasts. */
   mistakenFlags: Partial<NodeOptions> = {};
