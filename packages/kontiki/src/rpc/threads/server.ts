@@ -199,8 +199,11 @@ export class ThreadServer implements RpcServer {
   async #listenAgain(port: number, pauseMs: number): Promise<void> {
     const isOver = () => this.#closing !== undefined || this.#group.isClosed;
     if (isOver()) return;
+    const link = this.#group.leastLoaded();
+    // A thread that died young is replaced only after a pause, and its death is logged already.
+    if (link.isGone) return this.#replace(port, pauseMs);
     try {
-      await this.#listenIn(this.#group.leastLoaded(), port);
+      await this.#listenIn(link, port);
     } catch (error) {
       if (isOver()) return;
       this.#logger.log('error', `cannot listen on port ${port} again`, { error });

@@ -5,6 +5,7 @@ import { connect } from 'node:http2';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import type { Logger } from '../../common/logger.js';
 import type { Timers } from '../../common/runtime.js';
 import { nodeRuntime } from '../../runtime/index.js';
 import { bytes, call, ECHO, open, TEST_LIMITS } from '../conformance/harness.test-support.js';
@@ -24,17 +25,23 @@ const DEATHS = 40;
 async function withEcho(
   body: (fixture: {
     readonly channel: RpcChannel;
+    readonly errors: readonly string[];
     kill(thread: 'rpc-client-0' | 'rpc-server-0'): Promise<void>;
   }) => Promise<void>,
 ): Promise<void> {
-  const { transport, kill } = mortalTransport({ clientThreads: 1, serverThreads: 1 });
+  const errors: string[] = [];
+  const logger: Logger = {
+    isEnabled: (level) => level === 'error',
+    log: (level, text) => void (level === 'error' && errors.push(text)),
+  };
+  const { transport, kill } = mortalTransport({ clientThreads: 1, serverThreads: 1, logger });
   const common = { tls: undefined, limits: TEST_LIMITS };
   const server = transport.createServer({ host: HOST, port: 0, ...common });
   server.addService(ECHO);
   await server.listen();
   const channel = transport.createChannel(`${HOST}:${server.address.port}`, common);
   try {
-    await body({ channel, kill });
+    await body({ channel, errors, kill });
   } finally {
     channel.close(0);
     await server.close(0);
@@ -69,13 +76,14 @@ describe('an event-loop thread that dies', () => {
   });
 
   it('closes the connections of its server, and another one listens on the port', async () => {
-    await withEcho(async ({ channel, kill }) => {
+    await withEcho(async ({ channel, errors, kill }) => {
       const { stream, listener } = open(channel, '/test.Echo/stream');
       stream.send(bytes('one'));
       await listener.until(() => listener.messages.length === 1);
       await kill('rpc-server-0');
       assert.equal((await listener.ended()).code, StatusCode.UNAVAILABLE);
       await callUntilServed(channel);
+      assert.equal(errors.length, 1, `only the death is an error: ${errors}`);
     });
   });
 
