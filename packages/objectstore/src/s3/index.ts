@@ -1,12 +1,12 @@
 /** The S3 gateway. It keeps no state, so any number of gateways can serve one store. */
 
-import type { Logger, MetricRegistries, Runtime, Timers } from 'kontiki';
+import type { Logger, MetricRegistries, Runtime } from 'kontiki';
 import { MessagePool } from 'kontiki/internal';
 import type { DataAccess } from '../client/data/data-access.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { OmKeys } from '../rpc/api/protection-api.js';
 import type { ServiceClient } from '../rpc/control/service.js';
-import { SlabPermits } from './body/hashing.js';
+import { HashQueue } from './body/hash-queue.js';
 import { Md5Lanes } from './body/md5-lanes.js';
 import { Spool, type SpoolOptions } from './body/spool.js';
 import type { Services } from './call.js';
@@ -123,7 +123,8 @@ function domainsOf({ domains = [] }: S3GatewayOptions): string[] {
 }
 
 /** The permits and buffers that requests share, apart from those of streaming transfers. */
-function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, limits: Limits, timers: Timers) {
+function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, limits: Limits, runtime: Runtime) {
+  const { timers } = runtime;
   const limiter = (permits: number) => limits.queue(permits);
   return {
     bursts: limiter(BURSTS),
@@ -137,7 +138,7 @@ function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, limits: Limits,
     slowWrites: new Turnstile(SLOW_PER_TICK, timers),
     slices: new MessagePool(timers),
     slabs: MessagePool.pageAligned(timers),
-    slabPermits: new SlabPermits(timers),
+    hashQueue: new HashQueue(runtime),
   } satisfies Partial<Services>;
 }
 
@@ -189,7 +190,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     settings,
     runtime,
     ...options.health,
-    ...sharedResourcesOf(settings, limits, runtime.timers),
+    ...sharedResourcesOf(settings, limits, runtime),
     commits: new InlineCommits(om, data, runtime),
     intakeMemory: { bytes: 0 },
     allowsAnonymousWrites: options.allowAnonymousWrites ?? false,

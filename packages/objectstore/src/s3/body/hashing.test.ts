@@ -6,16 +6,17 @@ import { MessagePool } from 'kontiki/internal';
 import { BlockBuffer } from '../../client/data/block-buffer.js';
 import { SLAB_BYTES } from '../../client/data/slabs.js';
 import { overwriteReturnedBuffers } from '../../rpc/loans.test-support.js';
-import { BodyHashes, SlabPermits } from './hashing.js';
+import { HashQueue } from './hash-queue.js';
+import { BodyHashes } from './hashing.js';
 import { Md5Lanes } from './md5-lanes.js';
 
-const { timers } = nodeRuntime();
+const { timers, clock } = nodeRuntime();
 const BODY = randomBytes(2 * SLAB_BYTES + 77);
 
 const newServices = () => ({
   md5: new Md5Lanes(timers, NULL_LOGGER),
   slabs: MessagePool.pageAligned(timers),
-  slabPermits: new SlabPermits(timers),
+  hashQueue: new HashQueue({ timers, clock }),
 });
 
 function sourceOf(body: Buffer, chunkBytes: number) {
@@ -64,20 +65,4 @@ test('a body that is refused yields no last slab, and keeps no buffer', async (t
     for await (const slab of slabs) lengths.push(slab.length);
   }, refusal);
   assert.deepEqual([lengths, returned.count], [[SLAB_BYTES, SLAB_BYTES], 3]);
-});
-
-test('four slabs are hashed in each tick, in the order of their arrival', async () => {
-  const ticks: (() => void)[] = [];
-  const permits = new SlabPermits({ defer: (tick) => void ticks.push(tick) });
-  const admitted: number[] = [];
-  for (let n = 0; n < 9; n++) void Promise.resolve(permits.acquire()).then(() => admitted.push(n));
-  const counts: number[] = [];
-  for (let tick = ticks.shift(); tick !== undefined; tick = ticks.shift()) {
-    await undefined;
-    counts.push(admitted.length);
-    tick();
-  }
-  assert.deepEqual(counts, [4, 8, 9]);
-  assert.deepEqual(admitted, [0, 1, 2, 3, 4, 5, 6, 7, 8]);
-  assert.equal(permits.acquire(), undefined);
 });
