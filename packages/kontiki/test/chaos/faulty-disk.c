@@ -43,7 +43,15 @@ static const char *folder, *by_link, *per_file;
 
 static void *real(const char *name) { return dlsym(RTLD_NEXT, name); }
 
+/* A forked child lacks the thread that may hold the lock, and the held writes are its parent's. */
+static void begin_child(void) {
+  lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+  memset(first, 0, sizeof first);
+  memset(last, 0, sizeof last);
+}
+
 __attribute__((constructor)) static void begin(void) {
+  pthread_atfork(NULL, NULL, begin_child);
   const char *path = getenv("KONTIKI_DISK_FAULTS");
   folder = getenv("KONTIKI_DISK");
   by_link = getenv("KONTIKI_DISK_LINK");

@@ -45,6 +45,24 @@ test('unsynced writes are lost with the process, and synced ones are kept', opti
   assert.equal(readFileSync(join(folder, 'n0/storage/a'), 'utf8'), 'synced through ');
 });
 
+test('a process can start others while its threads use the disk', options, async () => {
+  const [child, output] = await run(
+    'forks',
+    `import { spawnSync } from 'node:child_process';
+     import { once } from 'node:events';
+     import { Worker } from 'node:worker_threads';
+     const busy = "import { statSync } from 'node:fs'; for (;;) statSync('.');";
+     await once(new Worker(new URL('data:text/javascript,' + busy)), 'online');
+     let succeeded = 0;
+     for (let n = 0; n < 20; n++) if (spawnSync('true').status === 0) succeeded++;
+     console.log(succeeded);
+     process.stdin.resume();`,
+  );
+  child.kill('SIGKILL');
+  await once(child, 'exit');
+  assert.equal(output, '20\n');
+});
+
 test('reads see earlier writes, and syncs and writes fail on demand', options, async () => {
   const [child, output] = await run(
     'n1',
