@@ -9,7 +9,9 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import '../test/big-machine.cjs';
 import { REPOSITORY } from './lib/files.mjs';
+import { passedList } from './lib/passed-list.mjs';
 
 const FOLDER = join(REPOSITORY, 'interop', 'dist', 'ozone');
 
@@ -27,8 +29,15 @@ if (unknown !== undefined) {
   console.error(`test-ozone: no test file matches ${unknown}; there are ${names}`);
   process.exit(1);
 }
-const files = all
-  .filter((name) => filters.length === 0 || filters.some((part) => name.includes(part)))
-  .map((name) => join(FOLDER, name));
-const options = ['--enable-source-maps', '--test', '--test-concurrency=1', '--test-reporter=spec'];
-process.exit(spawnSync(process.execPath, [...options, ...files], { stdio: 'inherit' }).status ?? 1);
+const [passed, failed] = [passedList(), []];
+for (const name of all) {
+  const isSelected = filters.length === 0 || filters.some((part) => name.includes(part));
+  if (!isSelected || passed.has(name)) continue;
+  const args = ['--enable-source-maps', '--test', '--test-reporter=spec', join(FOLDER, name)];
+  if (spawnSync(process.execPath, args, { stdio: 'inherit' }).status === 0) passed.add(name);
+  else failed.push(name);
+}
+if (failed.length > 0) {
+  console.error(`test-ozone: failed: npm run test:ozone -- ${failed.join(' ')}`);
+  process.exitCode = 1;
+}

@@ -4,8 +4,9 @@
  *
  *   node scripts/test-s3-clients.mjs [NAME ...] [--install-only] [--threads N] [--kill-threads]
  *
- * `--threads` serves them on so many gateway threads. `--kill-threads` kills each of those, or of
- * two, after a few seconds. A request that its client does not repeat may then fail the test.
+ * The nodes have the defaults of eight cores, and two gateway threads from the start, or as many as
+ * `--threads` says. `--kill-threads` kills each thread after a few seconds. A request that its
+ * client does not repeat may then fail the test.
  *
  * The default is every client. They are installed once, into KONTIKI_CLIENT_CACHE or else
  * `~/.cache/kontiki/s3-clients`: with `python3` from PyPI, with `npm`, or with `micromamba` from
@@ -14,8 +15,10 @@
 import { spawnSync } from 'node:child_process';
 import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import '../test/big-machine.cjs';
 import { REPOSITORY } from './lib/files.mjs';
 import { AWS_CLI, fail, install, MC, MINIO } from './lib/installed-clients.mjs';
+import { passedList } from './lib/passed-list.mjs';
 
 const PYTHON = { pip: ['boto3==1.45.8', 'botocore==1.45.8', 'awscli==1.46.3'] };
 const MINIO_PYTHON = { pip: ['minio==7.2.20', 's3cmd==2.4.0'] };
@@ -66,24 +69,25 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     'install-only': { type: 'boolean' },
-    threads: { type: 'string' },
+    threads: { type: 'string', default: '2' },
     'kill-threads': { type: 'boolean' },
   },
 });
-const threads = values.threads ?? (values['kill-threads'] ? '2' : undefined);
-if (threads !== undefined && !/^[1-9]$/.test(threads))
-  fail(`--threads takes 1 to 9, not ${threads}`);
-const ofThreads = threads && {
-  NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --require ${JSON.stringify(KILLER)}`,
-  KONTIKI_TEST_S3_THREADS: threads,
-  KONTIKI_TEST_THREAD_LIFE_MS: values['kill-threads'] ? '4000' : '0',
+if (!/^\d$/.test(values.threads)) fail(`--threads takes 0 to 9, not ${values.threads}`);
+const ofThreads = {
+  KONTIKI_TEST_S3_THREADS: values.threads,
+  ...(values['kill-threads'] && {
+    NODE_OPTIONS: `${process.env.NODE_OPTIONS} --require ${JSON.stringify(KILLER)}`,
+    KONTIKI_TEST_THREAD_LIFE_MS: '4000',
+  }),
 };
 const unknown = positionals.find((name) => !Object.hasOwn(CLIENTS, name));
 if (unknown !== undefined) {
   fail(`there is no client ${unknown}: choose from ${Object.keys(CLIENTS).join(', ')}`);
 }
-const failed = [];
+const [passed, failed] = [passedList(), []];
 for (const name of positionals.length > 0 ? positionals : Object.keys(CLIENTS)) {
+  if (passed.has(name)) continue;
   const helpers = (CLIENTS[name].helpers ?? []).map(install).join(delimiter);
   const env = {
     ...process.env,
@@ -96,5 +100,6 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(CLIENTS)) 
   const file = join(TESTS, `${CLIENTS[name].test}.test-support.js`);
   const args = ['--enable-source-maps', '--test-reporter=spec', file];
   if (spawnSync(process.execPath, args, { env, stdio: 'inherit' }).status !== 0) failed.push(name);
+  else passed.add(name);
 }
-if (failed.length > 0) fail(`failed with ${failed.join(', ')}`);
+if (failed.length > 0) fail(`failed: npm run test:s3-clients -- ${failed.join(' ')}`);

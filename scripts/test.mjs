@@ -3,48 +3,36 @@
  * `MaxListenersExceededWarning` in any process.
  *
  *   node scripts/test.mjs [FILE_FILTER ...] [--name PATTERN] [--unit | --long | --slow]
- *                         [--skip FILE_FILTER] [--part N/M] [--always FILE_FILTER] [--list]
+ *                         [--skip FILE_FILTER] [--list]
  *
- *   (no option)   all tests but the long ones (see `lib/test-suites.mjs`)
+ *   (no option)   all tests but the slow ones (`lib/test-suites.mjs` has the kinds of files)
  *   --unit        only tests without clusters and processes
- *   --long        only the long tests, and random tests with their full numbers of cases
+ *   --long        only the slow tests, and random tests with their full numbers of cases
  *   --slow        all tests
- *   --part N/M    one of M parts of the selected files; 1/M to M/M together are all of them
- *   --always F    these of the selected files are in every part
  *
  * A file filter is a part of the path, such as `core/` or `storage/segment`. A filter or a name
- * also finds long tests, except those named `*.slow.test.*`, and turns on source maps.
- *
- * Short files share processes. A file that is selected with at most two others has its own.
+ * turns on source maps. Short files share processes, unless at most four are selected.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { REPOSITORY } from './lib/files.mjs';
-import {
-  divide,
-  hasCaseCounts,
-  isLong,
-  isSlow,
-  isUnit,
-  longestFirst,
-  sharesProcess,
-  testFiles,
-} from './lib/test-suites.mjs';
+import { passedList } from './lib/passed-list.mjs';
+import { planJobs, runJobs } from './lib/test-jobs.mjs';
+import { isLong, isSlow, isUnit, testFiles } from './lib/test-suites.mjs';
 
 /** What takes longer hangs. Node 20 counts this for a whole file, later versions for each test. */
 const TEST_TIMEOUT_MS = 900_000;
-/** More files than there are cores run at once, since clusters often wait. */
-const SHORT_FILES_AT_ONCE = Math.min(availableParallelism() + 2, 6);
-/** Most long files start several processes, whose timers would starve beside more. */
-const LONG_FILES_AT_ONCE = Math.min(availableParallelism() + 1, 6);
-/** Starting Node, loading the library and compiling its hot code costs more than most files do. */
-const UNIT_FILES_PER_PROCESS = 20;
-const OTHER_FILES_PER_PROCESS = 12;
+const MOST_FILES_AT_ONCE = 6;
+const PRELOADS = ['scripts/lib/listener-warnings.cjs', 'test/big-machine.cjs'];
+/** The lines with which Node ends the report of each process. */
+const TOTAL = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -54,22 +42,28 @@ const { values, positionals } = parseArgs({
     unit: { type: 'boolean', default: false },
     long: { type: 'boolean', default: false },
     slow: { type: 'boolean', default: false },
-    part: { type: 'string', default: '1/1' },
-    always: { type: 'string', multiple: true, default: [] },
     list: { type: 'boolean', default: false },
   },
 });
-const [partNumber, partCount] = /^([1-9])\/([1-9])$/.exec(values.part)?.slice(1).map(Number) ?? [];
-if (partNumber === undefined || partNumber > partCount) {
-  console.error(`test: --part takes a value such as 2/3, not ${values.part}`);
-  process.exit(1);
-}
-const isFiltered = positionals.length > 0 || values.name.length > 0;
 
 function isInSuite(path) {
   if (values.unit) return isUnit(path);
-  if (values.long) return isLong(path) || hasCaseCounts(path);
-  return values.slow || !(isFiltered ? isSlow(path) : isLong(path));
+  if (values.long) return isLong(path);
+  return values.slow || !isSlow(path);
+}
+
+/** Each filter must find a file, so that a renamed file cannot drop out of a run unnoticed. */
+function selectFiles() {
+  const all = testFiles().filter((path) => !values.skip.some((part) => path.includes(part)));
+  const filters = positionals.length > 0 ? positionals : [''];
+  for (const part of filters) {
+    const matches = all.filter((path) => path.includes(part));
+    if (matches.some(isInSuite)) continue;
+    const hint = matches.length > 0 ? '--slow selects files of every kind' : 'was it built?';
+    console.error(`test: no test file of this suite matches "${part}" (${hint})`);
+    process.exit(1);
+  }
+  return all.filter((path) => isInSuite(path) && filters.some((part) => path.includes(part)));
 }
 
 /** No test begins before all files are loaded, since it may replace what a loading one uses. */
@@ -79,93 +73,101 @@ let begin;
 const all = new Promise((resolve) => (begin = resolve));
 const loaded = (file) => file.finally(() => (--left === 0 ? begin() : all));`;
 
-/** Writes modules that each run up to `most` of the files, one after the other. */
-function writeBatches(paths, most, prefix) {
-  const size = Math.min(most, Math.ceil(paths.length / SHORT_FILES_AT_ONCE));
-  const batches = [];
-  for (let start = 0; start < paths.length; start += size) {
-    // A suite for each file keeps its `before` and `after` hooks to itself.
-    const suites = paths.slice(start, start + size).map((path) => {
-      const url = pathToFileURL(join(REPOSITORY, path));
-      return `describe(${JSON.stringify(path)}, () => loaded(import(${JSON.stringify(url)})));`;
-    });
-    const batch = `${prefix}-${batches.length}.test.mjs`;
-    writeFileSync(batch, [batchHead(suites.length), ...suites].join('\n'));
-    batches.push(batch);
-  }
-  return batches;
+/** The module that runs the files of a job, one after the other. */
+function moduleOf(job, folder) {
+  if (job.length === 1) return job[0];
+  // A suite for each file keeps its `before` and `after` hooks to itself.
+  const suites = job.map((path) => {
+    const url = pathToFileURL(join(REPOSITORY, path));
+    return `describe(${JSON.stringify(path)}, () => loaded(import(${JSON.stringify(url)})));`;
+  });
+  const batch = join(mkdtempSync(join(folder, 'batch-')), 'batch.test.mjs');
+  writeFileSync(batch, [batchHead(suites.length), ...suites].join('\n'));
+  return batch;
 }
 
-/** The modules to run, in their order. Each gets a process. */
-function planProcesses(paths, folder) {
-  if (values.long) return longestFirst(paths);
-  const units = paths.filter(isUnit);
-  const others = paths.filter((path) => !units.includes(path) && sharesProcess(path));
-  const alone = paths.filter((path) => !units.includes(path) && !others.includes(path));
-  const computing = writeBatches(units, UNIT_FILES_PER_PROCESS, join(folder, 'unit'));
-  const waiting = writeBatches(others, OTHER_FILES_PER_PROCESS, join(folder, 'other'));
-  // Unit tests use the cores while clusters wait, and being short they come last.
-  const mixed = waiting.flatMap((batch, index) => [batch, ...computing.slice(index, index + 1)]);
-  return [...longestFirst(alone), ...mixed, ...computing.slice(waiting.length)];
-}
-
-const selected = testFiles()
-  .filter((path) => positionals.length === 0 || positionals.some((part) => path.includes(part)))
-  .filter((path) => !values.skip.some((part) => path.includes(part)))
-  .filter(isInSuite);
-const divided = selected.filter((path) => !values.always.some((part) => path.includes(part)));
-const otherParts = divide(divided, partCount)
-  .toSpliced(partNumber - 1, 1)
-  .flat();
-const files = selected.filter((path) => !otherParts.includes(path));
-if (files.length === 0) {
-  console.error('test: no test file found (was it built? does the filter match?)');
-  process.exit(1);
-}
+const selected = selectFiles();
 if (values.list) {
-  console.log(files.join('\n'));
+  console.log(selected.join('\n'));
   process.exit(0);
 }
-
+const passed = passedList();
+const files = selected.filter((path) => !passed.has(path));
+const jobs = values.long ? files.map((path) => [path]) : planJobs(files);
+const earlier = selected.length - files.length;
 console.log(`test: ${files.length} files on Node ${process.version}`);
+if (earlier > 0) console.log(`test: ${earlier} more have passed earlier in this run of CI`);
+
 process.chdir(REPOSITORY);
 if (values.long) process.env.KONTIKI_TEST_LONG = '1';
-// Node 20 spends up to 0.2 s on these certificates at each start. Only long tests reach a registry.
-if (!files.some(isLong)) delete process.env.NODE_EXTRA_CA_CERTS;
+// Node 20 spends up to 0.2 s on these certificates at each start. Only slow tests reach a registry.
+if (!files.some(isSlow)) delete process.env.NODE_EXTRA_CA_CERTS;
 // The runner passes these options on to the process of each file.
-if (isFiltered) process.execArgv.push('--enable-source-maps');
+if (positionals.length + values.name.length > 0) process.execArgv.push('--enable-source-maps');
+const preloads = PRELOADS.map((path) => `--require ${JSON.stringify(join(REPOSITORY, path))}`);
+process.env.NODE_OPTIONS = [process.env.NODE_OPTIONS ?? '', ...preloads].join(' ').trim();
+// Node's runner listens to the process once for each job.
+process.setMaxListeners(0);
 
 const folder = mkdtempSync(join(tmpdir(), 'kontiki-tests-'));
-const warnings = join(folder, 'warnings');
-writeFileSync(warnings, '');
-const preload = JSON.stringify(join(REPOSITORY, 'scripts/lib/listener-warnings.cjs'));
-process.env.KONTIKI_TEST_WARNINGS = warnings;
-process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ''} --require ${preload}`.trim();
-process.on('exit', () => {
-  const text = readFileSync(warnings, 'utf8');
-  rmSync(folder, { recursive: true, force: true });
-  if (text === '') return;
-  console.error(`test: a process has warned of too many listeners:\n${text}`);
-  process.exitCode = 1;
-});
-const results = run({
-  files: planProcesses(files, folder),
-  concurrency: files.some(isLong) ? LONG_FILES_AT_ONCE : SHORT_FILES_AT_ONCE,
-  // One long file installs the packages several times, and builds them for an install from Git.
-  timeout: values.long ? 2 * TEST_TIMEOUT_MS : TEST_TIMEOUT_MS,
-  ...(values.name.length > 0 ? { testNamePatterns: values.name } : {}),
-});
+process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
+const warningsFile = join(folder, 'warnings');
+writeFileSync(warningsFile, '');
+process.env.KONTIKI_TEST_WARNINGS = warningsFile;
+const warnings = () => readFileSync(warningsFile, 'utf8');
 
-let passed = 0;
-results.on('test:diagnostic', ({ message, nesting }) => {
-  if (nesting === 0) passed = Number(/^pass (\d+)$/.exec(message)?.[1] ?? passed);
-});
-results.on('test:fail', ({ todo }) => {
-  if (!todo) process.exitCode = 1;
-});
-results.compose(spec).pipe(process.stdout);
-process.on('exit', () => {
-  if (passed > 0 || process.exitCode) return;
-  console.error('test: no test ran');
-  process.exitCode = 1;
-});
+const events = new PassThrough({ objectMode: true });
+const report = events.compose(spec);
+report.pipe(process.stdout, { end: false });
+const totals = { pass: 0, fail: 0, cancelled: 0, skipped: 0 };
+const failedFiles = new Set();
+
+/** The reports of jobs that run side by side are printed as each one ends. */
+async function runJob(job) {
+  const [startedMs, warnedBefore] = [performance.now(), warnings()];
+  const results = run({
+    files: [moduleOf(job, folder)],
+    // One slow file installs the packages several times, and builds them for an install from Git.
+    timeout: job.some(isSlow) ? 2 * TEST_TIMEOUT_MS : TEST_TIMEOUT_MS,
+    ...(values.name.length > 0 ? { testNamePatterns: values.name } : {}),
+  });
+  const [held, failures] = [[], []];
+  for await (const event of results) {
+    const { type, data } = event;
+    if (type === 'test:fail' && !data.todo) failures.push(data.name);
+    const total = type === 'test:diagnostic' && data.nesting === 0 && TOTAL.exec(data.message);
+    if (total) totals[total[1]] = (totals[total[1]] ?? 0) + Number(total[2]);
+    else if (type === 'test:summary') continue;
+    else if (jobs.length === 1) events.write(event);
+    else held.push(event);
+  }
+  for (const event of held) events.write(event);
+  if (job.length === 1) {
+    const message = `${job[0]} took ${Math.round((performance.now() - startedMs) / 1000)} s`;
+    events.write({ type: 'test:diagnostic', data: { nesting: 0, message } });
+  }
+  if (failures.length > 0) {
+    const named = job.filter((path) => failures.includes(path));
+    for (const path of named.length > 0 ? named : job) failedFiles.add(path);
+  } else if (warnings() === warnedBefore) {
+    for (const path of job) passed.add(path);
+  }
+}
+
+// Node's runner catches this process's uncaught errors, so only the last line may report success.
+process.exitCode = 1;
+const cores = availableParallelism();
+// More files than there are cores run at once, since clusters often wait.
+const atOnce = Math.min(cores + (files.some(isSlow) ? 1 : 2), MOST_FILES_AT_ONCE);
+await runJobs(jobs, { cores, atOnce }, runJob);
+events.end();
+await finished(report);
+
+const suiteOf = (path) => (values.long ? '--long ' : isSlow(path) ? '--slow ' : '');
+const problems = [...failedFiles].map((path) => `failed: npm test -- ${suiteOf(path)}${path}`);
+if (warnings() !== '') problems.push(`a process has warned of too many listeners:\n${warnings()}`);
+if (problems.length + totals.pass + earlier === 0) problems.push('no test ran');
+for (const problem of problems) console.error(`test: ${problem}`);
+const { pass, fail, cancelled, skipped } = totals;
+console.log(`${pass} passed, ${fail + cancelled} failed, ${skipped} skipped`);
+process.exitCode = problems.length > 0 ? 1 : 0;

@@ -22,6 +22,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { REPOSITORY } from '../lib/files.mjs';
 import { BUILDAH, buildah, outputOf } from './buildah.mjs';
 
 const WAIT_MS = 180_000;
@@ -31,6 +32,8 @@ const DOCKER_CAPABILITIES = `audit_write chown dac_override fowner fsetid kill m
 const LAUNCHER_CAPABILITIES = [...DOCKER_CAPABILITIES, 'sys_admin'].map(
   (name) => `CAP_${name.toUpperCase()}`,
 );
+/** Where each container has the file that gives its nodes the defaults of eight cores. */
+const BIG_MACHINE = '/etc/big-machine.cjs';
 const USERS = { '': '0:0', node: '1000:1000' };
 const HOMES = { 0: '/root', 1000: '/home/node' };
 
@@ -81,6 +84,7 @@ function identityOf(service, config) {
     `--bounding-set=${['-all', ...kept].join(',+')}`,
     ...['env', '--ignore-environment', `--chdir=${config.WorkingDir || '/'}`],
     ...[`HOME=${HOMES[uid] ?? '/'}`, ...config.Env, ...variables],
+    `NODE_OPTIONS=--require=${BIG_MACHINE}`,
   ];
 }
 
@@ -249,6 +253,7 @@ export class Project {
     const volumes = await Promise.all((service.volumes ?? []).map((one) => this.#mount(one, id)));
     for (const file of ['hosts', 'resolv.conf'])
       volumes.push(`${this.folder}/${file}:/etc/${file}:ro`);
+    volumes.push(`${join(REPOSITORY, 'test/big-machine.cjs')}:${BIG_MACHINE}:ro`);
     const container = new Container(service, config, [
       ...[...host.namespace.enter, ...BUILDAH, 'run', '--isolation=chroot', '--no-hosts'],
       ...[

@@ -6,6 +6,7 @@
  * simulator of whole servers. Prints a table with the median number of seeds over disjoint ranges
  * and the invariants that failed. Fails when a mutant survives in half of the ranges.
  */
+import { passedList } from '../../../../scripts/lib/passed-list.mjs';
 import { print, runCommand, testCommand, wholeNumber } from '../command.js';
 import { ENGINE_MUTANTS } from './engine-mutants.js';
 import type { Mutant } from './mutant.js';
@@ -92,12 +93,18 @@ async function main(): Promise<boolean> {
   }>();
   if (engines + servers === 0) throw new Error('--engines 0 --servers 0: nothing would run');
   const options = { ranges, seeds: { engines, servers, restores: servers }, verbose };
-  const chosen = command.args.length === 0 ? MUTANTS : command.args.map(mutantNamed);
+  const passed = passedList();
+  const named = command.args.length === 0 ? MUTANTS : command.args.map(mutantNamed);
+  const chosen = named.filter(({ title }) => !passed.has(title));
   print('| mutant | leads to | found in | seeds | by |');
   print('|---|---|---|---|---|');
   const control = new Control();
   let found = 0;
-  for (const mutant of chosen) if (await search(mutant, control, options)) found++;
+  for (const mutant of chosen) {
+    if (!(await search(mutant, control, options))) continue;
+    passed.add(mutant.title);
+    found++;
+  }
   control.close();
   print(`\n${found} of ${chosen.length} found`);
   return found === chosen.length;

@@ -30,8 +30,8 @@ interface Outage {
 
 export const NODES = [0, 1, 2] as const;
 const WRITE_PATHS = ['auto', 'raft', 'stream'] as const;
-/** Unless all nodes get threads. Those of a node that streams write the drafts of its blocks. */
-const THREADS = [0, 0, 1] as const;
+/** The threads at the start. The first node serves on its main thread until a load starts some. */
+const THREADS = [0, 2, 2] as const;
 const DISK_MB = 128;
 
 /** Three node processes with their disks, the clients, and a record of who was down when. */

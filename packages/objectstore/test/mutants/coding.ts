@@ -149,12 +149,12 @@ export const CODING_ROWS: readonly Row[] = [
   ],
 ];
 
-const SHARDS = 'datanode/coding/shards.test.ts';
+const SHARDS = 'datanode/coding/shards.slow.test.ts';
 const SCM = 'scm/coding/coding.test.ts';
 const GUARDS = 'scm/coding/deletion-guards.test.ts';
 const TWO_HISTORIES = 'It needs two histories that give one id to shards of different layouts.';
 
-const LAST_SHARDS = 'datanode/rebuild/last-shards.test.ts';
+const LAST_SHARDS = 'datanode/rebuild/last-shards.io.test.ts';
 
 export const CODING_EXCEPTIONS: readonly Exception[] = [
   {

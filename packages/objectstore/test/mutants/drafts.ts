@@ -65,7 +65,7 @@ export const DRAFT_ROWS: readonly Row[] = [
   ],
 ];
 
-const DRAFTS = 'datanode/write/drafts.test.ts';
+const DRAFTS = 'datanode/write/drafts.io.test.ts';
 const LINK = 'node/gateway/thread-link.test.ts';
 
 export const DRAFT_EXCEPTIONS: readonly Exception[] = [

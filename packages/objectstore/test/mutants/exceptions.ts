@@ -78,17 +78,17 @@ const SECOND_DEFENCES: readonly Exception[] = [
   {
     mutant: 'guard datanode/commands.ts #deleteContainer: container.isForeignTo',
     reason: 'The SCM sends no command for a replica of another origin.',
-    test: ['datanode/guards.test.ts', 'another origin'],
+    test: ['datanode/guards.io.test.ts', 'another origin'],
   },
   {
     mutant: 'sync datanode/disk/disk-backups.ts #rows:',
     reason: 'A heartbeat flushes the index while the OM and the SCM are backed up before it.',
-    test: ['datanode/guards.test.ts', 'a backup of the index'],
+    test: ['datanode/guards.io.test.ts', 'a backup of the index'],
   },
   {
     mutant: 'guard datanode/disk/container-move.ts moveContainer: target.failure',
     reason: 'The next guard keeps the bytes. The replica would only be missing until a restart.',
-    test: ['datanode/guards.test.ts', 'the target of its move fails'],
+    test: ['datanode/guards.io.test.ts', 'the target of its move fails'],
   },
   {
     mutant: 'guard datanode/storage/deletion.ts compact: !wasEmptied',
@@ -98,7 +98,7 @@ const SECOND_DEFENCES: readonly Exception[] = [
   {
     mutant: 'rule a restored index is not compared',
     reason: 'Without it the replica is corrupt, and then repairs itself from its own packs.',
-    test: ['datanode/start/index-restore.test.ts', 'a block has moved since'],
+    test: ['datanode/start/index-restore.io.test.ts', 'a block has moved since'],
   },
   {
     mutant: 'rule a repair trusts the SCM',
@@ -128,7 +128,7 @@ const OUT_OF_REACH: readonly Exception[] = [
   {
     mutant: 'guard datanode/datanode.ts removeUnaccounted:',
     reason: 'The operator of a run names only the paths that the node has listed.',
-    test: ['datanode/rebuild/rebuild.test.ts', 'not among its orphans'],
+    test: ['datanode/rebuild/rebuild.io.test.ts', 'not among its orphans'],
   },
   ...['!isCurrent', '!block.endStream', 'container.row.state'].map(
     (condition): Exception => ({
@@ -145,12 +145,12 @@ const OUT_OF_REACH: readonly Exception[] = [
   {
     mutant: 'sync datanode/write/entry-data.ts #store:',
     reason: "Only Ozone's clients write chunks without checksums.",
-    test: ['datanode/guards.test.ts', 'without a checksum'],
+    test: ['datanode/guards.io.test.ts', 'without a checksum'],
   },
   {
     mutant: 'guard datanode/orphans/orphans.ts #removeConfirmed: !isInUse',
     reason: 'It needs a new replica in an unknown folder, between two steps of its removal.',
-    test: ['datanode/guards.test.ts', 'a repair spares'],
+    test: ['datanode/guards.io.test.ts', 'a repair spares'],
   },
   {
     mutant: 'guard datanode/storage/deletion.ts removeBlockFiles: typeof',
@@ -165,7 +165,7 @@ const OUT_OF_REACH: readonly Exception[] = [
   {
     mutant: 'rule a write is repeated after its fsync',
     reason: 'It needs a failed fsync, a restart and the same commit again, before the close.',
-    test: ['datanode/pack-damage.test.ts', 'takes no write after a failed fsync'],
+    test: ['datanode/pack-damage.io.test.ts', 'takes no write after a failed fsync'],
   },
   {
     mutant: 'rule a tombstone covers',

@@ -1,6 +1,7 @@
 /** The command `npm run mutants -- --store`. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '#src/model/errors.js';
+import { passedList } from '../../../../scripts/lib/passed-list.mjs';
 import { describeTimeline, describeVerdict } from '../sim/timeline.js';
 import { type Exception, exceptionsAmong } from './exceptions.js';
 import { fixMutants } from './fixes.js';
@@ -21,6 +22,7 @@ interface Options {
   readonly shrink?: true;
 }
 
+const passed = passedList();
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 function wholeNumber(text: string): number {
@@ -71,6 +73,7 @@ async function searchOn(
       alive.set(number, survived + 1);
       if (violation === undefined || !countsFor(titles.get(number) ?? '', violation)) continue;
       alive.delete(number);
+      passed.add(titles.get(number));
       print(`found by ${name}: ${titles.get(number)}`);
       print(`  ${violation.invariant}: ${violation.message.split('\n')[0]}`);
       if (!shrink) continue;
@@ -102,6 +105,7 @@ async function checkException(mutant: Mutant, { reason, test }: Exception): Prom
   const isFound = test !== undefined && (await passes(test)) && !(await passes(test, mutant));
   const verdict = test ? `${isFound ? 'found' : 'NOT FOUND'} by ${test[0]}` : 'changes nothing';
   print(`${verdict}: ${mutant.title}\n  ${reason}`);
+  if (isFound) passed.add(mutant.title);
   return isFound || test === undefined;
 }
 
@@ -122,9 +126,10 @@ async function main(): Promise<boolean> {
     for (const { title } of mutants) print(title);
     return true;
   }
-  const simulated = mutants.filter((mutant) => !exceptions.has(mutant));
+  const left = mutants.filter(({ title }) => !passed.has(title));
+  const simulated = left.filter((mutant) => !exceptions.has(mutant));
   let isComplete = simulated.length === 0 || (await search(simulated, options));
-  for (const mutant of mutants) {
+  for (const mutant of left) {
     const exception = exceptions.get(mutant);
     if (exception !== undefined && !(await checkException(mutant, exception))) isComplete = false;
   }

@@ -88,42 +88,42 @@ export const ORPHAN_EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'rule a write-off ignores an earlier folder',
     reason: 'It needs the loss of a replica, of its sources and of its copy: one run in thousands.',
-    test: ['datanode/orphans/adoption.test.ts', 'a write-off takes'],
+    test: ['datanode/orphans/adoption.slow.test.ts', 'a write-off takes'],
   },
   {
     mutant: 'rule a start ignores an earlier folder',
     reason: 'It needs the same losses, and the write-off before the return of the first disk.',
-    test: ['datanode/orphans/adoption.test.ts', 'a start takes'],
+    test: ['datanode/orphans/adoption.slow.test.ts', 'a start takes'],
   },
   {
     mutant: 'sync datanode/orphans/orphans.ts adoptFolder:',
     reason: 'It needs the same losses, of a replica whose process was killed before an fsync.',
-    test: ['datanode/orphans/adoption.test.ts', 'is made durable'],
+    test: ['datanode/orphans/adoption.slow.test.ts', 'is made durable'],
   },
   {
     mutant: 'rule a folder that is put back',
     reason: 'The operator of a run puts nothing back while its node runs.',
-    test: ['client/fsck/spare-folders.test.ts', 'away at the start'],
+    test: ['client/fsck/spare-folders.slow.test.ts', 'away at the start'],
   },
   {
     mutant: 'rule an earlier folder keeps',
     reason: 'It needs the same losses, and a block id that two histories have used.',
-    test: ['datanode/orphans/adoption.test.ts', 'with another end'],
+    test: ['datanode/orphans/adoption.slow.test.ts', 'with another end'],
   },
   {
     mutant: 'rule orphans go after',
     reason: 'It needs an fsync of a restored block to fail, and its disk to stay in use.',
-    test: ['datanode/rebuild/restore.test.ts', 'a failed fsync awaits'],
+    test: ['datanode/rebuild/restore.io.test.ts', 'a failed fsync awaits'],
   },
   {
     mutant: 'sync datanode/orphans/orphans.ts #checkCopiesDurable:',
     reason: 'It needs a removal between the write of a restored block and its fsync.',
-    test: ['datanode/rebuild/restore.test.ts', 'until the fsync'],
+    test: ['datanode/rebuild/restore.io.test.ts', 'until the fsync'],
   },
   {
     mutant: 'rule a repair ignores the bytes behind',
     reason: 'It needs two flipped bits in the header of a record whose log entry is not applied.',
-    test: ['datanode/pack-damage.test.ts', 'a repair finds the block behind'],
+    test: ['datanode/pack-damage.io.test.ts', 'a repair finds the block behind'],
   },
   {
     mutant: 'rule a flipped bit in a header',
@@ -133,17 +133,17 @@ export const ORPHAN_EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'rule compaction drops the bytes behind',
     reason: 'It needs the same flips, and a compaction that comes before the repair.',
-    test: ['datanode/pack-damage.test.ts', 'a compaction finds the block behind'],
+    test: ['datanode/pack-damage.io.test.ts', 'a compaction finds the block behind'],
   },
   {
     mutant: 'rule a copy ignores a removed pack',
     reason: 'The inventory soon finds the copy corrupt, and only a restart before that shows it.',
-    test: ['datanode/pack-damage.test.ts', 'is removed meanwhile'],
+    test: ['datanode/pack-damage.io.test.ts', 'is removed meanwhile'],
   },
   {
     mutant: 'rule a repair ignores an earlier',
     reason: 'It needs the same losses, and a folder that is away during the write-off alone.',
-    test: ['datanode/orphans/adoption.test.ts', 'a repair takes an earlier'],
+    test: ['datanode/orphans/adoption.slow.test.ts', 'a repair takes an earlier'],
   },
   {
     mutant: 'rule a quick repair deletes',

@@ -3,13 +3,11 @@
  *
  * - Each SIGUSR2 kills one. A line on standard error says when that has exited, that none serves,
  *   or that a new one does.
- * - KONTIKI_TEST_S3_THREADS becomes the default of `s3.minThreads`, which `server` has no flag for.
  * - With KONTIKI_TEST_THREAD_LIFE_MS, each thread serves for a random time up to that.
  */
 import { randomInt } from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import threads, { type Worker } from 'node:worker_threads';
-import { DEFAULT_S3_SETTINGS } from '../../s3/settings.js';
 import { END } from './platform.js';
 
 const serving = new Set<Worker>();
@@ -46,8 +44,5 @@ if (threads.isMainThread) {
   process.on('SIGUSR2', () => {
     if (serving.size === 0) console.error('thread killer: none serves');
     else kill([...serving][randomInt(serving.size)]!);
-  });
-  Object.assign(DEFAULT_S3_SETTINGS, {
-    minThreads: Number(process.env['KONTIKI_TEST_S3_THREADS'] ?? 0),
   });
 }

@@ -1,5 +1,5 @@
 /**
- * The script of `pulled-drives.slow.test.ts`, which runs in a mount namespace of its own. Its
+ * The script of `pulled-drives.servers.slow.test.ts`, in a mount namespace of its own. Its
  * arguments are the policy, the number of drives, and how many are pulled at once.
  */
 import assert from 'node:assert/strict';

@@ -59,7 +59,7 @@ export const REBUILD_ROWS: readonly Row[] = [
   ],
 ];
 
-const TESTS = 'datanode/rebuild/rebuild.test.ts';
+const TESTS = 'datanode/rebuild/rebuild.io.test.ts';
 
 export const REBUILD_EXCEPTIONS: readonly Exception[] = [
   {
@@ -91,12 +91,12 @@ export const REBUILD_EXCEPTIONS: readonly Exception[] = [
   {
     mutant: 'rule rebuild: a stray file',
     reason: 'The operator of a run leaves no file of their own in the folder of a container.',
-    test: ['datanode/orphans/strays.test.ts', 'outlives the replaced folder'],
+    test: ['datanode/orphans/strays.io.test.ts', 'outlives the replaced folder'],
   },
   {
     mutant: 'rule rebuild: a file stays',
     reason: "The operator of a run gives no file the name of a container's folder.",
-    test: ['datanode/orphans/strays.test.ts', 'in the place of'],
+    test: ['datanode/orphans/strays.io.test.ts', 'in the place of'],
   },
   {
     mutant: 'rule rebuild: a block of another history',

@@ -64,12 +64,9 @@ writeFileSync(
   }`,
 );
 
-/** With these, `npm run test:s3-clients` asks for gateway threads, and kills them. */
-const OF_THREADS = ['NODE_OPTIONS', 'KONTIKI_TEST_S3_THREADS', 'KONTIKI_TEST_THREAD_LIFE_MS'];
 const servers = shellIn(home, { COMMAND_PATH });
 const flags = `--address ${s3} --port ${nodePorts.port} --allow-anonymous-writes`;
 export const node = servers.start(`node "$COMMAND_PATH" server data ${flags}`, {
-  ...Object.fromEntries(OF_THREADS.map((name) => [name, process.env[name] ?? ''])),
   MINIO_ROOT_USER: ROOT.accessKey,
   MINIO_ROOT_PASSWORD: ROOT.secretKey,
   MINIO_KMS_SECRET_KEY: `my-key:${randomBytes(32).toString('base64')}`,

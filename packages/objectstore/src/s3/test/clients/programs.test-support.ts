@@ -26,6 +26,8 @@ export interface Background {
 }
 
 const WAIT_MS = 120_000;
+/** The variables with which the test runners give a node its machine and its threads. */
+const OF_RUNNER = /^(NODE_OPTIONS$|KONTIKI_TEST_)/;
 const running = new Set<ChildProcess>();
 process.on('exit', () => {
   for (const child of running) child.kill();
@@ -38,6 +40,7 @@ export function shellIn(folder: string, variables: Variables = {}): Shell {
   mkdirSync(join(folder, '.mc'), { recursive: true });
   writeFileSync(join(folder, '.mc', 'config.json'), '{"version":"10","aliases":{}}');
   const basics = {
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => OF_RUNNER.test(name))),
     PATH: [CLIENT_BIN, CLIENT_HELPERS, dirname(process.execPath), PATH].join(delimiter),
     HOME: folder,
     LC_ALL: 'C.UTF-8',

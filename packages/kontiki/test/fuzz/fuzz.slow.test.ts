@@ -33,7 +33,7 @@ const NESTED: FuzzTarget = {
 
 describe('The search', () => {
   it('mutates inputs that reached new code, and shrinks its findings', async () => {
-    const coverage = new Coverage((url) => url.includes('fuzz.test'));
+    const coverage = new Coverage((url) => url === import.meta.url);
     const report = await fuzz(NESTED, {
       seed: 1,
       coverage,

@@ -3,14 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { startObjectStore } from 'kontiki-objectstore';
-import {
-  assertFitsPhone,
-  MARKUP,
-  open,
-  options,
-  useBrowser,
-  WAIT_MS,
-} from './lib/console-window.mjs';
+import { assertFitsPhone, MARKUP, open, options, useBrowser, WAIT_MS } from './console-window.mjs';
 
 useBrowser();
 

@@ -10,7 +10,7 @@ import { pathToFileURL } from 'node:url';
 import { transformSync } from 'esbuild';
 import { connect } from 'kontiki';
 import { findFreePorts } from 'kontiki/testing';
-import { REPOSITORY } from './lib/files.mjs';
+import { REPOSITORY } from '../../scripts/lib/files.mjs';
 import { filesOfPage } from './lib/shell-page.mjs';
 
 const FILES = filesOfPage('tutorial.md');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { REPOSITORY } from './lib/files.mjs';
+import { REPOSITORY } from '../../scripts/lib/files.mjs';
 
 const STORE = join(REPOSITORY, 'packages/objectstore');
 const guide = readFileSync(join(REPOSITORY, 'contributing/objectstore.md'), 'utf8');

@@ -6,14 +6,7 @@ import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from 'kontiki-objectstore';
 import { StoreCluster } from 'kontiki-objectstore/testing';
-import {
-  assertFitsPhone,
-  MARKUP,
-  open,
-  options,
-  useBrowser,
-  WAIT_MS,
-} from './lib/console-window.mjs';
+import { assertFitsPhone, MARKUP, open, options, useBrowser, WAIT_MS } from './console-window.mjs';
 
 useBrowser();
 

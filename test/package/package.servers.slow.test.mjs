@@ -19,11 +19,11 @@ import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { findFreePorts } from 'kontiki/testing';
-import { REPOSITORY } from './lib/files.mjs';
-import { firstProgram, freshClone, NPM_OPTIONS, projectWith, runIn } from './lib/installation.mjs';
-import { useJest, useStore, useTestRunners } from './lib/installed-store.mjs';
-import { linkedPaths } from './lib/links.mjs';
-import { manifestOf } from './lib/workspaces.mjs';
+import { REPOSITORY } from '../../scripts/lib/files.mjs';
+import { linkedPaths } from '../../scripts/lib/links.mjs';
+import { manifestOf } from '../../scripts/lib/workspaces.mjs';
+import { firstProgram, freshClone, NPM_OPTIONS, projectWith, runIn } from './installation.mjs';
+import { useJest, useStore, useTestRunners } from './installed-store.mjs';
 
 const TSC = join(REPOSITORY, 'node_modules/typescript/bin/tsc');
 const MAX_TARBALL_BYTES = 1_500_000;

@@ -22,7 +22,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from './files.mjs';
+import { REPOSITORY } from '../../../scripts/lib/files.mjs';
 
 const MARKS = 'terminal|status|repeat|needs|file|output|sample|stop|kill|run';
 const MARK = String.raw`^ *<!-- (?<mark>${MARKS})(?::\s(?<value>.*?))?\s-->$`;

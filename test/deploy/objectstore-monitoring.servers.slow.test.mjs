@@ -9,7 +9,7 @@ import { eventually } from 'kontiki/testing';
 import { ObjectStore } from 'kontiki-objectstore';
 import { StoreCluster } from 'kontiki-objectstore/testing';
 import { parse, stringify } from 'yaml';
-import { REPOSITORY } from './lib/files.mjs';
+import { REPOSITORY } from '../../scripts/lib/files.mjs';
 
 const pathOf = (name) => join(REPOSITORY, 'deploy/objectstore', name);
 const [{ rules }] = parse(readFileSync(pathOf('alerts.yaml'), 'utf8')).groups;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { findFreePorts } from 'kontiki/testing';
-import { REPOSITORY } from './lib/files.mjs';
+import { REPOSITORY } from '../../scripts/lib/files.mjs';
 import { followPage } from './lib/shell-page.mjs';
 
 /** Packs the package as published, but without the declarations, which are slow to build. */

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from './files.mjs';
+import { REPOSITORY } from '../../scripts/lib/files.mjs';
+import { manifestOf } from '../../scripts/lib/workspaces.mjs';
 import { NPM_OPTIONS, runIn } from './installation.mjs';
-import { manifestOf } from './workspaces.mjs';
 
 const TSC = join(REPOSITORY, 'node_modules/typescript/bin/tsc');
 const STORE = manifestOf(join(REPOSITORY, 'packages/objectstore'));

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { REPOSITORY } from './files.mjs';
+import { REPOSITORY } from '../../../scripts/lib/files.mjs';
 
 const BLOCK = /^```js\n(.*?)^```$/gms;
 const FILE_NAME = /^\/\/ (\S+\.mjs)\n/;

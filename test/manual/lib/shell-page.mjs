@@ -14,8 +14,14 @@ import { delimiter, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { waitForLockSync } from 'fs-native-extensions';
 import { findFreePorts } from 'kontiki/testing';
-import { REPOSITORY } from './files.mjs';
-import { AWS_CLI, CACHE, install, isInstalled, MC } from './installed-clients.mjs';
+import { REPOSITORY } from '../../../scripts/lib/files.mjs';
+import {
+  AWS_CLI,
+  CACHE,
+  install,
+  isInstalled,
+  MC,
+} from '../../../scripts/lib/installed-clients.mjs';
 import { portMover } from './page-ports.mjs';
 import { missingFrom, PageShell, WAIT_MS } from './page-shell.mjs';
 import { runnable, stepsIn, textOf } from './page-steps.mjs';

@@ -13,11 +13,11 @@ import { Ajv } from 'ajv';
 import { createTlsIssuer, findFreePorts } from 'kontiki/testing';
 import { StoreCluster } from 'kontiki-objectstore/testing';
 import { parse, parseAllDocuments } from 'yaml';
-import { createProgram } from '../packages/objectstore/dist/cli/program.js';
-import { REPOSITORY } from './lib/files.mjs';
-import { usageProblems } from './lib/page-commands.mjs';
-import { textOf } from './lib/page-steps.mjs';
-import { manifestOf } from './lib/workspaces.mjs';
+import { createProgram } from '../../packages/objectstore/dist/cli/program.js';
+import { REPOSITORY } from '../../scripts/lib/files.mjs';
+import { manifestOf } from '../../scripts/lib/workspaces.mjs';
+import { usageProblems } from '../manual/lib/page-commands.mjs';
+import { textOf } from '../manual/lib/page-steps.mjs';
 
 const require = createRequire(import.meta.url);
 const read = (name) => readFileSync(join(REPOSITORY, 'deploy', name), 'utf8');
@@ -114,7 +114,7 @@ function validContainer(t, objects) {
     return `export const object${i}: ${type} = ${JSON.stringify(object)};\n`;
   });
   // The compiler finds misspelt fields, which Kubernetes itself would ignore.
-  const file = join(temporaryFolder(t, join(REPOSITORY, 'scripts')), 'objects.ts');
+  const file = join(temporaryFolder(t, join(REPOSITORY, 'test')), 'objects.ts');
   writeFileSync(file, lines.join(''));
   const compiler = join(REPOSITORY, 'node_modules/typescript/bin/tsc');
   const options = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext'];

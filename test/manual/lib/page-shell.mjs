@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { REPOSITORY } from './files.mjs';
+import { REPOSITORY } from '../../../scripts/lib/files.mjs';
 
 const DONE = /the commands are done with (\d+)\n/;
 /** How long commands may take, and servers to print something. Lower it while you write a page. */

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { eventually, ProcessCluster } from 'kontiki/testing';
-import { assertFitsPhone, open, options, useBrowser, WAIT_MS } from './lib/console-window.mjs';
-import { REPOSITORY } from './lib/files.mjs';
+import { REPOSITORY } from '../../scripts/lib/files.mjs';
+import { assertFitsPhone, open, options, useBrowser, WAIT_MS } from './console-window.mjs';
 
 useBrowser();
 

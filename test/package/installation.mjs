@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { listFiles, REPOSITORY } from './files.mjs';
+import { listFiles, REPOSITORY } from '../../scripts/lib/files.mjs';
 
 /** An installation from Git installs the development tools and builds. */
 const TIMEOUT_MS = 900_000;

@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import {
   freePorts,
   kontikiProcess,
@@ -13,7 +14,7 @@ import {
 } from './cli.test-support.js';
 import { parseBySchema } from './schemas.test-support.js';
 
-const CLI = process.argv[1]?.replace(/store\.test\.js$/, 'run.js') ?? '';
+const CLI = fileURLToPath(new URL('run.js', import.meta.url));
 
 /** Starts a store server, and returns a function that runs commands against it. */
 async function startStore(t: TestContext) {

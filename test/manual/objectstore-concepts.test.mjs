@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { REPOSITORY } from './lib/files.mjs';
+import { REPOSITORY } from '../../scripts/lib/files.mjs';
 import { textOf } from './lib/page-steps.mjs';
 
 /** The code that prints `status`, and the types of the states in it: file, start and end. */

@@ -1,10 +1,10 @@
 /** The numbers on the store's page of limits are those of the code. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as code from '../packages/objectstore/dist/model/redundancy.js';
-import * as snapshots from '../packages/objectstore/dist/model/snapshots.js';
-import * as om from '../packages/objectstore/dist/om/state/limits.js';
-import { MAX_PIPELINES_PER_NODE } from '../packages/objectstore/dist/scm/settings.js';
+import * as code from '../../packages/objectstore/dist/model/redundancy.js';
+import * as snapshots from '../../packages/objectstore/dist/model/snapshots.js';
+import * as om from '../../packages/objectstore/dist/om/state/limits.js';
+import { MAX_PIPELINES_PER_NODE } from '../../packages/objectstore/dist/scm/settings.js';
 import { textOf } from './lib/page-steps.mjs';
 
 const LIMITS = {

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { createProgram } from '../packages/objectstore/dist/cli/program.js';
-import { listFiles, REPOSITORY } from './lib/files.mjs';
+import { createProgram } from '../../packages/objectstore/dist/cli/program.js';
+import { listFiles, REPOSITORY } from '../../scripts/lib/files.mjs';
 import { syntaxProblems, usageProblems } from './lib/page-commands.mjs';
 import { portMover } from './lib/page-ports.mjs';
 import { stepsIn, textOf } from './lib/page-steps.mjs';
@@ -25,7 +25,7 @@ const names = (code, page) =>
   (code.includes(`${dirname(page)}/\${`) && code.includes(`'${basename(page, '.md')}'`));
 
 test('every shell block is run by a test, or is marked with what it needs', () => {
-  const followers = listFiles(REPOSITORY, 'scripts')
+  const followers = listFiles(REPOSITORY, 'test')
     .filter((path) => path.endsWith('.test.mjs') && !import.meta.url.endsWith(path))
     .map((path) => readFileSync(join(REPOSITORY, path), 'utf8'))
     .filter((code) => code.includes('/shell-page.mjs'));
