@@ -120,7 +120,7 @@ const events = new PassThrough({ objectMode: true });
 const report = events.compose(spec);
 report.pipe(process.stdout, { end: false });
 const totals = { pass: 0, fail: 0, cancelled: 0, skipped: 0 };
-const failedFiles = new Set();
+const [failedFiles, skips] = [new Set(), []];
 
 /** The reports of jobs that run side by side are printed as each one ends. */
 async function runJob(job) {
@@ -135,6 +135,7 @@ async function runJob(job) {
   for await (const event of results) {
     const { type, data } = event;
     if (type === 'test:fail' && !data.todo) failures.push(data.name);
+    if (data?.skip && values.name.length === 0) skips.push(`${data.name} (${data.skip})`);
     const total = type === 'test:diagnostic' && data.nesting === 0 && TOTAL.exec(data.message);
     if (total) totals[total[1]] = (totals[total[1]] ?? 0) + Number(total[2]);
     else if (type === 'test:summary') continue;
@@ -167,6 +168,7 @@ const suiteOf = (path) => (values.long ? '--long ' : isSlow(path) ? '--slow ' : 
 const problems = [...failedFiles].map((path) => `failed: npm test -- ${suiteOf(path)}${path}`);
 if (warnings() !== '') problems.push(`a process has warned of too many listeners:\n${warnings()}`);
 if (problems.length + totals.pass + earlier === 0) problems.push('no test ran');
+for (const skip of skips) console.log(`test: skipped: ${skip}`);
 for (const problem of problems) console.error(`test: ${problem}`);
 const { pass, fail, cancelled, skipped } = totals;
 console.log(`${pass} passed, ${fail + cancelled} failed, ${skipped} skipped`);

@@ -200,7 +200,7 @@ export async function followTexts(t, texts, replacements = [], extraVariables = 
     runnable(stepsIn(markdown)).map((step) => ({ ...step, page })),
   );
   const clients = clientFolders(written);
-  // A page is run whole or not at all. CI names this skip in its last lines.
+  // A page is run whole or not at all.
   if (clients === undefined) return t.skip('micromamba is needed to install aws or mc');
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'kontiki-page-')));
   symlinkSync(join(REPOSITORY, 'node_modules'), join(folder, 'node_modules'), 'junction');
