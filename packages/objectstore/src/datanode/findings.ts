@@ -14,9 +14,7 @@ export function findingsOf(
 ): NodeFinding[] {
   const replaced = new Set(containers.orphans.replacedPaths);
   const findings: NodeFinding[] = absentFindings(containers, address);
-  const unverified = [...containers.values()].filter(
-    ({ isReplica, integrity }) => isReplica && integrity === 'unverified',
-  );
+  const unverified = containers.unverified();
   if (unverified.length > 0) {
     const what = `${address} is verifying ${counted(unverified.length, 'container')}`;
     const why = 'because a disk was away, or is from another time than the block index';

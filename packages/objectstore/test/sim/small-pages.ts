@@ -16,6 +16,7 @@ const SMALL: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'client/fsck/repair.ts': { IDS_PER_CALL: 2 },
   'datanode/rebuild/source-lists.ts': { PAGE_BLOCKS: 2 },
   'datanode/disk/disk-backups.ts': { PAGE_ROWS: 7 },
+  'datanode/disk/disk-balancer.ts': { MAX_CANDIDATES: 8 },
   'datanode/repair/trimming.ts': { PAGE_BLOCKS: 2 },
   'datanode/storage/container.ts': { PAGE_ROWS: 3 },
   'datanode/storage/deletion.ts': { MOVE_BATCH: 2 },

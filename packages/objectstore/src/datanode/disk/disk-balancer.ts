@@ -1,4 +1,9 @@
-/** Empties the disks that an operator has named, and evens out the others. */
+/**
+ * Empties the disks that an operator has named, and evens out the others.
+ *
+ * Disks may stay uneven for good, as when each must hold one shard of every shard set. So a search
+ * for a move looks at a bounded number of containers, and the next one goes on where it has ended.
+ */
 
 import { logEvent } from '../../common/log-events.js';
 import { Throttle } from '../../common/tasks.js';
@@ -8,11 +13,14 @@ import { type Finding, finding } from '../../model/findings.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
+import type { MoveVerdict } from '../storage/shards.js';
 import { isMovable, type MoveOrder, moveContainer } from './container-move.js';
 import type { Disk } from './disk.js';
 
 /** A container whose move has failed waits for so many checks of the disks. */
 const RETRY_CHECKS = 15;
+/** One search looks at so many containers of all disks together, and as many crowded shards. */
+const MAX_CANDIDATES = 256;
 
 const usageOf = ({ usedBytes, freeBytes }: Disk): Usage => ({
   usedBytes,
@@ -26,6 +34,7 @@ export class DiskBalancer {
   readonly #evening: Throttle;
   readonly #emptying: Throttle;
   readonly #failures = new Map<Container, { readonly why: string; readonly atMs: number }>();
+  readonly #cursors = new WeakMap<ReadonlySet<Container>, Iterator<Container, undefined>>();
 
   /** `isAllowed` is false while the store is frozen, or may be. */
   constructor(environment: Environment, containers: ContainerSet, isAllowed: () => boolean) {
@@ -79,6 +88,7 @@ export class DiskBalancer {
     const ranked = disks.working.sort((a, b) => rankOf(a) - rankOf(b));
     const usable = ranked.filter((one) => one.isWritable && one.isPrompt && !one.isEmptying);
     const named = usable.filter(({ isNamed }) => isNamed);
+    const perDisk = Math.ceil(MAX_CANDIDATES / ranked.length);
     for (const source of ranked.toReversed()) {
       // A move would free no space there.
       if (source.isReadOnly && !source.isEmptying) continue;
@@ -86,33 +96,61 @@ export class DiskBalancer {
         target.freeBytes >= bytes + packBytes &&
         (source.isEmptying || isWorthMoving(usageOf(source), usageOf(target), bytes, threshold));
       const targets = (named.length > 0 ? named : usable).filter((one) => fits(one, 0));
-      for (const container of targets.length > 0 ? containers.values() : []) {
-        if (container.disk !== source || !isMovable(container)) continue;
-        const { row } = container;
-        if (this.#failures.has(container) || (row.usedBytes === 0 && !source.isEmptying)) continue;
-        const target = targets.find(
-          (one) => fits(one, row.usedBytes) && this.#takes(one, container) !== 'crowds',
+      const held = containers.byDisk.get(source.id);
+      if (targets.length === 0) {
+        // An iterator that rests would retain each hash table that its set outgrows.
+        this.#cursors.delete(held);
+        continue;
+      }
+      for (const container of this.#candidates(held, perDisk)) {
+        const { usedBytes } = container.row;
+        if (container.disk !== source || (usedBytes === 0 && !source.isEmptying)) continue;
+        const order = this.#choose(
+          container,
+          targets,
+          (one, verdict) => verdict !== 'crowds' && fits(one, usedBytes),
         );
-        if (target !== undefined) return this.#orderOf(container, target);
+        if (order !== undefined) return order;
       }
     }
     // Shards of one shard set share a disk if the node had too few when they were made.
-    for (const container of containers.values()) {
-      const { shard, usedBytes } = container.row;
-      if (shard === undefined || !isMovable(container) || this.#failures.has(container)) continue;
-      const target = usable.find(
-        (one) =>
-          one.freeBytes >= usedBytes + packBytes && this.#takes(one, container) === 'spreads',
+    for (const container of this.#candidates(containers.shards.crowded, MAX_CANDIDATES)) {
+      const bytes = container.row.usedBytes + packBytes;
+      const order = this.#choose(
+        container,
+        usable,
+        (one, verdict) => verdict === 'spreads' && one.freeBytes >= bytes,
       );
-      if (target !== undefined) return this.#orderOf(container, target);
+      if (order !== undefined) return order;
     }
     return undefined;
   }
 
-  #takes(target: Disk, container: Container): 'spreads' | 'allowed' | 'crowds' {
+  /** Those of the next `limit` containers of a set that may move. The cursor wraps around. */
+  *#candidates(set: ReadonlySet<Container>, limit: number): Generator<Container, void> {
+    for (let left = Math.min(limit, set.size); left > 0; ) {
+      const container = this.#cursors.get(set)?.next().value;
+      if (container === undefined) {
+        this.#cursors.set(set, set.values());
+        continue;
+      }
+      left--;
+      if (isMovable(container) && !this.#failures.has(container)) yield container;
+    }
+  }
+
+  /** The move to the first suitable disk that has no orphan with the container's id. */
+  #choose(
+    container: Container,
+    disks: readonly Disk[],
+    suits: (target: Disk, verdict: MoveVerdict) => boolean,
+  ): MoveOrder | undefined {
     const { orphans, shards } = this.#containers;
-    const isTaken = orphans.disksWith(container.id).includes(target);
-    return isTaken ? 'crowds' : shards.judgeMove(container, target);
+    const judge = shards.judgeMoves(container);
+    const target = disks.find(
+      (one) => suits(one, judge(one)) && !orphans.disksWith(container.id).includes(one),
+    );
+    return target && this.#orderOf(container, target);
   }
 
   #orderOf(container: Container, target: Disk): MoveOrder {

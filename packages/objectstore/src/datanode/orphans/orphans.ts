@@ -100,11 +100,14 @@ export class Orphans {
     return this.#owners.disks.working.filter((disk) => this.#folders.has(folderOf(disk, id)));
   }
 
-  /** Looks at the disks, updates their `keepsData`, and returns the folders that hold orphans. */
-  async list(): Promise<string[]> {
+  /**
+   * Looks at the disks, updates their `keepsData`, and returns the folders that hold orphans. New
+   * folders are found only on the `searched` disks, which costs a listing of all their containers.
+   */
+  async list(searched = this.#owners.disks.working): Promise<string[]> {
     const paths: string[] = [];
     for (const disk of this.#owners.disks.working) {
-      await this.#addNewFolders(disk);
+      if (searched.includes(disk)) await this.#addNewFolders(disk);
       if (await hasSetAside(this.#environment, disk)) paths.push(setAsideDirectoryOf(disk));
     }
     for (const path of [...this.#folders.keys()]) {

@@ -1,6 +1,7 @@
 /** Reads and verifies every block: each container once per interval, and all of them on demand. */
 
 import { Throttle } from '../../common/tasks.js';
+import { pacer } from '../../common/time.js';
 import type { Chunk } from '../../model/checksums.js';
 import type { ScrubStatus } from '../../rpc/api/node-api.js';
 import type { Environment } from '../environment.js';
@@ -78,14 +79,18 @@ export class Scrubber {
   /** Verifies the containers that are due. */
   async patrol(): Promise<void> {
     const { runtime, settings } = this.#environment;
+    const { byVerification } = this.#containers;
     // A time far ahead comes from a clock that was wrong.
-    const isDue = ({ row: { scrubbedAtMs: atMs } }: Container): boolean =>
-      atMs === 0 || Math.abs(runtime.clock.wallTimeMs() - atMs) >= settings.scrubIntervalMs;
-    const due = [...this.#containers.values()].filter(isDue);
-    for (const container of due.sort((a, b) => a.row.scrubbedAtMs - b.row.scrubbedAtMs)) {
-      if (!isDue(container)) continue;
-      const isUrgent = container.row.scrubbedAtMs === 0;
-      await this.#scrub(container, isUrgent ? this.#urgentThrottle : this.#throttle);
+    const isDue = (atMs: number): boolean =>
+      Math.abs(runtime.clock.wallTimeMs() - atMs) >= settings.scrubIntervalMs;
+    const times = byVerification.keys().filter((key) => key !== 'unverified');
+    const pause = pacer(runtime);
+    for (const key of ['unverified' as const, ...times.filter(isDue).sort((a, b) => a - b)]) {
+      for (const container of byVerification.get(key)) {
+        await this.#scrub(container, key === 'unverified' ? this.#urgentThrottle : this.#throttle);
+        // The containers of a failed disk are passed over without any I/O.
+        if (!container.isReplica) await pause();
+      }
     }
   }
 
@@ -114,13 +119,11 @@ export class Scrubber {
   }
 
   async #verifyNew(): Promise<void> {
-    const isNew = ({ isReplica, integrity }: Container): boolean =>
-      isReplica && integrity === 'unverified';
     const containers = this.#containers;
     // A write-off may bring back further ones during a round.
-    while ([...containers.values()].some(isNew)) {
-      for (const container of containers.values()) {
-        if (isNew(container)) await this.verify(container);
+    for (let due = containers.unverified(); due.length > 0; due = containers.unverified()) {
+      for (const container of due) {
+        if (container.integrity === 'unverified') await this.verify(container);
       }
     }
   }

@@ -12,8 +12,12 @@ import type { Environment } from '../environment.js';
 import { Orphans } from '../orphans/orphans.js';
 import { DiskScan } from '../start/disk-scan.js';
 import { Container, type ContainerListener } from './container.js';
+import { ContainerGroups } from './container-groups.js';
 import { CONTAINERS, type ContainerRow, INDEX_FORMAT, PIPELINES } from './rows.js';
 import { Shards } from './shards.js';
+
+/** The scrubber's interval is divided into so many periods, whose containers are due together. */
+const SCRUB_PERIODS = 256;
 
 /** What the containers tell their datanode. */
 export interface ContainerEvents {
@@ -33,6 +37,10 @@ export class ContainerSet {
   readonly disks: Disks;
   readonly orphans: Orphans;
   readonly shards = new Shards();
+  /** By the id of the disk that their rows name. */
+  readonly byDisk = new ContainerGroups(({ diskId }) => diskId);
+  /** By the start of the period in which they were last verified, if they need not be at once. */
+  readonly byVerification: ContainerGroups<number | 'unverified'>;
   /** The containers whose reports have changed. The heartbeat takes them out. */
   readonly changed = new Set<number>();
   /** The containers that have been absent. The heartbeat takes out those that no longer are. */
@@ -53,6 +61,10 @@ export class ContainerSet {
   constructor(environment: Environment, owner: DiskOwner, events: ContainerEvents) {
     this.#environment = environment;
     this.#events = events;
+    const periodMs = Math.ceil(environment.settings.scrubIntervalMs / SCRUB_PERIODS);
+    this.byVerification = new ContainerGroups(({ scrubbedAtMs: atMs }) =>
+      atMs === 0 ? 'unverified' : atMs - (atMs % periodMs),
+    );
     this.disks = new Disks(environment, owner, {
       onChange: (disk) => this.#onDiskChange(disk),
       onPace: () => events.onNews(),
@@ -66,6 +78,7 @@ export class ContainerSet {
     this.orphans = new Orphans(environment, this);
     this.#listener = {
       changed: (container, before) => this.#onChange(container, before),
+      placed: (container) => this.shards.notePlacement(container),
       syncLater: (container, path) => this.#unsynced.set(path ?? container.directory, container),
     };
   }
@@ -153,11 +166,7 @@ export class ContainerSet {
   reportOf({ id, path, isEmptying, keepsData, report }: Disk): DiskReport {
     if (!isEmptying) return report;
     const hasMetadata = this.#events.hasMetadata(path);
-    const containersLeft =
-      Number(hasMetadata) +
-      [...this.values()].filter(
-        ({ row }) => row.diskId === id && row.state !== 'deleted' && !row.isWrittenOff,
-      ).length;
+    const containersLeft = Number(hasMetadata) + this.byDisk.get(id).size;
     const hasOrphans = keepsData && !report.failure;
     return { ...report, isEmptying, containersLeft, ...(hasOrphans && { keepsData }) };
   }
@@ -166,6 +175,13 @@ export class ContainerSet {
   unclosed(pipelineId?: string): Container[] {
     const all = [...this.#unclosed];
     return pipelineId === undefined ? all : all.filter(({ row }) => row.pipelineId === pipelineId);
+  }
+
+  /** The replicas that must be read soon. */
+  unverified(): Container[] {
+    return [...this.byVerification.get('unverified')].filter(
+      ({ isReplica, integrity }) => isReplica && integrity === 'unverified',
+    );
   }
 
   /** Whether it serves the blocks of a container by decoding: it has a shard, and no replica. */
@@ -311,8 +327,16 @@ export class ContainerSet {
     const container = new Container(this.#environment, this.#listener, id, row);
     this.#containers.set(id, container);
     this.shards.add(container);
-    if (row.state === 'open' || row.state === 'sealed') this.#unclosed.add(container);
+    this.#index(container);
     return container;
+  }
+
+  #index(container: Container, before?: ContainerRow): void {
+    const { state } = container.row;
+    if (state === 'open' || state === 'sealed') this.#unclosed.add(container);
+    else this.#unclosed.delete(container);
+    this.byDisk.update(container, before);
+    this.byVerification.update(container, before);
   }
 
   #onChange(container: Container, before: ContainerRow): void {
@@ -320,8 +344,7 @@ export class ContainerSet {
     this.changeCount++;
     this.changed.add(container.id);
     if (row.isUntidy === true) this.#events.onCleanupNeeded(container);
-    if (row.state === 'open' || row.state === 'sealed') this.#unclosed.add(container);
-    else this.#unclosed.delete(container);
+    this.#index(container, before);
     this.#grownBytes += Math.max(0, row.usedBytes - before.usedBytes);
     const isNews =
       row.state !== before.state ||

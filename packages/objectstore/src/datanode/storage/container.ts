@@ -21,6 +21,7 @@ import {
 /** What a container tells the set that it belongs to. */
 export interface ContainerListener {
   changed(container: Container, before: ContainerRow): void;
+  placed(container: Container): void;
   syncLater(container: Container, path: string | undefined): void;
 }
 
@@ -156,5 +157,6 @@ export class Container extends ContainerState {
 
   protected onPlaced(): void {
     this.#packs = undefined;
+    this.#listener.placed(this);
   }
 }

@@ -8,10 +8,10 @@ import type { Container } from './container.js';
 /** Gives the disks that fail together the same name. */
 type DomainOf = (disk: Disk) => string;
 
-const factsOf = ({ id, device }: Disk): DiskFacts => ({
-  id,
-  ...(device && { device: device.drive }),
-});
+export type MoveVerdict = 'spreads' | 'allowed' | 'crowds';
+
+const factsOf = ({ id, device }: Disk): DiskFacts =>
+  device === undefined ? { id } : { id, device: device.drive };
 
 const itself: DomainOf = ({ id }) => id;
 const byDrive: DomainOf = (disk) => driveOf(factsOf(disk));
@@ -23,8 +23,16 @@ function namerOf(disks: readonly Disk[]): DomainOf {
 
 export class Shards {
   readonly #byOwner = new Map<number, Set<Container>>();
-  /** By the first id of each shard set: its parity, and how many of its shards are here. */
-  readonly #codes = new Map<number, { readonly m: number; readonly count: number }>();
+  /** By the first id and the parity of each shard set: how many of its shards are here. */
+  readonly #counts = new Map<string, number>();
+  /** By parity: the number of shard sets, and of those that could not do without this node. */
+  readonly #parities = new Map<number, { sets: number; own: number }>();
+  readonly #crowded = new Set<Container>();
+
+  /** Has every shard that shares its drive with another of its shard set. */
+  get crowded(): ReadonlySet<Container> {
+    return this.#crowded;
+  }
 
   /** Both ignore a container that is no shard. */
   add(container: Container): void {
@@ -41,6 +49,18 @@ export class Shards {
     if (shard === undefined || shards?.delete(container) !== true) return;
     this.#count(shard, -1);
     if (shards.size === 0) this.#byOwner.delete(shard.ownerId);
+    this.#crowded.delete(container);
+  }
+
+  /** A container has got a disk, or another one. */
+  notePlacement({ row: { shard } }: Container): void {
+    const placed = shard === undefined ? [] : this.#inSet(shard);
+    const drives = placed.map(({ disk }) => byDrive(disk as Disk));
+    for (const one of placed) {
+      const drive = byDrive(one.disk as Disk);
+      if (drives.indexOf(drive) === drives.lastIndexOf(drive)) this.#crowded.delete(one);
+      else this.#crowded.add(one);
+    }
   }
 
   /** Those that serve reads. */
@@ -56,11 +76,11 @@ export class Shards {
   /** The most parity of any shard, and of a shard set that could not do without this node. */
   get parity(): { readonly most: number; readonly own: number } | undefined {
     const parity = { most: 0, own: 0 };
-    for (const { m, count } of this.#codes.values()) {
-      parity.most = Math.max(parity.most, m);
-      if (count > m) parity.own = Math.max(parity.own, m);
+    for (const [m, { sets, own }] of this.#parities) {
+      if (sets > 0) parity.most = Math.max(parity.most, m);
+      if (own > 0) parity.own = Math.max(parity.own, m);
     }
-    return this.#codes.size === 0 ? undefined : parity;
+    return this.#counts.size === 0 ? undefined : parity;
   }
 
   /** A full disk is passed over only for one whose loss the code would still survive. */
@@ -78,14 +98,19 @@ export class Shards {
   }
 
   /** Whether a container may move to another disk, and whether that would spread its shard set. */
-  judgeMove({ row: { shard }, disk }: Container, target: Disk): 'spreads' | 'allowed' | 'crowds' {
-    if (shard === undefined || disk === undefined) return 'allowed';
-    const isOneDrive = byDrive(disk) === byDrive(target);
-    const domainOf = isOneDrive ? itself : byDrive;
-    const here = this.#countIn(domainOf, disk, shard);
-    const there = this.#countIn(domainOf, target, shard) + 1;
-    if (there < here) return 'spreads';
-    return there === here || (disk.isEmptying && there <= shard.m) ? 'allowed' : 'crowds';
+  judgeMoves({ row: { shard }, disk }: Container): (target: Disk) => MoveVerdict {
+    if (shard === undefined || disk === undefined) return () => 'allowed';
+    const holders = this.#inSet(shard).map((one) => one.disk as Disk);
+    const [ids, drives] = [holders.map(itself), holders.map(byDrive)];
+    return (target) => {
+      const isOneDrive = byDrive(disk) === byDrive(target);
+      const [domainOf, domains] = isOneDrive ? [itself, ids] : [byDrive, drives];
+      const count = (domain: string): number => domains.filter((one) => one === domain).length;
+      const here = count(domainOf(disk));
+      const there = count(domainOf(target)) + 1;
+      if (there < here) return 'spreads';
+      return there === here || (disk.isEmptying && there <= shard.m) ? 'allowed' : 'crowds';
+    };
   }
 
   /** What the other disks lack to take the shards of one. */
@@ -123,8 +148,14 @@ export class Shards {
   }
 
   #count({ firstId, m }: ShardOf, change: 1 | -1): void {
-    const count = (this.#codes.get(firstId)?.count ?? 0) + change;
-    if (count === 0) this.#codes.delete(firstId);
-    else this.#codes.set(firstId, { m, count });
+    const key = `${firstId} ${m}`;
+    const before = this.#counts.get(key) ?? 0;
+    const after = before + change;
+    if (after === 0) this.#counts.delete(key);
+    else this.#counts.set(key, after);
+    const totals = this.#parities.get(m) ?? { sets: 0, own: 0 };
+    totals.sets += Number(after > 0) - Number(before > 0);
+    totals.own += Number(after > m) - Number(before > m);
+    this.#parities.set(m, totals);
   }
 }
