@@ -86,6 +86,20 @@ export const CAUSE_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
+    title: 'start a snapshot transfer beside a running one',
+    consequence: 'the transfers cancel each other, and a follower never catches up',
+    source: 'server/snapshot/send/install-state.ts',
+    from: 'this.#stage = stage;',
+    to: "this.#stage = stage === 'sending' ? 'idle' : stage;",
+    also: [
+      {
+        source: 'server/snapshot/send/install-state.ts',
+        from: "import { assert } from '../../../common/errors.js';",
+        to: 'const assert = () => undefined;',
+      },
+    ],
+  },
+  {
     title: 'accept requests of another history',
     consequence: 'two installations with one group id mix their logs',
     source: 'server/identity/verdict.ts',

@@ -21,7 +21,8 @@ import type { CommitInfos } from '../../shared/commit-infos.js';
 import type { ServerConfig } from '../../shared/server-config.js';
 import type { DivisionMeter } from '../../telemetry/division-meter.js';
 import { InstallCall, type InstallCallOptions } from './install-call.js';
-import { SnapshotSender } from './snapshot-sender.js';
+import { InstallState } from './install-state.js';
+import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.js';
 import type { SnapshotTransfers, TransferTicket } from './snapshot-transfers.js';
 
 /** Back-off after a failed transfer; it doubles each time. */
@@ -72,13 +73,11 @@ export class FollowerInstall {
   readonly #stubs: PeerStubs;
   readonly #route: CallRoute;
   readonly #snapshotCorrupted: (index: number) => void;
-  #active: { stop(): void } | undefined;
+  readonly #state = new InstallState();
   #ticket: TransferTicket | undefined;
   #failures = 0;
   /** A transfer has failed. An unreachable follower says nothing against the snapshot. */
   #isSuspect = false;
-  #notBeforeMs = 0;
-  #stopped = false;
 
   /** `snapshotCorrupted` is called with the index of a snapshot that cannot be sent as it is. */
   constructor(
@@ -100,53 +99,42 @@ export class FollowerInstall {
   /** Starts a transfer, unless one is in progress or the back-off has not elapsed. */
   start(): void {
     const { nowMs, config } = this.#deps;
-    if (this.#stopped || this.#active !== undefined || nowMs() < this.#notBeforeMs) return;
+    if (!this.#state.mayStart(nowMs())) return;
     if (config.snapshot.install.chunksEnabled) this.#enqueue();
     else this.#notify();
   }
 
   stop(): void {
-    this.#stopped = true;
-    this.#active?.stop();
-    this.#active = undefined;
-    this.#leave();
+    this.#state.stop();
+    this.#ticket?.leave();
   }
 
   /** Queues behind other groups' transfers to this follower. Heartbeats continue meanwhile. */
   #enqueue(): void {
-    this.#active = { stop: () => undefined };
-    this.#ticket = this.#deps.snapshotTransfers.enter(this.#peer.id, () => {
-      this.#active = undefined;
-      this.#prepare();
-    });
+    this.#state.enter('queued');
+    this.#ticket = this.#deps.snapshotTransfers.enter(this.#peer.id, () => this.#prepare());
   }
 
-  #leave(): void {
+  /** Ends the attempt, once the engine knows its outcome. */
+  #finish(pauseMs: number): void {
     this.#ticket?.leave();
     this.#ticket = undefined;
+    this.#state.finish(this.#deps.nowMs() + pauseMs);
   }
 
   /** Finds the retry cache file to send with the snapshot. */
   #prepare(): void {
     const { stateMachine, memberId, retryCacheStore } = this.#deps;
+    this.#state.enter('preparing');
     const snapshot = stateMachine.getLatestSnapshot();
     if (snapshot === undefined || snapshot.files.length === 0) {
       const text = `${memberId} has no snapshot that could be sent`;
       this.#failed(new RaftIOException(text), true);
       return;
     }
-    const preparation = { stop: () => undefined };
-    this.#active = preparation;
     retryCacheStore.fileFor(snapshot.termIndex.index).then(
-      (file) => {
-        if (this.#active !== preparation) return;
-        this.#probe((accepts) => this.#sendSnapshot(snapshot, accepts ? file : undefined));
-      },
-      (error) => {
-        if (this.#active !== preparation) return;
-        this.#active = undefined;
-        this.#failed(toError(error));
-      },
+      (file) => this.#probe((accepts) => this.#sendSnapshot(snapshot, accepts ? file : undefined)),
+      (error) => this.#failed(toError(error)),
     );
   }
 
@@ -157,13 +145,12 @@ export class FollowerInstall {
    */
   #probe(then: (accepts: boolean) => void): void {
     const { engine } = this.#deps;
-    this.#active = this.#call(this.#request(engine.currentTerm, undefined), (reply, error) => {
+    this.#call('probing', this.#request(engine.currentTerm, undefined), (reply, error) => {
       if (reply === undefined) this.#failed(error ?? new RaftIOException('no reply'));
       else if (reply.result === InstallSnapshotResult.CONF_MISMATCH) then(reply.acceptsRetryCache);
       else if (reply.result === InstallSnapshotResult.IN_PROGRESS) {
-        this.#leave();
         this.#replied(reply);
-        this.#notBeforeMs = this.#deps.nowMs() + BUSY_PAUSE_MS;
+        this.#finish(BUSY_PAUSE_MS);
       } else {
         this.#replied(reply);
         this.#failed(new RaftIOException(`the follower replied ${reply.result}`));
@@ -171,17 +158,19 @@ export class FollowerInstall {
     });
   }
 
-  #call(request: InstallSnapshotRequest, done: InstallCallOptions['onEnd']): InstallCall {
-    return new InstallCall({
+  #call(
+    stage: 'probing' | 'notifying',
+    request: InstallSnapshotRequest,
+    onEnd: InstallCallOptions['onEnd'],
+  ): void {
+    const options: InstallCallOptions = {
       request,
       timeoutMs: this.#deps.config.rpcRequestTimeoutMs,
       timers: this.#deps.runtime.timers,
       open: (listener) => this.#stubs.openInstallStream(listener, this.#route),
-      onEnd: (reply, error) => {
-        this.#active = undefined;
-        done(reply, error);
-      },
-    });
+      onEnd,
+    };
+    this.#state.enter(stage, () => new InstallCall(options));
   }
 
   #sendSnapshot(snapshot: SnapshotInfo, retryCacheFile: string | undefined): void {
@@ -191,7 +180,7 @@ export class FollowerInstall {
     logger.log('info', `sending the snapshot at ${index} to ${this.#peer.id}`);
     this.#deps.meter.snapshotSent(true);
     this.#report({ stage: 'sending', index });
-    this.#active = new SnapshotSender({
+    const options: SnapshotSenderOptions = {
       snapshot,
       requestId: uuidText(runtime.random.bytes(16)),
       stateMachineDirectory: storage.stateMachineDirectory,
@@ -203,26 +192,28 @@ export class FollowerInstall {
       open: (listener) => this.#stubs.openInstallStream(listener, this.#route),
       send: (stream, body) => {
         if (body.done) this.#report({ stage: 'sent', index });
-        return stream.send(this.#request(leaderTerm, body));
+        return !this.#state.isStopped && stream.send(this.#request(leaderTerm, body));
       },
       onReply: (reply) => {
         this.#ticket?.progressed();
         this.#replied(reply);
       },
       onEnd: (error) => {
-        this.#active = undefined;
         this.#isSuspect = error !== undefined;
-        if (error === undefined) this.#installed(index);
-        else {
+        if (error === undefined) {
+          this.#installed(index);
+          this.#finish(0);
+        } else {
           if (isCorruption(error)) this.#snapshotCorrupted(index);
           this.#failed(error);
         }
       },
-    });
+    };
+    this.#state.enter('sending', () => new SnapshotSender(options));
   }
 
   #notify(): void {
-    const { engine, log, config, nowMs, meter } = this.#deps;
+    const { engine, log, config, meter } = this.#deps;
     meter.snapshotSent(false);
     const term = log.termAt(log.startIndex);
     const firstAvailable =
@@ -231,11 +222,13 @@ export class FollowerInstall {
         : { term, index: log.startIndex };
     const body = { kind: 'notification', firstAvailable } as const;
     const request = this.#request(engine.currentTerm, body);
-    this.#active = this.#call(request, (reply, error) => {
-      // Rate-limit the repeated notifications.
-      this.#notBeforeMs = nowMs() + config.engine.rpcTimeoutMinMs / 4;
+    this.#call('notifying', request, (reply, error) => {
       if (reply === undefined) this.#failed(error ?? new RaftIOException('no reply'));
-      else this.#notified(request, reply);
+      else {
+        this.#notified(request, reply);
+        // Rate-limit the repeated notifications.
+        this.#finish(config.engine.rpcTimeoutMinMs / 4);
+      }
     });
   }
 
@@ -281,7 +274,6 @@ export class FollowerInstall {
 
   #installed(index: number): void {
     const { engine, submit, nowMs, logger, commitInfos } = this.#deps;
-    this.#leave();
     this.#failures = 0;
     logger.log('info', `${this.#peer.id} has the snapshot at ${index}`);
     submit(() => {
@@ -291,13 +283,12 @@ export class FollowerInstall {
   }
 
   #failed(error: Error, hasNone = false): void {
-    this.#leave();
-    if (this.#stopped) return;
+    if (this.#state.isStopped) return;
     const { engine, submit, nowMs } = this.#deps;
     if (error instanceof TimeoutIOException) this.#report({ stage: 'unanswered' });
     else submit(() => engine.onSnapshotFailed(this.#peer.id, this.#epoch, hasNone, nowMs()));
     const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.#failures++);
-    this.#notBeforeMs = this.#deps.nowMs() + pauseMs;
+    this.#finish(pauseMs);
     const text = `no snapshot for ${this.#peer.id}, retry in ${pauseMs} ms: ${error.message}`;
     this.#deps.logger.log('warn', text);
   }

@@ -228,7 +228,7 @@ export class SnapshotSender implements InstallStreamListener {
   #resetTimeout(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    if (this.#acked === this.#sent) return;
+    if (this.#ended || this.#acked === this.#sent) return;
     const { config, timers } = this.#options;
     const limitMs = Math.max(1, config.requestElementLimit) * config.requestTimeoutMs;
     this.#timer = timers.schedule(limitMs, () => {

@@ -47,3 +47,9 @@ test('a transfer that is cancelled while queued never begins', () => {
   places[0]?.leave();
   assert.deepEqual(next(), [1, 2]);
 });
+
+test('a transfer begins although the process pauses just after its admission', () => {
+  const { time, next } = transfersTo(['n1', 'n1', 'n1']);
+  time.advanceTo(30_000);
+  assert.deepEqual(next(), [0, 1, 2]);
+});

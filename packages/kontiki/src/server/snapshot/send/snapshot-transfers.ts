@@ -48,15 +48,20 @@ class TransferQueue {
   }
 
   enter(begin: () => void): TransferTicket {
+    let hasLeft = false;
     const ticket: TransferTicket = {
       progressed: () => {
         if (this.#running.has(ticket)) this.#running.set(ticket, this.#runtime.clock.nowMs());
       },
       leave: () => {
+        hasLeft = true;
         if (this.#waiting.delete(ticket) || this.#running.delete(ticket)) this.#advance();
       },
     };
-    this.#waiting.set(ticket, begin);
+    // After a pause of the process a transfer may count as stalled before it has begun.
+    this.#waiting.set(ticket, () => {
+      if (!hasLeft) begin();
+    });
     this.#advance();
     return ticket;
   }
@@ -71,9 +76,7 @@ class TransferQueue {
       if (this.#running.size >= AT_ONCE) break;
       this.#waiting.delete(ticket);
       this.#running.set(ticket, nowMs);
-      timers.defer(() => {
-        if (this.#running.has(ticket)) begin();
-      });
+      timers.defer(begin);
     }
     this.#timer?.cancel();
     this.#timer = undefined;

@@ -13,6 +13,7 @@ import { LeaderWatch, voterSets } from './leader-watch.js';
 import { MemberWatch } from './member-watch.js';
 import type { ReadTruth } from './read-beliefs.js';
 import type { GroupKnowledge } from './replication-watch.js';
+import { TransferWatch } from './transfer-watch.js';
 import { check, type InvariantViolation } from './violation.js';
 
 /**
@@ -23,6 +24,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   readonly agreed = new AgreedLog();
   readonly claims = new ClientClaims(this.agreed, (id) => this.#servedRead(id));
   readonly departures = new Departures();
+  readonly #transfers = new TransferWatch();
   readonly #watches = new Map<string, MemberWatch>();
   readonly #watchNamed = (id: string): MemberWatch | undefined => this.#watches.get(id);
   /** The checkers of the current leaders. */
@@ -107,7 +109,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
 
   /** Called when any process sends a message. */
   sends(message: Departure): void {
-    this.violation ??= mixedHistories(message);
+    this.violation ??= mixedHistories(message) ?? this.#transfers.check(message);
     const watch = this.#watches.get(message.from.host);
     if (watch?.member.process === message.from) watch.sends(message);
   }
