@@ -28,7 +28,7 @@ function startProgram() {
     // The first call starts them all. Programs that this one starts are to have as many as before.
     access(__filename, () => undefined);
     delete process.env.UV_THREADPOOL_SIZE;
-    globalThis[Symbol.for('kontiki.fileThreads')] = FILE_THREADS;
+    require('node:worker_threads').setEnvironmentData('kontiki.fileThreads', FILE_THREADS);
   }
   const program = join(__dirname, '../dist/cli/run.js');
   if (existsSync(program)) {

@@ -6,15 +6,15 @@ const { availableParallelism } = require('node:os');
 const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 
-// A drive that hangs holds up to 40 threads, and about 100 with 16 gateway threads. A node must
-// outlast several such drives.
+// A node must outlast several drives that hang, and each keeps its share of these threads: see
+// `src/common/file-threads.ts`.
 if (process.env.UV_THREADPOOL_SIZE === undefined) {
   const ofNode = availableParallelism() > 4 ? '320' : '160';
   const threads = ['start', 'server', 'minio'].includes(process.argv[2]) ? ofNode : '32';
   process.env.UV_THREADPOOL_SIZE = threads;
   access(__filename, () => undefined);
   delete process.env.UV_THREADPOOL_SIZE;
-  globalThis[Symbol.for('kontiki.fileThreads')] = threads;
+  require('node:worker_threads').setEnvironmentData('kontiki.fileThreads', threads);
 }
 
 const program = join(__dirname, '../dist/cli/run.js');

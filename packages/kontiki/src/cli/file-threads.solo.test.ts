@@ -41,3 +41,21 @@ test('the command uses a large file thread pool unless UV_THREADPOOL_SIZE is set
   assert.equal(threads('5') - least, 4);
   assert.equal(threads(undefined) - least, 31);
 });
+
+test('a worker of the command knows the size of the pool', async (t) => {
+  const probe = join(await temporaryFolder(t), 'probe.cjs');
+  const lane = new URL('../runtime/vfs/bulk-lane.js', import.meta.url);
+  const program = `import(${JSON.stringify(lane)}).then(({ bulkLane }) => {
+    let slots = 0;
+    for (let n = 0; n < 100; n++) bulkLane().enter(() => slots++);
+    require('node:fs').writeSync(1, slots + ' slots');
+  })`;
+  await writeFile(
+    probe,
+    `require(${JSON.stringify(COMMAND)});
+    new (require('node:worker_threads').Worker)(${JSON.stringify(program)}, { eval: true });`,
+  );
+  const { UV_THREADPOOL_SIZE: _ours, ...env } = process.env;
+  const { stdout } = spawnSync(process.execPath, [probe, '--version'], { env, encoding: 'utf8' });
+  assert.match(stdout, /31 slots/);
+});

@@ -35,6 +35,7 @@ export { openFilesMax } from '../runtime/open-files.js';
 export { ALIGNMENT_BYTES, isPageAligned } from '../runtime/page-aligned.js';
 export { Semaphore } from '../runtime/semaphore.js';
 export { readDiskSpace } from '../runtime/vfs/disk-space.js';
+export { fileThreadCount } from '../runtime/vfs/file-threads.js';
 export { nonBlockingFileSystem } from '../runtime/vfs/node-file-system.js';
 export { NEVER, Watchdog } from '../runtime/watchdog.js';
 export { inspectStorage } from '../server/offline/inspect-storage.js';

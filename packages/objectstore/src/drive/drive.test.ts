@@ -40,6 +40,12 @@ test('a drive runs 16 operations at a time, and the others in their order', asyn
   assert.equal(await results[16], 'seventeenth');
 });
 
+test('operations that run others on their drive do not wait for themselves', () => {
+  const { drive, ends, stuck } = driveOf();
+  for (let n = 0; n < 20; n++) void drive.run(() => drive.run(stuck), { isCompound: true });
+  assert.equal(ends.length, 16);
+});
+
 test('a hung drive fails all callers, and starts nothing while one is stuck', async () => {
   const { drive, tick, paces, ends, stuck } = driveOf();
   const steps: string[] = [];

@@ -7,6 +7,7 @@
  * operation that its caller has given up must not overtake a later one.
  */
 import type { Runtime, Timer } from 'kontiki';
+import { MAX_DEPTH } from '../common/file-threads.js';
 import { durationText } from '../model/text.js';
 
 export interface DriveOptions {
@@ -26,6 +27,11 @@ export type Pace = 'prompt' | 'slow' | 'hung';
 export interface OperationOptions<Result> {
   /** It may take so many times as long as others. */
   readonly patience?: number;
+  /**
+   * It runs further operations on this drive, so it waits for its turn and then takes no slot.
+   * They could otherwise wait for ever. The caller limits the number of such operations.
+   */
+  readonly isCompound?: boolean;
   /** Releases a result that comes after its caller has given up. */
   undo?(late: Result): Promise<unknown> | undefined;
 }
@@ -40,7 +46,6 @@ interface Operation {
   startTick: number;
 }
 
-const MAX_RUNNING = 16;
 /**
  * Time is counted in ticks of a timer, so that a pause of the process is not held against a drive.
  */
@@ -57,6 +62,7 @@ export class Drive {
   readonly #running = new Set<Operation>();
   #waiting: Operation[] = [];
   #pace: Pace = 'prompt';
+  #usedSlots = 0;
   #tick = 0;
   #timer: Timer | undefined;
 
@@ -89,7 +95,7 @@ export class Drive {
   }
 
   get #hasCapacity(): boolean {
-    return this.#running.size < (this.#options.maxRunning?.() ?? MAX_RUNNING);
+    return this.#usedSlots < (this.#options.maxRunning?.() ?? MAX_DEPTH);
   }
 
   #enqueue(start: Operation['start'], options: Operation['options'], isRelease: boolean) {
@@ -104,6 +110,8 @@ export class Drive {
   async #execute(operation: Operation): Promise<void> {
     operation.startTick = this.#tick;
     this.#running.add(operation);
+    const slots = operation.options?.isCompound ? 0 : 1;
+    this.#usedSlots += slots;
     this.#timer ??= this.#schedule();
     try {
       const result = await operation.start();
@@ -113,6 +121,7 @@ export class Drive {
       operation.reject(error);
     }
     this.#running.delete(operation);
+    this.#usedSlots -= slots;
     if (this.#pace === 'hung') {
       if (this.#running.size > 0) return;
       this.#setPace('slow');

@@ -4,6 +4,8 @@ import { stat } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
+import { fileThreadCount } from 'kontiki/internal';
+import { FileThreads } from '../common/file-threads.js';
 import type { ChecksumPlatform } from '../datanode/index.js';
 import type { EngineChoice } from '../db/storage.js';
 import { type HostAndPort, isLoopback } from '../model/address.js';
@@ -82,7 +84,8 @@ function releaseOf(): string {
 }
 
 export function machinePlatform(): Platform {
-  const fileSystem = machineFileSystem();
+  const fileThreads = new FileThreads(fileThreadCount());
+  const fileSystem = Object.assign(machineFileSystem(), { fileThreads });
   return {
     runtime: nodeRuntime(),
     fileSystem,

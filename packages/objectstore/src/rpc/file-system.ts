@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import type { VirtualFileSystem } from 'kontiki';
 import { nonBlockingFileSystem, readDiskSpace } from 'kontiki/internal';
+import type { FileThreads } from '../common/file-threads.js';
 import { type Device, deviceOf } from './devices.js';
 
 export interface DiskSpace {
@@ -11,6 +12,8 @@ export interface DiskSpace {
 
 /** The library's file system, with what only the object store needs of one. */
 export interface StoreFileSystem extends VirtualFileSystem {
+  /** Limits the queues of a node's drives, if the operations run on Node's file threads. */
+  readonly fileThreads?: FileThreads;
   /** `mode` holds for each directory that is created. */
   mkdir(
     path: string,

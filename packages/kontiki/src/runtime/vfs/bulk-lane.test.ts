@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { BULK_BYTES, BulkLane, bulkLane } from './bulk-lane.js';
 import { Descriptor } from './descriptor.js';
+import { nonBlockingFileSystem } from './node-file-system.js';
 
 test('bulk tasks leave one thread free, and start in order', () => {
   for (const [threads, slots] of [
@@ -35,4 +36,21 @@ test('a small write and its fsync overtake large ones, which finish before a clo
   enter.mock.restore();
   for (const start of waiting) bulkLane().enter(start);
   await Promise.all(all);
+});
+
+test('a file whose disk may hang never waits in the lane', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'kontiki-lane-'));
+  t.after(() => rm(directory, { recursive: true }));
+  const enter = t.mock.method(bulkLane(), 'enter');
+  const fs = nonBlockingFileSystem();
+  const bytes = new Uint8Array(4 * BULK_BYTES);
+  const file = await fs.open(join(directory, 'large'), 'wx+');
+  await file.writev([bytes], 0);
+  await file.writeThrough?.([bytes], 0);
+  await file.writeUncached?.([bytes], 0);
+  await file.datasync();
+  await file.read(bytes, 0);
+  await file.close();
+  assert.equal((await fs.readFile(join(directory, 'large'))).length, bytes.length);
+  assert.equal(enter.mock.callCount(), 0);
 });

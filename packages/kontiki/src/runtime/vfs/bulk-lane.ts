@@ -1,12 +1,8 @@
 import { Deque } from '../../common/deque.js';
+import { fileThreadCount } from './file-threads.js';
 
 /** Reading, writing or syncing this much occupies a thread for long enough to delay others. */
 export const BULK_BYTES = 256 * 1_024;
-
-const DEFAULT_POOL_THREADS = 4;
-
-/** The commands size the pool, and then hide `UV_THREADPOOL_SIZE` from the programs they start. */
-const STARTED_THREADS = Symbol.for('kontiki.fileThreads');
 
 /** A share of Node's thread pool, which runs its tasks in order. */
 export class BulkLane {
@@ -36,11 +32,8 @@ export class BulkLane {
 
 let lane: BulkLane | undefined;
 
-/** The lane that all files of this thread share. */
+/** The lane that the files of this thread share, except those whose disk may hang. */
 export function bulkLane(): BulkLane {
-  if (lane !== undefined) return lane;
-  const started = (globalThis as Record<symbol, string | undefined>)[STARTED_THREADS];
-  const threads = Number.parseInt(started ?? process.env['UV_THREADPOOL_SIZE'] ?? '', 10);
-  lane = new BulkLane(Number.isNaN(threads) ? DEFAULT_POOL_THREADS : threads);
+  lane ??= new BulkLane(fileThreadCount());
   return lane;
 }

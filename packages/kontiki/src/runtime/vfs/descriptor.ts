@@ -42,6 +42,11 @@ function withoutPrefix(buffers: readonly Uint8Array[], count: number): Uint8Arra
  */
 export class Descriptor {
   /**
+   * A file whose disk may hang stays out of the bulk lane, where it would wait behind another
+   * hung disk while its own deadline runs. Its caller limits the operations of each disk.
+   */
+  readonly mayHang: boolean;
+  /**
    * The number of pending operations. Until they finish, the descriptor must not be closed and
    * reused for another file.
    */
@@ -52,17 +57,22 @@ export class Descriptor {
   #unsyncedBytes = 0;
   #fd: number;
 
-  private constructor(fd: number) {
+  private constructor(fd: number, mayHang: boolean) {
+    this.mayHang = mayHang;
     this.#fd = fd;
   }
 
   /** Opens a file, retrying while descriptors are exhausted (`retryOnExhaustion`). */
-  static open(path: string, flags: string | number): Promise<Descriptor> {
-    return retryOnExhaustion(() => Descriptor.openNow(path, flags));
+  static open(path: string, flags: string | number, mayHang = false): Promise<Descriptor> {
+    return retryOnExhaustion(() => Descriptor.openNow(path, flags, mayHang));
   }
 
-  static async openNow(path: string, flags: string | number): Promise<Descriptor> {
-    return new Descriptor(await called<number>((done) => open(path, flags, done)));
+  static async openNow(
+    path: string,
+    flags: string | number,
+    mayHang: boolean,
+  ): Promise<Descriptor> {
+    return new Descriptor(await called<number>((done) => open(path, flags, done)), mayHang);
   }
 
   /** The descriptor number; -1 once closed. */
@@ -71,8 +81,8 @@ export class Descriptor {
   }
 
   /** Rejects when the file is closed. */
-  async size(mayHang: boolean): Promise<number> {
-    if (!mayHang) return fstatSync(this.#fd).size;
+  async size(): Promise<number> {
+    if (!this.mayHang) return fstatSync(this.#fd).size;
     return (await this.#run<Stats>(0, (done) => fstat(this.#fd, done))).size;
   }
 
@@ -122,12 +132,12 @@ export class Descriptor {
   }
 
   /** Closes the file once no operation is pending. Idempotent. */
-  async close(mayHang = false): Promise<void> {
+  async close(): Promise<void> {
     if (this.#running > 0) await new Promise<void>((resolve) => this.#onIdle.push(resolve));
     const fd = this.#fd;
     this.#fd = -1;
     if (fd < 0) return;
-    if (this.#isWritten || mayHang) await called<void>((done) => close(fd, done));
+    if (this.#isWritten || this.mayHang) await called<void>((done) => close(fd, done));
     else closeSync(fd);
   }
 
@@ -151,7 +161,7 @@ export class Descriptor {
   /** Runs an operation that moves `byteCount` bytes. */
   #run<T = void>(byteCount: number, start: (done: Done<T>) => void): Promise<T> {
     this.#running++;
-    const lane = byteCount >= BULK_BYTES && this.#fd >= 0 ? bulkLane() : undefined;
+    const lane = !this.mayHang && byteCount >= BULK_BYTES && this.#fd >= 0 ? bulkLane() : undefined;
     return new Promise<T>((resolve, reject) => {
       const done = (error: NodeJS.ErrnoException | null, value?: T): void => {
         lane?.leave();

@@ -78,7 +78,7 @@ class HeldLock implements FileLock {
     try {
       nativeLocks().unlock(this.#file.fd);
     } finally {
-      await this.#file.close(true);
+      await this.#file.close();
     }
   }
 }
@@ -96,7 +96,7 @@ class HeldLock implements FileLock {
 export async function tryLockFile(path: string, content: string): Promise<FileLock | undefined> {
   const locks = nativeLocks();
   // An existing file is neither truncated nor recreated: another process may be writing to it.
-  const file = await Descriptor.open(path, constants.O_RDWR | constants.O_CREAT);
+  const file = await Descriptor.open(path, constants.O_RDWR | constants.O_CREAT, true);
   try {
     if (!locks.tryLock(file.fd)) {
       await file.close();

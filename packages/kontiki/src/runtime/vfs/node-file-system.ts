@@ -19,6 +19,7 @@ import { DirectorySyncs, syncNow } from './directory-syncs.js';
 import { readDiskSpace } from './disk-space.js';
 import { systemCodeOf } from './errors.js';
 import { tryLockFile } from './fcntl-lock.js';
+import { removeOneByOne } from './remove-one-by-one.js';
 import { retryOnExhaustion } from './retry-on-exhaustion.js';
 import type { DirectoryEntry, FileLock, VirtualFile, VirtualFileSystem } from './types.js';
 
@@ -38,7 +39,11 @@ const copies = new AlignedCopies();
 async function reopen(file: Descriptor, flag: number): Promise<Descriptor | undefined> {
   if (process.platform !== 'linux') return undefined;
   try {
-    return await Descriptor.openNow(`/proc/self/fd/${file.fd}`, constants.O_WRONLY | flag);
+    return await Descriptor.openNow(
+      `/proc/self/fd/${file.fd}`,
+      constants.O_WRONLY | flag,
+      file.mayHang,
+    );
   } catch {
     return undefined;
   }
@@ -46,16 +51,14 @@ async function reopen(file: Descriptor, flag: number): Promise<Descriptor | unde
 
 class NodeFile implements VirtualFile {
   readonly #file: Descriptor;
-  readonly #mayHang: boolean;
   #synced: Promise<Descriptor | undefined> | undefined;
   /** What `#synced` has resolved to. */
   #syncedNow: Descriptor | undefined;
   #direct: Promise<Descriptor | undefined> | undefined;
   #refusesDirect = false;
 
-  constructor(file: Descriptor, mayHang: boolean) {
+  constructor(file: Descriptor) {
     this.#file = file;
-    this.#mayHang = mayHang;
   }
 
   writev(buffers: readonly Uint8Array[], position: number): Promise<void> {
@@ -125,16 +128,14 @@ class NodeFile implements VirtualFile {
   }
 
   size(): Promise<number> {
-    return this.#file.size(this.#mayHang);
+    return this.#file.size();
   }
 
   async close(): Promise<void> {
     try {
-      await Promise.all(
-        [this.#synced, this.#direct].map(async (one) => (await one)?.close(this.#mayHang)),
-      );
+      await Promise.all([this.#synced, this.#direct].map(async (one) => (await one)?.close()));
     } finally {
-      await this.#file.close(this.#mayHang);
+      await this.#file.close();
     }
   }
 
@@ -166,16 +167,16 @@ class NodeFileSystem implements VirtualFileSystem {
   }
 
   async open(path: string, flags: string): Promise<VirtualFile> {
-    return new NodeFile(await Descriptor.open(path, flags), this.#mayHang);
+    return new NodeFile(await Descriptor.open(path, flags, this.#mayHang));
   }
 
   async readFile(path: string): Promise<Uint8Array> {
-    const file = await Descriptor.open(path, 'r');
+    const file = await Descriptor.open(path, 'r', this.#mayHang);
     try {
-      const bytes = new Uint8Array(await file.size(this.#mayHang));
+      const bytes = new Uint8Array(await file.size());
       return bytes.subarray(0, await file.read(bytes, 0));
     } finally {
-      await file.close(this.#mayHang);
+      await file.close();
     }
   }
 
@@ -192,7 +193,7 @@ class NodeFileSystem implements VirtualFileSystem {
   }
 
   removeTree(path: string): Promise<void> {
-    return rm(path, { recursive: true, force: true });
+    return this.#mayHang ? removeOneByOne(path) : rm(path, { recursive: true, force: true });
   }
 
   async list(path: string): Promise<DirectoryEntry[]> {
@@ -258,7 +259,10 @@ export function nodeFileSystem(): VirtualFileSystem {
   return new NodeFileSystem(false);
 }
 
-/** The same for a process that must outlast a disk which hangs: no call blocks its thread. */
+/**
+ * The same for a process that must outlast a disk which hangs. No call blocks its thread, or waits
+ * in a queue with the calls of other disks. The caller must limit the calls on each disk.
+ */
 export function nonBlockingFileSystem(): VirtualFileSystem {
   return new NodeFileSystem(true);
 }

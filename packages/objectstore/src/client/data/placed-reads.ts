@@ -11,6 +11,7 @@
  */
 import type { Logger, Runtime, Timer } from 'kontiki';
 import { loanOf, MessagePool, unlessAborted } from 'kontiki/internal';
+import { MAX_DEPTH, readDepth } from '../../common/file-threads.js';
 import { Drive } from '../../drive/drive.js';
 import { queuedFileSystem } from '../../drive/file-systems.js';
 import { OpenFiles } from '../../drive/open-files.js';
@@ -30,10 +31,7 @@ export interface LocalDisks {
   /** Undefined while this process runs no datanode. */
   blocks(): LocalBlocks | undefined;
   readonly fileSystem: StoreFileSystem;
-  /**
-   * The reads at a time on each disk. A disk that hangs keeps as many of the process's file
-   * threads, so several readers should divide the default of 8 among them.
-   */
+  /** The reads at a time on each disk. Default: the main thread's share of the file threads. */
   readonly readsPerDisk?: (() => number) | undefined;
 }
 
@@ -57,7 +55,6 @@ interface Ahead {
 
 /** A read here may take this share of the disk's deadline. */
 const DEADLINE_SHARE = 1 / 8;
-const READS_PER_DISK = 8;
 const OPEN_FILES_PER_DISK = 64;
 /** An open file hides that it was removed, keeps its space, and keeps its disk mounted. */
 const CLOSE_FILES_MS = 2000;
@@ -196,7 +193,8 @@ export class PlacedReads {
     const known = this.#disks.get(path);
     if (known !== undefined) return known;
     const { runtime, logger, fileSystem, readsPerDisk } = this.#deps;
-    const maxRunning = readsPerDisk ?? (() => READS_PER_DISK);
+    const maxRunning =
+      readsPerDisk ?? (() => readDepth(fileSystem.fileThreads?.depth() ?? MAX_DEPTH));
     const timeoutMs = diskTimeoutMs * DEADLINE_SHARE;
     const drive = new Drive({ path, runtime, timeoutMs, maxRunning });
     const files = new OpenFiles(queuedFileSystem(drive, fileSystem), OPEN_FILES_PER_DISK, logger);

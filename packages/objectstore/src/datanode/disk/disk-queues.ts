@@ -39,7 +39,15 @@ export class DiskQueues {
     if (known !== undefined) return known;
     const { runtime, fileSystem, diskFileSystem = fileSystem } = this.#context;
     const { diskTimeoutMs: timeoutMs, diskCheckMs } = this.#settings;
-    const drive = new Drive({ path, runtime, timeoutMs, onPace: () => this.onPace(path) });
+    diskFileSystem.fileThreads?.addDisk(path);
+    const maxRunning = diskFileSystem.fileThreads?.depth;
+    const drive = new Drive({
+      path,
+      runtime,
+      timeoutMs,
+      maxRunning,
+      onPace: () => this.onPace(path),
+    });
     const fs = queuedFileSystem(drive, diskFileSystem);
     const queue = { drive, fs, backoff: new Backoff(runtime.clock, diskCheckMs) };
     this.#byPath.set(path, queue);

@@ -107,9 +107,9 @@ export class GatewayThread {
     const certificates = withBuffers(setup.certificates);
     this.#conditions = setup.conditions;
     const logger = forwardingLogger(setup.logLevels, (line) => channel.notify('log', line));
-    const threads = (): number => this.#conditions.threads;
+    const conditions = (): Conditions => this.#conditions;
     const timeoutMs = setup.diskTimeoutMs;
-    const drives = new ThreadDrives({ runtime, fileSystem, timeoutMs, threads });
+    const drives = new ThreadDrives({ runtime, fileSystem, timeoutMs, conditions });
     const { connections, client } = this.#connect({ ...setup, certificates }, drives, logger);
     const accessLog = (line: string): void => channel.notify('accessLog', { line });
     const s3 = { ...setup.s3, tls: certificates.https, ...(setup.hasAccessLog && { accessLog }) };
@@ -129,7 +129,7 @@ export class GatewayThread {
         onServed: (record) => channel.notify('served', record),
       },
     });
-    gateway.member.divideLimits(threads());
+    gateway.member.divideLimits(conditions().threads);
     return { connections, client, gateway };
   }
 

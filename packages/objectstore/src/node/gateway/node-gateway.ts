@@ -69,6 +69,8 @@ function poolOf(
     logger.log('warn', `s3.threads has no effect, because ${why}. Use Node 24.24 or newer`);
     return undefined;
   }
+  const { fileThreads } = environment.platform.fileSystem;
+  fileThreads?.allowGatewayThreads(Math.max(settings.threads, settings.minThreads));
   return new ThreadPool({
     platform,
     runtime,
@@ -78,6 +80,7 @@ function poolOf(
     datanode: local.datanode,
     setup: () => setupOf(environment, port()),
     conditions: () => ({
+      driveDepth: fileThreads?.depth(),
       spoolDirectory: directory.mirror.scratch.directory,
       moves: directory.record?.moves,
       promptDisks: local.datanode()?.promptDisks ?? [],

@@ -45,6 +45,8 @@ export interface ThreadSetup {
 export interface Conditions {
   /** The number of threads that divide the limits. */
   readonly threads: number;
+  /** The depth of `FileThreads`, from which the limits of a thread's queues derive. */
+  readonly driveDepth?: number | undefined;
   readonly spoolDirectory: string;
   readonly moves: Moves | undefined;
   readonly promptDisks: readonly string[];

@@ -1,18 +1,16 @@
 import type { Runtime } from 'kontiki';
+import { MAX_DEPTH, threadDepth } from '../../common/file-threads.js';
 import { Drive } from '../../drive/drive.js';
 import { queuedFileSystem } from '../../drive/file-systems.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { S3GatewayOptions } from '../../s3/index.js';
-
-/** What all gateway threads together run on a drive. If it hangs, it keeps as many file threads. */
-const OPERATIONS_OF_ALL = 16;
-const LEAST_OPERATIONS = 2;
+import type { Conditions } from './protocol.js';
 
 export interface ThreadDrivesOptions {
   readonly runtime: Runtime;
   readonly fileSystem: StoreFileSystem;
   readonly timeoutMs: number;
-  threads(): number;
+  conditions(): Pick<Conditions, 'threads' | 'driveDepth'>;
 }
 
 /** A gateway thread's queue and deadlines for each drive (spec: O-80). */
@@ -25,8 +23,10 @@ export class ThreadDrives {
   }
 
   /** For its writes, and as many for its reads. */
-  readonly operationsPerDrive = (): number =>
-    Math.max(LEAST_OPERATIONS, Math.ceil(OPERATIONS_OF_ALL / this.#options.threads()));
+  readonly operationsPerDrive = (): number => {
+    const { driveDepth = MAX_DEPTH, threads } = this.#options.conditions();
+    return threadDepth(driveDepth, threads);
+  };
 
   at(path: string): StoreFileSystem {
     const known = this.#byPath.get(path);

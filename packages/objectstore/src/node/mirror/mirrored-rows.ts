@@ -16,8 +16,8 @@ import type { Copies, Holder } from './copies.js';
 import type { Place } from './place.js';
 
 /** An engine verifies all its files as it opens, and a write may wait for a compaction. */
-const OPENING = { patience: 1000, undo: (rows: StoredRows) => rows.close() };
-const WRITING = { patience: 3 };
+const OPENING = { patience: 1000, isCompound: true, undo: (rows: StoredRows) => rows.close() };
+const WRITING = { patience: 3, isCompound: true };
 const PAGE_ROWS = 2048;
 const EVERYTHING: StoredRange = { from: '', end: endOfPrefix(''), isBulk: true };
 

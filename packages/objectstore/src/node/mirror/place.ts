@@ -67,6 +67,7 @@ export class Place {
       path,
       runtime: platform.runtime,
       timeoutMs,
+      maxRunning: platform.fileSystem.fileThreads?.depth,
       isIndispensable: () => options.isIndispensable(this),
       onPace: () => (this.drive.pace === 'hung' ? options.onHung(this) : undefined),
     });

@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { NULL_LOGGER, nodeRuntime } from 'kontiki';
+import { PlacedReads } from '../../client/data/placed-reads.js';
+import { FileThreads } from '../../common/file-threads.js';
+import { DiskQueues } from '../../datanode/disk/disk-queues.js';
+import type { BlockRange, LocalBlocks } from '../../rpc/datanode/local-blocks.js';
+import { machineFileSystem } from '../../rpc/file-system.js';
+import { Place } from '../mirror/place.js';
+import { datanodeSettingsOf } from '../roles.js';
+import { ThreadDrives } from './thread-drives.js';
+
+/** Fills every queue of one of a node's drives, and counts the operations that reach the drive. */
+async function hang(poolSize: number, disks: number, threads: number) {
+  let held = 0;
+  const real = nodeRuntime();
+  const runtime = { ...real, timers: { ...real.timers, schedule: () => ({ cancel() {} }) } };
+  const fileThreads = new FileThreads(poolSize);
+  const open = () => new Promise<never>(() => held++);
+  const fileSystem = Object.assign(machineFileSystem(), { fileThreads, open });
+  const shared = { runtime, fileSystem, timeoutMs: 1, logger: NULL_LOGGER, processId: 1 };
+  const queues = new DiskQueues(
+    { ...shared, directory: '/node' },
+    datanodeSettingsOf({ directory: '/node' }),
+  );
+  for (let n = 0; n < disks; n++) queues.at(`/${n}`);
+  fileThreads.allowGatewayThreads(threads);
+  const conditions = () => ({ threads, driveDepth: fileThreads.depth() });
+  const ofThreads = Array.from(
+    { length: threads },
+    () => new ThreadDrives({ ...shared, conditions }),
+  );
+  const metadata = new Place('/0/metadata', false, {
+    platform: shared,
+    timeoutMs: 1,
+    isIndispensable: () => false,
+    onHung() {},
+  });
+  for (const fs of [queues.at('/0').fs, metadata.fs, ...ofThreads.map((one) => one.at('/0'))]) {
+    for (let n = 0; n < 20; n++) void fs.open(`/0/${n}`, 'r');
+  }
+  const blocks: LocalBlocks = {
+    place: ({ end }) => ({
+      disk: '/0',
+      diskTimeoutMs: 1,
+      path: `/0/${end}`,
+      offset: 0,
+      slices: [[0, 1, 1, 1, '']],
+    }),
+    read: () => assert.fail('no read ends'),
+    noteRead() {},
+  };
+  for (const readsPerDisk of [undefined, ...ofThreads.map((one) => one.operationsPerDrive)]) {
+    const reads = new PlacedReads({ ...shared, readsPerDisk, blocks: () => blocks });
+    for (let end = 1; end <= 20; end++) {
+      void reads
+        .read({ start: 0, end } as BlockRange, undefined)
+        ?.[Symbol.asyncIterator]()
+        .next();
+    }
+  }
+  await setImmediate();
+  return { held, shortage: fileThreads.shortage };
+}
+
+test('four hung drives of eight leave file threads for the others (O-80c)', async () => {
+  for (const [pool, threads] of [
+    [32, 0],
+    [160, 0],
+    [160, 4],
+    [320, 7],
+    [320, 16],
+    [640, 64],
+  ] as const) {
+    const { held, shortage } = await hang(pool, 8, threads);
+    assert.ok(4 * held <= 0.9 * pool, `${threads} threads: each drive holds ${held} of ${pool}`);
+    assert.equal(shortage, undefined);
+  }
+});
+
+test('the queues have their full depth where the pool allows it', async () => {
+  assert.deepEqual(await hang(320, 4, 8), { held: 72, shortage: undefined });
+  assert.deepEqual(await hang(32, 1, 0), { held: 40, shortage: undefined });
+});
+
+test('a pool that is too small gets the least depth, and is named', async () => {
+  assert.equal((await hang(4, 2, 0)).held, 3);
+  assert.match((await hang(4, 4, 0)).shortage ?? '', /has 4 file threads.*UV_THREADPOOL_SIZE=77 /);
+  assert.match((await hang(320, 8, 64)).shortage ?? '', /UV_THREADPOOL_SIZE=672 /);
+});
