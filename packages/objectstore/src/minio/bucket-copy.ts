@@ -11,7 +11,8 @@ import type { Source, SourceKey, SourcePart, SourceVersion } from './drives/sour
 import { millisecondsOf } from './drives/values.js';
 import { type Described, describeVersion } from './object-fields.js';
 import { startMd5 } from './part-md5.js';
-import { isUnreadable, orUnreadable, type Report, unreadable } from './report.js';
+import { proveBytes } from './proof.js';
+import { isUnreadable, orUnreadable, type Report } from './report.js';
 import { type Amounts, Fingerprint, keysOf, remarkOn } from './survey.js';
 import { TaskWindow } from './task-window.js';
 
@@ -24,9 +25,6 @@ const LARGE_KEY_BYTES = 17 * 1024 * 1024;
 const MAX_LOST_NAMES = 100;
 /** Stands for the id of the delete marker that takes the place of an unreadable newest version. */
 const STAND_IN = 'stand-in';
-const MD5 = /^[0-9a-f]{32}$/;
-/** With `--no-compat`, MinIO takes a random UUID for the ETag. */
-const UUID_V4 = /^.{12}4.{3}[89ab]/;
 
 export type Target = Pick<ClusterClient, 'om' | 'data'>;
 
@@ -156,11 +154,10 @@ export class BucketCopy {
       content = { kind: 'parts', uploadId: await this.#copyParts(key, version, described) };
     } else if (!version.isMarker) {
       const { data, md5 } = await this.#write(version, parts[0]);
-      const { etag = '' } = fields;
-      if (etag !== md5 && MD5.test(etag) && !(version.hasChecksums && UUID_V4.test(etag))) {
+      await proveBytes(version, fields, md5, signal).catch((error) => {
         target.data.discard(data);
-        throw otherBytes(version);
-      }
+        throw error;
+      });
       content = { kind: 'data', data };
     }
     const modifiedMs = millisecondsOf(version.modifiedNs);
@@ -170,7 +167,7 @@ export class BucketCopy {
 
   /** The OM aborts an upload that is left over when the import ends or resumes. */
   async #copyParts(key: string, version: SourceVersion, described: Described): Promise<string> {
-    const { target, report, signal } = this.#context;
+    const { target, signal } = this.#context;
     const start = { ...this.#ref, key, owner: DEFAULT_USER };
     const { uploadId } = await target.om.call('createMultipartUpload', start, { signal });
     const infos: PartInfo[] = [];
@@ -184,11 +181,7 @@ export class BucketCopy {
     const window = new TaskWindow(PARALLEL_PARTS);
     for (const [at, part] of version.parts.entries()) await window.add(copy(part, at));
     await window.drain();
-    // Without `--compat`, some releases gave each write a random ETag that ends with -1.
-    if (infos.length > 1 && multipartEtag(infos) !== described.fields.etag) {
-      const text = "its ETag is not made of the MD5s of its parts, as with MinIO's --no-compat";
-      report({ kind: 'note', ...remarkOn(this.#ref.bucket, key, version), text });
-    }
+    await proveBytes(version, described.fields, multipartEtag(infos), signal);
     return uploadId;
   }
 
@@ -214,11 +207,4 @@ export class BucketCopy {
       md5.release();
     }
   }
-}
-
-function otherBytes({ hasChecksums }: SourceVersion): Error {
-  const next = hasChecksums
-    ? 'Restore it from a backup'
-    : 'If the file was changed on purpose, store it with `put`';
-  return unreadable(`its bytes do not have the MD5 that its ETag says. ${next}`);
 }

@@ -25,10 +25,12 @@ import {
   withdrawIdentities,
 } from './identity-import.js';
 import type { FoundBucket, Inventory } from './inventory.js';
-import type { Report } from './report.js';
-import type { Amounts } from './survey.js';
+import { COPY_IT, type Report } from './report.js';
+import { type Amounts, keysOf, remarkOn } from './survey.js';
 
 const LEVEL = 3;
+/** Ends the fingerprint of an import that proves its bytes, which release 0.3.0 did not. */
+const PROVED = ' proved';
 /** A guess of what the metadata of a version takes, with its logs and backups. */
 const BYTES_PER_VERSION = 1024;
 
@@ -107,7 +109,7 @@ export class Importer {
       one.source === source.id && prints.get(one.bucket) !== one.fingerprint;
     for (const bucket of await discardUnfinished(om, isStale)) {
       const text = prints.has(bucket)
-        ? 'it has changed at MinIO since its import began, so that begins again'
+        ? 'its import begins again, since it has changed at MinIO or an earlier release began it'
         : 'MinIO no longer has it, so its unfinished import is discarded';
       report({ kind: 'note', subject: `the bucket ${bucket}`, text });
     }
@@ -183,7 +185,11 @@ export class Importer {
     const { report, again } = this.#options;
     const isAgain = again?.includes(bucket) ?? false;
     const record = await this.#recordOf(bucket);
-    if (record !== undefined && !isAgain) return reportFinished(found, record, report);
+    if (record !== undefined && !isAgain) {
+      reportFinished(found, record, report);
+      if (!record.fingerprint?.endsWith(PROVED)) await this.#reportMisread(bucket);
+      return;
+    }
     try {
       const { bucketId, isNew, usedBytes } = await this.#cluster.om.call('beginImport', {
         source: this.#inventory.source.id,
@@ -203,6 +209,19 @@ export class Importer {
       const next = 'Delete that and repeat the import, or start MinIO and use `mc mirror`';
       const text = isTaken ? `the store has a bucket with this name. ${next}` : error.message;
       report({ kind: 'left-out', subject: `the bucket ${bucket}`, text });
+    }
+  }
+
+  /** Names the versions whose shards release 0.3.0 took in the order of their labels. */
+  async #reportMisread(bucket: string): Promise<void> {
+    const { source } = this.#inventory;
+    const { report, signal } = this.#options;
+    const problem = 'release 0.3.0 may have left it out or stored wrong bytes';
+    const text = `${problem}. ${COPY_IT}, unless you have replaced or deleted it here since`;
+    for await (const { key, versions } of keysOf(source, bucket, () => undefined, signal)) {
+      for (const version of versions.filter((one) => one.hasMislabelledShards && one.size > 0)) {
+        report({ kind: 'left-out', ...remarkOn(bucket, key, version), text });
+      }
     }
   }
 
@@ -246,19 +265,19 @@ export class Importer {
 
 /** Whether a bucket has versions is fixed when its import begins. */
 function fingerprintOf({ fingerprint, settings }: FoundBucket): string {
-  return `${fingerprint} ${settings.versioning === undefined ? 'plain' : 'versions'}`;
+  return `${fingerprint} ${settings.versioning === undefined ? 'plain' : 'versions'}${PROVED}`;
 }
 
 function reportFinished(found: FoundBucket, record: ImportRecord, report: Report): void {
   const subject = `the bucket ${found.name}`;
   const when = new Date(record.finishedMs).toISOString();
   report({ kind: 'note', subject, text: `it was imported at ${when}, and is not imported again` });
-  if (record.fingerprint !== fingerprintOf(found)) {
+  if (![record.fingerprint, record.fingerprint + PROVED].includes(fingerprintOf(found))) {
     const text = 'it has changed at MinIO since then. Start MinIO, and catch up with `mc mirror`';
     report({ kind: 'left-out', subject: `the later changes of ${found.name}`, text });
   }
   const { count = 0, names = [] } = record.lost ?? {};
-  const text = 'that import could not read its bytes. Restore it from a backup';
+  const text = `that import could not read or prove its bytes. ${COPY_IT}, or use a backup`;
   for (const name of names) report({ kind: 'left-out', subject: name, text });
   if (count > names.length) {
     report({ kind: 'left-out', subject: `${count - names.length} more of ${found.name}`, text });

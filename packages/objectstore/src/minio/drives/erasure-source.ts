@@ -7,12 +7,14 @@ import { orUnreadable, type Report } from '../report.js';
 import { entriesOf, entriesOfAll, oddityOf, readSmallFile, statsOf } from './files.js';
 import type { Hashes } from './hashes.js';
 import { type Copy, judgeVersions, type Verdict } from './quorum.js';
-import { type Holder, readPart } from './shards.js';
+import { type Holder, isMislabelled, isProvedByShards, readPart } from './shards.js';
 import { type Source, type SourceKey, type SourceVersion, unknownVersion } from './source.js';
 import { type DriveVersion, MAX_META_BYTES, parseXlJson, parseXlMeta } from './xl-meta.js';
 
 export interface Drive {
   readonly path: string;
+  /** Its position in its erasure set according to `format.json`, from 0. */
+  readonly position: number;
   /** It has replaced another, and MinIO has not filled it yet. */
   readonly isHealing: boolean;
 }
@@ -151,10 +153,11 @@ export class ErasureSource implements Source {
     const failures: string[] = [];
     let unknown = size - drives.length;
     for (const drive of drives) {
+      const { position } = drive;
       const folder = `${drive.path}/${path}`;
       const versions = orUnreadable(() => this.#read(folder, found));
       if (versions instanceof Error) failures.push(`${folder}: ${versions.message}`);
-      else for (const version of versions ?? []) copies.push({ folder, version });
+      else for (const version of versions ?? []) copies.push({ folder, position, version });
       if (versions instanceof Error || drive.isHealing) unknown++;
       if (versions !== undefined) found.hasMetadata = true;
     }
@@ -190,6 +193,12 @@ export class ErasureSource implements Source {
       parts,
       problem: verdict.kind === 'exists' ? undefined : verdict.why,
       hasChecksums: true,
+      hasMislabelledShards: copies.some(
+        ({ position, version: { erasure } }) =>
+          erasure !== undefined && isMislabelled({ position, erasure }),
+      ),
+      isProvedByDrives: (signal) =>
+        isProvedByShards(copies.flatMap(holderOf), parts, this.#hashes, signal),
       read: (part) => readPart(copies.flatMap(holderOf), part, this.#hashes),
     };
   }
@@ -206,12 +215,15 @@ function keyOf(top: string, path: string, found: Found, report: Report): SourceK
   return versions.length === 0 ? undefined : { key, versions, heldBytes };
 }
 
-function holderOf({ folder, version: { erasure, inline, metadata, parts } }: Copy): Holder[] {
-  if (erasure === undefined) return [];
+function holderOf({ folder, position, version }: Copy): Holder[] {
+  const { erasure, inline, metadata, parts } = version;
+  if (erasure?.distribution[position] === undefined) return [];
   if (erasure.fileSums !== undefined) {
     // The parts of an `xl.json` move into this folder when the key gets another version.
     const hasMoved = statsOf(`${folder}/legacy/part.${parts[0]?.number}`)?.isFile();
-    return [{ folder, erasure: { ...erasure, dataFolder: hasMoved ? 'legacy' : '' }, inline }];
+    return [
+      { folder, position, erasure: { ...erasure, dataFolder: hasMoved ? 'legacy' : '' }, inline },
+    ];
   }
   // A null version that was overwritten may have left its inline shard behind.
   const isInFile =
@@ -219,7 +231,7 @@ function holderOf({ folder, version: { erasure, inline, metadata, parts } }: Cop
     !metadata.has('x-minio-internal-inline-data') &&
     erasure.dataFolder !== '' &&
     statsOf(`${folder}/${erasure.dataFolder}`) !== undefined;
-  return [{ folder, erasure, inline: isInFile ? undefined : inline }];
+  return [{ folder, position, erasure, inline: isInFile ? undefined : inline }];
 }
 
 /** MinIO keeps these entries until it has told a tier or a replica of the deletion. */

@@ -100,6 +100,8 @@ export class FolderSource implements Source {
       metadata,
       parts,
       hasChecksums: false,
+      // The file is the object, and with no uploaded part an ETag that ends so is no digest.
+      isProvedByDrives: async () => !stored?.parts.length && /-1$/.test(metadata.get('etag') ?? ''),
       read(part) {
         const start = parts.slice(0, parts.indexOf(part)).reduce((sum, one) => sum + one.size, 0);
         return readRange(file, start, part.size);

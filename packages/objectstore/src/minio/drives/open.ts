@@ -108,7 +108,8 @@ function poolsOf(drives: readonly Formatted[]): ErasureSet[][] {
       throw refusal(`${twin.path} and ${path} are copies of one drive`, 'Leave out the older');
     }
     const isHealing = statsOf(`${path}/${MINIO_FOLDER}/buckets/.healing.bin`) !== undefined;
-    byId.set(format.xl.this, { path, isHealing });
+    const position = Math.max(...format.xl.sets.map((ids) => ids.indexOf(format.xl.this)));
+    byId.set(format.xl.this, { path, position, isHealing });
     layouts.set(JSON.stringify(format.xl.sets), { path, sets: format.xl.sets });
   }
   return [...layouts.values()].map(({ path, sets }) =>
@@ -141,7 +142,7 @@ async function checkPools(source: Source, given: number, report: Report): Promis
   } catch (error) {
     if (!isUnreadable(error)) throw error;
     const text = `${messageOf(error)}. Check yourself that you have named the drives of all pools`;
-    return report({ kind: 'note', subject: "MinIO's list of pools", text });
+    return report({ kind: 'left-out', subject: "MinIO's list of pools", text });
   }
   if (pools > given) throw refusal(`only ${given} of MinIO's ${pools} pools are there`, NAME_ALL);
 }

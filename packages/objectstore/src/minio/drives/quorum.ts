@@ -13,6 +13,8 @@ import type { DriveVersion } from './xl-meta.js';
 export interface Copy {
   /** The folder of the key on one drive. */
   readonly folder: string;
+  /** The position of that drive in its set. */
+  readonly position: number;
   readonly version: DriveVersion;
 }
 
@@ -26,7 +28,7 @@ const INCIDENTAL = /^x-minio-internal-(inline-data|healing|data-mov|erasure-upgr
 
 /** The same for all copies of one write. */
 function writeOf({ modifiedNs, isMarker, size, parts, erasure }: DriveVersion): string {
-  const code = `${erasure?.k} ${erasure?.m} ${erasure?.blockBytes}`;
+  const code = `${erasure?.k} ${erasure?.m} ${erasure?.blockBytes} ${erasure?.distribution}`;
   const layout = parts.map((part) => `${part.number}:${part.size}`).join();
   return `${modifiedNs} ${isMarker} ${size} ${code} ${layout}`;
 }

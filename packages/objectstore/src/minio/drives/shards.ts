@@ -19,19 +19,30 @@ const OUTPUTS_AT_ONCE = 4;
 export interface Holder {
   /** The folder of the key on that drive. */
   readonly folder: string;
+  /** The position of that drive in its set. */
+  readonly position: number;
   readonly erasure: Erasure;
   readonly inline: DriveVersion['inline'];
 }
+
+type Placement = Pick<Holder, 'position' | 'erasure'>;
+
+const shardOf = ({ position, erasure }: Placement) => erasure.distribution[position] as number;
+
+export const isMislabelled = (one: Placement): boolean => one.erasure.claimedShard !== shardOf(one);
 
 export async function* readPart(
   holders: readonly Holder[],
   part: SourcePart,
   hashes: Hashes,
 ): AsyncGenerator<Uint8Array> {
-  const { k, blockBytes } = (holders[0] as Holder).erasure;
-  // The data shards come first, because they need no decoding.
+  if (holders[0] === undefined) throw unreadable('its erasure code does not fit its set of drives');
+  const { k, blockBytes } = holders[0].erasure;
+  // Like MinIO, this prefers the drives whose labels fit. Data shards need no decoding.
   const shards = holders
-    .toSorted((a, b) => a.erasure.shard - b.erasure.shard)
+    .toSorted(
+      (a, b) => Number(isMislabelled(a)) - Number(isMislabelled(b)) || shardOf(a) - shardOf(b),
+    )
     .map((holder) => new Shard(holder, part, hashes));
   try {
     for (let block = 0; block * blockBytes < part.size; block++) {
@@ -49,6 +60,56 @@ export async function* readPart(
   } finally {
     await Promise.all(shards.map((shard) => shard.close()));
   }
+}
+
+/**
+ * Whether the shards prove their content by themselves. The checksum of a slice proves its bytes,
+ * but not which shard it belongs to. So each drive's label must fit its position, and in each block
+ * a spare slice must be intact, and all must give the same data. Parity alone would miss some wrong
+ * orders, and copies of a single shard, so a part must also have slices that differ. With one data
+ * shard there is no order to prove.
+ */
+export async function isProvedByShards(
+  holders: readonly Holder[],
+  parts: readonly SourcePart[],
+  hashes: Hashes,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const erasure = holders[0]?.erasure;
+  if (erasure?.k === 1) return true;
+  for (const part of parts.filter(({ size }) => size > 0)) {
+    if (erasure === undefined || holders.some(isMislabelled)) return false;
+    const shards = holders.map((holder) => new Shard(holder, part, hashes));
+    try {
+      if (!(await fitsParity(shards, erasure, part.size, signal))) return false;
+    } finally {
+      await Promise.all(shards.map((shard) => shard.close()));
+    }
+  }
+  return true;
+}
+
+async function fitsParity(
+  shards: readonly Shard[],
+  { k, blockBytes }: Erasure,
+  size: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  let hasDifference = false;
+  for (let block = 0; block * blockBytes < size; block++) {
+    signal.throwIfAborted();
+    const length = Math.ceil(Math.min(blockBytes, size - block * blockBytes) / k);
+    const slices = [...(await readSlices(shards, shards.length, block, length))];
+    if (slices.length <= k) return false;
+    const known = new Map(slices.slice(0, k));
+    const expected = Buffer.allocUnsafe(length);
+    for (const [number, spare] of slices.slice(k)) {
+      interpolate(known, [number], [expected], length);
+      if (!expected.equals(spare)) return false;
+    }
+    hasDifference ||= slices.some(([, slice]) => !expected.equals(slice));
+  }
+  return hasDifference;
 }
 
 /** Up to `k` verified slices of a block, by the numbers of their shards. */
@@ -75,14 +136,23 @@ function dataSlices(known: ReadonlyMap<number, Uint8Array>, length: number): Uin
   const missing = [...slices.keys()].filter((at) => !known.has(at));
   while (missing.length > 0) {
     const wanted = missing.splice(0, OUTPUTS_AT_ONCE);
-    const terms = [...known].map(([point, bytes]) => ({
-      bytes,
-      coefficients: wanted.map((at) => weightOf(point, at, known.keys())),
-    }));
     const outputs = wanted.map((at) => slices[at] as Uint8Array);
-    sumProducts(terms, outputs, length);
+    interpolate(known, wanted, outputs, length);
   }
   return slices;
+}
+
+function interpolate(
+  known: ReadonlyMap<number, Uint8Array>,
+  wanted: readonly number[],
+  outputs: Uint8Array[],
+  length: number,
+): void {
+  const terms = [...known].map(([point, bytes]) => ({
+    bytes,
+    coefficients: wanted.map((at) => weightOf(point, at, known.keys())),
+  }));
+  sumProducts(terms, outputs, length);
 }
 
 function weightOf(point: number, at: number, points: Iterable<number>): number {
@@ -106,7 +176,7 @@ class Shard {
   #isWhole: Promise<boolean> | undefined;
 
   constructor(holder: Holder, part: SourcePart, hashes: Hashes) {
-    this.number = holder.erasure.shard;
+    this.number = shardOf(holder);
     this.#holder = holder;
     this.#part = part;
     this.#hashes = hashes;

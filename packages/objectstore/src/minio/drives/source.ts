@@ -27,6 +27,10 @@ export interface SourceVersion extends VersionFacts {
   readonly problem?: string | undefined;
   /** Whether `read` verifies the bytes. */
   readonly hasChecksums: boolean;
+  /** Whether a drive names another shard than the one that it has. */
+  readonly hasMislabelledShards?: boolean;
+  /** Whether the drives prove, without the ETag, that `read` yields what MinIO has stored. */
+  isProvedByDrives?(signal: AbortSignal): Promise<boolean>;
   /** Yields exactly the bytes of a part, or throws. */
   read(part: SourcePart): AsyncIterable<Uint8Array>;
 }

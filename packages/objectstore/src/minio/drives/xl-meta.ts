@@ -44,8 +44,13 @@ export interface Erasure {
   readonly k: number;
   readonly m: number;
   readonly blockBytes: number;
-  /** Which shard this drive has, from 0. */
-  readonly shard: number;
+  /** The shard that each drive of the set has, from 0, in the order of `format.json`. */
+  readonly distribution: readonly number[];
+  /**
+   * The shard that this drive says it has. When an object is copied onto itself, MinIO overwrites
+   * this with the drive's position and moves no shard, so only `distribution` can be relied on.
+   */
+  readonly claimedShard: number;
   /** The folder of the parts, below that of the key. Empty for the key's own. */
   readonly dataFolder: string;
   /** By part number, for the parts that have no checksum before each slice. */
@@ -147,7 +152,13 @@ function objectOf(object: Fields): DriveVersion {
   const parts = listOf(object['PartNums'], 'PartNums').map((number, at) =>
     partOf(number, sizes[at]),
   );
-  const code = [object['EcM'], object['EcN'], object['EcBSize'], object['EcIndex']];
+  const code = [
+    object['EcM'],
+    object['EcN'],
+    object['EcBSize'],
+    object['EcIndex'],
+    object['EcDist'],
+  ];
   return {
     versionId: uuidOf(object['ID'], 'ID') ?? NULL_VERSION,
     modifiedNs: timeOf(object['MTime'], 'MTime'),
@@ -187,6 +198,7 @@ function legacyObjectOf(object: Fields, dataFolder: string): DriveVersion {
     fieldOf(erasure, 'parity', 'ParityBlocks'),
     fieldOf(erasure, 'blockSize'),
     fieldOf(erasure, 'index'),
+    fieldOf(erasure, 'distribution'),
   ];
   const sums = listOf(fieldOf(erasure, 'checksum', 'Checksums'), 'checksum');
   return {
@@ -219,14 +231,21 @@ export function partOf(number: unknown, size: unknown): SourcePart {
   };
 }
 
-function erasureOf([data, parity, block, index]: readonly unknown[], dataFolder: string): Erasure {
+function erasureOf(code: readonly unknown[], dataFolder: string): Erasure {
+  const [data, parity, block, index, order] = code;
   const k = integerOf(data, 'the number of data shards', 1, MAX_SET_DRIVES);
   const m = integerOf(parity, 'the number of parity shards', 0, MAX_SET_DRIVES - k);
+  const shardOf = (value: unknown) => integerOf(value, 'the number of a shard', 1, k + m) - 1;
+  const distribution = listOf(order, 'the order of the shards').map(shardOf);
+  if (distribution.length !== k + m || new Set(distribution).size !== k + m) {
+    throw unreadable('its order of the shards does not name each shard once');
+  }
   return {
     k,
     m,
     blockBytes: integerOf(block, 'the block size', 1024, MAX_BLOCK_BYTES),
-    shard: integerOf(index, 'the number of the shard', 1, k + m) - 1,
+    distribution,
+    claimedShard: shardOf(index),
     dataFolder,
   };
 }

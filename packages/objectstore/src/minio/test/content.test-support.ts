@@ -117,6 +117,44 @@ export async function fillObjects(s3: S3): Promise<void> {
   await s3.deleteObject({ Bucket: 'history', Key: 'null-marker' });
 }
 
+/** Objects of each layout, with and without versions, and no checksum that could prove them. */
+export async function fillLayouts(endpoint: string, changesMetadata: boolean): Promise<void> {
+  const s3 = clientOf(endpoint);
+  s3.config.requestChecksumCalculation = async () => 'WHEN_REQUIRED';
+  const upload = async (Bucket: string, Key: string, sizes: readonly number[]) => {
+    const { UploadId } = await s3.createMultipartUpload({ Bucket, Key });
+    const Parts = [];
+    for (const [at, size] of sizes.entries()) {
+      const part = { Bucket, Key, UploadId, PartNumber: at + 1, Body: bytesOf(size, Key) };
+      Parts.push({ PartNumber: at + 1, ETag: (await s3.uploadPart(part)).ETag });
+    }
+    await s3.completeMultipartUpload({ Bucket, Key, UploadId, MultipartUpload: { Parts } });
+  };
+  for (const Bucket of ['plain', 'history']) await s3.createBucket({ Bucket });
+  await s3.putBucketVersioning({
+    Bucket: 'history',
+    VersioningConfiguration: { Status: 'Enabled' },
+  });
+  for (const Bucket of ['plain', 'history']) {
+    // The name of a key decides its set and the order of its shards.
+    for (const name of 'abc') {
+      for (const size of [0, 1001, 700_001]) {
+        await s3.putObject({ Bucket, Key: `${name}-${size}`, Body: bytesOf(size, name) });
+      }
+      await upload(Bucket, `${name}-one-part`, [1000]);
+      await upload(Bucket, `${name}-parts`, [5 * MIB, 1000]);
+    }
+    if (!changesMetadata) continue;
+    for (const { Key, VersionId } of (await s3.listObjectVersions({ Bucket })).Versions ?? []) {
+      for (const query of VersionId === 'null' ? [''] : [`?versionId=${VersionId}`, '']) {
+        const copy = { Bucket, Key, CopySource: `${Bucket}/${Key}${query}` };
+        await s3.copyObject({ ...copy, MetadataDirective: 'REPLACE', ContentType: 'video/mp4' });
+      }
+    }
+  }
+  s3.destroy();
+}
+
 const policyOf = (...Statement: object[]): string =>
   JSON.stringify({ Version: '2012-10-17', Statement });
 const rule = (Effect: string, action: string, resource: string, more: object = {}): object => ({

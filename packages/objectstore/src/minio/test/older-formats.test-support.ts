@@ -41,6 +41,15 @@ export function olderXlMeta(file: Uint8Array, minor: 0 | 1 | 2): Buffer {
   return Buffer.concat([head, ...values.map((one) => encode(one))]);
 }
 
+/** Changes the stored fields of each version of a key on one drive, which gets the format 1.1. */
+export function editVersions(folder: string, change: (object: Stored) => object): void {
+  const path = join(folder, 'xl.meta');
+  const { Versions, inline } = versionsIn(readFileSync(path));
+  for (const { V2Obj } of Versions) Object.assign(V2Obj, change(V2Obj));
+  const values = [encode({ Versions }, BIG), ...inline].map((one) => encode(one));
+  writeFileSync(path, Buffer.concat([Buffer.from('XL2 \x01\x00\x01\x00'), ...values]));
+}
+
 /** The `xl.json` of an object with one part, and `checksum` as the entry of that. */
 export function xlJsonOf(file: Uint8Array, checksum: object): string {
   const object = versionsIn(file).Versions[0]?.V2Obj as Stored;

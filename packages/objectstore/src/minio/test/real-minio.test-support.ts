@@ -17,6 +17,7 @@ import {
   bytesOf,
   clientOf,
   FILL_SETTINGS,
+  fillLayouts,
   fillObjects,
   objectRepliesOf,
   ROOT,
@@ -145,6 +146,52 @@ test('pools and sets are read in any order, in older formats, with drives missin
   await using store = await imported('pools/{b4,a7,a1,b1,b2,a5,a3,a6,a2}');
   assert.match(store.output, /on 9 of 12 drives in 3 erasure sets:.*status 0/s);
   assertSameReplies(await objectRepliesOf(store.endpoint, 1000), expected);
+});
+
+test('objects that were copied onto themselves keep their bytes', async () => {
+  const env = { MINIO_ERASURE_SET_DRIVE_COUNT: '4' };
+  const expected = await withMinio("'copied/d{1...8}'", env, async () => {
+    await fillLayouts(URL, true);
+    return await objectRepliesOf(URL, 1000);
+  });
+  for (const drives of ['copied/d{8,3,5,1,7,2,6,4}', 'copied/d{7,4,2,8}']) {
+    await using store = await imported(drives);
+    assert.match(store.output, /status 0/);
+    assertSameReplies(await objectRepliesOf(store.endpoint, 1000), expected);
+  }
+});
+
+test('objects with random ETags are proved by their parity, and named without it', async () => {
+  const expected = await withMinio("--no-compat 'random/d{1...4}'", {}, async () => {
+    await fillLayouts(URL, false);
+    return await objectRepliesOf(URL, 1000);
+  });
+  await using store = await imported('random/d{4,1,3}');
+  assert.match(store.output, /status 0/);
+  assertSameReplies(await objectRepliesOf(store.endpoint, 1000), expected);
+  await using other = await imported('random/d{1,2}');
+  assert.match(other.output, /left out: plain.a-parts: its bytes do not fit its ETag.*status 1/s);
+  assert.equal(await other.client.head('plain', 'a-parts'), undefined);
+});
+
+test('what is encrypted or compressed is named after a copy onto itself too', async () => {
+  await withMinio("'coded/d{1...4}'", { MINIO_COMPRESSION_ENABLE: 'on' }, async () => {
+    const s3 = clientOf(URL);
+    const Bucket = 'coded';
+    await s3.createBucket({ Bucket });
+    for (const one of [{ Key: 'a.txt' }, { Key: 'b', ServerSideEncryption: 'AES256' }] as const) {
+      await s3.putObject({ Bucket, ...one, Body: bytesOf(700_001, one.Key) });
+      const CopySource = `${Bucket}/${one.Key}`;
+      await s3.copyObject({ Bucket, ...one, CopySource, MetadataDirective: 'REPLACE' });
+    }
+    s3.destroy();
+  });
+  await using store = await imported("'coded/d{1...4}'");
+  assert.deepEqual(store.output.match(/^(left out|status).*/gm)?.sort(), [
+    `left out: coded/a.txt: it is compressed. ${COPY_IT}`,
+    `left out: coded/b: it is encrypted. ${COPY_IT}`,
+    'status 1',
+  ]);
 });
 
 test('five of twelve drives may be missing with EC:5', async () => {

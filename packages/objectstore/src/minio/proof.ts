@@ -1,0 +1,55 @@
+/**
+ * Decides whether the bytes that were read are those of a version (spec: O-100f).
+ *
+ * The usual proof is the ETag. With `--no-compat`, and in some old releases, MinIO makes ETags at
+ * random, and such an ETag cannot be told from one that wrong bytes fail. So the version is read
+ * again, and is proved by the checksum of its upload or, if it has none, by the drives.
+ */
+import type { ObjectChecksum } from '../model/namespace.js';
+import { createDigester } from '../s3/body/digests.js';
+import type { SourceVersion } from './drives/source.js';
+import type { ObjectFields } from './object-fields.js';
+import { COPY_IT, unreadable } from './report.js';
+
+/** MinIO's random ETags are UUIDs of version 4 or end with a count, so this is surely an MD5. */
+const CERTAIN_MD5 = /^(?!.{12}4.{3}[89ab])[0-9a-f]{32}$/;
+
+/** Throws `unreadable` without a proof. `computedEtag` is that of the bytes that were read. */
+export async function proveBytes(
+  version: SourceVersion,
+  { etag = '', checksum }: ObjectFields,
+  computedEtag: string,
+  signal: AbortSignal,
+): Promise<void> {
+  if (etag === computedEtag) return;
+  const next = version.hasChecksums
+    ? 'Restore it from a backup'
+    : 'If the file was changed on purpose, store it with `put`';
+  if (CERTAIN_MD5.test(etag) && version.parts.length <= 1) {
+    throw unreadable(`its bytes do not have the MD5 that its ETag says. ${next}`);
+  }
+  if (checksum !== undefined) {
+    if ((await checksumOf(version, checksum, signal)) === checksum.value) return;
+    throw unreadable(`its bytes fit neither its ETag nor its ${checksum.algorithm}. ${next}`);
+  }
+  if (await version.isProvedByDrives?.(signal)) return;
+  throw unreadable(`its bytes do not fit its ETag, and nothing else proves them. ${COPY_IT}`);
+}
+
+async function checksumOf(
+  version: SourceVersion,
+  { algorithm, type }: ObjectChecksum,
+  signal: AbortSignal,
+): Promise<string> {
+  const whole = await createDigester(algorithm);
+  for (const part of version.parts) {
+    const ofPart = type === 'COMPOSITE' ? await createDigester(algorithm) : undefined;
+    for await (const chunk of version.read(part)) {
+      signal.throwIfAborted();
+      (ofPart ?? whole).update(chunk);
+    }
+    if (ofPart !== undefined) whole.update(ofPart.digest());
+  }
+  const value = Buffer.from(whole.digest()).toString('base64');
+  return type === 'COMPOSITE' ? `${value}-${version.parts.length}` : value;
+}
