@@ -56,7 +56,7 @@ async function formCluster(run: Run, faults: FaultRunner): Promise<boolean> {
   return false;
 }
 
-async function tick(run: Run): Promise<never> {
+export async function tick(run: Run): Promise<never> {
   for (;;) {
     await run.sleep(TICK_MS);
     run.emit((observer) => observer.onTick?.());
@@ -103,13 +103,19 @@ async function play(run: Run): Promise<void> {
 
 /**
  * Runs a scenario in virtual time: whole nodes and clients, with the scenario's faults. Then the
- * faults end, and the cluster must recover. One at a time in a process.
+ * faults end, and the cluster must recover. One at a time in a process. A `script` takes the place
+ * of the clients, the faults and the recovery.
  */
-export async function simulate(scenario: Scenario): Promise<SimulationResult> {
+export async function simulate(
+  scenario: Scenario,
+  script = play,
+  without: typeof INVARIANTS = [],
+): Promise<SimulationResult> {
   await Promise.all([loadDataStreams(), loadSaxes(), loadBusboy()]);
   const run = new Run(scenario);
   const { loop } = run.world;
-  run.observers.push(...INVARIANTS.map((invariant) => invariant(run)), behaviours(run));
+  const invariants = INVARIANTS.filter((one) => !without.includes(one));
+  run.observers.push(...invariants.map((invariant) => invariant(run)), behaviours(run));
   run.observers.push(startAdvice(run), witness(run));
   // A rejection or an exception that nobody handles would end a real node.
   const onCrash = (error: unknown): void =>
@@ -123,7 +129,7 @@ export async function simulate(scenario: Scenario): Promise<SimulationResult> {
   let isOver = false;
   REAL_WORLD.enter();
   try {
-    run.spawn(play(run).then(() => (isOver = true)));
+    run.spawn(script(run).then(() => (isOver = true)));
     await loop.run(() => {
       if (loop.eventCount > MAX_EVENTS) run.fail('availability', 'the nodes are in a busy loop');
       if (REAL_WORLD.trespass !== undefined)

@@ -3,11 +3,13 @@ import type { SimProcess } from 'kontiki/internal/simulator';
 import { ClusterClient, discoverCluster } from '#src/client/cluster-client.js';
 import { DEFAULT_USER, ObjectStore } from '#src/client/object-store.js';
 import { transferSettingsOf } from '#src/client/settings.js';
+import type { TransferSettings } from '#src/index.js';
 import { isStoreError } from '#src/model/errors.js';
 import { Connections } from '#src/rpc/control/connections.js';
 import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
 import type { Run } from '../run.js';
 import { CALL_TIMEOUT_MS, transferSettings } from '../settings.js';
+import type { Machine } from '../world/machine.js';
 import { runtimeOf } from '../world/platform.js';
 
 /** A process with a client of the cluster. */
@@ -19,11 +21,18 @@ export interface Client {
   kill(): void;
 }
 
+interface ConnectOptions {
+  readonly through?: readonly Machine[];
+  /** Default: short timeouts, and a write path that the seed chooses. */
+  readonly transfer?: Partial<TransferSettings>;
+}
+
 /** Connects through the nodes that the operator knows. Undefined if none of them answers. */
 export async function connect(
   run: Run,
   host: string,
   onCall?: (request: ControlRequest) => void,
+  { through = run.nodes, transfer }: ConnectOptions = {},
 ): Promise<Client | undefined> {
   const process = run.world.startProcess(host);
   const kill = (): void => {
@@ -39,7 +48,7 @@ export async function connect(
     },
   };
   const connections = new Connections({ tls: undefined, runtime });
-  const addresses = run.nodes.map(({ address }) => address);
+  const addresses = through.map(({ address }) => address);
   const found = await discoverCluster(connections, addresses, { timeoutMs: 1000 }).catch(
     (error) => {
       if (!isStoreError(error, 'Unavailable')) throw error;
@@ -51,8 +60,8 @@ export async function connect(
   }
   const cluster = new ClusterClient({
     ...{ cluster: found, connections, tls: undefined, runtime, logger: NULL_LOGGER },
-    settings: transferSettingsOf(transferSettings(process.random.chance(40))),
-    timeoutMs: CALL_TIMEOUT_MS,
+    settings: transferSettingsOf(transfer ?? transferSettings(process.random.chance(40))),
+    timeoutMs: transfer?.retryTimeoutMs ?? CALL_TIMEOUT_MS,
   });
   const store = new ObjectStore(cluster, DEFAULT_USER, async () => kill());
   return { process, cluster, store, kill };
