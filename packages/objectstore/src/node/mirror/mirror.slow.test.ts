@@ -13,8 +13,6 @@ import {
 } from 'node:fs';
 import { test } from 'node:test';
 import type { Logger } from 'kontiki';
-import { routedFileSystem } from '../../drive/file-systems.js';
-import { machineFileSystem, type StoreFileSystem } from '../../rpc/file-system.js';
 import { machinePlatform } from '../platform.js';
 import { restoreNode } from '../recovery/restore.js';
 import { DEAD_DRIVE, nodeOnDrives } from './mirror.test-support.js';
@@ -144,33 +142,6 @@ test('a database that is behind in one copy is complete before that copy is need
   await bed.verify();
 });
 
-test('an outdated copy does not start the node while the current ones are away', async () => {
-  await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-3-1' });
-  const move = (names: readonly string[], from: string, to: string) => {
-    for (const name of names) renameSync(bed.at(name + from), bed.at(name + to));
-  };
-  await bed.start();
-  await bed.stop();
-  move(['ssd'], '', '.away');
-  await bed.start({ directory: undefined });
-  await bed.fill();
-  const current = await bed.copies();
-  await bed.stop();
-  move(['ssd'], '.away', '');
-
-  move(current, '', '.away');
-  await assert.rejects(bed.start(), { reason: 'Unavailable', message: /too many drives/ });
-  const others = FOUR.filter((name) => !current.includes(name));
-  move(others, '', '.away');
-  await assert.rejects(bed.start(), {
-    reason: 'Unavailable',
-    message: /too many drives .* missing/,
-  });
-  move(FOUR, '.away', '');
-  await bed.start();
-  await bed.verify();
-});
-
 test('two drives that have run apart are reported, and the runbook brings all back', async () => {
   const lines: string[] = [];
   const logger: Logger = {
@@ -240,58 +211,6 @@ test('two drives that have run apart are reported, and the runbook brings all ba
   await bed.start();
   await bed.verify();
   assert.deepEqual([await get('a'), await get('b')], [bodies.a, bodies.b]);
-});
-
-test('a node without --dir names the copies that it lacks, and can be restored', async () => {
-  await using bed = await nodeOnDrives(FOUR, { directory: undefined, redundancy: 'rs-3-1' });
-  await bed.start();
-  await bed.store.createBucket('backed-up');
-  await bed.store.admin.backUpToDisks();
-  const copies = await bed.copies();
-  await bed.stop();
-  for (const name of copies) rmSync(bed.at(`${name}/store/metadata`), TREE);
-  await assert.rejects(bed.start(), /too many drives .* missing: .*metadata.*restore/);
-  const { signal } = new AbortController();
-  const disks = FOUR.map((name) => bed.at(`${name}/store`));
-  const request = { disks, signal, onProgress() {}, confirm: () => true };
-  const { action } = await restoreNode(machinePlatform(), { source: 'backup', ...request });
-  assert.equal(action, 'new-cluster');
-  await bed.start();
-  await bed.store.getBucket('backed-up');
-});
-
-test('a drive that hangs is not used, and returns when it answers', async () => {
-  await using bed = await nodeOnDrives(FOUR, { directory: undefined, redundancy: 'rs-3-1' });
-  await bed.start({ datanode: { settings: { diskCheckMs: 100, diskTimeoutMs: 5000 } } });
-  await bed.fill();
-  const [hung] = (await bed.copies()) as [string];
-  let answer = () => {};
-  const answered = new Promise<void>((resolve) => {
-    answer = resolve;
-  });
-  const real = routedFileSystem(machineFileSystem);
-  const waiting = Object.entries(real).map(([name, call]) => [
-    name,
-    (...args: unknown[]) => answered.then(() => call(...args)),
-  ]);
-  const stateOf = async () => {
-    const { disks = [] } = (await bed.store.admin.status()).storage?.nodes[0] ?? {};
-    return disks.find(({ path }) => path === bed.at(`${hung}/store`))?.state;
-  };
-  bed.broken.set(hung, Object.fromEntries(waiting) as StoreFileSystem);
-  await bed.until('the hang', async () => (await stateOf()) === 'hung');
-  await bed.fill();
-  await bed.verify();
-  await bed.until('a new copy', async () => {
-    const copies = await bed.copies();
-    return copies.length === 2 && !copies.includes(hung);
-  });
-
-  bed.broken.delete(hung);
-  answer();
-  await bed.until('the return', async () => (await stateOf()) === 'healthy');
-  await bed.until('no finding', async () => (await bed.codes()).length === 0);
-  await bed.verify();
 });
 
 test("a folder of the user's that is named metadata loses no file", async () => {

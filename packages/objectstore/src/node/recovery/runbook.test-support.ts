@@ -46,11 +46,11 @@ export async function runbook(size: number, more: readonly string[] = []) {
   const nodes: NodeProcess[] = [];
   const objects = new Map<string, Buffer>();
   const diskOf = (n: number) => join(cluster.directory, `disk${n}`);
-  /** Gives a node new ports, or those that another has left, without starting it. */
-  const place = async (n: number, disk = diskOf(n), vacated?: number) => {
-    if (vacated === undefined) ranges.push(await reservePorts());
+  /** Gives a node new ports, without starting it. */
+  const place = async (n: number, disk = diskOf(n)) => {
+    ranges.push(await reservePorts());
     const args = ['--disk', disk, ...SETTINGS, ...more];
-    const [directory, port] = [join(cluster.directory, `node${n}`), vacated ?? ranges.at(-1)!.port];
+    const [directory, port] = [join(cluster.directory, `node${n}`), ranges.at(-1)!.port];
     const onLog = (line: string) => LOG_LEVEL && console.error(`n${n} ${line}`);
     if (LOG_LEVEL) args.push('--log-level', LOG_LEVEL);
     nodes[n] = new NodeProcess({ directory, port, args, onLog });

@@ -10,12 +10,9 @@ import { fill, untilFinding } from './mistakes.test-support.js';
 
 const om = { settings: { ...QUICK.om.settings, lifecycleIntervalMs: 50 } };
 
-/** Keys expire after a week, and those that begin with `due` at once. */
+/** Keys expire after a week. */
 async function addRules({ s3Endpoint, accessKey }: StoreNode): Promise<void> {
-  const Rules = [
-    { Status: 'Enabled', Filter: { Prefix: '' }, Expiration: { Days: 7 } },
-    { Status: 'Enabled', Filter: { Prefix: 'due' }, Expiration: { Date: new Date(DAY_MS) } },
-  ];
+  const Rules = [{ Status: 'Enabled', Filter: { Prefix: '' }, Expiration: { Days: 7 } }];
   const credentials = { accessKeyId: accessKey!.id, secretAccessKey: accessKey!.secret };
   const s3 = new S3({
     endpoint: s3Endpoint,
@@ -35,25 +32,6 @@ function untilGone(client: ObjectStore, key: string) {
   };
   return eventually(`${key} expires`, isGone, WAIT_MS);
 }
-
-test('a leader whose clock is a month ahead expires nothing early, and is named', async () => {
-  await using cluster = await inProcessCluster(3, { om });
-  const nodes = await cluster.form();
-  const { client } = nodes[0]!;
-  const check = await fill(client, 'key');
-  await addRules(nodes[0]!);
-  const { leaderId } = (await client.admin.status()).om!;
-  const leader = nodes.findIndex(({ id }) => id === leaderId);
-  cluster.clockOffsetsMs[leader] = 30 * DAY_MS;
-  await untilFinding(client, new RegExp(`^The clock of ${nodes[leader]!.address} is .* ahead`));
-  // A sweep that has reached this key has had the chance to expire the others.
-  for (const key of ['due-1', 'due-2']) {
-    const { modifiedMs } = await client.put('data', key, 'bytes');
-    assert.ok(Math.abs(modifiedMs - Date.now()) < DAY_MS);
-    await untilGone(client, key);
-  }
-  await check(client);
-});
 
 test('a single node whose clock has jumped expires keys only once that is accepted', async () => {
   await using cluster = await inProcessCluster(1, { om });

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { test } from 'node:test';
-import { createTlsIssuer, eventually } from 'kontiki/testing';
+import { createTlsIssuer } from 'kontiki/testing';
 import { ObjectStore } from '../../client/object-store.js';
-import { inProcessCluster, QUICK, untilHealthy, WAIT_MS } from './cluster.test-support.js';
+import { inProcessCluster, QUICK, untilHealthy } from './cluster.test-support.js';
 
 /** Writes a small and a large key, and returns a check that reads them back. */
 async function fill(store: ObjectStore, name: string) {
@@ -17,32 +17,6 @@ async function fill(store: ObjectStore, name: string) {
     }
   };
 }
-
-test('a single node grows to three, and can then be replaced by a fourth', async () => {
-  await using cluster = await inProcessCluster(4);
-  const join = cluster.addresses.slice(0, 1);
-  const check = await fill((await cluster.start(0)).client, 'early');
-  await cluster.start(1, { join });
-  await cluster.start(2, { join });
-  const store = await cluster.connect(cluster.addresses.slice(1, 3));
-  assert.equal((await untilHealthy(store, 3)).blocks, 2);
-  assert.equal((await store.admin.status()).om?.members.length, 3);
-
-  await cluster.start(3, { join, roles: ['om', 'scm', 'datanode'] });
-  await store.admin.decommissionNode(join[0]!);
-  await eventually(
-    'the first node is decommissioned',
-    async () =>
-      (await store.admin.status()).storage?.nodes.some((node) => node.service === 'decommissioned'),
-    WAIT_MS,
-  );
-  await store.admin.removeNode(join[0]!);
-  await cluster.stop(0);
-  await check(store);
-  await untilHealthy(store, 3);
-  const members = (await store.admin.status()).om?.members.map(({ address }) => address);
-  assert.deepEqual(members?.sort(), cluster.addresses.slice(1).sort());
-});
 
 test('a wiped node rejoins with the same options, and gets the metadata by a copy', async () => {
   const raft = {

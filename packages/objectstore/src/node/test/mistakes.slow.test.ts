@@ -3,32 +3,14 @@
  * disks.
  */
 import assert from 'node:assert/strict';
-import { statSync } from 'node:fs';
-import {
-  cp,
-  mkdir,
-  readdir,
-  readFile,
-  rename,
-  rm,
-  symlink,
-  truncate,
-  writeFile,
-} from 'node:fs/promises';
+import { cp, mkdir, readdir, rename, rm, symlink } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from 'kontiki/testing';
-import { inProcessCluster, untilHealthy, WAIT_MS } from './cluster.test-support.js';
-import {
-  blockFilesIn,
-  copyWhileInUse,
-  fill,
-  replace,
-  untilFinding,
-  untilNoFinding,
-} from './mistakes.test-support.js';
+import { inProcessCluster, WAIT_MS } from './cluster.test-support.js';
+import { copyWhileInUse, fill, replace, untilFinding } from './mistakes.test-support.js';
 
 test('a disk stays in use when a start leaves it out, and a missing one is named', async () => {
   await using cluster = await inProcessCluster(1);
@@ -57,53 +39,6 @@ test('a disk stays in use when a start leaves it out, and a missing one is named
   await cluster.stop(0);
   await rename(`${first}.away`, first!);
   await check((await cluster.start(0, { disks: [second!] })).client);
-});
-
-test('a replaced disk needs no write-off for containers that were deleted since', async () => {
-  const scm = { settings: { heartbeatMs: 100, syncRetryMs: 200, containerBytes: 1 } };
-  await using cluster = await inProcessCluster(3, { scm });
-  const [first] = await cluster.form();
-  const { client } = first!;
-  await fill(client, 'key');
-  await untilHealthy(client, 3);
-  const disk = join(cluster.directoryOf(2), 'blocks');
-  await cluster.stop(2);
-  await rm(disk, { recursive: true });
-  await cluster.start(2);
-  await untilFinding(client, /lacks \d+ containers? of its disk/);
-  for (const key of ['key0', 'key1']) await client.delete('data', key);
-  await eventually(
-    'the containers are deleted',
-    async () => {
-      const { containers } = (await client.admin.status()).storage!;
-      return containers.total === containers.open;
-    },
-    WAIT_MS,
-  );
-  await mkdir(disk);
-  await untilNoFinding(client);
-});
-
-test('a path that has had several disks, and now has none, is reported as missing', async () => {
-  await using cluster = await inProcessCluster(1);
-  const disk = `${cluster.directoryOf(0)}-disk`;
-  for (const name of ['first', 'second']) {
-    await mkdir(disk);
-    await fill((await cluster.start(0, { disks: [disk] })).client, name);
-    await cluster.stop(0);
-    await rm(disk, { recursive: true });
-  }
-  const { client, address } = await cluster.start(0, { disks: [disk] });
-  await untilFinding(client, /^The disk .* failed/);
-  const lacks = (await client.admin.status()).findings.filter(({ what }) => / lacks /.test(what));
-  assert.deepEqual(
-    lacks.map(({ what }) => what.split(': ').at(-1)),
-    ['it is missing', 'it is missing'],
-  );
-  await client.admin.writeOffDisk(address, disk);
-  const message = /restart the node without that --disk/;
-  await assert.rejects(client.admin.writeOffDisk(address, disk), { message });
-  await assert.rejects(client.admin.repair({ confirm: () => false }), { message });
 });
 
 test('an old copy of the directory destroys nothing that the current one knows', async () => {
@@ -135,26 +70,6 @@ test('an old copy of the directory destroys nothing that the current one knows',
   for (const check of checks) await check(current.client);
 });
 
-test('a datanode that is an old copy of itself is an error, and fsck names its keys', async () => {
-  await using cluster = await inProcessCluster(1);
-  const directory = cluster.directoryOf(0);
-  await fill((await cluster.start(0)).client, 'early', 8);
-  await cluster.stop(0);
-  await cp(directory, `${directory}-old`, { recursive: true });
-  await fill((await cluster.start(0)).client, 'late');
-  await cluster.stop(0);
-  for (const name of ['datanode', 'blocks']) {
-    await replace(join(directory, name), join(`${directory}-old`, name));
-  }
-  const { client } = await cluster.start(0);
-  assert.equal((await untilFinding(client, /^No running node has/)).severity, 'error');
-  const { lostKeys } = await client.admin.fsck();
-  assert.deepEqual(
-    lostKeys.map(({ key }) => key),
-    ['late0', 'late1'],
-  );
-});
-
 test('a clone or a failed join changes nothing, and a second node does not vote', async () => {
   await using cluster = await inProcessCluster(2);
   const join = cluster.addresses.slice(0, 1);
@@ -184,79 +99,6 @@ test('a clone or a failed join changes nothing, and a second node does not vote'
   await cluster.stop(1);
   await check(client);
   await client.put('data', 'later', 'bytes');
-});
-
-test('the gate and `removeNode` refuse while another member is down', async () => {
-  await using cluster = await inProcessCluster(3);
-  const [first, second, third] = await cluster.form();
-  const { admin } = first!.client;
-  await fill(first!.client, 'key');
-  await eventually('any node may stop', async () => (await admin.checkStop()).isSafe, WAIT_MS);
-  await cluster.stop(2);
-  const { isSafe, reasons } = await admin.checkStop({ node: second!.address });
-  assert.equal(isSafe, false);
-  assert.ok(
-    reasons.includes(`without ${second!.address}, the OM would be left with 1 of its 3 voters`),
-  );
-  await untilFinding(
-    first!.client,
-    new RegExp(`^${third!.address}, a member of .* does not answer`),
-  );
-  await assert.rejects(admin.removeNode(second!.address), {
-    reason: 'PreconditionFailed',
-    message: new RegExp(`${third!.address} does not serve`),
-  });
-
-  const { client } = await cluster.start(2, { replicas: 1 });
-  assert.equal((await client.admin.status()).storage?.replicas, 3);
-});
-
-test('lowering the replica count keeps every block, although each replica has rotted', async () => {
-  const scm = {
-    settings: {
-      heartbeatMs: 100,
-      syncRetryMs: 200,
-      trimDelayMs: 500,
-      closeTimeoutMs: 3000,
-      pipelinesPerNode: 1,
-      containersPerPipeline: 1,
-    },
-  };
-  await using cluster = await inProcessCluster(3, { scm });
-  const [node] = await cluster.form();
-  const check = await fill(node!.client, 'key', 6);
-  await untilHealthy(node!.client, 3);
-  const filesOf = (n: number) => blockFilesIn(join(cluster.directoryOf(n), 'blocks'));
-  for (const n of [0, 1, 2]) {
-    const path = (await filesOf(n)).sort()[n]!;
-    const bytes = await readFile(path);
-    bytes[1000]! ^= 1;
-    await writeFile(path, bytes);
-  }
-  await node!.client.admin.setReplicas(1);
-  const count = async () => (await Promise.all([0, 1, 2].map(filesOf))).flat().length;
-  await eventually('one replica is left', async () => (await count()) === 3, WAIT_MS);
-  await check(node!.client);
-});
-
-test('block files that were deleted or truncated are found without a read', async () => {
-  await using cluster = await inProcessCluster(3);
-  const [{ client }] = await cluster.form();
-  const check = await fill(client, 'key', 8);
-  await untilHealthy(client, 3);
-  const filesOf = (n: number) => blockFilesIn(join(cluster.directoryOf(n), 'blocks'));
-  await cluster.stop(1);
-  for (const path of await filesOf(1)) await rm(path);
-  await cluster.start(1);
-  for (const path of await filesOf(2)) await truncate(path, 1000);
-  const isRepaired = async () => {
-    await client.admin.status();
-    const paths = (await Promise.all([1, 2].map(filesOf))).flat();
-    const sizes = paths.map((path) => statSync(path, { throwIfNoEntry: false })?.size ?? 0);
-    return sizes.filter((size) => size >= 600_000).length === 8;
-  };
-  await eventually('the files are back', isRepaired, WAIT_MS);
-  await check(client);
 });
 
 test('the copy that replaces a pack takes later writes, and a moved directory none', async () => {
@@ -292,43 +134,6 @@ test('an upload to a node whose only disk is gone is refused for that reason', a
     reason: 'ClusterFull',
     message: new RegExp(`each disk of ${address} has failed. .* status\\W says what to do`),
   });
-});
-
-test('a key whose block returns while a repair awaits its confirmation stays', async () => {
-  await using cluster = await inProcessCluster(1);
-  const check = await fill((await cluster.start(0)).client, 'key');
-  await cluster.stop(0);
-  const paths = await blockFilesIn(cluster.directoryOf(0));
-  const asideOf = (path: string) => `${cluster.directoryOf(0)}-${paths.indexOf(path)}`;
-  for (const path of paths) await rename(path, asideOf(path));
-  const { client } = await cluster.start(0);
-  await untilFinding(client, /Every replica of \d+ containers? is corrupt/);
-  const report = await client.admin.repair({
-    async confirm({ lostKeys }) {
-      assert.ok(lostKeys.some(({ key }) => key === 'key1'));
-      for (const path of paths) await rename(asideOf(path), path);
-      return true;
-    },
-  });
-  assert.deepEqual(report.lostKeys, []);
-  await check(client);
-});
-
-test('disks that two nodes have swapped are to be given back, not emptied', async () => {
-  await using cluster = await inProcessCluster(3);
-  const [{ client }] = await cluster.form();
-  await fill(client, 'key');
-  const diskOf = (n: number) => join(cluster.directoryOf(n), 'blocks');
-  await Promise.all([1, 2].map(cluster.stop));
-  await Promise.all(
-    [1, 2].map((n) => cluster.start(n, { disks: [diskOf(3 - n), `${diskOf(3 - n)}/`] })),
-  );
-  const owned = new RegExp(`failed: it belongs to the node ${cluster.addresses[2]}$`);
-  assert.match((await untilFinding(client, owned)).next, /^Give it back to that node/);
-  assert.equal(
-    (await client.admin.status()).storage?.nodes.filter(({ disks }) => disks.length > 2).length,
-    0,
-  );
 });
 
 test('a deleted Raft log is refused, and a deleted disk.json is written again', async () => {

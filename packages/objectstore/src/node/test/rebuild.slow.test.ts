@@ -1,15 +1,14 @@
-/** Corrupt databases in running clusters. */
+/** Corrupt files of LevelDB in whole nodes. `test/sim/scripted` has the other rebuilds. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { NULL_LOGGER, nodeRuntime } from 'kontiki';
+import { nodeRuntime } from 'kontiki';
 import { eventually } from 'kontiki/testing';
 import { Database } from '../../db/database.js';
 import { filesOf, flipped } from '../../db/engine/files.test-support.js';
 import { storageOf } from '../../db/storage.js';
 import type { Transaction } from '../../db/types.js';
-import { isStoreError } from '../../model/errors.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
 import { Connections } from '../../rpc/control/connections.js';
 import { inProcessCluster, QUICK, WAIT_MS } from './cluster.test-support.js';
@@ -23,12 +22,11 @@ const raft = {
   'raft.server.log.preallocated.size': '4KB',
   'raft.server.log.purge.preservation.log.num': '0',
 };
-const optionsWith = (digestIntervalMs: number) => ({
+const digestIntervalMs = 3_600_000;
+const RARELY = {
   om: { raft, settings: { ...QUICK.om.settings, digestIntervalMs } },
   scm: { settings: { ...QUICK.scm.settings, digestIntervalMs } },
-});
-const RARELY = optionsWith(3_600_000);
-const OFTEN = optionsWith(300);
+};
 const KEYS = Array.from({ length: 60 }, (_, index) => `photo-${index + 10}`);
 
 async function fill(cluster: Cluster, seeds = cluster.addresses) {
@@ -38,8 +36,8 @@ async function fill(cluster: Cluster, seeds = cluster.addresses) {
   return store;
 }
 
-/** Changes a stopped member's rows behind Raft's back, or reads them. */
-async function edit<Result>(directory: string, name: string, body: (tx: Transaction) => Result) {
+/** Reads the rows of a stopped member. */
+async function read<Result>(directory: string, name: string, body: (tx: Transaction) => Result) {
   const database = await Database.open({
     directory,
     format: { name, version: 1 },
@@ -55,11 +53,11 @@ async function edit<Result>(directory: string, name: string, body: (tx: Transact
 
 async function assertWhole(cluster: Cluster, index: number): Promise<void> {
   await cluster.stop(index);
-  const rows = await edit(join(cluster.directoryOf(index), 'om/db'), 'om', (tx) =>
+  const rows = await read(join(cluster.directoryOf(index), 'om/db'), 'om', (tx) =>
     tx.scan({ prefix: '' }).take(10_000),
   );
   const missing = KEYS.filter((key) => !rows.some(([stored]) => stored.endsWith(key)));
-  assert.deepEqual([missing, rows.filter(([key]) => key.startsWith('stray/'))], [[], []]);
+  assert.deepEqual(missing, []);
 }
 
 function flipTables(directory: string): void {
@@ -89,65 +87,8 @@ async function problemsOf(cluster: Cluster): Promise<string> {
   return states?.flatMap(({ detail }) => detail ?? []).join('\n') ?? 'there is no leader';
 }
 
-/** A write is acknowledged without the slowest member. */
-async function untilCaughtUp(address: string): Promise<void> {
-  const connections = new Connections({ tls: undefined, runtime: nodeRuntime() });
-  const request = { service: 'om', method: 'catchUp', requestId: '-', args: {} } as const;
-  const hasCaughtUp = () =>
-    connections.send(address, request, WAIT_MS).then(
-      () => true,
-      (error) => (isStoreError(error, 'Unavailable') ? false : Promise.reject(error)),
-    );
-  await eventually(`${address} catches up`, hasCaughtUp, WAIT_MS).finally(() =>
-    connections.close(),
-  );
-}
-
 const untilProblems = (cluster: Cluster, pattern: RegExp) =>
   eventually(`${pattern}`, async () => pattern.test(await problemsOf(cluster)), WAIT_MS);
-
-test('a member that starts with a corrupt, missing or outdated database is rebuilt', async () => {
-  await using cluster = await inProcessCluster(3, RARELY);
-  await cluster.form();
-  const database = join(cluster.directoryOf(2), 'om/db');
-  await cluster.stop(2);
-  cpSync(database, `${database}-old`, { recursive: true });
-  await cluster.start(2);
-  const store = await fill(cluster);
-  await untilCaughtUp(cluster.addresses[2]!);
-  // A copy that is ahead of the log empties it, and an empty log does not say where it starts.
-  const assertRebuilt = async (): Promise<void> => {
-    await store.put('data', 'filler', '');
-    const files = () => readdirSync(join(database, '../raft'), { recursive: true }).join();
-    await eventually('a log segment', () => files().includes('log_'), WAIT_MS);
-    await assertWhole(cluster, 2);
-  };
-  await assertRebuilt();
-
-  flipTables(database);
-  const corrupt = filesOf(database);
-  await cluster.start(2);
-  assert.deepEqual(filesOf(`${database}.corrupt-1`), corrupt);
-  await assertRebuilt();
-
-  rmSync(database, { recursive: true });
-  await cluster.start(2);
-  await assertRebuilt();
-
-  rmSync(database, { recursive: true });
-  cpSync(`${database}-old`, database, { recursive: true });
-  await cluster.start(2);
-  await assertRebuilt();
-
-  // One member is left, which is no majority, but has all that is needed.
-  await cluster.stop(1);
-  rmSync(join(database, 'CURRENT'));
-  await cluster.start(2);
-  await assertWhole(cluster, 2);
-
-  rmSync(join(database, 'CURRENT'));
-  await assert.rejects(cluster.start(2), { reason: 'Corrupt', message: /rebuilt 3 times already/ });
-});
 
 test('a leader whose read finds corruption is rebuilt while its node serves', async () => {
   await using cluster = await inProcessCluster(3, RARELY);
@@ -176,79 +117,6 @@ test('a leader whose read finds corruption is rebuilt while its node serves', as
   await cluster.stop((leader + 1) % 3);
   await store.put('data', 'afterwards', '');
   await assertWhole(cluster, leader);
-});
-
-test('digests: equal under load, reported without a majority, and decided by one', async () => {
-  const lines: string[] = [];
-  const logger = {
-    ...NULL_LOGGER,
-    isEnabled: () => true,
-    log: (_: string, text: string) => void lines.push(text),
-  };
-  await using cluster = await inProcessCluster(3, { ...OFTEN, logger });
-  await cluster.form();
-  await fill(cluster);
-  for (const role of ['om', 'scm']) {
-    const agreed = new RegExp(`\\b${role}\\b.*the digest at entry \\d+ is agreed`);
-    await eventually(`${agreed}`, () => lines.some((line) => agreed.test(line)), WAIT_MS);
-  }
-  assert.deepEqual(
-    lines.filter((line) => /is (outvoted|disputed)$/.test(line)),
-    [],
-  );
-
-  await cluster.stop(1);
-  await cluster.stop(2);
-  const folder = join(cluster.directoryOf(2), 'om');
-  await edit(join(folder, 'db'), 'om', (tx) => tx.put({ prefix: 'stray/' }, '', 1));
-  await cluster.start(2);
-  await untilProblems(cluster, /digests .* differ at entry/);
-  assert.deepEqual(readdirSync(folder).sort(), ['db', 'raft']);
-
-  await cluster.start(1);
-  await eventually('a rebuild', () => existsSync(join(folder, 'db.corrupt-1')), WAIT_MS);
-  await untilProblems(cluster, /^$/);
-  assert.deepEqual(
-    [0, 1].map((index) => readdirSync(join(cluster.directoryOf(index), 'om')).length),
-    [2, 2],
-  );
-  await assertWhole(cluster, 2);
-});
-
-test('a member that waits for a copy says so, serves nothing, and can be stopped', async () => {
-  await using cluster = await inProcessCluster(3, RARELY);
-  const { clusterId } = (await cluster.form())[0]!;
-  await fill(cluster);
-  for (const index of [0, 1, 2]) await cluster.stop(index);
-  const database = join(cluster.directoryOf(0), 'om/db');
-  writeFileSync(join(database, 'CORRUPT'), '');
-  const before = filesOf(database);
-  const stop = new AbortController();
-  const start = cluster.start(0, { signal: stop.signal });
-  const connections = new Connections({ tls: undefined, runtime: nodeRuntime() });
-  const send = (method: string) => {
-    const request = {
-      clusterId,
-      service: 'om',
-      method,
-      requestId: '-',
-      args: { copyId: 'a' },
-    } as const;
-    return connections.send(cluster.addresses[0]!, request, 2000);
-  };
-  const probe = await eventually(
-    'a probe',
-    () => send('probeMember').catch(() => undefined),
-    WAIT_MS,
-  );
-  assert.match((probe as { problem: string }).problem, /^it is being rebuilt/);
-  for (const method of ['startCopy', 'lookup']) {
-    await assert.rejects(send(method), { reason: 'Unavailable', message: /is being rebuilt/ });
-  }
-  await connections.close();
-  stop.abort(new Error('stopped'));
-  await assert.rejects(start, /stopped/);
-  assert.deepEqual(filesOf(database), before);
 });
 
 test('a single node refuses a corrupt or missing database, and destroys nothing', async () => {

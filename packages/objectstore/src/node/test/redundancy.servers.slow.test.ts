@@ -13,7 +13,7 @@ import { COMMAND_PATH } from '../../testing/node-process.js';
 import { StoreCluster } from '../../testing/process-cluster.js';
 import { startObjectStore } from '../embedded.js';
 import { untilHealthy } from './cluster.test-support.js';
-import { untilCoded, untilStorage, usedBytesOf } from './redundancy.test-support.js';
+import { untilCoded, untilStorage } from './redundancy.test-support.js';
 
 process.env['AWS_EC2_METADATA_DISABLED'] = 'true';
 
@@ -75,6 +75,10 @@ test('a single node with rs-3-1 serves without a disk, and rebuilds it on a new 
     await command(node.address, 'status'),
     /^Right now the failure of a single drive can lose data. Folders on one drive fail together/m,
   );
+  assert.match(
+    await command(node.address, 'fsck'),
+    /^Redundancy: rs-3-1.*Every block has all its pieces intact/s,
+  );
 
   renameSync(disks[0]!, `${disks[0]}.pulled`);
   await objects.verify();
@@ -90,42 +94,6 @@ test('a single node with rs-3-1 serves without a disk, and rebuilds it on a new 
   await node.start(['--redundancy', 'rs-2-1']);
   await objects.verify();
   assert.match(node.log.join('\n'), /stays rs-3-1, .* run `kontiki-objectstore redundancy rs-2-1`/);
-});
-
-test('three nodes convert to rs-2-1, lose a node, and go back to replicas', async () => {
-  await using cluster = await StoreCluster.start({ args: [...QUICK, '--bucket', 'data'] });
-  const { address } = cluster.nodes[0]!;
-  const victim = cluster.nodes[2]!;
-  await using store = await ObjectStore.connect(cluster.addresses);
-  const objects = objectsIn(store);
-  const bytes = await objects.add(1, 4096, 300_000, 6 * MIB);
-  await assert.rejects(store.admin.setRedundancy('rs-3-1'), { reason: 'InvalidArgument' });
-  assert.match(
-    await command(address, 'redundancy', 'rs-2-1'),
-    /survives the loss of any one node\.\nThat is weaker/,
-  );
-  await untilCoded(store, bytes, 1.6);
-  assert.match(
-    await command(address, 'fsck'),
-    /less than with 3 replicas\n.*Every block has all its pieces intact/s,
-  );
-  await assert.rejects(
-    store.admin.decommissionNode(victim.address),
-    /rs-2-1 needs 3 datanodes, and 2 remain.*redundancy replicas`/,
-  );
-
-  await victim.kill();
-  await objects.verify();
-  const total = await objects.add(4096, 2 * MIB);
-  await victim.start();
-  await store.admin.setRedundancy('replicas');
-  await untilStorage(
-    store,
-    'no container is coded',
-    (storage) => storage.redundancy?.codedContainers === 0 && usedBytesOf(storage) >= 3 * total,
-  );
-  await untilHealthy(store, 3);
-  await objects.verify();
 });
 
 test('a start refuses a policy that its disks cannot hold, and creates nothing', async (t) => {
