@@ -253,6 +253,7 @@ export class Disks {
     await this.#opener.unlock(failed);
     if (!queue.drive.isIdle) return;
     let disk: Disk | undefined;
+    let isBack = false;
     try {
       if (await isEmptyDisk(fs, path)) {
         // One that was emptied was taken out on purpose, and its mount point is no new disk.
@@ -260,6 +261,8 @@ export class Disks {
       } else if (!queue.backoff.isOver) return;
       const identity = await this.#opener.identify(path);
       if (identity !== undefined && !this.#events.mayReturn(identity.id)) return;
+      // The id of `failed` cannot tell: after a start it is that of any disk which the path has had.
+      isBack = identity !== undefined;
       disk = await this.#open(path, true);
       disk.isNamed = failed.isNamed;
       if (!disk.isReadOnly) await this.#opener.probe(disk);
@@ -276,7 +279,6 @@ export class Disks {
     const n = this.all.indexOf(failed);
     this.all.splice(n < 0 ? this.all.length : n, 1, disk);
     if (disk.failure !== undefined) return;
-    const isBack = disk.id === failed.id;
     if (isBack)
       logger.log('warn', `the disk ${path} is in use again`, logEvent({ code: 'disk-back' }));
     this.#divideSpace();
