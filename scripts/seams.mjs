@@ -29,7 +29,7 @@ const EXEMPT = [
   /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json|startup\/minio-check)\.ts$/,
   /^node\/gateway\/(machine-threads|thread-main)\.ts$/,
   /^datanode\/threads\/(machine-checksums|checksum-main)\.ts$/,
-  /^rpc\/(devices|file-system|transport)\.ts$/,
+  /^rpc\/(devices|file-system|pinned-folder|transport)\.ts$/,
   /^s3\/http\/(server|acceptor)\.ts$/,
   /^db\/(storage|engine\/(?!types).*)\.ts$/,
   /^s3\/admin\/argon2\.ts$/,

@@ -269,12 +269,21 @@ long syscall(long number, ...) {
   return next(number, a[0], a[1], a[2], a[3], a[4], a[5]);
 }
 
+/* The object store names its files through an open directory, as /proc/self/fd/N/NAME. */
+static int is_in_our_directory(const char *path) {
+  static const char links[] = "/proc/self/fd/";
+  if (!is_below(links, path)) return 0;
+  char *rest;
+  int fd = (int)strtol(path + strlen(links), &rest, 10);
+  return *rest == '/' && is_ours(fd);
+}
+
 int open(const char *path, int flags, ...) {
   va_list more;
   va_start(more, flags);
   mode_t mode = (flags & (O_CREAT | O_TMPFILE)) != 0 ? va_arg(more, int) : 0;
   va_end(more);
-  if (is_below(folder, path) || is_below(by_link, path)) settle_for_open(path);
+  if (is_below(folder, path) || is_below(by_link, path) || is_in_our_directory(path)) settle_for_open(path);
   return REAL(open)(path, flags, mode);
 }
 int open64(const char *path, int flags, ...) __attribute__((alias("open")));

@@ -89,3 +89,6 @@ export async function makeDirectory(fs: VirtualFileSystem, path: string): Promis
   });
   await fs.syncDirectory(dirname(path));
 }
+
+export const isWithin = (path: string, folder: string): boolean =>
+  path.startsWith(folder) && (path.length === folder.length || path[folder.length] === '/');

@@ -230,6 +230,10 @@ export class Datanode implements DatanodeRole {
     return this.#containers.disks.working.flatMap(({ path, isPrompt }) => (isPrompt ? path : []));
   }
 
+  ownsDisk(id: string): boolean {
+    return this.#containers.disks.owns(id);
+  }
+
   get lastingDisks(): readonly Disk[] {
     return this.#containers.disks.lasting.filter(({ isEmptying }) => !isEmptying);
   }

@@ -28,6 +28,8 @@ export class LossyFileSystem {
     };
     const tracked: Partial<StoreFileSystem> = {
       open: async (path, flags) => this.#track(await real.open(path, flags), path),
+      // It tracks files by their paths.
+      pin: async (path) => ({ ...(await real.pin(path)), fs: this.fs }),
       rename: async (from, to) => {
         await real.rename(from, to);
         for (const [path, inode] of [...this.#names]) {

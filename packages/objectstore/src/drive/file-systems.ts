@@ -1,55 +1,72 @@
 /** File systems that are made of others. */
 import type { FileLock, VirtualFile } from 'kontiki';
-import type { StoreFileSystem } from '../rpc/file-system.js';
+import type { PinnedFolder, StoreFileSystem } from '../rpc/file-system.js';
 import type { Drive } from './drive.js';
 
 /** A folder may have thousands of files. */
 const TREE = { patience: 20 };
 const FILE = { undo: (file: VirtualFile) => file.close() };
 const LOCK = { undo: (lock: FileLock | undefined) => lock?.release() };
+const PIN = { undo: (pin: PinnedFolder) => pin.release() };
 
-function queuedFile(drive: Drive, file: VirtualFile): VirtualFile {
+function queuedFile(drive: Drive, change: Drive['run'], file: VirtualFile): VirtualFile {
   const writeThrough = file.writeThrough?.bind(file);
   const writeUncached = file.writeUncached?.bind(file);
   const queued: VirtualFile = {
-    writev: (buffers, position) => drive.run(() => file.writev(buffers, position)),
+    writev: (buffers, position) => change(() => file.writev(buffers, position)),
     read: (buffer, position) => drive.run(() => file.read(buffer, position)),
     datasync: () => drive.run(() => file.datasync()),
     sync: () => drive.run(() => file.sync()),
-    truncate: (sizeBytes) => drive.run(() => file.truncate(sizeBytes)),
-    allocate: (sizeBytes) => drive.run(() => file.allocate(sizeBytes)),
+    truncate: (sizeBytes) => change(() => file.truncate(sizeBytes)),
+    allocate: (sizeBytes) => change(() => file.allocate(sizeBytes)),
     size: () => drive.run(() => file.size()),
     close: () => drive.release(() => file.close()),
   };
   if (writeThrough !== undefined) {
-    queued.writeThrough = (buffers, position) => drive.run(() => writeThrough(buffers, position));
+    queued.writeThrough = (buffers, position) => change(() => writeThrough(buffers, position));
   }
   if (writeUncached !== undefined) {
-    queued.writeUncached = (buffers, position) => drive.run(() => writeUncached(buffers, position));
+    queued.writeUncached = (buffers, position) => change(() => writeUncached(buffers, position));
   }
   return queued;
 }
 
-/** Passes every operation through the queue of a drive. */
-export function queuedFileSystem(drive: Drive, fs: StoreFileSystem): StoreFileSystem {
+/**
+ * Passes every operation through the queue of a drive. `refusalOfChange` is asked as each change
+ * leaves the queue.
+ */
+export function queuedFileSystem(
+  drive: Drive,
+  fs: StoreFileSystem,
+  refusalOfChange?: () => Error | undefined,
+): StoreFileSystem {
+  const change: Drive['run'] = (start, options) =>
+    drive.run(() => {
+      const refusal = refusalOfChange?.();
+      return refusal === undefined ? start() : Promise.reject(refusal);
+    }, options);
   return {
-    open: async (path, flags) =>
-      queuedFile(drive, await drive.run(() => fs.open(path, flags), FILE)),
+    async open(path, flags) {
+      const open = () => fs.open(path, flags);
+      const file = await (flags === 'r' ? drive.run(open, FILE) : change(open, FILE));
+      return queuedFile(drive, change, file);
+    },
+    pin: (path) => change(() => fs.pin(path), PIN),
     readFile: (path) => drive.run(() => fs.readFile(path)),
-    rename: (from, to) => drive.run(() => fs.rename(from, to)),
-    unlink: (path) => drive.run(() => fs.unlink(path)),
-    mkdir: (path, options) => drive.run(() => fs.mkdir(path, options)),
-    removeTree: (path) => drive.run(() => fs.removeTree(path), TREE),
+    rename: (from, to) => change(() => fs.rename(from, to)),
+    unlink: (path) => change(() => fs.unlink(path)),
+    mkdir: (path, options) => change(() => fs.mkdir(path, options)),
+    removeTree: (path) => change(() => fs.removeTree(path), TREE),
     list: (path) => drive.run(() => fs.list(path)),
     exists: (path) => drive.run(() => fs.exists(path)),
     stat: (path) => drive.run(() => fs.stat(path)),
     isWritable: (path) => drive.run(() => fs.isWritable(path)),
-    syncDirectory: (path) => drive.run(() => fs.syncDirectory(path)),
+    syncDirectory: (path) => change(() => fs.syncDirectory(path)),
     freeBytes: (path) => drive.run(() => fs.freeBytes(path)),
     space: (path) => drive.run(() => fs.space(path)),
     deviceOf: (path) => drive.run(() => fs.deviceOf(path)),
     async tryLock(path, content) {
-      const lock = await drive.run(() => fs.tryLock(path, content), LOCK);
+      const lock = await change(() => fs.tryLock(path, content), LOCK);
       return lock && { release: () => drive.release(() => lock.release()) };
     },
   };
@@ -72,9 +89,7 @@ export function routedFileSystem(choose: (path: string) => StoreFileSystem): Sto
     freeBytes: (path) => choose(path).freeBytes(path),
     space: (path) => choose(path).space(path),
     deviceOf: (path) => choose(path).deviceOf(path),
+    pin: (path) => choose(path).pin(path),
     tryLock: (path, content) => choose(path).tryLock(path, content),
   };
 }
-
-export const isWithin = (path: string, folder: string): boolean =>
-  path.startsWith(folder) && (path.length === folder.length || path[folder.length] === '/');

@@ -127,6 +127,8 @@ export class NodeCore {
         if (this.roles.datanode?.parity !== undefined) this.#firstParity = undefined;
         return wishOf(this.roles, deps.directory.mirror, this.#firstParity);
       },
+      nodeIds: () => [this.#record.id, this.#record.diskOwnerId ?? []].flat(),
+      ownsDisk: (id) => this.roles.datanode?.ownsDisk(id) === true,
       beforeSecondCopy: () => deps.directory.raiseFormat().then(() => this.#record.id),
     });
     deps.resources.add('watch of the metadata', this.#upkeep);

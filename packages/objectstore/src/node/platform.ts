@@ -1,6 +1,5 @@
 import { lookup } from 'node:dns/promises';
 import { existsSync, readFileSync } from 'node:fs';
-import { stat } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
@@ -35,8 +34,6 @@ export interface Platform extends EngineChoice {
   readonly postJson?: PostJson;
   /** Whether a host name or an IP address leads to this machine. */
   isOwnHost(host: string): Promise<boolean>;
-  /** What tells a directory from a copy of it at the same path. */
-  readonly identityOf?: (path: string) => Promise<string>;
   /** Rejects if a new node must not write into one of these. */
   readonly checkFolders?: (paths: readonly string[]) => Promise<void>;
   /** Rejects if nothing could listen there now. */
@@ -51,11 +48,6 @@ async function isOwnHost(host: string): Promise<boolean> {
   // A peer whose name does not resolve yet is not this machine.
   const found = await lookup(host, { all: true }).catch(() => []);
   return found.some(({ address }) => own.some((one) => one.address === address));
-}
-
-async function identityOf(path: string): Promise<string> {
-  const { dev, ino } = await stat(path, { bigint: true });
-  return `${dev}:${ino}`;
 }
 
 function tryPort(host: string, port: number): Promise<void> {
@@ -92,7 +84,6 @@ export function machinePlatform(): Platform {
     processId: process.pid,
     release: releaseOf(),
     isOwnHost,
-    identityOf,
     checkFolders: refuseMinioFolders,
     tryPort,
     reachPort,

@@ -3,6 +3,7 @@ import type { VirtualFileSystem } from 'kontiki';
 import { nonBlockingFileSystem, readDiskSpace } from 'kontiki/internal';
 import type { FileThreads } from '../common/file-threads.js';
 import { type Device, deviceOf } from './devices.js';
+import { pinFolder } from './pinned-folder.js';
 
 export interface DiskSpace {
   readonly totalBytes: number;
@@ -22,11 +23,28 @@ export interface StoreFileSystem extends VirtualFileSystem {
   /** The space of the disk that holds `path`. */
   space(path: string): Promise<DiskSpace>;
   deviceOf(path: string): Promise<Device>;
+  /** Opens the folder that is at `path` now. */
+  pin(path: string): Promise<PinnedFolder>;
+}
+
+/** A folder that stays the same when a drive is mounted or unmounted at its path, or above it. */
+export interface PinnedFolder {
+  /** Tells it from all other folders until it is released. */
+  readonly id: string;
+  /** Takes the usual paths. Those within the folder's path lead into this folder. */
+  readonly fs: StoreFileSystem;
+  /** Leads native code to the folder, and must not be used after `release`. */
+  readonly nativePath: string;
+  /** Whether its path still leads to it. */
+  isAtPath(): Promise<boolean>;
+  release(): Promise<void>;
 }
 
 /** The file system of this machine. */
 export function machineFileSystem(): StoreFileSystem {
-  return Object.assign(nonBlockingFileSystem(), { space: readDiskSpace, deviceOf });
+  const pin = (path: string): Promise<PinnedFolder> => pinFolder(fs, path);
+  const fs = Object.assign(nonBlockingFileSystem(), { space: readDiskSpace, deviceOf, pin });
+  return fs;
 }
 
 /** Durably, with its parents, by default for this user only: it may hold secrets. */

@@ -91,6 +91,8 @@ export interface DatanodeRole extends Role {
   readonly isCatchingUp: boolean;
   /** The other members of its pipelines. */
   readonly partners: readonly NodeRef[];
+  /** Whether the id in a `disk.json` is that of one of its disks, in use or not. */
+  ownsDisk(id: string): boolean;
   /** The disks that take new data. */
   readonly lastingDisks: readonly { readonly path: string; readonly freeBytes: number }[];
   /** How many losses its data survives. Undefined while it has no shard and no partner. */

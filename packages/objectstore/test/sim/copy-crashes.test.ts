@@ -5,28 +5,43 @@ import { test } from 'node:test';
 import { SimDisk, SimWorld } from 'kontiki/internal/simulator';
 import { replaceFile } from '#src/common/files.js';
 import { Place } from '#src/node/mirror/place.js';
-import { finishUpdate, stageUpdate, treeOf } from '#src/node/mirror/trees.js';
+import { finishUpdate, type Root, stageUpdate, treeOf } from '#src/node/mirror/trees.js';
 import { createDirectory, type StoreFileSystem } from '#src/rpc/file-system.js';
 
 const SPEED = { accessUs: [1, 10], syncUs: [10, 100] } as const;
 const OLD = { 'node.json': 'old', 'om/raft/g/log_1': 'one', 'om/raft/g/log_2': 'two' };
 const NEW = { 'node.json': 'new', 'om/raft/g/log_1': 'longer', 'scm/raft/g/log_1': 'added' };
 
+type Task = (
+  at: (path: string) => Root,
+  locked: (path: string) => Promise<Place>,
+) => Promise<unknown>;
+
 function machineOf(seed: number) {
   const world = new SimWorld(seed, [1, 1]);
   const disk = new SimDisk(world.loop, world.random('disk'), SPEED);
   const random = world.random('steps');
   /** Runs a task in a new process, which ends after some operations. Tells whether it finished. */
-  const run = async (task: (at: (path: string) => Place) => Promise<unknown>, steps = Infinity) => {
+  const run = async (task: Task, steps = Infinity) => {
     const runtime = world.startProcess('machine');
     const fileSystem = disk.mount(runtime) as StoreFileSystem;
+    fileSystem.deviceOf = async () => ({ drive: 'disk', fileSystem: 'disk' });
+    const pinned = { fs: fileSystem, isAtPath: async () => true, release: async () => undefined };
+    fileSystem.pin = async (path) => ({ ...pinned, id: path, nativePath: path });
     const options = { timeoutMs: 1e6, isIndispensable: () => true, onHung: () => undefined };
     const platform = { fileSystem, runtime, processId: 1 };
     let taken = 0;
     const count = () => void taken++;
     disk.faults.add(count);
     let isDone = false;
-    const done = task((path) => new Place(path, true, { ...options, platform })).finally(() => {
+    const locked = async (path: string) => {
+      const place = new Place(path, true, { ...options, platform });
+      disk.faults.delete(count);
+      await place.lock();
+      disk.faults.add(count);
+      return place;
+    };
+    const done = task((path) => ({ path, fs: fileSystem }), locked).finally(() => {
       isDone = true;
     });
     await world.loop.run(() => isDone || taken >= steps);
@@ -92,9 +107,12 @@ test('a copy is set aside whole, in one folder (O-85)', async () => {
   for (let seed = 0; seed < 100; seed++) {
     const { disk, run, fill, filesIn } = machineOf(seed);
     await fill('/copy', NEW);
-    const isDone = await run((at) => at('/copy').setAside(), 5 + (seed % 20));
+    const isDone = await run(
+      async (_, locked) => (await locked('/copy')).setAside(),
+      5 + (seed % 20),
+    );
     disk.losePower();
-    if (!isDone) await run((at) => at('/copy').setAside());
+    if (!isDone) await run(async (_, locked) => (await locked('/copy')).setAside());
     const found = [await filesIn('/copy'), await filesIn('/copy/copy.former-1')];
     assert.deepEqual(found, [{}, NEW], `seed ${seed}`);
   }
@@ -104,7 +122,7 @@ test('no file of a cleared copy comes back', async () => {
   for (let seed = 0; seed < 10; seed++) {
     const { disk, run, fill, filesIn } = machineOf(seed);
     await fill('/copy', OLD);
-    await run((at) => at('/copy').clear());
+    await run(async (_, locked) => (await locked('/copy')).clear());
     disk.losePower();
     assert.deepEqual(await filesIn('/copy'), {});
   }

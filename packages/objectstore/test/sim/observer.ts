@@ -1,5 +1,5 @@
 import type { LogLevel } from 'kontiki';
-import type { SimInode } from 'kontiki/internal/simulator';
+import type { DiskUse, SimInode } from 'kontiki/internal/simulator';
 import type { LogEvent } from '#src/common/log-events.js';
 import type { Batch, StoredRows } from '#src/db/engine/types.js';
 import type { CommandObserver } from '#src/db/state-machine.js';
@@ -67,6 +67,8 @@ export interface Observer {
   onBatch?(machine: Machine, database: DatabaseName, batch: Batch): void;
   /** A folder is about to be made, or a file to be written. The path is one within the volume. */
   onGrowth?(owner: Machine, volume: Volume, path: string): void;
+  /** An operation is about to take effect on a drive of another store. */
+  onForeignUse?(volume: Volume, use: DiskUse): void;
   onRemoval?(removal: Removal): void;
   /** A write is about to change bytes of a container's file. `replacement` has the result. */
   onOverwrite?(removal: Removal): void;

@@ -68,7 +68,8 @@ export async function readDiskIdentity(
 
 /** What is at a disk's path now may be an empty mount point, or another disk. */
 export async function isMounted(fs: VirtualFileSystem, disk: Disk): Promise<boolean> {
-  return (await readDiskIdentity(fs, disk.path))?.id === disk.id;
+  const identity = await readDiskIdentity(fs, disk.path);
+  return identity?.id === disk.id && (await disk.folder?.isAtPath()) === true;
 }
 
 export async function assertMounted(fs: VirtualFileSystem, disk: Disk): Promise<void> {

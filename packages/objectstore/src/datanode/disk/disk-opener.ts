@@ -1,10 +1,11 @@
 /** Finds out which disk is at a path, formats an empty one, and locks it. */
 import { dirname } from 'node:path';
-import { writeFile } from '../../common/files.js';
+import { unlessMissing, writeFile } from '../../common/files.js';
 import { randomUuid } from '../../common/ids.js';
 import { isOutOfSpace, isReadOnly } from '../../drive/errors.js';
+import type { HeldFolder } from '../../drive/held-folder.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
-import { createDirectory } from '../../rpc/file-system.js';
+import { createDirectory, type StoreFileSystem } from '../../rpc/file-system.js';
 import type { Environment } from '../environment.js';
 import { DISKS, EMPTYING, INDEX_ID, MOUNT_POINTS } from '../storage/rows.js';
 import { Disk } from './disk.js';
@@ -45,16 +46,29 @@ export class DiskOpener {
     wasUsed: boolean,
     find: (id: string) => Disk | undefined,
   ): Promise<Disk> {
-    const { fs, index } = this.#environment;
-    const identity = (await this.identify(path)) ?? (await this.#format(path, wasUsed));
-    checkOwner(identity, this.#owner, this.#formerClusterIds);
-    const twin = find(identity.id);
-    if (twin !== undefined) {
-      const next =
-        'Remove one of the two --disk flags, keep the current disk, and restart the node';
-      throw unusable(`it is the same disk as ${twin.path}, or a copy of it`, next);
+    const folder = await this.#hold(path, wasUsed);
+    try {
+      const identity = await this.#takeIdentity(folder, wasUsed);
+      checkOwner(identity, this.#owner, this.#formerClusterIds);
+      const twin = find(identity.id);
+      if (twin !== undefined) {
+        const next =
+          'Remove one of the two --disk flags, keep the current disk, and restart the node';
+        throw unusable(`it is the same disk as ${twin.path}, or a copy of it`, next);
+      }
+      const disk = new Disk(identity.id, path, this.#environment, folder);
+      await this.#prepare(disk);
+      this.#environment.queues.admit(folder);
+      return disk;
+    } catch (error) {
+      await folder.release();
+      throw error;
     }
-    const disk = new Disk(identity.id, path, this.#environment);
+  }
+
+  async #prepare(disk: Disk): Promise<void> {
+    const { index } = this.#environment;
+    const { fs, path } = disk;
     disk.isEmptying = index.get(EMPTYING, disk.id) === true;
     try {
       await this.lock(disk).catch((error) => {
@@ -76,23 +90,22 @@ export class DiskOpener {
         else tx.delete(MOUNT_POINTS, path);
       });
     } catch (error) {
-      await this.unlock(disk);
+      await this.release(disk);
       throw error;
     }
-    return disk;
   }
 
   /** Throws if what is at a disk's path is no longer that disk. */
   async checkIdentity(disk: Disk): Promise<void> {
-    const identity = await readDiskIdentity(this.#environment.fs, disk.path);
+    const identity = await readDiskIdentity(disk.queue.location.reader, disk.path);
     if (identity !== undefined) checkOwner(identity, this.#owner, this.#formerClusterIds);
-    if (identity?.id === disk.id) return;
+    if (identity?.id === disk.id && (await disk.folder?.isAtPath())) return;
     const next = 'Put it back, or mount an empty drive and create that directory on it';
     throw unusable('it was removed, wiped or swapped', next, { isMissing: true });
   }
 
   /** Throws unless the disk takes a write and an fsync, or is merely full. */
-  async probe({ path, queue: { fs } }: Disk): Promise<void> {
+  async probe({ path, fs }: Disk): Promise<void> {
     const file = `${path}/probe`;
     await writeFile(fs, file, (append) => append(new Uint8Array(1)))
       .then(() => fs.unlink(file))
@@ -100,59 +113,77 @@ export class DiskOpener {
   }
 
   async lock(disk: Disk): Promise<void> {
-    disk.lock ??= await disk.queue.fs.tryLock(`${disk.path}/${LOCK_FILE}`, '');
+    disk.lock ??= await disk.fs.tryLock(`${disk.path}/${LOCK_FILE}`, '');
     if (disk.lock !== undefined) return;
     throw unusable('a running copy of this node uses it', 'Stop one of the two');
   }
 
-  async unlock(disk: Disk): Promise<void> {
+  async release(disk: Disk): Promise<void> {
     const { lock } = disk;
     disk.lock = undefined;
     await lock?.release().catch((error) => {
       const text = `the lock of the disk ${disk.path} was not released: ${messageOf(error)}`;
       this.#environment.logger.log(disk.failure === undefined ? 'warn' : 'debug', text);
     });
+    await disk.folder?.release();
   }
 
-  /** A lost or corrupt `disk.json` is written again if the disk's mark proves which disk it is. */
+  /** Which disk is at a path now. It changes nothing. */
   async identify(path: string): Promise<DiskIdentity | undefined> {
-    const { queues, logger } = this.#environment;
-    const { fs } = queues.at(path);
+    return (await this.#read(this.#environment.queues.at(path).location.reader, path)).identity;
+  }
+
+  /** If `disk.json` is lost or corrupt, the disk's mark may prove which disk it is. */
+  async #read(fs: StoreFileSystem, path: string) {
     const [read] = await Promise.allSettled([readDiskIdentity(fs, path)]);
     const isLost = read.status === 'fulfilled' ? !read.value : isStoreError(read.reason, 'Corrupt');
-    const id = isLost ? await diskIdByMark(this.#environment, path) : undefined;
-    if (id === undefined) {
-      if (read.status === 'rejected') throw read.reason;
-      return read.value;
-    }
-    const identity = { id, ...this.#owner };
+    const id = isLost ? await diskIdByMark({ ...this.#environment, fs }, path) : undefined;
+    if (id !== undefined) return { identity: { id, ...this.#owner }, isLost };
+    if (read.status === 'rejected') throw read.reason;
+    return { identity: read.value, isLost };
+  }
+
+  /** Reads `disk.json`, writes a lost one again, or formats an empty folder. */
+  async #takeIdentity(folder: HeldFolder, wasUsed: boolean): Promise<DiskIdentity> {
+    const { fs, path } = folder;
+    const { identity, isLost } = await this.#read(fs, path);
+    if (identity === undefined) return await this.#format(folder, wasUsed);
+    if (!isLost) return identity;
     await writeDiskIdentity(fs, path, identity);
-    logger.log('warn', `the file disk.json of ${path} was lost or corrupt, and is written again`);
+    const text = `the file disk.json of ${path} was lost or corrupt, and is written again`;
+    this.#environment.logger.log('warn', text);
     return identity;
   }
 
+  async #hold(path: string, wasUsed: boolean): Promise<HeldFolder> {
+    const { location } = this.#environment.queues.at(path);
+    const folder = await unlessMissing(location.hold());
+    if (folder !== undefined) return folder;
+    if (wasUsed) {
+      const next = 'Mount it. If a drive is mounted that lacks that directory, create it';
+      throw unusable('it is missing', next, { isMissing: true });
+    }
+    await createDirectory(location.creator, path, 0o777);
+    return await location.hold();
+  }
+
   async #isMountPoint(path: string): Promise<boolean> {
-    const { fs } = this.#environment.queues.at(path);
+    const fs = this.#environment.queues.at(path).location.reader;
     const [own, parent] = await Promise.all([fs.deviceOf(path), fs.deviceOf(dirname(path))]);
     return own.fileSystem !== parent.fileSystem;
   }
 
-  async #format(path: string, wasUsed: boolean): Promise<DiskIdentity> {
-    const { fs, index, runtime, logger } = this.#environment;
-    if (!(await fs.exists(path))) {
-      if (wasUsed) {
-        const next = 'Mount it. If a drive is mounted that lacks that directory, create it';
-        throw unusable('it is missing', next, { isMissing: true });
-      }
-      await createDirectory(fs, path, 0o777);
-    }
+  async #format(folder: HeldFolder, wasUsed: boolean): Promise<DiskIdentity> {
+    const { index, runtime, logger } = this.#environment;
+    const { fs, path } = folder;
     // The rebuild of its containers would fill the file system that the mount point lies on.
-    if (index.get(MOUNT_POINTS, path) === true && !(await this.#isMountPoint(path))) {
+    const isAway = index.get(MOUNT_POINTS, path) === true && !(await this.#isMountPoint(path));
+    if (isAway || !(await folder.isAtPath())) {
       const next = 'Mount it, or an empty drive in its place';
       throw unusable('its drive is not mounted', next, { isMissing: true });
     }
     const identity = { id: randomUuid(runtime), ...this.#owner };
-    await formatDisk(this.#environment, path, identity);
+    await formatDisk({ fs, logger }, path, identity);
     if (wasUsed) logger.log('warn', `the disk ${path} is empty, and is used as a new one`);
     return identity;
   }

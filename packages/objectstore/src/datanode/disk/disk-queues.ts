@@ -1,6 +1,8 @@
+import { isWithin } from '../../common/files.js';
 import { Backoff } from '../../drive/backoff.js';
 import { Drive } from '../../drive/drive.js';
-import { isWithin, queuedFileSystem, routedFileSystem } from '../../drive/file-systems.js';
+import { routedFileSystem } from '../../drive/file-systems.js';
+import { FolderPath, type HeldFolder } from '../../drive/held-folder.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { RoleContext } from '../../rpc/role.js';
 import type { DatanodeSettings } from '../settings.js';
@@ -8,7 +10,7 @@ import type { DatanodeSettings } from '../settings.js';
 /** What belongs to the path of a disk, whichever disk is there. */
 export interface DiskQueue {
   readonly drive: Drive;
-  readonly fs: StoreFileSystem;
+  readonly location: FolderPath;
   readonly backoff: Backoff;
 }
 
@@ -20,13 +22,15 @@ export interface DiskQueuesContext
 
 /** Gives each disk a queue of its own, so that one which hangs holds up no other (spec: O-80). */
 export class DiskQueues {
-  /** Passes each operation to the queue of its disk. */
+  /** Passes each operation to the queue of its disk. Only a disk that is in use takes changes. */
   readonly fileSystem: StoreFileSystem;
   /** The drive at this path has become slow or hung, or has ceased to be. */
   onPace: (path: string) => void = () => undefined;
   readonly #context: DiskQueuesContext;
   readonly #settings: DatanodeSettings;
   readonly #byPath = new Map<string, DiskQueue>();
+  /** The folder of the disk that was last opened at each path. */
+  readonly #folders = new Map<string, HeldFolder>();
 
   constructor(context: DiskQueuesContext, settings: DatanodeSettings) {
     this.#context = context;
@@ -48,10 +52,15 @@ export class DiskQueues {
       maxRunning,
       onPace: () => this.onPace(path),
     });
-    const fs = queuedFileSystem(drive, diskFileSystem);
-    const queue = { drive, fs, backoff: new Backoff(runtime.clock, diskCheckMs) };
+    const location = new FolderPath(path, drive, diskFileSystem);
+    const queue = { drive, location, backoff: new Backoff(runtime.clock, diskCheckMs) };
     this.#byPath.set(path, queue);
     return queue;
+  }
+
+  /** Leads `fileSystem` into a folder that has proved to be a disk of this node. */
+  admit(folder: HeldFolder): void {
+    this.#folders.set(folder.path, folder);
   }
 
   #fileSystemOf(path: string): StoreFileSystem {
@@ -61,6 +70,6 @@ export class DiskQueues {
     for (const one of this.#byPath.keys()) {
       if (one.length > disk.length && isWithin(path, one)) disk = one;
     }
-    return this.#byPath.get(disk)?.fs ?? diskFileSystem;
+    return this.#folders.get(disk)?.fs ?? this.#byPath.get(disk)?.location.reader ?? diskFileSystem;
   }
 }

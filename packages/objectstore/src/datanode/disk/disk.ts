@@ -8,9 +8,11 @@
  */
 import type { FileLock } from 'kontiki';
 import { isTimeout } from '../../drive/errors.js';
+import type { HeldFolder } from '../../drive/held-folder.js';
 import { isStoreError, problemOf, StoreError, textDetailOf } from '../../model/errors.js';
 import type { DiskReport, DiskState } from '../../rpc/api/scm-api.js';
 import type { Device } from '../../rpc/devices.js';
+import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { Environment } from '../environment.js';
 import type { DiskQueue } from './disk-queues.js';
 
@@ -36,9 +38,11 @@ export class Disk {
   readonly id: string;
   readonly path: string;
   readonly queue: DiskQueue;
+  /** Undefined for a disk that could not be opened. */
+  readonly folder: HeldFolder | undefined;
+  readonly fs: StoreFileSystem;
   /** The size of its blocks. */
   usedBytes = 0;
-  failure: DiskFailure | undefined;
   isReadOnly = false;
   /** False for one that holds containers and that the node's options leave out. */
   isNamed = true;
@@ -53,6 +57,7 @@ export class Disk {
   /** How many disks of the node divide the space of its file system. */
   shares = 1;
   readonly #settings: Environment['settings'];
+  #failure: DiskFailure | undefined;
   #totalBytes = 0;
   #availableBytes = 0;
 
@@ -60,11 +65,18 @@ export class Disk {
     id: string,
     path: string,
     { settings, queues }: Pick<Environment, 'settings' | 'queues'>,
+    folder?: HeldFolder,
   ) {
     this.id = id;
     this.path = path;
     this.queue = queues.at(path);
+    this.folder = folder;
+    this.fs = folder?.fs ?? this.queue.location.reader;
     this.#settings = settings;
+  }
+
+  get failure(): DiskFailure | undefined {
+    return this.#failure;
   }
 
   get state(): DiskState {
@@ -115,6 +127,12 @@ export class Disk {
     return Math.min(this.#settings.diskReserveBytes, Math.floor(this.#totalBytes / 4));
   }
 
+  /** From now on no write and no removal begins on it (spec: O-80e). */
+  giveUp(cause: unknown): void {
+    this.#failure = diskFailureOf(cause);
+    this.folder?.giveUp();
+  }
+
   /** Accounts for a write until the next `measure`. */
   consume(bytes: number): void {
     this.#availableBytes -= bytes;
@@ -127,7 +145,7 @@ export class Disk {
   }
 
   async measure(): Promise<void> {
-    const { totalBytes, availableBytes } = await this.queue.fs.space(this.path);
+    const { totalBytes, availableBytes } = await this.fs.space(this.path);
     this.#totalBytes = totalBytes;
     this.#availableBytes = availableBytes;
   }

@@ -90,7 +90,9 @@ export class Disks {
     const given = paths.disks.length === 0 && usesDefault ? fallback : paths.disks;
     const named = [...new Set(given.map((path) => resolve(path)))];
     // Several disks that hang then take no longer than one. The errors recur below.
-    await Promise.allSettled(named.map((path) => queues.at(path).fs.exists(`${path}/disk.json`)));
+    await Promise.allSettled(
+      named.map((path) => queues.at(path).location.reader.exists(`${path}/disk.json`)),
+    );
     for (const path of named) {
       const formerId = known.findLast(([, formerPath]) => formerPath === path)?.[0];
       try {
@@ -116,6 +118,11 @@ export class Disks {
   /** The disk with this id, if it works. */
   find(id: string): Disk | undefined {
     return this.all.find((disk) => disk.id === id && disk.failure === undefined);
+  }
+
+  /** Whether the disk with this id is one of this node's, in use or not. */
+  owns(id: string): boolean {
+    return this.#environment.index.get(DISKS, id) !== undefined;
   }
 
   /** Where a disk was last seen, and why it is not in use if it is not. */
@@ -207,7 +214,7 @@ export class Disks {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.all.map((disk) => this.#opener.unlock(disk)));
+    await Promise.all(this.all.map((disk) => this.#opener.release(disk)));
   }
 
   async #renewMark(disk: Disk): Promise<void> {
@@ -224,7 +231,8 @@ export class Disks {
   }
 
   async #checkWorking(disk: Disk): Promise<void> {
-    const { fs, backoff } = disk.queue;
+    const { fs } = disk;
+    const { backoff } = disk.queue;
     try {
       await this.#opener.checkIdentity(disk);
       await disk.measure();
@@ -250,7 +258,7 @@ export class Disks {
   async #tryAgain(failed: Disk): Promise<void> {
     const { fs, logger, signal } = this.#environment;
     const { path, queue } = failed;
-    await this.#opener.unlock(failed);
+    await this.#opener.release(failed);
     if (!queue.drive.isIdle) return;
     let disk: Disk | undefined;
     let isBack = false;
@@ -261,7 +269,7 @@ export class Disks {
       } else if (!queue.backoff.isOver) return;
       const identity = await this.#opener.identify(path);
       if (identity !== undefined && !this.#events.mayReturn(identity.id)) return;
-      // The id of `failed` cannot tell: after a start it is that of any disk which the path has had.
+      // After a start, `failed` may have the id of any disk that the path has had.
       isBack = identity !== undefined;
       disk = await this.#open(path, true);
       disk.isNamed = failed.isNamed;
@@ -296,7 +304,7 @@ export class Disks {
   }
 
   #markFailed(disk: Disk, cause: unknown): void {
-    disk.failure = diskFailureOf(cause);
+    disk.giveUp(cause);
     disk.queue.backoff.noteFailure(cause);
     const { path } = disk;
     const event = logEvent({ code: 'disk-failed', path, isIoError: isDriveError(cause) });

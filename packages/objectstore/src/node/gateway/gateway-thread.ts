@@ -117,7 +117,7 @@ export class GatewayThread {
       client,
       logger,
       platform,
-      spool: drives.spool(setup.row, () => this.#conditions.spoolDirectory),
+      spool: drives.spool(setup.row, () => this.#conditions),
       health: {
         checkReady: () => channel.call('checkReady', {}),
         isSafeToStop: async () => (await channel.call('isSafeToStop', {})).isSafe,

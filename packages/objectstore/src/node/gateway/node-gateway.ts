@@ -82,6 +82,7 @@ function poolOf(
     conditions: () => ({
       driveDepth: fileThreads?.depth(),
       spoolDirectory: directory.mirror.scratch.directory,
+      spoolFolderId: directory.mirror.scratch.folderId,
       moves: directory.record?.moves,
       promptDisks: local.datanode()?.promptDisks ?? [],
     }),

@@ -48,6 +48,8 @@ export interface Conditions {
   /** The depth of `FileThreads`, from which the limits of a thread's queues derive. */
   readonly driveDepth?: number | undefined;
   readonly spoolDirectory: string;
+  /** The id of the folder that the main thread holds at that path. */
+  readonly spoolFolderId?: string | undefined;
   readonly moves: Moves | undefined;
   readonly promptDisks: readonly string[];
 }

@@ -37,7 +37,7 @@ async function hang(poolSize: number, disks: number, threads: number) {
     isIndispensable: () => false,
     onHung() {},
   });
-  for (const fs of [queues.at('/0').fs, metadata.fs, ...ofThreads.map((one) => one.at('/0'))]) {
+  for (const fs of [queues.fileSystem, metadata.fs, ...ofThreads.map((one) => one.at('/0'))]) {
     for (let n = 0; n < 20; n++) void fs.open(`/0/${n}`, 'r');
   }
   const blocks: LocalBlocks = {

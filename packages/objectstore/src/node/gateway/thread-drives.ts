@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import type { Runtime } from 'kontiki';
 import { MAX_DEPTH, threadDepth } from '../../common/file-threads.js';
 import { Drive } from '../../drive/drive.js';
@@ -16,7 +17,7 @@ export interface ThreadDrivesOptions {
 /** A gateway thread's queue and deadlines for each drive (spec: O-80). */
 export class ThreadDrives {
   readonly #options: ThreadDrivesOptions;
-  readonly #byPath = new Map<string, StoreFileSystem>();
+  readonly #byPath = new Map<string, { drive: Drive; fs: StoreFileSystem }>();
 
   constructor(options: ThreadDrivesOptions) {
     this.#options = options;
@@ -29,30 +30,46 @@ export class ThreadDrives {
   };
 
   at(path: string): StoreFileSystem {
+    return this.#queueAt(path).fs;
+  }
+
+  #queueAt(path: string): { drive: Drive; fs: StoreFileSystem } {
     const known = this.#byPath.get(path);
     if (known !== undefined) return known;
     const { runtime, fileSystem, timeoutMs } = this.#options;
     const maxRunning = this.operationsPerDrive;
-    const fs = queuedFileSystem(new Drive({ path, runtime, timeoutMs, maxRunning }), fileSystem);
-    this.#byPath.set(path, fs);
-    return fs;
+    const drive = new Drive({ path, runtime, timeoutMs, maxRunning });
+    const queue = { drive, fs: queuedFileSystem(drive, fileSystem) };
+    this.#byPath.set(path, queue);
+    return queue;
   }
 
   /** The file of this spool loses its name at once, so that its space returns with its thread. */
-  spool(row: number, directory: () => string): S3GatewayOptions['spool'] {
+  spool(
+    row: number,
+    conditions: () => Pick<Conditions, 'spoolDirectory' | 'spoolFolderId'>,
+  ): S3GatewayOptions['spool'] {
     const open: StoreFileSystem['open'] = async (path, flags) => {
-      const fs = this.at(directory());
-      const file = await fs.open(`${path}-${row}`, flags);
-      await fs.unlink(`${path}-${row}`).catch(async (error) => {
-        await file.close();
-        throw error;
-      });
-      return file;
+      const directory = dirname(path);
+      const { drive } = this.#queueAt(directory);
+      const pin = await this.at(directory).pin(directory);
+      try {
+        if (pin.id !== conditions().spoolFolderId) throw new Error('another directory is there');
+        const fs = queuedFileSystem(drive, pin.fs);
+        const file = await fs.open(`${path}-${row}`, flags);
+        await fs.unlink(`${path}-${row}`).catch(async (error) => {
+          await file.close();
+          throw error;
+        });
+        return file;
+      } finally {
+        await drive.release(() => pin.release());
+      }
     };
     return {
       fileSystem: { open, freeBytes: (path) => this.at(path).freeBytes(path) },
       get directory() {
-        return directory();
+        return conditions().spoolDirectory;
       },
     };
   }

@@ -61,8 +61,12 @@ async function lockIfUnused(place: Place): Promise<boolean> {
   const { fs, stamp, problem } = place;
   const disk = dirname(place.path);
   if (problem !== undefined || (stamp !== undefined && !isBlank(stamp))) return false;
-  if (!(await fs.exists(disk))) await createDirectory(fs, disk, 0o777);
+  if (!(await fs.exists(disk))) await createDirectory(place.parent.creator, disk, 0o777);
   if (!(await isEmptyDisk(fs, disk)) || (await place.contents()).length > 0) return false;
-  await place.lock();
+  await place.lock({
+    async checkDisk(held) {
+      if (!(await isEmptyDisk(held.fs, disk))) throw new Error('its disk is no longer empty');
+    },
+  });
   return true;
 }

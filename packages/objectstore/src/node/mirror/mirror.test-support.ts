@@ -29,20 +29,20 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
   const unmounted = new Set<string>();
   const driveOf = (path: string) => path.slice(folder.length + 1).split('/')[0]!;
   let node: StoreNode | undefined;
-  const real = countingFolders(machineFileSystem(), folder, unmounted);
+  const counting = (fs: StoreFileSystem) => countingFolders(fs, folder, unmounted);
+  const breakable: Wrap = (fs) => routedFileSystem((path) => broken.get(driveOf(path)) ?? fs);
   const bed = {
     broken,
     unmounted,
-    real,
+    real: counting(machineFileSystem()),
     at: (path: string) => `${folder}/${path}`,
     get store() {
       return node!.client;
     },
     async start(options: Partial<NodeOptions> = {}) {
-      const platform = machinePlatform();
-      const fileSystem = routedFileSystem((path) => broken.get(driveOf(path)) ?? real);
+      const fileSystem = wrapped(machineFileSystem(), (fs) => breakable(counting(fs)));
       node = await startNodeOn(
-        { ...platform, fileSystem },
+        { ...machinePlatform(), fileSystem },
         {
           ...QUICK,
           datanode: { settings: { diskCheckMs: 100 } },
@@ -88,6 +88,18 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
     },
   };
   return bed;
+}
+
+type Wrap = (fs: StoreFileSystem) => StoreFileSystem;
+
+/** Wraps a file system, and that of each folder which it pins. */
+function wrapped(inner: StoreFileSystem, wrap: Wrap): StoreFileSystem {
+  const fs = wrap(inner);
+  const pin = async (path: string) => {
+    const pinned = await fs.pin(path);
+    return { ...pinned, fs: wrapped(pinned.fs, wrap) };
+  };
+  return { ...fs, pin };
 }
 
 function countingFolders(fs: StoreFileSystem, folder: string, unmounted: ReadonlySet<string>) {

@@ -12,9 +12,10 @@
  */
 import { resolve } from 'node:path';
 import type { Logger } from 'kontiki';
+import { isWithin } from '../../common/files.js';
 import type { DatabaseEngine } from '../../db/engine/types.js';
 import { storageOf } from '../../db/storage.js';
-import { isWithin, routedFileSystem } from '../../drive/file-systems.js';
+import { routedFileSystem } from '../../drive/file-systems.js';
 import { problemOf } from '../../model/errors.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { Platform } from '../platform.js';
@@ -112,6 +113,7 @@ export class Mirror {
   readonly mayBeOutdated: boolean;
   /** Set if an earlier first start has ended before it stored anything. */
   readonly unfinishedId: string | undefined;
+  readonly identify: SurveyRequest['identify'];
   readonly hasRecord: (place: Place) => Promise<boolean>;
 
   private constructor(options: MirrorOptions, places: Places, copies: Copies, found: Survey) {
@@ -138,6 +140,7 @@ export class Mirror {
     this.unfinishedId = found.unfinishedId;
     this.fileSystem = routedFileSystem(choose);
     this.engine = mirroredEngine(storageOf(platform).engine, copies, root);
+    this.identify = identify;
     this.hasRecord = async (place) => (await identify(place)) !== undefined;
   }
 
@@ -169,7 +172,11 @@ export class Mirror {
   }
 
   /** Where files go that nothing needs after a restart. */
-  get scratch(): { readonly fileSystem: StoreFileSystem; readonly directory: string } {
+  get scratch(): {
+    readonly fileSystem: StoreFileSystem;
+    readonly directory: string;
+    readonly folderId: string | undefined;
+  } {
     const first = (): Place => this.copies.readable[0] as Place;
     return {
       get fileSystem() {
@@ -177,6 +184,9 @@ export class Mirror {
       },
       get directory() {
         return first().path;
+      },
+      get folderId() {
+        return first().folderId;
       },
     };
   }

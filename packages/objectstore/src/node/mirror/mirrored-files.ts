@@ -1,9 +1,8 @@
 /** The node's directory as a file system whose every change is made in all copies. */
 import type { DirectoryEntry, FileLock, VirtualFile } from 'kontiki';
 import { Semaphore } from 'kontiki/internal';
-import { unlessMissing } from '../../common/files.js';
+import { isWithin, unlessMissing } from '../../common/files.js';
 import { allFinished } from '../../common/tasks.js';
-import { isWithin } from '../../drive/file-systems.js';
 import type { Device } from '../../rpc/devices.js';
 import type { DiskSpace, StoreFileSystem } from '../../rpc/file-system.js';
 import type { Copies, Holder } from './copies.js';
@@ -204,6 +203,10 @@ export class MirroredFileSystem implements StoreFileSystem {
 
   space(path: string): Promise<DiskSpace> {
     return this.#copies.read((place) => place.fs.space(this.#in(place, path)));
+  }
+
+  pin(path: string): Promise<never> {
+    return Promise.reject(new Error(`${path} stands for several folders, each with its own pin`));
   }
 
   deviceOf(path: string): Promise<Device> {

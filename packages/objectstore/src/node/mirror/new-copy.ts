@@ -1,14 +1,12 @@
 /** Prepares a place for the node's use, and fills it with a copy while the node runs. */
-import { dirname } from 'node:path';
 import type { Logger, Runtime } from 'kontiki';
 import { randomUuid } from '../../common/ids.js';
 import { logEvent } from '../../common/log-events.js';
-import { readDiskIdentity } from '../../datanode/index.js';
 import { assertRule } from '../../model/rules.js';
 import type { Copies } from './copies.js';
 import { divergenceText } from './former-copies.js';
 import { MirroredRows } from './mirrored-rows.js';
-import type { Place } from './place.js';
+import type { Admission, Place } from './place.js';
 import { hasDiverged, isCovered, type Roster, type Stamp } from './roster.js';
 import { copyTree, treeOf } from './trees.js';
 
@@ -17,6 +15,7 @@ export interface CopyContext {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  admissionTo(place: Place): Admission;
 }
 
 /** A copy leaves this much of its drive to the logs and databases that are there already. */
@@ -26,15 +25,11 @@ const MIN_FREE_BYTES = 2 * 1024 * 1024;
  * Makes a place a witness, without any copy. What it has is removed if the current copies are known
  * to have all of that, and is set aside otherwise (spec: O-85).
  */
-export async function claim({ copies, runtime, logger }: CopyContext, place: Place): Promise<void> {
+export async function claim(context: CopyContext, place: Place): Promise<void> {
+  const { copies, runtime, logger } = context;
   assertRule(!copies.members.includes(place), 'O-85', `the copy in ${place.path} is in use`);
   copies.witnesses.delete(place);
-  // The datanode may not have noticed yet that the drive is gone from its mount point.
-  if (!place.isDirectory && !(await readDiskIdentity(place.fs, dirname(place.path)))) {
-    throw new Error('its disk is missing');
-  }
-  await place.lock();
-  await place.read();
+  await place.lock(context.admissionTo(place));
   const own = copies.stamp as Omit<Stamp, 'placeId'>;
   checkMounted(place, own.roster);
   const { stamp } = place;

@@ -2,21 +2,30 @@ import { dirname, join } from 'node:path';
 import { type FileLock, NULL_LOGGER } from 'kontiki';
 import { Semaphore, syncAncestors } from 'kontiki/internal';
 import { namesIn, replaceFile, unlessMissing, writeFile } from '../../common/files.js';
+import { allFinished } from '../../common/tasks.js';
 import { Drive } from '../../drive/drive.js';
-import { queuedFileSystem } from '../../drive/file-systems.js';
+import { FolderPath, type HeldFolder } from '../../drive/held-folder.js';
 import { StoreError } from '../../model/errors.js';
 import { createDirectory, type StoreFileSystem } from '../../rpc/file-system.js';
 import type { Platform } from '../platform.js';
 import { decodeStamp, encodeStamp, STAMP_FILE, type Stamp } from './roster.js';
-import { isMirrored, UPDATE_FOLDER } from './trees.js';
+import { isMirrored, type Root, UPDATE_FOLDER } from './trees.js';
 
-export type PlacePlatform = Pick<Platform, 'fileSystem' | 'runtime' | 'processId' | 'identityOf'>;
+export type PlacePlatform = Pick<Platform, 'fileSystem' | 'runtime' | 'processId'>;
 
 export interface PlaceOptions {
   readonly platform: PlacePlatform;
   readonly timeoutMs: number;
   isIndispensable(place: Place): boolean;
   onHung(place: Place): void;
+}
+
+/** Each of these rejects if the node must not write there. Nothing is written before they pass. */
+export interface Admission {
+  /** Judges the disk that the metadata folder lies on. */
+  checkDisk?(disk: Root): Promise<void>;
+  /** Judges the metadata folder. Default: it must be the one that `read` has found. */
+  checkFolder?(folder: Root, stamp: Stamp | undefined): Promise<void>;
 }
 
 /** The name of a folder in a place that has a copy which was set aside. */
@@ -26,6 +35,8 @@ export const FORMER_COPY = /^copy\.former-\d+$/;
 export const DIVERGED_FILE = 'diverged';
 /** A copy is gathered here before it gets such a name, so that no crash spreads it over two. */
 const UNFINISHED_COPY = 'copy.former-new';
+
+const ANOTHER_FOLDER = 'another directory is there';
 
 /** Another process has the lock of a place. */
 export class PlaceInUse extends StoreError {
@@ -41,7 +52,8 @@ export class Place {
   /** It is `--dir`, and not the folder `metadata` of a disk. */
   readonly isDirectory: boolean;
   readonly drive: Drive;
-  readonly fs: StoreFileSystem;
+  /** The folder above it, which is its disk unless it is `--dir`. */
+  readonly parent: FolderPath;
   /** As it was last read or written. */
   stamp: Stamp | undefined;
   /** Known after `read`, and certain after `lock`. */
@@ -55,8 +67,9 @@ export class Place {
   readonly #platform: PlacePlatform;
   readonly #stampOrder = new Semaphore(1);
   #lock: FileLock | undefined;
-  /** What told the folder from a copy of it when it was locked. */
-  #identity: string | undefined;
+  readonly #location: FolderPath;
+  /** Set while it is locked. */
+  #folder: HeldFolder | undefined;
 
   constructor(path: string, isDirectory: boolean, options: PlaceOptions) {
     const { platform, timeoutMs } = options;
@@ -71,22 +84,34 @@ export class Place {
       isIndispensable: () => options.isIndispensable(this),
       onPace: () => (this.drive.pace === 'hung' ? options.onHung(this) : undefined),
     });
-    this.fs = queuedFileSystem(this.drive, platform.fileSystem);
+    this.#location = new FolderPath(path, this.drive, platform.fileSystem);
+    this.parent = new FolderPath(dirname(path), this.drive, platform.fileSystem);
+  }
+
+  /** Leads into the folder that was locked, and takes no change without a lock (spec: O-80d). */
+  get fs(): StoreFileSystem {
+    return this.#folder?.fs ?? this.#location.reader;
+  }
+
+  /** See `HeldFolder.id`. */
+  get folderId(): string | undefined {
+    return this.#folder?.id;
   }
 
   get id(): string | undefined {
     return this.stamp?.placeId;
   }
 
-  /** Finds its stamp and its device. The folder need not exist. */
+  /** Finds the stamp and the device that are at its path now. The folder need not exist. */
   read(): Promise<void> {
     return this.#stampOrder.run(async () => {
-      this.stamp = await this.#readStamp();
+      const fs = this.#location.reader;
+      this.stamp = await this.#readStamp(fs);
       let existing = this.path;
-      while (!(await this.fs.exists(existing)) && existing !== dirname(existing)) {
+      while (!(await fs.exists(existing)) && existing !== dirname(existing)) {
         existing = dirname(existing);
       }
-      this.device = (await this.fs.deviceOf(existing)).drive;
+      this.device = (await fs.deviceOf(existing)).drive;
     });
   }
 
@@ -115,13 +140,24 @@ export class Place {
   }
 
   /** Creates the folder if need be, and keeps other processes out of it. */
-  async lock(): Promise<void> {
-    const { fs, path } = this;
+  async lock({ checkDisk, checkFolder }: Admission = {}): Promise<void> {
     await this.unlock();
-    await createDirectory(fs, path);
-    this.#lock = await fs.tryLock(join(path, 'in_use.lock'), String(this.#platform.processId));
-    if (this.#lock === undefined) throw new PlaceInUse(path);
-    this.#identity = await this.#identify();
+    const folder = await this.#hold(checkDisk);
+    const { fs, path } = folder;
+    try {
+      await this.#stampOrder.run(async () => {
+        const stamp = await this.#readStamp(fs);
+        if (checkFolder !== undefined) await checkFolder(folder, stamp);
+        else if (stamp?.placeId !== this.id) throw new Error(ANOTHER_FOLDER);
+        this.#lock = await fs.tryLock(join(path, 'in_use.lock'), String(this.#platform.processId));
+        if (this.#lock === undefined) throw new PlaceInUse(path);
+        this.#folder = folder;
+        if (checkFolder !== undefined) this.stamp = stamp;
+      });
+    } catch (error) {
+      await folder.release();
+      throw error;
+    }
     const { drive, fileSystem } = await fs.deviceOf(path);
     this.device = drive;
     if (this.isDirectory) this.mountPoint = await this.#topOf(fileSystem);
@@ -133,9 +169,10 @@ export class Place {
   }
 
   async unlock(): Promise<void> {
-    const lock = this.#lock;
+    const held = [this.#lock, this.#folder];
     this.#lock = undefined;
-    await lock?.release();
+    this.#folder = undefined;
+    await allFinished(held.map(async (one) => one?.release()));
   }
 
   /** The names of the files and folders that make up its copy. */
@@ -148,7 +185,7 @@ export class Place {
   async clear(): Promise<void> {
     const names = await this.contents();
     for (const name of names) {
-      // A drive with a copy that nobody has judged may have been mounted here since.
+      // Where operations go by path, a drive with another copy may have been mounted here since.
       await this.check();
       await this.fs.removeTree(join(this.path, name));
     }
@@ -184,18 +221,26 @@ export class Place {
     return top;
   }
 
-  async #readStamp(): Promise<Stamp | undefined> {
+  async #readStamp(fs = this.fs): Promise<Stamp | undefined> {
     const path = join(this.path, STAMP_FILE);
-    const bytes = await unlessMissing(this.fs.readFile(path));
+    const bytes = await unlessMissing(fs.readFile(path));
     return bytes && decodeStamp(path, bytes);
   }
 
-  async #identify(): Promise<string | undefined> {
-    const { identityOf } = this.#platform;
-    return identityOf && (await this.drive.run(() => identityOf(this.path)));
+  async #hold(checkDisk: Admission['checkDisk']): Promise<HeldFolder> {
+    const disk = checkDisk && !this.isDirectory ? await this.parent.hold() : undefined;
+    try {
+      if (disk !== undefined) await checkDisk?.(disk);
+      const existing = await unlessMissing(this.#location.hold(disk));
+      if (existing !== undefined) return existing;
+      await createDirectory(disk?.fs ?? this.#location.creator, this.path);
+      return await this.#location.hold(disk);
+    } finally {
+      await disk?.release();
+    }
   }
 
   async #checkIdentity(): Promise<void> {
-    if ((await this.#identify()) !== this.#identity) throw new Error('another directory is there');
+    if (!(await this.#folder?.isAtPath())) throw new Error(`it is gone, or ${ANOTHER_FOLDER}`);
   }
 }

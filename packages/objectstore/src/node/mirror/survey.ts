@@ -12,6 +12,7 @@ import {
   type Roster,
   type Stamp,
 } from './roster.js';
+import type { Root } from './trees.js';
 
 /** What `node.json` says of the metadata in a place. */
 export interface Identity {
@@ -28,7 +29,7 @@ export interface SurveyRequest {
   readonly isForced: boolean;
   placeAt(path: string): Place;
   /** Undefined if the place has no `node.json` that can be read. */
-  identify(place: Place): Promise<Identity | undefined>;
+  identify(place: Root): Promise<Identity | undefined>;
 }
 
 export interface Survey {
@@ -116,7 +117,10 @@ function ownerOfMost(stamped: readonly Stamped[]): string | undefined {
   const groups = stamped.map((place) => ownedBy(place).map(({ path }) => dirname(path)));
   const names = [...new Set(groups.map((paths) => paths.join(' and ')))].join('; ');
   const what = `the disks belong to different nodes (${names})`;
-  throw new StoreError('InvalidConfiguration', `${what}. Give each node only its own disks`);
+  const next =
+    'Give each node only its own disks. If all are of one node, which once started before they ' +
+    'were mounted, follow "Drives that were mounted late" in the runbook';
+  throw new StoreError('InvalidConfiguration', `${what}. ${next}`);
 }
 
 /** A copy that is started beside its original must not take the original's other disks. */

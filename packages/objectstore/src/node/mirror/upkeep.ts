@@ -6,6 +6,7 @@ import { Tasks } from '../../common/tasks.js';
 import { sleep } from '../../common/time.js';
 import { Backoff } from '../../drive/backoff.js';
 import { messageOf } from '../../model/errors.js';
+import { admissionTo, type Owner } from './admission.js';
 import type { Mirror } from './mirror.js';
 import { MirroredRows } from './mirrored-rows.js';
 import { type CopyContext, claim, makeCopy } from './new-copy.js';
@@ -21,7 +22,7 @@ export interface Wish {
   readonly disks: readonly { readonly path: string; readonly freeBytes: number }[];
 }
 
-export interface UpkeepDependencies {
+export interface UpkeepDependencies extends Owner {
   readonly mirror: Mirror;
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -56,7 +57,13 @@ export class Upkeep {
     const { mirror, runtime, logger, checkMs, scrubIntervalMs } = deps;
     const { signal } = this.#closer;
     this.#deps = deps;
-    this.#context = { copies: mirror.copies, runtime, logger, signal };
+    this.#context = {
+      copies: mirror.copies,
+      runtime,
+      logger,
+      signal,
+      admissionTo: (place) => admissionTo(place, mirror, deps),
+    };
     const tasks = new Tasks(runtime, logger, signal);
     tasks.every(checkMs / 2, 'check the metadata', () => this.#check());
     tasks.every(checkMs / 2, 'copy the metadata', () => this.adjust());

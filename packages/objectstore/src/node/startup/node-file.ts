@@ -17,8 +17,8 @@ import {
 } from '../../rpc/api/node-api.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.js';
-import type { Place } from '../mirror/place.js';
 import type { Identity } from '../mirror/survey.js';
+import type { Root } from '../mirror/trees.js';
 import type { Platform } from '../platform.js';
 
 /**
@@ -234,7 +234,7 @@ interface Stored {
 
 const checksumOf = (fields: object): number => crc32c(Buffer.from(JSON.stringify(fields)));
 
-async function identify({ fs, path }: Place): Promise<Identity | undefined> {
+async function identify({ fs, path }: Root): Promise<Identity | undefined> {
   const file = join(path, FILE_NAME);
   try {
     const { id, cluster } = parseRecord(

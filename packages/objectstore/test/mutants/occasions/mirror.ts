@@ -5,6 +5,12 @@ const MIRRORED = { ...CODED_ONE, ...BUSY, syncWrites: true, largePercent: 2 };
 
 export const MIRROR_OCCASIONS: readonly Occasion[] = [
   {
+    title: /^rule foreign drives: /,
+    faults: thrice('drives of another store'),
+    gapMs: 5000,
+    shape: MIRRORED,
+  },
+  {
     title: /^rule mirror: .*(corrupt|outdated)/,
     faults: thrice('damaged copy of the metadata'),
     gapMs: 5000,

@@ -10,6 +10,24 @@ export const MIRROR_ROWS: readonly Row[] = [
     'await this.#storing',
     'undefined',
   ],
+  [
+    'foreign drives: a held folder is changed by its path',
+    'drive/held-folder.ts',
+    "this.#state === 'released' ? byPath : pin.fs",
+    'byPath',
+  ],
+  [
+    'foreign drives: any disk gets a copy of the metadata',
+    'node/mirror/admission.ts',
+    '!owner.ownsDisk(disk.id)',
+    'false',
+  ],
+  [
+    'foreign drives: any --dir gets a copy of the metadata',
+    'node/mirror/admission.ts',
+    '!place.isDirectory',
+    'true',
+  ],
   ['mirror: a node keeps one copy too few', 'node/mirror/wish.ts', 'parity + 1', 'parity'],
   [
     'mirror: a new copy misses the writes during its making',

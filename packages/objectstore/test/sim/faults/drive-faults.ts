@@ -10,12 +10,12 @@ import { FAILED } from '../workload/history.js';
 import { ONCE } from '../workload/operations.js';
 import type { Machine } from '../world/machine.js';
 import { currentPlaces, outlasts } from '../world/places.js';
-import type { Volume } from '../world/volume.js';
+import { CHANGES, type Volume } from '../world/volume.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
+import { mountForeignDrives } from './late-mounts.js';
 
 /** The guarantee's minute, with the simulator's shorter deadlines. */
 const SERVES_WITHIN_MS = 15_000;
-const CHANGES = /^(create|write|allocate|truncate|mkdir|rename|unlink|remove)$/;
 
 /** Breaks a drive for so long, and returns what ends that. */
 type Failure = (context: FaultContext, volume: Volume, forMs: number) => () => void;
@@ -199,6 +199,7 @@ export const DRIVE_FAULTS: readonly Fault[] = [
   { name: 'drive with unusual errors', weight: 3, run: one('fails with an unusual error') },
   { name: 'dead drive', weight: 4, run: one('dies, and is replaced') },
   { name: 'pulled drive', weight: 5, run: one('is pulled, and put back') },
+  { name: 'drives of another store', weight: 5, run: mountForeignDrives },
 ];
 
 /** For a node that has several copies of its metadata. */

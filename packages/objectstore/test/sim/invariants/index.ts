@@ -8,6 +8,7 @@ import { acknowledgedBlocks, heartbeats, identities } from './durable-promises.j
 import { awaitedLogs, databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
 import { flushes } from './flushes.js';
 import { compactions, folders } from './folders.js';
+import { foreignDrives } from './foreign-drives.js';
 import { backups, freezes, frozenBackups, repairs } from './incidents.js';
 import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
@@ -47,6 +48,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   indexOrder,
   renames,
   fencedDrafts,
+  foreignDrives,
   rowsBeforeFiles,
   diskMarks,
   containerMoves,

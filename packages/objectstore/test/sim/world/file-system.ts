@@ -1,6 +1,6 @@
 import type { VirtualFile, VirtualFileSystem } from 'kontiki';
 import { SimInode, type SimProcess } from 'kontiki/internal/simulator';
-import type { StoreFileSystem } from '#src/rpc/file-system.js';
+import type { PinnedFolder, StoreFileSystem } from '#src/rpc/file-system.js';
 import type { Removal } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Machine } from './machine.js';
@@ -47,17 +47,59 @@ function watched(run: Run, opened: VirtualFile, place: Place): VirtualFile {
   return run.scenario.writesThrough ? opened : Object.assign(opened, { writeThrough: undefined });
 }
 
+/** How a process finds its files. */
+interface View {
+  locate(given: string): [Volume, string];
+  open(volume: Volume): VirtualFileSystem;
+}
+
+/** Where a path leads now. */
+function follow(machine: Machine, given: string): [Volume, string] {
+  const [volume, path] = machine.locate(given);
+  return [machine.covers.get(volume) ?? volume, path];
+}
+
 /** The volumes of a machine as one process sees them, each at its mount point. */
 export function mountAll(run: Run, machine: Machine, process: SimProcess): StoreFileSystem {
   const mounted = new Map<Volume, VirtualFileSystem>();
+  return fileSystemOf(run, machine, {
+    locate: (given) => follow(machine, given),
+    open(volume) {
+      const fs = mounted.get(volume) ?? volume.mount(process);
+      mounted.set(volume, fs);
+      return fs;
+    },
+  });
+}
+
+/** Paths within the folder stay on the volume that has it now. */
+async function pin(run: Run, machine: Machine, view: View, folder: string): Promise<PinnedFolder> {
+  const [volume, root] = view.locate(folder);
+  await view.open(volume).stat(root);
+  let isReleased = false;
+  const locate: View['locate'] = (given) => {
+    if (isReleased) run.fail('foreign drives', `${machine.host} uses a released pin for ${given}`);
+    const isInside = `${given}/`.startsWith(`${folder}/`);
+    return isInside ? [volume, root + given.slice(folder.length)] : follow(machine, given);
+  };
+  return {
+    id: volume.name + root,
+    nativePath: folder,
+    fs: fileSystemOf(run, machine, { ...view, locate }),
+    isAtPath: async () => follow(machine, folder)[0] === volume && machine.has(folder),
+    async release() {
+      isReleased = true;
+    },
+  };
+}
+
+function fileSystemOf(run: Run, machine: Machine, view: View): StoreFileSystem {
   const at = <Result>(
     given: string,
     use: (fs: VirtualFileSystem, path: string, volume: Volume) => Result,
   ): Result => {
-    const [volume, path] = machine.locate(given);
-    const fs = mounted.get(volume) ?? volume.mount(process);
-    mounted.set(volume, fs);
-    return use(fs, path, volume);
+    const [volume, path] = view.locate(given);
+    return use(view.open(volume), path, volume);
   };
   return {
     open: (given, flags) =>
@@ -71,7 +113,7 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
       }),
     rename: (from, to) =>
       at(from, (fs, path, volume) => {
-        const [target, targetPath] = machine.locate(to);
+        const [target, targetPath] = view.locate(to);
         if (target !== volume) return refuse('EXDEV', from);
         const file = volume.tree.find(path);
         if (file instanceof SimInode) {
@@ -106,6 +148,7 @@ export function mountAll(run: Run, machine: Machine, process: SimProcess): Store
       run.emit((observer) => observer.onDirectorySync?.(machine, given));
       return at(given, (fs, path) => fs.syncDirectory(path));
     },
+    pin: (given) => pin(run, machine, view, given),
     tryLock: (given, content) => at(given, (fs, path) => fs.tryLock(path, ownerFor(content))),
   };
 }

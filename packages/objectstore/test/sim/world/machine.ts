@@ -40,6 +40,8 @@ export class Machine {
   readonly disks: readonly Volume[];
   readonly #diskPaths: readonly string[];
   readonly mounts = new Map<string, Volume>();
+  /** The drive of another store that hides a volume from its processes, but not from `locate`. */
+  readonly covers = new Map<Volume, Volume>();
   /** The folders in which its process keeps the metadata. */
   copies: readonly string[] = [HOME];
   /** The databases that its process has opened, in any copy, by their folders. */

@@ -4,6 +4,9 @@ import type { Machine } from './machine.js';
 
 export const VOLUME_BYTES = 100 * 1024 ** 3;
 
+/** The operations that change a volume. */
+export const CHANGES = /^(create|write|allocate|truncate|mkdir|rename|unlink|remove)$/;
+
 /** A copy of a volume: the content of each file, and undefined for each folder. */
 export type Image = readonly (readonly [path: string, content: Uint8Array | undefined])[];
 

@@ -1,6 +1,7 @@
 import { ClassicLevel } from 'classic-level';
 import type { VirtualFileSystem } from 'kontiki';
 import { messageOf } from '../../../model/errors.js';
+import type { PinnedFolder, StoreFileSystem } from '../../../rpc/file-system.js';
 import { corruption, DatabaseError, unavailable } from '../../records.js';
 import type { Batch, StoredRows, StoredSnapshot } from '../types.js';
 
@@ -30,21 +31,42 @@ export function inUse(directory: string): DatabaseError {
 export class NativeRows implements StoredRows {
   readonly #level: Level;
   readonly #fileSystem: VirtualFileSystem;
+  readonly #directory: string;
+  /** LevelDB creates and removes files by path, at any time, on a thread of its own. */
+  readonly #pin: PinnedFolder | undefined;
   #maxKeyLength = 0;
 
-  private constructor(level: Level, fileSystem: VirtualFileSystem) {
+  private constructor(
+    level: Level,
+    fileSystem: VirtualFileSystem,
+    directory: string,
+    pin: PinnedFolder | undefined,
+  ) {
     this.#level = level;
     this.#fileSystem = fileSystem;
+    this.#directory = directory;
+    this.#pin = pin;
   }
 
   static async open(
     directory: string,
-    fileSystem: VirtualFileSystem,
+    fileSystem: VirtualFileSystem & Partial<Pick<StoreFileSystem, 'pin'>>,
     options: NativeOptions,
   ): Promise<NativeRows> {
-    const level: Level = new ClassicLevel(directory, { ...options, maxOpenFiles: MAX_OPEN_FILES });
-    const rows = new NativeRows(level, fileSystem);
-    await level.open().catch(rows.#fail);
+    let pin: PinnedFolder | undefined;
+    try {
+      if (options.createIfMissing) await fileSystem.mkdir(directory, { recursive: true });
+      pin = await fileSystem.pin?.(directory);
+    } catch (error) {
+      throw unavailable(directory, error);
+    }
+    const location = pin?.nativePath ?? directory;
+    const level: Level = new ClassicLevel(location, { ...options, maxOpenFiles: MAX_OPEN_FILES });
+    const rows = new NativeRows(level, fileSystem, directory, pin);
+    await level.open().catch(async (error) => {
+      await pin?.release();
+      rows.#fail(error);
+    });
     return rows;
   }
 
@@ -87,11 +109,12 @@ export class NativeRows implements StoredRows {
     }
     await batch.write({ sync: true }).catch(this.#fail);
     // LevelDB does not sync the directory entry of a new log file.
-    await this.#fileSystem.syncDirectory(this.#level.location);
+    await this.#fileSystem.syncDirectory(this.#directory);
   }
 
-  close(): Promise<void> {
-    return this.#level.close();
+  async close(): Promise<void> {
+    await this.#level.close();
+    await this.#pin?.release();
   }
 
   #get(key: string, options: { snapshot: ReturnType<Level['snapshot']> } | undefined) {
@@ -111,8 +134,10 @@ export class NativeRows implements StoredRows {
   }
 
   readonly #fail = (error: unknown): never => {
-    const directory = this.#level.location;
+    const directory = this.#directory;
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
+    if (cause instanceof Error)
+      cause.message = cause.message.split(this.#level.location).join(directory);
     const code = (cause as { code?: unknown } | undefined)?.code;
     if (code === 'LEVEL_CORRUPTION' || LOST_BLOCK.test(messageOf(cause))) {
       throw corruption(directory, messageOf(cause), cause);

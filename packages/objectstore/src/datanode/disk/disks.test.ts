@@ -1,0 +1,114 @@
+import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { renameSync } from 'node:fs';
+import { test } from 'node:test';
+import { type Logger, nodeRuntime } from 'kontiki';
+import { logEventOf } from '../../common/log-events.js';
+import { Database } from '../../db/database.js';
+import { storageOf } from '../../db/storage.js';
+import {
+  filesIn,
+  fill,
+  mountOver,
+  ON_LINUX,
+  temporaryFolder,
+} from '../../drive/late-mount.test-support.js';
+import { OpenFiles } from '../../drive/open-files.js';
+import { machineFileSystem } from '../../rpc/file-system.js';
+import type { Environment } from '../environment.js';
+import { DEFAULT_DATANODE_SETTINGS } from '../settings.js';
+import { DISKS, INDEX_FORMAT } from '../storage/rows.js';
+import { DiskQueues } from './disk-queues.js';
+import { Disks } from './disks.js';
+
+const PACK = 'containers/1/1.pack';
+
+/** One disk with a pack. Nothing checks it unless the test does. */
+async function oneDisk() {
+  const root = temporaryFolder();
+  const [path, directory] = [`${root.path}/disk`, `${root.path}/index`];
+  const [runtime, fileSystem] = [nodeRuntime(), machineFileSystem()];
+  const storage = storageOf({ fileSystem });
+  const index = await Database.open({
+    directory,
+    format: INDEX_FORMAT,
+    storage,
+    runtime,
+    onFailure() {},
+  });
+  const events: unknown[] = [];
+  const logger: Logger = {
+    isEnabled: () => true,
+    log: (_level, _text, fields) => void events.push(logEventOf(fields)?.code),
+  };
+  const settings = { ...DEFAULT_DATANODE_SETTINGS, diskCheckMs: 0 };
+  const queues = new DiskQueues({ directory, fileSystem, runtime }, settings);
+  const fs = queues.fileSystem;
+  const files = new OpenFiles(fs, 10, logger);
+  const { signal } = new AbortController();
+  const environment: Partial<Environment> = {
+    settings,
+    runtime,
+    logger,
+    signal,
+    index,
+    queues,
+    fs,
+    files,
+  };
+  const start = async () => {
+    const disks = new Disks(
+      environment as Environment,
+      { clusterId: 'cluster', nodeId: 'node', formerClusterIds: [] },
+      { onChange() {}, onPace() {}, mayReturn: () => true, scan: async () => undefined },
+    );
+    await disks.open({ disks: [path] }, new Set());
+    return disks;
+  };
+  const bed = {
+    ...{ path, index, files, events, start, disks: await start() },
+    async [Symbol.asyncDispose]() {
+      await Promise.all([files.close(), bed.disks.close(), index.close()]);
+      root[Symbol.dispose]();
+    },
+  };
+  fill(path, { [PACK]: 'own' });
+  return bed;
+}
+
+test('a disk that was given up keeps its packs until it is in use again (O-80e)', async () => {
+  await using bed = await oneDisk();
+  const { path, disks, files } = bed;
+  disks.fail(disks.at(path), new Error('it is broken'));
+  await rejects(files.remove(`${path}/${PACK}`), { code: 'EROFS' });
+  equal(filesIn(path)[PACK], 'own');
+  await disks.check();
+  await files.remove(`${path}/${PACK}`);
+  equal(filesIn(path)[PACK], undefined);
+});
+
+test('the return of a disk is logged although its path has had another', async () => {
+  await using bed = await oneDisk();
+  await bed.disks.close();
+  bed.index.write((tx) => tx.put(DISKS, 'the last of all ids', bed.path));
+  renameSync(bed.path, `${bed.path}.away`);
+  bed.disks = await bed.start();
+  renameSync(`${bed.path}.away`, bed.path);
+  await bed.disks.check();
+  deepEqual(bed.events, ['disk-failed', 'disk-back']);
+});
+
+test('a disk of another store is not changed, noticed or not (O-80d)', ON_LINUX, async () => {
+  await using bed = await oneDisk();
+  const { path, disks, files } = bed;
+  const identity = { version: 1, id: 'd', clusterId: 'other', nodeId: 'n', indexId: 'i' };
+  const foreign = mountOver(path, { 'disk.json': JSON.stringify(identity), [PACK]: 'foreign' });
+  const write = () => files.writeAgain(`${path}/${PACK}`, 0, Buffer.from('new'));
+  await write();
+  await disks.renewMarks();
+  for (let checks = 0; checks < 2; checks++) {
+    await disks.check();
+    await rejects(write(), { code: 'EROFS' });
+  }
+  equal(disks.at(path).failure?.problem, 'it belongs to the cluster other');
+  deepEqual(filesIn(path), foreign);
+});
