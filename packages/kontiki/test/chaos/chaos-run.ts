@@ -15,6 +15,8 @@ import {
   keyValueModel,
 } from '#src/testing/linearizability/index.js';
 import { ProcessCluster } from '#src/testing/process/index.js';
+import { DriveBed, whyNoDrives } from '../drives/bed.js';
+import type { Drive } from '../drives/drive.js';
 import type { ChaosHistory } from './client-process.js';
 import { ClientProcesses } from './client-processes.js';
 import { Writers } from './exactly-once/writers.js';
@@ -23,7 +25,6 @@ import { decodeReply, encodeJson, type ProcessState } from './key-value-machine.
 import { Nemesis } from './nemesis.js';
 import type { Profile } from './profiles.js';
 import { FaultyNetwork } from './proxy.js';
-import { SmallDisk } from './small-disk.js';
 
 export interface ChaosOptions {
   readonly profile: Profile;
@@ -63,7 +64,7 @@ const PART_MS = 60_000;
 const EXTRA_MS = 400_000;
 const LANES = 4;
 const KEYS = 6;
-const SMALL_DISK_MB = 48;
+const SMALL_DISK_BYTES = 56 * 2 ** 20;
 const RECOVERY_MS = 90_000;
 const CHECK_MS = 60_000;
 /** Longer than the scheduling delays of a busy machine. */
@@ -85,7 +86,8 @@ const PROPERTIES = {
 class ChaosRun {
   readonly #options: ChaosOptions;
   readonly #folder = mkdtempSync(join(tmpdir(), 'kontiki-chaos-'));
-  readonly #smallDisks = new Map<RaftPeerId, SmallDisk>();
+  readonly #smallDisks = new Map<RaftPeerId, Drive>();
+  #bed: DriveBed | undefined;
   readonly #network: FaultyNetwork;
   readonly #disks: FaultyDisks | undefined;
   readonly #clients: ClientProcesses;
@@ -146,21 +148,23 @@ class ChaosRun {
     await this.#cluster?.kill({ keepFiles });
     this.#network.close();
     if (keepFiles) return;
-    for (const disk of this.#smallDisks.values()) disk.unmount();
+    this.#bed?.close();
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
   /** Gives the first server its own small disk, mounted where it does not obstruct cleanup. */
   #prepare(id: RaftPeerId, folder: string): Readonly<Record<string, string>> {
     const storage = join(folder, 'storage');
-    const mounted = join(this.#folder, `disk-${id}`);
     const canFill = this.#options.profile.serverFaults?.includes('disk full') ?? true;
-    const disk = id === 'n0' && canFill ? SmallDisk.mount(mounted, SMALL_DISK_MB) : undefined;
-    if (typeof disk === 'string') this.#options.onSkipped('full disks', disk);
-    if (!(disk instanceof SmallDisk)) return this.#disks?.environmentOf(id, folder, storage) ?? {};
-    this.#smallDisks.set(id, disk);
-    symlinkSync(mounted, storage);
-    return this.#disks?.environmentOf(id, folder, mounted) ?? {};
+    const isSmall = id === 'n0' && canFill;
+    const why = isSmall && whyNoDrives();
+    if (why) this.#options.onSkipped('full disks', why);
+    if (!isSmall || why) return this.#disks?.environmentOf(id, folder, storage) ?? {};
+    this.#bed = new DriveBed(this.#folder);
+    const drive = this.#bed.add({ sizeBytes: SMALL_DISK_BYTES });
+    this.#smallDisks.set(id, drive);
+    symlinkSync(drive.folder, storage);
+    return this.#disks?.environmentOf(id, folder, drive.folder) ?? {};
   }
 
   async #part(

@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { SeededRandom } from '#src/common/seeded-random.js';
 import type { RaftPeerId } from '#src/protocol/ids.js';
 import type { ProcessCluster } from '#src/testing/process/index.js';
+import type { Drive } from '../drives/drive.js';
 import type { FaultyDisks } from './faulty-disk.js';
 import type { FaultyNetwork } from './proxy.js';
-import type { SmallDisk } from './small-disk.js';
 
 /** The means of injecting faults. Disks are absent if the system does not support them. */
 export interface FaultTools {
@@ -12,7 +12,7 @@ export interface FaultTools {
   readonly network: FaultyNetwork;
   readonly random: SeededRandom;
   readonly disks: FaultyDisks | undefined;
-  readonly smallDisks: ReadonlyMap<RaftPeerId, SmallDisk>;
+  readonly smallDisks: ReadonlyMap<RaftPeerId, Drive>;
   /** Allows a server to exit by itself until it is restarted. */
   expectEnd(id: RaftPeerId): void;
 }

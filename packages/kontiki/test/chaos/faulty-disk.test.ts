@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { DriveBed, whyNoDrives } from '../drives/bed.js';
 import { FaultyDisks } from './faulty-disk.js';
-import { SmallDisk } from './small-disk.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'kontiki-disk-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -14,12 +14,16 @@ const disks = FaultyDisks.compile(folder);
 const options = { skip: typeof disks === 'string' ? disks : false };
 
 /** Runs a program with a faulty disk, until it prints something. */
-async function run(id: string, program: string): Promise<[ChildProcess, string]> {
+async function run(
+  id: string,
+  program: string,
+  storage = join(folder, id, 'storage'),
+): Promise<[ChildProcess, string]> {
   const home = join(folder, id);
-  mkdirSync(join(home, 'storage'), { recursive: true });
-  const environment = (disks as FaultyDisks).environmentOf(id, home, join(home, 'storage'));
+  for (const path of [home, storage]) mkdirSync(path, { recursive: true });
+  const environment = (disks as FaultyDisks).environmentOf(id, home, storage);
   const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
-    cwd: join(home, 'storage'),
+    cwd: storage,
     env: { ...process.env, ...environment },
     stdio: ['pipe', 'pipe', 'inherit'],
   });
@@ -148,26 +152,22 @@ test('a closed file leaves nothing to the next with its descriptor', options, as
 });
 
 test('a full disk fails the next sync, whichever call flushed the file', options, async (t) => {
-  const storage = join(folder, 'n2/storage');
-  const disk = SmallDisk.mount(storage, 1);
-  if (typeof disk === 'string') {
-    t.skip(disk);
-    return;
-  }
-  t.after(() => disk.unmount());
+  const why = whyNoDrives();
+  if (why) return t.skip(why);
+  using bed = new DriveBed();
+  const drive = bed.add({ sizeBytes: 2 ** 24 });
+  drive.fill();
   const [child, output] = await run(
     'n2',
     `import { open } from 'node:fs/promises';
      const files = [await open('a', 'w+'), await open('b', 'w+')];
-     const filler = await open('filler', 'w');
-     await filler.write(Buffer.alloc(1 << 20), 0, 1 << 20, 0);
-     await filler.datasync();
      await files[0].write(Buffer.from('held'), 0, 4, 0);
      // Open by absolute path, as servers do, which flushes the held writes.
      await open(process.cwd() + '/another', 'w');
      const codeOf = (action) => action.then(() => 'ok', (error) => error.code);
      const codes = [await codeOf(files[0].datasync()), await codeOf(files[1].datasync())];
      console.log(codes.join());`,
+    drive.folder,
   );
   assert.equal(output, 'ENOSPC,ok\n');
   if (child.exitCode === null) await once(child, 'exit');

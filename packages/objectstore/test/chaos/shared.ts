@@ -1,6 +1,5 @@
 /** What this test shares with the chaos test of `kontiki`, whose build must come first. */
 export { FaultyDisks } from '../../../kontiki/build-test/chaos/faulty-disk.js';
-export { SmallDisk } from '../../../kontiki/build-test/chaos/small-disk.js';
 export {
   anySeed,
   minutes,
@@ -8,4 +7,5 @@ export {
   runCommand,
   seedOption,
   testCommand,
+  wholeNumber,
 } from '../../../kontiki/build-test/command.js';

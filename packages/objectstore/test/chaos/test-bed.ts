@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import type { Redundancy } from 'kontiki-objectstore';
 import { ObjectStore } from 'kontiki-objectstore';
 import { type NodeProcess, StoreCluster } from 'kontiki-objectstore/testing';
+import { type Drive, DriveBed, whyNoDrives } from '../drives/shared.js';
 import { clientEndpoint, type Endpoint, Gateway } from './endpoints.js';
 import { BLOCK_BYTES, BUCKET, NODE_SETTINGS, PACKED_BYTES } from './settings.js';
-import { FaultyDisks, SmallDisk } from './shared.js';
+import { FaultyDisks } from './shared.js';
 import { ThreadKills } from './thread-kills.js';
 
 export interface TestBedOptions {
@@ -32,7 +33,7 @@ export const NODES = [0, 1, 2] as const;
 const WRITE_PATHS = ['auto', 'raft', 'stream'] as const;
 /** The threads at the start. The first node serves on its main thread until a load starts some. */
 const THREADS = [0, 2, 2] as const;
-const DISK_MB = 128;
+const DISK_BYTES = 160 * 2 ** 20;
 
 /** Three node processes with their disks, the clients, and a record of who was down when. */
 export class TestBed {
@@ -40,13 +41,14 @@ export class TestBed {
   readonly gateways: Gateway[] = [];
   readonly clients: Endpoint[] = [];
   /** Empty if file systems cannot be mounted here. */
-  readonly smallDisks: SmallDisk[] = [];
+  readonly smallDisks: Drive[] = [];
   readonly threadKills = new ThreadKills();
   readonly #options: TestBedOptions;
   readonly #stores: ObjectStore[] = [];
   readonly #outages: Outage[] = [];
   readonly #paused = new Set<number>();
   #cluster: StoreCluster | undefined;
+  #driveBed: DriveBed | undefined;
   #isClosing = false;
 
   constructor(options: TestBedOptions) {
@@ -112,7 +114,7 @@ export class TestBed {
   }
 
   diskOf(node: number): string {
-    return join(this.folder, `disk${node + 1}`);
+    return this.smallDisks[node]?.folder ?? join(this.folder, `disk${node + 1}`);
   }
 
   /** The block files and packs on a node's disk. */
@@ -182,7 +184,7 @@ export class TestBed {
     for (const gateway of this.gateways) gateway.close();
     await Promise.all(this.#stores.map((store) => store.close()));
     await this.#cluster?.close();
-    for (const disk of this.smallDisks) disk.unmount();
+    this.#driveBed?.close();
     rmSync(this.folder, { recursive: true, force: true });
   }
 
@@ -198,15 +200,14 @@ export class TestBed {
   }
 
   #mountDisks(): void {
-    for (const node of NODES) mkdirSync(this.diskOf(node));
-    for (const node of NODES) {
-      const disk = SmallDisk.mount(this.diskOf(node), DISK_MB);
-      if (typeof disk === 'string') {
-        this.#options.onSkipped('a full file system (a capacity limit stands in for it)', disk);
-        return;
-      }
-      this.smallDisks.push(disk);
+    const why = whyNoDrives();
+    if (why) {
+      for (const node of NODES) mkdirSync(this.diskOf(node));
+      this.#options.onSkipped('a full file system (a capacity limit stands in for it)', why);
+      return;
     }
+    this.#driveBed = new DriveBed(this.folder);
+    this.smallDisks.push(...this.#driveBed.addMany(NODES.length, { sizeBytes: DISK_BYTES }));
   }
 
   #lossyDisks(): Readonly<Record<string, string>> {

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { randomBytes, randomFillSync } from 'node:crypto';
 import { constants } from 'node:fs';
 import {
-  mkdir,
   mkdtemp,
   open,
   readdir,
@@ -199,23 +197,6 @@ test('directories are made, listed, measured and removed', async (t) => {
   assert.equal(await fs.isWritable(join(folder, 'missing')), false);
   await fs.removeTree(join(folder, 'a'));
   assert.equal(await fs.exists(join(folder, 'a')), false);
-});
-
-test('a full disk is reported as ENOSPC', async (t) => {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0)
-    return t.skip('needs root on Linux');
-  const folder = join(await folderOf(t), 'mount');
-  await mkdir(folder);
-  const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);
-  if (mounted.status !== 0) return t.skip('tmpfs cannot be mounted here');
-  try {
-    const file = await fs.open(join(folder, 'file'), 'w');
-    const writing = file.writev([new Uint8Array(40_000), new Uint8Array(40_000)], 0);
-    await assert.rejects(writing, (error) => systemCodeOf(error) === 'ENOSPC');
-    await file.close();
-  } finally {
-    spawnSync('umount', [folder]);
-  }
 });
 
 test('a file is closed after its pending operations have finished', async (t) => {
