@@ -9,12 +9,14 @@ import { COMMAND_PATH } from '#src/testing/index.js';
 export const BUCKET = 'data';
 export const CREDENTIALS = { accessKeyId: 'test-key', secretAccessKey: 'test-secret-test-secret' };
 const [METRICS_OFFSET, S3_OFFSET] = [6, 7];
-const KEPT_LINES = 30;
+const KEPT_LINES = 100;
+const SILENCE_MS = 120_000;
 
 export function s3ClientOf(port: number): S3Client {
   return new S3Client({
     ...{ endpoint: `http://127.0.0.1:${port}`, region: 'us-east-1', forcePathStyle: true },
     ...{ credentials: { ...CREDENTIALS }, defaultsMode: 'legacy', maxAttempts: 1 },
+    requestHandler: { socketTimeout: SILENCE_MS },
   });
 }
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { GetObjectCommand, PutObjectCommand, S3ServiceException } from '@aws-sdk/client-s3';
 import { eventually } from 'kontiki/testing';
 import { BUCKET, type Machine } from './machine.js';
@@ -11,7 +11,7 @@ export const WAIT_MS = 120_000;
 /** The objects that a machine has acknowledged. */
 export class Objects {
   readonly #machine: Machine;
-  readonly #bodies: Buffer[] = [];
+  readonly #bodies = new Map<string, Buffer>();
 
   constructor(machine: Machine) {
     this.#machine = machine;
@@ -20,7 +20,7 @@ export class Objects {
   /** Uploads one of each size. Only the status 503 is a reason to try again. */
   async add(): Promise<void> {
     for (const size of SIZES) {
-      const input = { Bucket: BUCKET, Key: `${this.#bodies.length}`, Body: randomBytes(size) };
+      const input = { Bucket: BUCKET, Key: randomUUID(), Body: randomBytes(size) };
       const put = () =>
         this.#machine.s3.send(new PutObjectCommand(input)).then(Boolean, (error) => {
           if (error instanceof S3ServiceException && error.$metadata.httpStatusCode === 503) {
@@ -29,16 +29,16 @@ export class Objects {
           throw new Error(this.#machine.log.join('\n'), { cause: error });
         });
       await eventually('an upload', put, WAIT_MS);
-      this.#bodies.push(input.Body);
+      this.#bodies.set(input.Key, input.Body);
     }
   }
 
   async verify(): Promise<void> {
-    for (const [n, body] of this.#bodies.entries()) {
-      const get = new GetObjectCommand({ Bucket: BUCKET, Key: `${n}` });
-      const { Body } = await this.#machine.s3.send(get);
-      assert.ok(body.equals(await Body!.transformToByteArray()), `object ${n} differs`);
-    }
+    const reads = [...this.#bodies].map(async ([Key, body]) => {
+      const { Body } = await this.#machine.s3.send(new GetObjectCommand({ Bucket: BUCKET, Key }));
+      assert.ok(body.equals(await Body!.transformToByteArray()), `the object ${Key} differs`);
+    });
+    await Promise.all(reads);
   }
 }
 
