@@ -14,7 +14,6 @@ import { type BenchOptions, OPTIONS_HELP, parseOptions, type WorkloadDefaults } 
 import { runRecipes } from './recipes/recipes.js';
 import { publish } from './report.js';
 import { runWorkload, type Workload } from './run.js';
-import { runScale, SCALE_HELP } from './scale.js';
 import { runSettings, SETTINGS_HELP } from './settings/settings.js';
 import { STORE_BENCHMARKS, STORE_HELP } from './store/options.js';
 import { runStoreProgram } from './store-program.js';
@@ -130,7 +129,17 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     help: 'object store: the cost of bucket snapshots: snapshots [--keys N]',
     run: (args) => runStoreProgram('scale/snapshots.js', args),
   },
-  scale: { help: SCALE_HELP, run: runScale },
+  scale: {
+    help: 'the SCM with simulated datanodes: scale [--nodes N] [--replicas N]',
+    run: (args) => runStoreProgram('scale/main.js', args),
+  },
+  aged: {
+    help: 'object store: the costs of a large store; `aged --help` lists its options',
+    run: async (args) => {
+      const minio = (await import('./store/s3-servers.js')).installedMinio();
+      await runStoreProgram('aged/main.js', [...(minio ? ['--minio', minio] : []), ...args]);
+    },
+  },
 };
 
 function usage(): string {
@@ -141,7 +150,7 @@ function usage(): string {
 
 async function main(args: readonly string[]): Promise<void> {
   const [name = '', ...rest] = args;
-  if (args.includes('--help') || args.includes('-h')) {
+  if (name !== 'aged' && (args.includes('--help') || args.includes('-h'))) {
     console.log(usage());
     return;
   }

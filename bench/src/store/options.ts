@@ -9,13 +9,12 @@ export const STORE_BENCHMARKS = {
   coding: 'object store: erasure coding, beside MinIO and beside three replicas',
   ports: "object store: the main thread's share on followers, and under Ozone's client",
   node: 'object store: start-up time, and memory when idle and under load',
-  million: 'object store: memory, restart and listing with a million keys',
   slow: 'object store: one node with 5,000 slow downloads and uploads',
 } as const;
 export type BenchmarkName = keyof typeof STORE_BENCHMARKS;
 
 export const STORE_HELP = `
-Options of upload, dfsio, keys, s3, coding, ports, node, million and slow (several may be named):
+Options of upload, dfsio, keys, s3, coding, ports, node and slow (several may be named):
   --only NAMES        of kontiki, ozone, minio, seaweedfs and garage, separated by commas
                       (all but garage, which adds four minutes)
   --tables NAMES      s3: of rates, cpu and coded (one node beside MinIO), balance, follower and
@@ -36,7 +35,7 @@ Options of upload, dfsio, keys, s3, coding, ports, node, million and slow (sever
   --warm-turns N      s3: the most warm-ups of a row for its CPU time, while V8 still compiles (6);
                       ports: the warm-ups of each row
   --in-flight N       small requests at a time (32)
-  --keys N            million: the final number of keys (1000000); s3: keys to list (3000)
+  --keys N            s3: keys to list (3000)
   --replicas N        1 to 3; Ozone has 1 or 3 (3)
   --datanodes N       up to 12 (the number of replicas)
   --tls               mutual TLS in Kontiki's cluster; Ozone's clients then get no rows against it
@@ -68,7 +67,6 @@ export interface StoreOptions {
   readonly seconds: number;
   readonly warmTurns: number;
   readonly inFlight: number;
-  readonly millionKeys: number;
   readonly listedKeys: number;
   readonly replicas: number;
   readonly datanodes: number;
@@ -150,7 +148,6 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
     seconds: whole('seconds', values.seconds ?? (isBesideMinio ? '6' : '8'), 1, 600),
     warmTurns: whole('warm-turns', values['warm-turns'], 1, 100),
     inFlight: whole('in-flight', values['in-flight'], 1, 1024),
-    millionKeys: whole('keys', values.keys ?? '1000000', 10, 100_000_000),
     listedKeys: whole('keys', values.keys ?? '3000', 10, 100_000_000),
     replicas,
     datanodes: whole('datanodes', values.datanodes ?? values.replicas, replicas, 12),

@@ -64,15 +64,6 @@ export class S3Load {
     });
   }
 
-  /** Each task lists one page, from another place in the first half of a prefix. */
-  listPages(prefix: string, loop: Loop): Promise<Timing> {
-    return this.#run(loop, async (connection, index) => {
-      const after = keyOf(prefix, index).replace(/\/[89a-f]/, `/${index % 8}`);
-      const { keys } = await this.#page(connection, { 'start-after': after });
-      if (keys === 0) throw new Error(`the listing has no keys after ${after}`);
-    });
-  }
-
   /** The time includes the upload's creation and completion. */
   async putMultipart(key: string, size: number, isEncrypted = false): Promise<Timing> {
     const path = `/${BUCKET}/${key}`;

@@ -29,6 +29,12 @@ const programOf = ({ programs }: StoreOptions, name: string): string =>
   join(programs ?? join(PREFIX, 'bin'), name);
 const hex = (bytes: number): string => randomBytes(bytes).toString('hex');
 
+/** MinIO's program, if `installS3Servers` has run before. */
+export function installedMinio(): string | undefined {
+  const program = join(PREFIX, 'bin', 'minio');
+  return existsSync(program) ? program : undefined;
+}
+
 /** Installs the three from conda-forge, unless they are there. */
 export function installS3Servers(options: StoreOptions): void {
   const isThere = ['minio', 'weed', 'garage'].every((name) => existsSync(programOf(options, name)));

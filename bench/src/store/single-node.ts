@@ -1,21 +1,17 @@
-/** `node` and `million`: one process with all roles. */
+/** `node`: one process with all roles. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { ObjectStore } from 'kontiki-objectstore';
 import { type NodeProcess, StoreCluster } from 'kontiki-objectstore/testing';
 import { s3EndpointOf } from './kontiki-cluster.js';
-import { perSecond, runLoop } from './loop.js';
-import { figure, median, printTable, quotient, step, verdict } from './markdown.js';
+import { figure, median, printTable, step, verdict } from './markdown.js';
 import { metered, usageOf } from './meter.js';
 import type { StoreOptions } from './options.js';
 import type { S3Endpoint } from './s3-connection.js';
-import { BUCKET, keyOf, PARTS_IN_FLIGHT, S3Load } from './s3-load.js';
-import { diskUse, inDirectory, requireFreeSpace } from './workspace.js';
+import { BUCKET, PARTS_IN_FLIGHT, S3Load } from './s3-load.js';
+import { inDirectory, requireFreeSpace } from './workspace.js';
 
 const STARTS = 5;
-const CREATES_IN_FLIGHT = 512;
 const EMBEDDED_START = fileURLToPath(new URL('./embedded-start.js', import.meta.url));
 
 interface SingleNode {
@@ -41,8 +37,8 @@ export function withNode<T>(
   });
 }
 
-async function restartSeconds(node: NodeProcess, how: 'stop' | 'kill'): Promise<number> {
-  await node[how]();
+async function restartSeconds(node: NodeProcess): Promise<number> {
+  await node.stop();
   const started = performance.now();
   await node.start();
   return (performance.now() - started) / 1000;
@@ -51,12 +47,6 @@ async function restartSeconds(node: NodeProcess, how: 'stop' | 'kill'): Promise<
 async function peakMegabytes(node: NodeProcess, action: () => Promise<object>): Promise<number> {
   const { usage } = await metered([{ role: 'node', pid: node.pid ?? -1 }], action);
   return (usage.get('node')?.peakBytes ?? 0) / 1e6;
-}
-
-/** Resident memory without mapped files, which are page cache that the system can take back. */
-function anonymousMegabytes({ pid }: NodeProcess): number {
-  const status = readFileSync(`/proc/${pid}/status`, 'latin1');
-  return (Number(/^RssAnon:\s*(\d+)/m.exec(status)?.[1]) * 1024) / 1e6;
 }
 
 export async function runNode(options: StoreOptions): Promise<void> {
@@ -95,59 +85,8 @@ export async function runNode(options: StoreOptions): Promise<void> {
       return await load.getRanges('large', multipartBytes, { inFlight: PARTS_IN_FLIGHT, seconds });
     });
     add('peak memory under multipart PUTs and ranged GETs, MB', large, 400);
-    add('a restart after that load until ready, s', await restartSeconds(node, 'stop'), 3);
+    add('a restart after that load until ready, s', await restartSeconds(node), 3);
   });
   const title = `One node with all roles. Times of first starts are medians of ${STARTS}.`;
   printTable(title, ['node', 'measured', 'target', 'met'], rows);
-}
-
-/** Adds the keys from `from` to `to`, and measures the node. */
-async function growTo(
-  { node, load }: SingleNode,
-  [from, to]: readonly [number, number],
-  { seconds }: StoreOptions,
-): Promise<Record<string, number | undefined>> {
-  step(`creating keys, up to ${to}`);
-  const figures: Record<string, number | undefined> = {};
-  const peak = await peakMegabytes(node, async () => {
-    await using store = await ObjectStore.connect(node.address);
-    const loop = { inFlight: CREATES_IN_FLIGHT, count: to - from };
-    const timing = await runLoop(loop, (at) => store.put(BUCKET, keyOf('key', from + at), ''));
-    figures['creates/s'] = perSecond(timing);
-    return timing;
-  });
-  figures['peak memory while creating, MB'] = peak;
-  figures['memory afterwards without mapped files, MB'] = anonymousMegabytes(node);
-  figures['disk, MB'] = diskUse(node.directory) / 1e6;
-  step('restarting and listing');
-  figures['restart after kill -9 until ready, s'] = await restartSeconds(node, 'kill');
-  figures['restart after a shutdown until ready, s'] = await restartSeconds(node, 'stop');
-  figures['memory after the restart, MB'] = usageOf(node.pid ?? -1).memoryBytes / 1e6;
-  await load.listPages('key', { inFlight: 1, seconds: seconds / 8 });
-  const { taskSeconds } = await load.listPages('key', { inFlight: 1, seconds: seconds / 4 });
-  figures['a page of 1,000 keys over S3, median ms'] = quotient(median(taskSeconds), 1e-3);
-  const { om } = await ObjectStore.connect(node.address).then((store) =>
-    store.admin.status().finally(() => store.close()),
-  );
-  if (om?.keys !== to) throw new Error(`the node has ${om?.keys} keys, not ${to}`);
-  return figures;
-}
-
-export async function runMillion(options: StoreOptions): Promise<void> {
-  const all = options.millionKeys;
-  const tenth = Math.round(all / 10);
-  requireFreeSpace(options.directory, all * 1000);
-  await withNode(options, async (node) => {
-    const few = await growTo(node, [0, tenth], options);
-    const many = await growTo(node, [tenth, all], options);
-    printTable(
-      'Empty keys in random order, on one node. The target: memory and the cost of a page stay ' +
-        'about level, and a restart takes seconds.',
-      ['million', ...[tenth, all].map((keys) => `${keys.toLocaleString('en-US')} keys`), 'ratio'],
-      Object.keys(few).map((name) => {
-        const figures = [few[name], many[name], quotient(many[name], few[name])];
-        return [name, ...figures.map((value) => figure(value))];
-      }),
-    );
-  });
 }

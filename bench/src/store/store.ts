@@ -9,7 +9,7 @@ import { type BenchmarkName, parseStoreOptions, type SystemName } from './option
 import { needsOzoneClient, runPorts } from './ports.js';
 import { runS3 } from './s3.js';
 import { installS3Servers } from './s3-servers.js';
-import { runMillion, runNode } from './single-node.js';
+import { runNode } from './single-node.js';
 import { runSlowClients } from './slow-clients.js';
 import { runTransfers } from './transfers.js';
 import { isInNamespace, runInNamespace } from './workspace.js';
@@ -42,7 +42,6 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
   if (runs('coding')) await runCoding(options, failures);
   if (runs('ports')) await runPorts(options, failures);
   if (runs('node')) await failures.attempt('node', () => runNode(options));
-  if (runs('million')) await failures.attempt('million', () => runMillion(options));
   if (runs('slow')) await failures.attempt('slow', () => runSlowClients(options));
   for (const message of failures.messages) console.log(`\nFailed: ${message}`);
   step('done');

@@ -1,20 +1,16 @@
 /** `npm run bench -- scale`. It exits with 1 if a limit is exceeded. */
 import { parseArgs } from 'node:util';
-import { measureKeys } from './keys.js';
 import { measureScale } from './measure.js';
-
-const REQUESTS = 2000;
 
 const { values } = parseArgs({
   options: {
     nodes: { type: 'string', default: '1000' },
     replicas: { type: 'string', default: '10000' },
-    keys: { type: 'string' },
     json: { type: 'boolean', default: false },
   },
 });
 
-function whole(name: 'nodes' | 'replicas' | 'keys', min: number, max: number): number {
+function whole(name: 'nodes' | 'replicas', min: number, max: number): number {
   const value = Number(values[name]);
   if (Number.isInteger(value) && value >= min && value <= max) return value;
   console.error(`scale: --${name} must be a whole number from ${min} to ${max}`);
@@ -22,14 +18,6 @@ function whole(name: 'nodes' | 'replicas' | 'keys', min: number, max: number): n
 }
 
 const cell = (value: number): string => value.toFixed(value < 10 ? 3 : 0).padStart(10);
-
-async function runKeys(keys: number): Promise<void> {
-  const results = await measureKeys([Math.round(keys / 100), keys], REQUESTS);
-  if (values.json) return console.log(JSON.stringify(results));
-  for (const name of Object.keys(results[0]!)) {
-    console.log(name.padEnd(36) + results.map((figures) => cell(figures[name]!)).join(''));
-  }
-}
 
 function runScm(nodes: number, replicas: number): void {
   const result = measureScale(nodes, replicas, 15_000, (name, phase) => {
@@ -63,5 +51,4 @@ function runScm(nodes: number, replicas: number): void {
   }
 }
 
-if (values.keys !== undefined) await runKeys(whole('keys', 1000, 1e9));
-else runScm(whole('nodes', 4, 100_000), whole('replicas', 3, 1e6));
+runScm(whole('nodes', 4, 100_000), whole('replicas', 3, 1e6));

@@ -2,13 +2,18 @@
  * `npm run bench -- snapshots`: one real node with a large bucket. Rounds of writes without a
  * snapshot alternate with rounds under 100. It exits with 1 if a limit is exceeded.
  */
-import { randomInt } from 'node:crypto';
+import { randomBytes, randomInt } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { ObjectStore } from '#src/client/object-store.js';
-import type { NodeProcess } from '#src/testing/index.js';
-import { BODY, BUCKET, load, nameOf, prepareLoad, run, startNode } from './keys.js';
+import { generateStore } from '../aged/generate.js';
+import { inParallel, nameOf, objectsIn, range, type Shape } from '../aged/shape.js';
+import { usageOf } from '../aged/usage.js';
+import { BUCKET, Machine, settingFlags } from '../drives/machine.js';
 
+const BODY = randomBytes(4096);
+const IN_FLIGHT = 32;
 const SNAPSHOTS = 100;
 const ROUNDS = 5;
 const WRITES = 4000;
@@ -21,13 +26,21 @@ type Writes = Awaited<ReturnType<typeof run>>;
 const median = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
 
-async function measure(node: NodeProcess, keys: number) {
-  await using store = await ObjectStore.connect(node.address);
+/** The node's CPU time for each request in microseconds, and the requests a second. */
+async function run(node: Machine, count: number, request: (n: number) => Promise<unknown>) {
+  const cpuMs = () => usageOf(node.child.pid!).cpuMs;
+  const [before, startMs] = [cpuMs(), performance.now()];
+  await inParallel(count, IN_FLIGHT, request);
+  const perSecond = (1000 * count) / (performance.now() - startMs);
+  return { cpuUs: (1000 * (cpuMs() - before)) / count, perSecond };
+}
+
+async function measure(node: Machine, { containers, sizes }: Shape) {
+  await using store = await node.connect();
+  const anyName = () => nameOf(randomInt(containers), randomInt(sizes.length));
   // Half overwrite a key, and half add one.
   const write = (count: number) =>
-    run(node, count, (n) =>
-      store.put(BUCKET, nameOf(randomInt(keys)) + '.new'.repeat(n % 2), BODY),
-    );
+    run(node, count, (n) => store.put(BUCKET, anyName() + '.new'.repeat(n % 2), BODY));
   const figures = { createMs: [] as number[], without: [] as Writes[], under: [] as Writes[] };
   // The first writes warm up the compiler.
   await write(2 * WRITES);
@@ -55,12 +68,15 @@ if (!Number.isInteger(keys) || keys < 1000 || keys > 1e9) {
   process.exit(2);
 }
 
-await using cluster = await startNode('--set', 'om.deletionGraceMs=1000');
-const node = cluster.nodes[0]!;
-await prepareLoad(node);
-await load(node, 1, keys);
-await node.start();
-const { createMs, without, under } = await measure(node, keys);
+const folder = mkdtempSync(`${tmpdir()}/kontiki-snapshots-`);
+process.once('exit', () => rmSync(folder, { recursive: true, maxRetries: 10 }));
+// A snapshot concerns only the OM, so the keys need no blocks.
+const shape = { containers: Math.round(keys / 1000), sizes: range(1000).fill(0) };
+await generateStore([folder], shape);
+await using node = await Machine.on([folder]);
+// A backup reads all rows, and would fall into some rounds and not into others.
+await node.start(settingFlags('om.backupIntervalMs=0', 'om.deletionGraceMs=1000'));
+const { createMs, without, under } = await measure(node, shape);
 
 const medianOf = (rounds: readonly Writes[], name: keyof Writes): number =>
   median(rounds.map((round) => round[name]));
@@ -76,7 +92,7 @@ const rows: [what: string, value: number, limit?: number][] = [
   [`the node's CPU µs a put under ${SNAPSHOTS}`, medianOf(under, 'cpuUs')],
   ['more CPU time, %', 100 * (ratioOf('cpuUs') - 1), MAX_SLOWDOWN_PERCENT],
 ];
-console.log(`one node, ${keys} keys, puts of 4 KiB, medians of ${ROUNDS} rounds`);
+console.log(`one node, ${objectsIn(shape)} keys, puts of 4 KiB, medians of ${ROUNDS} rounds`);
 for (const [what, value, limit] of rows) {
   const isOver = value > (limit ?? value);
   if (isOver) process.exitCode = 1;

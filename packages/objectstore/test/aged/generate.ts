@@ -1,0 +1,47 @@
+/**
+ * Writes a large store quickly. A real node writes one container. While the node is stopped, that
+ * container's rows are repeated under new ids and names, and its files are hard-linked.
+ */
+import { existsSync, mkdirSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { BUCKET, Machine, settingFlags } from '../drives/machine.js';
+import { contentOf, inParallel, nameOf, type Shape } from './shape.js';
+import { repeatModel } from './stored-rows.js';
+
+const ONE_OPEN_CONTAINER = ['scm.pipelinesPerNode=1', 'scm.containersPerPipeline=1'];
+
+/** Follows the links in the part of a path that exists. */
+function realPathOf(path: string): string {
+  if (!existsSync(path)) return join(realPathOf(dirname(path)), basename(path));
+  if (!statSync(path).isDirectory()) throw new RangeError(`${path} is a file. Name a folder`);
+  return realpathSync(path);
+}
+
+function checkFolders(folders: readonly string[]): void {
+  if (folders.includes('')) throw new RangeError('a folder has an empty name. Give its path');
+  const paths = folders.map((folder) => realPathOf(resolve(folder)));
+  for (const [n, path] of paths.entries()) {
+    if (existsSync(path) && readdirSync(path).some((name) => name !== 'lost+found')) {
+      throw new RangeError(`${folders[n]} is not empty. Name a new folder, or an empty one`);
+    }
+    const outer = folders.find((_, at) => at !== n && `${path}/`.startsWith(`${paths[at]}/`));
+    if (outer !== undefined) {
+      throw new RangeError(`${folders[n]} and ${outer} overlap. Name a folder for each drive`);
+    }
+  }
+}
+
+/** Each folder becomes a disk. If one is refused, nothing is written to any. */
+export async function generateStore(folders: readonly string[], shape: Shape): Promise<void> {
+  checkFolders(folders);
+  for (const folder of folders) mkdirSync(folder, { recursive: true });
+  await using machine = await Machine.on(folders, { hasTestKey: false });
+  await machine.start(settingFlags(...ONE_OPEN_CONTAINER, 'om.backupIntervalMs=0'));
+  {
+    await using store = await machine.connect();
+    const put = (n: number) => store.put(BUCKET, nameOf(0, n), contentOf(shape, n));
+    await inParallel(shape.sizes.length, 4, put);
+  }
+  await machine.stop();
+  await repeatModel(folders, shape);
+}
