@@ -60,7 +60,7 @@ function selectFiles() {
     const matches = all.filter((path) => path.includes(part));
     if (matches.some(isInSuite)) continue;
     const hint = matches.length > 0 ? '--slow selects files of every kind' : 'was it built?';
-    console.error(`test: no test file of this suite matches "${part}" (${hint})`);
+    console.error(`test: no test file found in this suite for "${part}" (${hint})`);
     process.exit(1);
   }
   return all.filter((path) => isInSuite(path) && filters.some((part) => path.includes(part)));

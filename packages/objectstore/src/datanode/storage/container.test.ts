@@ -18,7 +18,8 @@ test('a replica refuses a change that breaks a rule', async () => {
     index: local.database,
     signal: new AbortController().signal,
   } as Environment;
-  const container = new Container(environment, { changed() {}, syncLater() {} }, 1, {
+  const listener = { changed() {}, placed() {}, syncLater() {} };
+  const container = new Container(environment, listener, 1, {
     ...{ state: 'closed', diskId: 'disk', pipelineId: 'first', scrubbedAtMs: 0 },
     ...{ usedBytes: 0, blockCount: 0, commitSequenceId: 0, deletionSequence: 0 },
   });

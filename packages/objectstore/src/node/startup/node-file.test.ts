@@ -29,12 +29,13 @@ test('the record that a start reads survives a power failure', async (t) => {
   };
   const id = '0b7f6a52-3c1d-4e8a-9f20-5d6c7b8a9e01';
   const record = { id, address: '127.0.0.1:9854', roles: ['s3'], startedRoles: [] } as const;
-  const first = await reopen();
+  const first = await openOn(lossy, path);
   await first.save({ ...record, isSetUp: false });
   lossy.intercept = (_operation, synced) => {
     if (synced === path) throw new Error('killed');
   };
   await assert.rejects(first.save({ ...record, isSetUp: true }), /killed/);
+  await first.close();
   lossy.intercept = () => undefined;
   assert.equal((await reopen()).record?.isSetUp, true);
   lossy.capture([path])();

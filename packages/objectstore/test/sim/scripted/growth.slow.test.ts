@@ -74,7 +74,9 @@ scripted(
     // An empty container may close before the paused node has a replica, and gets one elsewhere.
     const hasData = (id: string) =>
       [third, fourth].some(({ files }) => files.find(`${folder}/${id}`, /block$|pack$/).length > 0);
-    assert.deepEqual(twiceInZoneC().filter(hasData), []);
+    const ofPaused = paused.files.list(folder);
+    const replaced = twiceInZoneC().filter((id) => ofPaused.includes(id) || hasData(id));
+    assert.deepEqual(replaced, []);
     await paused.start();
     await cluster.admin.resumeNode(paused.address);
     await cluster.untilNoProblem(3);

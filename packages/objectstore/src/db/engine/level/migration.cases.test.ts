@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ClassicLevel } from 'classic-level';
 import { nodeFileSystem, nodeRuntime } from 'kontiki';
+import { machineFileSystem } from '../../../rpc/file-system.js';
 import { Database } from '../../database.js';
 import { encodeRecord } from '../../records.js';
 import { table } from '../../types.js';
@@ -55,7 +56,7 @@ function setUp(t: TestContext) {
 test('a database without a witness opens whole, also after a crash at each step', async (t) => {
   const { directory, readAll } = setUp(t);
   const crashes: Files[] = [];
-  const watched = new Proxy(nodeFileSystem(), {
+  const watched = new Proxy(machineFileSystem(), {
     get: (target, name: 'open') => (path: string, more: string) => {
       if (!/^(exists|list|readFile)$/.test(name)) crashes.push(filesOf(directory));
       return target[name](path, more);
