@@ -1,11 +1,12 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { Machine, settingFlags } from '../drives/machine.js';
 import type { Drive } from '../drives/shared.js';
 import type { Question } from './probe.js';
 import { driveCostOf, usageOf } from './usage.js';
 
-const PROBE = new URL(`./probe.js?asker=${process.pid}`, import.meta.url);
+const PROBE = fileURLToPath(new URL('./probe.js', import.meta.url));
 const WAIT_MS = 2 * 3_600_000;
 /** The timer's first backup would fall into some measurements and not into others. */
 export const NO_TIMED_BACKUP = 'om.backupIntervalMs=0';
@@ -34,7 +35,9 @@ export class AgedNode implements AsyncDisposable {
 
   static async on(drives: readonly Drive[]): Promise<AgedNode> {
     const disks = drives.map(({ folder }) => folder);
-    return new AgedNode(await Machine.on(disks, { nodeFlags: [`--import=${PROBE}`] }), drives);
+    process.env['KONTIKI_PROBE_ASKER'] = String(process.pid);
+    // With --import, Node would start its four file threads before the command can ask for more.
+    return new AgedNode(await Machine.on(disks, { nodeFlags: [`--require=${PROBE}`] }), drives);
   }
 
   get usage() {

@@ -37,7 +37,7 @@ function answer(question: Question): number {
 }
 
 // Threads and child processes inherit the flag that loads this file.
-const askerPid = Number(new URL(import.meta.url).searchParams.get('asker'));
+const askerPid = Number(process.env['KONTIKI_PROBE_ASKER']);
 if (process.ppid === askerPid && isMainThread) {
   process.on('message', (question: Question) => process.send!(answer(question)));
   process.channel!.unref();
