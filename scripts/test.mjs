@@ -10,8 +10,8 @@
  *   --long        only the slow tests, and random tests with their full numbers of cases
  *   --slow        all tests
  *
- * A file filter is a part of the path, such as `core/` or `storage/segment`. A filter or a name
- * turns on source maps. Short files share processes, unless at most four are selected.
+ * A file filter is a part of the path, such as `core/` or `storage/segment`. Up to ten files get
+ * source maps. Short files share processes, unless at most four are selected.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
@@ -30,6 +30,8 @@ import { isLong, isSlow, isUnit, testFiles } from './lib/test-suites.mjs';
 /** What takes longer hangs. Node 20 counts this for a whole file, later versions for each test. */
 const TEST_TIMEOUT_MS = 900_000;
 const MOST_FILES_AT_ONCE = 6;
+/** Source maps slow down the start of each process, and each stack trace. */
+const MOST_FILES_WITH_MAPS = 10;
 const PRELOADS = ['scripts/lib/listener-warnings.cjs', 'test/big-machine.cjs'];
 /** The lines with which Node ends the report of each process. */
 const TOTAL = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/;
@@ -103,7 +105,7 @@ if (values.long) process.env.KONTIKI_TEST_LONG = '1';
 // Node 20 spends up to 0.2 s on these certificates at each start. Only slow tests reach a registry.
 if (!files.some(isSlow)) delete process.env.NODE_EXTRA_CA_CERTS;
 // The runner passes these options on to the process of each file.
-if (positionals.length + values.name.length > 0) process.execArgv.push('--enable-source-maps');
+if (selected.length <= MOST_FILES_WITH_MAPS) process.execArgv.push('--enable-source-maps');
 const preloads = PRELOADS.map((path) => `--require ${JSON.stringify(join(REPOSITORY, path))}`);
 process.env.NODE_OPTIONS = [process.env.NODE_OPTIONS ?? '', ...preloads].join(' ').trim();
 // Node's runner listens to the process once for each job.
