@@ -25,7 +25,7 @@ const count = (flag: string, description: string, min: number, otherwise?: numbe
 
 const options = testCommand('bench', 'The costs of a large store, and of a tenth of it.')
   .usage('aged [options]')
-  .addOption(count('--objects', 'in the larger store', 1, 100_000))
+  .addOption(count('--objects', 'in the larger store', 1, 50_000))
   .addOption(count('--containers', `by default one for ${OBJECTS_PER_CONTAINER} objects`, 1))
   .addOption(count('--drives', 'of the node', 2, 4).conflicts('write'))
   .addOption(count('--seconds', 'how long a lasting state is watched', 1, 10).conflicts('write'))

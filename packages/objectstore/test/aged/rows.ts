@@ -20,6 +20,7 @@ import type { Figures } from './table.js';
 const MIB = 2 ** 20;
 const LISTINGS = 40;
 const DELETES_PER_REQUEST = 1000;
+const FREQUENT_SWEEPS = 'om.lifecycleIntervalMs=3000';
 
 interface Subject {
   readonly node: AgedNode;
@@ -139,7 +140,7 @@ async function markers({ node, shape }: Subject): Promise<Figures> {
 
 /** Expires the last tenth of the objects, so that its end is that of the sweep. */
 async function sweep({ node, shape }: Subject): Promise<Figures> {
-  await node.run('om.lifecycleIntervalMs=3000');
+  await node.run(FREQUENT_SWEEPS);
   const { machine } = node;
   const due = namesIn(shape).filter((name) => name.startsWith('9/')).length;
   const rule = { Status: 'Enabled', Filter: { Prefix: '9/' }, Expiration: { Days: 30 } } as const;
@@ -176,7 +177,8 @@ async function progressOf({ node, seconds }: Subject, metric: string) {
 
 async function rebuild(subject: Subject): Promise<Figures> {
   const { node } = subject;
-  await node.run();
+  // No bucket has a rule now, and the setting of the row before saves a start.
+  await node.run(FREQUENT_SWEEPS);
   const drive = node.drives.at(-1)!;
   drive.pull();
   drive.format();
@@ -201,5 +203,5 @@ async function scrub(subject: Subject): Promise<Figures> {
 
 export const ROWS = {
   ...{ metadata, start, backup, crash, idle, memory, fsck },
-  ...{ trickle, markers, sweep, scrub, rebuild },
+  ...{ trickle, markers, scrub, sweep, rebuild },
 };
