@@ -7,8 +7,9 @@ import { cp, mkdir, readdir, rename, rm, symlink } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'kontiki';
 import { eventually } from 'kontiki/testing';
+import { logEventOf } from '../../common/log-events.js';
 import { inProcessCluster, WAIT_MS } from './cluster.test-support.js';
 import { copyWhileInUse, fill, replace, untilFinding } from './mistakes.test-support.js';
 
@@ -108,12 +109,17 @@ test('the copy that replaces a pack takes later writes, and a moved directory no
   const disk = `${directory}-disk`;
   await mkdir(`${disk}-first`);
   await symlink(`${disk}-first`, disk);
-  const node = await cluster.start(0, { disks: [disk] });
+  const events = new Set<string | undefined>();
+  const log: Logger['log'] = (_level, _text, fields) => events.add(logEventOf(fields)?.code);
+  const node = await cluster.start(0, { disks: [disk], logger: { isEnabled: () => true, log } });
   const checks = [await fill(node.client, 'early', 16)];
   await copyWhileInUse(`${disk}-first`, `${disk}-second`);
   await symlink(`${disk}-second`, `${disk}-link`);
   await rename(`${disk}-link`, disk);
-  await sleep(1000);
+  // The copy may lack files, so the node checks it like a disk that was away.
+  const takesWrites = async () =>
+    events.has('disk-back') && (await node.client.admin.status()).storage?.nodes[0]?.takesWrites;
+  await eventually('the copy is in use', takesWrites, WAIT_MS);
   checks.push(await fill(node.client, 'late', 16));
   await cluster.stop(0);
   const restarted = await cluster.start(0, { disks: [disk] });
