@@ -100,7 +100,9 @@ export class DiskOpener {
     const identity = await readDiskIdentity(disk.queue.location.reader, disk.path);
     if (identity !== undefined) checkOwner(identity, this.#owner, this.#formerClusterIds);
     if (identity?.id === disk.id && (await disk.folder?.isAtPath())) return;
-    const next = 'Put it back, or mount an empty drive and create that directory on it';
+    const next =
+      'Put it back, or mount an empty drive and create that directory on it. ' +
+      'If its drive was mounted after this node started, only restart the node';
     throw unusable('it was removed, wiped or swapped', next, { isMissing: true });
   }
 

@@ -237,7 +237,9 @@ export class Copies {
   fail(place: Place, cause: unknown): Error {
     if (this.#failure !== undefined) return this.#failure;
     const what = `${place.path} has failed, or was removed or replaced while the node ran`;
-    const next = 'Repair its drive or put the original back, and start the node';
+    const next =
+      'Repair its drive or put the original back, and start the node. ' +
+      'If its drive was mounted after this node started, only start the node again';
     const text = `${what} (${messageOf(cause)}). ${next}`;
     this.#failure = new StoreError('Unavailable', text, { cause });
     this.#deps.onFailure(this.#failure);
