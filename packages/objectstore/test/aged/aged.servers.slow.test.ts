@@ -18,8 +18,10 @@ const MAIN = fileURLToPath(new URL('./main.js', import.meta.url));
 function commandIn(t: TestContext) {
   const cwd = mkdtempSync(`${tmpdir()}/kontiki-aged-`);
   t.after(() => rmSync(cwd, { recursive: true }));
+  // In this way npm names the folder in which its command was typed.
+  const env = { ...process.env, INIT_CWD: cwd };
   const aged = (line: string) =>
-    promisify(execFile)(process.execPath, [MAIN, ...line.split(' ')], { cwd, signal: t.signal });
+    promisify(execFile)(process.execPath, [MAIN, ...line.split(' ')], { env, signal: t.signal });
   return { cwd, aged };
 }
 

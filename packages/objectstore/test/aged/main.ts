@@ -1,6 +1,8 @@
 /** `npm run bench -- aged`; see `bench/README.md`. It exits with 1 if a row has failed. */
 import { statSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
+import { resolve } from 'node:path';
+import { shellWord } from '#src/cli/node/run-node.js';
 import { messageOf } from '#src/model/errors.js';
 import { policyForDrives } from '#src/node/config/default-policy.js';
 import { print, runCommand, testCommand, wholeNumber } from '../chaos/shared.js';
@@ -96,6 +98,8 @@ function checkOptions(shape: Shape, names: readonly string[]): void {
 }
 
 runCommand('aged', async () => {
+  // npm runs a script in the root, but a relative path means the folder in which it was typed.
+  process.chdir(process.env['INIT_CWD'] ?? '.');
   const { objects, containers = Math.ceil(objects / OBJECTS_PER_CONTAINER), drives } = options;
   const large = shapeOf(objects, containers);
   if (options.write !== undefined) {
@@ -103,7 +107,8 @@ runCommand('aged', async () => {
     await generateStore(options.write, large);
     const gigabytes = ((containers * sum(large.sizes)) / 1e9).toFixed(1);
     print(`The bucket ${BUCKET} has ${describe(large)} and ${gigabytes} GB. To serve it, run:`);
-    print(`kontiki-objectstore server ${options.write.join(' ')}`);
+    const disks = options.write.map((folder: string) => `--disk ${shellWord(resolve(folder))}`);
+    print(`kontiki-objectstore start ${disks.join(' ')}`);
     return true;
   }
   const names: string[] = options.rows?.split(',') ?? NAMES;

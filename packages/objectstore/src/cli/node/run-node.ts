@@ -141,6 +141,6 @@ function secretVariable(): string {
   return names.find((name) => process.env[name]) ?? 'MINIO_ROOT_PASSWORD';
 }
 
-function shellWord(text: string): string {
+export function shellWord(text: string): string {
   return /^[\w./:=+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
