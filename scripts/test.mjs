@@ -36,17 +36,25 @@ const PRELOADS = ['scripts/lib/listener-warnings.cjs', 'test/big-machine.cjs'];
 /** The lines with which Node ends the report of each process. */
 const TOTAL = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/;
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    name: { type: 'string', multiple: true, default: [] },
-    skip: { type: 'string', multiple: true, default: [] },
-    unit: { type: 'boolean', default: false },
-    long: { type: 'boolean', default: false },
-    slow: { type: 'boolean', default: false },
-    list: { type: 'boolean', default: false },
-  },
-});
+const OPTIONS = {
+  name: { type: 'string', multiple: true, default: [] },
+  skip: { type: 'string', multiple: true, default: [] },
+  unit: { type: 'boolean', default: false },
+  long: { type: 'boolean', default: false },
+  slow: { type: 'boolean', default: false },
+  list: { type: 'boolean', default: false },
+};
+
+function parseCommandLine() {
+  try {
+    return parseArgs({ allowPositionals: true, options: OPTIONS });
+  } catch (error) {
+    console.error(`test: ${error.message}\nThe options are --${Object.keys(OPTIONS).join(', --')}`);
+    return process.exit(2);
+  }
+}
+
+const { values, positionals } = parseCommandLine();
 
 function isInSuite(path) {
   if (values.unit) return isUnit(path);

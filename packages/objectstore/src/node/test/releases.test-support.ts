@@ -17,7 +17,10 @@ export async function buildRelease(
 ): Promise<typeof import('../../testing/index.js')> {
   execFileSync('git', ['archive', '--output', join(folder, 'release.tar'), commit], { cwd });
   execFileSync('tar', ['-xf', 'release.tar'], { cwd: folder });
-  execFileSync('npm', ['ci', '--ignore-scripts', '--no-audit'], { cwd: folder });
+  // The tools of the site and of the benchmarks take long to install, and build no package.
+  const scope = ['--workspace', 'packages', '--include-workspace-root'];
+  const install = ['ci', '--ignore-scripts', '--no-audit', '--prefer-offline', ...scope];
+  execFileSync('npm', install, { cwd: folder });
   execFileSync(process.execPath, ['scripts/build.mjs', 'kontiki-objectstore'], { cwd: folder });
   return await import(
     pathToFileURL(join(folder, 'packages/objectstore/dist/testing/index.js')).href
