@@ -16,7 +16,6 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PassThrough } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
@@ -126,8 +125,7 @@ writeFileSync(warningsFile, '');
 process.env.KONTIKI_TEST_WARNINGS = warningsFile;
 const warnings = () => readFileSync(warningsFile, 'utf8');
 
-const events = new PassThrough({ objectMode: true });
-const report = events.compose(spec);
+const report = new spec();
 report.pipe(process.stdout, { end: false });
 const totals = { pass: 0, fail: 0, cancelled: 0, skipped: 0 };
 const [failedFiles, skips] = [new Set(), []];
@@ -149,13 +147,13 @@ async function runJob(job) {
     const total = type === 'test:diagnostic' && data.nesting === 0 && TOTAL.exec(data.message);
     if (total) totals[total[1]] = (totals[total[1]] ?? 0) + Number(total[2]);
     else if (type === 'test:summary') continue;
-    else if (jobs.length === 1) events.write(event);
+    else if (jobs.length === 1) report.write(event);
     else held.push(event);
   }
-  for (const event of held) events.write(event);
+  for (const event of held) report.write(event);
   if (job.length === 1) {
     const message = `${job[0]} took ${Math.round((performance.now() - startedMs) / 1000)} s`;
-    events.write({ type: 'test:diagnostic', data: { nesting: 0, message } });
+    report.write({ type: 'test:diagnostic', data: { nesting: 0, message } });
   }
   if (failures.length > 0) {
     const named = job.filter((path) => failures.includes(path));
@@ -171,7 +169,7 @@ const cores = availableParallelism();
 // More files than there are cores run at once, since clusters often wait.
 const atOnce = Math.min(cores + (files.some(isSlow) ? 1 : 2), MOST_FILES_AT_ONCE);
 await runJobs(jobs, { cores, atOnce }, runJob);
-events.end();
+report.end();
 await finished(report);
 
 const suiteOf = (path) => (values.long ? '--long ' : isSlow(path) ? '--slow ' : '');
