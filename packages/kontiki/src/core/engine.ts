@@ -316,6 +316,10 @@ class Engine implements RaftEngine {
     install.onFollowerInstalled(this.#at(nowMs), peerId, epoch, index);
   }
 
+  firstNeededIndex(nowMs: number): number {
+    return install.firstNeededIndex(this.#at(nowMs));
+  }
+
   onLogPurged(startIndex: number): void {
     assert(startIndex <= this.#s.log.snapshotIndex + 1, 'the log was purged beyond its snapshot');
     this.#s.log.purge(startIndex);

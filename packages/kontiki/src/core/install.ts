@@ -97,6 +97,7 @@ export function onSnapshotReply(
     }
     return;
   }
+  record.isCatchingUp = true;
   if (reply.kind === 'loading') record.loadingSinceMs = s.nowMs;
   if (reply.kind !== 'attempted') return;
   if (!record.snapshotInFlight) record.endSnapshot();
@@ -165,4 +166,18 @@ export function onFollowerInstalled(
   record.resumeAt(record.matchIndex + 1);
   s.wake(record);
   if (!record.caughtUp) checkStaging(s);
+}
+
+/**
+ * The first entry that a follower needs to catch up after its snapshot; Infinity if none does. That
+ * includes its last entry, whose term the next request names. A follower may be silent for as long
+ * as it loads, so only a longer silence ends its claim.
+ */
+export function firstNeededIndex(s: CoreState): number {
+  let first = Number.POSITIVE_INFINITY;
+  for (const record of s.leader?.records.values() ?? []) {
+    const isAlive = s.nowMs - record.lastResponseMs <= s.config.stagingLoadTimeoutMs;
+    if (record.isCatchingUp && isAlive) first = Math.min(first, record.matchIndex);
+  }
+  return first;
 }

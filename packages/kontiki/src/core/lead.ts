@@ -188,6 +188,7 @@ export function onLeaderTick(s: CoreState): boolean {
       s.wake(record);
     }
     reportSlowness(s, record);
+    if (record.matchIndex >= s.commitIndex) record.isCatchingUp = false;
     record.matches.observe(record.matchIndex, s.log.lastIndex, nowMs);
   }
   return checkQuorum(s);

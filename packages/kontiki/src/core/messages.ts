@@ -101,7 +101,7 @@ export type SnapshotReplyReceived =
   | { readonly kind: 'notLeader'; readonly term: number }
   /** The follower is fetching or loading a snapshot. */
   | { readonly kind: 'loading' }
-  /** The follower refused it for a local reason. */
+  /** The follower replied to a probe, or refused the snapshot for a local reason. */
   | { readonly kind: 'pending' }
   /** A chunk was accepted, or the attempt has ended. */
   | { readonly kind: 'attempted' };

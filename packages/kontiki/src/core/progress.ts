@@ -28,6 +28,8 @@ export class Progress {
   snapshotIndex = -1;
   caughtUp: boolean;
   snapshotAttempted = false;
+  /** It has taken part in a snapshot transfer, and has not reached the commit index since. */
+  isCatchingUp = false;
   /** Index of the last snapshot that was sent to it, unless that transfer failed. */
   sentSnapshotIndex = -1;
   /** Snapshot chunks are being sent, or the last one has no reply yet. */

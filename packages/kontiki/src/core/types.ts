@@ -140,6 +140,8 @@ export interface RaftEngine {
   onLogFlushed(flushed: TermIndex, generation: number, nowMs: number): void;
   onLogFailed(message: string, nowMs: number): void;
   onApplied(index: number, nowMs: number): void;
+  /** The first entry that a follower needs after its snapshot; Infinity if none does. */
+  firstNeededIndex(nowMs: number): number;
   /** The state machine took or loaded a snapshot. */
   onSnapshotTaken(snapshot: TermIndex, nowMs: number): void;
   /** A leader's snapshot request; end it by `endInstall`. */

@@ -21,6 +21,9 @@ import type {
   TransactionContext,
 } from './types.js';
 
+/** A symbol, so that it cannot clash with a member of a user's subclass. @internal */
+export const IS_SUPERSEDED = Symbol('isSuperseded');
+
 export interface BaseStateMachineOptions {
   /** Default: the local file system. */
   readonly fs?: VirtualFileSystem;
@@ -103,6 +106,7 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
       fs: this.fs,
       logger: this.logger,
     });
+    await this.snapshots.removeUnfinished();
     await this.#load();
   }
 
@@ -198,13 +202,15 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
     }
     if (termIndex.index < 0) return -1;
     const chunks = content instanceof Uint8Array ? [content] : content;
-    const isReadAtOnce = this.loadSnapshot === BaseStateMachine.prototype.loadSnapshot;
-    const saved = isReadAtOnce ? readableAtOnce(chunks, constants.MAX_LENGTH) : chunks;
+    const saved = this.#readsAtOnce ? readableAtOnce(chunks, constants.MAX_LENGTH) : chunks;
     await this.snapshots.save(termIndex, saved);
     return termIndex.index;
   }
 
-  /** Loads a snapshot. The default reads the whole file into memory and passes it to `restore`. */
+  /**
+   * Loads a snapshot whose MD5 was verified. The default reads the whole file into memory and
+   * passes it to `restore`.
+   */
   protected async loadSnapshot(snapshot: SnapshotInfo): Promise<void> {
     const file = snapshot.files[0];
     if (file === undefined) return;
@@ -219,9 +225,20 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
     );
   }
 
+  /** Whether the state comes from another kind of snapshot than this one. @internal */
+  [IS_SUPERSEDED](_snapshot: SnapshotInfo): boolean {
+    return false;
+  }
+
+  get #readsAtOnce(): boolean {
+    return this.loadSnapshot === BaseStateMachine.prototype.loadSnapshot;
+  }
+
   async #load(): Promise<void> {
     const snapshot = await this.snapshots.loadLatest();
-    if (snapshot === undefined) return;
+    if (snapshot === undefined || this[IS_SUPERSEDED](snapshot)) return;
+    // The default verifies the file as it reads it.
+    if (!this.#readsAtOnce) for (const file of snapshot.files) await this.snapshots.verify(file);
     await this.loadSnapshot(snapshot);
     this.#lastApplied = snapshot.termIndex;
   }

@@ -1,4 +1,5 @@
 import { KontikiError, messageOf } from '../common/errors.js';
+import { isMemberFailure } from './member-failure.js';
 
 const HINT =
   '. To send an error to the client instead, throw a StateMachineException, or use ' +
@@ -37,10 +38,13 @@ export class StateMachineFailedError extends KontikiError {
 
   constructor(logIndex: number, cause: unknown) {
     const hint = cause instanceof KontikiError ? '' : HINT;
+    const next = isMemberFailure(cause)
+      ? 'remove the cause on this machine, and restart'
+      : `restart with a state machine that can apply it${hint}`;
     super(
       `applying entry ${logIndex} failed: ${messageOf(cause)}. This is fatal, because the entry ` +
         'is committed and may be half applied, and a restart applies it again. No data is lost: ' +
-        `restart with a state machine that can apply it${hint}`,
+        next,
       { cause },
     );
     this.logIndex = logIndex;

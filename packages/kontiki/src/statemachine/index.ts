@@ -1,4 +1,5 @@
 export { BaseStateMachine, type BaseStateMachineOptions } from './base-state-machine.js';
+export { DurableStateMachine, type DurableStateMachineOptions } from './durable-state-machine.js';
 export {
   SnapshotNotSupportedError,
   StateMachineFailedError,

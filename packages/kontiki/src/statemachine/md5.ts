@@ -23,12 +23,17 @@ export function parseMd5Line(text: string, fileName: string): Uint8Array | undef
 }
 
 /** MD5 of a whole file, 16 bytes. */
-export async function digestFile(fs: VirtualFileSystem, path: string): Promise<Uint8Array> {
+export async function digestFile(
+  fs: VirtualFileSystem,
+  path: string,
+  signal?: AbortSignal,
+): Promise<Uint8Array> {
   const hash = createHash('md5');
   const block = new Uint8Array(READ_BLOCK_BYTES);
   const file = await fs.open(path, 'r');
   try {
     for (let position = 0; ; ) {
+      signal?.throwIfAborted();
       const count = await file.read(block, position);
       if (count === 0) break;
       hash.update(block.subarray(0, count));

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../common/errors.js';
 import { INVALID_INDEX, type TermIndex } from '../protocol/term-index.js';
 import type { RaftStorage } from '../storage/types.js';
-import { BaseStateMachine } from './base-state-machine.js';
+import { BaseStateMachine, IS_SUPERSEDED } from './base-state-machine.js';
 import { StateMachineNotInitializedError } from './errors.js';
 import { type MultiFileSnapshot, MultiFileSnapshotStorage } from './multi-file-snapshot-storage.js';
 import type { SnapshotFileSources } from './snapshot-directory.js';
@@ -69,9 +69,9 @@ export abstract class MultiFileStateMachine extends BaseStateMachine {
   /** Replaces the whole state with a snapshot whose checksums have been verified. */
   protected abstract restoreFiles(snapshot: MultiFileSnapshot): Promise<void> | void;
 
-  /** Loads a single-file snapshot, unless a multi-file snapshot supersedes it. */
-  protected override async loadSnapshot(snapshot: SnapshotInfo): Promise<void> {
-    if (this.#superseding(snapshot) === undefined) await super.loadSnapshot(snapshot);
+  /** @internal */
+  override [IS_SUPERSEDED](snapshot: SnapshotInfo): boolean {
+    return this.#superseding(snapshot) !== undefined;
   }
 
   async #load(loadSingleFile: () => Promise<void>): Promise<void> {

@@ -3,7 +3,7 @@ import { type Logger, NULL_LOGGER } from '../common/logger.js';
 import { INVALID_INDEX, type TermIndex } from '../protocol/term-index.js';
 import { systemCodeOf } from '../runtime/vfs/errors.js';
 import { nodeFileSystem } from '../runtime/vfs/node-file-system.js';
-import type { VirtualFileSystem } from '../runtime/vfs/types.js';
+import type { DirectoryEntry, VirtualFileSystem } from '../runtime/vfs/types.js';
 import { TEMPORARY_SUFFIX } from '../storage/atomic-file.js';
 import { StorageCorruptedError } from '../storage/errors.js';
 import { joinPath } from '../storage/paths.js';
@@ -193,6 +193,23 @@ export class SimpleSnapshotStorage {
     }
   }
 
+  /**
+   * Deletes what a crash left of snapshots that were being written, also of multi-file ones. Call
+   * it only while none is being written. Failed deletions are logged.
+   */
+  async removeUnfinished(): Promise<void> {
+    for (const { name } of await this.#entries()) {
+      if (!/^snapshot\.\d+_\d+(\.md5|\.d)?\.tmp$/.test(name)) continue;
+      try {
+        // A directory gets this name also when it is deleted, which must not be undone halfway.
+        await this.#fs.syncDirectory(this.#directory);
+        await this.#fs.removeTree(joinPath(this.#directory, name));
+      } catch (error) {
+        this.#logger.log('warn', `cannot delete ${name}`, { error });
+      }
+    }
+  }
+
   /** All snapshots, newest first. */
   async #scan(): Promise<FoundSnapshot[]> {
     const found: FoundSnapshot[] = [];
@@ -208,9 +225,12 @@ export class SimpleSnapshotStorage {
   }
 
   async #names(): Promise<string[]> {
+    return (await this.#entries()).filter((entry) => !entry.isDirectory).map(({ name }) => name);
+  }
+
+  async #entries(): Promise<DirectoryEntry[]> {
     try {
-      const entries = await this.#fs.list(this.#directory);
-      return entries.filter((entry) => !entry.isDirectory).map((entry) => entry.name);
+      return await this.#fs.list(this.#directory);
     } catch (error) {
       if (systemCodeOf(error) === 'ENOENT') return [];
       throw error;

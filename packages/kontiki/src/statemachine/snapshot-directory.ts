@@ -5,7 +5,7 @@ import type { TermIndex } from '../protocol/term-index.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 import { StorageCorruptedError } from '../storage/errors.js';
 import { joinPath } from '../storage/paths.js';
-import { formatMd5Line, MD5_SUFFIX, parseMd5Line } from './md5.js';
+import { digestFile, formatMd5Line, MD5_SUFFIX, parseMd5Line } from './md5.js';
 import { parseSnapshotFileName, snapshotFileName } from './simple-snapshot-storage.js';
 import { inBlocks, type SnapshotContent } from './snapshot-content.js';
 import type { SnapshotFile } from './types.js';
@@ -89,14 +89,7 @@ export async function listSnapshotDirectory(
   fs: VirtualFileSystem,
   directory: string,
 ): Promise<NamedSnapshotFile[]> {
-  const names = new Set<string>();
-  const prefixes = [''];
-  for (const prefix of prefixes) {
-    for (const { name, isDirectory } of await fs.list(joinPath(directory, prefix))) {
-      if (isDirectory) prefixes.push(`${prefix}${name}/`);
-      else names.add(prefix + name);
-    }
-  }
+  const names = new Set((await treeOf(fs, directory)).names);
   const files: NamedSnapshotFile[] = [];
   for (const name of [...names].sort()) {
     const path = joinPath(directory, name);
@@ -111,6 +104,44 @@ export async function listSnapshotDirectory(
   }
   if (files.length === 0) throw new StorageCorruptedError(directory, undefined, 'it has no files');
   return files;
+}
+
+/** The files and folders below `directory`, by relative names. A folder's name ends in a slash. */
+async function treeOf(
+  fs: VirtualFileSystem,
+  directory: string,
+): Promise<{ readonly names: string[]; readonly prefixes: string[] }> {
+  const names: string[] = [];
+  const prefixes = [''];
+  for (const prefix of prefixes) {
+    for (const { name, isDirectory } of await fs.list(joinPath(directory, prefix))) {
+      if (isDirectory) prefixes.push(`${prefix}${name}/`);
+      else names.push(prefix + name);
+    }
+  }
+  return { names, prefixes };
+}
+
+/** Makes a snapshot of the files in `directory`. Rejects with InvalidArgumentError for a bad name. */
+export async function addMd5Files(
+  fs: VirtualFileSystem,
+  directory: string,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const name of (await treeOf(fs, directory)).names) {
+    requireValidName(name);
+    const path = joinPath(directory, name);
+    const line = formatMd5Line(await digestFile(fs, path, signal), basename(path));
+    await writeFile(fs, path + MD5_SUFFIX, [new TextEncoder().encode(line)]);
+  }
+}
+
+/** Leaves only the files that a state machine wrote, durably. */
+export async function removeMd5Files(fs: VirtualFileSystem, directory: string): Promise<void> {
+  const { names, prefixes } = await treeOf(fs, directory);
+  for (const name of names)
+    if (name.endsWith(MD5_SUFFIX)) await fs.unlink(joinPath(directory, name));
+  for (const prefix of prefixes) await fs.syncDirectory(joinPath(directory, prefix.slice(0, -1)));
 }
 
 /** Writes and fsyncs a new file, and returns its MD5. */

@@ -1,7 +1,7 @@
 import type { Runtime } from '../common/runtime.js';
 import type { LogEntry, StateMachineBody } from '../proto/wire/types.js';
 import type { RaftConfiguration } from '../protocol/configuration.js';
-import type { RaftGroupId, RaftPeerId } from '../protocol/ids.js';
+import type { CallId, RaftGroupId, RaftPeerId } from '../protocol/ids.js';
 import type { RaftPeer, RaftPeerRole } from '../protocol/peer.js';
 import type { RaftClientRequest, RoleInfo } from '../protocol/requests.js';
 import type { TermIndex } from '../protocol/term-index.js';
@@ -39,6 +39,10 @@ export interface StateMachineServer {
    * apply.
    */
   write(message: Uint8Array): Promise<Uint8Array | undefined>;
+  /** Stops this member after a failure outside an apply, such as that of a background write. */
+  fail?(error: Error): void;
+  /** How long the result of a write must be kept for a retry, in milliseconds. */
+  readonly retryCacheExpiryMs?: number;
 }
 
 /**
@@ -96,6 +100,29 @@ export interface StateMachineDataApi {
   truncate(index: number): Promise<void>;
 }
 
+/** The reply to a write, as a durable state has stored it. */
+export interface StoredReply {
+  readonly logIndex: number;
+  readonly message: Uint8Array | undefined;
+}
+
+/**
+ * For a state that is durable by itself, whose snapshots have no files. `DurableStateMachine`
+ * implements it.
+ */
+export interface StateMachineDurableApi {
+  /**
+   * Creates `directory` with a copy of the state that is no older than the latest snapshot. It
+   * becomes the state machine directory of another member, or of a backup. Applies go on meanwhile.
+   */
+  copy(directory: string, signal: AbortSignal): Promise<SnapshotInfo>;
+  /**
+   * For a state that stores each reply atomically with its write, for `retryCacheExpiryMs`. The
+   * leader calls it before each write, and the server then saves no retry cache of its own.
+   */
+  findReply?(clientId: Uint8Array, callId: CallId): StoredReply | undefined;
+}
+
 /**
  * Optional notifications about a division. They are called synchronously while the division updates
  * its state, so return quickly and do not call back into the server.
@@ -130,7 +157,7 @@ export interface StateMachineEvents {
 export interface StateMachine {
   /**
    * Loads the latest snapshot from `storage.stateMachineDirectory`. Called once, before the log
-   * opens.
+   * opens. The entries after `lastAppliedTermIndex` are applied next.
    */
   initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> | void;
   /** Releases files before a snapshot is swapped in. */
@@ -192,7 +219,7 @@ export interface StateMachine {
    * Applies a committed entry. Called on every server in log order; must be deterministic. A
    * rejected promise, or a thrown StateMachineException, is an application error: the client gets
    * it, and the entry counts as applied. Any other synchronous throw is fatal and closes the
-   * division.
+   * division. So is a rejection whose `code` names a failure of this member, such as ENOSPC.
    */
   applyTransaction(
     context: TransactionContext,
@@ -205,6 +232,12 @@ export interface StateMachine {
   readonly sequentialApplies?: boolean | undefined;
 
   /**
+   * When true, a rejected apply is fatal like a synchronous throw, unless the error is a
+   * StateMachineException. Set it if an apply can fail on one member alone.
+   */
+  readonly rejectionsAreFatal?: boolean | undefined;
+
+  /**
    * When true and `raft.server.snapshot.auto.trigger.enabled` is not set, the server bounds its
    * disk: it takes snapshots automatically, keeps two, and purges the log up to the newest even
    * while a member is down. Settings that are set still hold.
@@ -213,6 +246,8 @@ export interface StateMachine {
 
   /** Present when the state machine stores data outside the log. */
   readonly dataApi?: StateMachineDataApi | undefined;
+  /** Present when the state is durable by itself, as in a database. */
+  readonly durableApi?: StateMachineDurableApi | undefined;
   /** Present when the machine takes data streams. */
   readonly streamApi?: StateMachineStreamApi | undefined;
   readonly events?: StateMachineEvents | undefined;

@@ -1,6 +1,7 @@
 /** Copies a database from the leader to a member that its log can no longer bring up to date. */
-import { dirname } from 'node:path';
-import type { Runtime, TermIndex, Timer, VirtualFileSystem } from 'kontiki';
+
+import type { Runtime, TermIndex, Timer } from 'kontiki';
+import { stageCopy } from 'kontiki/internal';
 import { StoreError } from '../model/errors.js';
 import type { Database, Records } from './database.js';
 import type { DatabaseStorage } from './engine/types.js';
@@ -60,18 +61,21 @@ export class CopySource {
   }
 }
 
-const incomingOf = (directory: string): string => `${directory}.incoming`;
-const replacedOf = (directory: string): string => `${directory}.replaced`;
-
-/** Writes a durable copy beside the database in `directory`, and returns its log position. */
+/** Stages a copy beside the database in `directory`, for `installCopy`. */
 export async function receiveCopy(
-  { engine, fileSystem }: DatabaseStorage,
+  storage: DatabaseStorage,
   directory: string,
   nextPage: () => Promise<CopyPage>,
 ): Promise<TermIndex | undefined> {
-  const incoming = incomingOf(directory);
-  await fileSystem.removeTree(incoming);
-  await fileSystem.mkdir(incoming, { recursive: false });
+  return writeCopy(storage, await stageCopy(storage.fileSystem, directory), nextPage);
+}
+
+/** Writes a durable copy into an empty directory, and returns its log position. */
+export async function writeCopy(
+  { engine, fileSystem }: DatabaseStorage,
+  incoming: string,
+  nextPage: () => Promise<CopyPage>,
+): Promise<TermIndex | undefined> {
   const rows = await engine.create(incoming, fileSystem);
   let applied: TermIndex | undefined;
   try {
@@ -86,30 +90,4 @@ export async function receiveCopy(
     await rows.close();
   }
   return applied;
-}
-
-/**
- * Replaces the closed database with its copy. A crash leaves one of the two, whole. With `keepAs`,
- * the old one may be missing, and is kept under that name; a crash may then leave neither in place.
- */
-export async function installCopy(
-  fs: VirtualFileSystem,
-  directory: string,
-  keepAs?: string,
-): Promise<void> {
-  if (await fs.exists(directory)) await fs.rename(directory, keepAs ?? replacedOf(directory));
-  await fs.rename(incomingOf(directory), directory);
-  await fs.syncDirectory(dirname(directory));
-  await recoverCopy(fs, directory);
-}
-
-/** Undoes an interrupted installation, and removes what a copy left behind. */
-export async function recoverCopy(fs: VirtualFileSystem, directory: string): Promise<void> {
-  const replaced = replacedOf(directory);
-  if (await fs.exists(replaced)) {
-    if (!(await fs.exists(directory))) await fs.rename(replaced, directory);
-    await fs.syncDirectory(dirname(directory));
-    await fs.removeTree(replaced);
-  }
-  await fs.removeTree(incomingOf(directory));
 }

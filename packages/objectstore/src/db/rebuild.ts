@@ -2,11 +2,12 @@
 
 import { basename, dirname } from 'node:path';
 import type { Logger, Runtime, VirtualFileSystem } from 'kontiki';
+import { installCopy, recoverCopy } from 'kontiki/internal';
 import { logEvent } from '../common/log-events.js';
 import { backoffMs, sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf, problemOf, StoreError } from '../model/errors.js';
-import { type CopyPage, installCopy, receiveCopy, recoverCopy } from './copy.js';
+import { type CopyPage, receiveCopy } from './copy.js';
 import type { DatabaseStorage } from './engine/types.js';
 import type { LogStart } from './log-start.js';
 import { corruption, type DatabaseError, RESTORE_ADVICE } from './records.js';

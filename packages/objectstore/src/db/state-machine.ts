@@ -1,17 +1,16 @@
 import {
-  BaseStateMachine,
+  DurableStateMachine,
   type Logger,
   type RaftStorage,
   type RoleInfo,
   type Runtime,
-  type SnapshotInfo,
   type StateMachineServer,
   type TermIndex,
   type TransactionContext,
 } from 'kontiki';
 import { StoreError } from '../model/errors.js';
 import { decodeJson, encodeJson } from '../rpc/control/control-protocol.js';
-import { type CopyPage, installCopy, receiveCopy, recoverCopy } from './copy.js';
+import { type CopyPage, writeCopy } from './copy.js';
 import { Database, type DatabaseOptions } from './database.js';
 import type { ServiceDefinition } from './definition.js';
 import type { DatabaseStorage } from './engine/types.js';
@@ -64,23 +63,20 @@ function encodeResult(reply: CommandResult, observe: ReturnType<CommandObserver>
   return encodeJson(reply);
 }
 
-/**
- * Keeps a service's state in a database, together with the position of the last applied entry. A
- * snapshot is therefore a flush, and a restart replays only the entries after the last one.
- */
-export class DatabaseStateMachine extends BaseStateMachine {
+/** Keeps a service's state in a database. Members copy it row by row, through the control port. */
+export class DatabaseStateMachine extends DurableStateMachine {
   readonly #options: DatabaseStateMachineOptions;
   /** The commands that this member submitted, by their bytes, which it need not parse again. */
   readonly submitted = new WeakSet<Uint8Array>();
   #database: Database | undefined;
-  #snapshot: TermIndex | undefined;
-  #copy: TermIndex | undefined;
+  /** Set during the start, when a corrupt database can be rebuilt. */
+  #starting: RaftStorage | undefined;
   #failure: Error | undefined;
   /** `lastAppliedTermIndex` names a command whose changes are not in the database yet. */
   #isApplying = false;
 
   constructor(options: DatabaseStateMachineOptions) {
-    super({ logger: options.logger, sequentialApplies: true });
+    super({ logger: options.logger, fs: options.storage.fileSystem, directory: options.directory });
     this.#options = options;
   }
 
@@ -96,31 +92,28 @@ export class DatabaseStateMachine extends BaseStateMachine {
     return database && { database, appliedIndex: this.lastAppliedTermIndex.index };
   }
 
-  override async initialize(_server: StateMachineServer, storage: RaftStorage): Promise<void> {
-    const { directory } = this.#options;
-    const { fileSystem } = this.#options.storage;
-    const logStart = await logStartOf(fileSystem, storage);
-    await recoverCopy(fileSystem, directory);
+  override async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
+    this.#starting = storage;
+    await super.initialize(server, storage);
+    this.#starting = undefined;
+  }
+
+  protected async openState(directory: string): Promise<TermIndex | undefined> {
+    const storage = this.#starting;
+    if (storage === undefined)
+      return this.#open((this.getLatestSnapshot()?.termIndex.index ?? -1) + 1);
+    const logStart = await logStartOf(this.fs, storage);
     try {
-      await refuseIfMarked(fileSystem, directory);
-      await this.#open(logStart.index);
+      await refuseIfMarked(this.fs, directory);
+      return await this.#open(logStart.index);
     } catch (error) {
       if (!isCorrupt(error)) throw error;
       await this.#options.rebuild(error, storage, logStart);
-      await this.#open(logStart.index);
+      return await this.#open(logStart.index);
     }
   }
 
-  override async reinitialize(): Promise<void> {
-    const copy = this.#copy;
-    this.#copy = undefined;
-    if (copy === undefined || copy.index <= this.lastAppliedTermIndex.index) return;
-    await this.close();
-    await installCopy(this.#options.storage.fileSystem, this.#options.directory);
-    await this.#open(copy.index + 1);
-  }
-
-  override async close(): Promise<void> {
+  protected async closeState(): Promise<void> {
     const database = this.#database;
     this.#database = undefined;
     await database?.close();
@@ -152,17 +145,14 @@ export class DatabaseStateMachine extends BaseStateMachine {
     return NOTHING;
   }
 
-  override async takeSnapshot(captured?: () => void): Promise<number> {
+  protected async flushState(position: TermIndex, captured: () => void): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
-    const { database, lastAppliedTermIndex: position } = this;
-    if (position.index < 0) return -1;
+    const { database } = this;
     database.write((tx) => tx.put(APPLIED, '', position));
     const period = database.get(PERIOD, '')?.number ?? 0;
-    captured?.();
+    captured();
     await database.flush();
-    this.#snapshot = position;
     if (period > 1) await database.discardBelow(RESULTS, numberKey(period - 1));
-    return position.index;
   }
 
   /**
@@ -178,17 +168,11 @@ export class DatabaseStateMachine extends BaseStateMachine {
     return database;
   }
 
-  override getLatestSnapshot(): SnapshotInfo | undefined {
-    return this.#snapshot === undefined ? undefined : { termIndex: this.#snapshot, files: [] };
-  }
-
   async notifyInstallSnapshotFromLeader(role: RoleInfo): Promise<TermIndex | undefined> {
     const leader = role.followerInfo?.leader.peer;
     if (leader === undefined) return undefined;
-    this.#copy = undefined;
     const nextPage = await this.#options.startCopy(leader.address);
-    this.#copy = await receiveCopy(this.#options.storage, this.#options.directory, nextPage);
-    return this.#copy;
+    return this.fetchCopy((incoming) => writeCopy(this.#options.storage, incoming, nextPage));
   }
 
   notifyLeaderReady(): void {
@@ -233,7 +217,7 @@ export class DatabaseStateMachine extends BaseStateMachine {
     );
   }
 
-  /** Raft counts a rejected apply as applied, so nothing may be applied or read after it. */
+  /** The service reads the database past Raft, and must not do so after a failed apply. */
   #fail(error: unknown): never {
     if (this.#failure === undefined) {
       this.#failure = error instanceof Error ? error : new Error(String(error));
@@ -243,7 +227,7 @@ export class DatabaseStateMachine extends BaseStateMachine {
   }
 
   /** The database must have the entries before `logStart`, since the log cannot replay them. */
-  async #open(logStart: number): Promise<void> {
+  async #open(logStart: number): Promise<TermIndex | undefined> {
     const { directory, definition, storage, runtime, stamps } = this.#options;
     let isOpen = false;
     const database = await Database.open({
@@ -255,9 +239,10 @@ export class DatabaseStateMachine extends BaseStateMachine {
       mustExist: logStart > 0 ? 'the start of its Raft log has been purged' : undefined,
       onFailure: (error) => (isOpen ? this.#options.onFailure(error) : undefined),
     });
+    let position: TermIndex | undefined;
     try {
-      this.#snapshot = database.get(APPLIED, '');
-      if ((this.#snapshot?.index ?? -1) + 1 < logStart) {
+      position = database.get(APPLIED, '');
+      if ((position?.index ?? -1) + 1 < logStart) {
         throw corruption(directory, `it is older than its Raft log, which starts at ${logStart}`);
       }
     } catch (error) {
@@ -266,6 +251,6 @@ export class DatabaseStateMachine extends BaseStateMachine {
     }
     isOpen = true;
     this.#database = database;
-    if (this.#snapshot !== undefined) this.setLastAppliedTermIndex(this.#snapshot);
+    return position;
   }
 }

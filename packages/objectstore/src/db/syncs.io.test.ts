@@ -12,7 +12,8 @@ const urlOf = (path: string): string => JSON.stringify(import.meta.resolve(path)
 const PROGRAM = `
   const { nodeRuntime } = await import(${urlOf('kontiki')});
   const { Database } = await import(${urlOf('./database.js')});
-  const { installCopy, receiveCopy } = await import(${urlOf('./copy.js')});
+  const { installCopy } = await import(${JSON.stringify(import.meta.resolve('kontiki/internal'))});
+  const { receiveCopy } = await import(${urlOf('./copy.js')});
   const { storageOf } = await import(${urlOf('./storage.js')});
   const { ClassicLevel } = await import(${urlOf('classic-level')});
   const [directory, storage] = [folder + '/db', storageOf()];

@@ -71,11 +71,6 @@ const SECOND_DEFENCES: readonly Exception[] = [
     test: ['db/flushes.test.ts', 'a copy has'],
   },
   {
-    mutant: 'sync db/copy.ts installCopy:',
-    reason: 'A node opens the database next, and that fsyncs the same folder.',
-    test: ['db/flushes.test.ts', 'an installed copy'],
-  },
-  {
     mutant: 'guard datanode/commands.ts #deleteContainer: container.isForeignTo',
     reason: 'The SCM sends no command for a replica of another origin.',
     test: ['datanode/guards.io.test.ts', 'another origin'],

@@ -36,6 +36,12 @@ export const KONTIKI_KEYS = defineKeys('kontiki', {
       '(instead of raft.server.staging.timeout). A broken connection ends the wait early.',
     { positive: true },
   ),
+  'kontiki.server.log.catch-up.byte-limit': size(
+    '1GB',
+    'Log before its latest snapshot that a leader keeps for a member that receives a snapshot, ' +
+      'until that member has caught up. It must hold the writes of one transfer.',
+    { min: 0 },
+  ),
   'kontiki.grpc.server.connections.max': int(
     '10000',
     'Maximum open connections per listener and I/O thread; further ones are closed. On ' +

@@ -37,7 +37,8 @@ const LOG_KEYS = defineKeys('server log', {
   ),
   'raft.server.log.segment.size.max': size(
     '32MB',
-    'Maximum segment size; an entry that would exceed it starts a new segment.',
+    'Maximum segment size; an entry that would exceed it starts a new segment. Unless set, 4MB ' +
+      'for a state in a database.',
   ),
   'raft.server.log.read.lock.enabled': bool('true', 'Whether Ratis takes a lock to read the log.'),
   'raft.server.log.append-entries.compose.enabled': bool(
@@ -166,7 +167,7 @@ const SNAPSHOT_KEYS = defineKeys('server snapshot', {
   'kontiki.server.snapshot.auto.trigger.byte-threshold': size(
     '64MB',
     'Bytes of log applied since the last snapshot that trigger the next one. If that snapshot ' +
-      'is larger, its size counts instead.',
+      'is larger, its size counts instead. Unless set, 8MB for a state in a database.',
     { min: 0, note: '0 triggers by entries only' },
   ),
   'raft.server.snapshot.trigger-when-stop.enabled': bool(

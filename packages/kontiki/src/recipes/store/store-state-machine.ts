@@ -191,7 +191,6 @@ export class StoreStateMachine extends BaseStateMachine {
     if (file === undefined || this.restore !== StoreStateMachine.prototype.restore) {
       return super.loadSnapshot(snapshot);
     }
-    await this.snapshots.verify(file);
     const opened = await this.fs.open(file.path, 'r');
     try {
       const read = (into: Uint8Array, position: number) => opened.read(into, position);

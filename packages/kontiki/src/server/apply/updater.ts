@@ -3,6 +3,7 @@ import { configurationOf } from '../../proto/wire/index.js';
 import { EntryKind, type LogEntry } from '../../proto/wire/types.js';
 import type { RaftConfiguration } from '../../protocol/configuration.js';
 import { StateMachineFailedError } from '../../statemachine/errors.js';
+import { isMemberFailure } from '../../statemachine/member-failure.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import { isOfProcess } from '../../storage/errors.js';
 import type { RaftLog } from '../../storage/types.js';
@@ -86,14 +87,14 @@ export class Updater {
   #ended = false;
   readonly #finished: (() => void)[] = [];
 
-  constructor(log: RaftLog, machine: StateMachine, snapshotIndex: number, hooks: UpdaterHooks) {
+  constructor(log: RaftLog, machine: StateMachine, appliedIndex: number, hooks: UpdaterHooks) {
     this.#log = log;
     this.#machine = machine;
     this.#hooks = hooks;
-    this.#called = snapshotIndex;
-    this.#applied = snapshotIndex;
-    this.#reported = snapshotIndex;
-    this.#commitIndex = snapshotIndex;
+    this.#called = appliedIndex;
+    this.#applied = appliedIndex;
+    this.#reported = appliedIndex;
+    this.#commitIndex = appliedIndex;
   }
 
   /** The end of the contiguous applied prefix. */
@@ -342,9 +343,21 @@ export class Updater {
     this.#outstanding++;
     result.then(
       (message) => this.#completeLater(entry, transaction, resultOf(message)),
-      (error) =>
-        this.#completeLater(entry, transaction, { message: undefined, failure: toError(error) }),
+      (error) => this.#rejected(entry, transaction, error),
     );
+  }
+
+  /** A rejection is the application's reply only if every member gets it. */
+  #rejected(entry: LogEntry, transaction: Transaction, error: unknown): void {
+    const isFatal = this.#machine.rejectionsAreFatal === true || isMemberFailure(error);
+    if (!isFatal || stateMachineExceptionOf(error) !== undefined) {
+      this.#completeLater(entry, transaction, { message: undefined, failure: toError(error) });
+      return;
+    }
+    this.#outstanding--;
+    // The results of later applies rest on a state that lacks this entry.
+    this.giveUp();
+    this.#hooks.failed(new StateMachineFailedError(entry.index, error));
   }
 
   /** Fails the updater if a void callback turns out to be async and rejects. */

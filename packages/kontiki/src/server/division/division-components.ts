@@ -10,7 +10,9 @@ import { Membership } from '../replication/membership.js';
 import { Votes } from '../replication/votes.js';
 import { CommitInfos } from '../shared/commit-infos.js';
 import { Replies } from '../shared/replies.js';
+import { BackupCopies } from '../snapshot/backup-copies.js';
 import { SnapshotInstalls } from '../snapshot/receive/snapshot-installs.js';
+import { SnapshotSource } from '../snapshot/snapshot-source.js';
 import { Snapshots } from '../snapshot/take.js';
 import type { DivisionView } from '../telemetry/division-gauges.js';
 import { OperatorLog } from '../telemetry/operator-log.js';
@@ -79,12 +81,14 @@ export class DivisionComponents {
   readonly votes: Votes;
   readonly membership: Membership;
   readonly snapshots: Snapshots;
+  readonly snapshotSource: SnapshotSource;
+  readonly backupCopies: BackupCopies;
   readonly appenders: Appenders;
   readonly installs: SnapshotInstalls;
 
   constructor(
     parts: DivisionContext,
-    { snapshotIndex, dataStore }: OpenedDivision,
+    { snapshotIndex, appliedIndex, dataStore }: OpenedDivision,
     pausedAt: () => PausePoint | undefined,
   ) {
     this.watches = watchesOf(parts);
@@ -100,7 +104,7 @@ export class DivisionComponents {
     });
     const isFetching = (): boolean => this.installs.isFetching;
     const events = new ApplyEvents(parts, this.transactions, completions, isFetching);
-    this.updater = new Updater(parts.log, parts.stateMachine, snapshotIndex, events);
+    this.updater = new Updater(parts.log, parts.stateMachine, appliedIndex, events);
     this.readBase = new ReadBase(parts.config, this.updater);
     this.reads = new ReadRequests(parts, {
       base: this.readBase,
@@ -116,9 +120,9 @@ export class DivisionComponents {
     this.membership = new Membership(parts);
     const isInstalling = (): boolean => this.installs.inProgress;
     this.snapshots = new Snapshots(parts, this.updater, snapshotIndex, isInstalling);
-    this.appenders = new Appenders(parts, pending, (index) => {
-      this.snapshots.replaceCorrupted(index);
-    });
+    this.snapshotSource = new SnapshotSource(parts, this.snapshots);
+    this.backupCopies = new BackupCopies(parts, this.snapshotSource, this.snapshots.purger);
+    this.appenders = new Appenders(parts, pending, this.snapshotSource);
     this.installs = new SnapshotInstalls(parts, {
       updater: this.updater,
       snapshotsSettled: () => this.snapshots.settled(),

@@ -47,8 +47,10 @@ export class DivisionCore {
     const term = engine.currentTerm;
     operatorLog.opened({ term, startIndex, lastIndex, snapshotIndex: this.#snapshotIndex });
     commitInfos.setConfiguration(engine.configuration);
+    this.components.backupCopies.start();
     this.#driver.submit(() => {
       engine.start(nowMs());
+      engine.onApplied(this.components.updater.appliedIndex, nowMs());
       this.components.updater.setCommitIndex(engine.commitIndex);
       commitInfos.update(selfId, engine.commitIndex);
     });
@@ -125,7 +127,7 @@ export class DivisionCore {
     skipsSnapshot: boolean,
   ): Promise<void> {
     const { appenders, appends, installs, membership, readBase, reads } = this.components;
-    const { snapshots, updater, votes, writes } = this.components;
+    const { backupCopies, snapshots, snapshotSource, updater, votes, writes } = this.components;
     this.events.close();
     writes.close();
     appenders.stopAll();
@@ -137,11 +139,12 @@ export class DivisionCore {
     const applied = new Promise<void>((resolve) => {
       snapshots.whenQueued(() => updater.finish(resolve));
     });
-    await Promise.all([installs.close(), this.parts.identity.close()]);
+    await Promise.all([installs.close(), backupCopies.close(), this.parts.identity.close()]);
     await applied;
     readBase.flush();
     await snapshots.settled();
     await this.parts.calls.settled();
+    await snapshotSource.settled();
     reads.failQueries();
     this.#driver.close();
     try {

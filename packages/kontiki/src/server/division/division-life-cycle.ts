@@ -235,6 +235,11 @@ export class DivisionLifeCycle {
       calls: this.#calls,
       meter: this.#meter,
       write: (message: Uint8Array) => own.write(message),
+      fail: (error: Error) => {
+        // Its state may lack entries that count as applied, so no snapshot may follow.
+        this.#core?.components.updater.giveUp();
+        this.#fail(error);
+      },
       onStorage: (rootDirectory: string) => {
         this.#storageDirectory = rootDirectory;
       },

@@ -12,7 +12,7 @@ import type { RaftPeerId } from '../../protocol/ids.js';
 import { sharedAddressOf } from '../../protocol/misrouting.js';
 import { INVALID_INDEX, type TermIndex } from '../../protocol/term-index.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
-import type { StateMachine } from '../../statemachine/types.js';
+import type { StateMachine, StateMachineServer } from '../../statemachine/types.js';
 import { withDiskAdvice } from '../../storage/disk-advice.js';
 import {
   isNewStorage,
@@ -47,6 +47,7 @@ import type { ServerConfig } from '../shared/server-config.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import type { PendingWrite } from '../write/pending-write.js';
 import { knownConfigurations } from './known-configurations.js';
+import { openedIndexOf } from './opened-index.js';
 import { compareStartArguments, otherIdOf } from './start-arguments.js';
 
 /** Options of `openDivision`. */
@@ -66,6 +67,8 @@ export interface DivisionOpenOptions {
   readonly logListener: RaftLogListener;
   /** Submits a write on behalf of the state machine. */
   write(message: Uint8Array): Promise<Uint8Array | undefined>;
+  /** Stops the division on behalf of the state machine. */
+  fail(error: Error): void;
   readonly meter: DivisionMeter;
   /** Undefined while data streams are disabled. */
   readonly fetchStream?: FetchStream | undefined;
@@ -86,6 +89,8 @@ export interface OpenedDivision {
   readonly dataStore: DataStore | undefined;
   readonly dataStreams: GroupStreams | undefined;
   readonly snapshotIndex: number;
+  /** The last entry in the state that was opened. It may be later than the snapshot. */
+  readonly appliedIndex: number;
   readonly identity: StoredIdentity | undefined;
   readonly lineage: StoredLineage | undefined;
   readonly retryCache: RetryCache<PendingWrite>;
@@ -97,7 +102,7 @@ export interface OpenedDivision {
  * whatever was opened.
  */
 export async function openDivision(options: DivisionOpenOptions): Promise<OpenedDivision> {
-  const { config, fileSystem, runtime, logger, group, stateMachine, calls } = options;
+  const { fileSystem, group, stateMachine, calls } = options;
   const storage = await openStorageOf(options);
   options.onStorage(storage.rootDirectory);
   let log: RaftLog | undefined;
@@ -114,25 +119,21 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     if (options.keepsPeers === true && !fromFile && !isDamaged && group.peers.length > 0) {
       await storage.persistConfiguration(initialConfiguration(group.peers));
     }
-    const { selfId: id, write } = options;
-    const server = { id, groupId: group.groupId, runtime, write };
+    const server = serverOf(options);
     await calls.run('initialize', () => stateMachine.initialize(server, storage));
     isInitialized = true;
     const snapshot = stateMachine.getLatestSnapshot()?.termIndex;
     const snapshotIndex = snapshot?.index ?? INVALID_INDEX;
-    const retryCache = new RetryCache<PendingWrite>(config.retryCacheExpiryMs);
-    const retryCacheStore = new RetryCacheStore(
-      { storage, fs: fileSystem, logger },
-      retryCache,
-      () => runtime.clock.nowMs(),
-    );
+    const caches = retryCacheOf(options, storage);
     const stores = dataStoresOf(options, () => log);
     const opened = await openLogOf(options, snapshot, { storage, dataStore: stores.dataStore });
     log = opened.log;
     if (isDamaged && opened.configurations.length === 0 && log.startIndex > 0) {
       throw lostMembersError(storage.currentDirectory);
     }
-    await retryCacheStore.load(snapshotIndex, log);
+    const appliedIndex = openedIndexOf(stateMachine, log, storage);
+    const isAhead = appliedIndex > snapshotIndex || stateMachine.durableApi !== undefined;
+    await caches.retryCacheStore.load(appliedIndex, log, isAhead);
     const configurations = knownConfigurations({
       peers: group.peers,
       fromFile,
@@ -147,11 +148,11 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     const newest = configurations.at(-1)?.index ?? INVALID_INDEX;
     if (snapshotConfiguration !== undefined && snapshotConfiguration.index > newest)
       await storage.persistTold(undefined);
-    const engine = engineOf(options, engineState(storage, opened, snapshot, configurations));
+    const state = engineState(storage, opened, snapshot, appliedIndex, configurations);
+    const engine = engineOf(options, state);
     checkStartArguments(options, engine);
     await checkFetchedSnapshot(storage, log, engine, snapshotIndex);
-    const caches = { retryCache, retryCacheStore };
-    return { storage, log, engine, ...stores, ...caches, snapshotIndex, ...history };
+    return { storage, log, engine, ...stores, ...caches, snapshotIndex, appliedIndex, ...history };
   } catch (error) {
     if (isInitialized) await closeMachine(options);
     await log?.close();
@@ -160,6 +161,25 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     const named = namedError(error, `${group.groupId} cannot be opened`);
     throw withDiskAdvice(named, storage.rootDirectory);
   }
+}
+
+function serverOf(options: DivisionOpenOptions): StateMachineServer {
+  const { selfId: id, group, runtime, write, fail, config } = options;
+  const { retryCacheExpiryMs } = config;
+  return { id, groupId: group.groupId, runtime, write, fail, retryCacheExpiryMs };
+}
+
+function retryCacheOf(
+  { config, fileSystem: fs, logger, runtime, stateMachine }: DivisionOpenOptions,
+  storage: RaftStorage,
+): Pick<OpenedDivision, 'retryCache' | 'retryCacheStore'> {
+  const findReply = stateMachine.durableApi?.findReply?.bind(stateMachine.durableApi);
+  const retryCache = new RetryCache<PendingWrite>(config.retryCacheExpiryMs, findReply);
+  const nowMs = (): number => runtime.clock.nowMs();
+  return {
+    retryCache,
+    retryCacheStore: new RetryCacheStore({ storage, fs, logger }, retryCache, nowMs),
+  };
 }
 
 /** Rejects with OtherHistoryError, before anything is changed, if the member has stopped. */
@@ -286,7 +306,9 @@ async function openLogOf(
     return openLogMatchingSnapshot(snapshot, {
       ...found,
       snapshotIndex,
-      config: config.log,
+      config: options.stateMachine.durableApi
+        ? { ...config.log, ...config.logIfDurable }
+        : config.log,
       listener: logListener,
       fs: fileSystem,
       runtime,
@@ -330,6 +352,7 @@ function engineState(
   storage: RaftStorage,
   opened: OpenedLog,
   snapshot: EngineState['snapshot'],
+  appliedIndex: number,
   configurations: readonly RaftConfiguration[],
 ): EngineState {
   const { log, lastMetadataCommitIndex } = opened;
@@ -340,7 +363,7 @@ function engineState(
     lastIndex: log.lastIndex,
     termRuns: opened.termRuns,
     snapshot,
-    commitIndex: Math.max(snapshot?.index ?? INVALID_INDEX, lastMetadataCommitIndex),
+    commitIndex: Math.max(appliedIndex, lastMetadataCommitIndex),
     lastMetadataCommitIndex,
     configurations,
     kindAt: (index) => log.kindAt(index) ?? EntryKind.NONE,

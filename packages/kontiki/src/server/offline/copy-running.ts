@@ -2,11 +2,13 @@ import { dirname } from 'node:path';
 import { InvalidArgumentError } from '../../common/errors.js';
 import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
+import { DURABLE_STATE } from '../../statemachine/state-directory.js';
 import { TEMPORARY_SUFFIX } from '../../storage/atomic-file.js';
 import { copyOpenFile } from '../../storage/copy-file.js';
 import { parseSegmentName } from '../../storage/log/segment-format.js';
 import { joinPath } from '../../storage/paths.js';
 import { readSegment } from './read-segment.js';
+import { requestCopy } from './request-copy.js';
 
 const BLOCK_BYTES = 1 << 20;
 
@@ -15,15 +17,15 @@ interface Tree {
   readonly files: string[];
 }
 
-/** The relative paths below `root`, sorted, without unfinished files. */
+/** The relative paths of a storage root, sorted, without unfinished files. */
 async function treeOf(
   fs: VirtualFileSystem,
-  root: string,
+  locate: (path: string) => string,
   exclude: (path: string) => boolean,
 ): Promise<Tree> {
   const tree: Tree = { directories: [''], files: [] };
   for (const below of tree.directories) {
-    for (const { name, isDirectory } of await fs.list(joinPath(root, below))) {
+    for (const { name, isDirectory } of await fs.list(locate(below))) {
       const path = below === '' ? name : `${below}/${name}`;
       if (exclude(path) || name.endsWith(TEMPORARY_SUFFIX)) continue;
       (isDirectory ? tree.directories : tree.files).push(path);
@@ -78,6 +80,7 @@ async function finishSegment(
 /**
  * Copies the storage root of a running server, as a crash could have left it. It opens all files
  * first, so a later purge or snapshot takes nothing away; only the open segment changes in place.
+ * A durable state does too, so a copy by its server takes its place.
  * Returns the number of bytes, or undefined if the server interfered and the caller should retry.
  */
 export async function copyRunning(
@@ -86,14 +89,20 @@ export async function copyRunning(
   to: string,
   exclude: (path: string) => boolean,
 ): Promise<number | undefined> {
+  const own = joinPath(from, 'sm');
+  const state = (await fs.exists(joinPath(own, DURABLE_STATE))) ? await requestCopy(fs, from) : own;
+  const locate = (path: string): string =>
+    /^sm(\/|$)/.test(path) ? state + path.slice('sm'.length) : joinPath(from, path);
   const sources = new Map<string, VirtualFile>();
   try {
     let tree: Tree;
     try {
-      tree = await treeOf(fs, from, exclude);
-      for (const path of tree.files) sources.set(path, await fs.open(joinPath(from, path), 'r'));
-      if (JSON.stringify(await treeOf(fs, from, exclude)) !== JSON.stringify(tree))
+      tree = await treeOf(fs, locate, exclude);
+      for (const path of tree.files) sources.set(path, await fs.open(locate(path), 'r'));
+      if (JSON.stringify(await treeOf(fs, locate, exclude)) !== JSON.stringify(tree))
         return undefined;
+      // The database was being replaced a moment ago.
+      if (tree.directories.some((path) => path.includes(`/${DURABLE_STATE}`))) return undefined;
     } catch (error) {
       if (systemCodeOf(error) === 'ENOENT') return undefined;
       throw error;

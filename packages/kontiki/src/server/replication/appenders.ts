@@ -9,7 +9,10 @@ import type { PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import type { RaftLog } from '../../storage/types.js';
 import type { CommitInfos } from '../shared/commit-infos.js';
 import type { ServerConfig } from '../shared/server-config.js';
-import type { FollowerInstallDependencies } from '../snapshot/send/follower-install.js';
+import type {
+  FollowerInstallDependencies,
+  InstallSource,
+} from '../snapshot/send/follower-install.js';
 import { FollowerInstall } from '../snapshot/send/follower-install.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import type { OperatorLog } from '../telemetry/operator-log.js';
@@ -46,20 +49,16 @@ export class Appenders {
   /** The values of `#byPeer`, which every step of the driver visits twice. */
   #all: readonly Appender[] = [];
   readonly #installs = new Map<RaftPeerId, FollowerInstall>();
+  readonly #source: InstallSource;
 
-  readonly #snapshotCorrupted: (index: number) => void;
-
-  /**
-   * `writes` supplies the entries' trace contexts. `snapshotCorrupted` is called in a driver step
-   * with the index of a snapshot that cannot be sent.
-   */
+  /** `writes` supplies the entries' trace contexts. */
   constructor(
     deps: AppendersDependencies,
     writes: Pick<PendingWrites, 'get'>,
-    snapshotCorrupted: (index: number) => void,
+    source: InstallSource,
   ) {
     this.#deps = deps;
-    this.#snapshotCorrupted = (index) => deps.submit(() => snapshotCorrupted(index));
+    this.#source = source;
     const { config, engine, log, logger, commitInfos } = deps;
     this.#hooks = {
       engine,
@@ -105,7 +104,7 @@ export class Appenders {
     this.#all = [...this.#byPeer.values()];
     this.#installs.set(
       peerId,
-      new FollowerInstall(this.#deps, peer, epoch, stubs, route, this.#snapshotCorrupted),
+      new FollowerInstall(this.#deps, peer, epoch, stubs, route, this.#source),
     );
   }
 

@@ -72,7 +72,7 @@ export class RetryCacheStore<P extends object> {
    * Rejects with the file system's error.
    */
   async save(applied: TermIndex): Promise<void> {
-    if (applied.index < 0) return;
+    if (applied.index < 0 || !this.#cache.keepsResults) return;
     this.#isSaving = true;
     this.#cache.update(this.#nowMs());
     const prewritten = this.#prewritten;
@@ -128,10 +128,11 @@ export class RetryCacheStore<P extends object> {
    * UnsupportedFormatError or the file system's error, since the files may then be intact.
    *
    * After a crash between a snapshot and its file, `log` still has the writes since the previous
-   * file. They are recorded as executed, although their replies are unknown.
+   * file. They are recorded as executed, although their replies are unknown. The same holds for a
+   * state that `isAhead` of its last snapshot, and may never have had a file.
    */
-  async load(index: number, log?: WrittenLog): Promise<boolean> {
-    if (index < 0) return true;
+  async load(index: number, log?: WrittenLog, isAhead = false): Promise<boolean> {
+    if (index < 0 || !this.#cache.keepsResults) return true;
     await this.#files.checkVersions();
     const files = await this.#files.list();
     const first = files.findIndex((file) => file.termIndex.index >= index);
@@ -150,7 +151,7 @@ export class RetryCacheStore<P extends object> {
       if (failure === undefined) knownIndex = Math.max(knownIndex, termIndex.index);
       else failures.push(failure);
     }
-    const isKnown = log !== undefined && knownIndex !== INVALID_INDEX;
+    const isKnown = log !== undefined && (isAhead || knownIndex !== INVALID_INDEX);
     if (isKnown && (await this.#readLogged(log, knownIndex + 1, index))) return true;
     const level = this.#cache.outlastsRestart ? 'warn' : 'debug';
     this.#logger.log(level, unknownText(index, failures.join('; ')));

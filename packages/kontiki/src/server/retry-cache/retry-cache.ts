@@ -1,4 +1,5 @@
 import type { CallId } from '../../protocol/ids.js';
+import type { StateMachineDurableApi } from '../../statemachine/types.js';
 import type { WriteResult } from '../shared/write-result.js';
 import { PendingCalls } from './pending-calls.js';
 import {
@@ -35,6 +36,7 @@ const SWEEPS = 64;
  */
 export class RetryCache<P extends object> {
   readonly #expiryMs: number;
+  readonly #findReply: StateMachineDurableApi['findReply'];
   readonly #records: RetryRecords;
   readonly #pending = new PendingCalls<P>();
   #nextSweepMs = 0;
@@ -43,9 +45,15 @@ export class RetryCache<P extends object> {
   #hits = 0;
   #misses = 0;
 
-  constructor(expiryMs: number) {
+  /** With `findReply` the state machine keeps the results, and this only the pending writes. */
+  constructor(expiryMs: number, findReply?: StateMachineDurableApi['findReply']) {
+    this.#findReply = findReply;
     this.#expiryMs = expiryMs;
     this.#records = new RetryRecords(expiryMs);
+  }
+
+  get keepsResults(): boolean {
+    return this.#findReply === undefined;
   }
 
   /** False if results expire within a second: such a server relies on no stored ones. */
@@ -76,6 +84,9 @@ export class RetryCache<P extends object> {
   }
 
   #lookUp(clientId: Uint8Array, callId: CallId): RetryLookup<P> {
+    // First, because a copy of the state may hold the result of a write that is pending here.
+    const stored = this.#findReply?.(clientId, callId);
+    if (stored !== undefined) return { kind: 'done', outcome: { ...stored, failure: undefined } };
     const pending = this.#pending.get(clientId, callId);
     if (pending !== undefined) return { kind: 'pending', pending };
     const result = this.#records.read(clientId, callId);
@@ -103,6 +114,7 @@ export class RetryCache<P extends object> {
     nowMs: number,
   ): P | undefined {
     const found = this.#pending.remove(clientId, callId);
+    if (!this.keepsResults && result.failure === undefined) return found;
     if (found === undefined && this.#records.has(clientId, callId)) return undefined;
     this.#records.write(clientId, callId, packResult(result), nowMs);
     this.#added(nowMs);

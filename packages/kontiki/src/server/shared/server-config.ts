@@ -14,6 +14,8 @@ import { NamePatterns } from './name-patterns.js';
 export interface ServerConfig {
   readonly engine: EngineConfig;
   readonly log: RaftLogConfig;
+  /** What differs for a state that is durable by itself. */
+  readonly logIfDurable: Partial<RaftLogConfig>;
   readonly transport: TransportLimits;
   readonly snapshot: SnapshotConfig;
   readonly listeners: ListenerConfig;
@@ -66,6 +68,8 @@ const HEARTBEAT_SLACK_PARTS = 16;
 const CHUNK_HEAD_MAX_BYTES = 64 * 1024;
 /** Chunks are smaller than this only if explicitly configured. */
 const CHUNK_MIN_BYTES = 64 * 1024;
+/** A start reads the whole log, so it is kept short where a snapshot is only a flush. */
+const DURABLE_LOG_BYTES = 8 * 1024 * 1024;
 
 /** When snapshots are taken, and how much of the log is purged afterwards. */
 export interface SnapshotConfig {
@@ -78,9 +82,13 @@ export interface SnapshotConfig {
   readonly creationGap: number;
   readonly retentionFileNum: number;
   readonly purgeUptoSnapshotIndex: boolean;
+  /** How much log before the snapshot may stay for a member that catches up, or for a backup. */
+  readonly catchUpBytes: number;
   readonly install: SnapshotInstallConfig;
   /** What differs for a state machine with `snapshotsByDefault`. */
   readonly byDefault: Partial<SnapshotConfig>;
+  /** What differs for a state that is durable by itself. */
+  readonly ifDurable: Partial<SnapshotConfig>;
 }
 
 /** How snapshots reach followers. */
@@ -110,6 +118,9 @@ export function readServerConfig(properties: RaftProperties): ServerConfig {
   return {
     engine: engineConfig(properties),
     log: logConfig(properties),
+    logIfDurable: unlessSet(properties, 'raft.server.log.segment.size.max', {
+      segmentSizeMaxBytes: DURABLE_LOG_BYTES / 2,
+    }),
     transport: transportLimits(properties),
     snapshot: snapshotConfig(properties),
     listeners: listenerConfig(properties),
@@ -228,6 +239,14 @@ function chunkSizeMax(properties: RaftProperties): number {
   return Math.min(wanted, Math.max(available, CHUNK_MIN_BYTES));
 }
 
+function unlessSet<T extends object>(
+  properties: RaftProperties,
+  key: KeyName,
+  values: T,
+): Partial<T> {
+  return properties.getWithSource(key).source === 'set' ? {} : values;
+}
+
 /** The values that bound the disk. A setting that the user has set always holds. */
 function snapshotsByDefault(properties: RaftProperties): Partial<SnapshotConfig> {
   const isSet = (key: KeyName) => properties.getWithSource(key).source === 'set';
@@ -248,11 +267,15 @@ function snapshotConfig(properties: RaftProperties): SnapshotConfig {
     autoTriggerThreshold: properties.get('raft.server.snapshot.auto.trigger.threshold'),
     autoTriggerBytes: properties.get('kontiki.server.snapshot.auto.trigger.byte-threshold'),
     byDefault: snapshotsByDefault(properties),
+    ifDurable: unlessSet(properties, 'kontiki.server.snapshot.auto.trigger.byte-threshold', {
+      autoTriggerBytes: DURABLE_LOG_BYTES,
+    }),
     triggerWhenStop: properties.get('raft.server.snapshot.trigger-when-stop.enabled'),
     triggerWhenRemove: properties.get('raft.server.snapshot.trigger-when-remove.enabled'),
     creationGap: properties.get('raft.server.snapshot.creation.gap'),
     retentionFileNum: properties.get('raft.server.snapshot.retention.file.num'),
     purgeUptoSnapshotIndex: properties.get('raft.server.log.purge.upto.snapshot.index'),
+    catchUpBytes: properties.get('kontiki.server.log.catch-up.byte-limit'),
     install: {
       chunksEnabled: properties.get('raft.server.log.appender.install.snapshot.enabled'),
       chunkSizeMaxBytes: chunkSizeMax(properties),

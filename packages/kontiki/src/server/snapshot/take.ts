@@ -1,6 +1,5 @@
 import { AssertionFailedError, messageOf, toError } from '../../common/errors.js';
 import { withEvent } from '../../common/log-events.js';
-import type { Logger } from '../../common/logger.js';
 import type { RaftEngine } from '../../core/types.js';
 import {
   RaftIOException,
@@ -11,14 +10,15 @@ import { INVALID_INDEX } from '../../protocol/term-index.js';
 import { takeSnapshotOf } from '../../statemachine/take-snapshot.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import { diskAdvice } from '../../storage/disk-advice.js';
-import type { RaftLog, RaftStorage } from '../../storage/types.js';
+import type { RaftStorage } from '../../storage/types.js';
 import type { StateMachineCalls } from '../apply/state-machine-calls.js';
 import type { Updater } from '../apply/updater.js';
 import type { RetryCacheStore } from '../retry-cache/retry-cache-store.js';
 import type { CommitInfos } from '../shared/commit-infos.js';
-import type { ServerConfig, SnapshotConfig } from '../shared/server-config.js';
+import type { SnapshotConfig } from '../shared/server-config.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import { persistCoveredConfiguration } from './covered-configuration.js';
+import { LogPurger, type LogPurgerDependencies } from './log-purger.js';
 
 /**
  * After an attempt that produced no snapshot, this fraction of the threshold must be applied before
@@ -34,18 +34,12 @@ interface Waiter {
 }
 
 /** What `Snapshots` uses of its division. */
-export interface SnapshotsDependencies {
-  readonly config: ServerConfig;
-  readonly logger: Logger;
+export type SnapshotsDependencies = LogPurgerDependencies & {
   readonly meter: Pick<DivisionMeter, 'stateMachine'>;
   readonly stateMachine: StateMachine;
   readonly calls: Pick<StateMachineCalls, 'run'>;
   readonly storage: Pick<RaftStorage, 'persistConfiguration' | 'rootDirectory'>;
-  readonly log: Pick<RaftLog, 'purge' | 'startIndex'>;
-  readonly engine: Pick<
-    RaftEngine,
-    'configurationUpTo' | 'onLogPurged' | 'onSnapshotTaken' | 'termAt'
-  >;
+  readonly engine: Pick<RaftEngine, 'configurationUpTo' | 'onSnapshotTaken' | 'termAt'>;
   readonly commitInfos: Pick<CommitInfos, 'minimum'>;
   readonly retryCacheStore: Pick<
     RetryCacheStore<object>,
@@ -53,13 +47,16 @@ export interface SnapshotsDependencies {
   >;
   nowMs(): number;
   submit(input: () => void): boolean;
-}
+};
 
 /**
  * Takes snapshots on request and by trigger, and purges the log after (spec: storage 10.4,
  * consensus 5.1, 5.2).
  */
 export class Snapshots {
+  readonly purger: LogPurger;
+  /** The transfers that open their files one by one. No snapshot is deleted while there is one. */
+  #readers = 0;
   readonly #deps: SnapshotsDependencies;
   readonly #updater: Updater;
   #lastIndex: number;
@@ -89,6 +86,7 @@ export class Snapshots {
   ) {
     this.#isRefused = isRefused;
     this.#deps = deps;
+    this.purger = new LogPurger(deps);
     this.#updater = updater;
     this.#lastIndex = lastIndex;
   }
@@ -99,9 +97,14 @@ export class Snapshots {
 
   get #config(): SnapshotConfig {
     const server = this.#deps.config.snapshot;
-    if (this.#deps.stateMachine.snapshotsByDefault !== true) return server;
     if (this.#settings?.server !== server) {
-      this.#settings = { server, own: { ...server, ...server.byDefault } };
+      const { snapshotsByDefault, durableApi } = this.#deps.stateMachine;
+      const own = {
+        ...server,
+        ...(snapshotsByDefault === true && server.byDefault),
+        ...(durableApi !== undefined && server.ifDurable),
+      };
+      this.#settings = { server, own };
     }
     return this.#settings.own;
   }
@@ -136,8 +139,15 @@ export class Snapshots {
     this.#start();
   }
 
+  /** Keeps all snapshots on disk until the result is called. */
+  holdFiles(): () => void {
+    this.#readers++;
+    return () => void this.#readers--;
+  }
+
   /** Starts a snapshot if one is due, and times out waiting requests. */
   update(nowMs: number): void {
+    if (!this.#updater.isFinishing) this.purger.update(nowMs);
     if (this.#waiters.length > 0) this.#expire(nowMs);
     if (this.#awaitedApplies !== undefined) this.#checkApplied(this.#awaitedApplies);
     if (!this.#config.autoTrigger || this.#running) return;
@@ -278,7 +288,7 @@ export class Snapshots {
     const { calledBytes } = this.#updater;
     const index = await this.#takeWithRetryCache(captured);
     for (const waiter of this.#takeWaiters(round)) waiter.done(index, undefined);
-    const { retentionFileNum } = this.#config;
+    const retentionFileNum = this.#readers > 0 ? -1 : this.#config.retentionFileNum;
     try {
       await calls.run('cleanupOldSnapshots', () =>
         stateMachine.cleanupOldSnapshots(retentionFileNum),
@@ -359,18 +369,14 @@ export class Snapshots {
   }
 
   #purge(index: number): void {
-    const { engine, log, commitInfos, nowMs } = this.#deps;
+    const { engine, commitInfos, nowMs } = this.#deps;
     const term = engine.termAt(index);
     if (term !== undefined) engine.onSnapshotTaken({ term, index }, nowMs());
     const { purgeUptoSnapshotIndex, autoTriggerBytes } = this.#config;
     const upTo = purgeUptoSnapshotIndex ? index : Math.min(index, commitInfos.minimum);
-    if (upTo < 0) return;
-    const before = log.startIndex;
     // The purge gap counts entries, and a few large ones must not stay for that reason.
     const bytes = this.#bytesAt.snapshot - this.#bytesAt.purge;
-    const start = log.purge(upTo, false, autoTriggerBytes > 0 && bytes >= autoTriggerBytes);
-    if (start <= before) return;
-    this.#bytesAt.purge = this.#bytesAt.snapshot;
-    engine.onLogPurged(start);
+    const ignoresGap = autoTriggerBytes > 0 && bytes >= autoTriggerBytes;
+    if (this.purger.purge(upTo, ignoresGap)) this.#bytesAt.purge = this.#bytesAt.snapshot;
   }
 }

@@ -90,6 +90,15 @@ export class MemoryRaftLog implements RaftLog {
     return this.#startIndex;
   }
 
+  purgeIndexKeeping(bytes: number, index: number): number {
+    let kept = 0;
+    const beyond = this.#entries.findLast((entry) => {
+      if (entry.index <= index) kept += entry.stored.length;
+      return kept > bytes;
+    });
+    return beyond?.index ?? this.#startIndex - 1;
+  }
+
   installSnapshot(snapshotIndex: number): void {
     this.purge(snapshotIndex);
     if (this.#startIndex > snapshotIndex) return;

@@ -117,6 +117,15 @@ export class SegmentedRaftLog implements RaftLog {
     return this.startIndex;
   }
 
+  purgeIndexKeeping(bytes: number, index: number): number {
+    let kept = 0;
+    const beyond = this.#list.segments.findLast(({ isClosed, endIndex, sizeBytes }) => {
+      if (isClosed && endIndex <= index) kept += sizeBytes;
+      return kept > bytes;
+    });
+    return beyond?.endIndex ?? this.startIndex - 1;
+  }
+
   installSnapshot(snapshotIndex: number): void {
     this.#checkUsable();
     if (this.lastIndex >= snapshotIndex) {

@@ -1,5 +1,5 @@
 import type { Logger } from '../../common/logger.js';
-import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
+import type { DirectoryEntry, VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { joinPath } from '../paths.js';
 import type { RaftStorage } from '../types.js';
 import { RETRY_CACHE_SUFFIX } from './incoming-snapshot.js';
@@ -11,6 +11,7 @@ const REPLACED = 'sm.replaced';
 /** Ratis' name for the replaced directory, followed by a timestamp. */
 const RATIS_REPLACED = /^sm\.tmp\d/;
 const INCOMING = /^snapshot-/;
+const COPY = /^copy-/;
 
 export interface SwapOptions {
   readonly storage: Pick<
@@ -24,6 +25,14 @@ export interface SwapOptions {
 /** The directory in which the files of one transfer are collected (spec: storage 11). */
 export function incomingDirectory(storage: SwapOptions['storage'], requestId: string): string {
   return joinPath(storage.temporaryDirectory, `snapshot-${requestId}`);
+}
+
+/** The directory of a copy of a durable state, for as long as a member or a backup needs it. */
+export function copyDirectory(
+  storage: Pick<RaftStorage, 'temporaryDirectory'>,
+  id: string,
+): string {
+  return joinPath(storage.temporaryDirectory, `copy-${id}`);
 }
 
 /**
@@ -72,7 +81,7 @@ export async function repairSnapshotSwap(options: SwapOptions): Promise<void> {
   if (left.length > 0) await fs.syncDirectory(rootDirectory);
   for (const name of left) await discard(fs, joinPath(rootDirectory, name), logger);
   if (names.some((name) => joinPath(rootDirectory, name) === storage.temporaryDirectory)) {
-    await discardIncoming(options);
+    await discardTemporary(options, (entry) => isIncoming(entry) || COPY.test(entry.name));
   }
 }
 
@@ -84,13 +93,22 @@ export function directoryAfterSwap(names: readonly string[]): string | undefined
 }
 
 /** Removes the leftovers of unfinished transfers. */
-export async function discardIncoming(options: SwapOptions): Promise<void> {
+export function discardIncoming(options: SwapOptions): Promise<void> {
+  return discardTemporary(options, isIncoming);
+}
+
+function isIncoming({ name, isDirectory }: DirectoryEntry): boolean {
+  return INCOMING.test(name) && (isDirectory || name.endsWith(RETRY_CACHE_SUFFIX));
+}
+
+async function discardTemporary(
+  options: SwapOptions,
+  isLeftover: (entry: DirectoryEntry) => boolean,
+): Promise<void> {
   const { storage, fs, logger } = options;
   const { temporaryDirectory } = storage;
   if (!(await fs.exists(temporaryDirectory))) return;
-  for (const { name, isDirectory } of await fs.list(temporaryDirectory)) {
-    if (!INCOMING.test(name)) continue;
-    if (!isDirectory && !name.endsWith(RETRY_CACHE_SUFFIX)) continue;
+  for (const { name } of (await fs.list(temporaryDirectory)).filter(isLeftover)) {
     await discard(fs, joinPath(temporaryDirectory, name), logger);
   }
 }

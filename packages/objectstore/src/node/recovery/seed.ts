@@ -1,8 +1,9 @@
 /** Prepares the databases from which a restored or recovered cluster starts. */
 import { isCorruption, readStoredLog, type StoredEntry } from 'kontiki';
+import { installCopy } from 'kontiki/internal';
 import { INDEX_FORMAT } from '../../datanode/index.js';
 import type { DatabaseName } from '../../db/backup-file.js';
-import { type CopyPage, installCopy, receiveCopy } from '../../db/copy.js';
+import { type CopyPage, receiveCopy } from '../../db/copy.js';
 import { Database } from '../../db/database.js';
 import type { ServiceDefinition } from '../../db/definition.js';
 import {

@@ -23,7 +23,6 @@ export const NODE_OCCASIONS: readonly Occasion[] = [
     firstMs: 0,
     shape: { ...JOINED, clients: 8, operations: ['put'] },
   },
-  { title: /^sync .* recoverCopy:/, faults: ['crash in a database copy'], shape: THREE },
   {
     title: /^sync .* markCorrupt:/,
     faults: ['flipped bit in a database in use'],

@@ -12,17 +12,17 @@ import {
 } from '../../../protocol/server-messages.js';
 import type { CallRoute, PeerStubs } from '../../../rpc/ratis/server/peer-stubs.js';
 import type { VirtualFileSystem } from '../../../runtime/index.js';
-import type { SnapshotInfo, StateMachine } from '../../../statemachine/types.js';
+import type { StateMachine } from '../../../statemachine/types.js';
 import { isCorruption } from '../../../storage/errors.js';
-import type { RaftLog, RaftStorage } from '../../../storage/types.js';
+import type { RaftLog } from '../../../storage/types.js';
 import { notifyStateMachine } from '../../apply/state-machine-events.js';
-import type { RetryCacheStore } from '../../retry-cache/retry-cache-store.js';
 import type { CommitInfos } from '../../shared/commit-infos.js';
 import type { ServerConfig } from '../../shared/server-config.js';
 import type { DivisionMeter } from '../../telemetry/division-meter.js';
+import type { OutgoingSnapshot, SnapshotSource } from '../snapshot-source.js';
 import { InstallCall, type InstallCallOptions } from './install-call.js';
 import { InstallState } from './install-state.js';
-import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.js';
+import { resultName, SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.js';
 import type { SnapshotTransfers, TransferTicket } from './snapshot-transfers.js';
 
 /** Back-off after a failed transfer; it doubles each time. */
@@ -32,6 +32,13 @@ const PAUSE_MAX_MS = 5000;
  * The retry delay while a follower is still loading the previous snapshot, which is not a failure.
  */
 const BUSY_PAUSE_MS = 500;
+/** After a timeout, chunks shrink by this factor, down to this size. */
+const CHUNK_DIVISOR = 8;
+const CHUNK_MIN_BYTES = 16 * 1024;
+/** A state in a database is there to save memory, which the chunks in flight must not take. */
+const COPY_CHUNK_BYTES = 1024 * 1024;
+
+export type InstallSource = Pick<SnapshotSource, 'hasSnapshot' | 'open' | 'corrupted'>;
 
 /** What `FollowerInstall` uses of its division. */
 export interface FollowerInstallDependencies {
@@ -42,7 +49,6 @@ export interface FollowerInstallDependencies {
   readonly logger: Logger;
   readonly meter: Pick<DivisionMeter, 'snapshotSent'>;
   readonly stateMachine: StateMachine;
-  readonly storage: Pick<RaftStorage, 'stateMachineDirectory'>;
   readonly log: Pick<RaftLog, 'startIndex' | 'termAt'>;
   readonly engine: Pick<
     RaftEngine,
@@ -55,7 +61,6 @@ export interface FollowerInstallDependencies {
     | 'onSnapshotTransfer'
   >;
   readonly commitInfos: Pick<CommitInfos, 'update'>;
-  readonly retryCacheStore: Pick<RetryCacheStore<object>, 'fileFor'>;
   readonly snapshotTransfers: SnapshotTransfers;
   nowMs(): number;
   submit(input: () => void): boolean;
@@ -72,68 +77,73 @@ export class FollowerInstall {
   readonly #epoch: number;
   readonly #stubs: PeerStubs;
   readonly #route: CallRoute;
-  readonly #snapshotCorrupted: (index: number) => void;
+  readonly #source: InstallSource;
   readonly #state = new InstallState();
   #ticket: TransferTicket | undefined;
+  /** Releases the files of the attempt. */
+  #files: AbortController | undefined;
+  #chunkBytes: number;
   #failures = 0;
   /** A transfer has failed. An unreachable follower says nothing against the snapshot. */
   #isSuspect = false;
 
-  /** `snapshotCorrupted` is called with the index of a snapshot that cannot be sent as it is. */
   constructor(
     deps: FollowerInstallDependencies,
     peer: RaftPeer,
     epoch: number,
     stubs: PeerStubs,
     route: CallRoute,
-    snapshotCorrupted: (index: number) => void,
+    source: InstallSource,
   ) {
     this.#deps = deps;
     this.#peer = peer;
     this.#epoch = epoch;
     this.#stubs = stubs;
     this.#route = route;
-    this.#snapshotCorrupted = snapshotCorrupted;
+    this.#source = source;
+    this.#chunkBytes = deps.stateMachine.durableApi ? COPY_CHUNK_BYTES : Number.POSITIVE_INFINITY;
   }
 
-  /** Starts a transfer, unless one is in progress or the back-off has not elapsed. */
-  start(): void {
+  /**
+   * Starts a transfer, unless one is in progress or the back-off has not elapsed. With
+   * `isCurrent` it brings all that the leader has applied, and not only its latest snapshot.
+   */
+  start(isCurrent = false): void {
     const { nowMs, config } = this.#deps;
     if (!this.#state.mayStart(nowMs())) return;
-    if (config.snapshot.install.chunksEnabled) this.#enqueue();
+    if (config.snapshot.install.chunksEnabled) this.#enqueue(isCurrent);
     else this.#notify();
   }
 
   stop(): void {
     this.#state.stop();
     this.#ticket?.leave();
+    this.#files?.abort();
   }
 
   /** Queues behind other groups' transfers to this follower. Heartbeats continue meanwhile. */
-  #enqueue(): void {
+  #enqueue(isCurrent: boolean): void {
     this.#state.enter('queued');
-    this.#ticket = this.#deps.snapshotTransfers.enter(this.#peer.id, () => this.#prepare());
+    this.#ticket = this.#deps.snapshotTransfers.enter(this.#peer.id, () => this.#probe(isCurrent));
   }
 
   /** Ends the attempt, once the engine knows its outcome. */
   #finish(pauseMs: number): void {
     this.#ticket?.leave();
+    this.#files?.abort();
     this.#ticket = undefined;
     this.#state.finish(this.#deps.nowMs() + pauseMs);
   }
 
-  /** Finds the retry cache file to send with the snapshot. */
-  #prepare(): void {
-    const { stateMachine, memberId, retryCacheStore } = this.#deps;
+  /** Gets the files. A copy is costly, so that waits until the follower has shown up. */
+  #prepare(isCurrent: boolean, acceptsRetryCache: boolean): void {
+    const { engine, submit, nowMs } = this.#deps;
     this.#state.enter('preparing');
-    const snapshot = stateMachine.getLatestSnapshot();
-    if (snapshot === undefined || snapshot.files.length === 0) {
-      const text = `${memberId} has no snapshot that could be sent`;
-      this.#failed(new RaftIOException(text), true);
-      return;
-    }
-    retryCacheStore.fileFor(snapshot.termIndex.index).then(
-      (file) => this.#probe((accepts) => this.#sendSnapshot(snapshot, accepts ? file : undefined)),
+    this.#files = new AbortController();
+    // From this reply on, the log keeps the entries that follow the snapshot.
+    submit(() => engine.onSnapshotReply(this.#peer.id, this.#epoch, { kind: 'pending' }, nowMs()));
+    this.#source.open(this.#files.signal, isCurrent).then(
+      (files) => this.#send(acceptsRetryCache ? files : { ...files, retryCacheFile: undefined }),
       (error) => this.#failed(toError(error)),
     );
   }
@@ -143,17 +153,22 @@ export class FollowerInstall {
    * without a body has no effect, and Ratis replies to it too. A chunk cannot serve as the probe:
    * Ratis pauses the state machine on each chunk, and not all can be paused twice.
    */
-  #probe(then: (accepts: boolean) => void): void {
-    const { engine } = this.#deps;
+  #probe(isCurrent: boolean): void {
+    const { engine, memberId } = this.#deps;
+    if (!isCurrent && !this.#source.hasSnapshot) {
+      this.#failed(new RaftIOException(`${memberId} has no snapshot that could be sent`), true);
+      return;
+    }
     this.#call('probing', this.#request(engine.currentTerm, undefined), (reply, error) => {
       if (reply === undefined) this.#failed(error ?? new RaftIOException('no reply'));
-      else if (reply.result === InstallSnapshotResult.CONF_MISMATCH) then(reply.acceptsRetryCache);
-      else if (reply.result === InstallSnapshotResult.IN_PROGRESS) {
+      else if (reply.result === InstallSnapshotResult.CONF_MISMATCH) {
+        this.#prepare(isCurrent, reply.acceptsRetryCache);
+      } else if (reply.result === InstallSnapshotResult.IN_PROGRESS) {
         this.#replied(reply);
         this.#finish(BUSY_PAUSE_MS);
       } else {
         this.#replied(reply);
-        this.#failed(new RaftIOException(`the follower replied ${reply.result}`));
+        this.#failed(new RaftIOException(`the follower replied ${resultName(reply.result)}`));
       }
     });
   }
@@ -173,8 +188,10 @@ export class FollowerInstall {
     this.#state.enter(stage, () => new InstallCall(options));
   }
 
-  #sendSnapshot(snapshot: SnapshotInfo, retryCacheFile: string | undefined): void {
-    const { storage, config, fileSystem, runtime, logger } = this.#deps;
+  #send({ snapshot, directory, retryCacheFile }: OutgoingSnapshot): void {
+    if (this.#state.isStopped) return;
+    const { config, fileSystem, runtime, logger } = this.#deps;
+    const chunkSizeMaxBytes = Math.min(this.#chunkBytes, config.snapshot.install.chunkSizeMaxBytes);
     const { index } = snapshot.termIndex;
     const leaderTerm = this.#deps.engine.currentTerm;
     logger.log('info', `sending the snapshot at ${index} to ${this.#peer.id}`);
@@ -183,10 +200,10 @@ export class FollowerInstall {
     const options: SnapshotSenderOptions = {
       snapshot,
       requestId: uuidText(runtime.random.bytes(16)),
-      stateMachineDirectory: storage.stateMachineDirectory,
+      stateMachineDirectory: directory,
       retryCacheFile,
       isSuspect: this.#isSuspect,
-      config: config.snapshot.install,
+      config: { ...config.snapshot.install, chunkSizeMaxBytes },
       fs: fileSystem,
       timers: runtime.timers,
       open: (listener) => this.#stubs.openInstallStream(listener, this.#route),
@@ -204,7 +221,14 @@ export class FollowerInstall {
           this.#installed(index);
           this.#finish(0);
         } else {
-          if (isCorruption(error)) this.#snapshotCorrupted(index);
+          if (isCorruption(error)) this.#source.corrupted(index);
+          // The timeout is for each chunk, so a slow link needs smaller ones.
+          if (error instanceof TimeoutIOException) {
+            this.#chunkBytes = Math.max(
+              CHUNK_MIN_BYTES,
+              Math.floor(chunkSizeMaxBytes / CHUNK_DIVISOR),
+            );
+          }
           this.#failed(error);
         }
       },
@@ -256,7 +280,7 @@ export class FollowerInstall {
     const { engine, submit, nowMs, logger } = this.#deps;
     const { result, term } = reply;
     const isRefused = result === CONF_MISMATCH || result === SNAPSHOT_EXPIRED;
-    if (isRefused) logger.log('warn', `${this.#peer.id} refuses snapshots: result ${result}`);
+    if (isRefused) logger.log('warn', `${this.#peer.id} refuses snapshots: ${resultName(result)}`);
     const isKnown = result >= 0 && result <= SNAPSHOT_EXPIRED;
     const received =
       result === NOT_LEADER

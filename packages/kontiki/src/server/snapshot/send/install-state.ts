@@ -9,9 +9,9 @@ interface Call {
 
 const PREVIOUS: Readonly<Record<Stage, Stage | 'idle'>> = {
   queued: 'idle',
-  preparing: 'queued',
-  probing: 'preparing',
-  sending: 'probing',
+  probing: 'queued',
+  preparing: 'probing',
+  sending: 'preparing',
   notifying: 'idle',
 };
 

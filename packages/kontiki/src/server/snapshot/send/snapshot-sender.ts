@@ -26,7 +26,7 @@ interface Source {
 }
 
 /** How many files are opened up front, since a newer snapshot may cause their deletion. */
-const OPEN_FILES_MAX = 256;
+export const OPEN_FILES_MAX = 256;
 
 export interface SnapshotSenderOptions {
   readonly snapshot: SnapshotInfo;
@@ -283,7 +283,7 @@ async function readFully(
   }
 }
 
-function resultName(result: number): string {
+export function resultName(result: number): string {
   const found = Object.entries(InstallSnapshotResult).find(([, value]) => value === result);
   return found?.[0] ?? String(result);
 }
