@@ -33,6 +33,7 @@ export const SERVER_FOLDERS = [
   'write',
   'read',
   'snapshot',
+  'reports',
   'replication',
   'division',
 ];

@@ -322,6 +322,8 @@ export {
   DurableStateMachine,
   type DurableStateMachineOptions,
   logDataOf,
+  type CodeInfo,
+  type StateMachineDigestApi,
   type MultiFileSnapshot,
   MultiFileSnapshotStorage,
   MultiFileStateMachine,

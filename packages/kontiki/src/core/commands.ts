@@ -11,6 +11,8 @@ export type StepDownReason =
   | 'STATE_MACHINE_EXCEPTION'
   | 'JVM_PAUSE'
   | 'LOG_STALLED'
+  | 'APPLY_STALLED'
+  | 'NO_PROGRESS'
   | 'FORCE';
 
 export type ConfigurationFailure =

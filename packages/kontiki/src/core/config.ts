@@ -48,6 +48,8 @@ export interface EngineConfig {
   readonly stagingTimeoutMs: number;
   /** The same for a new peer that has a snapshot to load. */
   readonly stagingLoadTimeoutMs: number;
+  /** How long a leader may be behind its followers in storing or applying an entry. */
+  readonly stallTimeoutMs: number;
   /** How many committed entries a new peer may lack and still count as caught up. */
   readonly stagingCatchupGap: number;
   /** Allows changes whose new voters are a majority. */

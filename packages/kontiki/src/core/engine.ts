@@ -29,7 +29,7 @@ import type {
   VoteReply,
   VoteRequest,
 } from './messages.js';
-import { checkOwnDisk } from './own-disk.js';
+import { checkOwnProgress } from './own-progress.js';
 import { readIndex } from './read-index.js';
 import { commitSend, nextFor, standInHeartbeat } from './replicate.js';
 import { onAppendReply, onAppendStreamEnded } from './replies.js';
@@ -170,7 +170,7 @@ class Engine implements RaftEngine {
       onElectionDeadline(s);
     }
     expireTransfer(s);
-    if (!onLeaderTick(s) || !checkOwnDisk(s)) return;
+    if (!onLeaderTick(s) || !checkOwnProgress(s)) return;
     // A follower that was throttling commits may have fallen silent.
     updateCommit(s);
     checkStaging(s);
@@ -360,6 +360,10 @@ class Engine implements RaftEngine {
     if (isUrgent === s.commitIsUrgent) return;
     s.commitIsUrgent = isUrgent;
     if (isUrgent && s.leader !== undefined) noteCommitRise(s, s.leader);
+  }
+
+  setStartingWrites(hasAny: boolean): void {
+    this.#s.hasStartingWrites = hasAny;
   }
 
   pushCommit(peerId: RaftPeerId, nowMs: number): void {

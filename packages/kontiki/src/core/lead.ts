@@ -190,6 +190,7 @@ export function onLeaderTick(s: CoreState): boolean {
     reportSlowness(s, record);
     if (record.matchIndex >= s.commitIndex) record.isCatchingUp = false;
     record.matches.observe(record.matchIndex, s.log.lastIndex, nowMs);
+    record.applies.observe(record.appliedIndex ?? record.commitIndex, record.commitIndex, nowMs);
   }
   return checkQuorum(s);
 }
@@ -215,7 +216,8 @@ function noteStall(s: CoreState, leader: LeaderState, lateMs: number): void {
   // The pause may have begun right after the previous tick, and not only when this one was due.
   leader.stallMs = lateMs + tickIntervalMs(s);
   leader.stallEndMs = s.nowMs;
-  leader.flushes.sinceMs += lateMs;
+  leader.flushes.excuse(lateMs);
+  leader.writes.sinceMs += lateMs;
   // The pause does not count against a peer that is being staged.
   for (const record of leader.records.values()) {
     if (record.caughtUp) continue;

@@ -1,3 +1,4 @@
+import { Race } from './race.js';
 import { assert } from '../common/errors.js';
 import type { RaftConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
@@ -42,8 +43,10 @@ export class LeaderState {
   /** The greatest possible length, and the end, of the last detected pause of this process. */
   stallMs = 0;
   stallEndMs = Number.NEGATIVE_INFINITY;
-  /** Detects that the leader's own flush index has stalled. */
-  readonly flushes: StallDetector;
+  /** These three detect that the leader holds up its group; see `own-progress.ts`. */
+  readonly flushes = new Race();
+  readonly applies = new Race();
+  readonly writes: StallDetector;
   wakeWanted = false;
   /** The progress of the voters, in the form that the quorum computation reads. */
   #cur: VoterRecords = [];
@@ -64,7 +67,7 @@ export class LeaderState {
     this.startIndex = options.startIndex;
     this.startedMs = options.startedMs;
     this.tickAtMs = options.tickAtMs;
-    this.flushes = new StallDetector(options.startedMs);
+    this.writes = new StallDetector(options.startedMs);
   }
 
   /** The follower's progress, if its appender still has this epoch (spec: H-18). */

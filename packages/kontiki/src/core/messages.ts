@@ -66,6 +66,7 @@ export interface AppendReplyReceived extends Omit<AppendReply, 'result'> {
   readonly callId: CallId;
   /** May hold an unknown value; such a reply is ignored. */
   readonly result: number;
+  readonly appliedIndex?: number | undefined;
 }
 
 /** Fields of the request that is about to be written. */

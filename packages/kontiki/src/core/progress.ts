@@ -23,6 +23,10 @@ export class Progress {
   #nextIndex: number;
   #matchIndex: number;
   commitIndex = -1;
+  /** Undefined unless it reports that, which Ratis and releases up to 0.3.0 do not. */
+  appliedIndex: number | undefined;
+  /** The end of its log in its last successful reply, durable or not. */
+  receivedIndex = -1;
   /** Highest commit index that was sent to the follower. */
   sentCommit = -1;
   snapshotIndex = -1;
@@ -64,6 +68,8 @@ export class Progress {
   slowReportedMs = Number.NEGATIVE_INFINITY;
   /** Detects that its match index has stalled. */
   readonly matches: StallDetector;
+  /** Detects that its applied index has stalled. */
+  readonly applies: StallDetector;
   /** Reads that this follower has confirmed. */
   readSequence = 0;
   readonly inflight: PendingAppend[] = [];
@@ -88,6 +94,7 @@ export class Progress {
     this.caughtUp = options.caughtUp;
     this.startedMs = options.startedMs;
     this.matches = new StallDetector(options.startedMs);
+    this.applies = new StallDetector(options.startedMs);
     this.lastResponseMs = options.longAgoMs;
     this.lastSendMs = options.longAgoMs;
     this.lastHeartbeatSendMs = options.longAgoMs;

@@ -30,6 +30,8 @@ export function onAppendReply(
   const request = record.takePending(reply.callId, reply.isHeartbeat);
   record.lastResponseMs = s.nowMs;
   if (reply.result === AppendResult.SUCCESS) {
+    record.appliedIndex = reply.appliedIndex;
+    record.receivedIndex = reply.nextIndex - 1;
     onSuccess(s, record, reply);
   } else if (reply.result === AppendResult.NOT_LEADER) {
     if (onNotLeader(s, record, reply)) return;

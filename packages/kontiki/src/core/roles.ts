@@ -15,7 +15,7 @@ export function startTimer(s: CoreState, reason?: StepDownReason): void {
     s.timer = undefined;
     return;
   }
-  const lost = reason === 'LOST_MAJORITY_HEARTBEATS';
+  const lost = reason === 'LOST_MAJORITY_HEARTBEATS' || reason === 'NO_PROGRESS';
   const graceUntilMs = lost ? s.nowMs + s.config.stepDownWaitTimeMs : Number.NEGATIVE_INFINITY;
   s.timer = new FollowerTimer(s.nowMs, s.drawTimeoutMs(), graceUntilMs);
 }
@@ -33,7 +33,9 @@ function stepToFollower(s: CoreState, newTerm: number, options: StepOptions): vo
   if (!leaves && !(before === FOLLOWER && options.freshTimer)) return;
   s.firstElection = false;
   const role = s.configurations.roleOf(s.selfId, s.commitIndex, before);
-  const reason = before === LEADER ? (options.reason ?? 'HIGHER_TERM') : undefined;
+  const given = options.reason ?? 'HIGHER_TERM';
+  const cause = given === 'HIGHER_TERM' && s.hasApplyStalled ? 'APPLY_STALLED' : given;
+  const reason = before === LEADER ? cause : undefined;
   if (role !== before) s.setRole(role, reason);
   startTimer(s, reason);
 }

@@ -98,6 +98,12 @@ export class CoreState implements Candidate {
   appliedIndex: number;
   /** The flush index at which this server stepped down because its disk had stalled. */
   stalledFlushIndex: number | undefined;
+  /** The entry that this server failed to apply in time while it was the leader. */
+  stalledApplyIndex = -1;
+  /** How often this server has stepped down for `NO_PROGRESS`. */
+  unprovenStalls = 0;
+  /** Writes wait for the state machine before they are proposed. */
+  hasStartingWrites = false;
   /** The commit index that leaders have proven; it is adopted as far as the log is durable. */
   provenCommit: number;
   lastMetadataCommitIndex: number;
@@ -316,8 +322,16 @@ export class CoreState implements Candidate {
     return leaves ? 'notLeader' : 'ok';
   }
 
-  /** The server is not paused, not installing a snapshot and not waiting for a stalled disk. */
+  get hasApplyStalled(): boolean {
+    return this.appliedIndex < this.stalledApplyIndex;
+  }
+
+  /**
+   * The server is not paused, not installing a snapshot and not waiting for a stalled disk. One
+   * whose applies stall campaigns last: it may be the only one with the whole log.
+   */
   get mayCampaign(): boolean {
+    if (this.hasApplyStalled && this.priorityCounts) return false;
     const isStalled =
       this.flushIndex === this.stalledFlushIndex && this.flushIndex < this.log.lastIndex;
     return !this.electionsPaused && !this.paused && !this.replacing && !isStalled;

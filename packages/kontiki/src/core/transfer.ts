@@ -119,7 +119,8 @@ function abandonYield(
 
 const BACKOFF_TIMEOUTS = 5;
 
-function beginYield(
+/** Begins a transfer that is the leader's own choice. */
+export function beginYield(
   s: CoreState,
   target: RaftPeerId,
   timeoutMs: number,
@@ -155,7 +156,21 @@ export function considerYield(s: CoreState): void {
  */
 function canTakeOver(s: CoreState, leader: LeaderState, peerId: RaftPeerId): boolean {
   const record = leader.records.get(peerId);
-  return isAvailable(s, record) && record.matchIndex >= s.commitIndex;
+  if (!isAvailable(s, record) || record.matchIndex < s.commitIndex) return false;
+  // One whose applies stall would have to give the leadership away again.
+  const { appliedIndex = leader.startIndex, applies } = record;
+  return (
+    appliedIndex >= leader.startIndex &&
+    s.nowMs - applies.sinceMs < s.config.stallTimeoutMs + s.config.rpcTimeoutMinMs
+  );
+}
+
+/** The other voters that reply, by descending priority. */
+export function successorsOf(s: CoreState, leader: LeaderState): Progress[] {
+  return s.configurations.current.cur.voters
+    .toSorted((one, other) => other.priority - one.priority)
+    .map(({ id }) => leader.records.get(id))
+    .filter((record) => isAvailable(s, record));
 }
 
 function isAvailable(s: CoreState, record: Progress | undefined): record is Progress {
@@ -177,16 +192,15 @@ export function handOver(s: CoreState, requestId: number): void {
     transfer.requestIds.push(requestId);
     return;
   }
-  const successors = s.configurations.current.cur.voters
-    .filter((peer) => isAvailable(s, leader.records.get(peer.id)))
-    .sort((one, other) => other.priority - one.priority);
+  const successors = successorsOf(s, leader);
   // A target that still lacks the last entries gets TimeoutNow when it has them.
-  const successor = successors.find((peer) => canTakeOver(s, leader, peer.id)) ?? successors[0];
+  const successor =
+    successors.find(({ peerId }) => canTakeOver(s, leader, peerId)) ?? successors[0];
   if (successor === undefined) {
     s.emit({ kind: 'transferFailed', requestId, failure: { kind: 'notReady' } });
     return;
   }
-  beginYield(s, successor.id, s.config.rpcTimeoutMaxMs, [requestId]);
+  beginYield(s, successor.peerId, s.config.rpcTimeoutMaxMs, [requestId]);
 }
 
 /**
@@ -200,14 +214,19 @@ export function tryHandOver(s: CoreState, leader: LeaderState): void {
   for (const { id, priority } of voters) {
     const record = leader.records.get(id);
     if (record === undefined || priority < highest) continue;
-    leader.isHandedOver = sendTimeoutNow(s, record, NO_TRANSFER);
+    leader.isHandedOver = sendTimeoutNow(s, record);
     if (leader.isHandedOver) return;
   }
 }
 
 const NO_TRANSFER = 0;
 
-function sendTimeoutNow(s: CoreState, record: Progress, transferId: Transfer['id']): boolean {
+/** False if the follower lacks a part of the log. */
+export function sendTimeoutNow(
+  s: CoreState,
+  record: Progress,
+  transferId: Transfer['id'] = NO_TRANSFER,
+): boolean {
   const { lastEntry } = s.log;
   if (lastEntry === undefined || record.matchIndex < lastEntry.index) return false;
   const to = record.peerId;

@@ -140,6 +140,8 @@ export interface RaftEngine {
   onLogFlushed(flushed: TermIndex, generation: number, nowMs: number): void;
   onLogFailed(message: string, nowMs: number): void;
   onApplied(index: number, nowMs: number): void;
+  /** Whether writes wait for the state machine before they are proposed. */
+  setStartingWrites(hasAny: boolean): void;
   /** The first entry that a follower needs after its snapshot; Infinity if none does. */
   firstNeededIndex(nowMs: number): number;
   /** The state machine took or loaded a snapshot. */

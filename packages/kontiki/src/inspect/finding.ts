@@ -19,6 +19,8 @@ export type Cause =
   | 'misrouted'
   | 'splitGroup'
   | 'slowWrites'
+  | 'stalled'
+  | 'stateDiffers'
   | 'error';
 
 /** A problem (`what`) and the recommended next step (`next`). */

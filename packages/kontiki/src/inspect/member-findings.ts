@@ -1,3 +1,4 @@
+import { stallFinding } from './reported.js';
 import { isMisrouted, isOtherGroup } from '../protocol/misrouting.js';
 import type { Finding } from './finding.js';
 import { bytesText } from './status.js';
@@ -210,6 +211,7 @@ export function memberFindings(members: readonly MemberView[]): Finding[] {
     [
       noReplyFinding(member),
       failureFinding(member),
+      stallFinding(member),
       clockFinding(member),
       ...diskFindings(member),
       ...linkFindings(member, serving),

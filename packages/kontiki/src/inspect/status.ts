@@ -1,3 +1,4 @@
+import { codeOf, stallFinding, stateFindings } from './reported.js';
 import { printable } from '../common/printable.js';
 import { STOPPED_SERVING } from '../protocol/misrouting.js';
 import { roleName } from '../protocol/peer.js';
@@ -27,8 +28,11 @@ export interface MemberStatus {
   /** Ratis servers report neither `logBytes` nor `uptimeMs`. */
   readonly logBytes: number | null;
   readonly uptimeMs: number | null;
+  /** What its state machine runs, or ran before it went down, if that reports it. */
+  readonly runs?: string;
   /**
-   * Why it did not reply or has stopped serving, or that it has another history or is no member.
+   * Why it did not reply, has stopped serving or makes no progress, or that it has another history,
+   * has another state or is no member.
    */
   readonly error: string | null;
 }
@@ -83,19 +87,23 @@ export function hasStopped({ error }: MemberStatus): boolean {
 export function statusOf(survey: Survey): GroupStatus {
   const leader = leaderOf(survey);
   const commit = leader?.info?.logInfo.committed?.index;
-  const splits = splitFindings(survey);
+  const stalls = survey.members.flatMap((member) => stallFinding(member) ?? []);
+  const findings = [...splitFindings(survey), ...stateFindings(survey), ...stalls];
   const members = configurationOf(survey).flatMap((set) => [...set.voters, ...set.listeners]);
   const noteOn = ({ peer }: MemberView): string | undefined => {
     const isOutside = leader !== undefined && !members.some(({ id }) => id === peer.id);
     return (
-      splits.find(({ member }) => member === peer.id)?.what ?? (isOutside ? OUTSIDE : undefined)
+      findings.find(({ member }) => member === peer.id)?.what ?? (isOutside ? OUTSIDE : undefined)
     );
   };
   return {
     schema: 'kontiki.status/1',
     group: groupOf(survey),
     leader: leader?.peer.id ?? null,
-    members: survey.members.map((member) => statusOfMember(member, commit, noteOn(member))),
+    members: survey.members.map((member) => {
+      const runs = codeOf(survey, member);
+      return { ...statusOfMember(member, commit, noteOn(member)), ...(runs && { runs }) };
+    }),
   };
 }
 
@@ -159,6 +167,11 @@ function rowOf(member: MemberStatus): string[] {
 
 /** The table of `kontiki status`. */
 export function statusText(status: GroupStatus): string {
-  const table = tableText([HEAD, ...status.members.map(rowOf)]);
+  const rows = [HEAD, ...status.members.map(rowOf)];
+  const runs = ['RUNS', ...status.members.map((member) => member.runs ?? '-')];
+  const hasRuns = status.members.some((member) => member.runs !== undefined);
+  const table = tableText(
+    hasRuns ? rows.map((row, i) => row.toSpliced(-1, 0, runs[i] ?? '')) : rows,
+  );
   return `${headLine(status.group, status.leader)}${table}`;
 }

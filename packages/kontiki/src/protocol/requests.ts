@@ -91,7 +91,12 @@ export type AdminOperation =
       readonly currentListeners: readonly RaftPeer[];
     }
   | { readonly kind: 'transferLeadership'; readonly newLeader: RaftPeerId | undefined }
-  | { readonly kind: 'snapshotCreate'; readonly creationGap: number }
+  | {
+      readonly kind: 'snapshotCreate';
+      readonly creationGap: number;
+      /** Replaces the server's state with a snapshot of this leader instead. Ratis ignores it. */
+      readonly fromLeader?: RaftPeerId;
+    }
   | { readonly kind: 'electionPause' }
   | { readonly kind: 'electionResume' }
   | { readonly kind: 'groupAdd'; readonly group: RaftGroup; readonly format: boolean }

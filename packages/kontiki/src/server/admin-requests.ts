@@ -77,7 +77,9 @@ export class AdminRequests {
       case 'snapshotCreate': {
         const division = this.#host.getDivision(request.groupId);
         // No timeout here: a client that timed out can retry and get the same snapshot.
-        const index = await division.takeSnapshot(operation.creationGap, 0);
+        const index = await (operation.fromLeader
+          ? division.replaceState(operation.fromLeader, request.timeoutMs)
+          : division.takeSnapshot(operation.creationGap, 0));
         return { ...this.#success(request), logIndex: index, commitInfos: division.commitInfos };
       }
       case 'setConfiguration':

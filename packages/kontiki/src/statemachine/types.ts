@@ -23,6 +23,26 @@ export interface SnapshotInfo {
   readonly files: readonly SnapshotFile[];
 }
 
+/** What the code of a state machine can apply. It must not change while the server runs. */
+export interface CodeInfo {
+  /** What `kontiki status` shows, such as `version 2`. It must not be empty. */
+  readonly label: string;
+  /** A name of your choice for each kind of entry. */
+  readonly features: ReadonlySet<string>;
+}
+
+/** Lets the members of a group compare their states in the background. */
+export interface StateMachineDigestApi {
+  /**
+   * Returns a hash of the state that is equal on all members. No entry is applied until it settles
+   * or calls `captured`. Only digests with the same text before their last colon are compared, so
+   * begin with a name for your method, as in `v1:`, and change that name when the method changes.
+   */
+  digest(captured: () => void, signal: AbortSignal): Promise<string> | string;
+  /** The size of a state on disk. A member takes no digest for 2 s per MB after its start. */
+  readonly sizeBytes?: number;
+}
+
 /** The server, as its state machine sees it. */
 export interface StateMachineServer {
   readonly id: RaftPeerId;
@@ -43,6 +63,12 @@ export interface StateMachineServer {
   fail?(error: Error): void;
   /** How long the result of a write must be kept for a retry, in milliseconds. */
   readonly retryCacheExpiryMs?: number;
+  /**
+   * The `codeInfo` of every other member, so that `startTransaction` can refuse what one of them
+   * could not apply. A member that is down counts with its last report. Undefined stands for one
+   * that has never reported, or runs Ratis or a release up to 0.3.0.
+   */
+  codeOfPeers?(): ReadonlyMap<RaftPeerId, CodeInfo | undefined>;
 }
 
 /**
@@ -246,6 +272,10 @@ export interface StateMachine {
 
   /** Present when the state machine stores data outside the log. */
   readonly dataApi?: StateMachineDataApi | undefined;
+  /** Present when members shall know what the others can apply. */
+  readonly codeInfo?: CodeInfo | undefined;
+  /** Present when members shall compare their states. */
+  readonly digestApi?: StateMachineDigestApi | undefined;
   /** Present when the state is durable by itself, as in a database. */
   readonly durableApi?: StateMachineDurableApi | undefined;
   /** Present when the machine takes data streams. */

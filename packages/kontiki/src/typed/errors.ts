@@ -32,11 +32,11 @@ export class UnknownCommandError extends KontikiError {
 }
 
 /**
- * A call, a log entry or a snapshot needs a version of the definition that the server does not
- * have, or the state was migrated while the call was in flight. Nothing was changed.
+ * A call, a log entry or a snapshot needs a version or a command that a member does not have, or
+ * the state was migrated while the call was in flight. Nothing was changed.
  *
- * What to do: follow the message: upgrade the server, give its definition `previous`, or call
- * again.
+ * What to do: follow the message: upgrade the members that it names, give their definition
+ * `previous`, or call again.
  */
 export class StateVersionError extends KontikiError {
   readonly code = 'KONTIKI_STATE_VERSION';

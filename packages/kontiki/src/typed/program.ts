@@ -132,7 +132,7 @@ export function programAt(newest: Program, version: number): Program {
   }
   const advice =
     version > newest.version
-      ? 'upgrade all servers before any client'
+      ? 'upgrade it'
       : `keep version ${version} in its definition as "previous"`;
   throw new StateVersionError(
     `version ${version} of the state machine is needed, but this server has version ` +

@@ -9,6 +9,8 @@ const COMMON: Readonly<Record<string, string>> = {
   'raft.server.rpc.timeout.max': '2s',
   'raft.server.rpc.first-election.timeout.min': '150ms',
   'raft.server.rpc.first-election.timeout.max': '300ms',
+  // A hard drive that also serves bulk data can take seconds for an fsync.
+  'kontiki.server.stall.timeout': '20s',
   // A node goes on after its machine was suspended.
   'raft.server.close.threshold': '3650d',
   'raft.server.log.append-entries.compose.enabled': 'false',

@@ -56,7 +56,11 @@ async function runTransfer(
 }
 
 /** A third member can win the election that a transfer starts. That one is then asked in turn. */
-async function transferTo(id: RaftPeerId, first: GroupView, session: GroupSession): Promise<void> {
+export async function transferTo(
+  id: RaftPeerId,
+  first: GroupView,
+  session: GroupSession,
+): Promise<void> {
   for (let view = first, attempt = 1; id !== view.leaderId; attempt++) {
     await using client = session.client(view);
     try {

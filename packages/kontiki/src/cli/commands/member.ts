@@ -1,3 +1,4 @@
+import { addResyncCommand } from './member-resync.js';
 import type { Command } from 'commander';
 import { escaped, printable } from '../../common/printable.js';
 import {
@@ -62,6 +63,7 @@ export function addMemberCommand(program: Command, io: ConsoleIo): void {
     .action((name: string, peer: RaftPeer, options: GroupOptions) =>
       change(options, io, (current) => replaced(current, memberNamed(current, name), peer)),
     );
+  addResyncCommand(member, io);
 }
 
 function without({ voters, listeners }: Members, { id }: RaftPeer): Members {

@@ -50,7 +50,7 @@ export interface GroupView extends Members {
 const REPLY_SECONDS = 5;
 const POLL_MS = 200;
 
-export function addGroupOptions(command: Command): Command {
+export function addGroupOptions(command: Command, timeoutSeconds = 60): Command {
   command
     .addOption(
       new Option(
@@ -61,7 +61,7 @@ export function addGroupOptions(command: Command): Command {
     .addOption(
       new Option('--timeout <seconds>', 'give up after this long')
         .argParser(secondsFrom(1))
-        .default(60),
+        .default(timeoutSeconds),
     );
   return addCommonOptions(command, 'client');
 }

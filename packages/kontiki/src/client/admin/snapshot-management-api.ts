@@ -50,4 +50,25 @@ export class SnapshotManagementApi {
       }),
     });
   }
+
+  /**
+   * Has a follower replace its state with that of its leader. A server that compares no digests
+   * only takes a snapshot, so `kontiki member resync` checks that first.
+   *
+   * @internal
+   */
+  replaceState(
+    fromLeader: RaftPeerId,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<RaftClientReply> {
+    const operation = { kind: 'snapshotCreate', creationGap: 0, fromLeader } as const;
+    return sendAdmin(this.#core, {
+      operation,
+      serverId: this.#serverId,
+      toLeader: false,
+      timeoutMs,
+      signal,
+    });
+  }
 }

@@ -36,6 +36,17 @@ export const KONTIKI_KEYS = defineKeys('kontiki', {
       '(instead of raft.server.staging.timeout). A broken connection ends the wait early.',
     { positive: true },
   ),
+  'kontiki.server.stall.timeout': duration(
+    '3s',
+    'How long a member may make no progress in storing, committing or applying entries before ' +
+      'it is not ready. A leader that is this far behind its followers hands over.',
+    { positive: true },
+  ),
+  'kontiki.server.digest.interval': duration(
+    '5s',
+    "The shortest pause between two comparisons of the members' states; 0 turns them off. The " +
+      'pause is at least 100 times as long as the last digest took.',
+  ),
   'kontiki.server.log.catch-up.byte-limit': size(
     '1GB',
     'Log before its latest snapshot that a leader keeps for a member that receives a snapshot, ' +

@@ -32,6 +32,7 @@ export const TEST_CONFIG: EngineConfig = {
   leaderLeaseTimeoutRatio: 0.9,
   readHeartbeatCheckEnabled: true,
   stagingTimeoutMs: 900,
+  stallTimeoutMs: 20_000,
   stagingLoadTimeoutMs: 300_000,
   stagingCatchupGap: 1000,
   memberMajorityAdd: false,

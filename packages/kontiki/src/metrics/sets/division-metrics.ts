@@ -43,6 +43,8 @@ export const GROUP_METRICS = defineMetrics({
     commitIndex: gauge('Commit index of this member'),
     lastLogIndex: gauge('Index of the last entry in the log'),
     snapshotIndex: gauge('Index of the latest snapshot, -1 for none'),
+    isStalled: gauge('1 while this member does not store, commit or apply its next entry'),
+    stateDiffers: gauge('1 while the state of this member differs from that of others'),
     writeFlushTime: timer('Leader: time from append until the write is on the local disk'),
     writeCommitTime: timer('Leader: time from append until the write is committed'),
     writeApplyTime: timer('Leader: time from append until the write is applied'),

@@ -119,7 +119,8 @@ export function encodeAdminRequest(request: AdminRequest): Uint8Array {
     case 'transferLeadership':
       return encodeTransfer(rpcRequest, op);
     case 'snapshotCreate': {
-      const Op = { case: 'create', value: { creationGap: toUint64(op.creationGap) } } as const;
+      const value = { creationGap: toUint64(op.creationGap), fromLeader: op.fromLeader ?? '' };
+      const Op = { case: 'create', value } as const;
       return serialize(SnapshotManagementRequestProtoSchema, { rpcRequest, Op });
     }
     case 'electionPause': {
@@ -199,7 +200,11 @@ function parseSnapshotManagement(bytes: Uint8Array): Parsed {
     throw new MalformedMessageError('snapshot management without an operation');
   }
   const creationGap = toInteger(Op.value.creationGap);
-  return { head, operation: { kind: 'snapshotCreate', creationGap } };
+  const { fromLeader } = Op.value;
+  return {
+    head,
+    operation: { kind: 'snapshotCreate', creationGap, ...(fromLeader && { fromLeader }) },
+  };
 }
 
 function parseElectionManagement(bytes: Uint8Array): Parsed {

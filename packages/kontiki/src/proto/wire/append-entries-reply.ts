@@ -1,16 +1,21 @@
 import { Reader } from './reader.js';
 import {
   commonHeadSize,
-  identitySize,
+  EXTENSION_TAG,
+  readExtension,
+  extensionSize,
   readServerHead,
   writeCommonHead,
-  writeIdentity,
+  writeExtension,
 } from './rpc-head.js';
 import { utf8Of } from './text.js';
 import type { AppendEntriesReplyMessage } from './types.js';
 import { lengthFieldSize, numberFieldSize, Writer } from './writer.js';
 
 const EMPTY = new Uint8Array(0);
+/** Kontiki's field 1002, with a tag of two bytes. It has an offset, so that 0 means unknown. */
+const APPLIED_TAG = 8016;
+const APPLIED_OFFSET = 2;
 
 /**
  * AppendEntriesReplyProto, in canonical form (spec: wire-grpc 2.2). Small results share a slab: do
@@ -22,7 +27,8 @@ export function encodeAppendEntriesReply(m: AppendEntriesReplyMessage): Uint8Arr
   const head =
     commonHeadSize(requestorId, replyId, m.raftGroupId, m.callId) +
     (m.success ? 2 : 0) +
-    identitySize(m.identity);
+    extensionSize(m.identity);
+  const applied = m.appliedIndex === undefined ? 0 : m.appliedIndex + APPLIED_OFFSET;
   const writer = new Writer(
     lengthFieldSize(head) +
       numberFieldSize(m.term) +
@@ -30,18 +36,25 @@ export function encodeAppendEntriesReply(m: AppendEntriesReplyMessage): Uint8Arr
       numberFieldSize(m.result) +
       numberFieldSize(m.followerCommit) +
       numberFieldSize(m.matchIndex) +
-      (m.isHeartbeat ? 2 : 0),
+      (m.isHeartbeat ? 2 : 0) +
+      extensionSize(m.report) +
+      (applied === 0 ? 0 : 1 + numberFieldSize(applied)),
   );
   writer.head(0x0a, head);
   writeCommonHead(writer, requestorId, replyId, m.raftGroupId, m.callId);
   writer.boolField(0x78, m.success);
-  writeIdentity(writer, m.identity);
+  writeExtension(writer, m.identity);
   writer.numberField(0x10, m.term);
   writer.numberField(0x18, m.nextIndex);
   writer.numberField(0x20, m.result);
   writer.numberField(0x28, m.followerCommit);
   writer.numberField(0x30, m.matchIndex);
   writer.boolField(0x38, m.isHeartbeat);
+  writeExtension(writer, m.report);
+  if (applied !== 0) {
+    writer.varint(APPLIED_TAG);
+    writer.varint(applied);
+  }
   return writer.bytes;
 }
 
@@ -68,6 +81,14 @@ function readField(reader: Reader, m: AppendEntriesReplyMessage, tag: number): v
     case 0x38:
       m.isHeartbeat = reader.bool();
       break;
+    case EXTENSION_TAG:
+      m.report = readExtension(reader);
+      break;
+    case APPLIED_TAG: {
+      const applied = reader.safeInteger();
+      m.appliedIndex = applied === 0 ? undefined : applied - APPLIED_OFFSET;
+      break;
+    }
     default:
       reader.skip(tag);
   }

@@ -11,12 +11,12 @@ import { joinSerialized } from './merge.js';
 import { Reader } from './reader.js';
 import {
   commonHeadSize,
-  IDENTITY_TAG,
-  identitySize,
+  EXTENSION_TAG,
+  extensionSize,
   readGroupId,
-  readIdentity,
+  readExtension,
   writeCommonHead,
-  writeIdentity,
+  writeExtension,
 } from './rpc-head.js';
 import { utf8Of } from './text.js';
 import type { AppendEntriesRequestHeader, AppendEntriesRequestMessage, LogEntry } from './types.js';
@@ -50,7 +50,7 @@ function headSize(header: AppendEntriesRequestHeader): number {
       header.callId,
     ) +
     (spanContext === undefined ? 0 : lengthFieldSize(spanContext.length)) +
-    identitySize(header.identity)
+    extensionSize(header.identity)
   );
 }
 
@@ -72,7 +72,7 @@ function writeHead(writer: Writer, header: AppendEntriesRequestHeader): void {
     header.callId,
   );
   if (header.spanContext !== undefined) writer.lengthField(0x5a, header.spanContext);
-  writeIdentity(writer, header.identity);
+  writeExtension(writer, header.identity);
   writer.numberField(0x10, header.leaderTerm);
   if (hasPrevious(header)) {
     writer.head(0x1a, previousSize(header));
@@ -89,7 +89,8 @@ function joinedSize(header: AppendEntriesRequestHeader, entries: readonly LogEnt
     (hasPrevious(header) ? lengthFieldSize(previousSize(header)) : 0) +
     numberFieldSize(header.leaderCommit) +
     (header.initializing ? 2 : 0) +
-    commitInfosSize(header.commitInfos);
+    commitInfosSize(header.commitInfos) +
+    extensionSize(header.report);
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i] as LogEntry;
     size += sizeOfEntryInRequest(entry);
@@ -124,6 +125,7 @@ export function encodeAppendEntriesRequest(
   writer.numberField(0x28, header.leaderCommit);
   writer.boolField(0x30, header.initializing);
   writeCommitInfos(writer, header.commitInfos);
+  writeExtension(writer, header.report);
   if (partStart === 0) return [writer.bytes];
   if (partStart < writer.pos) parts.push(writer.bytes.subarray(partStart));
   return parts;
@@ -153,8 +155,8 @@ function readHead(reader: Reader, m: Mutable): void {
       case 0x5a:
         m.spanContext = joinSerialized(m.spanContext, reader.view());
         break;
-      case IDENTITY_TAG:
-        m.identity = readIdentity(reader);
+      case EXTENSION_TAG:
+        m.identity = readExtension(reader);
         break;
       default:
         reader.skip(tag);
@@ -202,6 +204,9 @@ function readField(reader: Reader, m: Mutable, tag: number): void {
       break;
     case 0x30:
       m.initializing = reader.bool();
+      break;
+    case EXTENSION_TAG:
+      m.report = readExtension(reader);
       break;
     case COMMIT_INFO_TAG:
       m.commitInfos = readCommitInfos(reader, m.commitInfos);

@@ -35,24 +35,24 @@ export function writeCommonHead(
   writer.numberField(0x20, callId);
 }
 
-/** Field 1001 of both heads, Kontiki's own, with a tag of two bytes. */
-export const IDENTITY_TAG = 8010;
+/** Kontiki's field 1001, with a tag of two bytes: a head's identity, or an append's report. */
+export const EXTENSION_TAG = 8010;
 
-export function identitySize(identity: Uint8Array | undefined): number {
-  return identity === undefined || identity.length === 0 ? 0 : 1 + lengthFieldSize(identity.length);
+export function extensionSize(bytes: Uint8Array | undefined): number {
+  return bytes === undefined || bytes.length === 0 ? 0 : 1 + lengthFieldSize(bytes.length);
 }
 
-export function writeIdentity(writer: Writer, identity: Uint8Array | undefined): void {
-  if (identity === undefined || identity.length === 0) return;
-  writer.varint(IDENTITY_TAG);
-  writer.varint(identity.length);
-  writer.raw(identity);
+export function writeExtension(writer: Writer, bytes: Uint8Array | undefined): void {
+  if (bytes === undefined || bytes.length === 0) return;
+  writer.varint(EXTENSION_TAG);
+  writer.varint(bytes.length);
+  writer.raw(bytes);
 }
 
 /** A view; undefined for an empty field, which is the same as none. */
-export function readIdentity(reader: Reader): Uint8Array | undefined {
-  const identity = reader.view();
-  return identity.length === 0 ? undefined : identity;
+export function readExtension(reader: Reader): Uint8Array | undefined {
+  const bytes = reader.view();
+  return bytes.length === 0 ? undefined : bytes;
 }
 
 /** Reads a RaftGroupIdProto, merging it into any earlier occurrence of the field. */
@@ -103,8 +103,8 @@ export function readServerHead(reader: Reader, head: ServerHead): void {
       case 0x78:
         head.success = reader.bool();
         break;
-      case IDENTITY_TAG:
-        head.identity = readIdentity(reader);
+      case EXTENSION_TAG:
+        head.identity = readExtension(reader);
         break;
       default:
         reader.skip(tag);

@@ -126,6 +126,8 @@ export interface AppendEntriesRequestHeader {
   spanContext: Uint8Array | undefined;
   /** The sender's serialized identity claim; Ratis sends none. */
   identity?: Uint8Array | undefined;
+  /** A serialized MemberReportProto; Ratis sends none. */
+  report?: Uint8Array | undefined;
 }
 
 export interface AppendEntriesRequestMessage extends AppendEntriesRequestHeader {
@@ -149,6 +151,10 @@ export interface AppendEntriesReplyMessage {
   matchIndex: number;
   /** isHearbeat (sic). */
   isHeartbeat: boolean;
+  /** Ratis does not send it. */
+  appliedIndex?: number | undefined;
   /** The sender's serialized identity claim; Ratis sends none. */
   identity?: Uint8Array | undefined;
+  /** A serialized MemberReportProto; Ratis sends none. */
+  report?: Uint8Array | undefined;
 }

@@ -3,11 +3,11 @@ import { Reader } from './reader.js';
 import {
   commonHeadSize,
   emptyServerHead,
-  identitySize,
+  extensionSize,
   readServerHead,
   type ServerHead,
   writeCommonHead,
-  writeIdentity,
+  writeExtension,
 } from './rpc-head.js';
 import { utf8Of } from './text.js';
 import { lengthFieldSize, numberFieldSize, varintSize, Writer } from './writer.js';
@@ -38,7 +38,7 @@ const MEMBERS_TAG = 8008;
 function headSize(head: ServerHead): number {
   const { raftGroupId, callId, success } = head;
   const size = commonHeadSize(utf8Of(head.requestorId), utf8Of(head.replyId), raftGroupId, callId);
-  return size + (success ? 2 : 0) + identitySize(head.identity);
+  return size + (success ? 2 : 0) + extensionSize(head.identity);
 }
 
 function writeHead(writer: Writer, head: ServerHead, size: number): void {
@@ -46,7 +46,7 @@ function writeHead(writer: Writer, head: ServerHead, size: number): void {
   writer.head(0x0a, size);
   writeCommonHead(writer, utf8Of(head.requestorId), utf8Of(head.replyId), raftGroupId, callId);
   writer.boolField(0x78, head.success);
-  writeIdentity(writer, head.identity);
+  writeExtension(writer, head.identity);
 }
 
 function positionSize({ term, index }: TermIndex): number {

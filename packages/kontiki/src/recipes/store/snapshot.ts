@@ -56,6 +56,24 @@ export function snapshotOf(state: StoreState): Iterable<Uint8Array> {
   );
 }
 
+/**
+ * The same for a digest. It leaves out the history, which is only a cache for watches, and does not
+ * depend on the order in which leases are held.
+ */
+export function contentOf(state: StoreState): Iterable<Uint8Array> {
+  const { revision } = state;
+  const leases = [...state.leases.values()].map(({ id, ttlMs, endMs }) => ({ id, ttlMs, endMs }));
+  const items = state.items.values();
+  return inChunks(
+    (function* records(): Iterable<Uint8Array> {
+      yield encode({ case: 'head', value: { revision } });
+      for (const value of leases.sort((a, b) => a.id - b.id))
+        yield encode({ case: 'lease', value });
+      for (const item of items) yield encodeItemRecord(item);
+    })(),
+  );
+}
+
 function encode(record: NonNullable<RecordInit>): Uint8Array {
   return sizeDelimitedEncode(SnapshotRecordSchema, create(SnapshotRecordSchema, { record }));
 }

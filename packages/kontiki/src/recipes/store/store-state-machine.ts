@@ -1,3 +1,4 @@
+import { digestChunks } from '../../statemachine/digest-chunks.js';
 import { constants } from 'node:buffer';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { InvalidArgumentError, messageOf, toError } from '../../common/errors.js';
@@ -12,6 +13,7 @@ import {
 import { readableAtOnce } from '../../statemachine/snapshot-content.js';
 import type {
   SnapshotInfo,
+  StateMachineDigestApi,
   StateMachineServer,
   TransactionContext,
 } from '../../statemachine/types.js';
@@ -37,7 +39,7 @@ import { isOfNewerVersion, StoreVersionError } from './newer-version.js';
 import { footprintOf, type Growth, Quota } from './quota.js';
 import { readMessage } from './read-message.js';
 import { ReplySize } from './reply-size.js';
-import { snapshotOf, stateInSteps, stateOf } from './snapshot.js';
+import { contentOf, snapshotOf, stateInSteps, stateOf } from './snapshot.js';
 import { StoreState } from './store-state.js';
 import { WatchQueries } from './watch-queries.js';
 
@@ -89,6 +91,13 @@ interface Reservation {
 export class StoreStateMachine extends BaseStateMachine {
   /** False for a subclass, whose own state the snapshots may not hold. */
   readonly snapshotsByDefault: boolean = this.constructor === StoreStateMachine;
+  readonly digestApi: StateMachineDigestApi = {
+    digest: (captured, signal) => {
+      const content = contentOf(this.#state);
+      captured();
+      return digestChunks('store-1', content, this.server.runtime.timers, signal);
+    },
+  };
   #state = new StoreState();
   #ticker: LeaseTicker | undefined;
   readonly #quota: Quota;

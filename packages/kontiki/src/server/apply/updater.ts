@@ -76,6 +76,9 @@ export class Updater {
   #reading = false;
   #readAfterMs = Number.NEGATIVE_INFINITY;
   readonly #jobs: { readonly job: () => Promise<void>; readonly dropped: () => void }[] = [];
+  readonly #holds = new Set<{ readonly index: number }>();
+  /** The lowest index of the holds. */
+  #holdIndex = Number.POSITIVE_INFINITY;
   #jobRunning = false;
   #failed = false;
   #abandoned = false;
@@ -157,6 +160,18 @@ export class Updater {
   exclusive(job: () => Promise<void>, dropped: () => void): void {
     this.#jobs.push({ job, dropped });
     this.#hooks.wake();
+  }
+
+  /** Applies no entry after `index` until the result is called, or the updater finishes. */
+  holdAt(index: number): () => void {
+    const hold = { index };
+    this.#holds.add(hold);
+    this.#holdIndex = Math.min(this.#holdIndex, index);
+    return () => {
+      if (!this.#holds.delete(hold)) return;
+      this.#holdIndex = Math.min(...[...this.#holds].map((other) => other.index));
+      this.#hooks.wake();
+    };
   }
 
   /**
@@ -241,6 +256,7 @@ export class Updater {
     const untilMs = this.#hooks.nowMs() + STEP_MS;
     let count = 0;
     while (this.#called < this.#commitIndex && !this.#isHeld()) {
+      if (this.#called >= this.#holdIndex && !this.#finishing) return;
       if (this.#outstanding >= OUTSTANDING_MAX) return;
       if (this.#outstanding > 0 && this.#machine.sequentialApplies === true) return;
       if (shouldCheckClock(count++) && this.#hooks.nowMs() >= untilMs) {

@@ -1,3 +1,4 @@
+import type { KnownMembers } from '../reports/known-members.js';
 import { messageOf } from '../../common/errors.js';
 import type { Runtime } from '../../common/runtime.js';
 import type { RaftEngine } from '../../core/types.js';
@@ -25,9 +26,12 @@ export interface DiagnosticsDependencies {
 export async function diagnosticsOf(
   deps: DiagnosticsDependencies,
   failure: Error | undefined,
+  stall: string | undefined,
+  members: Pick<KnownMembers, 'notes' | 'verdict'> | undefined,
 ): Promise<MemberDiagnostics> {
   const { meter, runtime, storage, operatorLog, fileSystem } = deps;
-  const notes: Record<string, string> = { ...deps.identity.notes };
+  const notes: Record<string, string> = { ...deps.identity.notes, ...members?.notes };
+  if (stall !== undefined) notes['stall'] = stall;
   if (failure !== undefined) notes['failure'] = messageOf(failure);
   for (const [peerId, reason] of operatorLog.failures) notes[`peer.${peerId}`] = reason;
   const values: Record<string, number> = {
@@ -35,6 +39,7 @@ export async function diagnosticsOf(
     uptimeMs: deps.nowMs() - meter.sinceMs,
     term: deps.engine.currentTerm,
     logBytes: logBytesOf(deps),
+    ...(members && { comparedIndex: members.verdict?.index ?? -1 }),
   };
   addTimer(values, 'write', meter.server.clientWriteRequest.snapshot());
   addTimer(values, 'read', meter.server.clientReadRequest.snapshot());

@@ -1,3 +1,6 @@
+import { hasReports, MemberReports } from '../reports/member-reports.js';
+import { StateReplacement } from '../snapshot/receive/state-replacement.js';
+import { StallWatch } from './stall-watch.js';
 import { decodePeer, encodePeer } from '../../proto/wire/index.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
 import { Updater } from '../apply/updater.js';
@@ -85,10 +88,13 @@ export class DivisionComponents {
   readonly backupCopies: BackupCopies;
   readonly appenders: Appenders;
   readonly installs: SnapshotInstalls;
+  readonly replacement: StateReplacement;
+  readonly reports: MemberReports | undefined;
+  readonly stalls: StallWatch;
 
   constructor(
     parts: DivisionContext,
-    { snapshotIndex, appliedIndex, dataStore }: OpenedDivision,
+    { snapshotIndex, appliedIndex, dataStore, storedReports }: OpenedDivision,
     pausedAt: () => PausePoint | undefined,
   ) {
     this.watches = watchesOf(parts);
@@ -115,16 +121,24 @@ export class DivisionComponents {
       pausedAt,
     });
     this.requests = new ClientRequests(parts, this);
-    this.appends = new AppendRequests(parts);
+    this.stalls = new StallWatch(parts);
+    this.replacement = new StateReplacement(parts, this.updater);
+    const { updater, replacement } = this;
+    const sendState = (peerId: string): void => this.appenders.sendState(peerId);
+    this.reports = hasReports(parts.stateMachine)
+      ? new MemberReports(parts, { updater, replacement, sendState }, storedReports)
+      : undefined;
+    this.appends = new AppendRequests(parts, this.reports);
     this.votes = new Votes(parts);
     this.membership = new Membership(parts);
     const isInstalling = (): boolean => this.installs.inProgress;
     this.snapshots = new Snapshots(parts, this.updater, snapshotIndex, isInstalling);
     this.snapshotSource = new SnapshotSource(parts, this.snapshots);
     this.backupCopies = new BackupCopies(parts, this.snapshotSource, this.snapshots.purger);
-    this.appenders = new Appenders(parts, pending, this.snapshotSource);
+    this.appenders = new Appenders(parts, pending, this.snapshotSource, this.reports);
     this.installs = new SnapshotInstalls(parts, {
-      updater: this.updater,
+      updater,
+      replacement,
       snapshotsSettled: () => this.snapshots.settled(),
       truncated: (index) => this.truncated(index),
       generationChanged: (generation) => {
@@ -162,7 +176,7 @@ function watchesOf({ config, engine, replies, nowMs, meter }: DivisionContext): 
 /** The values that the gauges read. */
 function viewOf(
   { engine, commitInfos, retryCache, stateMachine, meter, nowMs }: DivisionContext,
-  { updater, writes, watches, appenders }: DivisionComponents,
+  { updater, writes, watches, appenders, reports, stalls }: DivisionComponents,
 ): DivisionView {
   return {
     engine,
@@ -182,6 +196,14 @@ function viewOf(
     },
     get pendingWrites() {
       return writes.limits;
+    },
+    get isStalled() {
+      return stalls.reason !== undefined;
+    },
+    get stateDiffers() {
+      return Object.values(reports?.known.differences ?? {})
+        .flat()
+        .includes(engine.selfId);
     },
     get lastElectionMs() {
       return meter.lastElectionMs;

@@ -139,7 +139,11 @@ export class DivisionCore {
     const applied = new Promise<void>((resolve) => {
       snapshots.whenQueued(() => updater.finish(resolve));
     });
-    await Promise.all([installs.close(), backupCopies.close(), this.parts.identity.close()]);
+    const { reports, replacement } = this.components;
+    await Promise.all(
+      [installs, backupCopies, reports, this.parts.identity].map((one) => one?.close()),
+    );
+    replacement.abort('it is closing');
     await applied;
     readBase.flush();
     await snapshots.settled();

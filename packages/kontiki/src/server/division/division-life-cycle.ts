@@ -240,6 +240,7 @@ export class DivisionLifeCycle {
         this.#core?.components.updater.giveUp();
         this.#fail(error);
       },
+      codeOfPeers: () => this.#core?.components.reports?.known.codes.peers ?? new Map(),
       onStorage: (rootDirectory: string) => {
         this.#storageDirectory = rootDirectory;
       },

@@ -1,3 +1,6 @@
+import type { MemberReport } from '../../protocol/member-report.js';
+import { readMemberReports } from '../../storage/meta/member-reports-file.js';
+import { hasReports } from '../reports/member-reports.js';
 import { InvalidArgumentError, messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
@@ -69,6 +72,7 @@ export interface DivisionOpenOptions {
   write(message: Uint8Array): Promise<Uint8Array | undefined>;
   /** Stops the division on behalf of the state machine. */
   fail(error: Error): void;
+  readonly codeOfPeers: NonNullable<StateMachineServer['codeOfPeers']>;
   readonly meter: DivisionMeter;
   /** Undefined while data streams are disabled. */
   readonly fetchStream?: FetchStream | undefined;
@@ -93,6 +97,7 @@ export interface OpenedDivision {
   readonly appliedIndex: number;
   readonly identity: StoredIdentity | undefined;
   readonly lineage: StoredLineage | undefined;
+  readonly storedReports?: MemberReport | undefined;
   readonly retryCache: RetryCache<PendingWrite>;
   readonly retryCacheStore: RetryCacheStore<PendingWrite>;
 }
@@ -164,9 +169,9 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
 }
 
 function serverOf(options: DivisionOpenOptions): StateMachineServer {
-  const { selfId: id, group, runtime, write, fail, config } = options;
+  const { selfId: id, group, runtime, write, fail, codeOfPeers, config } = options;
   const { retryCacheExpiryMs } = config;
-  return { id, groupId: group.groupId, runtime, write, fail, retryCacheExpiryMs };
+  return { id, groupId: group.groupId, runtime, write, fail, codeOfPeers, retryCacheExpiryMs };
 }
 
 function retryCacheOf(
@@ -184,14 +189,20 @@ function retryCacheOf(
 
 /** Rejects with OtherHistoryError, before anything is changed, if the member has stopped. */
 async function readHistory(
-  { config, fileSystem, logger }: DivisionOpenOptions,
+  { config, fileSystem, logger, stateMachine }: DivisionOpenOptions,
   directory: string,
-): Promise<Pick<OpenedDivision, 'identity' | 'lineage'>> {
+): Promise<Pick<OpenedDivision, 'identity' | 'lineage' | 'storedReports'>> {
   if (config.useMemoryLog) return { identity: undefined, lineage: undefined };
   const stopped = await readOtherHistoryFile(fileSystem, directory);
   if (stopped !== undefined) throw stopped;
   const identity = await readIdentityFile(fileSystem, directory);
-  return { identity, lineage: await readLineageFile(fileSystem, directory, logger) };
+  const lineage = await readLineageFile(fileSystem, directory, logger);
+  if (!hasReports(stateMachine)) return { identity, lineage };
+  return {
+    identity,
+    lineage,
+    storedReports: await readMemberReports(fileSystem, directory, logger),
+  };
 }
 
 function engineOf(options: DivisionOpenOptions, state: EngineState): RaftEngine {

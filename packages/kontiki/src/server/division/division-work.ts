@@ -44,6 +44,7 @@ export class DivisionWork implements DriverHooks {
     if (!this.#isApplyDeferred && updater.step() && !this.#events.isClosing) {
       engine.onApplied(updater.appliedIndex, nowMs);
     }
+    this.#supervise(nowMs);
     readBase.update(nowMs);
     reads.waiters.update(updater.appliedIndex, nowMs);
     // The reads that were just served may have raised it.
@@ -71,6 +72,16 @@ export class DivisionWork implements DriverHooks {
 
   failed(error: Error): void {
     this.#parts.fail(error);
+  }
+
+  #supervise(nowMs: number): void {
+    const { installs, replacement, reports, stalls, writes } = this.#components;
+    const { hasStarting } = writes;
+    this.#parts.engine.setStartingWrites(hasStarting);
+    stalls.update(nowMs, hasStarting);
+    if (reports === undefined) return;
+    reports.update(nowMs);
+    if (!installs.inProgress) replacement.update(nowMs);
   }
 
   #updatePositions(nowMs: number): void {

@@ -1,7 +1,7 @@
 import type { VoteReply, VoteRequest } from '../../core/messages.js';
 import type { AppendEntriesRequestMessage, LogEntry } from '../../proto/wire/types.js';
 import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
-import { ServerNotReadyException } from '../../protocol/exceptions.js';
+import { IllegalArgumentException, ServerNotReadyException } from '../../protocol/exceptions.js';
 import type { RaftGroup } from '../../protocol/group.js';
 import { memberIdText, type RaftGroupId, type RaftPeerId } from '../../protocol/ids.js';
 import { STOPPED_SERVING } from '../../protocol/misrouting.js';
@@ -70,6 +70,11 @@ export class Division {
   /** True if the division was closed permanently: its server left the group or removed it. */
   get hasLeft(): boolean {
     return this.#life.hasLeft;
+  }
+
+  /** Why this member makes no progress, such as an apply that hangs; otherwise undefined. */
+  get stall(): string | undefined {
+    return this.#life.servingCore?.components.stalls.reason;
   }
 
   get role(): RaftPeerRole {
@@ -221,7 +226,8 @@ export class Division {
    * start.
    */
   async diagnostics(): Promise<MemberDiagnostics> {
-    return diagnosticsOf(this.#running().parts, this.#life.failure);
+    const { parts, components } = this.#running();
+    return diagnosticsOf(parts, this.#life.failure, this.stall, components.reports?.known);
   }
 
   /**
@@ -370,6 +376,15 @@ export class Division {
         }),
       );
     });
+  }
+
+  /** Replaces the state with that of the leader, and resolves to its index. @internal */
+  async replaceState(leaderId: RaftPeerId, timeoutMs: number): Promise<number> {
+    const components = this.#life.servingCore?.components;
+    if (components === undefined) throw this.#notReady();
+    if (components.reports !== undefined)
+      return components.replacement.request(leaderId, timeoutMs);
+    throw new IllegalArgumentException(`the state machine of ${this.memberId} has no digestApi`);
   }
 
   /**

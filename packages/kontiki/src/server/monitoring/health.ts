@@ -19,7 +19,7 @@ export interface Health {
   readonly isLive: boolean;
   /**
    * The TLS material is usable, and in every group this server is a running member that knows its
-   * leader and has applied nearly all that the leader committed.
+   * leader, makes progress, and has applied nearly all that the leader committed.
    */
   readonly isReady: boolean;
   /** Why the server as a whole is not ready. */
@@ -56,6 +56,7 @@ function unreadyReason(division: Division, selfId: string): string | undefined {
   if (failure !== undefined) return `failed: ${failure.message}`;
   if (lifeCycleState !== 'RUNNING') return `is ${lifeCycleState}`;
   if (!division.group.peers.some(({ id }) => id === selfId)) return 'this server is not a member';
+  if (division.stall !== undefined) return `makes no progress: ${division.stall}`;
   if (isLeader) return isLeaderReady ? undefined : 'the leader is not ready yet';
   if (leaderId === undefined) return 'knows no leader';
   // Snapshot transfers and stand-in heartbeats name the leader, but not what it has committed.

@@ -1,3 +1,4 @@
+import { BEFORE_RESYNC } from '../../storage/snapshot/snapshot-swap.js';
 import { dirname, relative, resolve, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError } from '../../common/errors.js';
@@ -31,9 +32,9 @@ const PARTIAL = '.partial';
 const ONLINE_ATTEMPTS = 10;
 const RETRY_MS = 200;
 
-/** True for files of a running server or an interrupted transfer. */
+/** True for files of a running server, an interrupted transfer or a replaced state. */
 function isTransient(path: string): boolean {
-  return path === LOCK_FILE || path === 'tmp';
+  return path === LOCK_FILE || path === 'tmp' || path === BEFORE_RESYNC;
 }
 
 /** An online copy that met a change of the files looks corrupt, so it is tried again. */

@@ -1,3 +1,4 @@
+import type { MemberReports } from '../reports/member-reports.js';
 import { assert, toError } from '../../common/errors.js';
 import type { Tracing } from '../../common/tracing.js';
 import type { AppendFailure } from '../../core/commands.js';
@@ -29,6 +30,8 @@ interface Held {
   entries: readonly LogEntry[];
   readonly sink: AppendSink;
   readonly arrivedMs: number;
+  /** This member's report for the reply. */
+  report: Uint8Array | undefined;
 }
 
 const NO_ENTRIES: readonly LogEntry[] = [];
@@ -52,7 +55,7 @@ export interface AppendRequestsDependencies {
   readonly meter: Pick<DivisionMeter, 'server'>;
   readonly tracing: Tracing | undefined;
   readonly log: Pick<RaftLog, 'whenDrained' | 'lastIndex'>;
-  readonly engine: Pick<RaftEngine, 'onAppendRequest'>;
+  readonly engine: Pick<RaftEngine, 'appliedIndex' | 'leaderId' | 'onAppendRequest'>;
   readonly commitInfos: Pick<CommitInfos, 'merge' | 'trackCatchUp'>;
   nowMs(): number;
   submit(input: () => void): boolean;
@@ -61,6 +64,7 @@ export interface AppendRequestsDependencies {
 /** Tracks a leader's append requests from arrival to reply (spec: consensus 3.5). */
 export class AppendRequests {
   readonly #deps: AppendRequestsDependencies;
+  readonly #reports: Pick<MemberReports, 'fromLeader'> | undefined;
   readonly #held = new Map<number, Held>();
   readonly #paused = new Set<AppendSink>();
   /** The most recent request. */
@@ -68,7 +72,11 @@ export class AppendRequests {
   #logFull = false;
   #nextId = 1;
 
-  constructor(deps: AppendRequestsDependencies) {
+  constructor(
+    deps: AppendRequestsDependencies,
+    reports: Pick<MemberReports, 'fromLeader'> | undefined,
+  ) {
+    this.#reports = reports;
     this.#deps = deps;
   }
 
@@ -101,7 +109,7 @@ export class AppendRequests {
       ? follower_append_entry_latency_heartbeat
       : follower_append_entry_latency;
     timer.record(nowMs() - held.arrivedMs);
-    held.sink.onReply(this.#messageOf(held.ids, reply));
+    held.sink.onReply(this.#messageOf(held, reply));
   }
 
   fail(requestId: number, failure: AppendFailure): void {
@@ -140,7 +148,7 @@ export class AppendRequests {
     const id = this.#nextId++;
     const arrivedMs = nowMs();
     commitInfos.trackCatchUp(request.commitInfos, log.lastIndex, arrivedMs);
-    this.#hold(id, request, sink, arrivedMs);
+    const held = this.#hold(id, request, sink, arrivedMs);
     engine.onAppendRequest(
       id,
       {
@@ -156,6 +164,9 @@ export class AppendRequests {
       },
       arrivedMs,
     );
+    if (request.report !== undefined && engine.leaderId === request.requestorId) {
+      held.report = this.#reports?.fromLeader(request.requestorId, request.report);
+    }
   }
 
   #hold(
@@ -163,9 +174,16 @@ export class AppendRequests {
     { requestorId, raftGroupId, callId, entries }: AppendEntriesRequestMessage,
     sink: AppendSink,
     arrivedMs: number,
-  ): void {
+  ): Held {
     const ids = { requestorId, raftGroupId, callId };
-    const held: Held = { ids, isHeartbeat: entries.length === 0, entries, sink, arrivedMs };
+    const held: Held = {
+      ids,
+      isHeartbeat: entries.length === 0,
+      entries,
+      sink,
+      arrivedMs,
+      report: undefined,
+    };
     // The previous request's entries are in the log by now. Only composed requests may still be
     // queued.
     const { composeEnabled } = this.#deps.config.engine;
@@ -173,6 +191,7 @@ export class AppendRequests {
     this.#newest = held;
     this.#held.set(id, held);
     if (this.#logFull) this.#pause(held);
+    return held;
   }
 
   /** Heartbeats need no log capacity, and may share their stream with other groups. */
@@ -188,7 +207,7 @@ export class AppendRequests {
     return held;
   }
 
-  #messageOf(ids: RequestIds, reply: AppendReply): AppendEntriesReplyMessage {
+  #messageOf({ ids, report }: Held, reply: AppendReply): AppendEntriesReplyMessage {
     return {
       requestorId: ids.requestorId,
       replyId: this.#deps.selfId,
@@ -201,6 +220,8 @@ export class AppendRequests {
       followerCommit: reply.followerCommit,
       matchIndex: reply.matchIndex,
       isHeartbeat: reply.isHeartbeat,
+      appliedIndex: this.#deps.engine.appliedIndex,
+      report,
     };
   }
 

@@ -1,3 +1,4 @@
+import type { MemberReports } from '../reports/member-reports.js';
 import { toError } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { AppendHeader } from '../../core/messages.js';
@@ -33,6 +34,7 @@ export interface AppenderHooks {
   readonly heartbeatSlackMs: number;
   /** How long an entries stream may be idle before it is closed, in milliseconds. */
   readonly idleStreamMs: number;
+  readonly reports: Pick<MemberReports, 'forFollower' | 'fromFollower'> | undefined;
   commitInfos(): readonly CommitInfoMessage[];
   /** The trace that an entry belongs to, if any is recorded. */
   spanContextOf(entry: LogEntry): Uint8Array | undefined;
@@ -55,6 +57,8 @@ export interface AppenderHooks {
 
 /** Delay before a failed read is retried. */
 const READ_PAUSE_MS = 1_000;
+/** A follower reports only in reply to the leader's report, so that is repeated this often. */
+const REPORT_MS = 1_000;
 
 type Channel = 'entries' | 'heartbeats';
 
@@ -89,6 +93,9 @@ export class Appender {
   /** The number of requests with entries in flight on the current stream. */
   #inflight = 0;
   #lastEntriesMs = 0;
+  /** The latest report on each stream. Either may overtake the other, so a new one goes on both. */
+  #reported: Partial<Record<Channel, Uint8Array>> = {};
+  #reportedAtMs = 0;
 
   constructor(
     epoch: number,
@@ -237,16 +244,17 @@ export class Appender {
   ): 'sent' | 'stale' | 'failed' {
     const { engine } = this.#hooks;
     const count = entries.length;
+    const channel = count === 0 ? 'heartbeats' : 'entries';
     // Open the stream first: `commitSend` must only record a request that is really sent.
     let stream: AppendSender;
     try {
-      stream = this.#streamFor(count === 0 ? 'heartbeats' : 'entries');
+      stream = this.#streamFor(channel);
     } catch (error) {
       return this.#sendFailed(error);
     }
     const header = engine.commitSend(this.peerId, offer.token, count, nowMs);
     if (header === undefined) return 'stale';
-    const message = this.#headerOf(header, entries.at(-1));
+    const message = this.#headerOf(header, entries.at(-1), this.#dueReport(channel, nowMs));
     let hasCapacity: boolean;
     try {
       hasCapacity = stream.send(message, entries);
@@ -297,7 +305,17 @@ export class Appender {
     return 'failed';
   }
 
-  #headerOf(header: AppendHeader, last: LogEntry | undefined) {
+  #dueReport(channel: Channel, nowMs: number): Uint8Array | undefined {
+    const report = this.#hooks.reports?.forFollower(this.peerId);
+    if (report === undefined) return undefined;
+    if (report === this.#reported[channel] && nowMs - this.#reportedAtMs < REPORT_MS)
+      return undefined;
+    this.#reported[channel] = report;
+    this.#reportedAtMs = nowMs;
+    return report;
+  }
+
+  #headerOf(header: AppendHeader, last: LogEntry | undefined, report?: Uint8Array) {
     return {
       requestorId: this.#route.from,
       replyId: this.#route.to,
@@ -311,6 +329,7 @@ export class Appender {
       commitInfos: this.#hooks.commitInfos(),
       spanContext: last === undefined ? undefined : this.#hooks.spanContextOf(last),
       identity: this.#route.identity?.claimFor(this.peerId),
+      report,
     };
   }
 
@@ -358,6 +377,7 @@ export class Appender {
     const { engine } = this.#hooks;
     if (!reply.isHeartbeat && this.#inflight > 0) this.#inflight--;
     this.#hooks.peerReplied(this.peerId);
+    this.#hooks.reports?.fromFollower(reply);
     if (reply.result === AppendResult.SUCCESS) {
       this.#hooks.followerCommit(this.peerId, reply.followerCommit);
     }
@@ -387,6 +407,7 @@ export class Appender {
     this.#heartbeatStream = undefined;
     this.#full = false;
     this.#inflight = 0;
+    this.#reported = {};
     this.#heartbeatsFull = false;
     this.#prefetched = undefined;
     const { engine } = this.#hooks;

@@ -56,6 +56,7 @@ export class Appenders {
     deps: AppendersDependencies,
     writes: Pick<PendingWrites, 'get'>,
     source: InstallSource,
+    reports: AppenderHooks['reports'],
   ) {
     this.#deps = deps;
     this.#source = source;
@@ -64,6 +65,7 @@ export class Appenders {
       engine,
       log,
       logger,
+      reports,
       limits: {
         maxBytes: config.appendByteLimit,
         maxCount: config.appendElementLimit === 0 ? 1 << 20 : config.appendElementLimit,
@@ -115,6 +117,11 @@ export class Appenders {
   wake(peerId: RaftPeerId): void {
     const appender = this.#byPeer.get(peerId);
     if (appender !== undefined) appender.pumpAtMs = 0;
+  }
+
+  /** Sends the current state to a follower that has asked for it. */
+  sendState(peerId: RaftPeerId): void {
+    this.#installs.get(peerId)?.start(true);
   }
 
   /** The number of requests with entries in flight to a follower. */

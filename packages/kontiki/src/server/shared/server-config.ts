@@ -36,6 +36,8 @@ export interface ServerConfig {
   readonly closeThresholdMs: number;
   /** How long a closing group waits for its state machine. */
   readonly closeTimeoutMs: number;
+  /** The shortest pause between two digests of the state; 0 for none. */
+  readonly digestIntervalMs: number;
   readonly readOption: 'DEFAULT' | 'LINEARIZABLE';
   readonly readTimeoutMs: number;
   readonly readIndexType: 'COMMIT_INDEX' | 'APPLIED_INDEX' | 'REPLIED_INDEX';
@@ -141,6 +143,7 @@ export function readServerConfig(properties: RaftProperties): ServerConfig {
     removedGroupsDir: get('raft.server.removed.groups.dir'),
     closeThresholdMs: get('raft.server.close.threshold'),
     closeTimeoutMs: get('kontiki.server.close.timeout'),
+    digestIntervalMs: get('kontiki.server.digest.interval'),
     readOption: get('raft.server.read.option'),
     readTimeoutMs: get('raft.server.read.timeout'),
     readIndexType: get('raft.server.read.read-index.type'),
@@ -199,6 +202,7 @@ function engineConfig(properties: RaftProperties): EngineConfig {
     readHeartbeatCheckEnabled: properties.get('raft.server.read.leader.heartbeat-check.enabled'),
     stagingTimeoutMs: properties.get('raft.server.staging.timeout'),
     stagingLoadTimeoutMs: properties.get('kontiki.server.staging.load.timeout'),
+    stallTimeoutMs: properties.get('kontiki.server.stall.timeout'),
     stagingCatchupGap: properties.get('raft.server.staging.catchup.gap'),
     memberMajorityAdd: properties.get('raft.server.leaderelection.member.majority-add'),
   };

@@ -14,6 +14,8 @@ export interface DivisionView {
   /** The applied index that the state machine reports. */
   readonly reportedIndex: number;
   readonly snapshotIndex: number;
+  readonly isStalled: boolean;
+  readonly stateDiffers: boolean;
   readonly retryCache: RetryCacheStatistics;
   readonly pendingWrites: { readonly elements: number; readonly megabytes: number };
   /** When the last election of this member ended; -1 if none did. */
@@ -55,6 +57,8 @@ export const GROUP_GAUGES: Readers<DivisionView> = {
   commitIndex: ({ engine }) => engine.commitIndex,
   lastLogIndex: ({ engine }) => engine.lastIndex,
   snapshotIndex: ({ snapshotIndex }) => snapshotIndex,
+  isStalled: ({ isStalled }) => Number(isStalled),
+  stateDiffers: ({ stateDiffers }) => Number(stateDiffers),
 };
 
 export const STATE_MACHINE_GAUGES: Readers<DivisionView> = {

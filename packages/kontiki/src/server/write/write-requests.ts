@@ -103,6 +103,11 @@ export class WriteRequests {
     return this.pending.size + this.#starting.size;
   }
 
+  /** Whether any write waits for `startTransaction`. */
+  get hasStarting(): boolean {
+    return this.#starting.size > 0;
+  }
+
   /** Resets the limits when this server becomes the leader. */
   leadershipGained(): void {
     this.limits = this.#newLimits();

@@ -8,6 +8,8 @@ import { RETRY_CACHE_SUFFIX } from './incoming-snapshot.js';
 const COMPLETE = 'sm.installing';
 /** The state machine's directory that it replaces. */
 const REPLACED = 'sm.replaced';
+/** The latest state that an operator has had replaced. */
+export const BEFORE_RESYNC = 'sm.before-resync';
 /** Ratis' name for the replaced directory, followed by a timestamp. */
 const RATIS_REPLACED = /^sm\.tmp\d/;
 const INCOMING = /^snapshot-/;
@@ -38,13 +40,17 @@ export function copyDirectory(
 /**
  * Replaces the state machine's directory with a received snapshot, discarding its old content.
  * After a crash at any point, `repairSnapshotSwap` finds either the old or the new directory intact
- * (spec: storage 11).
+ * (spec: storage 11). With `keepsOld` the old one is set aside.
  */
-export async function swapSnapshot(options: SwapOptions, received: string): Promise<void> {
+export async function swapSnapshot(
+  options: SwapOptions,
+  received: string,
+  keepsOld = false,
+): Promise<void> {
   const { storage, fs, logger } = options;
   const { rootDirectory, stateMachineDirectory } = storage;
   const complete = joinPath(rootDirectory, COMPLETE);
-  const replaced = joinPath(rootDirectory, REPLACED);
+  const replaced = joinPath(rootDirectory, keepsOld ? BEFORE_RESYNC : REPLACED);
   await fs.removeTree(complete);
   await fs.removeTree(replaced);
   await fs.rename(received, complete);
@@ -55,7 +61,7 @@ export async function swapSnapshot(options: SwapOptions, received: string): Prom
   }
   await fs.rename(complete, stateMachineDirectory);
   await fs.syncDirectory(rootDirectory);
-  await discard(fs, replaced, logger);
+  if (!keepsOld) await discard(fs, replaced, logger);
 }
 
 /**

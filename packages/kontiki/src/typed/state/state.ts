@@ -27,8 +27,8 @@ export class State {
    */
   readonly shared: WeakSet<object>;
   readonly spareViews = new SpareViews();
-  /** The snapshot being written. */
-  observer: ChangeObserver | undefined;
+  /** The snapshot being written, and the digest being taken. */
+  observers: readonly ChangeObserver[] = [];
 
   constructor(root: object, shared: WeakSet<object>) {
     this.root = root;
@@ -120,12 +120,12 @@ export class Edit implements Views, CopyRules {
     const copier = new Copier(this);
     const changes = this.#visited.map(({ draft }) => draft.prepare(copier));
     return () => {
-      const { observer, shared } = this.#state;
+      const { observers, shared } = this.#state;
       this.#shared?.forEach((object) => void shared.add(object));
       this.#visited.forEach(({ stored, kind }, i) => {
         const change = changes[i];
         if (change === undefined) return;
-        observer?.beforeChange(stored, kind);
+        for (const observer of observers) observer.beforeChange(stored, kind);
         change();
       });
     };

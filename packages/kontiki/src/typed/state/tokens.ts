@@ -43,8 +43,15 @@ export class Capture implements ChangeObserver {
   readonly #numbers = new Map<object, number>();
   /** The containers being read. `next` counts keys and values alike. */
   readonly #open: { readonly content: Content; next: number }[];
+  readonly #isCanonical: boolean;
+  #objectCount = 0;
 
-  constructor({ root, shared }: State) {
+  /**
+   * Members with equal states may differ in the objects that they only take to be shared. With
+   * `isCanonical` every object has a number and none is marked, so their tokens are equal.
+   */
+  constructor({ root, shared }: State, isCanonical = false) {
+    this.#isCanonical = isCanonical;
     this.#shared = shared;
     this.#open = [{ content: { keys: undefined, values: [root] }, next: 0 }];
   }
@@ -80,11 +87,12 @@ export class Capture implements ChangeObserver {
     if (!this.#shared.has(value)) return this.#enter(value);
     const number = this.#numbers.get(value);
     if (number !== undefined) return ['ref', number];
-    this.#numbers.set(value, this.#numbers.size);
-    return [...this.#enter(value), 1];
+    this.#numbers.set(value, this.#isCanonical ? this.#objectCount : this.#numbers.size);
+    return this.#isCanonical ? this.#enter(value) : [...this.#enter(value), 1];
   }
 
   #enter(stored: object): readonly unknown[] {
+    this.#objectCount++;
     const kind = kindOf(stored);
     const before = this.#before.get(stored);
     if (isLeaf(kind)) return tagScalar(before ?? stored);

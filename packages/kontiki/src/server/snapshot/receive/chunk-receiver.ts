@@ -1,7 +1,6 @@
 import { messageOf } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import type { Runtime } from '../../../common/runtime.js';
-import type { RaftEngine } from '../../../core/types.js';
 import { RaftIOException } from '../../../protocol/exceptions.js';
 import { InstallSnapshotResult, type SnapshotChunk } from '../../../protocol/server-messages.js';
 import type { VirtualFileSystem } from '../../../runtime/index.js';
@@ -31,7 +30,6 @@ export interface ChunkReceiverDependencies {
     RaftStorage,
     'rootDirectory' | 'stateMachineDirectory' | 'temporaryDirectory'
   >;
-  readonly engine: Pick<RaftEngine, 'commitIndex'>;
   readonly retryCacheStore: Pick<RetryCacheStore<object>, 'pathOf'>;
 }
 
@@ -80,7 +78,7 @@ export class ChunkReceiver {
   /** True if the log or another leader has already delivered what this transfer covers. */
   get isSuperseded(): boolean {
     const transfer = this.#transfer;
-    return transfer?.incoming !== undefined && transfer.index <= this.#deps.engine.commitIndex;
+    return transfer?.incoming !== undefined && this.#reload.isCovered(transfer.index);
   }
 
   /** Removes a superseded transfer's files. Its remaining chunks get ALREADY_INSTALLED. */
@@ -129,7 +127,7 @@ export class ChunkReceiver {
   }
 
   #isCovered(chunk: SnapshotChunk): boolean {
-    return this.#deps.engine.commitIndex >= chunk.termIndex.index;
+    return this.#reload.isCovered(chunk.termIndex.index);
   }
 
   async #install(incoming: IncomingSnapshot, chunk: SnapshotChunk): Promise<InstallSnapshotResult> {

@@ -1,3 +1,4 @@
+import type { StateReplacement } from './state-replacement.js';
 import { AssertionFailedError, toError } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import type { RaftEngine } from '../../../core/types.js';
@@ -17,6 +18,7 @@ import { persistCoveredConfiguration } from '../covered-configuration.js';
 /** What an install affects besides the log, the engine and the state machine. */
 export interface SnapshotReloadHooks {
   readonly updater: Pick<Updater, 'exclusive' | 'reload'>;
+  readonly replacement: Pick<StateReplacement, 'accepts' | 'installed' | 'wantedEntries'>;
   /** Resolves when no snapshot is being written, so that the directory can be swapped. */
   snapshotsSettled(): Promise<void>;
   /** Called when entries from `index` on are truncated. */
@@ -81,6 +83,11 @@ export class SnapshotReload {
     return this.#replacing;
   }
 
+  /** Whether a snapshot at `index` would bring nothing that this member lacks. */
+  isCovered(index: number): boolean {
+    return this.#deps.engine.commitIndex >= index && !this.#hooks.replacement.accepts(index);
+  }
+
   /**
    * Installs the snapshot at `termIndex`, from the directory `received` or as fetched by the state
    * machine. Resolves to false if everything it covers is already committed here, or this server
@@ -135,7 +142,8 @@ export class SnapshotReload {
       if (dataStreams !== undefined) await dataStreams.suspend();
       await calls.run('pause', () => stateMachine.pause());
       if (received !== undefined) {
-        await swapSnapshot({ storage, fs: fileSystem, logger }, received);
+        const keepsOld = this.#hooks.replacement.wantedEntries > 0;
+        await swapSnapshot({ storage, fs: fileSystem, logger }, received, keepsOld);
       }
       await calls.run('reinitialize', () => stateMachine.reinitialize());
       dataStreams?.resume();
@@ -179,7 +187,7 @@ export class SnapshotReload {
     const { engine } = this.#deps;
     // A leader's log already contains every committed entry.
     const isLeader = engine.role === RaftPeerRole.LEADER;
-    const isCovered = isLeader || engine.commitIndex >= termIndex.index;
+    const isCovered = isLeader || this.isCovered(termIndex.index);
     if (isCovered) {
       engine.setInstalling(false);
       return false;
@@ -210,5 +218,6 @@ export class SnapshotReload {
     engine.onLogPurged(log.startIndex);
     this.#hooks.updater.reload(snapshot.index);
     this.#hooks.skipped(snapshot.index);
+    this.#hooks.replacement.installed(snapshot.index);
   }
 }

@@ -1,0 +1,137 @@
+import { messageOf } from '../../common/errors.js';
+import type { Logger } from '../../common/logger.js';
+import type { RaftEngine } from '../../core/types.js';
+import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
+import type { RaftPeerId } from '../../protocol/ids.js';
+import {
+  type DigestVerdict,
+  type MemberCode,
+  type MemberReport,
+  nextSerial,
+} from '../../protocol/member-report.js';
+import type { VirtualFileSystem } from '../../runtime/index.js';
+import type { StateMachine } from '../../statemachine/types.js';
+import { writeMemberReports } from '../../storage/meta/member-reports-file.js';
+import type { RaftStorage } from '../../storage/types.js';
+import { CodeTable } from './code-table.js';
+import type { RoundResult } from './digest-rounds.js';
+import { differencesOf, isLaterVerdict } from './verdict.js';
+
+/** What `KnownMembers` uses of its division. */
+export interface KnownMembersDependencies {
+  readonly selfId: RaftPeerId;
+  readonly fileSystem: VirtualFileSystem;
+  readonly logger: Logger;
+  readonly stateMachine: StateMachine;
+  readonly storage: Pick<RaftStorage, 'currentDirectory'>;
+  readonly engine: Pick<RaftEngine, 'configuration'>;
+}
+
+/** What this member knows of the code and the state of all members. It survives a restart. */
+export class KnownMembers {
+  verdict: DigestVerdict | undefined;
+  readonly #deps: KnownMembersDependencies;
+  readonly #codes: CodeTable;
+  #configuration: RaftConfiguration;
+  #saving: Promise<void> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(deps: KnownMembersDependencies, stored: MemberReport | undefined) {
+    this.#deps = deps;
+    this.#configuration = deps.engine.configuration;
+    this.#codes = new CodeTable(deps.selfId, deps.stateMachine.codeInfo);
+    this.#codes.merge(stored?.codes ?? [], this.#memberIds);
+    this.verdict = stored?.verdict;
+    if (stored !== undefined) this.#save();
+    this.#logDifferences();
+  }
+
+  get codes(): Pick<CodeTable, 'entries' | 'hash' | 'peers' | 'retraction'> {
+    if (this.#configuration !== this.#deps.engine.configuration) this.mergeCodes([]);
+    return this.#codes;
+  }
+
+  /** The members whose state differs. One that is alone differs from nobody. */
+  get differences(): Pick<DigestVerdict, 'outvoted' | 'disputed'> {
+    const ids = this.#memberIds;
+    const among = (named: RaftPeerId[] = []): RaftPeerId[] =>
+      named.filter((id) => ids.length > 1 && ids.includes(id));
+    return { outvoted: among(this.verdict?.outvoted), disputed: among(this.verdict?.disputed) };
+  }
+
+  /** For the diagnostics, which `status` and `doctor` read. */
+  get notes(): Record<string, string> {
+    const { outvoted, disputed } = this.differences;
+    const reported = this.codes.entries.filter(({ label }) => label !== '');
+    return Object.fromEntries([
+      ...reported.map(({ memberId, label }) => [`runs.${memberId}`, label]),
+      ...outvoted.map((id) => [`state.${id}`, 'outvoted']),
+      ...disputed.map((id) => [`state.${id}`, 'disputed']),
+    ]);
+  }
+
+  merge({ codes, verdict }: MemberReport): void {
+    if (codes.length > 0) this.mergeCodes(codes);
+    if (verdict !== undefined && isLaterVerdict(verdict, this.verdict)) this.#setVerdict(verdict);
+  }
+
+  mergeCodes(entries: readonly MemberCode[]): void {
+    const { hash } = this.#codes;
+    this.#configuration = this.#deps.engine.configuration;
+    this.#codes.merge(entries, this.#memberIds);
+    if (this.#codes.hash !== hash) this.#save();
+  }
+
+  judge({ index, digests }: RoundResult): void {
+    if (digests.size < 2) return;
+    const voters = this.#deps.engine.configuration.cur.voters.map(({ id }) => id);
+    const serial = nextSerial(this.verdict?.serial ?? 0);
+    // After a recovery from an older log, the last verdict may have a higher index.
+    const latest = Math.max(index, this.verdict?.index ?? index);
+    this.#setVerdict({
+      index: latest,
+      serial,
+      ...differencesOf(digests, voters, this.differences),
+    });
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.#saving;
+  }
+
+  get #memberIds(): RaftPeerId[] {
+    return allPeers(this.#deps.engine.configuration).map(({ id }) => id);
+  }
+
+  #setVerdict(verdict: DigestVerdict): void {
+    const before = JSON.stringify(this.differences);
+    this.verdict = verdict;
+    if (JSON.stringify(this.differences) === before) return;
+    this.#save();
+    if (!this.#logDifferences())
+      this.#deps.logger.log('info', 'the states of the members agree again');
+  }
+
+  /** Returns whether there are any. */
+  #logDifferences(): boolean {
+    const { outvoted, disputed } = this.differences;
+    const lines = outvoted.map((id) => `the state of ${id} differs from that of the majority`);
+    if (disputed.length > 0)
+      lines.push(`the states of ${disputed.join(', ')} differ, and none has a majority`);
+    for (const line of lines)
+      this.#deps.logger.log('error', `${line}. \`kontiki doctor\` says what to do`);
+    return lines.length > 0;
+  }
+
+  #save(): void {
+    if (this.#isClosed) return;
+    const { fileSystem, logger, storage } = this.#deps;
+    const report = { codes: this.#codes.entries, verdict: this.verdict };
+    this.#saving = this.#saving
+      .then(() => writeMemberReports(fileSystem, storage.currentDirectory, report, logger))
+      .catch((error) =>
+        logger.log('warn', `cannot save the members' reports: ${messageOf(error)}`),
+      );
+  }
+}

@@ -1,0 +1,308 @@
+import { InvalidArgumentError } from '../common/errors.js';
+import type { Logger } from '../common/logger.js';
+import { printable } from '../common/printable.js';
+import type { CodeInfo, StateMachineServer, TransactionContext } from '../statemachine/types.js';
+import { LoggedContext } from './context.js';
+import { StateVersionError } from './errors.js';
+import { codeInfoOf, requireAllCanApply } from './member-code.js';
+import {
+  encodeEntry,
+  encodeRequest,
+  encodeResult,
+  isMigrating,
+  MIGRATE,
+  markMigrating,
+  parseEntry,
+  parseRequest,
+  ReplyStatus,
+  type Request,
+  timeOf,
+} from './messages.js';
+import { type Handler, migrations, type Program, programAt } from './program.js';
+import { errorReply, isLikelyBug, loggable, refusalOf } from './thrown.js';
+import type { CommandContext } from './types.js';
+import { decodeInput, handlerOf, validated } from './validate.js';
+
+/** One command's or query's access to the state. */
+export interface StateAccess {
+  /** The first argument of the command or query. */
+  readonly root: unknown;
+  /** Its result, in a form that can be encoded. */
+  plain(result: unknown): unknown;
+  /** Checks the changes, and returns the function that keeps them. */
+  prepare(): () => void;
+  /** Discards the changes, unless they were kept. */
+  end(): void;
+}
+
+/** Where a typed state machine keeps its state: in memory, or in a database. */
+export interface TypedState {
+  /** 0 until the first command, whose version chooses the initial state. */
+  version: number;
+  /** The time of the latest command. */
+  nowMs: number;
+  create(program: Program): void;
+  /** Runs the steps in order. If one throws, or in a trial, the state stays as it was. */
+  migrate(steps: readonly ((state: unknown) => unknown)[], isTrial: boolean): void;
+  /** Before the first command, a query gets the initial state of `program`. */
+  access(program: Program, kind: Handler['kind']): StateAccess;
+}
+
+/** What `Interpreter` uses of its state machine. */
+export interface InterpreterHost {
+  readonly logger: Logger;
+  state(): TypedState;
+  server(): StateMachineServer;
+  appliedIndex(): number;
+}
+
+/**
+ * A trial of a migration that outlasts the election timeout costs the leadership, so its entry is
+ * lost. The trial therefore counts for this many times its own length, for the next leadership.
+ */
+const TRIAL_FACTOR = 20;
+const SLOW_TRIAL_MS = 50;
+
+export function requireSynchronous(result: unknown, name: string): void {
+  if (!(result instanceof Promise)) return;
+  // The caller is told below; its later rejection must not end the process.
+  result.catch(() => undefined);
+  throw new InvalidArgumentError(`${name} returned a promise, but must be synchronous`);
+}
+
+/** For dumps of the log. */
+export function describeEntry(logData: Uint8Array): string {
+  const size = `${logData.length} bytes`;
+  try {
+    return `${printable(parseEntry(logData).name)}, ${size}`;
+  } catch {
+    return size; // another state machine wrote the entry
+  }
+}
+
+/**
+ * Runs a definition. Each log entry names the version that runs it, and the state is migrated by
+ * the first entry of a later version, so its history is the same on every server whenever each was
+ * upgraded. A server that lacks an entry's version or command fails instead of skipping it. So does
+ * one whose `migrate` throws: a corrected one would otherwise replay the log to another state.
+ */
+export class Interpreter {
+  readonly codeInfo: CodeInfo;
+  readonly #newest: Program;
+  readonly #host: InterpreterHost;
+  /** The last migration that was tried out with success. */
+  #tried:
+    | { readonly version: number; readonly index: number; readonly untilMs: number }
+    | undefined;
+  /** The commands of the state's version that these peers can apply. */
+  #allowed = { peers: undefined as unknown, handlers: new Set<Handler | undefined>() };
+  /** The commands and queries of which a likely bug was logged. */
+  readonly #faulty = new Set<string>();
+
+  constructor(newest: Program, host: InterpreterHost) {
+    this.#newest = newest;
+    this.#host = host;
+    this.codeInfo = codeInfoOf(newest);
+  }
+
+  startTransaction(context: TransactionContext): Promise<void> | void {
+    try {
+      return this.#start(context)?.catch((error: unknown) => {
+        context.exception = refusalOf(error);
+      });
+    } catch (error) {
+      context.exception = refusalOf(error);
+    }
+  }
+
+  applyTransaction(context: TransactionContext): Uint8Array {
+    // Whatever throws here depends on this server's code, and is fatal.
+    const state = this.#host.state();
+    const entry = parseEntry(context.logData);
+    if (entry.version < state.version) {
+      const text = `the state was migrated to version ${state.version} meanwhile: call again`;
+      return errorReply(new StateVersionError(text), {});
+    }
+    const program = programAt(this.#newest, entry.version);
+    const handler = entry.name === MIGRATE ? undefined : handlerOf(program, 'command', entry.name);
+    const input = decodeInput(entry, program);
+    if (state.version === 0) {
+      state.create(program);
+      state.version = program.version;
+    }
+    if (program.version > state.version) {
+      // A missing `previous` is fatal for an entry of any format.
+      programAt(this.#newest, state.version);
+      try {
+        this.#migrate(program, false);
+      } catch (error) {
+        // Releases before 0.3.0 went on with the old version, and their logs have its later
+        // commands.
+        if (!isMigrating(entry)) return errorReply(error, {});
+        throw error;
+      }
+      const text = `migrated the state from version ${state.version} to ${program.version}`;
+      this.#host.logger.log('info', text);
+      state.version = program.version;
+    }
+    if (handler === undefined) return encodeResult(null, program.codec);
+    state.nowMs = Math.max(state.nowMs, timeOf(entry));
+    const logged = new LoggedContext(entry, state.nowMs, context.logEntry?.index ?? -1);
+    return this.#run(program, entry.name, handler, input, logged);
+  }
+
+  query(message: Uint8Array): Promise<Uint8Array> | Uint8Array {
+    const failed = (error: unknown) => errorReply(error, this.#newest.errors);
+    try {
+      const reply = this.#query(parseRequest(message));
+      return reply instanceof Promise ? reply.catch(failed) : reply;
+    } catch (error) {
+      return failed(error);
+    }
+  }
+
+  /** The program that runs a request. Throws StateVersionError. */
+  #programFor(request: Request): Program {
+    const stateVersion = this.#host.state().version;
+    const version = Math.max(request.version, stateVersion);
+    if (version > this.#newest.version) {
+      requireAllCanApply(this.#host.server(), this.codeInfo, {
+        name: MIGRATE,
+        version,
+        stateVersion,
+      });
+    }
+    return programAt(this.#newest, version);
+  }
+
+  /** Checks a command, and logs it with its version, the time and a seed. */
+  #start(context: TransactionContext): Promise<void> | undefined {
+    const request = parseRequest(context.logData);
+    const { name, bytes, inputStart } = request;
+    const program = this.#programFor(request);
+    const schema = name === MIGRATE ? undefined : handlerOf(program, 'command', name).schema;
+    const input = decodeInput(request, program);
+    if (schema === undefined) return this.#log(context, bytes, program, name);
+    return validated(name, schema, input, (output) => {
+      const checked = encodeRequest(bytes.subarray(0, inputStart), output, program.codec);
+      decodeInput(parseRequest(checked), program);
+      return this.#log(context, checked, program, name);
+    });
+  }
+
+  #log(
+    context: TransactionContext,
+    request: Uint8Array,
+    program: Program,
+    name: string,
+  ): undefined {
+    const { clock, random } = this.#host.server().runtime;
+    const { version, previous } = program;
+    const stateVersion = this.#host.state().version;
+    this.#requireAllCanApply(program, name, stateVersion);
+    const entry = encodeEntry(request, version, Math.floor(clock.wallTimeMs()), random);
+    if (version > stateVersion && previous !== undefined) {
+      if (stateVersion > 0) this.#tryMigration(program);
+      markMigrating(entry);
+    }
+    context.logData = entry;
+  }
+
+  #requireAllCanApply({ version, handlers }: Program, name: string, stateVersion: number): void {
+    const server = this.#host.server();
+    const peers = server.codeOfPeers?.();
+    if (peers !== this.#allowed.peers) this.#allowed = { peers, handlers: new Set() };
+    const handler = handlers.get(name);
+    if (version === stateVersion && this.#allowed.handlers.has(handler)) return;
+    requireAllCanApply(server, this.codeInfo, { name, version, stateVersion });
+    if (version === stateVersion) this.#allowed.handlers.add(handler);
+  }
+
+  /** A migration is tried out first, since none can fail once it is in the log. */
+  #tryMigration(program: Program): void {
+    const { clock } = this.#host.server().runtime;
+    const { version } = program;
+    const index = this.#host.appliedIndex();
+    const fromMs = clock.nowMs();
+    const tried = this.#tried;
+    if (tried?.version === version && (tried.index === index || fromMs < tried.untilMs)) return;
+    this.#migrate(program, true);
+    const tookMs = clock.nowMs() - fromMs;
+    this.#tried = {
+      version,
+      index,
+      untilMs: fromMs + (tookMs < SLOW_TRIAL_MS ? 0 : TRIAL_FACTOR * tookMs),
+    };
+  }
+
+  #query(request: Request): Promise<Uint8Array> | Uint8Array {
+    const program = this.#programFor(request);
+    const { name } = request;
+    const handler = handlerOf(program, 'query', name);
+    const run = (input: unknown): Uint8Array => {
+      const { version } = this.#host.state();
+      if (version === 0 || version === program.version)
+        return this.#run(program, name, handler, input, undefined);
+      if (version < program.version) return Uint8Array.of(ReplyStatus.NEEDS_MIGRATION);
+      throw new StateVersionError('the state was migrated meanwhile: call again');
+    };
+    const input = decodeInput(request, program);
+    return handler.schema === undefined ? run(input) : validated(name, handler.schema, input, run);
+  }
+
+  /** Runs a command, which has a context, or a query. Only a command's changes are kept. */
+  #run(
+    program: Program,
+    name: string,
+    { kind, run }: Handler,
+    input: unknown,
+    context: CommandContext | undefined,
+  ): Uint8Array {
+    const { codec, errors } = program;
+    const edit = this.#host.state().access(program, kind);
+    let reply: Uint8Array;
+    let commit: (() => void) | undefined;
+    try {
+      const result = run(edit.root, input, context);
+      requireSynchronous(result, name);
+      reply = encodeResult(edit.plain(result), codec);
+      if (context !== undefined) commit = edit.prepare();
+    } catch (error) {
+      this.#logThrown(name, error);
+      reply = errorReply(error, errors);
+    }
+    commit?.();
+    edit.end();
+    return reply;
+  }
+
+  /** A replayed command has no caller who would see the error of a changed definition. */
+  #logThrown(name: string, thrown: unknown): void {
+    if (!this.#faulty.has(name) && isLikelyBug(thrown)) {
+      this.#faulty.add(name);
+      const text =
+        `${name} threw, and had no effect. If the definition was changed without a new ` +
+        '"version", go back to the old one before a snapshot makes the loss permanent';
+      this.#host.logger.log('error', text, { error: loggable(thrown) });
+    } else if (this.#host.logger.isEnabled('debug')) {
+      this.#host.logger.log('debug', `${name} threw`, { error: loggable(thrown) });
+    }
+  }
+
+  /** Throws StateVersionError. */
+  #migrate({ version }: Program, isTrial: boolean): void {
+    const state = this.#host.state();
+    const steps = migrations(this.#newest, state.version, version).flatMap(
+      ({ migrate }) => migrate ?? [],
+    );
+    try {
+      state.migrate(steps, isTrial);
+    } catch (thrown) {
+      const error = loggable(thrown);
+      const what = `the migration to version ${version} failed`;
+      this.#host.logger.log('error', what, { error });
+      const next = 'Correct "migrate", and restart the servers';
+      throw new StateVersionError(`${what}: ${error.name}: ${error.message}. ${next}`);
+    }
+  }
+}
