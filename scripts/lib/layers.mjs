@@ -15,7 +15,7 @@ export const TIERS = [
   ['statemachine'],
   ['rpc'],
   ['server', 'client'],
-  ['typed', 'testing', 'examples', 'recipes', 'opentelemetry', 'inspect', 'internal'],
+  ['typed', 'sqlite', 'testing', 'examples', 'recipes', 'opentelemetry', 'inspect', 'internal'],
   ['cli'],
 ];
 

@@ -10,7 +10,7 @@ const PAGES = join(SITE, 'build-pages');
 /** Their tables need the room of the outline. */
 const WIDE_PAGES = ['errors.md', 'metrics.md', 'objectstore/metrics.md'];
 
-const ENTRY_POINTS = ['', 'recipes', 'testing', 'inspect', 'examples', 'opentelemetry'];
+const ENTRY_POINTS = ['', 'sqlite', 'recipes', 'testing', 'inspect', 'examples', 'opentelemetry'];
 const api = {
   text: 'API',
   items: ENTRY_POINTS.map((name) => {

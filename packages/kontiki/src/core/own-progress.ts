@@ -44,7 +44,9 @@ function hasLogStalled(s: CoreState, leader: LeaderState): boolean {
   return leader.flushes.isLost(indices, s.nowMs, s.config.stallTimeoutMs);
 }
 
-/** This is a transfer, because the successor may need the last entries and the vote of this server. */
+/**
+ * This is a transfer, because the successor may need the last entries and the vote of this server.
+ */
 function yieldIfAppliesStall(s: CoreState, leader: LeaderState): void {
   const own = s.paused ? s.commitIndex : s.appliedIndex;
   const successors = own < s.commitIndex ? successorsOf(s, leader) : [];

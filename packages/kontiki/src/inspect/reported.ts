@@ -62,6 +62,6 @@ export function stallFinding(member: MemberView): Finding | undefined {
     cause: 'stalled',
     member: id,
     what: `${id} makes no progress: ${stall}`,
-    next: 'check the disks, and what the state machine waits for; restart a member that stays stuck',
+    next: 'check the disks, and what the state machine waits for; restart it if it stays stuck',
   };
 }

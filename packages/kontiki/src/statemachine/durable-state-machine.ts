@@ -25,11 +25,12 @@ export interface DurableStateMachineOptions extends Pick<BaseStateMachineOptions
 
 /**
  * A state machine whose state is durable by itself, as in a database. `applyTransaction` stores the
- * term and index of `context.logEntry` atomically with its changes, and need not fsync. A start then
- * applies only the later entries, a snapshot is a flush, and the state is copied only for a member
- * or a backup that needs it.
+ * term and index of `context.logEntry` atomically with its changes, and need not fsync. A start
+ * then applies only the later entries, a snapshot is a flush, and the state is copied only for a
+ * member or a backup that needs it.
  *
- * Applies run one at a time. An error of one stops the member, unless it is a StateMachineException.
+ * Applies run one at a time. An error of one stops the member, unless it is a
+ * StateMachineException.
  */
 export abstract class DurableStateMachine extends BaseStateMachine {
   readonly snapshotsByDefault: boolean = true;

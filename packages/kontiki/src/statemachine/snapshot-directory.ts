@@ -122,7 +122,9 @@ async function treeOf(
   return { names, prefixes };
 }
 
-/** Makes a snapshot of the files in `directory`. Rejects with InvalidArgumentError for a bad name. */
+/**
+ * Makes a snapshot of the files in `directory`. Rejects with InvalidArgumentError for a bad name.
+ */
 export async function addMd5Files(
   fs: VirtualFileSystem,
   directory: string,

@@ -1,4 +1,6 @@
-/** Replaces the directory of a durable state with a copy, so that a crash leaves one of them whole. */
+/**
+ * Replaces the directory of a durable state with a copy, so that a crash leaves one of them whole.
+ */
 import { dirname } from 'node:path';
 import type { Logger } from '../common/logger.js';
 import type { TermIndex } from '../protocol/term-index.js';

@@ -153,7 +153,9 @@ export interface RaftLog {
    * unless `force`, or to preservation alone with `ignoresGap`. Returns the new start index.
    */
   purge(index: number, force?: boolean, ignoresGap?: boolean): number;
-  /** The lowest index to purge so that at most `bytes` remain of what a purge at `index` removes. */
+  /**
+   * The lowest index to purge so that at most `bytes` remain of what a purge at `index` removes.
+   */
   purgeIndexKeeping(bytes: number, index: number): number;
 
   /**

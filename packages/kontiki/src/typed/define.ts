@@ -52,18 +52,27 @@ export function defineStateMachine<
   spec: StateMachineSpec<State, C, Q, Validators, OldState>,
 ): StateMachineDefinition<State, CallsOf<C, Validators> & CallsOf<Q, Validators>> {
   const program = compile(spec as AnySpec);
+  return definitionOf(program, {
+    initial: spec.initial,
+    create: (options = {}) => new TypedStateMachine(program, options),
+  });
+}
+
+/** Adds what does not depend on where the state is kept. */
+export function definitionOf<State, Calls>(
+  program: Program,
+  own: Pick<StateMachineDefinition<State>, 'initial' | 'create'>,
+): StateMachineDefinition<State, Calls> {
   const { version, handlers, codec } = program;
-  const definition: StateMachineDefinition<State, CallsOf<C, Validators> & CallsOf<Q, Validators>> =
-    {
-      version,
-      initial: spec.initial,
-      create: (options = {}) => new TypedStateMachine(program, options),
-      encode: (name, input) => {
-        if (handlers.has(name)) return encodeRequest(requestHead(version, name), input, codec);
-        const suggestion = suggestionFor(String(name), [...handlers.keys()]);
-        throw new InvalidArgumentError(`there is no command or query "${name}"; ${suggestion}`);
-      },
-      decode: (reply) => decodeReply(program, reply),
-    };
+  const definition: StateMachineDefinition<State, Calls> = {
+    version,
+    ...own,
+    encode: (name, input) => {
+      if (handlers.has(name)) return encodeRequest(requestHead(version, name), input, codec);
+      const suggestion = suggestionFor(String(name), [...handlers.keys()]);
+      throw new InvalidArgumentError(`there is no command or query "${name}"; ${suggestion}`);
+    },
+    decode: (reply) => decodeReply(program, reply),
+  };
   return Object.freeze(Object.defineProperty(definition, PROGRAM, { value: program }));
 }

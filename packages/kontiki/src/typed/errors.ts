@@ -43,6 +43,33 @@ export class StateVersionError extends KontikiError {
 }
 
 /**
+ * SQLite refused a statement, for example because of a constraint or its syntax. Unless the command
+ * catches it, nothing was changed.
+ *
+ * What to do: correct the input or the statement; `sqliteCode` names the kind of error.
+ */
+export class SqlError extends KontikiError {
+  readonly code = 'KONTIKI_SQL';
+  /** Such as `SQLITE_CONSTRAINT_UNIQUE`. It is the same with both drivers. */
+  readonly sqliteCode: string;
+
+  constructor(message: string, sqliteCode: string) {
+    super(message);
+    this.sqliteCode = sqliteCode;
+  }
+}
+
+/**
+ * A statement would have different effects on different members, as SQL's clock and `random()` do,
+ * or it controls transactions, or a query tries to write. It was not run.
+ *
+ * What to do: follow the message, which names what to use instead.
+ */
+export class UnsupportedSqlError extends KontikiError {
+  readonly code = 'KONTIKI_UNSUPPORTED_SQL';
+}
+
+/**
  * A call of a typed client got no reply in time; `cause` is the last failure. A command may have
  * been applied, or may still be.
  *

@@ -21,7 +21,10 @@ export interface Handler {
 /** A checked definition, without its types. */
 export interface Program {
   readonly version: number;
-  readonly initial: () => unknown;
+  /** The SQLite driver; undefined for a state in memory. */
+  readonly driver: string | undefined;
+  /** Returns a state in memory, or fills the database that it is given. */
+  readonly initial: (database?: unknown) => unknown;
   readonly handlers: ReadonlyMap<string, Handler>;
   readonly errors: ErrorClasses;
   readonly codec: Codec;
@@ -62,11 +65,12 @@ export function programOf(definition: unknown, what: string): Program {
   );
 }
 
-function refuse(problem: string): never {
-  throw new InvalidArgumentError(`defineStateMachine: ${printable(problem)}`);
-}
+type Refuse = (problem: string) => never;
 
-function handlersOf({ commands, queries = {}, schemas = {} }: AnySpec): Map<string, Handler> {
+function handlersOf(
+  { commands, queries = {}, schemas = {} }: AnySpec,
+  refuse: Refuse,
+): Map<string, Handler> {
   const handlers = new Map<string, Handler>();
   const add = (kind: Handler['kind'], members: Members) => {
     for (const [name, run] of Object.entries(members)) {
@@ -97,8 +101,12 @@ function handlersOf({ commands, queries = {}, schemas = {} }: AnySpec): Map<stri
 }
 
 /** Throws InvalidArgumentError. */
-export function compile(source: AnySpec): Program {
-  requireOptions('defineStateMachine', source, SPEC);
+export function compile(source: AnySpec, driver?: string): Program {
+  const caller = driver === undefined ? 'defineStateMachine' : 'defineSqliteMachine';
+  const refuse: Refuse = (problem) => {
+    throw new InvalidArgumentError(`${caller}: ${printable(problem)}`);
+  };
+  requireOptions(caller, source, SPEC);
   if (source?.initial === undefined)
     refuse('"initial" is missing: a function that creates the state');
   if (source.commands === undefined) refuse('"commands" is missing');
@@ -106,7 +114,12 @@ export function compile(source: AnySpec): Program {
   if (!Number.isInteger(version) || version < 1 || version > VERSION_MAX) {
     refuse(`"version" must be a whole number from 1 to ${VERSION_MAX}, not ${version}`);
   }
-  const previous = source.previous && programOf(source.previous, 'defineStateMachine: "previous"');
+  const previous = source.previous && programOf(source.previous, `${caller}: "previous"`);
+  if (previous !== undefined && (previous.driver === undefined) !== (driver === undefined)) {
+    refuse(
+      `"previous" must come from ${caller} too: a state cannot move between memory and SQLite`,
+    );
+  }
   if (previous !== undefined && previous.version !== version - 1) {
     refuse(`"previous" has version ${previous.version}, so "version" must be one higher`);
   }
@@ -122,7 +135,16 @@ export function compile(source: AnySpec): Program {
   for (const [name, type] of Object.entries(errors)) {
     if (!(type?.prototype instanceof Error)) refuse(`errors.${name} must be a subclass of Error`);
   }
-  return { version, initial, handlers: handlersOf(source), errors, codec, previous, migrate };
+  return {
+    version,
+    driver,
+    initial,
+    handlers: handlersOf(source, refuse),
+    errors,
+    codec,
+    previous,
+    migrate,
+  };
 }
 
 /** The program of a version. Throws StateVersionError if `newest` does not lead back to it. */

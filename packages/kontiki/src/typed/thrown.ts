@@ -6,8 +6,10 @@ import { toJsonText } from './codec.js';
 import {
   CommandError,
   InvalidInputError,
+  SqlError,
   StateVersionError,
   UnknownCommandError,
+  UnsupportedSqlError,
   UnsupportedValueError,
 } from './errors.js';
 import { encodeError } from './messages.js';
@@ -16,8 +18,10 @@ import type { ErrorClasses } from './types.js';
 
 const OWN_ERRORS: ErrorClasses = {
   InvalidInputError,
+  SqlError,
   StateVersionError,
   UnknownCommandError,
+  UnsupportedSqlError,
   UnsupportedValueError,
 };
 
@@ -117,7 +121,11 @@ export function errorReply(thrown: unknown, classes: ErrorClasses): Uint8Array {
 
 /** Whether it is what the language throws at a state of another shape than the code expects. */
 export function isLikelyBug(thrown: unknown): boolean {
-  return orNothing(() => thrown instanceof TypeError || thrown instanceof ReferenceError) === true;
+  const isBug = (): boolean =>
+    thrown instanceof TypeError ||
+    thrown instanceof ReferenceError ||
+    (thrown instanceof SqlError && thrown.sqliteCode === 'SQLITE_ERROR');
+  return orNothing(isBug) === true;
 }
 
 /** An ordinary error with the name, message and stack of `thrown`, which any logger can print. */

@@ -42,7 +42,8 @@ function sourceFor(id: RaftPeerId, view: GroupView, from: string | undefined): R
   }
   if (differenceOf(view.survey, id) === undefined) {
     throw new CliError(
-      `the state of ${id} is not known to differ. To replace it all the same, name the source with --from`,
+      `the state of ${id} is not known to differ. To replace it all the same, ` +
+        'name the source with --from',
     );
   }
   const agreeing = others.filter((other) => differenceOf(view.survey, other) === undefined);
@@ -51,7 +52,8 @@ function sourceFor(id: RaftPeerId, view: GroupView, from: string | undefined): R
     agreeing.find((other) => view.running.has(other));
   if (source !== undefined && differenceOf(view.survey, id) === 'outvoted') return source;
   throw new CliError(
-    'no running member has the state of a majority: start all members, or name the one to copy with --from',
+    'no running member has the state of a majority: start all members, or name ' +
+      'the one to copy with --from',
   );
 }
 

@@ -4,7 +4,12 @@ import { ReadIndexReplyProtoSchema } from '../gen/ratis/common/server_pb.js';
 import { decodeClientRequest, encodeClientRequest } from '../wire/client-request.js';
 import { joinSerialized } from '../wire/merge.js';
 import { Reader } from '../wire/reader.js';
-import { commonHeadSize, identitySize, writeCommonHead, writeIdentity } from '../wire/rpc-head.js';
+import {
+  commonHeadSize,
+  extensionSize,
+  writeCommonHead,
+  writeExtension,
+} from '../wire/rpc-head.js';
 import { utf8Of } from '../wire/text.js';
 import { lengthFieldSize, Writer } from '../wire/writer.js';
 import { clientRequestFromWire, clientRequestToWire } from './client-request.js';
@@ -22,7 +27,7 @@ export function encodeReadIndexRequest(request: ReadIndexRequest): Uint8Array {
   const replyId = utf8Of(request.replyId);
   const groupId = request.groupId.bytes;
   const head =
-    commonHeadSize(requestorId, replyId, groupId, request.callId) + identitySize(request.identity);
+    commonHeadSize(requestorId, replyId, groupId, request.callId) + extensionSize(request.identity);
   const client = encodeClientRequest({
     ...clientRequestToWire(request.clientRequest),
     content: undefined,
@@ -30,7 +35,7 @@ export function encodeReadIndexRequest(request: ReadIndexRequest): Uint8Array {
   const writer = new Writer(lengthFieldSize(head) + lengthFieldSize(client.length));
   writer.head(0x0a, head);
   writeCommonHead(writer, requestorId, replyId, groupId, request.callId);
-  writeIdentity(writer, request.identity);
+  writeExtension(writer, request.identity);
   writer.lengthField(0x12, client);
   return writer.bytes;
 }

@@ -36,9 +36,9 @@ export interface RoundResult {
 }
 
 /**
- * Runs the comparisons of one leadership. Nothing is logged for them, so any member can ignore them.
- * A round names the leader's last entry. Followers hear of it before any later entry, so all can
- * stop their applies there for a moment.
+ * Runs the comparisons of one leadership. Nothing is logged for them, so any member can ignore
+ * them. A round names the leader's last entry. Followers hear of it before any later entry, so all
+ * can stop their applies there for a moment.
  */
 export class DigestRounds {
   open: DigestRound | undefined;

@@ -4,7 +4,7 @@ import type { Run } from './entries.js';
 import type { Environment } from './environment.js';
 import type { MachineHost } from './machine-host.js';
 import { checkNothingOpen } from './open-files.js';
-import { placeSnapshot, takeSnapshot } from './snapshot-files.js';
+import { placeSnapshot, readCopy, takeSnapshot } from './snapshot-files.js';
 
 /** The number of entries appended but not yet applied at a restart or pause. */
 const AHEAD = 2;
@@ -19,6 +19,40 @@ export async function checkRestarts(environment: Environment, run: Run): Promise
     const appended = await followAhead(environment, host, run, count);
     await host.restart(environment.below(2) === 0);
     await replayAndContinue(environment, host, run, { count, appended, promise: 'restart' });
+    await environment.discard(host);
+  }
+}
+
+/** Digests show differences that no query does, and must not depend on a restart. */
+export async function checkDigests(environment: Environment, run: Run): Promise<void> {
+  const digests = new Set<string | undefined>();
+  const { length } = run.entries;
+  for (const restartAt of [0, Math.ceil(length / 2)]) {
+    const host = await environment.newHost();
+    await follow(environment, host, run, 0, restartAt, 'deterministic');
+    if (restartAt > 0) await takeSnapshot(environment, host);
+    await host.restart(true);
+    await follow(
+      environment,
+      host,
+      run,
+      countAt(run, host.index),
+      length,
+      'deterministic',
+      restartAt,
+    );
+    const { signal } = new AbortController();
+    digests.add(
+      await host.call('deterministic', 'digest', () =>
+        host.machine.digestApi?.digest(() => undefined, signal),
+      ),
+    );
+    if (digests.size > 1)
+      environment.broken(
+        'deterministic',
+        host.index,
+        'two machines with the same log have different digests',
+      );
     await environment.discard(host);
   }
 }
@@ -45,7 +79,9 @@ export async function checkPauses(
 /** A lagging machine installs the snapshot of an up-to-date one. */
 async function checkInstall(environment: Environment, run: Run, count: number): Promise<void> {
   const leader = await environment.newHost();
-  const files = (await snapshotAt(environment, leader, run, count)) ?? [];
+  const taken = (await snapshotAt(environment, leader, run, count)) ?? [];
+  const { durableApi } = leader.machine;
+  const files = durableApi === undefined ? taken : await readCopy(environment, leader, durableApi);
   const { index } = leader;
   await environment.discard(leader);
   const host = await environment.newHost();

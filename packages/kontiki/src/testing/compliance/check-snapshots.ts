@@ -25,13 +25,14 @@ export async function checkSnapshots(environment: Environment, run: Run): Promis
     const first = await environment.newHost();
     const files = await snapshotAt(environment, first, run, count);
     if (files === undefined) return false;
-    if (environment.subject.sameSnapshots !== false) {
+    const hasFiles = first.machine.durableApi === undefined;
+    if (hasFiles && environment.subject.sameSnapshots !== false) {
       const second = await environment.newHost();
       const others = (await snapshotAt(environment, second, run, count)) ?? [];
       compare(environment, second.index, files, others);
       await environment.discard(second);
     }
-    await checkKept(environment, first, run, count, files);
+    if (hasFiles) await checkKept(environment, first, run, count, files);
     await environment.discard(first);
     const restored = await environment.newHost();
     await snapshotAt(environment, restored, run, count);
@@ -51,7 +52,8 @@ export async function snapshotAt(
 ): Promise<SnapshotBytes[] | undefined> {
   await follow(environment, host, run, 0, count, 'deterministic');
   const info = await takeSnapshot(environment, host);
-  return info === undefined ? undefined : readSnapshot(environment, host, info);
+  if (info === undefined) return undefined;
+  return host.machine.durableApi === undefined ? readSnapshot(environment, host, info) : [];
 }
 
 function compare(

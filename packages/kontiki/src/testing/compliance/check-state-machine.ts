@@ -2,7 +2,7 @@ import { InvalidArgumentError } from '../../common/errors.js';
 import { checkCloses } from './check-close.js';
 import { checkData, hasData } from './check-data.js';
 import { checkReplies } from './check-replies.js';
-import { checkPauses, checkRestarts } from './check-restarts.js';
+import { checkDigests, checkPauses, checkRestarts } from './check-restarts.js';
 import { checkSnapshots } from './check-snapshots.js';
 import { checkUnknown } from './check-unknown.js';
 import { Environment } from './environment.js';
@@ -60,6 +60,7 @@ async function checkOnce(
     if (hasData(run)) await checkData(environment, run);
     await checkUnknown(environment, run);
     await checkCloses(environment, run);
+    await checkDigests(environment, run);
     const { refused } = run;
     const { length: entries } = run.entries;
     return { seeds: [seed], entries, refused, hasSnapshots, hasData: hasData(run) };

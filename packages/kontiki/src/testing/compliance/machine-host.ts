@@ -1,3 +1,5 @@
+import { REFUSED_CODE } from '../../statemachine/refused-code.js';
+import { isMemberFailure } from '../../statemachine/member-failure.js';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toError } from '../../common/errors.js';
@@ -59,7 +61,9 @@ export class MachineHost {
     return this.#root;
   }
 
-  /** The index of the last entry given to the machine; after a start, the index of its snapshot. */
+  /**
+   * The index of the last entry given to the machine; after a start, the one at which it opened.
+   */
   get index(): number {
     return this.#position.index;
   }
@@ -81,7 +85,9 @@ export class MachineHost {
     this.#machine = machine;
     this.#withData.clear();
     await this.call('restart', 'initialize', () => machine.initialize(server, this.storage));
-    this.startAfter(machine.getLatestSnapshot()?.termIndex ?? INITIAL_TERM_INDEX);
+    const snapshot = machine.getLatestSnapshot()?.termIndex ?? INITIAL_TERM_INDEX;
+    const { lastAppliedTermIndex: applied } = machine;
+    this.startAfter(applied.index > snapshot.index ? applied : snapshot);
   }
 
   /** Continues with the entries after this position. */
@@ -160,6 +166,9 @@ export class MachineHost {
     for (const [i, end] of ends.entries()) {
       const index = entries[i]?.position.index ?? -1;
       outcomes.push(await this.settled(`applyTransaction of ${index}`, end));
+      const refusal: unknown = Reflect.get(this.machine, REFUSED_CODE);
+      if (refusal instanceof Error)
+        this.#environment.broken('deterministic', index, refusal.message, refusal);
     }
     this.checkPosition();
     return outcomes;
@@ -189,14 +198,22 @@ export class MachineHost {
       machine.applyTransactionSerial(transaction);
       const result = machine.applyTransaction(transaction);
       if (result === undefined || result instanceof Uint8Array) return answered(result);
-      return result.then(answered, failed);
+      return result.then(answered, (error) =>
+        machine.rejectionsAreFatal === true || isMemberFailure(error)
+          ? this.#thrown(index, error)
+          : failed(error),
+      );
     } catch (error) {
-      if (isOfApplication(error)) return failed(error);
-      const text =
-        `applyTransaction throws ${thrownText(error)}, which stops a server; ` +
-        'to fail only the request, throw a StateMachineException or reject the promise';
-      return this.#environment.broken('accepts', index, text, error);
+      return this.#thrown(index, error);
     }
+  }
+
+  #thrown(index: number, error: unknown): Outcome {
+    if (isOfApplication(error)) return failed(error);
+    const text =
+      `applyTransaction throws ${thrownText(error)}, which stops a server; ` +
+      'to fail only the request, throw a StateMachineException';
+    return this.#environment.broken('accepts', index, text, error);
   }
 
   /** Checks the last applied index that the machine reports. */

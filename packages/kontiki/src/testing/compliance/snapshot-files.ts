@@ -5,7 +5,7 @@ import { messageOf, toError } from '../../common/errors.js';
 import { NULL_LOGGER } from '../../common/logger.js';
 import { nodeFileSystem } from '../../runtime/index.js';
 import { takeSnapshotOf } from '../../statemachine/take-snapshot.js';
-import type { SnapshotInfo } from '../../statemachine/types.js';
+import type { SnapshotInfo, StateMachineDurableApi } from '../../statemachine/types.js';
 import { IncomingSnapshot, incomingDirectory, swapSnapshot } from '../../storage/index.js';
 import { joinPath } from '../../storage/paths.js';
 import type { Environment } from './environment.js';
@@ -39,11 +39,30 @@ export async function takeSnapshot(
   return environment.broken('snapshot', index, text);
 }
 
+/** The files that a leader sends of a durable state that has just been flushed. */
+export async function readCopy(
+  environment: Environment,
+  host: MachineHost,
+  api: StateMachineDurableApi,
+): Promise<SnapshotBytes[]> {
+  const directory = joinPath(host.storage.temporaryDirectory, 'copy');
+  const copy = await host.call('install', 'the copy of the state', () =>
+    api.copy(directory, new AbortController().signal),
+  );
+  if (copy.termIndex.index === host.index) return readSnapshot(environment, host, copy, directory);
+  return environment.broken(
+    'install',
+    host.index,
+    `the copy of the state is at ${copy.termIndex.index}`,
+  );
+}
+
 /** Reads the files of a snapshot and checks them against its description. */
 export async function readSnapshot(
   environment: Environment,
   host: MachineHost,
   { termIndex, files }: SnapshotInfo,
+  directory = host.storage.stateMachineDirectory,
 ): Promise<SnapshotBytes[]> {
   const read: SnapshotBytes[] = [];
   const broken = (text: string, cause?: unknown): never =>
@@ -64,7 +83,7 @@ export async function readSnapshot(
     if (digest !== undefined && Buffer.compare(digest, md5) !== 0) {
       broken(`the MD5 of ${path} does not match the snapshot's digest`);
     }
-    const name = relative(host.storage.stateMachineDirectory, path).split(sep).join('/');
+    const name = relative(directory, path).split(sep).join('/');
     read.push({ name, content });
   }
   return read;

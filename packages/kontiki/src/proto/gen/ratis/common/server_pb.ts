@@ -20,7 +20,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ratis/common/server.proto.
  */
 export const file_ratis_common_server: GenFile = /*@__PURE__*/
-  fileDesc("ChlyYXRpcy9jb21tb24vc2VydmVyLnByb3RvEgxyYXRpcy5jb21tb24i5gEKF1JlcXVlc3RWb3RlUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxIVCg1jYW5kaWRhdGVUZXJtGAIgASgEEjgKEmNhbmRpZGF0ZUxhc3RFbnRyeRgDIAEoCzIcLnJhdGlzLmNvbW1vbi5UZXJtSW5kZXhQcm90bxIPCgdwcmVWb3RlGAQgASgIEhkKEGlzVHJhbnNmZXJUYXJnZXQY6AcgASgIEhQKC21lbWJlcnNVcFRvGOkHIAEoBCKkAQoVUmVxdWVzdFZvdGVSZXBseVByb3RvEjQKC3NlcnZlclJlcGx5GAEgASgLMh8ucmF0aXMuY29tbW9uLlJhZnRScGNSZXBseVByb3RvEgwKBHRlcm0YAiABKAQSFgoOc2hvdWxkU2h1dGRvd24YAyABKAgSLwoJbGFzdEVudHJ5GAQgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvIqoCChlBcHBlbmRFbnRyaWVzUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxISCgpsZWFkZXJUZXJtGAIgASgEEjEKC3ByZXZpb3VzTG9nGAMgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvEiwKB2VudHJpZXMYBCADKAsyGy5yYXRpcy5jb21tb24uTG9nRW50cnlQcm90bxIUCgxsZWFkZXJDb21taXQYBSABKAQSFAoMaW5pdGlhbGl6aW5nGAYgASgIEjIKC2NvbW1pdEluZm9zGA8gAygLMh0ucmF0aXMuY29tbW9uLkNvbW1pdEluZm9Qcm90byK0AgoXQXBwZW5kRW50cmllc1JlcGx5UHJvdG8SNAoLc2VydmVyUmVwbHkYASABKAsyHy5yYXRpcy5jb21tb24uUmFmdFJwY1JlcGx5UHJvdG8SDAoEdGVybRgCIAEoBBIRCgluZXh0SW5kZXgYAyABKAQSQgoGcmVzdWx0GAQgASgOMjIucmF0aXMuY29tbW9uLkFwcGVuZEVudHJpZXNSZXBseVByb3RvLkFwcGVuZFJlc3VsdBIWCg5mb2xsb3dlckNvbW1pdBgFIAEoBBISCgptYXRjaEluZGV4GAYgASgEEhIKCmlzSGVhcmJlYXQYByABKAgiPgoMQXBwZW5kUmVzdWx0EgsKB1NVQ0NFU1MQABIOCgpOT1RfTEVBREVSEAESEQoNSU5DT05TSVNURU5DWRACItcFChtJbnN0YWxsU25hcHNob3RSZXF1ZXN0UHJvdG8SOAoNc2VydmVyUmVxdWVzdBgBIAEoCzIhLnJhdGlzLmNvbW1vbi5SYWZ0UnBjUmVxdWVzdFByb3RvEhIKCmxlYWRlclRlcm0YAiABKAQSVQoNc25hcHNob3RDaHVuaxgDIAEoCzI8LnJhdGlzLmNvbW1vbi5JbnN0YWxsU25hcHNob3RSZXF1ZXN0UHJvdG8uU25hcHNob3RDaHVua1Byb3RvSAASUwoMbm90aWZpY2F0aW9uGAQgASgLMjsucmF0aXMuY29tbW9uLkluc3RhbGxTbmFwc2hvdFJlcXVlc3RQcm90by5Ob3RpZmljYXRpb25Qcm90b0gAEkcKImxhc3RSYWZ0Q29uZmlndXJhdGlvbkxvZ0VudHJ5UHJvdG8YBSABKAsyGy5yYXRpcy5jb21tb24uTG9nRW50cnlQcm90bxqCAgoSU25hcHNob3RDaHVua1Byb3RvEhEKCXJlcXVlc3RJZBgBIAEoCRIUCgxyZXF1ZXN0SW5kZXgYAiABKA0SPwoRcmFmdENvbmZpZ3VyYXRpb24YAyABKAsyJC5yYXRpcy5jb21tb24uUmFmdENvbmZpZ3VyYXRpb25Qcm90bxIvCgl0ZXJtSW5kZXgYBCABKAsyHC5yYXRpcy5jb21tb24uVGVybUluZGV4UHJvdG8SMAoKZmlsZUNodW5rcxgFIAMoCzIcLnJhdGlzLmNvbW1vbi5GaWxlQ2h1bmtQcm90bxIRCgl0b3RhbFNpemUYBiABKAQSDAoEZG9uZRgHIAEoCBpSChFOb3RpZmljYXRpb25Qcm90bxI9ChdmaXJzdEF2YWlsYWJsZVRlcm1JbmRleBgBIAEoCzIcLnJhdGlzLmNvbW1vbi5UZXJtSW5kZXhQcm90b0IcChpJbnN0YWxsU25hcHNob3RSZXF1ZXN0Qm9keSKJAQoORmlsZUNodW5rUHJvdG8SEAoIZmlsZW5hbWUYASABKAkSEQoJdG90YWxTaXplGAIgASgEEhIKCmZpbGVEaWdlc3QYAyABKAwSEgoKY2h1bmtJbmRleBgEIAEoDRIOCgZvZmZzZXQYBSABKAQSDAoEZGF0YRgGIAEoDBIMCgRkb25lGAcgASgIIv0BChlJbnN0YWxsU25hcHNob3RSZXBseVByb3RvEjQKC3NlcnZlclJlcGx5GAEgASgLMh8ucmF0aXMuY29tbW9uLlJhZnRScGNSZXBseVByb3RvEgwKBHRlcm0YAiABKAQSMwoGcmVzdWx0GAMgASgOMiMucmF0aXMuY29tbW9uLkluc3RhbGxTbmFwc2hvdFJlc3VsdBIWCgxyZXF1ZXN0SW5kZXgYBCABKA1IABIXCg1zbmFwc2hvdEluZGV4GAUgASgESAASGgoRYWNjZXB0c1JldHJ5Q2FjaGUY6QcgASgIQhoKGEluc3RhbGxTbmFwc2hvdFJlcGx5Qm9keSKOAQoVUmVhZEluZGV4UmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxI7Cg1jbGllbnRSZXF1ZXN0GAIgASgLMiQucmF0aXMuY29tbW9uLlJhZnRDbGllbnRSZXF1ZXN0UHJvdG8iXgoTUmVhZEluZGV4UmVwbHlQcm90bxI0CgtzZXJ2ZXJSZXBseRgBIAEoCzIfLnJhdGlzLmNvbW1vbi5SYWZ0UnBjUmVwbHlQcm90bxIRCglyZWFkSW5kZXgYAiABKAQikgEKH1N0YXJ0TGVhZGVyRWxlY3Rpb25SZXF1ZXN0UHJvdG8SOAoNc2VydmVyUmVxdWVzdBgBIAEoCzIhLnJhdGlzLmNvbW1vbi5SYWZ0UnBjUmVxdWVzdFByb3RvEjUKD2xlYWRlckxhc3RFbnRyeRgCIAEoCzIcLnJhdGlzLmNvbW1vbi5UZXJtSW5kZXhQcm90byJVCh1TdGFydExlYWRlckVsZWN0aW9uUmVwbHlQcm90bxI0CgtzZXJ2ZXJSZXBseRgBIAEoCzIfLnJhdGlzLmNvbW1vbi5SYWZ0UnBjUmVwbHlQcm90byKEAgoSSWRlbnRpdHlDbGFpbVByb3RvEgoKAmlkGAEgASgMEg4KBmJhbGxvdBgCIAEoBBITCgtmb3VuZGVkVGVybRgDIAEoBBIQCghmb3VuZGVycxgEIAEoDBIQCghpc1Jvb3RlZBgFIAEoCBIVCg1pc0VzdGFibGlzaGVkGAYgASgIEg8KB2lzRW1wdHkYByABKAgSEQoJaXNEdXJhYmxlGAggASgIEg8KB2FkZHJlc3MYCSABKAkSDwoHaXNQcm9iZRgKIAEoCBIPCgdyZWZ1c2FsGAsgASgNEisKB2xpbmVhZ2UYDCABKAsyGi5yYXRpcy5jb21tb24uTGluZWFnZVByb3RvIlUKDExpbmVhZ2VQcm90bxINCgV0ZXJtcxgBIAMoBBIUCgxmaXJzdEluZGljZXMYAiADKAQSDQoFbWFya3MYAyABKAwSEQoJY29tbWl0dGVkGAQgASgEKrcBChVJbnN0YWxsU25hcHNob3RSZXN1bHQSCwoHU1VDQ0VTUxAAEg4KCk5PVF9MRUFERVIQARIPCgtJTl9QUk9HUkVTUxACEhUKEUFMUkVBRFlfSU5TVEFMTEVEEAMSEQoNQ09ORl9NSVNNQVRDSBAEEhYKElNOQVBTSE9UX0lOU1RBTExFRBAFEhgKFFNOQVBTSE9UX1VOQVZBSUxBQkxFEAYSFAoQU05BUFNIT1RfRVhQSVJFRBAHYgZwcm90bzM", [file_ratis_common_client, file_ratis_common_log, file_ratis_common_peers, file_ratis_common_rpc]);
+  fileDesc("ChlyYXRpcy9jb21tb24vc2VydmVyLnByb3RvEgxyYXRpcy5jb21tb24i5gEKF1JlcXVlc3RWb3RlUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxIVCg1jYW5kaWRhdGVUZXJtGAIgASgEEjgKEmNhbmRpZGF0ZUxhc3RFbnRyeRgDIAEoCzIcLnJhdGlzLmNvbW1vbi5UZXJtSW5kZXhQcm90bxIPCgdwcmVWb3RlGAQgASgIEhkKEGlzVHJhbnNmZXJUYXJnZXQY6AcgASgIEhQKC21lbWJlcnNVcFRvGOkHIAEoBCKkAQoVUmVxdWVzdFZvdGVSZXBseVByb3RvEjQKC3NlcnZlclJlcGx5GAEgASgLMh8ucmF0aXMuY29tbW9uLlJhZnRScGNSZXBseVByb3RvEgwKBHRlcm0YAiABKAQSFgoOc2hvdWxkU2h1dGRvd24YAyABKAgSLwoJbGFzdEVudHJ5GAQgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvIrsCChlBcHBlbmRFbnRyaWVzUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxISCgpsZWFkZXJUZXJtGAIgASgEEjEKC3ByZXZpb3VzTG9nGAMgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvEiwKB2VudHJpZXMYBCADKAsyGy5yYXRpcy5jb21tb24uTG9nRW50cnlQcm90bxIUCgxsZWFkZXJDb21taXQYBSABKAQSFAoMaW5pdGlhbGl6aW5nGAYgASgIEjIKC2NvbW1pdEluZm9zGA8gAygLMh0ucmF0aXMuY29tbW9uLkNvbW1pdEluZm9Qcm90bxIPCgZyZXBvcnQY6QcgASgMItcCChdBcHBlbmRFbnRyaWVzUmVwbHlQcm90bxI0CgtzZXJ2ZXJSZXBseRgBIAEoCzIfLnJhdGlzLmNvbW1vbi5SYWZ0UnBjUmVwbHlQcm90bxIMCgR0ZXJtGAIgASgEEhEKCW5leHRJbmRleBgDIAEoBBJCCgZyZXN1bHQYBCABKA4yMi5yYXRpcy5jb21tb24uQXBwZW5kRW50cmllc1JlcGx5UHJvdG8uQXBwZW5kUmVzdWx0EhYKDmZvbGxvd2VyQ29tbWl0GAUgASgEEhIKCm1hdGNoSW5kZXgYBiABKAQSEgoKaXNIZWFyYmVhdBgHIAEoCBIPCgZyZXBvcnQY6QcgASgMEhAKB2FwcGxpZWQY6gcgASgEIj4KDEFwcGVuZFJlc3VsdBILCgdTVUNDRVNTEAASDgoKTk9UX0xFQURFUhABEhEKDUlOQ09OU0lTVEVOQ1kQAiLXBQobSW5zdGFsbFNuYXBzaG90UmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxISCgpsZWFkZXJUZXJtGAIgASgEElUKDXNuYXBzaG90Q2h1bmsYAyABKAsyPC5yYXRpcy5jb21tb24uSW5zdGFsbFNuYXBzaG90UmVxdWVzdFByb3RvLlNuYXBzaG90Q2h1bmtQcm90b0gAElMKDG5vdGlmaWNhdGlvbhgEIAEoCzI7LnJhdGlzLmNvbW1vbi5JbnN0YWxsU25hcHNob3RSZXF1ZXN0UHJvdG8uTm90aWZpY2F0aW9uUHJvdG9IABJHCiJsYXN0UmFmdENvbmZpZ3VyYXRpb25Mb2dFbnRyeVByb3RvGAUgASgLMhsucmF0aXMuY29tbW9uLkxvZ0VudHJ5UHJvdG8aggIKElNuYXBzaG90Q2h1bmtQcm90bxIRCglyZXF1ZXN0SWQYASABKAkSFAoMcmVxdWVzdEluZGV4GAIgASgNEj8KEXJhZnRDb25maWd1cmF0aW9uGAMgASgLMiQucmF0aXMuY29tbW9uLlJhZnRDb25maWd1cmF0aW9uUHJvdG8SLwoJdGVybUluZGV4GAQgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvEjAKCmZpbGVDaHVua3MYBSADKAsyHC5yYXRpcy5jb21tb24uRmlsZUNodW5rUHJvdG8SEQoJdG90YWxTaXplGAYgASgEEgwKBGRvbmUYByABKAgaUgoRTm90aWZpY2F0aW9uUHJvdG8SPQoXZmlyc3RBdmFpbGFibGVUZXJtSW5kZXgYASABKAsyHC5yYXRpcy5jb21tb24uVGVybUluZGV4UHJvdG9CHAoaSW5zdGFsbFNuYXBzaG90UmVxdWVzdEJvZHkiiQEKDkZpbGVDaHVua1Byb3RvEhAKCGZpbGVuYW1lGAEgASgJEhEKCXRvdGFsU2l6ZRgCIAEoBBISCgpmaWxlRGlnZXN0GAMgASgMEhIKCmNodW5rSW5kZXgYBCABKA0SDgoGb2Zmc2V0GAUgASgEEgwKBGRhdGEYBiABKAwSDAoEZG9uZRgHIAEoCCL9AQoZSW5zdGFsbFNuYXBzaG90UmVwbHlQcm90bxI0CgtzZXJ2ZXJSZXBseRgBIAEoCzIfLnJhdGlzLmNvbW1vbi5SYWZ0UnBjUmVwbHlQcm90bxIMCgR0ZXJtGAIgASgEEjMKBnJlc3VsdBgDIAEoDjIjLnJhdGlzLmNvbW1vbi5JbnN0YWxsU25hcHNob3RSZXN1bHQSFgoMcmVxdWVzdEluZGV4GAQgASgNSAASFwoNc25hcHNob3RJbmRleBgFIAEoBEgAEhoKEWFjY2VwdHNSZXRyeUNhY2hlGOkHIAEoCEIaChhJbnN0YWxsU25hcHNob3RSZXBseUJvZHkijgEKFVJlYWRJbmRleFJlcXVlc3RQcm90bxI4Cg1zZXJ2ZXJSZXF1ZXN0GAEgASgLMiEucmF0aXMuY29tbW9uLlJhZnRScGNSZXF1ZXN0UHJvdG8SOwoNY2xpZW50UmVxdWVzdBgCIAEoCzIkLnJhdGlzLmNvbW1vbi5SYWZ0Q2xpZW50UmVxdWVzdFByb3RvIl4KE1JlYWRJbmRleFJlcGx5UHJvdG8SNAoLc2VydmVyUmVwbHkYASABKAsyHy5yYXRpcy5jb21tb24uUmFmdFJwY1JlcGx5UHJvdG8SEQoJcmVhZEluZGV4GAIgASgEIpIBCh9TdGFydExlYWRlckVsZWN0aW9uUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxI1Cg9sZWFkZXJMYXN0RW50cnkYAiABKAsyHC5yYXRpcy5jb21tb24uVGVybUluZGV4UHJvdG8iVQodU3RhcnRMZWFkZXJFbGVjdGlvblJlcGx5UHJvdG8SNAoLc2VydmVyUmVwbHkYASABKAsyHy5yYXRpcy5jb21tb24uUmFmdFJwY1JlcGx5UHJvdG8ihAIKEklkZW50aXR5Q2xhaW1Qcm90bxIKCgJpZBgBIAEoDBIOCgZiYWxsb3QYAiABKAQSEwoLZm91bmRlZFRlcm0YAyABKAQSEAoIZm91bmRlcnMYBCABKAwSEAoIaXNSb290ZWQYBSABKAgSFQoNaXNFc3RhYmxpc2hlZBgGIAEoCBIPCgdpc0VtcHR5GAcgASgIEhEKCWlzRHVyYWJsZRgIIAEoCBIPCgdhZGRyZXNzGAkgASgJEg8KB2lzUHJvYmUYCiABKAgSDwoHcmVmdXNhbBgLIAEoDRIrCgdsaW5lYWdlGAwgASgLMhoucmF0aXMuY29tbW9uLkxpbmVhZ2VQcm90byJVCgxMaW5lYWdlUHJvdG8SDQoFdGVybXMYASADKAQSFAoMZmlyc3RJbmRpY2VzGAIgAygEEg0KBW1hcmtzGAMgASgMEhEKCWNvbW1pdHRlZBgEIAEoBCKkAgoRTWVtYmVyUmVwb3J0UHJvdG8SEQoJY29kZXNIYXNoGAEgASgJEiwKBWNvZGVzGAIgAygLMh0ucmF0aXMuY29tbW9uLk1lbWJlckNvZGVQcm90bxIxCgd2ZXJkaWN0GAMgASgLMiAucmF0aXMuY29tbW9uLkRpZ2VzdFZlcmRpY3RQcm90bxItCgVyb3VuZBgEIAEoCzIeLnJhdGlzLmNvbW1vbi5EaWdlc3RSb3VuZFByb3RvEi4KBmRpZ2VzdBgFIAEoCzIeLnJhdGlzLmNvbW1vbi5EaWdlc3RSZXBseVByb3RvEhEKCWNhbkRpZ2VzdBgGIAEoCBISCgp1cmdlc1JvdW5kGAcgASgIEhUKDXdhbnRlZEVudHJpZXMYCCABKAQiVAoPTWVtYmVyQ29kZVByb3RvEhAKCG1lbWJlcklkGAEgASgJEg4KBnNlcmlhbBgCIAEoDRINCgVsYWJlbBgDIAEoCRIQCghmZWF0dXJlcxgEIAMoCSI/ChBEaWdlc3RSb3VuZFByb3RvEgoKAmlkGAEgASgNEg0KBWluZGV4GAIgASgEEhAKCGlzVXJnZW50GAMgASgIIkMKEERpZ2VzdFJlcGx5UHJvdG8SDwoHcm91bmRJZBgBIAEoDRIOCgZkaWdlc3QYAiABKAkSDgoGdG9va01zGAMgASgNIlcKEkRpZ2VzdFZlcmRpY3RQcm90bxINCgVpbmRleBgBIAEoBBIOCgZzZXJpYWwYAiABKA0SEAoIb3V0dm90ZWQYAyADKAkSEAoIZGlzcHV0ZWQYBCADKAkqtwEKFUluc3RhbGxTbmFwc2hvdFJlc3VsdBILCgdTVUNDRVNTEAASDgoKTk9UX0xFQURFUhABEg8KC0lOX1BST0dSRVNTEAISFQoRQUxSRUFEWV9JTlNUQUxMRUQQAxIRCg1DT05GX01JU01BVENIEAQSFgoSU05BUFNIT1RfSU5TVEFMTEVEEAUSGAoUU05BUFNIT1RfVU5BVkFJTEFCTEUQBhIUChBTTkFQU0hPVF9FWFBJUkVEEAdiBnByb3RvMw", [file_ratis_common_client, file_ratis_common_log, file_ratis_common_peers, file_ratis_common_rpc]);
 
 /**
  * A candidate asks for a vote.
@@ -156,6 +156,13 @@ export type AppendEntriesRequestProto = Message<"ratis.common.AppendEntriesReque
    * @generated from field: repeated ratis.common.CommitInfoProto commitInfos = 15;
    */
   commitInfos: CommitInfoProto[];
+
+  /**
+   * Kontiki extension: a serialized MemberReportProto.
+   *
+   * @generated from field: bytes report = 1001;
+   */
+  report: Uint8Array;
 };
 
 /**
@@ -207,6 +214,20 @@ export type AppendEntriesReplyProto = Message<"ratis.common.AppendEntriesReplyPr
    * @generated from field: bool isHearbeat = 7;
    */
   isHearbeat: boolean;
+
+  /**
+   * Kontiki extension: a serialized MemberReportProto, if the request had one.
+   *
+   * @generated from field: bytes report = 1001;
+   */
+  report: Uint8Array;
+
+  /**
+   * Kontiki extension: the follower's applied index plus two, so that 0 means unknown.
+   *
+   * @generated from field: uint64 applied = 1002;
+   */
+  applied: bigint;
 };
 
 /**
@@ -679,6 +700,206 @@ export type LineageProto = Message<"ratis.common.LineageProto"> & {
  */
 export const LineageProtoSchema: GenMessage<LineageProto> = /*@__PURE__*/
   messageDesc(file_ratis_common_server, 12);
+
+/**
+ * Kontiki extension: what a leader and a follower tell each other of their code and their state.
+ *
+ * @generated from message ratis.common.MemberReportProto
+ */
+export type MemberReportProto = Message<"ratis.common.MemberReportProto"> & {
+  /**
+   * A hash of the sender's `codes`, which are left out unless the receiver's hash is another one.
+   *
+   * @generated from field: string codesHash = 1;
+   */
+  codesHash: string;
+
+  /**
+   * @generated from field: repeated ratis.common.MemberCodeProto codes = 2;
+   */
+  codes: MemberCodeProto[];
+
+  /**
+   * @generated from field: ratis.common.DigestVerdictProto verdict = 3;
+   */
+  verdict?: DigestVerdictProto | undefined;
+
+  /**
+   * From the leader, while a comparison runs.
+   *
+   * @generated from field: ratis.common.DigestRoundProto round = 4;
+   */
+  round?: DigestRoundProto | undefined;
+
+  /**
+   * The other fields are from a follower.
+   *
+   * @generated from field: ratis.common.DigestReplyProto digest = 5;
+   */
+  digest?: DigestReplyProto | undefined;
+
+  /**
+   * It would take part in a new round.
+   *
+   * @generated from field: bool canDigest = 6;
+   */
+  canDigest: boolean;
+
+  /**
+   * Its state was replaced since the latest round.
+   *
+   * @generated from field: bool urgesRound = 7;
+   */
+  urgesRound: boolean;
+
+  /**
+   * It wants the leader's state, with at least this many entries; 0 if it does not.
+   *
+   * @generated from field: uint64 wantedEntries = 8;
+   */
+  wantedEntries: bigint;
+};
+
+/**
+ * Describes the message ratis.common.MemberReportProto.
+ * Use `create(MemberReportProtoSchema)` to create a new message.
+ */
+export const MemberReportProtoSchema: GenMessage<MemberReportProto> = /*@__PURE__*/
+  messageDesc(file_ratis_common_server, 13);
+
+/**
+ * Kontiki extension: what the code of one member can apply. The higher serial is the later one.
+ *
+ * @generated from message ratis.common.MemberCodeProto
+ */
+export type MemberCodeProto = Message<"ratis.common.MemberCodeProto"> & {
+  /**
+   * @generated from field: string memberId = 1;
+   */
+  memberId: string;
+
+  /**
+   * @generated from field: uint32 serial = 2;
+   */
+  serial: number;
+
+  /**
+   * Empty for a member that does not report.
+   *
+   * @generated from field: string label = 3;
+   */
+  label: string;
+
+  /**
+   * @generated from field: repeated string features = 4;
+   */
+  features: string[];
+};
+
+/**
+ * Describes the message ratis.common.MemberCodeProto.
+ * Use `create(MemberCodeProtoSchema)` to create a new message.
+ */
+export const MemberCodeProtoSchema: GenMessage<MemberCodeProto> = /*@__PURE__*/
+  messageDesc(file_ratis_common_server, 14);
+
+/**
+ * Kontiki extension: all members take a digest of their state after the entry `index`.
+ *
+ * @generated from message ratis.common.DigestRoundProto
+ */
+export type DigestRoundProto = Message<"ratis.common.DigestRoundProto"> & {
+  /**
+   * @generated from field: uint32 id = 1;
+   */
+  id: number;
+
+  /**
+   * @generated from field: uint64 index = 2;
+   */
+  index: bigint;
+
+  /**
+   * Even a member that has just started takes part.
+   *
+   * @generated from field: bool isUrgent = 3;
+   */
+  isUrgent: boolean;
+};
+
+/**
+ * Describes the message ratis.common.DigestRoundProto.
+ * Use `create(DigestRoundProtoSchema)` to create a new message.
+ */
+export const DigestRoundProtoSchema: GenMessage<DigestRoundProto> = /*@__PURE__*/
+  messageDesc(file_ratis_common_server, 15);
+
+/**
+ * Kontiki extension: a member's part in a round. The digest is empty if it has none.
+ *
+ * @generated from message ratis.common.DigestReplyProto
+ */
+export type DigestReplyProto = Message<"ratis.common.DigestReplyProto"> & {
+  /**
+   * @generated from field: uint32 roundId = 1;
+   */
+  roundId: number;
+
+  /**
+   * @generated from field: string digest = 2;
+   */
+  digest: string;
+
+  /**
+   * @generated from field: uint32 tookMs = 3;
+   */
+  tookMs: number;
+};
+
+/**
+ * Describes the message ratis.common.DigestReplyProto.
+ * Use `create(DigestReplyProtoSchema)` to create a new message.
+ */
+export const DigestReplyProtoSchema: GenMessage<DigestReplyProto> = /*@__PURE__*/
+  messageDesc(file_ratis_common_server, 16);
+
+/**
+ * Kontiki extension: the result of the latest comparison, ordered by index and then by serial.
+ *
+ * @generated from message ratis.common.DigestVerdictProto
+ */
+export type DigestVerdictProto = Message<"ratis.common.DigestVerdictProto"> & {
+  /**
+   * @generated from field: uint64 index = 1;
+   */
+  index: bigint;
+
+  /**
+   * @generated from field: uint32 serial = 2;
+   */
+  serial: number;
+
+  /**
+   * Members whose state is not that of a majority of the voters.
+   *
+   * @generated from field: repeated string outvoted = 3;
+   */
+  outvoted: string[];
+
+  /**
+   * Members whose states differ, with no majority for any.
+   *
+   * @generated from field: repeated string disputed = 4;
+   */
+  disputed: string[];
+};
+
+/**
+ * Describes the message ratis.common.DigestVerdictProto.
+ * Use `create(DigestVerdictProtoSchema)` to create a new message.
+ */
+export const DigestVerdictProtoSchema: GenMessage<DigestVerdictProto> = /*@__PURE__*/
+  messageDesc(file_ratis_common_server, 17);
 
 /**
  * Result of a snapshot chunk or notification.

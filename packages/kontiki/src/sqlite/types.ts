@@ -1,0 +1,44 @@
+import type { StateMachineSpec } from '../typed/types.js';
+
+/** A whole number is bound as an integer, and a boolean as 1 or 0. */
+export type SqlParameter = null | boolean | number | bigint | string | Uint8Array;
+
+/** One value for each `?`, or one object with the values of `:name`, `@name` or `$name`. */
+export type SqlParameters = readonly SqlParameter[] | readonly [named: object];
+
+/** An integer is a number if that holds it exactly, and otherwise a bigint. */
+export type SqlRow = Record<string, null | number | bigint | string | Uint8Array>;
+
+/**
+ * The database, as a command or query sees it until it returns. Statements are prepared once, by
+ * their text. The methods throw SqlError, UnsupportedSqlError and UnsupportedValueError.
+ */
+export interface SqlDatabase {
+  /**
+   * Runs one statement, and returns the number of rows that it has inserted, updated or deleted.
+   */
+  run(sql: string, ...parameters: SqlParameters): number;
+  /** Runs one statement, and returns its first row, if any. */
+  get<Row = SqlRow>(sql: string, ...parameters: SqlParameters): Row | undefined;
+  /** Runs one statement, and returns all its rows. */
+  all<Row = SqlRow>(sql: string, ...parameters: SqlParameters): Row[];
+  /** Runs several statements without parameters, such as a schema. */
+  exec(sql: string): void;
+}
+
+/** The argument of `defineSqliteMachine`. */
+export interface SqliteMachineSpec<C, Q, Validators>
+  extends Omit<
+    StateMachineSpec<SqlDatabase, C, Q, Validators, SqlDatabase>,
+    'initial' | 'migrate'
+  > {
+  /**
+   * `node:sqlite`, from Node 22.16 on, or `better-sqlite3`, which you install. For the latter, a
+   * path or `import.meta.resolve('better-sqlite3')` works too. Only servers load it.
+   */
+  readonly driver: string;
+  /** Creates the tables of a new group, as this version has them. */
+  readonly initial: (database: SqlDatabase) => unknown;
+  /** Changes the tables of `previous` into those of this version. It must be deterministic. */
+  readonly migrate?: (database: SqlDatabase) => unknown;
+}
