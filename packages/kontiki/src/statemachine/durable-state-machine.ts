@@ -112,6 +112,7 @@ export abstract class DurableStateMachine extends BaseStateMachine {
     const fetched = this.#fetched;
     this.#fetched = undefined;
     const isNewer = fetched !== undefined && fetched.index > this.lastAppliedTermIndex.index;
+    if (this.#isOpen && !isNewer) return;
     await this.#close();
     if (isNewer) await installCopy(this.fs, this.#directory);
     await this.#open(isNewer ? fetched : undefined);

@@ -20,7 +20,7 @@ const RANGE = 1_000_000;
 
 interface Options {
   readonly ranges: number;
-  readonly seeds: Readonly<Record<Level, number>>;
+  readonly seeds: Readonly<Record<'engines' | 'servers', number>>;
   readonly verbose: boolean;
 }
 
@@ -35,6 +35,8 @@ const command = testCommand(
   .addOption(wholeNumber('--servers <count>', 'seeds with whole servers', { otherwise: 2000 }))
   .option('--verbose', 'prints what each was found by')
   .addHelpText('after', `\nMutants:\n${MUTANTS.map(({ title }) => `  ${title}`).join('\n')}`);
+
+const scaleOf = (level: Level) => (level === 'engines' ? 'engines' : 'servers');
 
 function median(catches: readonly (Catch | undefined)[]): number {
   const needed = catches.map((one) => one?.seeds ?? Number.POSITIVE_INFINITY);
@@ -51,7 +53,9 @@ async function searchAt(
   const catches: (Catch | undefined)[] = [];
   for (let range = 0; range < ranges; range++) {
     const from = 1 + range * RANGE;
-    catches.push(await findMutant(mutated, control, { level, from, to: from + seeds[level] }));
+    catches.push(
+      await findMutant(mutated, control, { level, from, to: from + seeds[scaleOf(level)] }),
+    );
   }
   mutated.close();
   return catches;
@@ -62,8 +66,11 @@ async function search(mutant: Mutant, control: Control, options: Options): Promi
   const row = (...cells: string[]) =>
     print(`| ${[mutant.title, mutant.consequence, ...cells].join(' | ')} |`);
   const levels: Level[] = RESTORE_MUTANTS.includes(mutant) ? ['restores'] : ['engines', 'servers'];
-  for (const level of levels) {
-    if (options.seeds[level] === 0 || (level === 'engines' && !ENGINE_MUTANTS.includes(mutant)))
+  for (const level of mutant.story ? [mutant.story] : levels) {
+    if (
+      options.seeds[scaleOf(level)] === 0 ||
+      (level === 'engines' && !ENGINE_MUTANTS.includes(mutant))
+    )
       continue;
     const catches = await searchAt(level, mutant, control, options);
     const seeds = median(catches);
@@ -92,7 +99,7 @@ async function main(): Promise<boolean> {
     verbose?: true;
   }>();
   if (engines + servers === 0) throw new Error('--engines 0 --servers 0: nothing would run');
-  const options = { ranges, seeds: { engines, servers, restores: servers }, verbose };
+  const options = { ranges, seeds: { engines, servers }, verbose };
   const passed = passedList();
   const named = command.args.length === 0 ? MUTANTS : command.args.map(mutantNamed);
   const chosen = named.filter(({ title }) => !passed.has(title));

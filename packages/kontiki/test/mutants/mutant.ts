@@ -1,3 +1,4 @@
+import type { StoryName } from '../sim/stories/stories.js';
 import { readFileSync } from 'node:fs';
 
 /** Replaces `from`, which must occur exactly once in a source file, with `to`. */
@@ -13,6 +14,8 @@ export interface Mutant extends Edit {
   readonly title: string;
   /** What a user would see. */
   readonly consequence: string;
+  /** The story that must find it, for a bug that the general scenarios do not reach. */
+  readonly story?: StoryName;
   /** Further edits, for a rule that the code enforces in more than one place. */
   readonly also?: readonly Edit[];
 }

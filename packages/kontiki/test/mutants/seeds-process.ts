@@ -2,6 +2,7 @@
  * Runs seeds for the process that forked it: an order is answered by the first one that fails, or
  * by none.
  */
+import { type StoryName, simulateStory, storyOf } from '../sim/stories/stories.js';
 import { messageOf } from '#src/common/errors.js';
 import { RandomCluster } from '#src/core/scenario/cluster.test-support.js';
 import { InvariantViolation } from '#src/testing/sim/invariants/violation.js';
@@ -11,9 +12,9 @@ import { simulateRestore } from '../sim/restore/restore.js';
 
 /**
  * What runs: `engines` alone, by the hundred in a second, or whole `servers` with their storage,
- * state machines and clients, or servers that go through `restores` from old copies.
+ * state machines and clients, or servers that go through `restores` from old copies, or a story.
  */
-export type Level = 'engines' | 'servers' | 'restores';
+export type Level = 'engines' | 'servers' | 'restores' | StoryName;
 
 export interface SeedsOrder {
   readonly level: Level;
@@ -67,6 +68,7 @@ function runEngines(): unknown {
 async function failureAt(level: Level): Promise<unknown> {
   if (level === 'engines') return runEngines();
   if (level === 'restores') return (await simulateRestore(seed)).failure;
+  if (level !== 'servers') return storyOf(seed) === level ? simulateStory(seed) : undefined;
   return (await simulate(drawScenario(seed, STEPS.servers))).failure;
 }
 

@@ -1,3 +1,4 @@
+import { STORY_MUTANTS } from './story-mutants.js';
 import { CAUSE_MUTANTS } from './cause-mutants.js';
 import { ENGINE_MUTANTS } from './engine-mutants.js';
 import type { Mutant } from './mutant.js';
@@ -9,6 +10,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SERVER_MUTANTS,
   ...CAUSE_MUTANTS,
   ...RESTORE_MUTANTS,
+  ...STORY_MUTANTS,
 ];
 
 export function mutantNamed(title: string): Mutant {

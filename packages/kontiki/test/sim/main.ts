@@ -4,6 +4,7 @@
  * save it to a file and run it with `--scenario`. The corpus is a small set of seeds with high
  * coverage; `npm run sim:corpus` searches for them.
  */
+import { runStories } from './stories/stories.js';
 import { availableParallelism } from 'node:os';
 import { Option } from 'commander';
 import { drawScenario } from '#src/testing/sim/scenario.js';
@@ -28,6 +29,7 @@ interface SimOptions {
   readonly campaign?: string;
   readonly streams?: true;
   readonly restores?: true;
+  readonly stories?: true;
   readonly shrink?: true;
   readonly timeline?: true;
   readonly html?: string;
@@ -82,6 +84,12 @@ const command = testCommand(
       'restores members from old copies, so that two histories meet',
     ).conflicts([...ONE_RUN, 'corpus', 'campaign', 'streams']),
   )
+  .addOption(
+    new Option(
+      '--stories',
+      'runs slow transfers, databases, upgrades, digests and stalls',
+    ).conflicts([...ONE_RUN, 'corpus', 'campaign', 'streams', 'restores']),
+  )
   .addOption(new Option('--shrink', 'looks for the smallest scenario that fails in the same way'))
   .addOption(new Option('--timeline', 'prints the last events'))
   .addOption(new Option('--html <file>', 'writes an HTML diagram of the run'));
@@ -109,6 +117,7 @@ async function main(): Promise<boolean> {
   if (options.corpus) return runSeeds({ ...readCorpus(), workers, print });
   const end = from + options.seeds;
   const seeds = seedsFrom(from, (one) => one < end);
+  if (options.stories) return runStories(seeds, print);
   if (options.restores) return runRestores(seeds, print);
   return runSeeds({
     seeds,

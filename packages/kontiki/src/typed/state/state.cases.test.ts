@@ -112,7 +112,7 @@ test('views behave as the real objects do, through aborts, snapshots and reloads
       if (!random.chance(20)) continue;
       if (pending === undefined) {
         pending = { capture: new Capture(state), expected: describe(model) };
-        state.observer = pending.capture;
+        state.observers = [pending.capture];
       } else {
         assert.equal(describe(load(pending.capture).root), pending.expected, `seed ${seed}`);
         pending = undefined;
@@ -141,7 +141,7 @@ test('a snapshot comes in small batches, and misses the changes made between the
   const entries = Array.from({ length: 20_000 }, (_, i) => [i, { n: i }] as const);
   const state = State.of(new Map(entries), 'initial');
   const capture = new Capture(state);
-  state.observer = capture;
+  state.observers = [capture];
   const builder = new StateBuilder();
   let batches = 0;
   for (let batch = capture.nextBatch(); batch.length > 0; batch = capture.nextBatch()) {

@@ -50,6 +50,7 @@ test('a fetched snapshot that is newer than announced truncates conflicting entr
     truncated: () => undefined,
     generationChanged: () => undefined,
     skipped: () => undefined,
+    replacement: { accepts: () => false, installed: () => undefined, wantedEntries: 0 },
   });
   assert.equal(await reload.install({ term: 1, index: 5 }, undefined), true);
   assert.deepEqual(cuts, [8]);

@@ -1,3 +1,4 @@
+import { SnapshotSource } from '../snapshot-source.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate, setTimeout } from 'node:timers/promises';
@@ -98,7 +99,7 @@ class Fixture {
         to: peer.id,
         groupId: RaftGroupId.parse('simulated-group!'),
       },
-      () => undefined,
+      new SnapshotSource(parts as never, {} as never),
     );
   }
 
@@ -172,7 +173,7 @@ test('the groups of a server queue to send their snapshots to a follower', async
         to: peer.id,
         groupId: RaftGroupId.parse('simulated-group!'),
       },
-      () => undefined,
+      new SnapshotSource(parts as never, {} as never),
     );
   });
   for (const install of installs) install.start();

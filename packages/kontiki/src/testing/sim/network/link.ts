@@ -24,6 +24,8 @@ const REPEATED_US = 300_000;
 export class Link {
   /** The active extra delays, which add up. */
   readonly slowUs = new Set<{ readonly us: number }>();
+  /** What each stream can carry. */
+  bytesPerSecond = Number.POSITIVE_INFINITY;
   readonly #delays: Delays;
   readonly #random: SeededRandom;
   readonly #waiting = new Set<LinkWaiter>();

@@ -51,7 +51,8 @@ export class SimPipe implements LinkWaiter {
     if (this.#isStopped || this.#isSealed || this.from?.isEnded === true) return true;
     const { loop, link, markBytes } = this.#options;
     const lastUs = this.#queue.at(-1)?.atUs ?? 0;
-    const atUs = Math.max(lastUs, loop.nowUs + link.drawDelayUs());
+    const sendUs = item.kind === 'message' ? (1e6 * item.bytes.length) / link.bytesPerSecond : 0;
+    const atUs = Math.max(lastUs, loop.nowUs + link.drawDelayUs()) + Math.floor(sendUs);
     this.#queue.push({ sentUs: loop.nowUs, atUs, item });
     if (item.kind === 'message') this.#bufferedBytes += item.bytes.length;
     this.#arm();
