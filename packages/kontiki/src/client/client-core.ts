@@ -159,6 +159,15 @@ export class ClientCore {
     if (isLeaderless) this.#learn(() => this.leader.onLeaderless(reply));
   }
 
+  /** Handles any reply to a leader-bound request that was sent to `askedId`. */
+  onReplyFrom(askedId: RaftPeerId, reply: RaftClientReply): void {
+    if (reply.serverId !== askedId) this.#identify(askedId, reply);
+  }
+
+  #identify(askedId: RaftPeerId, reply: RaftClientReply): void {
+    this.#learn(() => this.leader.identify(askedId, reply));
+  }
+
   #learn(learn: () => void): void {
     try {
       learn();

@@ -6,7 +6,7 @@ import {
   typeText,
 } from '../common/option-checks.js';
 import { printable } from '../common/printable.js';
-import type { Runtime } from '../common/runtime.js';
+import type { Runtime, Timer } from '../common/runtime.js';
 import { createGroup } from '../protocol/group.js';
 import type { RaftGroupId } from '../protocol/ids.js';
 import { createPeer, type RaftPeer } from '../protocol/peer.js';
@@ -18,10 +18,12 @@ import { AbortableDeferred } from './abortable-deferred.js';
 import { CLIENT_OPTIONS, type RaftClientOptions } from './client-options.js';
 import { Discovery, type FoundGroup } from './discovery.js';
 import { RaftClient } from './raft-client.js';
+import { isOwnAddress, mayBeBalancer, type Seed } from './seeds.js';
 
 /**
  * Where to find a group: `host:port` or `id:host:port` of any of its members. Give several in an
- * array, or separated by commas, to connect while one of them is down.
+ * array, or separated by commas, to connect while one of them is down. They stay in use if the
+ * members know each other by other addresses, as behind forwarded ports.
  */
 export type Addresses = string | readonly (string | RaftPeer)[];
 
@@ -74,6 +76,8 @@ export const CONNECT_OPTIONS: OptionTypesOf<ConnectClientOptions> = {
 
 const CONNECT_TIMEOUT_MS = 10_000;
 const RETRY_DELAY_MS = 100;
+/** How long the other addresses get to show their members, once one has led to the group. */
+const IDENTIFY_MS = 500;
 const ADDRESS = /^(?:\[[^\]]+\]|[^:[\]\s/]+):\d+$/;
 
 function seedOf(given: string | RaftPeer): RaftPeer {
@@ -107,6 +111,13 @@ async function firstFound(
   signal: AbortSignal | undefined,
 ): Promise<FoundGroup> {
   const result = new AbortableDeferred<FoundGroup>();
+  let first: FoundGroup | undefined;
+  let grace: Timer | undefined;
+  const finish = (group: FoundGroup) => {
+    deadline?.cancel();
+    if (!discoveries.some((discovery) => discovery.isAwaited(group))) result.resolve(group);
+    else grace ??= timers.schedule(IDENTIFY_MS, () => result.resolve(group));
+  };
   const fail = (summary: string) => {
     const attempts = discoveries.map(({ address, error }) => ({ address, error }));
     result.reject(new ConnectError(summary, attempts));
@@ -114,9 +125,11 @@ async function firstFound(
   const ask = async (discovery: Discovery): Promise<void> => {
     if (result.isSettled) return;
     const found = await discovery.ask();
-    if (found !== undefined) result.resolve(found);
+    if (result.isSettled) return;
+    first ??= found;
+    if (first !== undefined) finish(first);
     else if (discoveries.every(({ isHopeless }) => isHopeless)) fail('cannot connect');
-    else if (!result.isSettled && !discovery.isHopeless) {
+    else if (!discovery.isHopeless) {
       timers.schedule(RETRY_DELAY_MS, () => start(discovery));
     }
   };
@@ -132,8 +145,16 @@ async function firstFound(
     return await result.promise;
   } finally {
     deadline?.cancel();
+    grace?.cancel();
     await Promise.all(discoveries.map((discovery) => discovery.close()));
   }
+}
+
+/** A load balancer's address stands for no follower: a read at a named server must reach it. */
+function withoutFollower(seed: Seed, { leaderId }: FoundGroup): Seed {
+  const { peer, member } = seed;
+  if (member === undefined || member.id === leaderId || isOwnAddress(peer, member)) return seed;
+  return { peer, member: undefined };
 }
 
 /**
@@ -150,12 +171,16 @@ export async function connectClient(
   requireTimeout('connect', 'connectTimeoutMs', connectTimeoutMs);
   const groupId = group === undefined ? undefined : groupIdOf(group);
   const { clientId: _clientId, metrics: _metrics, ...connection } = clientOptions;
-  const discoveries = seedsOf(addresses).map((seed) => new Discovery(seed, groupId, connection));
+  const given = seedsOf(addresses);
+  const discoveries = given.map((seed) => new Discovery(seed, groupId, connection));
   const runtime = options.runtime ?? nodeRuntime();
   const found = await firstFound(discoveries, runtime, connectTimeoutMs, signal);
-  return RaftClient.create({
+  const client = RaftClient.create({
     ...clientOptions,
     group: createGroup(found.groupId, found.peers),
     ...(found.leaderId === undefined ? {} : { leaderId: found.leaderId }),
   });
+  const seeds = discoveries.flatMap((discovery) => discovery.seedOf(found) ?? []);
+  client.useSeeds(mayBeBalancer(given) ? seeds.map((seed) => withoutFollower(seed, found)) : seeds);
+  return client;
 }

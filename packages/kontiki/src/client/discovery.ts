@@ -15,6 +15,7 @@ import { StatusCode } from '../rpc/transport.js';
 import { DEFAULT_GROUP_NAME, groupIdOf } from '../runtime/group-name.js';
 import type { RaftClientOptions } from './client-options.js';
 import { RaftClient } from './raft-client.js';
+import { isOwnAddress, type Seed } from './seeds.js';
 
 /** A group as one of its members describes it. */
 export interface FoundGroup {
@@ -42,6 +43,7 @@ export class Discovery {
   readonly #connection: Omit<RaftClientOptions, 'group'>;
   #client: RaftClient | undefined;
   #isClosed = false;
+  #found: FoundGroup | undefined;
 
   constructor(
     seed: RaftPeer,
@@ -57,7 +59,8 @@ export class Discovery {
   /** Makes one attempt; undefined if it fails. Rejects if the client's options are invalid. */
   async ask(): Promise<FoundGroup | undefined> {
     try {
-      return await this.#membersOf(this.#wanted ?? (await this.#onlyGroup()));
+      this.#found = await this.#membersOf(this.#wanted ?? (await this.#onlyGroup()));
+      return this.#found;
     } catch (error) {
       if (!(error instanceof RaftException)) throw error;
       if (this.#isClosed) return undefined;
@@ -65,6 +68,23 @@ export class Discovery {
       if (error instanceof AccessDeniedException) this.isHopeless = true;
       return undefined;
     }
+  }
+
+  /** Whether the first attempt may yet show which member of `group` is at this address. */
+  isAwaited(group: FoundGroup): boolean {
+    if (this.#found !== undefined || this.error !== undefined) return false;
+    return !group.peers.some((member) => isOwnAddress(this.#seed, member));
+  }
+
+  /** This address as a way to `group`; undefined if it leads elsewhere. */
+  seedOf({ groupId, peers }: FoundGroup): Seed | undefined {
+    if (this.isHopeless || this.#found?.groupId.equals(groupId) === false) return undefined;
+    const peer = this.#seed;
+    const member =
+      peers.find(({ id }) => id === this.#client?.replierId) ??
+      peers.find((one) => isOwnAddress(peer, one)) ??
+      peers.find(({ id }) => id === peer.id);
+    return { peer, member };
   }
 
   async close(): Promise<void> {
@@ -125,12 +145,10 @@ export class Discovery {
     }
   }
 
-  /** The leader stays at the address that worked, which may be a forwarded port. */
+  /** A server that echoes the id of the request is not among the members that it lists. */
   #withSeed(members: readonly RaftPeer[], id: RaftPeerId): RaftPeer[] {
     const self = members.find((member) => member.id === id) ?? { ...this.#seed, id };
-    const others = members.filter((member) => member.id !== id);
-    const isSame = clientAddressOf(self) === this.address;
-    return [isSame ? self : { ...self, clientAddress: this.address }, ...others];
+    return [self, ...members.filter((member) => member.id !== id)];
   }
 
   async #otherGroup(groupId: RaftGroupId, cause: Error): Promise<RaftException> {

@@ -28,6 +28,9 @@ class FakeConnections implements FailoverConnections {
   addPeers(peers: readonly RaftPeer[]): void {
     for (const peer of peers) this.#known.set(peer.id, peer);
   }
+  prefer(peer: RaftPeer): void {
+    this.#known.set(peer.id, peer);
+  }
   has(id: string): boolean {
     return this.#known.has(id);
   }

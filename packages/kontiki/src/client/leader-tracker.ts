@@ -16,6 +16,7 @@ import { parseTarget } from '../rpc/grpc/target.js';
 import { shouldReconnect } from '../rpc/ratis/client/status-error.js';
 import { inJavaOrder } from './java-order.js';
 import { type LeaderCache, leaderCacheOf } from './leader-cache.js';
+import { isAnonymous, isOwnAddress, type Seed, Seeds } from './seeds.js';
 
 /** The interval at which an unchanged leader is written to the cache again. */
 const CACHE_REFRESH_MS = 5_000;
@@ -38,6 +39,7 @@ const RETRY_SAME_SERVER = [
 /** The part of the connections that failover uses. */
 export interface FailoverConnections {
   addPeers(peers: readonly RaftPeer[]): void;
+  prefer(peer: RaftPeer): void;
   /** All peers that were added. */
   readonly peers: readonly RaftPeer[];
   has(id: RaftPeerId): boolean;
@@ -63,6 +65,8 @@ export class LeaderTracker {
   #seekingSinceMs: number | undefined;
   #peers: readonly RaftPeer[];
   #leaderId: RaftPeerId;
+  #seeds: Seeds;
+  #replierId: RaftPeerId | undefined;
   #cached: RaftPeerId | undefined;
   #cachedMs = Number.NEGATIVE_INFINITY;
   #membersMs = Number.NEGATIVE_INFINITY;
@@ -83,6 +87,9 @@ export class LeaderTracker {
     this.#cache = leaderCacheOf(runtime);
     this.#leaderId = leaderId ?? this.#firstGuess();
     connections.addPeers(group.peers);
+    this.#seeds = new Seeds(
+      group.peers.map((peer) => ({ peer, member: isAnonymous(peer) ? undefined : peer })),
+    );
   }
 
   get leaderId(): RaftPeerId {
@@ -91,6 +98,38 @@ export class LeaderTracker {
 
   get peers(): readonly RaftPeer[] {
     return this.#peers;
+  }
+
+  /** The latest server that replied to a request for another id, such as a seed's. */
+  get replierId(): RaftPeerId | undefined {
+    return this.#replierId;
+  }
+
+  /** Sets the addresses that the caller gave, if the group's peers came from a server instead. */
+  useSeeds(seeds: readonly Seed[]): void {
+    this.#seeds = new Seeds(seeds);
+    for (const { peer, member } of seeds) {
+      if (member === undefined) this.#connections.addPeers([peer]);
+      else this.#connections.prefer(this.#seeds.routeTo(member, peer));
+    }
+  }
+
+  /**
+   * Handles a reply of a server whose id is not `askedId`, which shows the member that a seed leads
+   * to. Throws MalformedMessageError if the peers cannot be decoded.
+   */
+  identify(askedId: RaftPeerId, reply: RaftClientReply): void {
+    this.#replierId = reply.serverId;
+    const seed = this.#seeds.unidentified(askedId);
+    if (seed === undefined || (this.#seeds.mayBeBalancer && !reply.success)) return;
+    const member = reply.commitInfos.find(({ server }) => server.id === reply.serverId)?.server;
+    if (member === undefined || !hasAddress(member)) return;
+    this.#seeds.identify(seed, member);
+    if (isOwnAddress(seed, member)) return;
+    this.#connections.addPeers([member]);
+    this.#connections.prefer(this.#seeds.routeTo(member, seed));
+    this.#unresponsive.delete(member.id);
+    if (reply.success && this.#leaderId === askedId) this.#leaderId = member.id;
   }
 
   /**
@@ -139,6 +178,7 @@ export class LeaderTracker {
   onLeaderless(reply: RaftClientReply): void {
     const { serverId } = reply;
     this.#unresponsive.delete(serverId);
+    this.#seeds.onFailure(serverId, false);
     try {
       this.#remember(reply);
     } finally {
@@ -153,6 +193,9 @@ export class LeaderTracker {
   onRejected(serverId: RaftPeerId, error: Error): boolean {
     if (!(error instanceof GroupMismatchException)) return false;
     this.#withoutGroup.add(serverId);
+    this.#seeds.onFailure(serverId, false);
+    // A server of another group may have taken over the address of a member that has moved.
+    this.#connections.moved(serverId);
     const others = this.#connections.peers.filter(({ id }) => !this.#withoutGroup.has(id));
     const next = this.#pick(others.filter((peer) => this.#isReachable(peer))) ?? this.#pick(others);
     if (next === undefined) this.#withoutGroup.clear();
@@ -168,14 +211,19 @@ export class LeaderTracker {
   }
 
   #remember({ commitInfos }: RaftClientReply): void {
-    this.#connections.addPeers(commitInfos.map(({ server }) => server).filter(hasAddress));
+    this.#addMembers(commitInfos.map(({ server }) => server));
+  }
+
+  #addMembers(members: readonly RaftPeer[]): void {
+    this.#connections.addPeers(members.filter(hasAddress));
+    this.#seeds.onMembers(members);
   }
 
   #onNotLeader(serverId: RaftPeerId, error: NotLeaderException): void {
     const suggested = error.suggestedLeader;
     if (error.peers.length > 0) {
       this.#peers = error.peers;
-      this.#connections.addPeers(error.peers.filter(hasAddress));
+      this.#addMembers(error.peers);
     }
     if (suggested !== undefined && hasAddress(suggested)) this.#connections.addPeers([suggested]);
     // The hint names the server that was asked, so another server now has its address.
@@ -188,10 +236,19 @@ export class LeaderTracker {
     if (RETRY_SAME_SERVER.some((type) => error instanceof type)) return;
     const isUnresponsive = shouldReconnect(error);
     this.#recordResponsiveness(serverId, isUnresponsive);
+    this.#seeds.onFailure(serverId, isUnresponsive);
     const isCurrentGuess = serverId === this.#leaderId;
     const next = isCurrentGuess ? (suggested ?? this.#otherAfter(serverId, error)) : undefined;
-    if (next !== undefined) this.#leaderId = next;
+    if (next !== undefined) {
+      // The member that has just failed may be the leader, and reachable only through a seed.
+      const seed = this.#seedFor(next) ?? (isUnresponsive ? this.#seedFor(serverId) : undefined);
+      this.#leaderId = seed ?? next;
+    }
     if (isUnresponsive) this.#connections.reset(serverId);
+  }
+
+  #seedFor(id: RaftPeerId): RaftPeerId | undefined {
+    return this.#seeds.candidatesFor(id).find((seed) => this.#isReachable(seed))?.id;
   }
 
   #recordResponsiveness(serverId: RaftPeerId, isUnresponsive: boolean): void {

@@ -35,6 +35,7 @@ import type { StreamClientOptions } from './datastream/stream-client.js';
 import { LeaderTracker } from './leader-tracker.js';
 import { MessageStreamApi } from './message-stream.js';
 import { OrderedAsync } from './ordered-async.js';
+import type { Seed } from './seeds.js';
 import { UnorderedAsync } from './unordered-async.js';
 
 /** The default runtime, shared so that clients also share call ids and known leaders. */
@@ -176,6 +177,24 @@ export class RaftClient {
    */
   suspectLeader(serverId: RaftPeerId): void {
     this.#core.leader.onSuspected(serverId);
+  }
+
+  /**
+   * Keeps the addresses in use from which the group was discovered.
+   *
+   * @internal
+   */
+  useSeeds(seeds: readonly Seed[]): void {
+    this.#core.leader.useSeeds(seeds);
+  }
+
+  /**
+   * The latest server that replied to a request for another id.
+   *
+   * @internal
+   */
+  get replierId(): RaftPeerId | undefined {
+    return this.#core.leader.replierId;
   }
 
   /** Replaces the client's TLS material; see `RaftServer.updateTls`. */

@@ -134,6 +134,7 @@ export class RetryingCall<R extends RaftClientReply>
   #onReply(serverId: RaftPeerId, reply: R): void {
     const { isBlocking } = this.#plan;
     const exception = reply.exception;
+    if (this.#plan.serverId === undefined) this.#core.onReplyFrom(serverId, reply);
     if (this.#plan.serverId !== undefined && exception instanceof NotLeaderException) {
       // The named server would reject a retry too.
       this.#fail(exception);

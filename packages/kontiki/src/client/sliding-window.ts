@@ -116,6 +116,9 @@ export class SlidingWindow implements RequestStreamListener {
     if (position === undefined) return;
     const call = this.#calls.at(position);
     assert(call !== undefined, 'a replied request is in the window');
+    if (this.#serverId === undefined && this.#connection !== undefined) {
+      this.#core.onReplyFrom(this.#connection.peer.id, reply);
+    }
     if (isLeaderException(reply.exception) && !this.#isFinal(call, reply.exception)) {
       this.#stream?.fail(reply.exception, this.#inFlight > 1);
       return;

@@ -20,7 +20,12 @@ export async function discoverMembers(options: SurveyorOptions): Promise<Surveyo
 export function namedMembers(survey: Survey): RaftPeer[] {
   const sets = configurationOf(survey);
   const members = sets.flatMap(({ voters, listeners }) => [...voters, ...listeners]);
-  const all = survey.members.map((view) => named(view, members));
+  // A member that was silent at its own address may reply at one that was given without an id.
+  const repliesElsewhere = ({ peer, info }: MemberView) =>
+    info === undefined && survey.members.some((other) => other.info?.role.self.id === peer.id);
+  const all = survey.members
+    .filter((view) => !repliesElsewhere(view))
+    .map((view) => named(view, members));
   for (const member of members) {
     if (!all.some(({ id }) => id === member.id)) all.push(member);
   }

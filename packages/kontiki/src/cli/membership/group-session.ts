@@ -145,9 +145,13 @@ export class GroupSession {
 
   /** Waits until a new server serves the group: a leader allows it less time than a start takes. */
   async waitForStart(view: GroupView, peer: RaftPeer): Promise<void> {
-    await using client = this.client(view, [peer]);
+    await using direct = this.client(view, [peer]);
+    // `--peers` may have another address of the server, such as a forwarded port.
+    const isGiven = view.survey.members.some((member) => member.peer.id === peer.id);
+    await using given = isGiven ? this.client(view) : undefined;
     let failure = 'no reply';
     for (let round = 0; !this.signal.aborted; round++) {
+      const client = round % 2 === 0 ? (given ?? direct) : direct;
       let id: RaftPeerId;
       try {
         const api = client.groupManagement(peer.id);
@@ -159,6 +163,7 @@ export class GroupSession {
         continue;
       }
       if (id === peer.id) return;
+      if (client === given) continue;
       throw new CliError(`the server at ${peer.address} has the id ${id}, not ${peer.id}`);
     }
     throw new CliError(

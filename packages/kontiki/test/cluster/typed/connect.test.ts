@@ -9,10 +9,13 @@ import {
   ConnectError,
   connect,
   connectClient,
+  createGroup,
+  createPeer,
   defineStateMachine,
   groupIdOf,
   type NodeOptions,
   NULL_LOGGER,
+  RaftClient,
   startNode,
 } from '#src/index.js';
 import { findFreePorts, MiniCluster } from '#src/testing/index.js';
@@ -56,6 +59,29 @@ test('the leader names a member that has never answered it', async (t) => {
   assert.equal(commitInfos.find(({ server }) => server.id === 'n2')?.commitIndex, -1);
   await using _third = await start('n2');
   assert.deepEqual((await client.groupManagement('n2').list()).groupIds, [client.groupId]);
+});
+
+test('a member is found although the address given for it is dead or has another group', async (t) => {
+  const { addresses, start } = await groupOf(t, 2);
+  const other = await groupOf(t, 1);
+  await using first = await start('n0');
+  await using second = await start('n1');
+  await using writer = await connect(counter, addresses, { connectTimeoutMs: 60_000 });
+  await writer.next();
+  const [leader, follower] = first.isLeader ? [first, second] : [second, first];
+  const address = other.addresses[0]!;
+  const peersWith = (id: string) => [createPeer({ id, address }), createPeer(follower)];
+  await using client = await connect(counter, peersWith(leader.id));
+  assert.equal(await client.next(), 2);
+  await using _stranger = await other.start('n0', { group: 'other' });
+  for (const id of [leader.id, address]) {
+    const group = createGroup(leader.groupId, peersWith(id));
+    await using created = await connect(
+      counter,
+      RaftClient.create({ group, leaderId: follower.id }),
+    );
+    await created.next();
+  }
 });
 
 test('a failure to connect says what happened at each address', async (t) => {

@@ -11,8 +11,8 @@ const BACKOFF_FACTOR = 1.6;
 
 interface Entry {
   connection: PeerConnection;
-  /** The peer with the addresses that the client learned first, and with the latest ones. */
-  readonly first: RaftPeer;
+  /** The peer with the addresses that were given or learned first, and with the latest ones. */
+  first: RaftPeer;
   latest: RaftPeer;
   /** Consecutive failed connection attempts. */
   failures: number;
@@ -46,9 +46,7 @@ export class Connections {
   /** Adds unknown peers and records the latest addresses of known ones. */
   addPeers(peers: readonly RaftPeer[]): void {
     for (const given of peers) {
-      const peer = this.#options.usesMainAddress
-        ? { ...given, clientAddress: '', adminAddress: '' }
-        : given;
+      const peer = this.#asUsed(given);
       // A priority change may list peers without their addresses.
       if (clientAddressOf(peer) === '') continue;
       const known = this.#entries.get(peer.id);
@@ -64,6 +62,20 @@ export class Connections {
         notBeforeMs: Number.NEGATIVE_INFINITY,
       });
     }
+  }
+
+  /** Contacts a known peer at these addresses first. Its latest ones remain the alternative. */
+  prefer(peer: RaftPeer): void {
+    const entry = this.#entries.get(peer.id);
+    if (entry === undefined || this.#closed) return;
+    entry.first = this.#asUsed(peer);
+    entry.failures = 0;
+    entry.notBeforeMs = Number.NEGATIVE_INFINITY;
+    this.#replace(entry, entry.first);
+  }
+
+  #asUsed(peer: RaftPeer): RaftPeer {
+    return this.#options.usesMainAddress ? { ...peer, clientAddress: '', adminAddress: '' } : peer;
   }
 
   get peers(): readonly RaftPeer[] {
