@@ -301,6 +301,8 @@ export {
   Division,
   type FollowerIndices,
   type LifeCycleState,
+  NodeRemovedError,
+  ProcessPausedError,
   RaftServer,
   type RaftServerOptions,
   type ReconfigurationStatus,

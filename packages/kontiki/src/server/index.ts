@@ -16,6 +16,7 @@ export type { DataStreamResolver } from './datastream/types.js';
 export { Division } from './division/division.js';
 export type { FollowerIndices } from './division/follower-indices.js';
 export type { LifeCycleState } from './division/life-cycle-state.js';
+export { NodeRemovedError, ProcessPausedError } from './errors.js';
 export type { BoundAddress, TlsSlots } from './listeners.js';
 export { RaftServer } from './raft-server.js';
 export type { RaftServerOptions } from './raft-server-options.js';

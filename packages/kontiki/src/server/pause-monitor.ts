@@ -1,6 +1,7 @@
 import type { Logger } from '../common/logger.js';
 import type { Runtime, Timer } from '../common/runtime.js';
 import type { Histogram } from '../metrics/histogram.js';
+import { ProcessPausedError } from './errors.js';
 
 export interface PauseMonitorOptions {
   readonly runtime: Runtime;
@@ -14,7 +15,7 @@ export interface PauseMonitorOptions {
   /** Records stall durations in milliseconds, including those too short to be logged. */
   readonly stalls: Histogram;
   stepDown(): void;
-  close(): void;
+  close(failure: ProcessPausedError): void;
 }
 
 /** Short, because the part of a stall before the timer was due is not seen (Ratis: 300 ms). */
@@ -52,8 +53,17 @@ export class PauseMonitor {
     const { thresholdMs, stepDownMs, closeMs, logger, stalls } = this.#options;
     if (pauseMs >= STALL_MIN_MS) stalls.record(pauseMs);
     if (pauseMs <= thresholdMs) return;
-    logger.log('warn', `the process was paused for ${Math.round(pauseMs)} ms`, { pauseMs });
-    if (pauseMs > closeMs) this.#options.close();
-    else if (pauseMs > stepDownMs) this.#options.stepDown();
+    const text = `the process was paused for ${Math.round(pauseMs)} ms`;
+    if (pauseMs > closeMs) {
+      const failure = new ProcessPausedError(
+        `${text}, longer than raft.server.close.threshold (${closeMs} ms): start the server ` +
+          'again, and raise that setting if it should go on after such a pause',
+      );
+      logger.log('error', `closing: ${failure.message}`, { pauseMs });
+      this.#options.close(failure);
+      return;
+    }
+    logger.log('warn', text, { pauseMs });
+    if (pauseMs > stepDownMs) this.#options.stepDown();
   }
 }

@@ -103,6 +103,9 @@ export class RaftServer {
   #starting: Promise<void> | undefined;
   #opening: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
+  /** Why the server has closed itself. */
+  #failure: Error | undefined;
+  #onLeft: ((reason: string) => void) | undefined;
 
   private constructor(options: RaftServerOptions) {
     this.id = options.id;
@@ -324,7 +327,19 @@ export class RaftServer {
     groupId: RaftGroupId,
     options: { readonly deleteDirectory: boolean; readonly renameDirectory: boolean },
   ): Promise<void> {
+    if (this.findDivision(groupId)?.hasLeft === false) {
+      this.#onLeft?.(`${groupId} was removed from this server`);
+    }
     return this.#hosted.remove(groupId, options);
+  }
+
+  /**
+   * Sets the listener that is called when this server leaves a group, or a group is removed.
+   *
+   * @internal
+   */
+  onLeft(listener: (reason: string) => void): void {
+    this.#onLeft = listener;
   }
 
   async #start(): Promise<void> {
@@ -385,6 +400,7 @@ export class RaftServer {
       tracing: this.#tracing,
       fetchStream: streams && ((entry, signal) => streams.fetch(division, entry, signal)),
       stubsOf: (peer) => this.#peers.stubsOf(peer),
+      onLeft: (reason) => this.#onLeft?.(reason),
       leadershipLost: (groupId) => this.#clientService.leadershipLost(groupId),
     });
     return division;
@@ -398,7 +414,7 @@ export class RaftServer {
     this.#pauses.stop();
     // A group being added is closed like the others, and `addGroup` rejects.
     const divisions = [...this.#hosted.values()];
-    for (const division of divisions) division.serverCloses();
+    for (const division of divisions) division.serverCloses(this.#failure);
     await Promise.all(divisions.map((division) => division.close()));
     // Wait for pending starts, additions and removals, unless the disk hangs. Their errors are
     // reported to their callers.
@@ -445,7 +461,10 @@ export class RaftServer {
       stepDown: () => {
         for (const division of this.#hosted.values()) division.stepDownAfterPause();
       },
-      close: () => void this.close(),
+      close: (failure) => {
+        this.#failure = failure;
+        void this.close();
+      },
     });
   }
 }

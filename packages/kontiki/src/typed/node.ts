@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../common/errors.js';
+import { guarded } from '../common/logger.js';
 import { type OptionTypesOf, requireOptions, typeText } from '../common/option-checks.js';
 import { printable } from '../common/printable.js';
 import { RaftProperties } from '../config/raft-properties.js';
@@ -9,6 +10,7 @@ import { parsePeer } from '../protocol/peer-syntax.js';
 import { DEFAULT_GROUP_NAME, groupIdOf } from '../runtime/group-name.js';
 import { createConsoleLogger } from '../runtime/node-logger.js';
 import { PROCESS_LOOKUPS } from '../runtime/process-lookups.js';
+import { NodeRemovedError } from '../server/errors.js';
 import { listenAtOwnAddresses } from '../server/own-listeners.js';
 import { RaftServer } from '../server/raft-server.js';
 import type { RaftServerOptions } from '../server/raft-server-options.js';
@@ -44,7 +46,7 @@ export interface RaftNode extends AsyncDisposable {
   readonly address: string;
   /** Whether it leads at this moment. */
   readonly isLeader: boolean;
-  /** Why it has stopped serving, such as a full disk; undefined while it works. */
+  /** Why it has stopped serving, such as a full disk or its removal; undefined while it works. */
   readonly failure: Error | undefined;
   /** The underlying server, for metrics, certificates and settings. */
   readonly server: RaftServer;
@@ -69,6 +71,7 @@ const OPTIONS: OptionTypesOf<NodeOptions> = {
 };
 
 const STORAGE_KEY = 'raft.server.storage.dir';
+const CLOSE_THRESHOLD_KEY = 'raft.server.close.threshold';
 
 function refuse(problem: string): never {
   throw new InvalidArgumentError(`startNode: ${printable(problem)}`);
@@ -92,6 +95,10 @@ function propertiesOf({ dir, options = {} }: NodeOptions, self: RaftPeer): RaftP
   if (STORAGE_KEY in options) refuse(`"dir" replaces the setting ${STORAGE_KEY}`);
   const settings = { ...options, [STORAGE_KEY]: [dir] };
   const properties = RaftProperties.from(settings, { lookups: PROCESS_LOOKUPS });
+  // No supervisor restarts a server that closes inside a process that keeps running.
+  if (properties.getWithSource(CLOSE_THRESHOLD_KEY).source !== 'set') {
+    properties.setRaw(CLOSE_THRESHOLD_KEY, '3650d');
+  }
   listenAtOwnAddresses(properties, self);
   return properties;
 }
@@ -125,6 +132,11 @@ export async function startNode(
     stateMachineRegistry: (wanted) => (wanted.equals(groupId) ? create() : undefined),
     properties: propertiesOf(options, self),
   });
+  let removal: NodeRemovedError | undefined;
+  server.onLeft((reason) => {
+    removal = new NodeRemovedError(`${id} has stopped serving: ${reason}; close this node`);
+    guarded(logger).log('error', removal.message);
+  });
   await server.start();
   ownLogger.level = 'error';
   let closing: Promise<void> | undefined;
@@ -140,7 +152,8 @@ export async function startNode(
       return !server.isClosed && server.findDivision(groupId)?.isLeader === true;
     },
     get failure() {
-      return server.findDivision(groupId)?.failure;
+      const division = server.findDivision(groupId);
+      return division?.failure ?? (division?.hasLeft === false ? undefined : removal);
     },
     server,
     close,

@@ -30,7 +30,8 @@ const GENERAL_KEYS = defineKeys('server', {
   ),
   'raft.server.close.threshold': duration(
     '60s',
-    'A process pause longer than this closes the server.',
+    'A process pause longer than this closes the server with a ProcessPausedError. A node of ' +
+      'startNode has no such limit unless this is set.',
     { note: 'longer than raft.server.sleep.deviation.threshold' },
   ),
   'raft.server.staging.catchup.gap': int(

@@ -163,7 +163,9 @@ export class DivisionLifeCycle {
     this.#notify((events) => events.notifyGroupRemove?.());
   }
 
-  notifyServerShutdown(): void {
+  /** `failure` is the reason of a server that closes itself. */
+  notifyServerShutdown(failure: Error | undefined): void {
+    if (this.#closing === undefined) this.#failure ??= failure;
     const parts = this.#core?.parts;
     if (parts === undefined || this.#closing !== undefined) return;
     this.#notify((events) => events.notifyServerShutdown?.(roleInfoOf(parts), true));
@@ -287,6 +289,7 @@ export class DivisionLifeCycle {
   #leave(reason: string): void {
     this.#hasLeft = true;
     this.#logger.log('warn', `this server left the group: ${reason}`);
+    this.#options.onLeft?.(reason);
     const parts = this.#core?.parts;
     if (parts !== undefined) {
       this.#notify((events) => events.notifyServerShutdown?.(roleInfoOf(parts), false));

@@ -40,4 +40,6 @@ export interface DivisionOptions {
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
   /** Called when the leader steps down. */
   leadershipLost(groupId: RaftGroupId): void;
+  /** Called when the division closes because this server is no longer a member. */
+  onLeft?(reason: string): void;
 }

@@ -410,8 +410,8 @@ export class Division {
    *
    * @internal
    */
-  serverCloses(): void {
-    this.#life.notifyServerShutdown();
+  serverCloses(failure?: Error): void {
+    this.#life.notifyServerShutdown(failure);
   }
 
   #running(): DivisionCore {
