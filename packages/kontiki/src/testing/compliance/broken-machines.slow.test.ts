@@ -4,6 +4,7 @@ import { appendFileSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { LogEntry } from '../../proto/wire/types.js';
+import { RaftIOException } from '../../protocol/exceptions.js';
 import type { BaseStateMachineOptions } from '../../statemachine/base-state-machine.js';
 import type {
   SnapshotInfo,
@@ -407,26 +408,40 @@ breaks(
   /at index \d+/,
 );
 
-breaks(
-  'unknown-input',
-  'startTransaction throws',
-  class extends RegisterMachine {
+test('unknown-input: startTransaction and query may reject a request by throwing', async () => {
+  class Throwing extends RegisterMachine {
     override startTransaction(context: TransactionContext): void {
       if (!text(context.logData).startsWith('add')) throw new TypeError('what is that?');
+      super.startTransaction(context);
+    }
+    override query(message: Uint8Array): Promise<Uint8Array> | Uint8Array {
+      return text(message).length === 1 ? super.query(message) : JSON.parse(text(message));
+    }
+  }
+  await checkStateMachine(subjectOf(Throwing), SHORT);
+});
+
+breaks(
+  'unknown-input',
+  'startTransaction blames the server',
+  class extends RegisterMachine {
+    override startTransaction(context: TransactionContext): void {
+      if (!text(context.logData).startsWith('add')) throw new RaftIOException('what is that?');
     }
   },
-  /startTransaction throws TypeError: what is that\?/,
+  /startTransaction throws RaftIOException: what is that\?, which blames the server/,
 );
 
 breaks(
   'unknown-input',
-  'query throws what no client understands',
+  'query blames the server',
   class extends RegisterMachine {
     override query(message: Uint8Array): Promise<Uint8Array> | Uint8Array {
-      return text(message).length === 1 ? super.query(message) : JSON.parse(text(message));
+      if (text(message).length !== 1) throw new RaftIOException('what is that?');
+      return super.query(message);
     }
   },
-  /query throws SyntaxError/,
+  /query throws RaftIOException/,
 );
 
 breaks(

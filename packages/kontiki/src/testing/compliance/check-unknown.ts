@@ -1,10 +1,9 @@
 import { checkState, follow } from './agreement.js';
 import type { Run } from './entries.js';
 import type { Environment } from './environment.js';
-import { thrownText } from './errors.js';
 import { Leading } from './lead.js';
 import type { MachineHost } from './machine-host.js';
-import { isRefusal } from './outcome.js';
+import { isRefusal, serverFaultText } from './outcome.js';
 
 const RANDOM_BYTES = 64;
 const LARGE_BYTES = 10_000;
@@ -85,8 +84,5 @@ async function checkQuery(
 ): Promise<void> {
   const { error } = await host.query(message);
   if (error === undefined || isRefusal(error)) return;
-  const text =
-    `query throws ${thrownText(error)}, which looks like a server failure to a client; ` +
-    'throw a StateMachineException instead';
-  environment.broken('unknown-input', host.index, text, error);
+  environment.broken('unknown-input', host.index, serverFaultText('query', error), error);
 }

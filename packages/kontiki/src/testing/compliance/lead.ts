@@ -1,3 +1,4 @@
+import { toError } from '../../common/errors.js';
 import { createStateMachineEntry, withoutData } from '../../proto/wire/index.js';
 import { ClientId } from '../../protocol/ids.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
@@ -6,8 +7,9 @@ import type { TermIndex } from '../../protocol/term-index.js';
 import { Transaction } from '../../server/apply/transaction-context.js';
 import type { Outcome, Run, RunEntry } from './entries.js';
 import type { Environment } from './environment.js';
-import { type MachinePromise, thrownText } from './errors.js';
+import type { MachinePromise } from './errors.js';
 import type { MachineHost } from './machine-host.js';
+import { isRefusal, serverFaultText } from './outcome.js';
 
 const CLIENT_ID = ClientId.of(new Uint8Array(16).fill(7));
 /** The number of transactions that the leader has in flight at once. */
@@ -19,7 +21,7 @@ const OTHER_IN = 6;
 export interface LeadOptions {
   /** Also starts and cancels some extra transactions. */
   readonly cancels?: boolean;
-  /** The rule to report as violated when a request throws. Default: `accepts`. */
+  /** The rule to report as violated when a request blames the server. Default: `accepts`. */
   readonly promise?: MachinePromise;
 }
 
@@ -125,9 +127,11 @@ export class Leading {
       await this.#host.settled('startTransaction', machine.startTransaction(transaction));
     } catch (error) {
       if (error instanceof Error && error.name === 'StateMachineCheckError') throw error;
-      const text =
-        `startTransaction throws ${thrownText(error)}, which is treated as a server error; ` +
-        'set context.exception to reject a request';
+      if (isRefusal(error)) {
+        transaction.exception = toError(error);
+        return transaction;
+      }
+      const text = serverFaultText('startTransaction', error);
       const promise = this.#options.promise ?? 'accepts';
       this.#environment.broken(promise, this.#position.index + 1, text, error);
     }

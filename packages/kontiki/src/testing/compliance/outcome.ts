@@ -1,4 +1,10 @@
-import { StateMachineException } from '../../protocol/exceptions.js';
+import { toError } from '../../common/errors.js';
+import {
+  IllegalArgumentException,
+  StateMachineException,
+  UnsupportedOperationException,
+} from '../../protocol/exceptions.js';
+import { isServerFault } from '../../server/shared/state-machine-results.js';
 import type { Outcome } from './entries.js';
 import { thrownText } from './errors.js';
 
@@ -37,9 +43,19 @@ export function isOfApplication(error: unknown): boolean {
 }
 
 /**
- * Whether an error is a rejection that can be sent to a client, rather than a programming error.
+ * Whether an error of `startTransaction` or `query` rejects the request. Any other error blames the
+ * server, so the client would send the same request again and again.
  */
 export function isRefusal(error: unknown): boolean {
-  const code = error instanceof Error ? (error as { code?: unknown }).code : undefined;
-  return typeof code === 'string' && code.startsWith('RAFT_');
+  const isFinal =
+    error instanceof IllegalArgumentException || error instanceof UnsupportedOperationException;
+  return isFinal || !isServerFault(toError(error));
+}
+
+/** The complaint about an error that is no refusal. */
+export function serverFaultText(method: string, error: unknown): string {
+  return (
+    `${method} throws ${thrownText(error)}, which blames the server, so the client retries; ` +
+    'throw a plain Error or a StateMachineException to reject a request'
+  );
 }
