@@ -15,6 +15,9 @@ import(${LIBRARY}).then(async ({ RaftServer }) => {
     'raft.server.storage.dir': [process.argv[1]],
     'raft.grpc.server.host': '127.0.0.1',
     'raft.grpc.server.worker-group.size': 1,
+    'raft.datastream.type': 'NETTY',
+    'raft.netty.dataStream.host': '127.0.0.1',
+    'raft.netty.dataStream.server.worker-group.size': 1,
   };
   const server = RaftServer.create({ id: 'n0', stateMachineRegistry: () => undefined, options });
   await server.start();

@@ -6,6 +6,7 @@ import { LOG_LEVELS, type Logger, type LogLevel } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { ConnectionError } from '../grpc/errors.js';
 import { Received } from './backlog.js';
+import { entryPoint } from './entry-point.js';
 import { type Guarded, guard, unguard } from './exit-guard.js';
 import { Outbox } from './outbox.js';
 import { unpackError } from './packed-errors.js';
@@ -38,20 +39,8 @@ export interface ThreadData {
 /** Starts a thread. Tests keep the returned worker to terminate it. */
 export type CreateThread = (name: string, data: ThreadData) => Worker;
 
-/**
- * A thread inherits Node's options, and under `--input-type` Node refuses a file as entry point. It
- * does accept one that a data URL imports, which keeps all other options, such as loaders.
- */
-function entryPoint(): URL {
-  const file = new URL('./worker/main.js', import.meta.url);
-  const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
-  if (!/--input[-_]type/.test(options)) return file;
-  const source = `import ${JSON.stringify(file.href)};`;
-  return new URL(`data:text/javascript,${encodeURIComponent(source)}`);
-}
-
 export const createWorker: CreateThread = (name, workerData) =>
-  new Worker(entryPoint(), { name, workerData });
+  new Worker(entryPoint(new URL('./worker/main.js', import.meta.url)), { name, workerData });
 
 /** A stream, channel or server of the main thread, whose other half is in the thread. */
 export interface ThreadEnd {

@@ -6,6 +6,7 @@ import { RaftIOException } from '../../../protocol/exceptions.js';
 import { copyInto } from '../../../runtime/copy-into.js';
 import { createDeferred, type Deferred } from '../../../runtime/deferred.js';
 import { ListenError } from '../../listen-error.js';
+import { entryPoint } from '../../threads/entry-point.js';
 import { StallWatch } from '../../threads/stall-watch.js';
 import { packetBuffers } from '../packet-buffers.js';
 import type {
@@ -62,7 +63,7 @@ export class StreamThread {
 
   constructor(name: string, logger: Logger, timers: Timers) {
     this.#logger = logger;
-    this.#worker = new Worker(new URL('./worker-main.js', import.meta.url), { name });
+    this.#worker = new Worker(entryPoint(new URL('./worker-main.js', import.meta.url)), { name });
     this.post = createOutbox(this.#worker);
     this.#worker.on('message', (batch: FromWorker[]) => {
       for (const message of batch) this.#receive(message);
