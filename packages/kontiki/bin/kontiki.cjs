@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Node 20 starts its threads for files before the first line of a module: only a script is in time.
 'use strict';
-const { access, existsSync, readFileSync, writeSync } = require('node:fs');
+const { access, existsSync, readdirSync, readFileSync, writeSync } = require('node:fs');
 const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 
@@ -22,14 +22,29 @@ function printSavedHelp() {
   }
 }
 
+/** The number of this process's threads; undefined where the system does not show them. */
+function threadCount() {
+  return existsSync('/proc/self/task') ? readdirSync('/proc/self/task').length : undefined;
+}
+
+/** Sizes the pool, unless a preloaded module has started it. `fileThreadCount` reads the result. */
+function startFileThreads(size) {
+  const before = threadCount();
+  process.env.UV_THREADPOOL_SIZE = size;
+  // The first call starts them all. Programs that this one starts are to have as many as before.
+  access(__filename, () => undefined);
+  delete process.env.UV_THREADPOOL_SIZE;
+  const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
+  const isSized =
+    before === undefined
+      ? !/--(import|(experimental-)?loader)\b/.test(options)
+      : threadCount() - before > Number(size) / 2;
+  const key = isSized ? 'kontiki.fileThreads' : 'kontiki.fileThreadsWanted';
+  require('node:worker_threads').setEnvironmentData(key, size);
+}
+
 function startProgram() {
-  if (process.env.UV_THREADPOOL_SIZE === undefined) {
-    process.env.UV_THREADPOOL_SIZE = FILE_THREADS;
-    // The first call starts them all. Programs that this one starts are to have as many as before.
-    access(__filename, () => undefined);
-    delete process.env.UV_THREADPOOL_SIZE;
-    require('node:worker_threads').setEnvironmentData('kontiki.fileThreads', FILE_THREADS);
-  }
+  if (process.env.UV_THREADPOOL_SIZE === undefined) startFileThreads(FILE_THREADS);
   const program = join(__dirname, '../dist/cli/run.js');
   if (existsSync(program)) {
     void import(pathToFileURL(program).href);

@@ -59,3 +59,16 @@ test('a worker of the command knows the size of the pool', async (t) => {
   const { stdout } = spawnSync(process.execPath, [probe, '--version'], { env, encoding: 'utf8' });
   assert.match(stdout, /31 slots/);
 });
+
+test('a server warns with the true size if a preloaded module has started the pool', async (t) => {
+  const folder = await temporaryFolder(t);
+  const { UV_THREADPOOL_SIZE: _ours, ...env } = process.env;
+  // The missing state machine ends the command after the warning.
+  const server = ['server', '--id', 'n0', '--peers', 'n0:127.0.0.1:0', '--storage', folder];
+  const args = [COMMAND, ...server, '-m', join(folder, 'missing.mjs')];
+  const logOf = (...flags: string[]) =>
+    spawnSync(process.execPath, [...flags, ...args], { env, encoding: 'utf8' }).stderr;
+  const preload = 'data:text/javascript,import fs from "node:fs"; await fs.promises.access(".")';
+  assert.match(logOf('--import', preload), /4 file threads instead of 32.*UV_THREADPOOL_SIZE=32/);
+  assert.doesNotMatch(logOf(), /file threads/);
+});

@@ -35,7 +35,7 @@ export { openFilesMax } from '../runtime/open-files.js';
 export { ALIGNMENT_BYTES, isPageAligned } from '../runtime/page-aligned.js';
 export { Semaphore } from '../runtime/semaphore.js';
 export { readDiskSpace } from '../runtime/vfs/disk-space.js';
-export { fileThreadCount } from '../runtime/vfs/file-threads.js';
+export { fileThreadCount, fileThreadWarning } from '../runtime/vfs/file-threads.js';
 export { nonBlockingFileSystem } from '../runtime/vfs/node-file-system.js';
 export { retryOnExhaustion } from '../runtime/vfs/retry-on-exhaustion.js';
 export { NEVER, Watchdog } from '../runtime/watchdog.js';

@@ -25,11 +25,14 @@ export const threadDepth = (depth: number, threads: number): number =>
 
 export class FileThreads {
   readonly #poolSize: number;
+  readonly #sizingWarning: string | undefined;
   readonly #disks = new Set<string>();
   #gatewayThreads = 0;
   #depth: number;
 
-  constructor(poolSize: number) {
+  /** `sizingWarning` says why the pool is smaller than the command wanted it. */
+  constructor(poolSize: number, sizingWarning?: string) {
+    this.#sizingWarning = sizingWarning;
     this.#poolSize = poolSize;
     // No single queue fills a small pool, so a write of a log need not wait behind its blocks.
     this.#depth = Math.max(1, Math.min(MAX_DEPTH, poolSize - 1));
@@ -38,8 +41,9 @@ export class FileThreads {
   /** The limit of the datanode's queue of a drive, and of that of the metadata. */
   readonly depth = (): number => this.#depth;
 
-  /** The warning for a pool that hung drives can fill even at the least depth. */
+  /** The warning for a pool that was not sized, or that hung drives can fill at the least depth. */
   get shortage(): string | undefined {
+    if (this.#sizingWarning !== undefined) return this.#sizingWarning;
     if (this.#poolFor(this.#depth) <= this.#poolSize) return undefined;
     const threads = counted(this.#poolSize, 'file thread');
     const problem = `this process has ${threads}, so drives that hang can hold up the others`;

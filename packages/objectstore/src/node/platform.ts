@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
-import { fileThreadCount } from 'kontiki/internal';
+import { fileThreadCount, fileThreadWarning } from 'kontiki/internal';
 import { FileThreads } from '../common/file-threads.js';
 import type { ChecksumPlatform } from '../datanode/index.js';
 import type { EngineChoice } from '../db/storage.js';
@@ -76,7 +76,7 @@ function releaseOf(): string {
 }
 
 export function machinePlatform(): Platform {
-  const fileThreads = new FileThreads(fileThreadCount());
+  const fileThreads = new FileThreads(fileThreadCount(), fileThreadWarning());
   const fileSystem = Object.assign(machineFileSystem(), { fileThreads });
   return {
     runtime: nodeRuntime(),

@@ -8,6 +8,7 @@ import type { RaftGroupId } from '../../protocol/ids.js';
 import { createDeferred } from '../../runtime/deferred.js';
 import { optimizeEarly } from '../../runtime/early-optimizer.js';
 import { keepHeapHeadroom } from '../../runtime/heap-headroom.js';
+import { fileThreadWarning } from '../../runtime/vfs/file-threads.js';
 import { boundYoungGeneration } from '../../runtime/young-generation.js';
 import { RaftServer } from '../../server/index.js';
 import { listenAtOwnAddresses } from '../../server/own-listeners.js';
@@ -123,6 +124,8 @@ async function runServer(options: ServerCommandOptions, io: ConsoleIo): Promise<
   const loaded = load();
   const { properties } = loaded;
   logger.level = levelOf(properties, options.logLevel);
+  const shortage = fileThreadWarning();
+  if (shortage !== undefined) logger.log('warn', shortage);
   const server = await locatingErrors(loaded, () => makeServer(options, properties, logger));
   const stopped = untilStopped(server, logger);
   const ignoreHangups = reloadOnHangup(server, logger, options.logLevel, loaded, load);

@@ -13,3 +13,13 @@ export function fileThreadCount(): number {
   if (size === undefined) return DEFAULT_THREADS;
   return Math.min(MAX_THREADS, Math.max(1, Number.parseInt(String(size), 10) || 1));
 }
+
+/** The warning for a command that came too late to size the pool; otherwise undefined. */
+export function fileThreadWarning(): string | undefined {
+  const wanted = getEnvironmentData('kontiki.fileThreadsWanted');
+  if (wanted === undefined) return undefined;
+  return (
+    `this process has ${fileThreadCount()} file threads instead of ${wanted}, because a module ` +
+    `was loaded before the command, as with --import. Start it with UV_THREADPOOL_SIZE=${wanted}`
+  );
+}

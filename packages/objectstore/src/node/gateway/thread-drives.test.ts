@@ -89,3 +89,9 @@ test('a pool that is too small gets the least depth, and is named', async () => 
   assert.match((await hang(4, 4, 0)).shortage ?? '', /has 4 file threads.*UV_THREADPOOL_SIZE=77 /);
   assert.match((await hang(320, 8, 64)).shortage ?? '', /UV_THREADPOOL_SIZE=672 /);
 });
+
+test('a pool that the command could not size is reported, even with one drive', () => {
+  const threads = new FileThreads(4, 'it was not sized');
+  threads.addDisk('/disk');
+  assert.equal(threads.shortage, 'it was not sized');
+});
