@@ -137,3 +137,14 @@ test('suggests the closest setting', () => {
 test('suggests nothing for a name that resembles no setting', () => {
   assert.equal(nearestKey('zookeeper.ticks'), undefined);
 });
+
+test('the earlier names of the worker group sizes lead to the present ones', () => {
+  for (const side of ['raft.grpc.server', 'raft.grpc.client']) {
+    assert.equal(nearestKey(`${side}.worker.event-loop.threads`), `${side}.worker-group.size`);
+  }
+});
+
+test('groups are balanced over the appender connections by default', () => {
+  const { defaultText } = definitionOf('kontiki.grpc.server.log.appender.connection-policy');
+  assert.equal(defaultText, 'balanced');
+});

@@ -44,8 +44,15 @@ export function definitionOf<K extends KeyName>(key: K): KeyDefinition<KeyValue<
   return KEYS[key] as unknown as KeyDefinition<KeyValue<K>>;
 }
 
+/** Names that settings had in Ratis before their release, which no similarity would find. */
+const EARLIER_NAMES: ReadonlyMap<string, KeyName> = new Map([
+  ['raft.grpc.server.worker.event-loop.threads', 'raft.grpc.server.worker-group.size'],
+  ['raft.grpc.client.worker.event-loop.threads', 'raft.grpc.client.worker-group.size'],
+]);
+
 /** The known setting most similar to `name`, or undefined when none is close. */
 export function nearestKey(name: string): string | undefined {
+  if (EARLIER_NAMES.has(name)) return EARLIER_NAMES.get(name);
   let nearest: string | undefined;
   let smallest = Math.max(2, Math.floor(name.length / 4)) + 1;
   for (const key of [...KEY_NAMES, ...Object.keys(PARAMETER_KEYS)]) {

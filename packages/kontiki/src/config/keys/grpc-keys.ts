@@ -88,6 +88,14 @@ export const GRPC_KEYS = defineKeys('grpc', {
     '5s',
     'Identical log messages within this interval are written once, with a count.',
   ),
+  'raft.grpc.client.channel.shutdown.graceful.timeout': duration(
+    '3s',
+    'How long a closing client waits for the calls on a connection.',
+  ),
+  'raft.grpc.client.channel.shutdown.forceful.timeout': duration(
+    '2s',
+    'How long a closing client waits for a connection after cancelling its calls.',
+  ),
   'raft.grpc.server.stub.pool.size': int('1', 'Extra connections to each peer.', {
     note: '1 is none',
   }),

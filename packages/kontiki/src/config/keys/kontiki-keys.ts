@@ -70,9 +70,9 @@ export const KONTIKI_KEYS = defineKeys('kontiki', {
   ),
   'kontiki.grpc.server.log.appender.connection-policy': enumeration(
     ['hash', 'balanced'],
-    'hash',
+    'balanced',
     'How groups are spread over raft.grpc.server.log.appender.connections: by the hash of their ' +
-      'id, as Ratis does, or to the connection that has the fewest groups.',
+      'id, or to the connection that has the fewest groups. Ratis takes the connections in turn.',
   ),
   'kontiki.log.level': enumeration(
     LOG_LEVELS,

@@ -172,11 +172,13 @@ const SNAPSHOT_KEYS = defineKeys('server snapshot', {
   ),
   'raft.server.snapshot.trigger-when-stop.enabled': bool(
     'true',
-    'Takes a snapshot when the server stops.',
+    'Takes a snapshot when the server stops. Off for typed and built-in state machines, ' +
+      'unless this or raft.server.snapshot.auto.trigger.enabled is set.',
   ),
   'raft.server.snapshot.trigger-when-remove.enabled': bool(
     'true',
-    'Takes a snapshot when a group is removed.',
+    'Takes a snapshot when a group is removed. Off for typed and built-in state machines, ' +
+      'unless this or raft.server.snapshot.auto.trigger.enabled is set.',
   ),
   'raft.server.snapshot.creation.gap': long(
     '1024',

@@ -46,6 +46,14 @@ const GROUPS: readonly UnusedKeys[] = [
     keys: ['raft.grpc.server.stub.pool.size'],
   },
   {
+    reason:
+      'A closing client cancels its calls at once, and gives its connections a second to end.',
+    keys: [
+      'raft.grpc.client.channel.shutdown.graceful.timeout',
+      'raft.grpc.client.channel.shutdown.forceful.timeout',
+    ],
+  },
+  {
     reason: 'The log writer batches everything in its queue into one write and one fsync.',
     keys: ['raft.server.log.force.sync.num'],
   },

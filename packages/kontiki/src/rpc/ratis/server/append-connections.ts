@@ -4,7 +4,7 @@ import type { RpcChannel } from '../../transport.js';
 import { AppendConnection, type AppendTraffic } from './append-connection.js';
 
 /**
- * How a group's connection is chosen: `hash` picks the same one as Ratis, `balanced` the one with
+ * How a group's connection is chosen: `hash` picks it by the group's id, `balanced` the one with
  * the fewest groups when the group first sends entries.
  */
 export type ConnectionPolicy = 'hash' | 'balanced';
