@@ -1,35 +1,14 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { NULL_LOGGER } from 'kontiki';
-import {
-  filesIn,
-  fill,
-  mountOver,
-  ON_LINUX,
-  temporaryFolder,
-} from '../../drive/late-mount.test-support.js';
+import { filesIn, mountOver, ON_LINUX } from '../../drive/late-mount.test-support.js';
 import { ThreadDrives } from '../gateway/thread-drives.js';
 import { machinePlatform } from '../platform.js';
-import { NodeDirectory } from '../startup/node-file.js';
-import { admissionTo } from './admission.js';
-import { makeCopy } from './new-copy.js';
-import type { Place } from './place.js';
+import { diskOf, mirrored, OWN, recordOf } from './new-copy.test-support.js';
 import { blankStamp, encodeStamp } from './roster.js';
 
-const OWN = '11111111-1111-4111-8111-111111111111';
 const OTHER = '22222222-2222-4222-8222-222222222222';
 const REFUSAL = new RegExp(`it belongs to the node ${OTHER}`);
 
-const diskOf = (id: string) => ({
-  'disk.json': JSON.stringify({ version: 1, id, clusterId: id, nodeId: id, indexId: id }),
-});
-const recordOf = (id: string) => ({
-  id,
-  address: 'n1:9854',
-  roles: [],
-  startedRoles: [],
-  isSetUp: true,
-});
 const RECORD = JSON.stringify({ formatVersion: 1, ...recordOf(OTHER) });
 const FOREIGN_DISK = {
   ...diskOf(OTHER),
@@ -38,34 +17,6 @@ const FOREIGN_DISK = {
     encodeStamp({ ...blankStamp(OTHER), placeId: 'p' }),
   ).toString(),
 };
-
-/** A node's metadata in `--dir`, and a disk without a copy. */
-async function mirrored() {
-  const root = temporaryFolder();
-  const [directory, disk] = [`${root.path}/directory`, `${root.path}/disk`];
-  fill(disk, diskOf(OWN));
-  const platform = machinePlatform();
-  const common = { logger: NULL_LOGGER, signal: new AbortController().signal, timeoutMs: 600_000 };
-  const node = await NodeDirectory.open({
-    ...common,
-    platform,
-    directory,
-    disks: [disk],
-    onFailure() {},
-  });
-  const { mirror } = node;
-  const { copies } = mirror;
-  await node.save(recordOf(OWN));
-  await copies.begin(OWN);
-  const owner = { nodeIds: () => [OWN], ownsDisk: (id: string) => id === OWN };
-  const admission = (place: Place) => admissionTo(place, mirror, owner);
-  return {
-    ...{ directory, disk, node, mirror, owner, place: mirror.places.ofDisk(disk) },
-    copyTo: (place: Place) =>
-      makeCopy({ ...common, ...platform, copies, admissionTo: admission }, place),
-    [Symbol.asyncDispose]: () => node.close().then(root[Symbol.dispose]),
-  };
-}
 
 test('a disk of another store gets no copy of the metadata (O-80d)', async () => {
   await using bed = await mirrored();

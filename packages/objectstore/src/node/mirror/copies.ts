@@ -9,7 +9,6 @@
  */
 
 import type { Logger } from 'kontiki';
-import { Semaphore } from 'kontiki/internal';
 import { codeOf } from '../../common/files.js';
 import { randomUuid } from '../../common/ids.js';
 import { logEvent } from '../../common/log-events.js';
@@ -17,6 +16,7 @@ import { within } from '../../common/time.js';
 import { messageOf, problemOf, StoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
 import type { StoreRuntime } from '../../rpc/transport.js';
+import { ChangeGate } from './change-gate.js';
 import type { Place } from './place.js';
 import { historyOf, type Roster, type Stamp } from './roster.js';
 
@@ -48,8 +48,11 @@ export class Copies {
   /** The places that store the roster, and have no current copy. */
   readonly witnesses = new Set<Place>();
   readonly holders = new Set<Holder>();
+  /** Every change passes this gate, except the batches of databases. */
+  readonly files = new ChangeGate();
+  /** Databases are not copied or compared as files, so they flush while `files` is paused. */
+  readonly batches = new ChangeGate();
   readonly #deps: CopiesDependencies;
-  readonly #pauses = new Semaphore(1);
   #members: readonly Place[] = [];
   /** That of any member. Undefined for a node that has never had a second copy. */
   #stamp: Omit<Stamp, 'placeId'> | undefined;
@@ -58,9 +61,6 @@ export class Copies {
   #storing: Promise<void> | undefined;
   #isStored = true;
   #failure: Error | undefined;
-  #changes = 0;
-  #onIdle: (() => void) | undefined;
-  #pause: Promise<void> | undefined;
 
   constructor(deps: CopiesDependencies, members: readonly Place[], stamp: Stamp | undefined) {
     this.#deps = deps;
@@ -90,18 +90,14 @@ export class Copies {
     return this.#wanted;
   }
 
-  /** Runs a change, which no pause may interrupt. */
-  async gated<Result>(change: () => Promise<Result>): Promise<Result> {
-    while (this.#pause !== undefined) await this.#pause;
-    if (this.#failure !== undefined) throw this.#failure;
-    this.#changes++;
-    try {
+  /** Runs a change, which no pause of its gate may interrupt. */
+  gated<Result>(change: () => Promise<Result>, gate = this.files): Promise<Result> {
+    return gate.pass(async () => {
+      if (this.#failure !== undefined) throw this.#failure;
       const result = await change();
       await this.#storing;
       return result;
-    } finally {
-      if (--this.#changes === 0) this.#onIdle?.();
-    }
+    });
   }
 
   change(operation: (place: Place) => Promise<unknown> | undefined): Promise<void> {
@@ -167,29 +163,7 @@ export class Copies {
     return this.#storing;
   }
 
-  /** Runs a task while no change is in progress. */
-  paused<Result>(task: () => Promise<Result>): Promise<Result> {
-    return this.#pauses.run(async () => {
-      let resume = (): void => undefined;
-      this.#pause = new Promise((resolve) => {
-        resume = resolve;
-      });
-      try {
-        if (this.#changes > 0) {
-          await new Promise<void>((resolve) => {
-            this.#onIdle = resolve;
-          });
-        }
-        return await task();
-      } finally {
-        this.#onIdle = undefined;
-        this.#pause = undefined;
-        resume();
-      }
-    });
-  }
-
-  /** In a pause: makes a witness a member, whose copy is whole and durable. */
+  /** In a pause of both gates: makes a witness a member, whose copy is whole and durable. */
   async admit(place: Place): Promise<void> {
     this.witnesses.delete(place);
     place.problem = undefined;

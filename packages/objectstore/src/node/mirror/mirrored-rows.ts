@@ -14,6 +14,7 @@ import { endOfPrefix } from '../../db/keys.js';
 import { createDirectory } from '../../rpc/file-system.js';
 import type { Copies, Holder } from './copies.js';
 import type { Place } from './place.js';
+import { isDatabase } from './trees.js';
 
 /** An engine verifies all its files as it opens, and a write may wait for a compaction. */
 const OPENING = { patience: 1000, isCompound: true, undo: (rows: StoredRows) => rows.close() };
@@ -167,7 +168,10 @@ export class MirroredRows implements StoredRows, Holder {
   }
 
   write(batch: Batch): Promise<void> {
-    return this.#order.run(() => this.#copies.gated(() => this.#write(batch)));
+    const copies = this.#copies;
+    // A comparison of the copies looks into a folder with any other name.
+    const gate = isDatabase(this.name) ? copies.batches : copies.files;
+    return this.#order.run(() => copies.gated(() => this.#write(batch), gate));
   }
 
   close(): Promise<void> {

@@ -57,7 +57,9 @@ function checkMounted({ path, mountPoint = path }: Place, { lastDirectory }: Ros
 
 /**
  * The databases are copied while the node goes on. The logs and the other files are small, and are
- * copied while all changes wait. A crash before the new roster leaves a witness with some files.
+ * copied while their changes wait. That takes an fsync for each file and folder, so the databases
+ * go on flushing, also to the new copy, and wait only for the new roster.
+ * A crash before the new roster leaves a witness with some files.
  */
 export async function makeCopy(context: CopyContext, place: Place): Promise<void> {
   const { copies, signal } = context;
@@ -72,16 +74,22 @@ export async function makeCopy(context: CopyContext, place: Place): Promise<void
   place.isClean = false;
   try {
     for (const rows of databases()) await rows.copyTo(place, checkSpace);
-    await copies.paused(async () => {
-      const open = databases().map(({ name }) => name);
+    await copies.files.paused(async () => {
+      const open = databases();
       const source = copies.readable[0] as Place;
-      const tree = await treeOf(source, { isOpaque: (name) => open.includes(name) });
+      const isOpaque = (name: string): boolean => open.some((rows) => rows.name === name);
+      const tree = await treeOf(source, { isOpaque });
       await copyTree(source, tree, place);
       // A source that was emptied or unmounted meanwhile would have given too few files.
       await source.check();
-      for (const holder of [...copies.holders]) await holder.attach(place);
-      if (!copies.members.includes(source)) throw new Error(`its source ${source.path} has failed`);
-      await copies.admit(place);
+      await copies.batches.paused(async () => {
+        // A database that was closed meanwhile refuses: its copy may lack the last batch.
+        for (const holder of new Set([...copies.holders, ...open])) await holder.attach(place);
+        if (!copies.members.includes(source)) {
+          throw new Error(`its source ${source.path} has failed`);
+        }
+        await copies.admit(place);
+      });
     });
   } catch (error) {
     if (copies.members.includes(place)) throw error;

@@ -121,7 +121,7 @@ export class Upkeep {
   async #compare(hasDigests: boolean): Promise<void> {
     const { copies, hasRecord } = this.#deps.mirror;
     if (copies.members.length < 2) return;
-    await copies.paused(() => dropDiffering(copies, hasRecord, hasDigests));
+    await copies.files.paused(() => dropDiffering(copies, hasRecord, hasDigests));
   }
 
   async #adjust(): Promise<void> {

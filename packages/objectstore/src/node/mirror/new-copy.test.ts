@@ -1,0 +1,62 @@
+import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { storageOf } from '../../db/storage.js';
+import { mirrored } from './new-copy.test-support.js';
+
+const batchOf = (key: string) => new Map([[key, 'value']]);
+
+async function withDatabase(t: TestContext) {
+  const bed = await mirrored();
+  const { fileSystem, engine, copies } = bed.mirror;
+  await fileSystem.mkdir(`${bed.directory}/om/db`, { recursive: true });
+  const rows = await engine.create(`${bed.directory}/om/db`, fileSystem);
+  t.after(() => rows.close().then(bed[Symbol.asyncDispose]));
+  return {
+    ...{ rows, copies, place: bed.place },
+    /** Runs `task` when the files are copied, and changes of files still wait. */
+    copyWith(task: () => Promise<void>) {
+      t.mock.method(copies.members[0]!, 'check', task, { times: 1 });
+      return bed.copyTo(bed.place);
+    },
+    async readCopy(key: string) {
+      await rows.close();
+      const copy = await storageOf().engine.open(`${bed.place.path}/om/db`, bed.place.fs);
+      const value = copy.get(key);
+      await copy.close();
+      return value;
+    },
+  };
+}
+
+test('a flush does not wait for the files of a new copy, and reaches that copy', async (t) => {
+  const { rows, copyWith, readCopy } = await withDatabase(t);
+  await copyWith(() => rows.write(batchOf('key')));
+  equal(await readCopy('key'), 'value');
+});
+
+test('a flush that is due while a new copy is admitted reaches that copy (O-81)', async (t) => {
+  const { rows, copies, copyWith, readCopy } = await withDatabase(t);
+  let written: Promise<void> | undefined;
+  copies.holders.add({
+    attach() {
+      written = rows.write(batchOf('key'));
+      return new Promise((resolve) => setImmediate(resolve));
+    },
+    detach() {},
+  });
+  await copyWith(async () => undefined);
+  await written;
+  equal(await readCopy('key'), 'value');
+});
+
+test('a new copy that has missed the last flush of a closed database is refused', async (t) => {
+  const { rows, copies, place, copyWith } = await withDatabase(t);
+  const { members } = copies;
+  const copied = copyWith(async () => {
+    t.mock.method(place.drive, 'run', () => Promise.reject(new Error('EIO')), { times: 1 });
+    await rows.write(batchOf('key'));
+    await rows.close();
+  });
+  await rejects(copied, /was not copied to its end/);
+  deepEqual(copies.members, members);
+});
