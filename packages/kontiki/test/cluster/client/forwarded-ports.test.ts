@@ -120,7 +120,7 @@ for (const [form, seedsOf] of [
   });
 }
 
-test('a command that waits for a leader notices a member that starts at a given address', async (t) => {
+test('a waiting command notices a member that starts at a given address', async (t) => {
   await using group = await hiddenGroup(t);
   await group.start(0);
   const transfer = run(group.outside.slice(0, 3), 'leader', 'transfer', 'n0');

@@ -61,7 +61,7 @@ test('the leader names a member that has never answered it', async (t) => {
   assert.deepEqual((await client.groupManagement('n2').list()).groupIds, [client.groupId]);
 });
 
-test('a member is found although the address given for it is dead or has another group', async (t) => {
+test('a member is found if its given address is dead or has another group', async (t) => {
   const { addresses, start } = await groupOf(t, 2);
   const other = await groupOf(t, 1);
   await using first = await start('n0');
