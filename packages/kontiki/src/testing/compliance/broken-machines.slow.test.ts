@@ -76,6 +76,16 @@ test('a subject whose transactions are all rejected is reported', async () => {
   });
 });
 
+test('a machine that accepts nothing is reported with what it threw', async () => {
+  const cause = refuse('no');
+  class Refusing extends RegisterMachine {
+    override startTransaction(): void {
+      throw cause;
+    }
+  }
+  await assert.rejects(checkStateMachine(subjectOf(Refusing), SHORT), { cause });
+});
+
 breaks(
   'deterministic',
   'the answer has chance in it',
@@ -469,13 +479,13 @@ breaks(
 
 breaks(
   'accepts',
-  'startTransaction throws instead of refusing',
+  'startTransaction blames the server for a valid request',
   class extends RegisterMachine {
     override startTransaction(): void {
-      throw refuse('no');
+      throw new RaftIOException('no');
     }
   },
-  /set context\.exception to reject a request/,
+  /throw a plain Error or a StateMachineException to reject a request/,
 );
 
 breaks(

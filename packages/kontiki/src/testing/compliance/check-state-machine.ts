@@ -52,6 +52,7 @@ async function checkOnce(
     if (!run.entries.some(({ kind }) => kind === 'write')) {
       throw new InvalidArgumentError(
         `the state machine accepts none of ${run.refused} transactions of the test`,
+        { cause: run.refusal },
       );
     }
     const hasSnapshots = await checkSnapshots(environment, run);

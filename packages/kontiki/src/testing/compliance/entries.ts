@@ -24,6 +24,8 @@ export interface Run {
   /** The replies to all queries after each number of entries, from 0 to `entries.length`. */
   readonly answers: readonly (readonly Outcome[])[];
   readonly refused: number;
+  /** Why `startTransaction` last refused a request. */
+  readonly refusal?: Error | undefined;
 }
 
 /** The log index after `count` entries. */

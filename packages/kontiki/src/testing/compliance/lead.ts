@@ -37,6 +37,7 @@ export class Leading {
   readonly #options: LeadOptions;
   #position: TermIndex = { term: 1, index: -1 };
   #callId = 0;
+  #refusal: Error | undefined;
   refused = 0;
 
   constructor(environment: Environment, host: MachineHost, options: LeadOptions = {}) {
@@ -74,13 +75,14 @@ export class Leading {
       if (started.length >= 1 + this.#environment.below(PIPELINE)) await finish();
     }
     await finish();
-    return { entries, outcomes, answers, refused: this.refused };
+    return { entries, outcomes, answers, refused: this.refused, refusal: this.#refusal };
   }
 
   /** Starts a transaction and appends its entry; undefined when it is refused. */
   async start(message: Uint8Array): Promise<Started | undefined> {
     const transaction = await this.#begin(message);
     if (transaction.exception !== undefined) {
+      this.#refusal = transaction.exception;
       this.refused++;
       return undefined;
     }
