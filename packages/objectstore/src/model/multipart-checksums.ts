@@ -20,7 +20,7 @@ export function defaultType(algorithm: ChecksumAlgorithm): ChecksumType {
   return algorithm === 'CRC64NVME' ? 'FULL_OBJECT' : 'COMPOSITE';
 }
 
-export function multipartEtag(parts: readonly PartInfo[]): string {
+export function multipartEtag(parts: readonly Pick<PartInfo, 'etag'>[]): string {
   const hash = createHash('md5');
   for (const { etag } of parts) hash.update(etag, /^[0-9a-f]{32}$/i.test(etag) ? 'hex' : 'utf8');
   return `${hash.digest('hex')}-${parts.length}`;
