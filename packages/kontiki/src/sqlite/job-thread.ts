@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads';
+import { entryPoint } from '../rpc/threads/entry-point.js';
 import { createDeferred, type Deferred } from '../runtime/deferred.js';
 import type { Driver } from './driver.js';
 import type { Jobs } from './jobs.js';
@@ -30,7 +31,7 @@ export class JobThread {
 
   constructor({ location }: Driver, path: string) {
     const workerData: ThreadData = { location, path, isAborted: this.#isAborted };
-    this.#worker = new Worker(new URL('./worker-main.js', import.meta.url), {
+    this.#worker = new Worker(entryPoint(new URL('./worker-main.js', import.meta.url)), {
       name: 'kontiki-sqlite',
       workerData,
       // The main thread has printed any warning about the driver.
