@@ -18,6 +18,7 @@ import { runSettings, SETTINGS_HELP } from './settings/settings.js';
 import { STORE_BENCHMARKS, STORE_HELP } from './store/options.js';
 import { runStoreProgram } from './store-program.js';
 import { runStream, STREAM_HELP } from './stream/stream.js';
+import { runDatabase } from './workloads/database.js';
 import { FILES_DEFAULTS, filesWorkload } from './workloads/files.js';
 import { HISTORY_DEFAULTS, runHistories } from './workloads/history.js';
 import { runMetrics } from './workloads/metrics.js';
@@ -80,6 +81,10 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
   typed: {
     help: "the typed API's share of the raw API's write rate",
     run: withDefaults(WRITES_DEFAULTS, runTyped),
+  },
+  database: {
+    help: 'a typed state in SQLite: its write rate, and a start and a copy at 2 GB',
+    run: withDefaults(WRITES_DEFAULTS, runDatabase),
   },
   files: {
     help: 'file store writes of 1 MiB, 8 in flight, durable',

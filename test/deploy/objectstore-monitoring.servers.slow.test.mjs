@@ -70,6 +70,25 @@ test('each alert fires for its fault and for nothing else', (t) => {
   promtool(t, 'test', { rule_files: [pathOf('alerts.yaml')], tests });
 });
 
+test("each of the library's alerts fires for its own metric", (t) => {
+  const alerts = { state_differs: 'KontikiStateDiffers', is_stalled: 'KontikiMemberStalled' };
+  const tests = Object.entries(alerts).map(([raised, alert]) => ({
+    interval: '1m',
+    input_series: Object.keys(alerts).map((name) => ({
+      series: `kontiki_group_${name}`,
+      values: name === raised ? '1x10' : '0x10',
+    })),
+    promql_expr_test: [
+      {
+        expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+        eval_time: '8m',
+        exp_samples: [{ labels: `{alertname="${alert}"}`, value: 1 }],
+      },
+    ],
+  }));
+  promtool(t, 'test', { rule_files: [pathOf('../alerts.yaml')], tests });
+});
+
 test('a cluster starts without a warning, has every metric, and reports a dead node', async () => {
   const args = ['--set', 'om.backupIntervalMs=1000'];
   const cluster = await StoreCluster.start({ size: 3, args });

@@ -1,3 +1,4 @@
+import { isBuiltin } from 'node:module';
 import { test } from 'node:test';
 import { followPage } from './lib/shell-page.mjs';
 
@@ -13,6 +14,7 @@ for (const page of [
   'recipes.md',
   'compatibility.md',
   'state-machines.md',
+  'differing-states.md',
 ]) {
   test(`${page} does what it says, typed by a reader`, (t) => followPage(t, page));
 }
@@ -22,3 +24,6 @@ test('console.md does what it says, typed by a reader', (t) =>
   followPage(t, 'console.md', [
     ['npx kontiki-console', 'node_modules/.bin/kontiki-console --port 9870'],
   ]));
+
+const skip = !isBuiltin('node:sqlite') && 'it needs Node 22.16: use .ci/with node-24';
+test('sqlite.md does what it says, typed by a reader', { skip }, (t) => followPage(t, 'sqlite.md'));

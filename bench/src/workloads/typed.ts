@@ -44,8 +44,9 @@ function rawJsonWorkload(value: string): Workload {
   }));
 }
 
-function typedWorkload(value: string): Workload {
-  return workloadOf('typed', async (client) => {
+export function typedWorkload(value: string, name: 'typed' | 'sqlite' = 'typed'): Workload {
+  // Both definitions have the same calls.
+  return workloadOf(name, async (client) => {
     const typed = await connect(store, client);
     return {
       send: async (number) => void (await typed.put({ key: number % KEY_COUNT, value })),

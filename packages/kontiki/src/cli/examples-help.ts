@@ -49,6 +49,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'member add': [`kontiki member add n3:host3:6000 ${PEERS}`],
   'member remove': [`kontiki member remove n0 ${PEERS}`],
   'member promote': [`kontiki member promote n3 ${PEERS}`],
+  'member resync': [`kontiki member resync n2 ${PEERS}`],
   'member replace': [`kontiki member replace n0 n3:host3:6000 ${PEERS}`],
   'leader transfer': [`kontiki leader transfer n1 ${PEERS}`],
   'storage check': [`kontiki storage check /data/${GROUP}`],

@@ -27,7 +27,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     title: 'drop the retry cache at a snapshot',
     consequence: 'a retry that is applied twice after a restart',
     source: 'server/retry-cache/retry-cache-store.ts',
-    from: 'if (index < 0) return true;',
+    from: 'if (index < 0 || !this.#cache.keepsResults) return true;',
     to: 'return true;',
   },
   {
@@ -97,15 +97,15 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     title: 'skip an entry after a snapshot',
     consequence: 'a state that lacks a write',
     source: 'server/apply/updater.ts',
-    from: '#called = snapshotIndex;\n    this.#applied = snapshotIndex;\n    this.#reported',
-    to: '#called = this.#applied = snapshotIndex < 0 ? -1 : snapshotIndex + 1;\n    this.#reported',
+    from: '#called = appliedIndex;\n    this.#applied = appliedIndex;\n    this.#reported',
+    to: '#called = this.#applied = appliedIndex < 0 ? -1 : appliedIndex + 1;\n    this.#reported',
   },
   {
     title: 'apply an entry again after a restart',
     consequence: 'a write that is applied twice',
     source: 'server/apply/updater.ts',
-    from: '#called = snapshotIndex;\n    this.#applied = snapshotIndex;\n    this.#reported',
-    to: '#called = this.#applied = Math.max(-1, snapshotIndex - 1);\n    this.#reported',
+    from: '#called = appliedIndex;\n    this.#applied = appliedIndex;\n    this.#reported',
+    to: '#called = this.#applied = Math.max(-1, appliedIndex - 1);\n    this.#reported',
   },
   {
     title: 'install an older snapshot',
@@ -116,7 +116,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     also: [
       {
         source: 'server/snapshot/receive/chunk-receiver.ts',
-        from: 'return this.#deps.engine.commitIndex >= chunk.termIndex.index;',
+        from: 'return this.#reload.isCovered(chunk.termIndex.index);',
         to: 'return false;',
       },
     ],

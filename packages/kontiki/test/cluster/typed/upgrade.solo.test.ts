@@ -53,7 +53,7 @@ for (const hasSnapshots of [true, false]) {
       await using early = await connect(v2, node.address);
       await old.add(3);
       await assert.rejects(early.add(1), StateVersionError);
-      await assert.rejects(early.total(), /upgrade all servers before any client/);
+      await assert.rejects(early.total(), /version 2 is not available yet: n0 runs version 1/);
     }
     {
       await using node = await start(v2);
@@ -185,7 +185,7 @@ test('a start warns of a mistyped setting, of another group, and of a changed st
   assert.equal(lines.filter((line) => line.includes('without a new "version"')).length, 1);
 });
 
-test('a server that lacks a logged command stops, and catches up once upgraded', async () => {
+test('a listener holds a new command back, and stops if it is rolled back after that', async () => {
   const extended = defineStateMachine({
     initial: v1.initial,
     commands: { double: (state) => (state.total = 2 * state.total + 2) },
@@ -198,7 +198,13 @@ test('a server that lacks a logged command stops, and catches up once upgraded',
     stateMachine: (id, _group, context) => (id === 'n2' ? ofLast : extended).create(context),
   });
   await using client = await connect(extended, cluster.client());
-  assert.equal(await client.double(), 2);
+  await cluster.waitForAgreement();
+  await assert.rejects(client.double(), /yet: n2 runs version 1 without this command/);
+  ofLast = extended;
+  await cluster.restartServer('n2');
+  assert.equal(await eventually('all have it', () => client.double().catch(() => undefined)), 2);
+  ofLast = v1;
+  await cluster.restartServer('n2');
   const failure = () => cluster.server('n2').getDivision(client.raft.groupId).failure;
   await eventually('the old server stops', failure);
   assert.match(failure()!.message, /no command "double".*upgrade all servers/);

@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isMemberFailure } from './member-failure.js';
+
+test('failures of a disk or a database are told from the errors of an input, also as causes', () => {
+  const wrapped = (fields: object) => isMemberFailure(new Error('wrapped', { cause: fields }));
+  for (const code of ['EIO', 'ECONNRESET', 'SQLITE_IOERR_WRITE', 'LEVEL_IO_ERROR', '53100'])
+    assert.ok(wrapped({ code }), code);
+  for (const code of ['ENOENT', 'EEXIST', 'SQLITE_CONSTRAINT_UNIQUE', '23505', undefined])
+    assert.ok(!wrapped({ code }), code);
+  assert.deepEqual(
+    [778, 2067].map((errcode) => wrapped({ code: 'ERR_SQLITE_ERROR', errcode })),
+    [true, false],
+  );
+});
