@@ -43,7 +43,8 @@ async function measureLargeState(
     void (await client.touch({ key: 1 + ((n * STRIDE) % ROWS), value }));
   for (let rows = 0; rows < ROWS; rows += ROWS_PER_FILL) await client.fill(ROWS_PER_FILL);
   const { inFlight, seconds } = options;
-  const { total } = await closedLoop({ inFlight, seconds, warmupSeconds: 0, send });
+  const quiet = { onPhase: () => undefined, onProgress: () => undefined };
+  const { total } = await closedLoop({ inFlight, seconds, warmupSeconds: 0, send, ...quiet });
   print(
     'one server, writes spread over 2 GB',
     `${Math.round(total / seconds)} /s, peak memory ${peakOf(id)}`,

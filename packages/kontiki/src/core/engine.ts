@@ -50,6 +50,7 @@ import type {
   FollowerInfo,
   InstallTicket,
   LeaderCheck,
+  NeededIndices,
   RaftEngine,
   SendToken,
   WatchLevels,
@@ -316,8 +317,8 @@ class Engine implements RaftEngine {
     install.onFollowerInstalled(this.#at(nowMs), peerId, epoch, index);
   }
 
-  firstNeededIndex(nowMs: number): number {
-    return install.firstNeededIndex(this.#at(nowMs));
+  neededIndices(nowMs: number): NeededIndices {
+    return install.neededIndices(this.#at(nowMs));
   }
 
   onLogPurged(startIndex: number): void {

@@ -7,7 +7,7 @@ import { refuseTruncated } from './reply-order.js';
 import { checkStaging } from './staging.js';
 import type { CoreState } from './state.js';
 import { isPlausibleTerm } from './term-limit.js';
-import type { InstallTicket } from './types.js';
+import type { InstallTicket, NeededIndices } from './types.js';
 
 /**
  * A leader sends a snapshot chunk or a notification (spec: consensus 5.3 steps 2 and 3). The
@@ -169,15 +169,16 @@ export function onFollowerInstalled(
 }
 
 /**
- * The first entry that a follower needs to catch up after its snapshot; Infinity if none does. That
- * includes its last entry, whose term the next request names. A follower may be silent for as long
- * as it loads, so only a longer silence ends its claim.
+ * The first entry that any follower needs, and the first that one needs after its snapshot;
+ * Infinity for none. That includes its last entry, whose term the next request names. A follower
+ * may be silent for as long as it loads, so only a longer silence ends its claim.
  */
-export function firstNeededIndex(s: CoreState): number {
-  let first = Number.POSITIVE_INFINITY;
-  for (const record of s.leader?.records.values() ?? []) {
-    const isAlive = s.nowMs - record.lastResponseMs <= s.config.stagingLoadTimeoutMs;
-    if (record.isCatchingUp && isAlive) first = Math.min(first, record.matchIndex);
+export function neededIndices(s: CoreState): NeededIndices {
+  const first = { any: Number.POSITIVE_INFINITY, catchingUp: Number.POSITIVE_INFINITY };
+  for (const { isCatchingUp, lastResponseMs, matchIndex } of s.leader?.records.values() ?? []) {
+    if (s.nowMs - lastResponseMs > s.config.stagingLoadTimeoutMs) continue;
+    first.any = Math.min(first.any, matchIndex);
+    if (isCatchingUp) first.catchingUp = Math.min(first.catchingUp, matchIndex);
   }
   return first;
 }

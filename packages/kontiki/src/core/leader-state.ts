@@ -1,4 +1,3 @@
-import { Race } from './race.js';
 import { assert } from '../common/errors.js';
 import type { RaftConfiguration } from '../protocol/configuration.js';
 import type { RaftPeerId } from '../protocol/ids.js';
@@ -6,6 +5,7 @@ import type { RaftPeer } from '../protocol/peer.js';
 import type { PendingChange } from './change.js';
 import type { Progress } from './progress.js';
 import { combineQuorumIndices, type QuorumIndices, quorumIndices } from './quorum.js';
+import { Race } from './race.js';
 import { ReadQueue } from './read-queue.js';
 import { StallDetector } from './stall-detector.js';
 

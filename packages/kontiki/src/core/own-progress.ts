@@ -12,6 +12,10 @@ import { beginYield, sendTimeoutNow, successorsOf } from './transfer.js';
 
 /** A stall whose cause the followers cannot rule out for themselves lasts this many timeouts. */
 const UNPROVEN_TIMEOUTS = 5;
+/** Entries that reach nobody are a clearer sign than a slow state machine. */
+const UNDELIVERED_TIMEOUTS = 1.5;
+/** A step-down counts for the next one's timeout for this long. */
+const REMEMBERED_MS = 24 * 3_600_000;
 
 const quorum: QuorumIndices = { min: -1, majority: -1, max: -1 };
 
@@ -23,7 +27,7 @@ export function checkOwnProgress(s: CoreState): boolean {
     s.stalledFlushIndex = s.flushIndex;
     stepDown(s, 'LOG_STALLED');
   } else if (isOnlyObstacle(s, leader)) {
-    s.unprovenStalls++;
+    s.unprovenStallsMs = [...recentStalls(s), s.nowMs];
     stepDown(s, 'NO_PROGRESS');
   } else yieldIfAppliesStall(s, leader);
   return s.leader !== undefined;
@@ -80,8 +84,16 @@ function isOnlyObstacle(s: CoreState, leader: LeaderState): boolean {
   const hasWork = !s.paused && (s.hasStartingWrites || s.appliedIndex < s.log.lastIndex);
   const isAwaited = hasWork && hasMajority(s.configurations.current, isIdle);
   leader.writes.observe(s.appliedIndex, isAwaited ? Number.POSITIVE_INFINITY : -1, s.nowMs);
-  const timeoutMs = UNPROVEN_TIMEOUTS * s.config.stallTimeoutMs * 2 ** s.unprovenStalls;
-  return s.nowMs - leader.writes.sinceMs >= timeoutMs;
+  if (!isAwaited) return false;
+  const { stallTimeoutMs, rpcTimeoutMaxMs } = s.config;
+  const isUndelivered = s.appliedIndex === s.commitIndex && s.commitIndex < s.log.lastIndex;
+  const timeouts = isUndelivered ? UNDELIVERED_TIMEOUTS : UNPROVEN_TIMEOUTS;
+  const timeoutMs = Math.max(timeouts * stallTimeoutMs, 2 * rpcTimeoutMaxMs);
+  return s.nowMs - leader.writes.sinceMs >= timeoutMs * 2 ** recentStalls(s).length;
+}
+
+function recentStalls({ nowMs, unprovenStallsMs }: CoreState): number[] {
+  return unprovenStallsMs.filter((atMs) => nowMs - atMs < REMEMBERED_MS);
 }
 
 /** A successor with the whole log need not wait for its election timeout. */

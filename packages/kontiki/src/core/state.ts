@@ -100,8 +100,8 @@ export class CoreState implements Candidate {
   stalledFlushIndex: number | undefined;
   /** The entry that this server failed to apply in time while it was the leader. */
   stalledApplyIndex = -1;
-  /** How often this server has stepped down for `NO_PROGRESS`. */
-  unprovenStalls = 0;
+  /** When this server has lately stepped down for `NO_PROGRESS`. */
+  unprovenStallsMs: readonly number[] = [];
   /** Writes wait for the state machine before they are proposed. */
   hasStartingWrites = false;
   /** The commit index that leaders have proven; it is adopted as far as the log is durable. */

@@ -76,6 +76,12 @@ export interface FollowerInfo {
   readonly lastResponseElapsedMs: number;
 }
 
+/** The first entry that any follower needs, and that one needs after a snapshot; or Infinity. */
+export interface NeededIndices {
+  readonly any: number;
+  readonly catchingUp: number;
+}
+
 /** Levels for watches. */
 export interface WatchLevels {
   readonly majority: number;
@@ -142,8 +148,7 @@ export interface RaftEngine {
   onApplied(index: number, nowMs: number): void;
   /** Whether writes wait for the state machine before they are proposed. */
   setStartingWrites(hasAny: boolean): void;
-  /** The first entry that a follower needs after its snapshot; Infinity if none does. */
-  firstNeededIndex(nowMs: number): number;
+  neededIndices(nowMs: number): NeededIndices;
   /** The state machine took or loaded a snapshot. */
   onSnapshotTaken(snapshot: TermIndex, nowMs: number): void;
   /** A leader's snapshot request; end it by `endInstall`. */

@@ -1,7 +1,7 @@
-import { stateFindings } from './reported.js';
 import type { Finding } from './finding.js';
 import { groupFindings } from './group-findings.js';
 import { memberFindings } from './member-findings.js';
+import { stateFindings } from './reported.js';
 import type { Survey } from './survey.js';
 
 /** All that `kontiki doctor` finds in a survey, together with `others`; errors first. */

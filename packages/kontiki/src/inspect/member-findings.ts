@@ -1,6 +1,6 @@
-import { stallFinding } from './reported.js';
 import { isMisrouted, isOtherGroup } from '../protocol/misrouting.js';
 import type { Finding } from './finding.js';
+import { stallFinding } from './reported.js';
 import { bytesText } from './status.js';
 import { isServing, type MemberView, silenceOf } from './survey.js';
 

@@ -1,7 +1,7 @@
-import { codeOf, stallFinding, stateFindings } from './reported.js';
 import { printable } from '../common/printable.js';
 import { STOPPED_SERVING } from '../protocol/misrouting.js';
 import { roleName } from '../protocol/peer.js';
+import { codeOf, stallFinding, stateFindings } from './reported.js';
 import { splitFindings } from './splits.js';
 import {
   configurationOf,

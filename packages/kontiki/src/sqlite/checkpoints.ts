@@ -1,11 +1,14 @@
 import { stat } from 'node:fs/promises';
 import { toError } from '../common/errors.js';
 import { createDeferred, type Deferred } from '../runtime/deferred.js';
+import { Semaphore } from '../runtime/semaphore.js';
 import type { Driver } from './driver.js';
-import { JobThread } from './job-thread.js';
+import { inThread } from './job-thread.js';
 
 /** A start after a crash reads the whole write-ahead log. At twice this size, commands wait. */
 const LOG_BYTES = 8 * 1024 * 1024;
+/** For all databases of the process. */
+const permits = new Semaphore(2);
 
 export interface CheckpointsOptions {
   readonly driver: Driver;
@@ -23,7 +26,6 @@ export interface CheckpointsOptions {
  */
 export class Checkpoints {
   readonly #options: CheckpointsOptions;
-  #thread: JobThread | undefined;
   #running: Promise<void> | undefined;
   #pause: Deferred<void> | undefined;
   /** What the last checkpoint has left of the log, which is much if another program reads it. */
@@ -47,14 +49,21 @@ export class Checkpoints {
     });
   }
 
-  /** Resolves when no checkpoint runs any more. */
-  async stop(): Promise<void> {
+  /** The last connection that closes runs a checkpoint, so a thread's outlives `closeDatabase`. */
+  async close(closeDatabase: () => void): Promise<void> {
+    const { driver, path } = this.#options;
     this.#isStopped = true;
     await this.#running;
-  }
-
-  async close(): Promise<void> {
-    await this.#thread?.close();
+    let isClosed = false;
+    const work = async (): Promise<void> => {
+      isClosed = true;
+      closeDatabase();
+    };
+    try {
+      await permits.run(() => inThread(driver, path, work));
+    } finally {
+      if (!isClosed) closeDatabase();
+    }
   }
 
   async #logBytes(): Promise<number> {
@@ -74,11 +83,14 @@ export class Checkpoints {
   async #run(): Promise<void> {
     const { commit, driver, onFailure, path } = this.#options;
     try {
-      this.#thread ??= new JobThread(driver, path);
-      await this.#thread.run('checkpoint');
-      this.#pause ??= createDeferred();
-      commit();
-      await this.#thread.run('restartLog');
+      await permits.run(() =>
+        inThread(driver, path, async (run) => {
+          await run('checkpoint');
+          this.#pause ??= createDeferred();
+          commit();
+          await run('restartLog');
+        }),
+      );
       this.#leftBytes = await this.#logBytes();
     } catch (error) {
       onFailure(toError(error));

@@ -31,6 +31,7 @@ export interface Connection {
 export interface Driver {
   /** What another thread passes to `loadDriver`. */
   readonly location: string;
+  readonly sqliteVersion: string;
   open(path: string): Connection;
 }
 
@@ -63,6 +64,9 @@ const FUNCTION_OPTIONS = {
   useBigIntArguments: true,
   safeIntegers: true,
 };
+
+/** A name as an identifier of SQL. */
+export const quoted = (name: unknown): string => `"${String(name).replaceAll('"', '""')}"`;
 
 function connect(native: NativeModule, path: string): Connection {
   const database = new (native.DatabaseSync ?? native)(path);
@@ -108,8 +112,10 @@ export function loadDriver(name: string): Driver {
     if (native.backup === undefined && native.SqliteError === undefined)
       throw new Error('it is too old, or another one');
     // This loads the native code.
-    connect(native, ':memory:').close();
-    return { location, open: (path) => connect(native, path) };
+    const trial = connect(native, ':memory:');
+    const sqliteVersion = String(trial.prepare('SELECT sqlite_version() AS v').get()?.['v']);
+    trial.close();
+    return { location, sqliteVersion, open: (path) => connect(native, path) };
   } catch (cause) {
     throw new InvalidArgumentError(
       `cannot load the SQLite driver ${name} ` +
@@ -149,6 +155,9 @@ const CONSTRAINTS = [
 /** Such as `SQLITE_CONSTRAINT_UNIQUE`. Undefined for an error that is not SQLite's own. */
 export function sqliteCodeOf(thrown: unknown): string | undefined {
   const { code, errcode } = Object(thrown) as { code?: unknown; errcode?: unknown };
+  // Statements can make the index of a virtual table inconsistent, on every member alike.
+  if (code === 'SQLITE_CORRUPT_VTAB' || errcode === 267) return 'SQLITE_CORRUPT_VTAB';
+  if (code === 'ERR_MEMORY_ALLOCATION_FAILED') return 'SQLITE_NOMEM';
   if (typeof code === 'string' && code.startsWith('SQLITE_')) {
     return code.startsWith('SQLITE_CONSTRAINT') ? code : code.split('_', 2).join('_');
   }

@@ -101,11 +101,11 @@ testDrivers(
     const upgraded = await group.connect('two');
     await assert.rejects(upgraded.tag(), {
       name: 'StateVersionError',
-      message: /yet: n2 runs version 1\./,
+      message: /yet: n2 runs version 1 \(SQLite [\d.]+\)\./,
     });
     assert.match(
       (await group.command('status')).out,
-      /RUNS[\s\S]*n1 .*version 2\nn2 +no reply .*version 1/,
+      /RUNS[\s\S]*n1 .*version 2 .*\nn2 +no reply .*version 1/,
     );
     await group.start('n2', 'two');
     await eventually('n2 has all', async () => (await notes.countAt('n2')) === 60);

@@ -1,3 +1,4 @@
+/** The threads that all databases of this process share. */
 import { Worker } from 'node:worker_threads';
 import { entryPoint } from '../rpc/threads/entry-point.js';
 import { createDeferred, type Deferred } from '../runtime/deferred.js';
@@ -6,13 +7,12 @@ import type { Jobs } from './jobs.js';
 
 export interface ThreadData {
   readonly location: string;
-  readonly path: string;
   /** One integer in shared memory, which a long job polls. */
   readonly isAborted: Int32Array;
 }
 
 export interface JobRequest {
-  readonly name: keyof Jobs;
+  readonly name: keyof Jobs | 'open';
   readonly argument: string;
 }
 
@@ -20,17 +20,27 @@ export type JobReply =
   | { readonly result: unknown }
   | { readonly message: string; readonly code: string | undefined };
 
-/** Runs `Jobs` in order. It is never terminated, since that is not safe within a driver's call. */
-export class JobThread {
+/** Runs one of `Jobs`. Await it before the next. */
+export type RunJob = <Name extends keyof Jobs>(
+  name: Name,
+  argument?: string,
+) => Promise<Awaited<ReturnType<Jobs[Name]>>>;
+
+/** Commands wait while a digest begins, which must not include the start of a thread. */
+const IDLE_MAX = 2;
+const idle = new Set<JobThread>();
+
+/** It is never terminated, since that is not safe within a driver's call. */
+class JobThread {
+  readonly location: string;
   readonly #worker: Worker;
   readonly #isAborted = new Int32Array(new SharedArrayBuffer(4));
-  readonly #waiting: Deferred<unknown>[] = [];
-  readonly #exited = createDeferred();
+  #waiting: Deferred<unknown> | undefined;
   #ended: Error | undefined;
-  #closing: Promise<void> | undefined;
 
-  constructor({ location }: Driver, path: string) {
-    const workerData: ThreadData = { location, path, isAborted: this.#isAborted };
+  constructor(location: string) {
+    this.location = location;
+    const workerData: ThreadData = { location, isAborted: this.#isAborted };
     this.#worker = new Worker(entryPoint(new URL('./worker-main.js', import.meta.url)), {
       name: 'kontiki-sqlite',
       workerData,
@@ -39,37 +49,65 @@ export class JobThread {
       resourceLimits: { maxYoungGenerationSizeMb: 4 },
     });
     this.#worker.on('message', (reply: JobReply) => {
-      const waiting = this.#waiting.shift();
-      if ('result' in reply) waiting?.resolve(reply.result);
-      else waiting?.reject(Object.assign(new Error(reply.message), { code: reply.code }));
+      if ('result' in reply) this.#waiting?.resolve(reply.result);
+      else this.#waiting?.reject(Object.assign(new Error(reply.message), { code: reply.code }));
     });
-    this.#worker.on('error', (error) => {
-      this.#ended = error;
-    });
-    this.#worker.on('exit', () => {
-      this.#ended ??= new Error('the thread of the database has ended');
-      for (const waiting of this.#waiting.splice(0)) waiting.reject(this.#ended);
-      this.#exited.resolve();
-    });
+    this.#worker.on('error', (error) => this.#end(error));
+    this.#worker.on('exit', () => this.#end(new Error('the thread of the database has ended')));
   }
 
-  run<Name extends keyof Jobs>(
-    name: Name,
-    argument = '',
-  ): Promise<Awaited<ReturnType<Jobs[Name]>>> {
+  readonly run = (name: JobRequest['name'], argument = ''): Promise<unknown> => {
     if (this.#ended !== undefined) return Promise.reject(this.#ended);
-    const waiting = createDeferred<Awaited<ReturnType<Jobs[Name]>>>();
-    this.#waiting.push(waiting);
+    this.#waiting = createDeferred();
+    this.#worker.ref();
     this.#worker.postMessage({ name, argument } satisfies JobRequest);
-    return waiting.promise;
-  }
+    return this.#waiting.promise;
+  };
 
-  /** Makes a copy or a digest fail soon. */
   readonly abort = (): void => void Atomics.store(this.#isAborted, 0, 1);
 
-  close(): Promise<void> {
-    this.abort();
-    this.#closing ??= this.run('close').finally(() => this.#exited.promise);
-    return this.#closing;
+  release(): void {
+    Atomics.store(this.#isAborted, 0, 0);
+    this.#worker.unref();
+    if (this.#ended === undefined && idle.size < IDLE_MAX) idle.add(this);
+    else this.#worker.postMessage('exit');
+  }
+
+  #end(error: Error): void {
+    this.#ended ??= error;
+    this.#waiting?.reject(this.#ended);
+    idle.delete(this);
+  }
+}
+
+function takeThread({ location }: Driver): JobThread {
+  const thread = [...idle].find((one) => one.location === location) ?? new JobThread(location);
+  idle.delete(thread);
+  return thread;
+}
+
+/** Starts a thread ahead of its first job, unless one is idle. */
+export function prepareThread(driver: Driver): void {
+  takeThread(driver).release();
+}
+
+/**
+ * Lends `work` a thread with a connection to the database. The caller limits how many run at once.
+ */
+export async function inThread<Result>(
+  driver: Driver,
+  path: string,
+  work: (run: RunJob) => Promise<Result>,
+  signal?: AbortSignal,
+): Promise<Result> {
+  signal?.throwIfAborted();
+  const thread = takeThread(driver);
+  signal?.addEventListener('abort', thread.abort);
+  try {
+    await thread.run('open', path);
+    return await work(thread.run as RunJob).finally(() => thread.run('close'));
+  } finally {
+    signal?.removeEventListener('abort', thread.abort);
+    thread.release();
   }
 }

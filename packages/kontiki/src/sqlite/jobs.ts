@@ -3,10 +3,9 @@
  */
 import { createHash } from 'node:crypto';
 import type { TermIndex } from '../protocol/term-index.js';
-import type { Connection, Driver, Row } from './driver.js';
+import { type Connection, type Driver, quoted, type Row } from './driver.js';
 import { readHeader } from './own-tables.js';
 
-const quoted = (name: unknown): string => `"${String(name).replaceAll('"', '""')}"`;
 /** SQLite's statistics and Kontiki's replies differ between members. */
 const isLocal = (name: unknown): boolean => /^(_kontiki_|sqlite_(?!sequence$))/.test(String(name));
 

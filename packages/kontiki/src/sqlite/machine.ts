@@ -3,9 +3,10 @@ import { messageOf, toError } from '../common/errors.js';
 import type { StateMachineBody } from '../proto/wire/types.js';
 import { RaftIOException } from '../protocol/exceptions.js';
 import type { TermIndex } from '../protocol/term-index.js';
+import { Semaphore } from '../runtime/semaphore.js';
 import { DurableStateMachine } from '../statemachine/durable-state-machine.js';
 import { REFUSED_CODE } from '../statemachine/refused-code.js';
-import type { CodeInfo, TransactionContext } from '../statemachine/types.js';
+import type { CodeInfo, StateMachineDigestApi, TransactionContext } from '../statemachine/types.js';
 import { StorageCorruptedError } from '../storage/errors.js';
 import { joinPath } from '../storage/paths.js';
 import { describeEntry, Interpreter } from '../typed/interpreter.js';
@@ -13,15 +14,22 @@ import { type Program, programAt } from '../typed/program.js';
 import type { TypedMachineOptions } from '../typed/types.js';
 import { Checkpoints } from './checkpoints.js';
 import { type Driver, sqliteCodeOf } from './driver.js';
-import { JobThread } from './job-thread.js';
+import { inThread, prepareThread, type RunJob } from './job-thread.js';
 import { DATABASE_FILE } from './own-tables.js';
 import { initialSession } from './session.js';
 import { SqliteState } from './state.js';
+
+/** So many copies, and so many digests, run at once for all databases of the process. */
+const READS_MAX = 2;
+const copyPermits = new Semaphore(READS_MAX);
+let digestCount = 0;
 
 interface Opened {
   readonly path: string;
   readonly state: SqliteState;
   readonly checkpoints: Checkpoints;
+  /** The copies and the digest that are running. */
+  readonly reads: Map<AbortController, Promise<unknown>>;
 }
 
 function corruptionOf(thrown: unknown, path: string): StorageCorruptedError | undefined {
@@ -32,20 +40,12 @@ function corruptionOf(thrown: unknown, path: string): StorageCorruptedError | un
 /** Runs a definition whose state is in SQLite. */
 export class SqliteStateMachine extends DurableStateMachine {
   readonly codeInfo: CodeInfo;
-  readonly digestApi = {
-    sizeBytes: 0,
-    digest: (captured: () => void, signal: AbortSignal): Promise<string> =>
-      this.#inThread(signal, async (thread) => {
-        await thread.run('beginRead');
-        captured();
-        return thread.run('digest');
-      }),
+  readonly digestApi: StateMachineDigestApi = {
+    digest: (captured, signal) => this.#digest(captured, signal),
   };
   readonly #newest: Program;
   readonly #driver: Driver;
   readonly #interpreter: Interpreter;
-  /** The threads of the copies and the digest that are running. */
-  readonly #readers = new Set<JobThread>();
   #opened: Opened | undefined;
 
   constructor(program: Program, driver: Driver, { fileSystem, logger }: TypedMachineOptions) {
@@ -58,7 +58,8 @@ export class SqliteStateMachine extends DurableStateMachine {
       server: () => this.server,
       appliedIndex: () => this.#open.state.position.index,
     });
-    this.codeInfo = this.#interpreter.codeInfo;
+    const { label, features } = this.#interpreter.codeInfo;
+    this.codeInfo = { label: `${label} (SQLite ${driver.sqliteVersion})`, features };
     this.durableApi.findReply = (clientId, callId) => {
       const state = this.#opened?.state;
       return state?.session.must(() => state.replies.find(clientId, callId));
@@ -102,10 +103,11 @@ export class SqliteStateMachine extends DurableStateMachine {
   protected async openState(directory: string): Promise<TermIndex> {
     const path = joinPath(directory, DATABASE_FILE);
     const shared = { driver: this.#driver, path, onFailure: (error: Error) => this.#fail(error) };
+    const reads: Opened['reads'] = new Map();
     let state: SqliteState | undefined;
     const checkpoints = new Checkpoints({
       ...shared,
-      isRead: () => this.#readers.size > 0,
+      isRead: () => reads.size > 0,
       commit: () => state?.commit(),
     });
     try {
@@ -115,12 +117,13 @@ export class SqliteStateMachine extends DurableStateMachine {
         onCommit: () => checkpoints.check(),
       });
       if (state.version > 0) programAt(this.#newest, state.version);
-      this.digestApi.sizeBytes = (await this.fs.stat(path)).sizeBytes;
+      this.durableApi.sizeBytes = (await this.fs.stat(path)).sizeBytes;
     } catch (error) {
       state?.close();
       throw corruptionOf(error, path) ?? error;
     }
-    this.#opened = { path, state, checkpoints };
+    this.#opened = { path, state, checkpoints, reads };
+    prepareThread(this.#driver);
     return state.position;
   }
 
@@ -139,28 +142,22 @@ export class SqliteStateMachine extends DurableStateMachine {
       await file.close();
     }
     await this.fs.syncDirectory(dirname(path));
+    this.durableApi.sizeBytes = (await this.fs.stat(path)).sizeBytes;
   }
 
   protected override copyState(directory: string, signal: AbortSignal): Promise<TermIndex> {
-    return this.#inThread(signal, (thread) =>
-      thread.run('copy', joinPath(directory, DATABASE_FILE)),
-    );
+    const copy = (run: RunJob): Promise<TermIndex> =>
+      run('copy', joinPath(directory, DATABASE_FILE));
+    return copyPermits.run(() => this.#read(signal, copy));
   }
 
-  /** The last connection that closes runs a checkpoint, so that is the thread's if there is one. */
   protected async closeState(): Promise<void> {
-    const { state, checkpoints } = this.#open;
-    // Whoever started a reader gets its error.
-    await Promise.allSettled([
-      checkpoints.stop(),
-      ...[...this.#readers].map((thread) => thread.close()),
-    ]);
+    const { state, checkpoints, reads } = this.#open;
     this.#opened = undefined;
-    try {
-      state.close();
-    } finally {
-      await checkpoints.close();
-    }
+    for (const closing of reads.keys()) closing.abort();
+    // Whoever started a read gets its error.
+    await Promise.allSettled(reads.values());
+    await checkpoints.close(() => state.close());
   }
 
   get #open(): Opened {
@@ -182,24 +179,37 @@ export class SqliteStateMachine extends DurableStateMachine {
     throw new RaftIOException(`the database has failed: ${failure.message}`, { cause: failure });
   }
 
-  async #inThread<Result>(
+  /** Commands would wait with it for a thread, so it rather leaves this round out. */
+  async #digest(captured: () => void, signal: AbortSignal): Promise<string | undefined> {
+    if (digestCount >= READS_MAX) return undefined;
+    digestCount++;
+    try {
+      return await this.#read(signal, async (run) => {
+        await run('beginRead');
+        captured();
+        return run('digest');
+      });
+    } finally {
+      digestCount--;
+    }
+  }
+
+  async #read<Result>(
     signal: AbortSignal,
-    read: (thread: JobThread) => Promise<Result>,
+    work: (run: RunJob) => Promise<Result>,
   ): Promise<Result> {
-    const { path, state, checkpoints } = this.#open;
-    signal.throwIfAborted();
-    const thread = new JobThread(this.#driver, path);
-    this.#readers.add(thread);
-    signal.addEventListener('abort', thread.abort);
+    const { path, state, checkpoints, reads } = this.#open;
+    const closing = new AbortController();
     try {
       state.commit();
-      return await read(thread);
+      const result = inThread(this.#driver, path, work, AbortSignal.any([signal, closing.signal]));
+      reads.set(closing, result);
+      return await result;
     } catch (error) {
       if (state.session.failure ?? corruptionOf(error, path)) this.#fail(toError(error));
       throw error;
     } finally {
-      signal.removeEventListener('abort', thread.abort);
-      await thread.close().finally(() => this.#readers.delete(thread));
+      reads.delete(closing);
       checkpoints.check();
     }
   }

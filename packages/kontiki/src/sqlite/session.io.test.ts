@@ -202,3 +202,25 @@ test('a wrong driver or predecessor is refused by name', () => {
     /cannot move/,
   );
 });
+
+testDrivers(
+  'no input makes a failure of the member: not the highest id, nor a bad text index',
+  (driver) => {
+    const session = sessionWith(
+      driver,
+      `CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, b); ALTER TABLE a RENAME TO t;
+    ALTER TABLE t DROP b; CREATE VIRTUAL TABLE f USING fts5(a, content='')`,
+    );
+    const db = session.begin('command').root;
+    assert.throws(
+      () => db.run('INSERT OR IGNORE INTO t VALUES (?), (NULL)', '9223372036854775807'),
+      /must be below/,
+    );
+    assert.deepEqual(db.get('INSERT INTO t VALUES (NULL) RETURNING id'), { id: 1 });
+    assert.throws(() => db.run('UPDATE t SET id = ?', 2n ** 63n - 1n), /must be below/);
+    assert.throws(() => db.run("INSERT INTO f (f, rowid, a) VALUES ('delete', 1, 'x')"), {
+      sqliteCode: 'SQLITE_CORRUPT_VTAB',
+    });
+    assert.equal(session.failure, undefined);
+  },
+);

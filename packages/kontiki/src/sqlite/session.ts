@@ -11,13 +11,14 @@ import {
   sqliteCodeOf,
   type Value,
 } from './driver.js';
+import { limitRowids } from './rowid-limit.js';
 import { CLOCK_ADVICE, differsText, parseSql, type SqlText } from './sql-text.js';
 import type { SqlDatabase, SqlParameters } from './types.js';
 import { boundValues, plainRow } from './values.js';
 
 const STATEMENTS_MAX = 500;
 /** The errors that follow from a statement and the data, so that every member gets them. */
-const OF_STATEMENT = /^SQLITE_(ERROR|CONSTRAINT|MISMATCH|RANGE|TOOBIG)/;
+const OF_STATEMENT = /^SQLITE_(ERROR|CONSTRAINT|MISMATCH|RANGE|TOOBIG|CORRUPT_VTAB)/;
 
 interface Parsed {
   readonly sql: SqlText;
@@ -190,7 +191,9 @@ export class Session {
     const statement = parsed.statement ?? this.#translated(() => this.connection.prepare(sql.text));
     parsed.statement = statement;
     if (sql.effect !== 'none') this.#beforeChange(sql.effect);
-    return this.#translated(() => action(statement, values, sql));
+    const result = this.#translated(() => action(statement, values, sql));
+    if (sql.effect === 'schema') this.#translated(() => limitRowids(this.connection));
+    return result;
   }
 
   #beforeChange(effect: 'rows' | 'schema'): void {

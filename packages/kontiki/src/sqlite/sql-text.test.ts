@@ -33,6 +33,7 @@ test('what could end a transaction, or outlive it on one member alone, is refuse
     'CREATE TEMP TABLE a (b)',
     'CREATE TABLE IF NOT EXISTS "temp".a (b)',
     'DELETE FROM [_kontiki_state]',
+    "UPDATE main.'_kontiki_state' SET version = 9",
   ])
     assert.throws(() => parseSql(sql), { code: 'KONTIKI_UNSUPPORTED_SQL' }, sql);
 });
@@ -50,7 +51,7 @@ test('the clock and random values are found, and names that look like them are n
     assert.ok(differs(sql), sql);
   for (const sql of [
     'SELECT \'random()\', random, "current_time"',
-    'CREATE TABLE changes (temp, rollback)',
+    'CREATE TABLE changes (temp, rollback, pragma_x)',
     'CREATE TABLE temp (a)',
     'CREATE INDEX i ON changes (a)',
     "SELECT * FROM pragma_table_info('a')",

@@ -34,6 +34,10 @@ const PARAMETER = /^(\?\d*|[:@$].+)$/;
  */
 type Rule = readonly [RegExp, string];
 
+/** Where a table stands, SQLite takes a string for its name too. */
+const table = (names: string): RegExp =>
+  new RegExp(` (?:FROM|JOIN|INTO|UPDATE|TABLE|EXISTS) (?:\\S+ \\. )?["']?(${names}) `);
+
 const NEVER: readonly Rule[] = [
   [
     /^ (BEGIN|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE) /,
@@ -50,6 +54,7 @@ const NEVER: readonly Rule[] = [
     'a restart would lose it',
   ],
   [/ "?(_KONTIKI_\w*) /, 'such names are reserved'],
+  [table('_KONTIKI_\\w*'), 'such names are reserved'],
 ];
 
 export const CLOCK_ADVICE = 'pass context.now as a parameter';
@@ -68,7 +73,7 @@ const NOT_IN_COMMANDS: readonly Rule[] = [
   ],
   [call('SQLITE_(?:VERSION|SOURCE_ID|OFFSET|COMPILEOPTION_\\w+)'), 'use it in a query'],
   [
-    / "?(DBSTAT|SQLITE_DBPAGE|PRAGMA_(?!TABLE_X?INFO|INDEX_|FOREIGN_KEY_LIST)\w+) /,
+    table('DBSTAT|SQLITE_(?:DBPAGE|TEMP_\\w+)|PRAGMA_(?!TABLE_X?INFO|INDEX_|FOREIGN_KEY_)\\w+'),
     'use it in a query',
   ],
 ];

@@ -6,6 +6,7 @@ import type { StateAccess, TypedState } from '../typed/interpreter.js';
 import type { Handler, Program } from '../typed/program.js';
 import type { Driver, Statement } from './driver.js';
 import { openTables, WRITE_HEADER } from './own-tables.js';
+import { limitRowids } from './rowid-limit.js';
 import { initialSession, Session } from './session.js';
 import { StoredReplies } from './stored-replies.js';
 
@@ -45,6 +46,7 @@ export class SqliteState implements TypedState {
     try {
       const { version, nowMs, position } = openTables(connection, path);
       [this.version, this.nowMs, this.position] = [version, nowMs, position];
+      limitRowids(connection);
       this.#writeHeader = connection.prepare(WRITE_HEADER);
       this.replies = new StoredReplies(
         connection,

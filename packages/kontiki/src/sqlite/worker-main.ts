@@ -5,9 +5,9 @@ import { loadDriver, sqliteCodeOf } from './driver.js';
 import type { JobReply, JobRequest, ThreadData } from './job-thread.js';
 import { Jobs } from './jobs.js';
 
-const { location, path, isAborted } = workerData as ThreadData;
+const { location, isAborted } = workerData as ThreadData;
+const driver = loadDriver(location);
 let jobs: Jobs | undefined;
-let last: Promise<void> = Promise.resolve();
 
 function throwIfAborted(): void {
   if (Atomics.load(isAborted, 0) !== 0) throw new Error('the work on the database was aborted');
@@ -15,16 +15,15 @@ function throwIfAborted(): void {
 
 async function serve({ name, argument }: JobRequest): Promise<JobReply> {
   try {
-    if (name !== 'close') jobs ??= new Jobs(loadDriver(location), path, throwIfAborted);
-    return { result: await jobs?.[name](argument) };
+    if (name !== 'open') return { result: await jobs?.[name](argument) };
+    jobs = new Jobs(driver, argument, throwIfAborted);
+    return { result: undefined };
   } catch (error) {
     return { message: messageOf(error), code: sqliteCodeOf(error) };
   }
 }
 
-parentPort?.on('message', (request: JobRequest) => {
-  last = last.then(async () => {
-    parentPort?.postMessage(await serve(request));
-    if (request.name === 'close') parentPort?.close();
-  });
+parentPort?.on('message', (request: JobRequest | 'exit') => {
+  if (request === 'exit') parentPort?.close();
+  else void serve(request).then((reply) => parentPort?.postMessage(reply));
 });

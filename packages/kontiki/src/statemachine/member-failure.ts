@@ -3,12 +3,13 @@ const CODES = [
   /^E(NOSPC|DQUOT|IO|ROFS|MFILE|NFILE|NOMEM|STALE|NODEV|NXIO|PIPE|TIMEDOUT|AI_AGAIN)$/,
   /^E(CONN(REFUSED|RESET|ABORTED)|(HOST|NET)(UNREACH|DOWN))$/,
   /^LEVEL_(IO_ERROR|CORRUPTION|LOCKED|DATABASE_NOT_OPEN)$/,
-  /^SQLITE_(BUSY|NOMEM|READONLY|IOERR|CORRUPT|FULL|CANTOPEN|NOTADB)/,
+  /^SQLITE_(BUSY|NOMEM|READONLY|IOERR|CORRUPT(?!_VTAB)|FULL|CANTOPEN|NOTADB)/,
   /^(ER_DISK_FULL|ER_RECORD_FILE_FULL|PROTOCOL_CONNECTION_LOST)$/,
   /^(0800[0-7]|53[0-4]00|57P0[1-5]|58030|XX00[12])$/,
 ];
 /** The same codes of SQLite, as `node:sqlite` reports them. */
 const SQLITE_NUMBERS = [5, 7, 8, 10, 11, 13, 14, 26];
+const CORRUPT_VTAB = 267;
 const CAUSES_MAX = 10;
 
 /**
@@ -21,7 +22,12 @@ export function isMemberFailure(thrown: unknown): boolean {
   for (let depth = 0; depth < CAUSES_MAX && typeof error === 'object' && error !== null; depth++) {
     const { code, errcode, cause } = error as Record<string, unknown>;
     if (typeof code === 'string' && CODES.some((pattern) => pattern.test(code))) return true;
-    if (code === 'ERR_SQLITE_ERROR' && SQLITE_NUMBERS.includes(Number(errcode) & 0xff)) return true;
+    if (
+      code === 'ERR_SQLITE_ERROR' &&
+      errcode !== CORRUPT_VTAB &&
+      SQLITE_NUMBERS.includes(Number(errcode) & 0xff)
+    )
+      return true;
     error = cause;
   }
   return false;

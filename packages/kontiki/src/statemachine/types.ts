@@ -37,10 +37,12 @@ export interface StateMachineDigestApi {
    * Returns a hash of the state that is equal on all members. No entry is applied until it settles
    * or calls `captured`. Only digests with the same text before their last colon are compared, so
    * begin with a name for your method, as in `v1:`, and change that name when the method changes.
+   * Undefined leaves this comparison out.
    */
-  digest(captured: () => void, signal: AbortSignal): Promise<string> | string;
-  /** The size of a state on disk. A member takes no digest for 2 s per MB after its start. */
-  readonly sizeBytes?: number;
+  digest(
+    captured: () => void,
+    signal: AbortSignal,
+  ): Promise<string | undefined> | string | undefined;
 }
 
 /** The server, as its state machine sees it. */
@@ -147,6 +149,11 @@ export interface StateMachineDurableApi {
    * leader calls it before each write, and the server then saves no retry cache of its own.
    */
   findReply?(clientId: Uint8Array, callId: CallId): StoredReply | undefined;
+  /**
+   * The size of the state, if you keep it current. A leader keeps a tenth of it as log for a member
+   * that is behind, to spare it a copy. A member takes no digest for 2 s per MB after its start.
+   */
+  sizeBytes?: number;
 }
 
 /**

@@ -18,6 +18,7 @@ import {
   type Request,
   timeOf,
 } from './messages.js';
+import { MigrationGate } from './migration-gate.js';
 import { type Handler, migrations, type Program, programAt } from './program.js';
 import { errorReply, isLikelyBug, loggable, refusalOf } from './thrown.js';
 import type { CommandContext } from './types.js';
@@ -61,7 +62,7 @@ export interface InterpreterHost {
  * lost. The trial therefore counts for this many times its own length, for the next leadership.
  */
 const TRIAL_FACTOR = 20;
-const SLOW_TRIAL_MS = 50;
+const SLOW_TRIAL_MS = 150;
 
 export function requireSynchronous(result: unknown, name: string): void {
   if (!(result instanceof Promise)) return;
@@ -90,6 +91,7 @@ export class Interpreter {
   readonly codeInfo: CodeInfo;
   readonly #newest: Program;
   readonly #host: InterpreterHost;
+  readonly #gate = new MigrationGate();
   /** The last migration that was tried out with success. */
   #tried:
     | { readonly version: number; readonly index: number; readonly untilMs: number }
@@ -108,6 +110,8 @@ export class Interpreter {
   startTransaction(context: TransactionContext): Promise<void> | void {
     try {
       return this.#start(context)?.catch((error: unknown) => {
+        // The client tries again, as after any loss of the leadership.
+        if (this.#gate.isInterruption(error)) throw error;
         context.exception = refusalOf(error);
       });
     } catch (error) {
@@ -195,17 +199,27 @@ export class Interpreter {
     request: Uint8Array,
     program: Program,
     name: string,
-  ): undefined {
-    const { clock, random } = this.#host.server().runtime;
+  ): Promise<void> | undefined {
+    const server = this.#host.server();
+    const { clock, random } = server.runtime;
     const { version, previous } = program;
     const stateVersion = this.#host.state().version;
     this.#requireAllCanApply(program, name, stateVersion);
+    // `checkStateMachine` has no group, and takes no writes of the state machine.
+    if (server.codeOfPeers !== undefined && !this.#gate.isOwn(context.logData)) {
+      const migrates = stateVersion > 0 && version > stateVersion;
+      const wait =
+        this.#gate.closed ??
+        (migrates ? this.#gate.migrate(server, stateVersion, program) : undefined);
+      if (wait !== undefined) return wait.then(() => this.#start(context));
+    }
     const entry = encodeEntry(request, version, Math.floor(clock.wallTimeMs()), random);
     if (version > stateVersion && previous !== undefined) {
       if (stateVersion > 0) this.#tryMigration(program);
       markMigrating(entry);
     }
     context.logData = entry;
+    return undefined;
   }
 
   #requireAllCanApply({ version, handlers }: Program, name: string, stateVersion: number): void {

@@ -46,7 +46,7 @@ export function validated<T>(
   name: string,
   schema: StandardSchema,
   input: unknown,
-  next: (output: unknown) => T,
+  next: (output: unknown) => T | Promise<T>,
 ): T | Promise<T> {
   const result = schema['~standard'].validate(input);
   if (!('then' in result)) return next(outputOf(name, result));

@@ -1,5 +1,5 @@
-import type { StoryName } from '../sim/stories/stories.js';
 import { readFileSync } from 'node:fs';
+import type { StoryName } from '../sim/stories/stories.js';
 
 /** Replaces `from`, which must occur exactly once in a source file, with `to`. */
 export interface Edit {

@@ -2,13 +2,14 @@
  * Runs seeds for the process that forked it: an order is answered by the first one that fails, or
  * by none.
  */
-import { type StoryName, simulateStory, storyOf } from '../sim/stories/stories.js';
+
 import { messageOf } from '#src/common/errors.js';
 import { RandomCluster } from '#src/core/scenario/cluster.test-support.js';
 import { InvariantViolation } from '#src/testing/sim/invariants/violation.js';
 import { drawScenario } from '#src/testing/sim/scenario.js';
 import { simulate } from '#src/testing/sim/simulate.js';
 import { simulateRestore } from '../sim/restore/restore.js';
+import { type StoryName, simulateStory, storyOf } from '../sim/stories/stories.js';
 
 /**
  * What runs: `engines` alone, by the hundred in a second, or whole `servers` with their storage,

@@ -1,9 +1,9 @@
-import { STORY_MUTANTS } from './story-mutants.js';
 import { CAUSE_MUTANTS } from './cause-mutants.js';
 import { ENGINE_MUTANTS } from './engine-mutants.js';
 import type { Mutant } from './mutant.js';
 import { RESTORE_MUTANTS } from './restore-mutants.js';
 import { SERVER_MUTANTS } from './server-mutants.js';
+import { STORY_MUTANTS } from './story-mutants.js';
 
 export const MUTANTS: readonly Mutant[] = [
   ...ENGINE_MUTANTS,

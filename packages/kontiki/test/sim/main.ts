@@ -4,7 +4,7 @@
  * save it to a file and run it with `--scenario`. The corpus is a small set of seeds with high
  * coverage; `npm run sim:corpus` searches for them.
  */
-import { runStories } from './stories/stories.js';
+
 import { availableParallelism } from 'node:os';
 import { Option } from 'commander';
 import { drawScenario } from '#src/testing/sim/scenario.js';
@@ -16,6 +16,7 @@ import { runRestores } from './restore/restore.js';
 import { readScenario } from './scenario-file.js';
 import { seedsFrom } from './seed-worker.js';
 import { runSeeds } from './seeds.js';
+import { runStories } from './stories/stories.js';
 
 interface SimOptions {
   readonly seeds: number;

@@ -1,4 +1,3 @@
-import { addResyncCommand } from './member-resync.js';
 import type { Command } from 'commander';
 import { escaped, printable } from '../../common/printable.js';
 import {
@@ -19,6 +18,7 @@ import {
   memberNamed,
 } from '../membership/group-session.js';
 import { parsedBy } from '../options.js';
+import { addResyncCommand } from './member-resync.js';
 
 /** The members that a command wants, given the current ones. Throws CliError to refuse. */
 type Plan = (current: Members) => Members;

@@ -2,8 +2,8 @@ import { Reader } from './reader.js';
 import {
   commonHeadSize,
   EXTENSION_TAG,
-  readExtension,
   extensionSize,
+  readExtension,
   readServerHead,
   writeCommonHead,
   writeExtension,

@@ -13,8 +13,8 @@ import {
   commonHeadSize,
   EXTENSION_TAG,
   extensionSize,
-  readGroupId,
   readExtension,
+  readGroupId,
   writeCommonHead,
   writeExtension,
 } from './rpc-head.js';

@@ -1,4 +1,3 @@
-import { digestChunks } from '../../statemachine/digest-chunks.js';
 import { constants } from 'node:buffer';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { InvalidArgumentError, messageOf, toError } from '../../common/errors.js';
@@ -10,6 +9,7 @@ import {
   BaseStateMachine,
   type BaseStateMachineOptions,
 } from '../../statemachine/base-state-machine.js';
+import { digestChunks } from '../../statemachine/digest-chunks.js';
 import { readableAtOnce } from '../../statemachine/snapshot-content.js';
 import type {
   SnapshotInfo,

@@ -1,4 +1,3 @@
-import type { KnownMembers } from '../reports/known-members.js';
 import { messageOf } from '../../common/errors.js';
 import type { Runtime } from '../../common/runtime.js';
 import type { RaftEngine } from '../../core/types.js';
@@ -7,6 +6,7 @@ import type { MemberDiagnostics } from '../../protocol/requests.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { RaftStorage } from '../../storage/types.js';
 import type { IdentityGuard } from '../identity/identity-guard.js';
+import type { KnownMembers } from '../reports/known-members.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import type { OperatorLog } from '../telemetry/operator-log.js';
 

@@ -1,6 +1,3 @@
-import { hasReports, MemberReports } from '../reports/member-reports.js';
-import { StateReplacement } from '../snapshot/receive/state-replacement.js';
-import { StallWatch } from './stall-watch.js';
 import { decodePeer, encodePeer } from '../../proto/wire/index.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
 import { Updater } from '../apply/updater.js';
@@ -11,10 +8,12 @@ import { AppendRequests } from '../replication/append-requests.js';
 import { Appenders } from '../replication/appenders.js';
 import { Membership } from '../replication/membership.js';
 import { Votes } from '../replication/votes.js';
+import { hasReports, MemberReports } from '../reports/member-reports.js';
 import { CommitInfos } from '../shared/commit-infos.js';
 import { Replies } from '../shared/replies.js';
 import { BackupCopies } from '../snapshot/backup-copies.js';
 import { SnapshotInstalls } from '../snapshot/receive/snapshot-installs.js';
+import { StateReplacement } from '../snapshot/receive/state-replacement.js';
 import { SnapshotSource } from '../snapshot/snapshot-source.js';
 import { Snapshots } from '../snapshot/take.js';
 import type { DivisionView } from '../telemetry/division-gauges.js';
@@ -28,6 +27,7 @@ import { ClientRequests } from './client-requests.js';
 import type { CoreEnvironment, DivisionContext } from './division-context.js';
 import type { OpenedDivision } from './division-open.js';
 import type { Driver } from './driver.js';
+import { StallWatch } from './stall-watch.js';
 
 /** The state machine's index at its most recent pause. */
 export interface PausePoint {

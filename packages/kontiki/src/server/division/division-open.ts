@@ -1,6 +1,3 @@
-import type { MemberReport } from '../../protocol/member-report.js';
-import { readMemberReports } from '../../storage/meta/member-reports-file.js';
-import { hasReports } from '../reports/member-reports.js';
 import { InvalidArgumentError, messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
@@ -12,6 +9,7 @@ import { EntryKind } from '../../proto/wire/types.js';
 import { initialConfiguration, type RaftConfiguration } from '../../protocol/configuration.js';
 import type { RaftGroup } from '../../protocol/group.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
+import type { MemberReport } from '../../protocol/member-report.js';
 import { sharedAddressOf } from '../../protocol/misrouting.js';
 import { INVALID_INDEX, type TermIndex } from '../../protocol/term-index.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
@@ -32,6 +30,7 @@ import {
   readOtherHistoryFile,
   type StoredLineage,
 } from '../../storage/meta/lineage-file.js';
+import { readMemberReports } from '../../storage/meta/member-reports-file.js';
 import { CONFIGURATION_FILE, lostMembersError } from '../../storage/meta/raft-meta-conf.js';
 import { joinPath } from '../../storage/paths.js';
 import type {
@@ -44,6 +43,7 @@ import type {
 import { DataStore } from '../apply/data-store.js';
 import type { StateMachineCalls } from '../apply/state-machine-calls.js';
 import { type FetchStream, GroupStreams } from '../datastream/group-streams.js';
+import { hasReports } from '../reports/member-reports.js';
 import { RetryCache } from '../retry-cache/retry-cache.js';
 import { RetryCacheStore } from '../retry-cache/retry-cache-store.js';
 import type { ServerConfig } from '../shared/server-config.js';

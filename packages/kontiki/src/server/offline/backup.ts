@@ -1,4 +1,3 @@
-import { BEFORE_RESYNC } from '../../storage/snapshot/snapshot-swap.js';
 import { dirname, relative, resolve, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError } from '../../common/errors.js';
@@ -8,6 +7,7 @@ import {
   StorageUnavailableError,
 } from '../../storage/errors.js';
 import { joinPath } from '../../storage/paths.js';
+import { BEFORE_RESYNC } from '../../storage/snapshot/snapshot-swap.js';
 import { copyRunning } from './copy-running.js';
 import { copyTree } from './copy-tree.js';
 import { type InspectOptions, inspectStorage, type StorageReport } from './inspect-storage.js';

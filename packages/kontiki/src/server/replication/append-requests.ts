@@ -1,4 +1,3 @@
-import type { MemberReports } from '../reports/member-reports.js';
 import { assert, toError } from '../../common/errors.js';
 import type { Tracing } from '../../common/tracing.js';
 import type { AppendFailure } from '../../core/commands.js';
@@ -15,6 +14,7 @@ import { RaftIOException, ServerNotReadyException } from '../../protocol/excepti
 import type { RaftPeerId } from '../../protocol/ids.js';
 import type { AppendSink } from '../../rpc/ratis/server/handler.js';
 import type { RaftLog } from '../../storage/types.js';
+import type { MemberReports } from '../reports/member-reports.js';
 import type { CommitInfos } from '../shared/commit-infos.js';
 import type { ServerConfig } from '../shared/server-config.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';

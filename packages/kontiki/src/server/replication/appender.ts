@@ -1,4 +1,3 @@
-import type { MemberReports } from '../reports/member-reports.js';
 import { toError } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { AppendHeader } from '../../core/messages.js';
@@ -19,6 +18,7 @@ import type { CallRoute, PeerStubs } from '../../rpc/ratis/server/peer-stubs.js'
 import { type RpcStatus, type StandIn, StatusCode } from '../../rpc/transport.js';
 import { isCorruption } from '../../storage/errors.js';
 import type { RaftLog } from '../../storage/types.js';
+import type { MemberReports } from '../reports/member-reports.js';
 import type { PeerMeter } from '../telemetry/peer-meter.js';
 
 /** What `Appender` uses of its division. */
@@ -34,7 +34,9 @@ export interface AppenderHooks {
   readonly heartbeatSlackMs: number;
   /** How long an entries stream may be idle before it is closed, in milliseconds. */
   readonly idleStreamMs: number;
-  readonly reports: Pick<MemberReports, 'forFollower' | 'fromFollower'> | undefined;
+  readonly reports:
+    | Pick<MemberReports, 'allowsSnapshot' | 'forFollower' | 'fromFollower'>
+    | undefined;
   commitInfos(): readonly CommitInfoMessage[];
   /** The trace that an entry belongs to, if any is recorded. */
   spanContextOf(entry: LogEntry): Uint8Array | undefined;

@@ -82,7 +82,9 @@ export class Appenders {
       peerReplied: (peerId) => deps.operatorLog.peerReplied(peerId),
       peerFailed: (peerId, reason) => deps.operatorLog.peerFailed(peerId, reason),
       followerCommit: (peerId, commitIndex) => commitInfos.update(peerId, commitIndex),
-      needsSnapshot: (peerId) => this.#installs.get(peerId)?.start(),
+      needsSnapshot: (peerId) => {
+        if (reports?.allowsSnapshot() !== false) this.#installs.get(peerId)?.start();
+      },
       logCorrupted: (error) => deps.fail(error),
       readFailed: (peerId, error) =>
         logger.log('error', `cannot read entries for ${peerId}, retrying: ${messageOf(error)}`, {

@@ -46,10 +46,13 @@ export class DigestRounds {
   readonly #own: OwnDigest;
   #last: DigestRound | undefined;
   #slowestMs: number;
+  /** From 1 to 1.25, so that groups which start together do not stay in step. */
+  readonly #jitter: number;
 
   constructor(deps: DigestRoundsDependencies, own: OwnDigest) {
     this.#deps = deps;
     this.#own = own;
+    this.#jitter = 1 + deps.runtime.random.nextUint32() / 2 ** 34;
     this.#slowestMs = own.reply?.tookMs ?? 0;
   }
 
@@ -88,7 +91,8 @@ export class DigestRounds {
     const { config, engine } = this.#deps;
     if (config.digestIntervalMs === 0 || reports.length === 0 || !this.#own.isReady) return false;
     const pausedMs = nowMs - this.#own.endedAtMs;
-    if (pausedMs < Math.max(config.digestIntervalMs, PAUSE_FACTOR * this.#slowestMs)) return false;
+    const pauseMs = Math.max(config.digestIntervalMs, PAUSE_FACTOR * this.#slowestMs);
+    if (pausedMs < this.#jitter * pauseMs) return false;
     if (engine.lastIndex !== this.#last?.index || pausedMs >= IDLE_MS) return true;
     return reports.some(
       ({ canDigest, digest }) =>

@@ -12,11 +12,17 @@ import { KnownMembers, type KnownMembersDependencies } from './known-members.js'
 import { type DigestUpdater, OwnDigest, type OwnDigestDependencies } from './own-digest.js';
 
 const ROUNDS_INTERVAL_MS = 200;
+const HAND_OVER_PAUSE_MS = 30_000;
+/** Nobody waits for the result of a request with this id. */
+const NO_REQUEST = 0;
 
 /** What `MemberReports` uses of its division. */
 export type MemberReportsDependencies = KnownMembersDependencies &
   OwnDigestDependencies &
-  DigestRoundsDependencies & { readonly engine: Pick<RaftEngine, 'currentTerm' | 'leaderCheck'> };
+  DigestRoundsDependencies & {
+    readonly engine: Pick<RaftEngine, 'currentTerm' | 'handOver' | 'leaderCheck'>;
+    submit(input: () => void): boolean;
+  };
 
 export interface MemberReportsHooks {
   readonly updater: DigestUpdater;
@@ -51,6 +57,7 @@ export class MemberReports {
   /** The leader's report in bytes, with and without the codes, until it changes. */
   #encoded: { readonly report: MemberReport; short?: Uint8Array; full?: Uint8Array } | undefined;
   #roundsAtMs = 0;
+  #handOverAtMs = Number.NEGATIVE_INFINITY;
   /** How often the state had been replaced when this member joined its latest round. */
   #comparedReplacements = 0;
   #isClosed = false;
@@ -115,6 +122,19 @@ export class MemberReports {
     const { wantedEntries = 0 } = report;
     if (wantedEntries > 0 && this.#hooks.updater.appliedIndex + 1 >= wantedEntries)
       this.#hooks.sendState(replyId);
+  }
+
+  /**
+   * Called when a follower needs a snapshot. That of an outvoted leader could make the wrong state
+   * the majority's, so it returns false and leaves the task to another leader.
+   */
+  allowsSnapshot(): boolean {
+    const { engine, nowMs, selfId, submit } = this.#deps;
+    if (!this.known.differences.outvoted.includes(selfId)) return true;
+    if (nowMs() < this.#handOverAtMs) return false;
+    this.#handOverAtMs = nowMs() + HAND_OVER_PAUSE_MS;
+    submit(() => engine.handOver(NO_REQUEST, nowMs()));
+    return false;
   }
 
   /** Call it after the updater's step. */

@@ -43,7 +43,7 @@ export class OwnDigest {
     this.#updater = updater;
     this.endedAtMs = deps.nowMs();
     this.#readyAtMs =
-      this.endedAtMs + (deps.stateMachine.digestApi?.sizeBytes ?? 0) * WAIT_MS_PER_BYTE;
+      this.endedAtMs + (deps.stateMachine.durableApi?.sizeBytes ?? 0) * WAIT_MS_PER_BYTE;
   }
 
   /** Whether it would take part in a new round. */
@@ -116,6 +116,7 @@ export class OwnDigest {
 }
 
 function checked(digest: unknown): string {
+  if (digest === undefined) return '';
   if (typeof digest === 'string' && digest !== '' && digest.length <= DIGEST_LENGTH_MAX)
     return digest;
   throw new TypeError(`a digest must be a string of 1 to ${DIGEST_LENGTH_MAX} characters`);

@@ -1,18 +1,24 @@
 import type { Logger } from '../../common/logger.js';
 import type { RaftEngine } from '../../core/types.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
+import type { StateMachine } from '../../statemachine/types.js';
 import type { RaftLog } from '../../storage/types.js';
 import type { ServerConfig } from '../shared/server-config.js';
 
 /** How often a purge that had to keep entries is tried again. */
 const RETRY_MS = 1000;
+/**
+ * A flush comes after little log. This share of the state's size is cheaper to send than a copy.
+ */
+const LAG_SHARE = 1 / 10;
 
 /** What `LogPurger` uses of its division. */
 export interface LogPurgerDependencies {
   readonly config: ServerConfig;
   readonly logger: Logger;
+  readonly stateMachine: Pick<StateMachine, 'durableApi'>;
   readonly log: Pick<RaftLog, 'purge' | 'purgeIndexKeeping' | 'startIndex'>;
-  readonly engine: Pick<RaftEngine, 'firstNeededIndex' | 'onLogPurged'>;
+  readonly engine: Pick<RaftEngine, 'neededIndices' | 'onLogPurged'>;
   nowMs(): number;
 }
 
@@ -38,12 +44,14 @@ export class LogPurger {
 
   /** Returns whether any entries were removed. */
   purge(upTo: number, ignoresGap: boolean): boolean {
-    const { config, engine, log, logger, nowMs } = this.#deps;
-    const unneeded = this.#holds > 0 ? INVALID_INDEX : engine.firstNeededIndex(nowMs()) - 1;
-    const index =
-      unneeded >= upTo
-        ? upTo
-        : Math.max(unneeded, log.purgeIndexKeeping(config.snapshot.catchUpBytes, upTo));
+    const { config, engine, log, logger, nowMs, stateMachine } = this.#deps;
+    const { any, catchingUp } = engine.neededIndices(nowMs());
+    const unneeded = this.#holds > 0 ? INVALID_INDEX : catchingUp - 1;
+    const limit = config.snapshot.catchUpBytes;
+    const lagBytes = Math.min(limit, LAG_SHARE * (stateMachine.durableApi?.sizeBytes ?? 0));
+    const keeping = (after: number, bytes: number): number =>
+      after >= upTo || bytes === 0 ? upTo : Math.max(after, log.purgeIndexKeeping(bytes, upTo));
+    const index = Math.min(keeping(unneeded, limit), keeping(any - 1, lagBytes));
     this.#postponed = index < upTo ? { upTo, atMs: nowMs() + RETRY_MS } : undefined;
     const before = log.startIndex;
     if (index < 0 || log.purge(index, false, ignoresGap) <= before) return false;

@@ -47,6 +47,7 @@ export async function checkDigests(environment: Environment, run: Run): Promise<
         host.machine.digestApi?.digest(() => undefined, signal),
       ),
     );
+    digests.delete(undefined);
     if (digests.size > 1)
       environment.broken(
         'deterministic',

@@ -1,5 +1,3 @@
-import { REFUSED_CODE } from '../../statemachine/refused-code.js';
-import { isMemberFailure } from '../../statemachine/member-failure.js';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toError } from '../../common/errors.js';
@@ -9,6 +7,8 @@ import { RaftPeerRole } from '../../protocol/peer.js';
 import { INITIAL_TERM_INDEX, type TermIndex } from '../../protocol/term-index.js';
 import { nodeRuntime } from '../../runtime/index.js';
 import { Transaction } from '../../server/apply/transaction-context.js';
+import { isMemberFailure } from '../../statemachine/member-failure.js';
+import { REFUSED_CODE } from '../../statemachine/refused-code.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import type { RaftStorage } from '../../storage/types.js';
 import { Disk } from '../faults/disk.js';

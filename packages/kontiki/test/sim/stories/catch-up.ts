@@ -74,3 +74,20 @@ export async function boundedLog(stage: Stage): Promise<void> {
     () => `${bytes} bytes for a limit of ${limit}`,
   );
 }
+
+/** A member that has missed little of a large database gets entries, and no copy. */
+export async function shortAbsence(stage: Stage): Promise<void> {
+  let copies = 0;
+  const leader = await stage.start((_id, { fileSystem }) => {
+    const ledger = new DurableLedger(fileSystem, (step) => void (step === 'save' && copies++));
+    ledger.durableApi.sizeBytes = STATE_BYTES;
+    return ledger;
+  }, SHORT_LOG);
+  const writer = new Writer(stage, 50);
+  const late = stage.pick(stage.othersThan(leader));
+  late.kill();
+  await stage.sleep(5000);
+  late.start();
+  await writer.finish();
+  check(copies === 0, 'catches up', () => `${copies} copies for ${writer.count} entries`);
+}

@@ -1,6 +1,6 @@
-import { check } from '#src/testing/sim/invariants/violation.js';
 import { defineStateMachine } from '#src/index.js';
 import { StoreClient, StoreStateMachine } from '#src/recipes/index.js';
+import { check } from '#src/testing/sim/invariants/violation.js';
 import { filesOf, SHORT_LOG, type Stage } from './stage.js';
 
 /** `last` refers to an object of the list, and later to one that was only once shared. */
@@ -134,4 +134,28 @@ export async function storeDigests(stage: Stage): Promise<void> {
   await stage.settle('a put', store.put('key', 'right'));
   await stage.sleep(10_000);
   await expectNamed(stage, 'differences are named', [`${wrong.id} outvoted`]);
+}
+
+/** A member that needs a snapshot does not get it from a leader that is known to differ. */
+export async function outvotedLeader(stage: Stage): Promise<void> {
+  let wrongId: string | undefined;
+  const leader = await stage.start(
+    (id, context) => bankWith(() => Number(id === wrongId)).create(context),
+    SHORT_LOG,
+  );
+  wrongId = leader.id;
+  const client = stage.client();
+  stage.repeat(200, () => client.io().send(bank.encode('add')));
+  await stage.sleep(10_000);
+  const late = stage.pick(stage.othersThan(leader));
+  late.kill();
+  await stage.sleep(12_000);
+  late.start();
+  await stage.sleep(20_000);
+  await expectNamed(stage, 'differences are named', [`${leader.id} outvoted`]);
+  check(
+    late.division!.appliedIndex > leader.division!.appliedIndex - 5,
+    'catches up',
+    () => `${late.id} is behind`,
+  );
 }

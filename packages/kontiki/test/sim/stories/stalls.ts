@@ -1,6 +1,6 @@
-import { check } from '#src/testing/sim/invariants/violation.js';
 import { StoreClient, StoreStateMachine } from '#src/recipes/index.js';
 import { healthOf } from '#src/server/monitoring/health.js';
+import { check } from '#src/testing/sim/invariants/violation.js';
 import { type Hook, MemoryLedger, Writer } from './ledgers.js';
 import type { Stage } from './stage.js';
 
@@ -8,19 +8,26 @@ const never = <T>() => new Promise<T>(() => undefined);
 
 /** A leader whose disk or state machine hangs gives way before a default lock expires, for good. */
 export async function hungLeader(stage: Stage): Promise<void> {
+  const priority = stage.random.below(2);
   const minMs = stage.pick([150, 1000]);
   const leader = await stage.start(
     (_id, { fileSystem: fs }) => new StoreStateMachine({ fs, sequentialApplies: true }),
     { 'raft.server.rpc.timeout.min': minMs, 'raft.server.rpc.timeout.max': 2 * minMs },
-    [stage.random.below(2), 0, 0],
+    [priority, 0, 0],
   );
   const store = new StoreClient(stage.client(), { runtime: stage.user });
   const lock = await stage.settle('a lock', store.lock('held'));
   await stage.sleep(1000 + stage.random.below(4000));
-  const cause = stage.pick(['disk', 'state machine']);
+  const cause = stage.pick([
+    'disk',
+    'state machine',
+    ...(minMs === 150 && priority === 0 ? ['read'] : []),
+  ]);
   if (cause === 'disk') leader.disk.slowUs.add({ us: 1e9 });
+  else if (cause === 'read') leader.division!.inspection!.log.read = never;
   else leader.division!.stateMachine.applyTransaction = never;
-  if (cause !== 'disk' && stage.random.chance(30)) stage.pick(stage.othersThan(leader)).kill();
+  if (cause === 'state machine' && stage.random.chance(30))
+    stage.pick(stage.othersThan(leader)).kill();
   stage.invariants.add(() =>
     check(lock.isHeld, 'hands over', () => `the lock is lost after the ${cause} hung`),
   );
@@ -33,6 +40,7 @@ export async function hungLeader(stage: Stage): Promise<void> {
     'stable leader',
     () => 'the leadership moves again',
   );
+  if (cause === 'read') return;
   // The server itself would check its certificates by the real clock.
   const server = { id: leader.id, groupIds: [0], findDivision: () => leader.division };
   const [{ reason }] = healthOf(server as never).groups;

@@ -5,12 +5,12 @@
 import { toError } from '#src/common/errors.js';
 import type { Logger } from '#src/common/logger.js';
 import { REAL_WORLD } from '#src/testing/sim/real-world.js';
-import { boundedLog, catchUp } from './catch-up.js';
+import { boundedLog, catchUp, shortAbsence } from './catch-up.js';
 import { crashes, flippedBit } from './crashes.js';
-import { digests, storeDigests } from './digests.js';
+import { digests, outvotedLeader, storeDigests } from './digests.js';
 import { Stage } from './stage.js';
 import { hungLeader, idleFollowers, slowEverywhere } from './stalls.js';
-import { upgrades } from './upgrades.js';
+import { migrationUnderLoad, upgrades } from './upgrades.js';
 
 const STORIES = {
   catchUp,
@@ -23,6 +23,9 @@ const STORIES = {
   hungLeader,
   idleFollowers,
   slowEverywhere,
+  shortAbsence,
+  migrationUnderLoad,
+  outvotedLeader,
 };
 
 export type StoryName = keyof typeof STORIES;

@@ -1,5 +1,5 @@
-import { check } from '#src/testing/sim/invariants/violation.js';
 import { defineStateMachine, StateMachineException } from '#src/index.js';
+import { check } from '#src/testing/sim/invariants/violation.js';
 import { SHORT_LOG, type Stage } from './stage.js';
 
 const add = (state: { n: number }) => ++state.n;
@@ -18,6 +18,13 @@ const second = defineStateMachine({
 const RELEASES = [first, wider, second];
 const CALLS = [first.encode('add'), wider.encode('also'), second.encode('add')];
 
+function requireAllRun(stage: Stage): void {
+  stage.invariants.add(() => {
+    for (const { id, endedBy } of stage.members)
+      check(endedBy === undefined, 'runnable log', () => `${id}: ${endedBy}`);
+  });
+}
+
 /**
  * Members are upgraded, rolled back and stopped in any order. A call succeeds exactly if the
  * release that each member last ran can apply it, and no member ever stops.
@@ -25,10 +32,7 @@ const CALLS = [first.encode('add'), wider.encode('also'), second.encode('add')];
 export async function upgrades(stage: Stage): Promise<void> {
   const runs: Record<string, number> = { n0: 0, n1: 0, n2: 0 };
   await stage.start((id, context) => RELEASES[runs[id]!]!.create(context), SHORT_LOG);
-  stage.invariants.add(() => {
-    for (const { id, endedBy } of stage.members)
-      check(endedBy === undefined, 'runnable log', () => `${id}: ${endedBy}`);
-  });
+  requireAllRun(stage);
   const client = stage.client();
   let [used, count] = [0, 0];
   const call = async (release: number): Promise<void> => {
@@ -76,5 +80,40 @@ export async function upgrades(stage: Stage): Promise<void> {
     for (const release of stage.random.shuffle([0, 1, 2]).slice(1)) await call(release);
     down?.start();
   }
+  await stage.rest();
+}
+
+/** A migration that only some states allow meets the state of its trial, whatever is in flight. */
+export async function migrationUnderLoad(stage: Stage): Promise<void> {
+  const migrate = (state: { n: number }) => {
+    if (state.n % 3 !== 0) throw new Error('not now');
+    return state;
+  };
+  const choosy = defineStateMachine({
+    version: 2,
+    previous: first,
+    migrate,
+    initial,
+    commands: { add },
+  });
+  await stage.start((_id, context) => choosy.create(context));
+  requireAllRun(stage);
+  const stops = [stage.client(), stage.client()].map((client) =>
+    stage.repeat(1, async () => first.decode((await client.async().send(CALLS[0]!)).message)),
+  );
+  const client = stage.client();
+  for (let isMigrated = false; !isMigrated; ) {
+    await stage.sleep(50 + stage.random.below(50));
+    const outcome = await stage.settle(
+      'a call',
+      client
+        .io()
+        .send(choosy.encode('add'))
+        .catch((error) => error),
+    );
+    isMigrated = !(outcome instanceof Error);
+    check(isMigrated || /not now/.test(outcome.message), 'runnable log', () => outcome.message);
+  }
+  for (const stop of stops) await stop();
   await stage.rest();
 }

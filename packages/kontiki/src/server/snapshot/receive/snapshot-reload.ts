@@ -1,4 +1,3 @@
-import type { StateReplacement } from './state-replacement.js';
 import { AssertionFailedError, toError } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import type { RaftEngine } from '../../../core/types.js';
@@ -14,6 +13,7 @@ import type { Updater } from '../../apply/updater.js';
 import type { GroupStreams } from '../../datastream/group-streams.js';
 import type { RetryCacheStore } from '../../retry-cache/retry-cache-store.js';
 import { persistCoveredConfiguration } from '../covered-configuration.js';
+import type { StateReplacement } from './state-replacement.js';
 
 /** What an install affects besides the log, the engine and the state machine. */
 export interface SnapshotReloadHooks {

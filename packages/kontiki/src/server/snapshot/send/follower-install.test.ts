@@ -1,4 +1,3 @@
-import { SnapshotSource } from '../snapshot-source.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate, setTimeout } from 'node:timers/promises';
@@ -13,6 +12,7 @@ import type { InstallStreamListener } from '../../../rpc/ratis/server/install-sn
 import type { PeerStubs } from '../../../rpc/ratis/server/peer-stubs.js';
 import { nodeRuntime } from '../../../runtime/index.js';
 import { eventually } from '../../../testing/eventually.js';
+import { SnapshotSource } from '../snapshot-source.js';
 import type { FollowerInstallDependencies } from './follower-install.js';
 import { FollowerInstall } from './follower-install.js';
 import { SnapshotTransfers } from './snapshot-transfers.js';
