@@ -129,10 +129,9 @@ export class StoredReplies {
     const stored = this.#periods.flatMap(
       (period) => (this.#sql.last.get(period, id)?.['n'] as bigint | null) ?? [],
     );
-    return [...stored, ...unwritten.keys()].reduce<CallId>(
-      (a, b) => (a > b ? a : b),
-      Number.NEGATIVE_INFINITY,
-    );
+    let last: CallId = Number.NEGATIVE_INFINITY;
+    for (const call of [...stored, ...unwritten.keys()]) if (call > last) last = call;
+    return last;
   }
 
   #write(client: Client): void {

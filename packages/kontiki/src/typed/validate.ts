@@ -46,9 +46,9 @@ export function validated<T>(
   name: string,
   schema: StandardSchema,
   input: unknown,
-  next: (output: unknown) => T | Promise<T>,
-): T | Promise<T> {
+  next: (output: unknown) => T,
+): T | Promise<Awaited<T>> {
   const result = schema['~standard'].validate(input);
   if (!('then' in result)) return next(outputOf(name, result));
-  return Promise.resolve(result).then((settled) => next(outputOf(name, settled)));
+  return Promise.resolve(result).then((settled) => Promise.resolve(next(outputOf(name, settled))));
 }
