@@ -28,7 +28,7 @@ const SETTINGS = [
 ].flatMap((one) => ['-D', `raft.server.${one}`]);
 
 const sourceOf = (home) => `
-  import { defineStateMachine } from '${pathToFileURL(join(home, 'packages/kontiki/dist/index.js'))}';
+  import { defineStateMachine } from '${pathToFileURL(home)}/packages/kontiki/dist/index.js';
   const spec = { initial: () => ({ n: 0 }), commands: { add: (state) => ++state.n } };
   export const previous = defineStateMachine(spec);
   export default defineStateMachine({ ...spec, version: 2, previous });`;

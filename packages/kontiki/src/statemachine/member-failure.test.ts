@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isMemberFailure } from './member-failure.js';
 
-test('failures of a disk or a database are told from the errors of an input, also as causes', () => {
+test('failures of a disk or a database are told from errors of an input, also as causes', () => {
   const wrapped = (fields: object) => isMemberFailure(new Error('wrapped', { cause: fields }));
   for (const code of ['EIO', 'ECONNRESET', 'SQLITE_IOERR_WRITE', 'LEVEL_IO_ERROR', '53100'])
     assert.ok(wrapped({ code }), code);

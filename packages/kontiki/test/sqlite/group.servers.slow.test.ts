@@ -9,12 +9,12 @@ import {
   startServer,
   stopped,
   temporaryFolder,
-} from '../cli/cli.test-support.js';
-import { connect, groupIdOf } from '../index.js';
-import { eventually, MiniCluster } from '../testing/index.js';
-import { loadDriver } from './driver.js';
-import { testDrivers } from './drivers.test-support.js';
-import { defineSqliteMachine, SqlError } from './index.js';
+} from '#src/cli/cli.test-support.js';
+import { connect, groupIdOf } from '#src/index.js';
+import { eventually, MiniCluster } from '#src/testing/index.js';
+import { loadDriver } from '#src/sqlite/driver.js';
+import { testDrivers } from '#src/sqlite/drivers.test-support.js';
+import { defineSqliteMachine, SqlError } from '#src/sqlite/index.js';
 
 const GROUP = groupIdOf('demoRaftGroup123').uuid;
 const SETTINGS = ['rpc.timeout.min=1s', 'rpc.timeout.max=2s', 'log.purge.gap=1'].flatMap((one) => [
@@ -23,7 +23,7 @@ const SETTINGS = ['rpc.timeout.min=1s', 'rpc.timeout.max=2s', 'log.purge.gap=1']
 ]);
 
 const sourceOf = (driver: string, exported: string) => `
-  import { defineSqliteMachine } from ${JSON.stringify(import.meta.resolve('./index.js'))};
+  import { defineSqliteMachine } from ${JSON.stringify(import.meta.resolve('#src/sqlite/index.js'))};
   const spec = {
     driver: ${JSON.stringify(driver)},
     initial: (db) => db.exec('CREATE TABLE notes (id INTEGER PRIMARY KEY, text TEXT NOT NULL)'),
