@@ -107,7 +107,7 @@ export async function listSnapshotDirectory(
 }
 
 /** The files and folders below `directory`, by relative names. A folder's name ends in a slash. */
-async function treeOf(
+export async function treeOf(
   fs: VirtualFileSystem,
   directory: string,
 ): Promise<{ readonly names: string[]; readonly prefixes: string[] }> {

@@ -10,6 +10,7 @@ import { SnapshotNotSupportedError } from './errors.js';
 import { MultiFileSnapshotStorage } from './multi-file-snapshot-storage.js';
 import { SimpleSnapshotStorage } from './simple-snapshot-storage.js';
 import { removeMd5Files } from './snapshot-directory.js';
+import { removeChecksums } from './state-checksums.js';
 
 /** The directory of a durable state, within that of its state machine. */
 export const DURABLE_STATE = 'durable-state';
@@ -68,6 +69,7 @@ export async function createOrAdopt(
   const parent = dirname(directory);
   const verified = `${directory}.verified`;
   let position: TermIndex | undefined;
+  await removeChecksums(fs, directory);
   if (!(await fs.exists(directory))) {
     if (!(await fs.exists(verified))) position = await takeSnapshotFiles(fs, verified, logger);
     await fs.syncDirectory(parent);

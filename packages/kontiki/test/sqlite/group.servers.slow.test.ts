@@ -177,6 +177,34 @@ testDrivers('an online backup holds a verified copy, and restores', async (drive
 });
 
 testDrivers(
+  'an offline backup is verified by a check, a restore and a start',
+  async (driver, t) => {
+    const group = await groupOf(t, driver, 1);
+    await (await group.connect()).add(['first']);
+    await group.kill('n0');
+    const backup = join(group.folder, 'backup', GROUP);
+    assert.equal((await kontiki('storage', 'backup', group.rootOf('n0'), backup)).code, 0);
+    const restore = (name: string) =>
+      group.command('storage', 'restore', '--yes', backup, '--storage', join(group.folder, name));
+    assert.equal((await restore('new')).code, 0);
+    writeFileSync(join(backup, 'sm/durable-state/state.sqlite-wal'), '');
+    assert.match(
+      (await kontiki('storage', 'check', backup)).out,
+      /since the backup.*CANNOT start/s,
+    );
+    assert.match((await restore('other')).err, /since the backup/);
+    await assert.rejects(group.start('n0', 'one', 'backup'), /since the backup/);
+    for (const count of [1, 2]) {
+      await group.start('n0', 'one', 'new');
+      const notes = await group.connect();
+      assert.equal(await notes.count(), count);
+      await notes.add(['next']);
+      await group.kill('n0');
+    }
+  },
+);
+
+testDrivers(
   'a retry gets its first reply after a restart, and from a member with a copy',
   async (driver) => {
     const tickets = defineSqliteMachine({

@@ -1,6 +1,8 @@
 import { dirname, relative, resolve, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError } from '../../common/errors.js';
+import { addChecksums } from '../../statemachine/state-checksums.js';
+import { DURABLE_STATE } from '../../statemachine/state-directory.js';
 import {
   StorageCorruptedError,
   StorageExistsError,
@@ -91,6 +93,7 @@ export async function copyStorage(
     const partial = to + PARTIAL;
     try {
       const copied = await verifiedCopy(from, partial, options);
+      await addChecksums(fs, joinPath(partial, `sm/${DURABLE_STATE}`));
       await options.finish?.(partial, copied.report);
       await fs.rename(partial, to);
       await fs.syncDirectory(dirname(to));

@@ -7,6 +7,8 @@ import type { TermIndex } from '../../protocol/term-index.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { SimpleSnapshotStorage } from '../../statemachine/simple-snapshot-storage.js';
 import { parseSnapshotDirectoryName } from '../../statemachine/snapshot-directory.js';
+import { verifyChecksums } from '../../statemachine/state-checksums.js';
+import { DURABLE_STATE } from '../../statemachine/state-directory.js';
 import { StorageUnavailableError } from '../../storage/errors.js';
 import { EndMarker } from '../../storage/log/end-marker.js';
 import { loadSegments } from '../../storage/log/load-segments.js';
@@ -201,6 +203,7 @@ class Inspection {
       if (await fs.exists(joinPath(this.#current, `${META_FILE}.tmp`))) {
         await fs.unlink(joinPath(this.#current, `${META_FILE}.tmp`));
       }
+      await verifyChecksums(this.#options.fs, joinPath(directory, DURABLE_STATE));
       await repairSnapshotSwap({ storage, fs, logger });
       if ((snapshotIndex ?? -1) >= 0) {
         const current = { currentDirectory: this.#current };

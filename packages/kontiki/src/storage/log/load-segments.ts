@@ -259,7 +259,7 @@ class SegmentLoader {
     const first = list.segments[0];
     if (first === undefined || first.startIndex <= snapshotIndex + 1) return;
     const covered = snapshotIndex < 0 ? 'there is no snapshot' : `the snapshot is ${snapshotIndex}`;
-    const what = `it is the first segment, and ${covered}`;
+    const what = `the state before it is missing: it is the first segment, and ${covered}`;
     const path = joinPath(directory, first.diskName);
     throw this.#corruption ?? new StorageCorruptedError(path, undefined, what);
   }
