@@ -3,10 +3,8 @@ import type { RaftEngine } from '../../core/types.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import type { DigestRound, MemberReport } from '../../protocol/member-report.js';
 import type { ServerConfig } from '../shared/server-config.js';
-import type { OwnDigest } from './own-digest.js';
+import { type OwnDigest, PAUSE_FACTOR } from './own-digest.js';
 
-/** Digests take at most a hundredth of the time. */
-const PAUSE_FACTOR = 100;
 /** A state that nobody writes is compared this often, since a disk can change it too. */
 const IDLE_MS = 24 * 3_600_000;
 /** After its own digest, the leader waits so long for the others, or ten times its own time. */

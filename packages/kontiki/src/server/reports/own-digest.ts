@@ -5,8 +5,10 @@ import type { StateMachine } from '../../statemachine/types.js';
 import type { StateMachineCalls } from '../apply/state-machine-calls.js';
 import type { Updater } from '../apply/updater.js';
 
-/** A start must not read a large state. This is a hundred times what a digest may take. */
-const WAIT_MS_PER_BYTE = 2000 / 2 ** 20;
+/** Digests take about a hundredth of the time. */
+export const PAUSE_FACTOR = 100;
+/** What a digest may take, until one has been measured. */
+const MS_PER_BYTE = 20 / 2 ** 20;
 const DIGEST_LENGTH_MAX = 256;
 
 /** What `OwnDigest` uses of its division. */
@@ -36,14 +38,16 @@ export class OwnDigest {
   readonly #deps: OwnDigestDependencies;
   readonly #updater: DigestUpdater;
   readonly #readyAtMs: number;
+  #lastTookMs: number;
   #attempt: Attempt | undefined;
 
   constructor(deps: OwnDigestDependencies, updater: DigestUpdater) {
     this.#deps = deps;
     this.#updater = updater;
     this.endedAtMs = deps.nowMs();
-    this.#readyAtMs =
-      this.endedAtMs + (deps.stateMachine.durableApi?.sizeBytes ?? 0) * WAIT_MS_PER_BYTE;
+    this.#lastTookMs = Math.ceil((deps.stateMachine.durableApi?.sizeBytes ?? 0) * MS_PER_BYTE);
+    // A start must not read a large state.
+    this.#readyAtMs = this.endedAtMs + PAUSE_FACTOR * this.#lastTookMs;
   }
 
   /** Whether it would take part in a new round. */
@@ -109,7 +113,9 @@ export class OwnDigest {
   #end(attempt: Attempt, digest: string, tookMs: number): void {
     if (attempt !== this.#attempt) return;
     this.abort();
-    this.reply = { roundId: attempt.round.id, digest, tookMs };
+    // One busy moment must not suspend the comparisons for a hundred times its length.
+    this.reply = { roundId: attempt.round.id, digest, tookMs: Math.min(tookMs, this.#lastTookMs) };
+    if (digest !== '' || tookMs > this.#lastTookMs) this.#lastTookMs = tookMs;
     this.endedAtMs = this.#deps.nowMs();
     this.#deps.settleLater();
   }
