@@ -15,9 +15,10 @@ let triggerCount = 0;
  */
 export function limitRowids(connection: Connection): void {
   for (const { name } of connection.prepare(UNGUARDED).all()) {
-    for (const event of ['INSERT', 'UPDATE']) {
+    // AUTOINCREMENT also counts a row that is then ignored.
+    for (const event of ['BEFORE INSERT', 'AFTER INSERT', 'AFTER UPDATE']) {
       connection.exec(`
-        CREATE TEMP TRIGGER _kontiki_rowid_${++triggerCount} AFTER ${event} ON main.${quoted(name)}
+        CREATE TEMP TRIGGER _kontiki_rowid_${++triggerCount} ${event} ON main.${quoted(name)}
         WHEN NEW._rowid_ = 9223372036854775807
         BEGIN SELECT RAISE(ABORT, 'a rowid must be below 9223372036854775807'); END`);
     }

@@ -77,6 +77,21 @@ testDrivers(
   },
 );
 
+testDrivers('half of a surrogate pair is stored as U+FFFD', (driver) => {
+  const db = sessionWith(driver, '').begin('command').root;
+  assert.deepEqual(db.get("SELECT hex(? || '\ud83d') AS v", '\ude00'), { v: 'EFBFBDEFBFBD' });
+});
+
+testDrivers('an ignored row does not use up the ids of AUTOINCREMENT', (driver) => {
+  const schema = 'CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, a NOT NULL)';
+  const db = sessionWith(driver, schema).begin('command').root;
+  assert.throws(
+    () => db.run("INSERT OR IGNORE INTO t VALUES ('9223372036854775807', NULL)"),
+    /below/,
+  );
+  assert.equal(db.run('INSERT INTO t (a) VALUES (1)'), 1);
+});
+
 testDrivers('a trial leaves the schema as it was, and a query changes nothing', (driver) => {
   const session = sessionWith(driver, 'CREATE TABLE t (a); INSERT INTO t VALUES (1)');
   const alter = (db) => {

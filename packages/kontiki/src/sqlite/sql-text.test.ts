@@ -33,6 +33,8 @@ test('what could end a transaction, or outlive it on one member alone, is refuse
     'CREATE TEMP TABLE a (b)',
     'CREATE TABLE IF NOT EXISTS "temp".a (b)',
     'DELETE FROM [_kontiki_state]',
+    'DELETE FROM a WHERE (b) ORDER BY (c) LIMIT 1',
+    "SELECT soundex('a')",
     "UPDATE main.'_kontiki_state' SET version = 9",
   ])
     assert.throws(() => parseSql(sql), { code: 'KONTIKI_UNSUPPORTED_SQL' }, sql);
@@ -53,6 +55,8 @@ test('the clock and random values are found, and names that look like them are n
     'SELECT \'random()\', random, "current_time"',
     'CREATE TABLE changes (temp, rollback, pragma_x)',
     'CREATE TABLE temp (a)',
+    'DELETE FROM a WHERE b IN (SELECT max(b) FROM a LIMIT (1))',
+    'CREATE TRIGGER t AFTER DELETE ON a BEGIN INSERT INTO b SELECT * FROM a LIMIT 1; END',
     'CREATE INDEX i ON changes (a)',
     "SELECT * FROM pragma_table_info('a')",
   ])

@@ -38,6 +38,10 @@ type Rule = readonly [RegExp, string];
 const table = (names: string): RegExp =>
   new RegExp(` (?:FROM|JOIN|INTO|UPDATE|TABLE|EXISTS) (?:\\S+ \\. )?["']?(${names}) `);
 
+/** A name before a parenthesis is a call, unless it is that of a table. */
+const call = (names: string): RegExp =>
+  new RegExp(`(?<! (?:TABLE|EXISTS|INTO|REFERENCES|VIEW|WITH|RECURSIVE|\\.)) "?(${names}) \\( `);
+
 const NEVER: readonly Rule[] = [
   [
     /^ (BEGIN|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE) /,
@@ -55,13 +59,18 @@ const NEVER: readonly Rule[] = [
   ],
   [/ "?(_KONTIKI_\w*) /, 'such names are reserved'],
   [table('_KONTIKI_\\w*'), 'such names are reserved'],
+  [call('SOUNDEX'), 'only some drivers have it'],
+];
+
+/** For the words outside of parentheses. */
+const NEVER_OUTERMOST: readonly Rule[] = [
+  [
+    /^ (?:WITH .*? )?(?:UPDATE|DELETE) .* (LIMIT) /,
+    'only some drivers have it here, so write WHERE id IN (SELECT id ... LIMIT n)',
+  ],
 ];
 
 export const CLOCK_ADVICE = 'pass context.now as a parameter';
-
-/** A name before a parenthesis is a call, unless it is that of a table. */
-const call = (names: string): RegExp =>
-  new RegExp(`(?<! (?:TABLE|EXISTS|INTO|REFERENCES|VIEW|WITH|RECURSIVE|\\.)) "?(${names}) \\( `);
 
 const NOT_IN_COMMANDS: readonly Rule[] = [
   [/ "?(RANDOM) \( (?:\* )?\) /, 'pass context.random() or context.uuid() as a parameter'],
@@ -88,6 +97,15 @@ function wordOf(token: string): string {
   return `${token[0] === "'" ? "'" : '"'}${token.slice(1, -1).toUpperCase().replace(/\W/g, '_')}`;
 }
 
+function outermost(words: string): string {
+  let depth = 0;
+  const isOutside = (word: string): boolean => {
+    depth += Number(word === '(') - Number(word === ')');
+    return depth === 0;
+  };
+  return words.split(' ').filter(isOutside).join(' ');
+}
+
 function firstMatch(rules: readonly Rule[], words: string): readonly [string, string] | undefined {
   for (const [pattern, advice] of rules) {
     const found = pattern.exec(words)?.[1];
@@ -97,7 +115,7 @@ function firstMatch(rules: readonly Rule[], words: string): readonly [string, st
 }
 
 function statementOf(text: string, words: string, parameters: SqlText['parameters']): SqlText {
-  const refused = firstMatch(NEVER, words);
+  const refused = firstMatch(NEVER, words) ?? firstMatch(NEVER_OUTERMOST, outermost(words));
   if (refused !== undefined)
     throw new UnsupportedSqlError(`${refused[0]} is not supported: ${refused[1]}`);
   const differing = firstMatch(NOT_IN_COMMANDS, words);
@@ -114,8 +132,11 @@ function statementOf(text: string, words: string, parameters: SqlText['parameter
 
 /** Throws UnsupportedSqlError. */
 export function parseSql(sql: string): SqlText[] {
-  if (typeof sql !== 'string' || sql.includes('\0'))
-    throw new UnsupportedSqlError('SQL must be a string without NUL characters');
+  if (typeof sql !== 'string' || sql.includes('\0')) {
+    throw new UnsupportedSqlError(
+      "SQL must be a string without NUL characters: save a file as UTF-8, and read it with 'utf8'",
+    );
+  }
   const statements: SqlText[] = [];
   let [text, words, positions] = ['', ' ', 0];
   let parameters: (number | string)[] = [];
@@ -123,7 +144,7 @@ export function parseSql(sql: string): SqlText[] {
     if (words !== ' ') statements.push(statementOf(text, words, parameters));
     [text, words, positions, parameters] = ['', ' ', 0, []];
   };
-  for (const [source, token] of sql.matchAll(TOKEN)) {
+  for (const [source, token] of sql.toWellFormed().matchAll(TOKEN)) {
     if (token === undefined) text += source;
     else if (token === ';' && (!words.startsWith(' CREATE TRIGGER ') || words.endsWith(' ; END ')))
       finish();

@@ -12,12 +12,20 @@ import type { SqlRow } from './types.js';
 const EMPTY_BLOB = Buffer.alloc(1).subarray(0, 0);
 
 function bound(value: unknown, key: number | string): Value {
-  if (typeof value === 'string' || value === null) return value;
+  // The drivers would store half of a surrogate pair differently.
+  if (typeof value === 'string') return value.toWellFormed();
+  if (value === null) return value;
   if (typeof value === 'boolean' || Number.isSafeInteger(value)) return BigInt(value as number);
   if (typeof value === 'number' && !Number.isNaN(value)) return value;
   if (typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return value;
   if (value instanceof Uint8Array) return value.length === 0 ? EMPTY_BLOB : bufferOf(value);
   const name = typeof key === 'number' ? key + 1 : `"${printable(key)}"`;
+  if (value === undefined) {
+    throw new UnsupportedValueError(
+      `the SQL parameter ${name} is undefined: give run, get or all a value for each ?, or an ` +
+        'object such as { id } for :id and $id. Pass null for NULL',
+    );
+  }
   const what = Number.isNaN(value) ? 'NaN' : typeText(value);
   throw new UnsupportedValueError(
     `the SQL parameter ${name} is ${what}: pass null, a boolean, a number, a bigint of 64 bits, ` +

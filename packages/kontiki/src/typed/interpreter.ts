@@ -295,8 +295,9 @@ export class Interpreter {
     if (!this.#faulty.has(name) && isLikelyBug(thrown)) {
       this.#faulty.add(name);
       const text =
-        `${name} threw, and had no effect. If the definition was changed without a new ` +
-        '"version", go back to the old one before a snapshot makes the loss permanent';
+        `${name} threw, and had no effect. Look for a bug in it. If it worked before the ` +
+        'definition was changed without a new "version", go back to the old one ' +
+        'before a snapshot makes the loss permanent';
       this.#host.logger.log('error', text, { error: loggable(thrown) });
     } else if (this.#host.logger.isEnabled('debug')) {
       this.#host.logger.log('debug', `${name} threw`, { error: loggable(thrown) });

@@ -172,7 +172,8 @@ function reasonOf(error: unknown, { signal, timeoutSeconds }: GroupSession): str
     return `the change is not complete after ${timeoutSeconds} s, and may go on; ${advice}`;
   }
   if (!(error instanceof ReconfigurationTimeoutException)) return lineOf(error);
-  return `${lineOf(error)}; check that the new server runs, with an empty directory and --join`;
+  const advice = 'check that the new server runs, with an empty directory and --join';
+  return `${lineOf(error)}; ${advice}, and read its log`;
 }
 
 function tableOf(view: GroupView): string {
