@@ -34,7 +34,7 @@ export async function waitUntilApplied(
   cluster: ProcessCluster,
   client: RaftClient,
 ): Promise<string> {
-  const start = performance.now();
+  let last = { positions: '', atMs: 0 };
   for (;;) {
     const infos = await Promise.all(
       cluster.peers.map(({ id }) =>
@@ -53,8 +53,9 @@ export async function waitUntilApplied(
     ) {
       return leader.role.self.id;
     }
-    if (performance.now() - start > CATCH_UP_TIMEOUT_MS) {
-      const positions = infos.map((info) => info?.logInfo.applied?.index ?? 'unknown').join(', ');
+    const positions = infos.map((info) => info?.logInfo.applied?.index ?? 'unknown').join(', ');
+    if (positions !== last.positions) last = { positions, atMs: performance.now() };
+    if (performance.now() - last.atMs > CATCH_UP_TIMEOUT_MS) {
       throw new Error(`the servers did not catch up: they applied up to ${positions}`);
     }
     await sleep(POLL_MS);

@@ -72,7 +72,9 @@ async function measureLargeState(
   await Promise.all([copied, write()]);
   print('a new member, beside up to 1,000 writes a second', secondsSince(fromMs));
   await using admin = cluster.client();
+  fromMs = performance.now();
   await waitUntilApplied(cluster, admin);
+  print('until it has also applied those writes', secondsSince(fromMs));
   print('peak memory of the sender and the receiver', `${peakOf(id)}, ${peakOf(added.id)}`);
 }
 

@@ -163,6 +163,7 @@ export const ARBITRARY: Readonly<Record<string, fc.Arbitrary<Uint8Array>>> = {
       entries: fc.array(entry, { maxLength: 5 }),
       leaderCommit: index,
       initializing: fc.boolean(),
+      report: bytes(200),
       commitInfos,
     }),
   ),
@@ -176,6 +177,8 @@ export const ARBITRARY: Readonly<Record<string, fc.Arbitrary<Uint8Array>>> = {
       followerCommit: index,
       matchIndex: index,
       isHearbeat: fc.boolean(),
+      report: bytes(200),
+      applied: fc.bigInt(0n, 2n ** 53n - 1n),
     }),
   ),
 };

@@ -186,6 +186,7 @@ export function flatAppendRequest(proto: AppendEntriesRequestProto): AppendEntri
     previousIndex: previous === undefined ? undefined : safe(previous.index),
     leaderCommit: safe(proto.leaderCommit),
     initializing: proto.initializing,
+    ...(proto.report.length > 0 && { report: proto.report }),
     commitInfos: flatCommitInfos(proto.commitInfos),
     spanContext: span === undefined ? undefined : toBinary(SpanContextProtoSchema, span),
     entries: proto.entries.map(flatEntry),
@@ -206,5 +207,7 @@ export function flatAppendReply(proto: AppendEntriesReplyProto): AppendEntriesRe
     followerCommit: safe(proto.followerCommit),
     matchIndex: safe(proto.matchIndex),
     isHeartbeat: proto.isHearbeat,
+    ...(proto.report.length > 0 && { report: proto.report }),
+    ...(proto.applied > 0n && { appliedIndex: safe(proto.applied) - 2 }),
   };
 }

@@ -13,6 +13,10 @@ test('statements end at semicolons, but not in strings, comments or triggers', (
   assert.equal(parseSql(sql)[1]?.text, trigger);
 });
 
+test('lines that end with CR alone are not taken for one comment', () => {
+  assert.throws(() => parseSql('-- a\r\rCREATE TABLE a (b);\r'), /CR alone/);
+});
+
 test('parameters are numbered as SQLite does', () => {
   assert.deepEqual(parseSql("SELECT ?, ?3, ?, ?1, '?', a$b")[0]?.parameters, [0, 2, 3, 0]);
   assert.deepEqual(parseSql('SELECT :a, @b, $c, :a')[0]?.parameters, ['a', 'b', 'c', 'a']);

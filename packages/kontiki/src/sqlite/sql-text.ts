@@ -145,6 +145,9 @@ export function parseSql(sql: string): SqlText[] {
     [text, words, positions, parameters] = ['', ' ', 0, []];
   };
   for (const [source, token] of sql.toWellFormed().matchAll(TOKEN)) {
+    // SQLite would take the rest of such a file for a comment.
+    if (/^--.*\r\s*\S/.test(source))
+      throw new UnsupportedSqlError('a comment ends with CR alone: save the SQL with LF or CRLF');
     if (token === undefined) text += source;
     else if (token === ';' && (!words.startsWith(' CREATE TRIGGER ') || words.endsWith(' ; END ')))
       finish();

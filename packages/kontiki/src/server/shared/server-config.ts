@@ -120,9 +120,13 @@ export function readServerConfig(properties: RaftProperties): ServerConfig {
   return {
     engine: engineConfig(properties),
     log: logConfig(properties),
-    logIfDurable: unlessSet(properties, 'raft.server.log.segment.size.max', {
-      segmentSizeMaxBytes: DURABLE_LOG_BYTES / 2,
-    }),
+    logIfDurable: {
+      ...unlessSet(properties, 'raft.server.log.segment.size.max', {
+        segmentSizeMaxBytes: DURABLE_LOG_BYTES / 2,
+      }),
+      // The log that is kept during a long copy would fill the cache.
+      ...unlessSet(properties, 'raft.server.log.segment.cache.num.max', { segmentCacheNumMax: 1 }),
+    },
     transport: transportLimits(properties),
     snapshot: snapshotConfig(properties),
     listeners: listenerConfig(properties),
