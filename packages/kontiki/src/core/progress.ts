@@ -72,6 +72,10 @@ export class Progress {
   readonly applies: StallDetector;
   /** Reads that this follower has confirmed. */
   readSequence = 0;
+  /** Its last confirmation of reads came after a quorum of others. */
+  confirmedLate = false;
+  /** When a postponed heartbeat for reads is due. */
+  confirmAtMs = Number.POSITIVE_INFINITY;
   readonly inflight: PendingAppend[] = [];
   readonly pendingHeartbeats: PendingAppend[] = [];
 

@@ -4,6 +4,9 @@ import type { Progress } from './progress.js';
 import { isSingleton, type QuorumIndices } from './quorum.js';
 import type { CoreState } from './state.js';
 
+/** The shortest time between heartbeats for reads to a follower that the quorum did not need. */
+const LATE_FOLLOWER_INTERVAL_MS = 10;
+
 const confirmedBy: VoterValue = (record, own) => (record === undefined ? own : record.readSequence);
 const quorum: QuorumIndices = { min: 0, majority: 0, max: 0 };
 
@@ -36,12 +39,19 @@ function needsNoRound(s: CoreState, leader: LeaderState): boolean {
 
 /**
  * Triggers a heartbeat, unless one is in flight. Then the next follows its reply, so reads share
- * rounds.
+ * rounds. While rounds follow each other closely, only the fastest quorum gets each of them. The
+ * others are asked at intervals, and so take over from a follower that slows down. A heartbeat is
+ * not postponed behind entries, because an appender under back-pressure keeps no exact deadline.
  */
 function askForConfirmation(s: CoreState, leader: LeaderState, record: Progress): void {
   if (record.readSequence >= leader.reads.sequence || leader.reads.size === 0) return;
   if (record.heartbeatTriggered || record.pendingHeartbeats.length > 0) return;
-  record.heartbeatTriggered = true;
+  const dueMs = record.lastHeartbeatSendMs + LATE_FOLLOWER_INTERVAL_MS;
+  const isIdle = record.matchIndex === s.log.lastIndex;
+  if (record.confirmedLate && isIdle && s.nowMs < dueMs) {
+    if (record.confirmAtMs === dueMs) return;
+    record.confirmAtMs = dueMs;
+  } else record.heartbeatTriggered = true;
   s.wake(record);
 }
 
@@ -52,7 +62,10 @@ export function confirmReads(
   record: Progress,
   sequence: number,
 ): void {
-  if (sequence > record.readSequence) record.readSequence = sequence;
+  if (sequence > record.readSequence) {
+    record.readSequence = sequence;
+    record.confirmedLate = !leader.reads.waitsFor(sequence);
+  }
   releaseReads(s, leader);
   askForConfirmation(s, leader, record);
 }

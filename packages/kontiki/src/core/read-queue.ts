@@ -23,6 +23,12 @@ export class ReadQueue {
     return this.#waiting.length;
   }
 
+  /** Whether a read up to this sequence number still waits. */
+  waitsFor(sequence: number): boolean {
+    const oldest = this.#waiting[0];
+    return oldest !== undefined && oldest.sequence <= sequence;
+  }
+
   add(readId: number, readIndex: number, deadlineMs: number): void {
     this.#registered++;
     this.#waiting.push({ readId, readIndex, sequence: this.#registered, deadlineMs });

@@ -17,16 +17,18 @@ export function nextFor(s: CoreState, peerId: RaftPeerId): AppendOffer {
   const waitMs = record.heartbeatWaitMs(config.rpcTimeoutMinMs, nowMs);
   const token: SendToken = { term: s.term, epoch: record.epoch, from: record.nextIndex };
   if (waitMs <= config.heartbeatSlackMs) return { kind: 'heartbeat', token };
+  if (nowMs >= record.confirmAtMs) return { kind: 'heartbeat', token };
+  const untilMs = Math.min(nowMs + waitMs, record.confirmAtMs);
   const behind = record.nextIndex < log.nextIndex;
   if ((behind || s.commitIndex > record.commitIndex) && needsSnapshot(s, record)) {
     return { kind: 'snapshot', token };
   }
-  if (!behind || isFull(s, record)) return { kind: 'idle', untilMs: nowMs + waitMs };
+  if (!behind || isFull(s, record)) return { kind: 'idle', untilMs };
   const spacedMs = Math.max(
     record.lastSendMs + config.appenderWaitTimeMinMs,
     record.entriesAfterMs,
   );
-  if (nowMs < spacedMs) return { kind: 'idle', untilMs: Math.min(spacedMs, nowMs + waitMs) };
+  if (nowMs < spacedMs) return { kind: 'idle', untilMs: Math.min(spacedMs, untilMs) };
   return { kind: 'entries', token, from: record.nextIndex, to: log.lastIndex };
 }
 
@@ -131,6 +133,7 @@ function sendHeartbeat(s: CoreState, leader: LeaderState, record: Progress): App
     readSequence: leader.reads.sequence,
   });
   record.heartbeatTriggered = false;
+  record.confirmAtMs = Number.POSITIVE_INFINITY;
   record.lastSendMs = s.nowMs;
   record.lastHeartbeatSendMs = s.nowMs;
   return {
