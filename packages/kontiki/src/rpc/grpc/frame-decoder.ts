@@ -96,6 +96,16 @@ export class FrameDecoder {
     this.#chunkBytes += chunkSize(chunk);
   }
 
+  /** Takes a chunk from the middle of a message without queueing it. False for any other chunk. */
+  absorb(chunk: Uint8Array): boolean {
+    const body = this.#body;
+    if (body === undefined || this.#chunks.length > 0) return false;
+    if (this.#bodyBytes + chunk.length >= body.length) return false;
+    copyInto(body, this.#bodyBytes, chunk);
+    this.#bodyBytes += chunk.length;
+    return true;
+  }
+
   /** Copies what is left of the chunk that was just pushed, whose memory the caller reuses. */
   detachLast(): void {
     const last = this.#chunks.length - 1;

@@ -65,7 +65,7 @@ export class FrameReader implements InboundStream {
 
   /** Takes the next bytes, and keeps no reference to them. */
   push(chunk: Uint8Array): void {
-    if (this.#stopped) return;
+    if (this.#stopped || this.#decoder.absorb(chunk)) return;
     this.#decoder.push(chunk);
     this.#drain();
     this.#decoder.detachLast();

@@ -342,6 +342,21 @@ describe('an HTTP/2 client', () => {
     assert.deepEqual([peer.connection.streamCount, peer.connection.acceptsStreams], [1, false]);
   });
 
+  it('writes bulk data in larger batches unless there are small messages', async () => {
+    for (const hasSmall of [false, true]) {
+      const peer = new Peer(false, [
+        [Setting.INITIAL_WINDOW_SIZE, 2 ** 30],
+        [Setting.MAX_FRAME_SIZE, 2 ** 20],
+      ]);
+      await peer.send(WIDE_OPEN);
+      peer.request()(2_000_000);
+      if (hasSmall) peer.request()(10);
+      await peer.send();
+      const largest = Math.max(...peer.of(DATA).map(({ payload }) => payload.length));
+      assert.equal(Math.ceil(largest / 1_024), hasSmall ? 128 : 512);
+    }
+  });
+
   for (const [acceptsPings, hasSmall] of [
     [1, true],
     [1, false],

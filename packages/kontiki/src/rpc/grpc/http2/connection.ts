@@ -121,7 +121,7 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
       { expectsPreface: isServer, frameBytesMax: FRAME_BYTES, headerBlockBytesMax: 2 * listBytes },
       this,
     );
-    this.output = new Output(socket, runtime.timers, () => this.#limitUnreadControl());
+    this.output = new Output(socket, runtime.timers, isServer, () => this.#limitUnreadControl());
     this.input = new Input(socket, runtime.timers, (bytes, length) => this.#read(bytes, length));
     socket.once('end', () => socket.destroy());
     socket.once('close', () => {

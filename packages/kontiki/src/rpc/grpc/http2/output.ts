@@ -26,6 +26,8 @@ export interface Sender {
 
 /** One write: small enough to stay in the CPU cache, and to delay other work only briefly. */
 const BATCH_BYTES = 128 * 1_024;
+/** One write while no small message has to get past the bulk data. Fewer writes cost less CPU. */
+const BULK_BATCH_BYTES = 512 * 1_024;
 /** Room after a full batch for the pacer's ping. */
 const RESERVE_BYTES = 32;
 /** A shorter batch is copied, so that it does not occupy a batch buffer during its write. */
@@ -39,11 +41,18 @@ const FRAME_OVERHEAD_BYTES = 128;
 
 /** Batch buffers that the connections of this thread share. */
 const spareBuffers: Buffer[] = [];
+const spareBulkBuffers: Buffer[] = [];
 const SPARE_BUFFERS_MAX = 16;
 const NO_BUFFER = Buffer.alloc(0);
 
+function sparesOf(batchBytes: number): Buffer[] {
+  return batchBytes === BATCH_BYTES ? spareBuffers : spareBulkBuffers;
+}
+
 function keepSpare(buffer: Buffer): void {
-  if (buffer !== NO_BUFFER && spareBuffers.length < SPARE_BUFFERS_MAX) spareBuffers.push(buffer);
+  if (buffer === NO_BUFFER) return;
+  const spares = sparesOf(buffer.length - RESERVE_BYTES);
+  if (spares.length < SPARE_BUFFERS_MAX) spares.push(buffer);
 }
 
 /**
@@ -59,6 +68,7 @@ export class Output {
   pacer: BulkPacer | undefined;
   readonly #socket: Socket;
   readonly #timers: Timers;
+  readonly #isServer: boolean;
   readonly #onWritten: () => void;
   readonly #control = new Deque<Uint8Array>();
   #controlBytes = 0;
@@ -66,18 +76,22 @@ export class Output {
   #controlOffset = 0;
   readonly #small = new Deque<Sender>();
   readonly #bulk = new Deque<Sender>();
+  /** What the first bulk stream has sent in its turn. */
+  #turnBytes = 0;
   #served: Sender[] = [];
   #wasBulkSkipped = false;
   #sentBytes = 0;
   #smallAtBytes = Number.NEGATIVE_INFINITY;
   #batch: Buffer = NO_BUFFER;
+  #batchBytes = BATCH_BYTES;
   #length = 0;
   /** True from scheduling a write until the next one may start. */
   #isBusy = false;
   #isEnding = false;
 
   /** `onWritten` is called after each batch. */
-  constructor(socket: Socket, timers: Timers, onWritten: () => void) {
+  constructor(socket: Socket, timers: Timers, isServer: boolean, onWritten: () => void) {
+    this.#isServer = isServer;
     this.#socket = socket;
     this.#timers = timers;
     this.#onWritten = onWritten;
@@ -168,7 +182,11 @@ export class Output {
   };
 
   #fill(): void {
-    this.#batch = spareBuffers.pop() ?? Buffer.allocUnsafeSlow(BATCH_BYTES + RESERVE_BYTES);
+    // A server may have thousands of slow readers, and each of them holds a batch.
+    const isBulk = this.#bulk.length > 0 && !this.#isMixed && !this.#isServer;
+    const batchBytes = isBulk ? BULK_BATCH_BYTES : BATCH_BYTES;
+    this.#batchBytes = batchBytes;
+    this.#batch = sparesOf(batchBytes).pop() ?? Buffer.allocUnsafeSlow(batchBytes + RESERVE_BYTES);
     this.#takeControl();
     const isBulkFirst = this.#wasBulkSkipped;
     if (isBulkFirst) this.#takeBulk();
@@ -177,17 +195,22 @@ export class Output {
     if (!isBulkFirst || this.#length === 0) this.#takeBulk();
   }
 
+  /** Whether a stream without bulk data has sent recently. */
+  get #isMixed(): boolean {
+    return this.#sentBytes - this.#smallAtBytes < RECENT_BYTES;
+  }
+
   /** How much data the next frame may have. */
   get #roomBytes(): number {
-    return Math.min(this.windowBytes, BATCH_BYTES - this.#length - FRAME_HEADER_BYTES);
+    return Math.min(this.windowBytes, this.#batchBytes - this.#length - FRAME_HEADER_BYTES);
   }
 
   #takeControl(): void {
-    while (this.#length < BATCH_BYTES) {
+    while (this.#length < this.#batchBytes) {
       const frame = this.#control.at(0);
       if (frame === undefined) return;
       const from = this.#controlOffset;
-      const to = Math.min(frame.length, from + BATCH_BYTES - this.#length);
+      const to = Math.min(frame.length, from + this.#batchBytes - this.#length);
       this.#batch.set(to - from === frame.length ? frame : frame.subarray(from, to), this.#length);
       this.#length += to - from;
       this.#controlOffset = to === frame.length ? 0 : to;
@@ -206,20 +229,26 @@ export class Output {
         continue;
       }
       if (this.#sentBytes - sender.bulkAtBytes > RECENT_BYTES) this.#smallAtBytes = this.#sentBytes;
-      this.#takeFrom(sender, this.#small);
+      this.#takeFrom(sender);
+      if (sender.isQueued) this.#small.push(sender);
     }
   }
 
   #takeBulk(): void {
     if (this.#bulk.length === 0) return;
-    const pacer = this.#sentBytes - this.#smallAtBytes < RECENT_BYTES ? this.pacer : undefined;
+    const pacer = this.#isMixed ? this.pacer : undefined;
     if (pacer?.isFull === true) return;
     const start = this.#length;
     while (this.#roomBytes > 0) {
-      const sender = this.#bulk.shift();
+      const sender = this.#bulk.at(0);
       if (sender === undefined) break;
       sender.bulkAtBytes = this.#sentBytes;
-      this.#takeFrom(sender, this.#bulk);
+      this.#turnBytes += this.#takeFrom(sender);
+      // The last bytes of a batch or window are no turn: they may always fall to the same stream.
+      if (sender.isQueued && this.#turnBytes < SMALL_BYTES_MAX) continue;
+      this.#turnBytes = 0;
+      this.#bulk.shift();
+      if (sender.isQueued) this.#bulk.push(sender);
     }
     if (pacer === undefined || this.#length === start) return;
     const marker = pacer.mark(this.#length - start);
@@ -231,8 +260,8 @@ export class Output {
     }
   }
 
-  /** Takes as much as fits. A stream with more to send goes to the end of `queue`. */
-  #takeFrom(sender: Sender, queue: Deque<Sender>): void {
+  /** Takes as much as fits, and returns its size. A stream with more to send stays `isQueued`. */
+  #takeFrom(sender: Sender): number {
     const start = this.#length;
     for (;;) {
       const length = Math.min(sender.sendableBytes, this.#roomBytes, this.frameBytesMax);
@@ -245,9 +274,9 @@ export class Output {
       writeFrameHeader(this.#batch, at, header);
     }
     if (this.#length > start) this.#served.push(sender);
-    if (sender.sendableBytes > 0) queue.push(sender);
-    else sender.isQueued = false;
+    sender.isQueued = sender.sendableBytes > 0;
     // The stream may have ended with trailers.
     this.#takeControl();
+    return this.#length - start;
   }
 }
