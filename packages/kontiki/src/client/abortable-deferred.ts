@@ -1,10 +1,12 @@
 import { listen, unlisten } from '../runtime/abort.js';
 
+const unset = (): void => undefined;
+
 /** A promise that is settled once, from outside or by the caller's AbortSignal. */
 export class AbortableDeferred<T> {
   readonly promise: Promise<T>;
-  #resolve: (value: T) => void = () => undefined;
-  #reject: (reason: Error) => void = () => undefined;
+  #resolve: (value: T) => void = unset;
+  #reject: (reason: Error) => void = unset;
   #signal: AbortSignal | undefined;
   #onAbort: (() => void) | undefined;
   #settled = false;
@@ -18,6 +20,10 @@ export class AbortableDeferred<T> {
 
   get isSettled(): boolean {
     return this.#settled;
+  }
+
+  get isAbortable(): boolean {
+    return this.#signal !== undefined;
   }
 
   /** Rejects with the signal's reason as soon as it is aborted, and calls `onAbort`. */

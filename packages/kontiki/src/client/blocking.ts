@@ -1,5 +1,4 @@
 import { toError } from '../common/errors.js';
-import { decodeClientReply } from '../proto/wire/index.js';
 import { type RaftException, RaftIOException } from '../protocol/exceptions.js';
 import type { RaftPeerId } from '../protocol/ids.js';
 import type { RaftClientReply, RequestType } from '../protocol/requests.js';
@@ -44,7 +43,7 @@ export function attemptOnOwnStream(
   const connection = core.connections.get(serverId);
   const exchange = connection.callOnce(bytes, core.timeoutOf(body.type), (error, reply) => {
     if (reply === undefined) onResult(error, undefined);
-    else deliver(reply, (bytes) => replyFromWire(decodeClientReply(bytes), core), onResult);
+    else deliver(reply, (bytes) => replyFromWire(bytes, core), onResult);
   });
   return () => exchange.cancel();
 }

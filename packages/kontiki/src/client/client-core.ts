@@ -145,9 +145,15 @@ export class ClientCore {
    * handleReply). Servers drop the retry cache entries of calls reported as replied, and would then
    * execute a delayed earlier attempt again. Only calls that were sent once are therefore reported.
    */
-  onReply(type: RequestType, callId: number, reply: RaftClientReply, attemptCount: number): void {
+  onReply(
+    type: RequestType,
+    callId: number,
+    reply: RaftClientReply,
+    attemptCount: number,
+    nowMs?: number,
+  ): void {
     if (attemptCount === 1 && !isReadOnly(type)) this.replied.add(callId);
-    if (reply.exception === undefined) this.#learn(() => this.leader.onSuccess(reply));
+    if (reply.exception === undefined) this.#learn(() => this.leader.onSuccess(reply, nowMs));
     else this.onRefused(reply);
   }
 

@@ -137,13 +137,12 @@ export class LeaderTracker {
    * client that is never rejected has no other way to learn of new peers, and the peers it knew may
    * all be gone when it needs them. Throws MalformedMessageError if the peers cannot be decoded.
    */
-  onSuccess(reply: RaftClientReply): void {
+  onSuccess(reply: RaftClientReply, nowMs = this.#clock.nowMs()): void {
     const { serverId } = reply;
     // `clear` allocates even when empty
     if (this.#withoutGroup.size > 0) this.#withoutGroup.clear();
-    this.#unresponsive.delete(serverId);
+    if (this.#unresponsive.size > 0) this.#unresponsive.delete(serverId);
     this.#seekingSinceMs = undefined;
-    const nowMs = this.#clock.nowMs();
     if (nowMs - this.#membersMs >= MEMBERS_REFRESH_MS) {
       this.#membersMs = nowMs;
       this.#remember(reply);

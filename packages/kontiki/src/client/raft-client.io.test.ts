@@ -24,12 +24,13 @@ import { RaftClient } from './raft-client.js';
 const limits = limitsOf(new RaftProperties());
 
 /** A gRPC server that echoes each request's content. */
-async function startEcho(): Promise<RpcServer> {
+async function startEcho(received: (Uint8Array | undefined)[] = []): Promise<RpcServer> {
   const transport = new GrpcTransport();
   const server = transport.createServer({ host: '127.0.0.1', port: 0, tls: undefined, limits });
   const handler = (stream: ServerStream) => ({
     onMessage: (bytes: Uint8Array) => {
       const { requestorId, replyId, raftGroupId, callId, content } = decodeClientRequest(bytes);
+      received.push(content);
       const head = { requestorId, replyId, raftGroupId, callId, content };
       const rest = { exceptionCase: 0, exception: undefined, logIndex: 1, commitInfos: [] };
       stream.send(encodeClientReply({ ...head, success: true, ...rest }));
@@ -75,6 +76,29 @@ describe('a client over gRPC', () => {
       assert.deepEqual(
         replies.map((reply) => reply.message?.[0]),
         messages.map((message) => message[0]),
+      );
+    } finally {
+      await server.close(0);
+    }
+  });
+
+  it('delivers large content unchanged, also if it is overwritten after an abort', async () => {
+    const received: Uint8Array[] = [];
+    const server = await startEcho(received);
+    try {
+      await using client = RaftClient.create({ group: groupAt(server.address.port) });
+      const content = Uint8Array.from({ length: 700_000 }, (_, i) => i % 251);
+      const original = Buffer.from(content);
+      await client.async().send(content);
+      const controller = new AbortController();
+      const aborted = client.async().send(content, { signal: controller.signal });
+      controller.abort();
+      content.fill(0);
+      await assert.rejects(aborted, { name: 'AbortError' });
+      await client.async().send('last');
+      assert.deepEqual(
+        received.slice(-3, -1).map((one) => original.equals(one)),
+        [true, true],
       );
     } finally {
       await server.close(0);

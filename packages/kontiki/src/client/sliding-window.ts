@@ -1,6 +1,5 @@
 import { Deque } from '../common/deque.js';
 import { assert, toError } from '../common/errors.js';
-import { decodeClientReply } from '../proto/wire/index.js';
 import {
   AlreadyClosedException,
   LeaderNotReadyException,
@@ -21,6 +20,9 @@ import type { ClientCore } from './client-core.js';
 import type { OrderedCall } from './ordered-call.js';
 import { isRejected } from './rejection.js';
 import { Attempts } from './retry.js';
+
+/** Larger content is sent from the caller's memory, where that is safe. */
+const COPIED_BYTES_MAX = 64 * 1_024;
 
 /**
  * The ordered requests for one target: the leader, or one named server (spec: client 9, wire-grpc
@@ -111,7 +113,7 @@ export class SlidingWindow implements RequestStreamListener {
   }
 
   onReply(bytes: Uint8Array): void {
-    const reply = replyFromWire(decodeClientReply(bytes), this.#core);
+    const reply = replyFromWire(bytes, this.#core);
     const position = this.#positionOf(reply.callId);
     if (position === undefined) return;
     const call = this.#calls.at(position);
@@ -242,7 +244,7 @@ export class SlidingWindow implements RequestStreamListener {
 
   #settle(call: OrderedCall, reply: RaftClientReply): void {
     if (call.toLeader && !call.isDummy) {
-      this.#core.onReply(call.type, call.callId, reply, call.sentCount);
+      this.#core.onReply(call.type, call.callId, reply, call.sentCount, this.#repliedMs);
     }
     if (reply.exception === undefined) call.resolve(reply);
     else call.reject(reply.exception);
@@ -309,8 +311,15 @@ export class SlidingWindow implements RequestStreamListener {
     call.sentCount++;
     this.#inFlight++;
     this.#timer.arm(call.sentMs + this.#timeoutOf(call));
-    const bytes = this.#core.encoder.encode(call, connection.peer.id, call.seqNum, call.isFirst);
-    this.#full = !stream.send(bytes);
+    // The caller may change the content once the call has settled. Only an abort settles it before
+    // its reply has arrived or its stream has ended.
+    const isShared =
+      (call.content?.length ?? 0) > COPIED_BYTES_MAX && !call.isAbortable && stream.forgetsMessages;
+    const { encoder } = this.#core;
+    const message = isShared
+      ? encoder.encodeParts(call, connection.peer.id, call.seqNum, call.isFirst)
+      : encoder.encode(call, connection.peer.id, call.seqNum, call.isFirst);
+    this.#full = !stream.send(message);
   }
 
   #forgetStream(): void {

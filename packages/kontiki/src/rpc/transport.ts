@@ -104,6 +104,12 @@ export interface StandIn {
 
 export interface ClientStream extends RpcStream {
   /**
+   * True if nothing reads a message's memory once the peer has it, or after `cancel` or `onEnd`.
+   *
+   * @internal
+   */
+  readonly forgetsMessages?: boolean;
+  /**
    * Has `message` sent repeatedly while the calling thread is blocked, for a limited time and only
    * if nothing else waits to be sent. Stops when the stream ends, or on `cancel`. Undefined if the
    * connection is in the calling thread.

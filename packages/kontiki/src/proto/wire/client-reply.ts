@@ -93,9 +93,9 @@ function readException(reader: Reader, m: ClientReplyMessage, field: number): vo
 
 /**
  * RaftClientReplyProto. Byte fields are views on `bytes`. Throws MalformedMessageError,
- * NumberOutOfRangeException for a commit index.
+ * NumberOutOfRangeException for a commit index. Without `withCommitInfos`, those are skipped.
  */
-export function decodeClientReply(bytes: Uint8Array): ClientReplyMessage {
+export function decodeClientReply(bytes: Uint8Array, withCommitInfos = true): ClientReplyMessage {
   const reader = new Reader(bytes);
   const m: ClientReplyMessage = {
     requestorId: EMPTY,
@@ -114,8 +114,9 @@ export function decodeClientReply(bytes: Uint8Array): ClientReplyMessage {
     if (tag === 0x0a) readHead(reader, m);
     else if (tag === 0x12) readContent(reader, m);
     else if (tag === 0x70) m.logIndex = reader.varint();
-    else if (tag === COMMIT_INFO_TAG) m.commitInfos = readCommitInfos(reader, m.commitInfos);
-    else if (tag >= FIRST_EXCEPTION_TAG && tag <= LAST_EXCEPTION_TAG && (tag & 7) === 2) {
+    else if (tag === COMMIT_INFO_TAG && withCommitInfos) {
+      m.commitInfos = readCommitInfos(reader, m.commitInfos);
+    } else if (tag >= FIRST_EXCEPTION_TAG && tag <= LAST_EXCEPTION_TAG && (tag & 7) === 2) {
       readException(reader, m, tag >> 3);
     } else reader.skip(tag);
   }

@@ -124,6 +124,19 @@ export function encodeClientRequest(m: ClientRequestMessage): Uint8Array {
   return writer.bytes;
 }
 
+/** The bytes of `encodeClientRequest` in parts, of which one is the content itself. */
+export function encodeClientRequestParts(m: ClientRequestMessage): Uint8Array[] {
+  const { content } = m;
+  if (content === undefined || content.length === 0) return [encodeClientRequest(m)];
+  const rest = encodeClientRequest({ ...m, content: undefined });
+  const headEnd = lengthFieldSize(headSize(m, repliedSize(m.repliedCallIds), windowSize(m)));
+  const field = lengthFieldSize(content.length);
+  const tags = new Writer(lengthFieldSize(field) - content.length);
+  tags.head(0x12, field);
+  tags.head(0x0a, content.length);
+  return [rest.subarray(0, headEnd), tags.bytes, content, rest.subarray(headEnd)];
+}
+
 function readWindow(reader: Reader, m: ClientRequestMessage): void {
   m.seqNum ??= 0;
   const outer = reader.enter();

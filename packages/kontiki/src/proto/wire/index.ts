@@ -23,7 +23,11 @@ export {
   SEPARATE_PART_BYTES,
 } from './append-entries-request.js';
 export { decodeClientReply, encodeClientReply } from './client-reply.js';
-export { decodeClientRequest, encodeClientRequest } from './client-request.js';
+export {
+  decodeClientRequest,
+  encodeClientRequest,
+  encodeClientRequestParts,
+} from './client-request.js';
 export { MalformedMessageError } from './errors.js';
 export {
   commitIndexOf,

@@ -1,7 +1,7 @@
 import { NumberOutOfRangeException } from '../../protocol/exceptions.js';
 import type { CallId } from '../../protocol/ids.js';
 import { MalformedMessageError } from './errors.js';
-import { ID_BYTES, RecentIds } from './recent-ids.js';
+import { ID_BYTES, sharedIds } from './recent-ids.js';
 import { textAt } from './text.js';
 
 /** How a field is written (the low three bits of its tag). */
@@ -18,8 +18,6 @@ const TWO_32 = 4294967296;
 const MAX_HIGH = 0x1f_ffff;
 /** Maximum nesting of unknown groups; the same as in other protobuf implementations. */
 const MAX_GROUP_DEPTH = 100;
-
-const ids = new RecentIds((bytes) => ({ bytes }));
 
 /**
  * Joins the halves of a signed 64-bit integer (spec: wire-grpc 2.1): a number if it is safe,
@@ -157,7 +155,9 @@ export class Reader {
     const { pos, end } = this;
     this.pos = end;
     this.end = outer;
-    return end - pos === ID_BYTES ? ids.of(this.bytes, pos).bytes : this.bytes.slice(pos, end);
+    return end - pos === ID_BYTES
+      ? sharedIds.of(this.bytes, pos).bytes
+      : this.bytes.slice(pos, end);
   }
 
   /** A field of UTF-8 text. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClientId } from '../../protocol/ids.js';
-import { RecentIds } from './recent-ids.js';
+import { RecentIds, sharedIds } from './recent-ids.js';
 
 function bytesOf(first: number, last: number): Uint8Array {
   const bytes = new Uint8Array(16);
@@ -18,6 +18,14 @@ test('the same bytes give the same id, also after they changed', () => {
   bytes[0] = 9;
   assert.notEqual(ids.of(bytes), id);
   assert.deepEqual([...id.bytes], [...bytesOf(1, 2)]);
+});
+
+test('shared bytes do not find the id that has replaced theirs', () => {
+  const ids = new RecentIds(ClientId.of);
+  const { bytes } = sharedIds.of(bytesOf(1, 7));
+  assert.equal(ids.of(bytes), ids.of(bytes));
+  ids.of(bytesOf(2, 7));
+  assert.equal(ids.of(bytes).bytes[0], 1);
 });
 
 test('ids that share a cache slot are distinguished', () => {

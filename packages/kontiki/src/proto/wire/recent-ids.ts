@@ -13,6 +13,8 @@ const PLACES = 64;
  */
 export class RecentIds<T extends Id16> {
   readonly #ids: (T | undefined)[] = new Array(PLACES).fill(undefined);
+  /** For each id, the shared bytes that it was last found by. */
+  readonly #sources: (Uint8Array | undefined)[] = new Array(PLACES).fill(undefined);
   readonly #make: (bytes: Uint8Array) => T;
 
   constructor(make: (bytes: Uint8Array) => T) {
@@ -23,10 +25,20 @@ export class RecentIds<T extends Id16> {
   of(bytes: Uint8Array, start = 0): T {
     const place = (bytes[start + ID_BYTES - 1] ?? 0) % PLACES;
     const known = this.#ids[place];
-    if (known !== undefined && equalAt(bytes, start, known.bytes)) return known;
+    if (known !== undefined) {
+      if (this.#sources[place] === bytes) return known;
+      if (equalAt(bytes, start, known.bytes)) {
+        if (sharedIds.#ids[place]?.bytes === bytes) this.#sources[place] = bytes;
+        return known;
+      }
+    }
     // The `slice` of a Buffer would not copy.
     const id = this.#make(new Uint8Array(bytes.subarray(start, start + ID_BYTES)));
     this.#ids[place] = id;
+    this.#sources[place] = undefined;
     return id;
   }
 }
+
+/** The ids that decoded messages share. Their bytes never change, so identity implies equality. */
+export const sharedIds: RecentIds<Id16> = new RecentIds((bytes) => ({ bytes }));

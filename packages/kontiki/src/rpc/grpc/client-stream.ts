@@ -30,6 +30,7 @@ export interface ClientStreamContext {
 
 /** The client side of one stream: waiting for a session, open, or ended. */
 export class GrpcClientStream implements ClientStream {
+  readonly forgetsMessages = true;
   readonly #context: ClientStreamContext;
   readonly #listener: StreamListener & WriteListener;
   readonly #headers: Record<string, string>;

@@ -302,16 +302,11 @@ export class ReadRequests {
     query: () => Promise<Uint8Array> | Uint8Array,
   ): void {
     const { replies } = this.#deps;
-    const fail = (to: ReplySink, thrown: unknown) => {
-      const error = toError(thrown);
-      if (isServerFault(error)) to.onFailure(error);
-      else to.onReply(replies.exception(request, replies.stateMachineException(error)));
-    };
     let result: Promise<Uint8Array> | Uint8Array;
     try {
       result = query();
     } catch (thrown) {
-      fail(sink, thrown);
+      this.#failQuery(request, sink, thrown);
       return;
     }
     if (result instanceof Uint8Array) {
@@ -323,7 +318,14 @@ export class ReadRequests {
       .then((value) => resultBytesOf(value, 'query'))
       .then(
         (message) => open.onReply(replies.success(request, message)),
-        (thrown) => fail(open, thrown),
+        (thrown) => this.#failQuery(request, open, thrown),
       );
+  }
+
+  #failQuery(request: RaftClientRequest, sink: ReplySink, thrown: unknown): void {
+    const { replies } = this.#deps;
+    const error = toError(thrown);
+    if (isServerFault(error)) sink.onFailure(error);
+    else sink.onReply(replies.exception(request, replies.stateMachineException(error)));
   }
 }

@@ -1,7 +1,7 @@
 import { limitsOf } from '../../client/client-options.js';
 import { RaftProperties } from '../../config/raft-properties.js';
 import { clientRequestToWire } from '../../proto/convert/index.js';
-import { decodeClientReply, encodeClientRequest } from '../../proto/wire/index.js';
+import { encodeClientRequest } from '../../proto/wire/index.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import type { RaftClientReply, RaftClientRequest } from '../../protocol/requests.js';
 import { PeerConnection } from '../../rpc/ratis/client/peer-connection.js';
@@ -30,7 +30,7 @@ export async function sendRawRequest(
       const bytes = encodeClientRequest(clientRequestToWire(request));
       connection.callOnce(bytes, timeoutMs, (error, reply) => {
         if (reply === undefined) reject(error);
-        else resolve(replyFromWire(decodeClientReply(reply), request));
+        else resolve(replyFromWire(reply, request));
       });
     });
   } finally {

@@ -1,6 +1,6 @@
 import { equalBytes, unpinned } from '../../../common/bytes.js';
 import { commitInfosFromWire, replyExceptionFromWire } from '../../../proto/convert/index.js';
-import type { ClientReplyMessage } from '../../../proto/wire/types.js';
+import { decodeClientReply } from '../../../proto/wire/index.js';
 import {
   IllegalStateException,
   NotReplicatedException,
@@ -31,11 +31,17 @@ class WireReply implements RaftClientReply {
   readonly message: Uint8Array | undefined;
   readonly exception: RaftException | undefined;
   readonly logIndex: number;
-  readonly #wire: ClientReplyMessage;
+  readonly #bytes: Uint8Array;
   #commitInfos: readonly CommitInfo[] | undefined;
 
-  constructor(wire: ClientReplyMessage, clientId: ClientId, groupId: RaftGroupId) {
-    this.clientId = clientId;
+  constructor(bytes: Uint8Array, owner: ReplyOwner) {
+    const wire = decodeClientReply(bytes, false);
+    const groupId = equalBytes(wire.raftGroupId, owner.groupId.bytes)
+      ? owner.groupId
+      : RaftGroupId.of(wire.raftGroupId);
+    this.clientId = equalBytes(wire.requestorId, owner.clientId.bytes)
+      ? owner.clientId
+      : ClientId.of(wire.requestorId);
     this.serverId = wire.replyId;
     this.groupId = groupId;
     this.callId = wire.callId;
@@ -43,7 +49,7 @@ class WireReply implements RaftClientReply {
     // Keeping this message must not pin the other replies that arrived with it.
     this.message = wire.content === undefined ? undefined : unpinned(wire.content);
     this.logIndex = Number(wire.logIndex);
-    this.#wire = wire;
+    this.#bytes = bytes;
     this.exception =
       wire.exceptionCase === 0 || wire.exception === undefined
         ? undefined
@@ -61,21 +67,17 @@ class WireReply implements RaftClientReply {
   }
 
   get commitInfos(): readonly CommitInfo[] {
-    const commitInfos = this.#commitInfos ?? commitInfosFromWire(this.#wire.commitInfos);
+    const commitInfos =
+      this.#commitInfos ?? commitInfosFromWire(decodeClientReply(this.#bytes).commitInfos);
     this.#commitInfos = commitInfos;
     return commitInfos;
   }
 }
 
 /**
- * A wire reply as a protocol object. Throws MalformedMessageError on an exception that cannot be
- * read, IllegalStateException on success together with an exception. */
-export function replyFromWire(wire: ClientReplyMessage, owner: ReplyOwner): RaftClientReply {
-  const clientId = equalBytes(wire.requestorId, owner.clientId.bytes)
-    ? owner.clientId
-    : ClientId.of(wire.requestorId);
-  const groupId = equalBytes(wire.raftGroupId, owner.groupId.bytes)
-    ? owner.groupId
-    : RaftGroupId.of(wire.raftGroupId);
-  return new WireReply(wire, clientId, groupId);
+ * Decodes a reply, which keeps `bytes`. Throws MalformedMessageError if it cannot be read, and
+ * IllegalStateException on success together with an exception.
+ */
+export function replyFromWire(bytes: Uint8Array, owner: ReplyOwner): RaftClientReply {
+  return new WireReply(bytes, owner);
 }

@@ -1,4 +1,4 @@
-import { encodeClientRequest } from '../../../proto/wire/index.js';
+import { encodeClientRequest, encodeClientRequestParts } from '../../../proto/wire/index.js';
 import { ClientRequestCase, type ClientRequestMessage } from '../../../proto/wire/types.js';
 import type { CallId, RaftPeerId } from '../../../protocol/ids.js';
 import type { RequestType } from '../../../protocol/requests.js';
@@ -31,6 +31,29 @@ export class RequestEncoder {
     seqNum: number | undefined,
     isFirst: boolean,
   ): Uint8Array {
+    const bytes = encodeClientRequest(this.#fill(body, serverId, seqNum, isFirst));
+    this.#message.content = undefined;
+    return bytes;
+  }
+
+  /** Like `encode`, but the content is one of the parts, and is not copied. */
+  encodeParts(
+    body: RequestBody,
+    serverId: RaftPeerId,
+    seqNum: number,
+    isFirst: boolean,
+  ): Uint8Array[] {
+    const parts = encodeClientRequestParts(this.#fill(body, serverId, seqNum, isFirst));
+    this.#message.content = undefined;
+    return parts;
+  }
+
+  #fill(
+    body: RequestBody,
+    serverId: RaftPeerId,
+    seqNum: number | undefined,
+    isFirst: boolean,
+  ): ClientRequestMessage {
     const message = this.#message;
     message.replyId = serverId;
     message.callId = body.callId;
@@ -41,9 +64,7 @@ export class RequestEncoder {
     message.content = body.content;
     message.spanContext = body.spanContext;
     fillType(message, body.type);
-    const bytes = encodeClientRequest(message);
-    message.content = undefined;
-    return bytes;
+    return message;
   }
 }
 

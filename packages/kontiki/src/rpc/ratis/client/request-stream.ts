@@ -1,6 +1,12 @@
 import { toError } from '../../../common/errors.js';
 import { AlreadyClosedException, type RaftException } from '../../../protocol/exceptions.js';
-import type { ClientStream, RpcChannel, RpcStatus, StreamListener } from '../../transport.js';
+import type {
+  ClientStream,
+  OutgoingMessage,
+  RpcChannel,
+  RpcStatus,
+  StreamListener,
+} from '../../transport.js';
 import { StatusCode } from '../../transport.js';
 import { failureOf, streamFailure } from './status-error.js';
 
@@ -44,9 +50,14 @@ export class RequestStream implements StreamListener {
     return this.#over;
   }
 
+  /** See `ClientStream.forgetsMessages`. */
+  get forgetsMessages(): boolean {
+    return this.#stream.forgetsMessages === true;
+  }
+
   /** Returns false to ask the caller to wait for `onDrain`; the message is accepted either way. */
-  send(bytes: Uint8Array): boolean {
-    return this.#stream.send(bytes);
+  send(message: OutgoingMessage): boolean {
+    return this.#stream.send(message);
   }
 
   /**

@@ -1,5 +1,4 @@
 import type { Runtime } from '../../../common/runtime.js';
-import { decodeClientReply } from '../../../proto/wire/index.js';
 import {
   LeaderNotReadyException,
   NotLeaderException,
@@ -79,7 +78,7 @@ export class UnorderedStream implements RequestStreamListener {
   }
 
   onReply(bytes: Uint8Array): void {
-    const reply = replyFromWire(decodeClientReply(bytes), this.#owner);
+    const reply = replyFromWire(bytes, this.#owner);
     const pending = this.#take(reply.callId);
     if (pending === undefined) return; // already replied, timed out or never sent
     pending.onResult(undefined, reply);

@@ -262,6 +262,7 @@ export class OrderedStream implements StreamListener {
 
   /** Submits the requests that are due. Returns false if the next one has to wait for capacity. */
   #submitHeld(): boolean {
+    if (this.#waiting.size === 0) return true;
     while (this.#next !== undefined && !this.#isOver && !this.#isRefusing) {
       const request = this.#waiting.get(this.#next);
       if (request === undefined) return true;
