@@ -57,6 +57,13 @@ test('a new peer that falls silent before it has the whole snapshot fails the ch
   assert.equal(new Staging().run(1100), 'failed');
 });
 
+test('a new peer that has been catching up for 40 s may be silent for 10 s', () => {
+  const staging = new Staging();
+  assert.equal(staging.run(40_000, ALL), 'staging');
+  assert.equal(staging.run(9500), 'staging');
+  assert.equal(staging.run(1000), 'failed');
+});
+
 test('a new peer whose connection breaks while it loads fails the change', () => {
   const staging = new Staging();
   staging.transfer('sent');

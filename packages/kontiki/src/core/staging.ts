@@ -35,6 +35,8 @@ export function enterJoint(s: CoreState, members: PeerSet): void {
 
 /** After this many consecutive failed snapshots, a new peer counts as making no progress. */
 const FAILED_SNAPSHOTS_MAX = 10;
+/** One slow fsync must not discard a long catch-up: a peer may be silent for this share of it. */
+const SILENT_SHARE = 0.25;
 
 type StagingStatus = 'caughtUp' | 'progressing' | 'noProgress';
 
@@ -62,13 +64,15 @@ export function checkStaging(s: CoreState): void {
 }
 
 function progressOf(s: CoreState, record: Progress, graceMs: number): StagingStatus {
-  const { stagingTimeoutMs, rpcTimeoutMaxMs } = s.config;
+  const { stagingTimeoutMs, stagingLoadTimeoutMs, rpcTimeoutMaxMs } = s.config;
   const silentMs = s.nowMs - record.lastResponseMs;
   // A new peer starts as silent for one election timeout, so it first gets time to reply.
   const timeToReplyMs = Math.min(stagingTimeoutMs, rpcTimeoutMaxMs);
   const hadTime = s.nowMs - record.startedMs > timeToReplyMs + graceMs;
-  const mayBeSilent = record.isLoading(s.config.stagingLoadTimeoutMs + graceMs, s.nowMs);
-  if (hadTime && !mayBeSilent && silentMs > stagingTimeoutMs + graceMs) return 'noProgress';
+  const mayBeSilent = record.isLoading(stagingLoadTimeoutMs + graceMs, s.nowMs);
+  const shareMs = SILENT_SHARE * (record.lastResponseMs - record.startedMs);
+  const limitMs = Math.max(stagingTimeoutMs, Math.min(shareMs, stagingLoadTimeoutMs));
+  if (hadTime && !mayBeSilent && silentMs > limitMs + graceMs) return 'noProgress';
   if (record.failedSnapshots >= FAILED_SNAPSHOTS_MAX) return 'noProgress';
   // Entries are sent alongside a snapshot. A peer that has them all would still stall its quorum
   // while it loads; once its commit index has passed the snapshot, it has loaded it or never will.
