@@ -24,6 +24,7 @@ export { exceptionOfClass } from './exception-class.js';
 export {
   decodeInstallSnapshotReply,
   decodeInstallSnapshotRequest,
+  encodeInstallSnapshotParts,
   encodeInstallSnapshotReply,
   encodeInstallSnapshotRequest,
 } from './install-snapshot.js';

@@ -9,45 +9,43 @@ import type {
 import { type LogEntryProto, LogEntryProtoSchema } from '../gen/ratis/common/log_pb.js';
 import {
   type FileChunkProto,
+  FileChunkProtoSchema,
   InstallSnapshotReplyProtoSchema,
   type InstallSnapshotRequestProto,
   type InstallSnapshotRequestProto_SnapshotChunkProto,
+  InstallSnapshotRequestProto_SnapshotChunkProtoSchema,
   InstallSnapshotRequestProtoSchema,
 } from '../gen/ratis/common/server_pb.js';
 import { MalformedMessageError } from '../wire/errors.js';
+import { insertField } from './insert-field.js';
 import { parseMessage, serialize } from './message.js';
 import { optionalTermIndex, termIndexFields, toInteger, toUint64 } from './numbers.js';
 import { configurationFromProto, configurationToProto } from './peer.js';
 import { replyHead, requestHead, serverRpcOf } from './server-rpc.js';
 
-function fileChunkFields(chunk: FileChunk) {
+function fileChunkParts(chunk: FileChunk): Uint8Array[] {
   const { filename, fileDigest, chunkIndex, data, done } = chunk;
-  return {
+  const rest = serialize(FileChunkProtoSchema, {
     filename,
     totalSize: toUint64(chunk.totalSizeBytes),
     fileDigest,
     chunkIndex,
     offset: toUint64(chunk.offsetBytes),
-    data,
     done,
-  };
+  });
+  return data.length === 0 ? [rest] : insertField(rest, FileChunkProtoSchema.field.data, [data]);
 }
 
-function bodyFields(body: NonNullable<InstallSnapshotRequest['body']>) {
-  if (body.kind === 'notification') {
-    const value = { firstAvailableTermIndex: termIndexFields(body.firstAvailable) };
-    return { case: 'notification', value } as const;
-  }
-  const { requestId, requestIndex, done } = body;
-  const value = {
-    requestId,
-    requestIndex,
-    termIndex: termIndexFields(body.termIndex),
-    fileChunks: body.fileChunks.map(fileChunkFields),
-    totalSize: toUint64(body.totalSizeBytes),
-    done,
-  };
-  return { case: 'snapshotChunk', value } as const;
+function chunkParts(chunk: SnapshotChunk): Uint8Array[] {
+  const schema = InstallSnapshotRequestProto_SnapshotChunkProtoSchema;
+  const { requestId, requestIndex, done } = chunk;
+  return [
+    serialize(schema, { requestId, requestIndex, termIndex: termIndexFields(chunk.termIndex) }),
+    ...chunk.fileChunks.flatMap((one) =>
+      insertField(new Uint8Array(0), schema.field.fileChunks, fileChunkParts(one)),
+    ),
+    serialize(schema, { totalSize: toUint64(chunk.totalSizeBytes), done }),
+  ];
 }
 
 /** The configuration is sent as an entry without a term (spec: wire-grpc 7.5). */
@@ -60,15 +58,27 @@ function configurationEntry(configuration: RaftConfiguration): LogEntryProto {
 
 /** InstallSnapshotRequestProto. */
 export function encodeInstallSnapshotRequest(request: InstallSnapshotRequest): Uint8Array {
+  return Buffer.concat(encodeInstallSnapshotParts(request));
+}
+
+/** The same in parts, which share the memory of the chunks' data. */
+export function encodeInstallSnapshotParts(request: InstallSnapshotRequest): Uint8Array[] {
   const { body, lastConfiguration } = request;
-  return serialize(InstallSnapshotRequestProtoSchema, {
+  const rest = serialize(InstallSnapshotRequestProtoSchema, {
     serverRequest: requestHead(request),
     leaderTerm: toUint64(request.leaderTerm),
-    ...(body === undefined ? {} : { InstallSnapshotRequestBody: bodyFields(body) }),
+    ...(body?.kind === 'notification' && {
+      InstallSnapshotRequestBody: {
+        case: 'notification',
+        value: { firstAvailableTermIndex: termIndexFields(body.firstAvailable) },
+      },
+    }),
     ...(lastConfiguration === undefined
       ? {}
       : { lastRaftConfigurationLogEntryProto: configurationEntry(lastConfiguration) }),
   });
+  if (body?.kind !== 'chunk') return [rest];
+  return insertField(rest, InstallSnapshotRequestProtoSchema.field.snapshotChunk, chunkParts(body));
 }
 
 function fileChunkOf(proto: FileChunkProto): FileChunk {

@@ -1,6 +1,7 @@
 import { toError } from '../../../common/errors.js';
 import {
   decodeInstallSnapshotReply,
+  encodeInstallSnapshotParts,
   encodeInstallSnapshotRequest,
 } from '../../../proto/convert/index.js';
 import { misroutedError } from '../../../protocol/misrouting.js';
@@ -42,12 +43,16 @@ export class InstallStream implements StreamListener {
     this.#stream = channel.openStream(Paths.installSnapshot, this);
   }
 
-  /** Returns false when the stream is full; then wait for `onDrain`. */
+  /**
+   * Returns false when the stream is full; then wait for `onDrain`. The memory of a chunk may be
+   * used again after its reply.
+   */
   send(request: InstallSnapshotRequest): boolean {
     this.#addressee = request.replyId;
-    return this.#stream.send(
-      encodeInstallSnapshotRequest({ ...request, identity: this.#identity?.claimFor() }),
-    );
+    const encode = this.#stream.forgetsMessages
+      ? encodeInstallSnapshotParts
+      : encodeInstallSnapshotRequest;
+    return this.#stream.send(encode({ ...request, identity: this.#identity?.claimFor() }));
   }
 
   /** No more requests. */

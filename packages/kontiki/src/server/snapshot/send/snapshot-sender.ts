@@ -54,12 +54,14 @@ export interface SnapshotSenderOptions {
 }
 
 /**
- * Sends the files of one snapshot in chunks (spec: consensus 5.3, wire-grpc 7.5). One chunk is held
- * here; the stream buffers at most as many as may be in flight.
+ * Sends the files of one snapshot in chunks (spec: consensus 5.3, wire-grpc 7.5). Each chunk in
+ * flight has a buffer, which is used again after its reply.
  */
 export class SnapshotSender implements InstallStreamListener {
   readonly #options: SnapshotSenderOptions;
   readonly #stream: InstallStream;
+  readonly #buffersInFlight: Uint8Array[] = [];
+  readonly #spareBuffers: Uint8Array[] = [];
   #sent = 0;
   #acked = 0;
   #allSent = false;
@@ -96,6 +98,7 @@ export class SnapshotSender implements InstallStreamListener {
       return;
     }
     this.#acked++;
+    this.#spareBuffers.push(...this.#buffersInFlight.splice(0, 1));
     this.#resetTimeout();
     this.#options.onReply(reply);
     // The follower needs no more of this snapshot, and ending the stream early is harmless.
@@ -127,7 +130,7 @@ export class SnapshotSender implements InstallStreamListener {
     try {
       const retries = await this.#openRetryCache(open);
       const largest = Math.max(sizeOf(snapshot), retries?.file.sizeBytes ?? 0);
-      const buffer = new Uint8Array(Math.max(1, Math.min(config.chunkSizeMaxBytes, largest)));
+      const chunkBytes = Math.max(1, Math.min(config.chunkSizeMaxBytes, largest));
       const ahead: VirtualFile[] = [];
       for (const { path } of snapshot.files.slice(0, OPEN_FILES_MAX)) {
         const opened = await openSnapshotFile(fs, path);
@@ -138,14 +141,14 @@ export class SnapshotSender implements InstallStreamListener {
         const opened = ahead.shift() ?? (await openSnapshotFile(fs, file.path));
         open.add(opened);
         const isLast = i === snapshot.files.length - 1 && retries === undefined;
-        await this.#sendFile({ file, name: this.#nameOf(file), opened }, buffer, isLast);
+        await this.#sendFile({ file, name: this.#nameOf(file), opened }, chunkBytes, isLast);
         if (this.#ended) return;
         // Close each file promptly: there may be thousands.
         open.delete(opened);
         await opened.close();
       }
       if (retries !== undefined) {
-        await this.#sendFile(retries, buffer, true);
+        await this.#sendFile(retries, chunkBytes, true);
         if (this.#ended) return;
       }
     } finally {
@@ -166,13 +169,15 @@ export class SnapshotSender implements InstallStreamListener {
     return { file, name: RETRY_CACHE_NAME, opened };
   }
 
-  async #sendFile(source: Source, buffer: Uint8Array, isLast: boolean): Promise<void> {
+  async #sendFile(source: Source, chunkBytes: number, isLast: boolean): Promise<void> {
     const { file, name: filename, opened } = source;
     const isHashed = file.digest === undefined || this.#options.isSuspect;
     const hash = isHashed ? createHash('md5') : undefined;
     for (let offset = 0, chunkIndex = 0; ; chunkIndex++) {
       await this.#waitForCapacity();
       if (this.#ended) return;
+      const buffer = this.#spareBuffers.pop() ?? new Uint8Array(chunkBytes);
+      this.#buffersInFlight.push(buffer);
       const wanted = Math.min(buffer.length, file.sizeBytes - offset);
       const data = buffer.subarray(0, wanted);
       await readFully(opened, data, offset, file.path);
