@@ -11,11 +11,12 @@ import {
   temporaryFolder,
 } from '#src/cli/cli.test-support.js';
 import { connect, groupIdOf } from '#src/index.js';
-import { eventually, MiniCluster } from '#src/testing/index.js';
 import { loadDriver } from '#src/sqlite/driver.js';
 import { testDrivers } from '#src/sqlite/drivers.test-support.js';
 import { defineSqliteMachine, SqlError } from '#src/sqlite/index.js';
+import { eventually, MiniCluster } from '#src/testing/index.js';
 
+const LIBRARY = import.meta.resolve('#src/sqlite/index.js');
 const GROUP = groupIdOf('demoRaftGroup123').uuid;
 const SETTINGS = ['rpc.timeout.min=1s', 'rpc.timeout.max=2s', 'log.purge.gap=1'].flatMap((one) => [
   '-D',
@@ -23,7 +24,7 @@ const SETTINGS = ['rpc.timeout.min=1s', 'rpc.timeout.max=2s', 'log.purge.gap=1']
 ]);
 
 const sourceOf = (driver: string, exported: string) => `
-  import { defineSqliteMachine } from ${JSON.stringify(import.meta.resolve('#src/sqlite/index.js'))};
+  import { defineSqliteMachine } from ${JSON.stringify(LIBRARY)};
   const spec = {
     driver: ${JSON.stringify(driver)},
     initial: (db) => db.exec('CREATE TABLE notes (id INTEGER PRIMARY KEY, text TEXT NOT NULL)'),

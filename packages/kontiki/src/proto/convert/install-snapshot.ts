@@ -16,6 +16,7 @@ import {
   InstallSnapshotRequestProto_SnapshotChunkProtoSchema,
   InstallSnapshotRequestProtoSchema,
 } from '../gen/ratis/common/server_pb.js';
+import { concat } from '../wire/canonical.js';
 import { MalformedMessageError } from '../wire/errors.js';
 import { insertField } from './insert-field.js';
 import { parseMessage, serialize } from './message.js';
@@ -58,7 +59,7 @@ function configurationEntry(configuration: RaftConfiguration): LogEntryProto {
 
 /** InstallSnapshotRequestProto. */
 export function encodeInstallSnapshotRequest(request: InstallSnapshotRequest): Uint8Array {
-  return Buffer.concat(encodeInstallSnapshotParts(request));
+  return concat(encodeInstallSnapshotParts(request));
 }
 
 /** The same in parts, which share the memory of the chunks' data. */

@@ -94,7 +94,7 @@ function lengthPiece(tag: number, content: Uint8Array): Uint8Array {
   return writer.bytes;
 }
 
-function concat(parts: readonly Uint8Array[]): Uint8Array {
+export function concat(parts: readonly Uint8Array[]): Uint8Array {
   let size = 0;
   for (const part of parts) size += part.length;
   const writer = new Writer(size);
