@@ -39,8 +39,8 @@ export async function verifyChecksums(fs: VirtualFileSystem, directory: string):
   throw new StorageCorruptedError(
     directory,
     undefined,
-    'its files have changed since the backup. Use another backup. If a database tool has only ' +
-      `opened them, delete ${basename(file)}`,
+    'its files have changed since the backup, and may lack writes. Use another backup. Only if ' +
+      `there is none, and no member has the state, rename ${basename(file)} to use them unverified`,
   );
 }
 
