@@ -198,6 +198,7 @@ describe('links', () => {
     const lost = links.lose({ from: 'b' });
     const called = call('x');
     await eventually('it arrives', () => arrived.length === 1);
+    await quiet();
     lost.end();
     assert.equal(await called, 'status 14');
   });
