@@ -27,6 +27,14 @@ export const STORY_MUTANTS: readonly Mutant[] = [
     to: 'RETRY_MS = Infinity',
   },
   {
+    title: 'give up a long catch-up after a short pause',
+    consequence: 'a member with a slow disk is never added',
+    story: 'slowNewcomer',
+    source: 'core/staging.ts',
+    from: 'SILENT_SHARE = 0.25',
+    to: 'SILENT_SHARE = 0',
+  },
+  {
     title: 'keep the log for a member without a limit',
     consequence: "a stuck member fills the leader's disk",
     story: 'boundedLog',

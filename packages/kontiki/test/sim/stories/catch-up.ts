@@ -91,3 +91,29 @@ export async function shortAbsence(stage: Stage): Promise<void> {
   await writer.finish();
   check(copies === 0, 'catches up', () => `${copies} copies for ${writer.count} entries`);
 }
+
+/** A new member that pauses late in a long catch-up is still added, at the first attempt. */
+export async function slowNewcomer(stage: Stage): Promise<void> {
+  const leader = await stage.start(
+    (_id, { fileSystem }) => new MemoryLedger(fileSystem, () => undefined, STATE_BYTES),
+    { ...SHORT_LOG, 'raft.server.log.appender.snapshot.chunk.size.max': '1KB' },
+  );
+  const writer = new Writer(stage, 500);
+  await stage.sleep(30_000);
+  const newcomer = stage.startNewcomer();
+  stage.world.network.link(leader.host, newcomer.host).bytesPerSecond = STATE_BYTES / 90;
+  await stage.sleep(1000);
+  const peers = stage.members.map(({ peer }) => peer);
+  const adding = stage
+    .client()
+    .admin()
+    .setConfiguration(peers)
+    .then(() => undefined, String);
+  await stage.sleep(60_000);
+  newcomer.process!.freeze();
+  await stage.sleep(8500 + stage.random.below(1000));
+  newcomer.process!.thaw();
+  const failure = await stage.settle('the change of members', adding, 400_000);
+  check(failure === undefined, 'catches up', () => `${newcomer.id} was not added: ${failure}`);
+  await writer.finish();
+}

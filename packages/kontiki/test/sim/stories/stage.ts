@@ -4,7 +4,7 @@ import type { SeededRandom } from '#src/common/seeded-random.js';
 import type { RaftOptions } from '#src/config/registry.js';
 import { createGroup, type RaftGroup } from '#src/protocol/group.js';
 import { RaftGroupId } from '#src/protocol/ids.js';
-import { createPeer } from '#src/protocol/peer.js';
+import { createPeer, type RaftPeer } from '#src/protocol/peer.js';
 import type { StateMachine } from '#src/statemachine/types.js';
 import { BehaviourLogger } from '#src/testing/sim/behaviours.js';
 import { check } from '#src/testing/sim/invariants/violation.js';
@@ -28,6 +28,8 @@ const OPTIONS: RaftOptions = {
   'raft.server.log.log-metadata.enabled': false,
 };
 
+type Create = (id: string, context: SimMachineContext) => StateMachine;
+
 /** Three servers in virtual time, for a story that decides what happens to them. */
 export class Stage {
   readonly world: SimWorld;
@@ -39,6 +41,7 @@ export class Stage {
   readonly invariants = new Set<() => void>();
   readonly #logger: BehaviourLogger;
   #group!: RaftGroup;
+  #machine!: { create: Create; options: RaftOptions };
   #failure: unknown;
 
   constructor(seed: number, logger?: (nowMs: () => number) => Logger) {
@@ -67,7 +70,7 @@ export class Stage {
   }
 
   async start(
-    create: (id: string, context: SimMachineContext) => StateMachine,
+    create: Create,
     options: RaftOptions = {},
     priorities = [0, 0, 0],
   ): Promise<SimMember> {
@@ -75,23 +78,33 @@ export class Stage {
       createPeer({ id: `n${i}`, address: `n${i}:1`, priority }),
     );
     this.#group = createGroup(RaftGroupId.parse('simulated-group!'), peers);
-    for (const peer of peers) {
-      const member = new SimMember(this.world, peer, {
-        ...{
-          group: this.#group,
-          logger: this.#logger,
-          hasDataBesideLog: false,
-          sources: undefined,
-        },
-        options: { ...OPTIONS, ...options },
-        diskSpeed: { accessUs: [5, 50], syncUs: [50, 3000] },
-        stateMachine: (context) => create(peer.id, context),
-      });
-      this.members.push(member);
-      member.start();
-    }
+    this.#machine = { create, options };
+    for (const peer of peers) this.#addMember(peer).start();
     await this.sleep(4000);
     return this.whenLed();
+  }
+
+  /** Starts a server that waits to be added to the group. */
+  startNewcomer(): SimMember {
+    const id = `n${this.members.length}`;
+    const member = this.#addMember(createPeer({ id, address: `${id}:1` }));
+    member.start(createGroup(this.#group.groupId, []));
+    return member;
+  }
+
+  #addMember(peer: RaftPeer): SimMember {
+    const { create, options } = this.#machine;
+    const member = new SimMember(this.world, peer, {
+      group: this.#group,
+      logger: this.#logger,
+      hasDataBesideLog: false,
+      sources: undefined,
+      options: { ...OPTIONS, ...options },
+      diskSpeed: { accessUs: [5, 50], syncUs: [50, 3000] },
+      stateMachine: (context) => create(peer.id, context),
+    });
+    this.members.push(member);
+    return member;
   }
 
   async whenLed(): Promise<SimMember> {

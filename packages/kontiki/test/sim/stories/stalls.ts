@@ -8,8 +8,9 @@ const never = <T>() => new Promise<T>(() => undefined);
 
 /** A leader whose disk or state machine hangs gives way before a default lock expires, for good. */
 export async function hungLeader(stage: Stage): Promise<void> {
-  const priority = stage.random.below(2);
-  const minMs = stage.pick([150, 1000]);
+  const cause = stage.pick(['disk', 'state machine', 'read']);
+  const priority = cause === 'read' ? 0 : stage.random.below(2);
+  const minMs = cause === 'read' ? 150 : stage.pick([150, 1000]);
   const leader = await stage.start(
     (_id, { fileSystem: fs }) => new StoreStateMachine({ fs, sequentialApplies: true }),
     { 'raft.server.rpc.timeout.min': minMs, 'raft.server.rpc.timeout.max': 2 * minMs },
@@ -18,11 +19,6 @@ export async function hungLeader(stage: Stage): Promise<void> {
   const store = new StoreClient(stage.client(), { runtime: stage.user });
   const lock = await stage.settle('a lock', store.lock('held'));
   await stage.sleep(1000 + stage.random.below(4000));
-  const cause = stage.pick([
-    'disk',
-    'state machine',
-    ...(minMs === 150 && priority === 0 ? ['read'] : []),
-  ]);
   if (cause === 'disk') leader.disk.slowUs.add({ us: 1e9 });
   else if (cause === 'read') leader.division!.inspection!.log.read = never;
   else leader.division!.stateMachine.applyTransaction = never;

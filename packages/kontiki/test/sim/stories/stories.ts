@@ -5,7 +5,7 @@
 import { toError } from '#src/common/errors.js';
 import type { Logger } from '#src/common/logger.js';
 import { REAL_WORLD } from '#src/testing/sim/real-world.js';
-import { boundedLog, catchUp, shortAbsence } from './catch-up.js';
+import { boundedLog, catchUp, shortAbsence, slowNewcomer } from './catch-up.js';
 import { crashes, flippedBit } from './crashes.js';
 import { digests, outvotedLeader, storeDigests } from './digests.js';
 import { Stage } from './stage.js';
@@ -26,6 +26,7 @@ const STORIES = {
   shortAbsence,
   migrationUnderLoad,
   outvotedLeader,
+  slowNewcomer,
 };
 
 export type StoryName = keyof typeof STORIES;
