@@ -2,12 +2,12 @@
  * A group of the library with members of the latest release, built from this repository's history.
  */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { kontiki } from '../../packages/kontiki/dist/cli/cli.test-support.js';
 import { connect } from '../../packages/kontiki/dist/index.js';
@@ -33,19 +33,17 @@ const sourceOf = (home) => `
   export const previous = defineStateMachine(spec);
   export default defineStateMachine({ ...spec, version: 2, previous });`;
 
-test('members are upgraded and rolled back, and either release leads', {
-  skip: unlessKnown(RELEASE),
-}, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'kontiki-mixed-'));
+const skip = unlessKnown(RELEASE);
+const folder = mkdtempSync(join(tmpdir(), 'kontiki-mixed-'));
+before(() => skip || buildRelease(RELEASE, folder));
+after(() => rmSync(folder, { recursive: true }));
+
+test('members are upgraded and rolled back, and either release leads', { skip }, async (t) => {
   const servers = new Map();
   const stop = async (id) => {
     if (servers.get(id).kill('SIGKILL')) await once(servers.get(id), 'exit');
   };
-  t.after(async () => {
-    await Promise.all([...servers.keys()].map(stop));
-    rmSync(folder, { recursive: true });
-  });
-  await buildRelease(RELEASE, folder);
+  t.after(() => Promise.all([...servers.keys()].map(stop)));
   const homes = { old: folder, new: REPOSITORY };
   for (const [name, home] of Object.entries(homes))
     writeFileSync(join(folder, `${name}.mjs`), sourceOf(home));
@@ -81,4 +79,50 @@ test('members are upgraded and rolled back, and either release leads', {
   assert.match((await run('member', 'resync', 'n0', '--from', 'n2')).err, /up to 0\.3\.0/);
   await restart('n0', 'new');
   assert.equal(await second.add(), ++count);
+});
+
+const DATABASE = `
+  import { DurableStateMachine } from '${pathToFileURL(REPOSITORY)}/packages/kontiki/dist/index.js';
+  export default class extends DurableStateMachine {
+    openState() {}
+    flushState() {}
+    closeState() {}
+    applyTransaction() {}
+    query() {}
+  }`;
+
+test('a directory with a database is refused by the last release, and by a state in memory', {
+  skip,
+}, async () => {
+  const cwd = mkdtempSync(join(folder, 'database-'));
+  writeFileSync(join(cwd, 'database.mjs'), DATABASE);
+  const peers = `n0:127.0.0.1:${await findFreePorts(1)}`;
+  const server = (home, machine) => [
+    process.execPath,
+    [
+      join(home, 'packages/kontiki/bin/kontiki.cjs'),
+      ...['server', '-i', 'n0', '--peers', peers, '-s', 'n0', '-m', machine],
+      ...['--raftGroup', 'demoRaftGroup123'],
+    ],
+    { cwd, encoding: 'utf8', timeout: 60_000 },
+  ];
+  // Each election rewrites the file that has the mark.
+  for (let round = 0; round < 2; round++) {
+    const child = spawn(...server(REPOSITORY, './database.mjs'));
+    const ended = once(child, 'exit');
+    await eventually(
+      'it leads',
+      async () => (await kontiki('status', '--peers', peers)).code === 0,
+    );
+    child.kill('SIGKILL');
+    await ended;
+  }
+  for (const [home, refusal] of [
+    [folder, /needs a newer Kontiki/],
+    [REPOSITORY, /is a database, but this state machine/],
+  ]) {
+    const { status, stderr } = spawnSync(...server(home, 'counter'));
+    assert.match(stderr, refusal);
+    assert.equal(status, 1);
+  }
 });

@@ -101,6 +101,12 @@ export abstract class BaseStateMachine implements StateMachine, StateMachineEven
 
   /** Loads the latest snapshot. Rejects with StorageCorruptedError on an MD5 mismatch. */
   async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
+    if (storage.hasDatabase) {
+      throw new SnapshotNotSupportedError(
+        `the state in ${storage.rootDirectory} is a database, but this state machine keeps its ` +
+          'state in memory: start the one that wrote it',
+      );
+    }
     this.#server = server;
     this.#snapshots = new SimpleSnapshotStorage(storage.stateMachineDirectory, {
       fs: this.fs,

@@ -102,6 +102,7 @@ export abstract class DurableStateMachine extends BaseStateMachine {
     this.#directory = this.#ownDirectory ?? joinPath(storage.stateMachineDirectory, DURABLE_STATE);
     await recoverCopy(this.fs, this.#directory);
     await this.#open(undefined);
+    if (this.#ownDirectory === undefined) await storage.markDatabase?.();
   }
 
   override pause(): Promise<void> {

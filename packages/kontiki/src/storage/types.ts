@@ -39,6 +39,15 @@ export interface RaftStorage {
    * unchanged metadata is not rewritten.
    */
   persistMetadata(metadata: RaftMetadata): Promise<void>;
+  /**
+   * Records that the state is a database, so that no code that would overlook it opens the
+   * directory.
+   *
+   * @internal
+   */
+  markDatabase?(): Promise<void>;
+  /** @internal */
+  readonly hasDatabase?: boolean;
   /** The configuration of raft-meta.conf, undefined when missing or unreadable (logged). */
   readConfiguration(): Promise<StoredConfiguration | undefined>;
   /** Writes raft-meta.conf atomically. */

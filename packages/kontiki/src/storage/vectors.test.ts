@@ -9,7 +9,7 @@ import { NumberOutOfRangeException } from '../protocol/exceptions.js';
 import { nodeFileSystem } from '../runtime/index.js';
 import { StorageCorruptedError } from './errors.js';
 import { copyOf, segmentFiles, TEST_DATA, TestLog } from './log.test-support.js';
-import { decodeMetadata, readMetadata } from './meta/raft-meta.js';
+import { decodeMetadata, readMetaFile } from './meta/raft-meta.js';
 import { readConfigurationFile } from './meta/raft-meta-conf.js';
 
 interface Outcome {
@@ -135,7 +135,9 @@ test('WARN_AND_RETURN keeps an unreadable file aside (spec: storage 14.5)', asyn
 
 for (const [name, vector] of Object.entries(expected.meta)) {
   test(`raft-meta ${name} is read as expected`, async () => {
-    const reading = readMetadata(nodeFileSystem(), join(TEST_DATA, 'meta', name));
+    const reading = readMetaFile(nodeFileSystem(), join(TEST_DATA, 'meta', name)).then(
+      (file) => file.metadata,
+    );
     if (!vector.ok) return assert.rejects(reading, StorageCorruptedError);
     if (!Number.isSafeInteger(Number(vector.term))) {
       return assert.rejects(reading, NumberOutOfRangeException);

@@ -1,17 +1,12 @@
 import type { StateMachineBody } from '../proto/wire/types.js';
 import { BaseStateMachine } from '../statemachine/base-state-machine.js';
 import { digestChunks } from '../statemachine/digest-chunks.js';
-import { SnapshotNotSupportedError } from '../statemachine/errors.js';
-import { DURABLE_STATE } from '../statemachine/state-directory.js';
 import type {
   CodeInfo,
   SnapshotInfo,
   StateMachineDigestApi,
-  StateMachineServer,
   TransactionContext,
 } from '../statemachine/types.js';
-import { joinPath } from '../storage/paths.js';
-import type { RaftStorage } from '../storage/types.js';
 import { describeEntry, Interpreter } from './interpreter.js';
 import { type Program, programAt } from './program.js';
 import { readSnapshot, snapshotContent } from './snapshot-file.js';
@@ -55,17 +50,6 @@ export class TypedStateMachine extends BaseStateMachine {
     this.codeInfo = this.#interpreter.codeInfo;
     // Fail now, not on every server at the first command.
     new MemoryState().create(program);
-  }
-
-  override async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
-    const database = joinPath(storage.stateMachineDirectory, DURABLE_STATE);
-    if (await this.fs.exists(database)) {
-      throw new SnapshotNotSupportedError(
-        `${database} is a database, but this definition keeps its state in memory: start the ` +
-          'one that wrote it',
-      );
-    }
-    await super.initialize(server, storage);
   }
 
   override startTransaction(context: TransactionContext): Promise<void> | void {

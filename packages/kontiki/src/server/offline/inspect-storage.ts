@@ -16,7 +16,7 @@ import { LogMeter } from '../../storage/log/log-meter.js';
 import { parseSegmentName } from '../../storage/log/segment-format.js';
 import { readIdentityFile } from '../../storage/meta/group-identity-file.js';
 import { readOtherHistoryFile } from '../../storage/meta/lineage-file.js';
-import { META_FILE, readMetadata } from '../../storage/meta/raft-meta.js';
+import { META_FILE, readMetaFile } from '../../storage/meta/raft-meta.js';
 import {
   CONFIGURATION_FILE,
   lostMembersError,
@@ -98,7 +98,7 @@ class Inspection {
       );
     }
     const problem = (text: string) => void this.#problems.add(text);
-    const metadata = await this.#attempt(() => readMetadata(fs, this.#current));
+    const metadata = (await this.#attempt(() => readMetaFile(fs, this.#current)))?.metadata;
     const stored = await readConfigurationFile(fs, this.#current, warningsTo(problem));
     if (stored !== undefined) this.#configurations.push(stored.configuration);
     const identity = await this.#attempt(async () => [await readIdentityFile(fs, this.#current)]);

@@ -1,15 +1,29 @@
 import { messageOf } from '../../common/errors.js';
-import type { Logger } from '../../common/logger.js';
 import { formatPropertiesEntry, parseProperties } from '../../common/properties.js';
 import { NumberOutOfRangeException } from '../../protocol/exceptions.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
-import { replaceFile } from '../atomic-file.js';
-import { StorageCorruptedError } from '../errors.js';
+import { StorageCorruptedError, UnsupportedFormatError } from '../errors.js';
 import { toUnavailableError } from '../name-error.js';
 import { joinPath } from '../paths.js';
 import type { RaftMetadata } from '../types.js';
 
 export const META_FILE = 'raft-meta';
+
+/** The version of a directory that Ratis can open. */
+export const RATIS_FORMAT = 1;
+/** The version of a directory whose state is a database. */
+export const DATABASE_FORMAT = 2;
+
+/**
+ * The term is all that Ratis and every earlier release are sure to parse. So a later version stands
+ * in its value, which they refuse and quote in their error.
+ */
+const VERSIONED_TERM = /^(\d+) \(format (\d+), [^)]*\)$/;
+
+export interface MetaFile {
+  readonly metadata: RaftMetadata;
+  readonly format: number;
+}
 
 const INT64_MAX = 0x7fff_ffff_ffff_ffffn;
 
@@ -26,10 +40,15 @@ function dateText(wallTimeMs: number): string {
 }
 
 /** Content of raft-meta (spec: storage 2). */
-export function encodeMetadata(metadata: RaftMetadata, wallTimeMs: number): Uint8Array {
+export function encodeMetadata(
+  { term, votedFor = '' }: RaftMetadata,
+  wallTimeMs: number,
+  format = RATIS_FORMAT,
+): Uint8Array {
+  const version = format === RATIS_FORMAT ? '' : ` (format ${format}, needs a newer Kontiki)`;
   const text =
     `#\n#${dateText(wallTimeMs)}\n` +
-    `${formatPropertiesEntry('votedFor', metadata.votedFor ?? '')}\nterm=${metadata.term}\n`;
+    `${formatPropertiesEntry('votedFor', votedFor)}\nterm=${term}${version}\n`;
   return new TextEncoder().encode(text);
 }
 
@@ -50,9 +69,13 @@ function parseTerm(path: string, text: string): number {
 
 /**
  * Throws StorageCorruptedError on a missing key or bad number; NumberOutOfRangeException on a term
- * beyond 2^53.
+ * beyond 2^53; UnsupportedFormatError on an unknown version.
  */
 export function decodeMetadata(path: string, content: Uint8Array): RaftMetadata {
+  return decodeMetaFile(path, content).metadata;
+}
+
+function decodeMetaFile(path: string, content: Uint8Array): MetaFile {
   let properties: Map<string, string>;
   try {
     properties = parseProperties(new TextDecoder('utf-8', { fatal: true }).decode(content));
@@ -65,14 +88,14 @@ export function decodeMetadata(path: string, content: Uint8Array): RaftMetadata 
     const missing = term === undefined ? 'term' : 'votedFor';
     throw new StorageCorruptedError(path, undefined, `the key ${missing} is missing`);
   }
+  const [, number = term, version = RATIS_FORMAT] = VERSIONED_TERM.exec(term) ?? [];
+  const format = Number(version);
+  if (format > DATABASE_FORMAT) throw new UnsupportedFormatError(path, format, DATABASE_FORMAT);
   // An empty vote means no vote; Ratis treats it as a vote after a restart (spec: H-16).
-  return { term: parseTerm(path, term), votedFor: votedFor === '' ? undefined : votedFor };
+  return { metadata: { term: parseTerm(path, number), votedFor: votedFor || undefined }, format };
 }
 
-export async function readMetadata(
-  fs: VirtualFileSystem,
-  directory: string,
-): Promise<RaftMetadata> {
+export async function readMetaFile(fs: VirtualFileSystem, directory: string): Promise<MetaFile> {
   const path = joinPath(directory, META_FILE);
   let content: Uint8Array;
   try {
@@ -80,15 +103,5 @@ export async function readMetadata(
   } catch (error) {
     throw toUnavailableError(error, `${path} cannot be read`);
   }
-  return decodeMetadata(path, content);
-}
-
-export function writeMetadata(
-  fs: VirtualFileSystem,
-  directory: string,
-  metadata: RaftMetadata,
-  wallTimeMs: number,
-  logger: Logger,
-): Promise<void> {
-  return replaceFile(fs, directory, META_FILE, encodeMetadata(metadata, wallTimeMs), logger);
+  return decodeMetaFile(path, content);
 }

@@ -19,7 +19,14 @@ import { joinPath } from '../paths.js';
 import { repairSnapshotSwap } from '../snapshot/snapshot-swap.js';
 import { syncAncestors } from '../sync-ancestors.js';
 import type { RaftMetadata, RaftStorage, StartupOption, StoredConfiguration } from '../types.js';
-import { encodeMetadata, META_FILE, readMetadata, writeMetadata } from './raft-meta.js';
+import {
+  DATABASE_FORMAT,
+  encodeMetadata,
+  META_FILE,
+  type MetaFile,
+  RATIS_FORMAT,
+  readMetaFile,
+} from './raft-meta.js';
 import {
   FETCHING_FILE,
   readConfigurationFile,
@@ -60,7 +67,7 @@ export class StorageRoot implements RaftStorage {
   readonly #fs: VirtualFileSystem;
   #toldIndex = -1;
   #isFetching = false;
-  #metadata = INITIAL_METADATA;
+  #stored: MetaFile = { metadata: INITIAL_METADATA, format: RATIS_FORMAT };
   #lock: FileLock | undefined;
   #closing: Promise<void> | undefined;
   /** One check at a time: each call to a hung disk occupies a thread. */
@@ -105,12 +112,22 @@ export class StorageRoot implements RaftStorage {
   }
 
   get metadata(): RaftMetadata {
-    return this.#metadata;
+    return this.#stored.metadata;
+  }
+
+  get hasDatabase(): boolean {
+    return this.#stored.format === DATABASE_FORMAT;
+  }
+
+  markDatabase(): Promise<void> {
+    return this.#inOrder(async () => {
+      if (!this.hasDatabase) await this.#writeMetadata(this.metadata, DATABASE_FORMAT);
+    });
   }
 
   persistMetadata(metadata: RaftMetadata): Promise<void> {
     return this.#inOrder(async () => {
-      const { term, votedFor } = this.#metadata;
+      const { term, votedFor } = this.metadata;
       if (metadata.term === term && metadata.votedFor === votedFor) return;
       assert(metadata.term >= term, `the stored term ${term} goes back to ${metadata.term}`);
       assert(metadata.term > term || votedFor === undefined, `the vote of term ${term} changes`);
@@ -209,11 +226,11 @@ export class StorageRoot implements RaftStorage {
     return done;
   }
 
-  async #writeMetadata(metadata: RaftMetadata): Promise<void> {
-    const wallTimeMs = this.#options.runtime.clock.wallTimeMs();
-    const { logger } = this.#options;
-    await writeMetadata(this.#fs, this.currentDirectory, metadata, wallTimeMs, logger);
-    this.#metadata = metadata;
+  async #writeMetadata(metadata: RaftMetadata, format = this.#stored.format): Promise<void> {
+    const { runtime, logger } = this.#options;
+    const content = encodeMetadata(metadata, runtime.clock.wallTimeMs(), format);
+    await replaceFile(this.#fs, this.currentDirectory, META_FILE, content, logger);
+    this.#stored = { metadata, format };
   }
 
   async #formatNew(): Promise<void> {
@@ -245,7 +262,7 @@ export class StorageRoot implements RaftStorage {
       await repairSnapshotSwap({ storage: this, fs: this.#fs, logger: this.#options.logger });
       // Some copy tools omit empty directories.
       await this.#fs.mkdir(this.stateMachineDirectory, { recursive: true });
-      this.#metadata = await readMetadata(this.#fs, this.currentDirectory);
+      this.#stored = await readMetaFile(this.#fs, this.currentDirectory);
       return;
     }
     if (names.some((name) => name !== temporary)) {
