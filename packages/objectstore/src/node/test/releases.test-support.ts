@@ -1,5 +1,6 @@
 /** Builds an earlier release from this repository's history. */
 import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
@@ -21,6 +22,11 @@ export async function buildRelease(
   const scope = ['--workspace', 'packages', '--include-workspace-root'];
   const install = ['ci', '--ignore-scripts', '--no-audit', '--prefer-offline', ...scope];
   execFileSync('npm', install, { cwd: folder });
+  // Releases up to 0.2.0 read the licence of the site's Preact, and not that of the console's.
+  const preact = 'node_modules/preact';
+  if (!existsSync(join(folder, preact))) {
+    cpSync(join(folder, 'packages/console', preact), join(folder, preact), { recursive: true });
+  }
   execFileSync(process.execPath, ['scripts/build.mjs', 'kontiki-objectstore'], { cwd: folder });
   return await import(
     pathToFileURL(join(folder, 'packages/objectstore/dist/testing/index.js')).href
