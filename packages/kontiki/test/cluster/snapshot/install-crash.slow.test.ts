@@ -26,7 +26,12 @@ class SavingStateMachine extends RecordingStateMachine {
 test('a follower killed at any step of an installation comes back and catches up', async () => {
   await using cluster = await MiniCluster.start({
     stateMachine: () => new SavingStateMachine(),
-    options: { ...PURGING, 'raft.server.log.appender.snapshot.chunk.size.max': '512B' },
+    options: {
+      ...PURGING,
+      'raft.server.log.appender.snapshot.chunk.size.max': '512B',
+      // The follower stops right after a transfer, and the leader would keep its entries.
+      'kontiki.server.log.catch-up.byte-limit': 0,
+    },
   });
   const follower = await leaveBehind(cluster, { wipe: false });
   let count = 100;
