@@ -36,7 +36,7 @@ const SAMPLES: readonly (readonly [title: string, Level, invariant: string, to?:
   ['give a read the index before the commit index', 'servers', 'read beliefs'],
   ['restore only the first result of a retry cache block', 'servers', 'retry beliefs'],
   ['count whoever answers at the address of a peer', 'servers', 'I-10'],
-  ['accept requests of another history', 'servers', 'one history'],
+  ['accept requests of another history', 'servers', 'one history', 200],
   ['tell leaderships apart by their terms alone', 'restores', 'one history'],
   ["forget the leader's lease on restart", 'engines', 'I-21'],
   ["forget the leader's lease on restart", 'servers', 'I-21'],
