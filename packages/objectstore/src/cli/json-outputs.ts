@@ -24,6 +24,7 @@ import type {
   SnapshotSchedule,
 } from '../model/snapshots.js';
 import type { OzoneAddress } from '../node/front-ends/ozone.js';
+import type { LostDrives } from '../node/recovery/declare-lost.js';
 import type { RestorePlan } from '../node/recovery/restore-plan.js';
 import type { RedundancyStatus, Tolerance } from '../rpc/api/coding-api.js';
 import type { RoleName } from '../rpc/api/node-api.js';
@@ -263,6 +264,8 @@ export interface JsonOutputs {
   };
   /** What the command would change, or with `--yes` has changed. */
   'restore, recover': RestorePlan & Confirmed;
+  /** The drives that the command would give up, or with `--yes` has given up. */
+  'declare-lost': LostDrives & Confirmed;
   /**
    * The lines `found`, `space` and `imported`, in this order, and among them a line for each
    * remark. `--dry-run` ends after `found`.

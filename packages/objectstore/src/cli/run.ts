@@ -12,7 +12,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(error.code === 'EPIPE' ? 0 : 1);
 });
 process.exitCode = await runCommand(args);
-if (isNode || args[0] === 'restore' || args[0] === 'recover') {
+if (isNode || ['restore', 'recover', 'declare-lost'].includes(args[0] ?? '')) {
   (await import('./node/hang-watch.js')).endIfHung();
 }
 if (isNode) await (await import('kontiki/cli')).endProcess();

@@ -22,6 +22,7 @@ type StoreLogEvent =
         | 'database-rebuilt'
         | 'disk-back'
         | 'disk-read-only'
+        | 'drives-awaited'
         | 'folder-adopted'
         | 'manifest-adopted'
         | 'mark-mismatched'

@@ -36,7 +36,7 @@ import { recordFor, withStoreAdvice } from './startup/identity.js';
 import { MustRejoin } from './startup/membership.js';
 import type { NodeDirectory } from './startup/node-file.js';
 import { checkFrontEndPorts } from './startup/preflight.js';
-import { openForStart, rejoinWithDisks } from './startup/rejoin.js';
+import { openForStart } from './startup/rejoin.js';
 import { type FirstKey, setUpContent, untilWritable } from './startup/set-up.js';
 
 /** A running node. */
@@ -73,7 +73,8 @@ const READY_TIMEOUT_MS = 2000;
 
 /**
  * Starts a node, and resolves when the store can be written to. In a cluster that takes a majority
- * of the nodes, and all `peers` at the first start.
+ * of the nodes, and all `peers` at the first start. It also waits for drives that it cannot do
+ * without, until `signal` aborts.
  */
 export async function startNode(given: NodeOptions): Promise<StoreNode> {
   return await startNodeOn(machinePlatform(), given);
@@ -162,21 +163,19 @@ class NodeLife {
 
 /** Finds out who the node is, and refuses what would fail later. The cluster stays as it is. */
 async function prepare(platform: Platform, options: NodeOptions, life: NodeLife) {
-  const { resources, logger, controller } = life;
-  const { directory, loss } = await openForStart({
+  const { resources, logger } = life;
+  const { signal } = life.controller;
+  const context = { platform, options, logger, signal };
+  const directory = await openForStart(context, {
     platform,
     directory: options.directory,
     disks: options.disks ?? [],
     timeoutMs: datanodeSettingsOf(options).diskTimeoutMs,
     logger,
-    signal: controller.signal,
+    signal,
     onFailure: (error) => life.fail(error),
   });
   resources.add('directory', directory);
-  if (directory.record === undefined) {
-    const { signal } = controller;
-    await rejoinWithDisks({ platform, options, logger, signal }, directory, loss);
-  }
   const addresses = await resolveAddresses(options, directory.record?.address, platform);
   const identity = recordFor(directory.record, addresses.address, options, platform.runtime);
   if (directory.record === undefined && foundsAlone(addresses)) checkDisksHoldPolicy(options);

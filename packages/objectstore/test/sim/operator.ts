@@ -42,6 +42,7 @@ export async function setReplicas(run: Run, replicas: number): Promise<void> {
 
 /** Resolves to whether the store has confirmed it. */
 export async function setRedundancy(run: Run, policy: Redundancy): Promise<boolean> {
+  run.operator.policies.push(policy);
   const { error } = await command(run, ({ cluster }) =>
     cluster.scm.call('setRedundancy', { policy }),
   );

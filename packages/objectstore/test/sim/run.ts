@@ -1,3 +1,4 @@
+import type { Redundancy } from '#src/model/redundancy.js';
 import { type SeededRandom, SimWorld } from 'kontiki/internal/simulator';
 import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
 import type { Snapshot } from './invariants/snapshots.js';
@@ -47,7 +48,7 @@ export class Run {
   readonly snapshots = new Set<Snapshot>();
   readonly tolerance = new Tolerance(this);
   /** What the operator remembers having done. It decides which advice is followed. */
-  readonly operator = { hasRestored: false, hasSetReplicas: false };
+  readonly operator = { hasRestored: false, hasSetReplicas: false, policies: [] as Redundancy[] };
   /** How often each fault and behaviour occurred. */
   readonly reached = new Map<string, number>();
   readonly timeline: TimelineEntry[] = [];

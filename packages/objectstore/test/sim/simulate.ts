@@ -1,3 +1,4 @@
+import { lostDrives } from './lost-drives.js';
 import { loadDataStreams, REAL_WORLD } from 'kontiki/internal/simulator';
 import { VIOLATIONS } from '#src/model/rules.js';
 import { loadBusboy } from '#src/s3/body/form.js';
@@ -116,7 +117,7 @@ export async function simulate(
   const { loop } = run.world;
   const invariants = INVARIANTS.filter((one) => !without.includes(one));
   run.observers.push(...invariants.map((invariant) => invariant(run)), behaviours(run));
-  run.observers.push(startAdvice(run), witness(run));
+  run.observers.push(startAdvice(run), lostDrives(run), witness(run));
   // A rejection or an exception that nobody handles would end a real node.
   const onCrash = (error: unknown): void =>
     run.fail('assertions', `unhandled: ${(error as Error)?.stack ?? error}`);

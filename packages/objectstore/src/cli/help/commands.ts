@@ -31,7 +31,7 @@ export const COMMAND_GROUPS: readonly HelpGroup[] = [
   },
   {
     title: 'Back up and recover',
-    names: ['backup', 'freeze', 'unfreeze', 'restore', 'recover'],
+    names: ['backup', 'freeze', 'unfreeze', 'restore', 'recover', 'declare-lost'],
     example: `${NAME} backup store.backup`,
   },
   {
@@ -96,6 +96,7 @@ const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   unfreeze: [''],
   restore: [`--dir /var/lib/store ${DISKS}`, '--dir /var/lib/store --from store.backup --yes'],
   recover: [`--dir /var/lib/store ${DISKS} --yes`],
+  'declare-lost': [`${DISKS} --yes`],
 };
 
 /** Whole command lines, by the words of their command. */
@@ -143,4 +144,5 @@ export const NOTES: Readonly<Record<string, string>> = {
     'Stop the node first, and name all its disks. To bring back deleted keys, first look for a ' +
     'snapshot or an earlier version: `--from` undoes every change in all buckets.',
   recover: 'Stop the node first, and make sure that the other members are stopped or gone.',
+  'declare-lost': 'Name the folders as the node has them. It may be stopped, or go on waiting.',
 };

@@ -1,8 +1,9 @@
-/** `restore` and `recover`, which work on the directory of a stopped node. */
+/** `restore`, `recover` and `declare-lost`, which work on the directory of a stopped node. */
 import type { Command } from 'commander';
 import { createConsoleLogger } from 'kontiki';
 import { badArgument, CliError, ExitCode, onStopSignal, type TlsFiles, tlsOf } from 'kontiki/cli';
 import { counted, durationText } from '../../model/text.js';
+import type { Platform } from '../../node/platform.js';
 import type { RestorePlan, RestoreRequest } from '../../node/recovery/restore-plan.js';
 import { addTlsOptions, repeated } from '../arguments.js';
 import { ProgressLine, printJson, printLine } from '../output.js';
@@ -21,42 +22,67 @@ interface RestoreFlags extends TlsFiles {
 export function addRestoreCommands(program: Command): void {
   const add = (name: string, source: RestoreRequest['source'], help: string): Command =>
     addTlsOptions(
-      program
-        .command(name)
-        .description(help)
-        .option('--dir <directory>', 'the directory of the stopped node, if it has one')
-        .option(
-          '--disk <directory>',
-          'each of its directories for blocks; repeatable',
-          repeatedDisks,
-        )
+      offlineCommand(program, name, help)
         .option('--address <host:port>', 'its address from now on (default: the one that it had)')
-        .option('--yes', 'make the change; without it, only show what would change')
-        .option('--json', 'print JSON')
         .action((flags: RestoreFlags) => run(source, flags)),
     );
   add('restore', 'backup', "replace what is lost of a node's metadata, or go back to a backup")
     .option('--from <file>', 'go back to this backup, even if the metadata is intact')
     .option('--join <host:port>', 'a node on which the store may still run; repeatable', repeated);
   add('recover', 'member', 'bring a store that has lost its majority back from one member');
+  offlineCommand(
+    program,
+    'declare-lost',
+    'let a node go on without the drives that it waits for',
+  ).action(runDeclareLost);
 }
 
-async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promise<void> {
-  if (flags.dir === undefined && flags.disk === undefined) {
+function offlineCommand(program: Command, name: string, help: string): Command {
+  return program
+    .command(name)
+    .description(help)
+    .option('--dir <directory>', 'the directory of the stopped node, if it has one')
+    .option('--disk <directory>', 'each of its directories for blocks; repeatable', repeatedDisks)
+    .option('--yes', 'make the change; without it, only show what would change')
+    .option('--json', 'print JSON');
+}
+
+/** What root wrote deep inside the node's folders, the node could not read. */
+async function becomeOwner({ dir, disk }: RestoreFlags): Promise<Platform> {
+  if (dir === undefined && disk === undefined) {
     throw badArgument('name the node with --dir, or with each of its --disk directories');
   }
-  const { restoreNode } = await import('../../node/recovery/restore.js');
   const { machinePlatform } = await import('../../node/platform.js');
   const { leaveRoot } = await import('./leave-root.js');
   const { foldersOf } = await import('./own-entries.js');
-  const tls = tlsOf(flags);
-  // What root wrote deep inside the node's folders, the node could not read.
   const logger = createConsoleLogger({ level: 'warn', stream: process.stderr });
-  leaveRoot(foldersOf(flags.dir, flags.disk), logger);
+  leaveRoot(foldersOf(dir, disk), logger);
+  return machinePlatform();
+}
+
+async function runDeclareLost(flags: RestoreFlags): Promise<void> {
+  const { declareLost } = await import('../../node/recovery/declare-lost.js');
+  const node = { directory: flags.dir, disks: flags.disk, signal: new AbortController().signal };
+  const { lost, kept } = await declareLost(await becomeOwner(flags), node, flags.yes === true);
+  const isDone = flags.yes === true || lost.length === 0;
+  if (!isDone) process.exitCode = ExitCode.FAILURE;
+  if (flags.json) return printJson<'declare-lost'>({ lost, kept, isDone });
+  if (lost.length === 0) return printLine('The node can start with the drives that it has.');
+  printLine(`These count as lost: ${lost.join(', ')}`);
+  printLine(`The node goes on from ${kept.join(', ')}.`);
+  printLine('If it has run without those, the writes of that time are lost too.');
+  if (isDone) printLine('Done. A node that waits now starts by itself.');
+  else printLine('Nothing was changed. Repeat the command with --yes.');
+}
+
+async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promise<void> {
+  const { restoreNode } = await import('../../node/recovery/restore.js');
+  const tls = tlsOf(flags);
+  const platform = await becomeOwner(flags);
   const controller = new AbortController();
   const stopListening = onStopSignal(() => controller.abort(new CliError('interrupted')));
   using progress = new ProgressLine();
-  const result = await restoreNode(machinePlatform(), {
+  const result = await restoreNode(platform, {
     source,
     directory: flags.dir,
     disks: flags.disk,

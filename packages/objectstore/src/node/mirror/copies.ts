@@ -5,7 +5,8 @@
  * A change is made on all copies side by side. If it fails on some and succeeds on others, the
  * former are dropped, and the caller gets its result only when the roster without them is durable.
  * If it fails on all, the caller gets the error, as it would from a single disk. So every copy that
- * a roster names has all that was acknowledged under it.
+ * a roster names has all that was acknowledged under it. Without a quorum for that roster, no
+ * change is acknowledged any more.
  */
 
 import type { Logger } from 'kontiki';
@@ -18,12 +19,15 @@ import { assertRule } from '../../model/rules.js';
 import type { StoreRuntime } from '../../rpc/transport.js';
 import { ChangeGate } from './change-gate.js';
 import type { Place } from './place.js';
+import { isQuorum, pathsBeyond, quorumFor } from './quorum.js';
 import { historyOf, type Roster, type Stamp } from './roster.js';
 
 export interface CopiesDependencies {
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
-  /** The last copy has failed. */
+  /** The places that the node was started with. */
+  readonly named: readonly Place[];
+  /** The last copy, or the quorum, is lost. */
   onFailure(error: Error): void;
 }
 
@@ -44,6 +48,8 @@ const isTaken = (error: unknown): boolean =>
 const rankOf = (error: unknown): number =>
   isTaken(error) ? 2 : Number(codeOf(error) === 'ENOENT');
 
+const among = (places: readonly Place[]) => (id: string) => places.some((one) => one.id === id);
+
 export class Copies {
   /** The places that store the roster, and have no current copy. */
   readonly witnesses = new Set<Place>();
@@ -57,6 +63,12 @@ export class Copies {
   /** That of any member. Undefined for a node that has never had a second copy. */
   #stamp: Omit<Stamp, 'placeId'> | undefined;
   #wanted: number;
+  /** The rosters whose quorums the next one needs. */
+  #binding: readonly Roster[];
+  /** The copies that were dropped, and that a binding roster may still name. */
+  readonly #leaving = new Set<Place>();
+  /** It has no quorum, and so stores no roster before `overrule`. */
+  #isSuspended = false;
   /** Settles when the stored roster has the present members. */
   #storing: Promise<void> | undefined;
   #isStored = true;
@@ -67,6 +79,7 @@ export class Copies {
     this.#setMembers(members);
     this.#stamp = stamp;
     this.#wanted = stamp?.roster.wanted ?? 1;
+    this.#binding = stamp === undefined ? [] : [stamp.roster, ...(stamp.announced ?? [])];
   }
 
   /** Never empty. `--dir` comes first, since it is meant to be the fastest. */
@@ -88,6 +101,43 @@ export class Copies {
 
   get wanted(): number {
     return this.#wanted;
+  }
+
+  /** The paths of the places that the roster names, and that are not in use. */
+  get missingPaths(): string[] {
+    return pathsBeyond(this.#binding, among(this.#voters));
+  }
+
+  get hasQuorum(): boolean {
+    return isQuorum(this.#binding, among(this.#voters));
+  }
+
+  get #voters(): Place[] {
+    return [...this.#members, ...this.witnesses];
+  }
+
+  uses(place: Place): boolean {
+    return this.#voters.includes(place) || this.#leaving.has(place);
+  }
+
+  /** Whether the drives that answer could not go on without this one (spec: O-80b). */
+  needs(place: Place): boolean {
+    if (this.#isSuspended || !this.#voters.includes(place)) return false;
+    const others = this.#voters.filter((one) => one !== place && one.drive.pace === 'prompt');
+    const hasCopy = others.some((one) => this.#members.includes(one));
+    return !hasCopy || !isQuorum(this.#binding, among(others));
+  }
+
+  /** For a command that looks at drives which could not start the node. */
+  suspend(): void {
+    this.#isSuspended = true;
+  }
+
+  /** An operator has declared all other drives lost. */
+  overrule(): Promise<void> {
+    if (this.#isSuspended) this.#binding = [];
+    this.#isSuspended = false;
+    return this.store();
   }
 
   /** Runs a change, which no pause of its gate may interrupt. */
@@ -157,6 +207,13 @@ export class Copies {
     return true;
   }
 
+  /** Records that a place without a copy has failed. */
+  dismiss(witness: Place, cause: unknown): void {
+    if (!this.witnesses.delete(witness)) return;
+    witness.problem = cause;
+    void this.store();
+  }
+
   /** Gives up a copy that is not needed. */
   retire(place: Place): Promise<void> | undefined {
     if (this.#members.length > 1) this.#remove(place);
@@ -181,6 +238,7 @@ export class Copies {
     const stamp = { nodeId, placeId, roster, history: [generation] };
     await place.write(stamp);
     this.#stamp = stamp;
+    this.#binding = [roster];
   }
 
   /** Makes places that have this blank stamp the copies of a node that has stored nothing yet. */
@@ -198,7 +256,7 @@ export class Copies {
   /** Stores a new roster, unless the node has none. */
   store(wanted = this.#wanted): Promise<void> {
     this.#wanted = wanted;
-    if (this.#stamp === undefined) return Promise.resolve();
+    if (this.#stamp === undefined || this.#isSuspended) return Promise.resolve();
     this.#isStored = false;
     if (this.#storing !== undefined) return this.#storing;
     this.#storing = this.#storeLatest();
@@ -209,19 +267,23 @@ export class Copies {
 
   /** Ends all changes, because the last copy is lost. */
   fail(place: Place, cause: unknown): Error {
-    if (this.#failure !== undefined) return this.#failure;
     const what = `${place.path} has failed, or was removed or replaced while the node ran`;
     const next =
       'Repair its drive or put the original back, and start the node. ' +
       'If its drive was mounted after this node started, only start the node again';
     const text = `${what} (${messageOf(cause)}). ${next}`;
-    this.#failure = new StoreError('Unavailable', text, { cause });
-    this.#deps.onFailure(this.#failure);
-    return this.#failure;
+    return this.#end(new StoreError('Unavailable', text, { cause }));
   }
 
   async settled(): Promise<void> {
     await Promise.allSettled([this.#storing]);
+  }
+
+  #end(failure: Error): Error {
+    if (this.#failure !== undefined) return this.#failure;
+    this.#failure = failure;
+    this.#deps.onFailure(failure);
+    return failure;
   }
 
   #setMembers(members: readonly Place[]): void {
@@ -231,6 +293,7 @@ export class Copies {
 
   #remove(place: Place): void {
     this.#setMembers(this.#members.filter((other) => other !== place));
+    this.#leaving.add(place);
     for (const holder of this.holders) holder.detach(place);
     void this.store();
   }
@@ -243,6 +306,7 @@ export class Copies {
         this.#isStored = true;
         await this.#storeOnce();
       }
+      this.#leaving.clear();
       this.#storing = undefined;
     } catch (error) {
       throw this.fail(this.#members[0] as Place, error);
@@ -250,37 +314,73 @@ export class Copies {
   }
 
   async #storeOnce(): Promise<void> {
-    const before = this.#stamp as Omit<Stamp, 'placeId'>;
+    const { nodeId, ...before } = this.#stamp as Omit<Stamp, 'placeId'>;
     const members = this.#members;
-    const places = [...members, ...this.witnesses];
-    const { path, mountPoint } = places.find(({ isDirectory }) => isDirectory) ?? {};
-    const lastDirectory = path && mountPoint ? { path, mountPoint } : before.roster.lastDirectory;
-    const roster: Roster = {
-      generation: this.#nextGeneration(),
-      members: members.map(({ id }) => id as string),
-      wanted: this.#wanted,
-      places: places.map((one) => this.#entryOf(one, one.id as string)),
-      ...(lastDirectory && { lastDirectory }),
-    };
+    const roster = this.#nextRoster(before.roster, before.announced ?? []);
     const history = historyOf(before.history, [roster.generation]);
-    const write = (place: Place, stamp: Omit<Stamp, 'placeId'>): Promise<void> =>
-      place.write({ ...stamp, placeId: place.id as string });
-    const announced = { ...before, history };
-    this.#stamp = announced;
+    const announced = [...this.#binding.slice(1), roster];
+    this.#stamp = { nodeId, roster: before.roster, history, announced };
     // A copy that has lost its stamp may have lost more, and must not be the reason to drop
     // another.
-    await this.onEach((place) => place.check().then(() => write(place, announced)));
+    await this.onEach((place) => place.check().then(() => this.#tell(place)));
+    if (this.#members === members) await this.#gatherQuorum(roster);
     if (this.#members !== members) return;
-    const stamp = { ...announced, roster };
-    this.#stamp = stamp;
-    await this.onEach((place) => write(place, stamp));
+    this.#stamp = { nodeId, roster, history };
+    this.#binding = [roster];
+    await this.onEach((place) => this.#tell(place));
     const told = [...this.witnesses].map((place) =>
-      write(place, stamp).catch((error) => {
-        place.problem = error;
-        this.witnesses.delete(place);
-      }),
+      this.#tell(place).catch((error) => this.dismiss(place, error)),
     );
     await within(this.#deps.runtime, WITNESS_WAIT_MS, Promise.all(told));
+  }
+
+  #tell(place: Place): Promise<void> {
+    return place.write({ ...(this.#stamp as Stamp), placeId: place.id as string });
+  }
+
+  /**
+   * The members have the announcement. If they are too few the witnesses get it, and at last the
+   * copies that were dropped, whose drives may be sound. Their stamps still claim those copies.
+   */
+  async #gatherQuorum(roster: Roster): Promise<void> {
+    const told = [...this.#members];
+    const isEnough = (): boolean => isQuorum(this.#binding, among(told));
+    const ask = (places: Set<Place>, tell: (place: Place) => Promise<void>): Promise<unknown> => {
+      const votes = [...places].map(async (place) => {
+        await place.check();
+        await tell(place);
+        told.push(place);
+      });
+      const decided = (vote: Promise<void>) => vote.then(() => isEnough() || Promise.reject());
+      // A place that has failed is named below, or dismissed at its next stamp.
+      return Promise.allSettled([Promise.any(votes.map(decided))]);
+    };
+    if (!isEnough()) await ask(this.witnesses, (place) => this.#tell(place));
+    if (!isEnough()) {
+      const announced = [...this.#binding, roster];
+      await ask(this.#leaving, (place) => place.write({ ...(place.stamp as Stamp), announced }));
+    }
+    if (isEnough()) return;
+    const paths = pathsBeyond(this.#binding, among(told)).join(', ');
+    const what = `too few drives are left to record that these have failed: ${paths}`;
+    const next = 'Start the node again: it waits for them, and has lost nothing';
+    throw this.#end(new StoreError('Unavailable', `${what}. ${next}`));
+  }
+
+  #nextRoster(before: Roster, announced: readonly Roster[]): Roster {
+    const voters = this.#voters;
+    const { path, mountPoint } = voters.find(({ isDirectory }) => isDirectory) ?? {};
+    const lastDirectory = path && mountPoint ? { path, mountPoint } : before.lastDirectory;
+    const known = [...(this.#stamp?.history ?? []), ...announced.map((one) => one.generation)];
+    const roster = {
+      generation: this.#nextGeneration(Math.max(0, ...known)),
+      members: this.#members.map(({ id }) => id as string),
+      wanted: this.#wanted,
+      places: voters.map((one) => this.#entryOf(one, one.id as string)),
+      ...(lastDirectory && { lastDirectory }),
+    };
+    const isWhole = this.#deps.named.every((place) => voters.includes(place));
+    return { ...roster, quorum: quorumFor(roster, isWhole ? undefined : this.#binding[0]) };
   }
 
   #entryOf({ device, path, isDirectory }: Place, id: string): Roster['places'][number] {
@@ -290,7 +390,7 @@ export class Copies {
   /**
    * The random part keeps two histories from drawing the same number after a clock was set back.
    */
-  #nextGeneration(last = this.#stamp?.history.at(-1) ?? 0): number {
+  #nextGeneration(last: number): number {
     const { clock, random } = this.#deps.runtime;
     return Math.max(1000 * Math.floor(clock.wallTimeMs()), last + 1) + (random.nextUint32() % 1000);
   }

@@ -1,3 +1,4 @@
+import { declareLost } from '../recovery/declare-lost.js';
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -31,6 +32,11 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
   let node: StoreNode | undefined;
   const counting = (fs: StoreFileSystem) => countingFolders(fs, folder, unmounted);
   const breakable: Wrap = (fs) => routedFileSystem((path) => broken.get(driveOf(path)) ?? fs);
+  const platform = () => ({
+    ...machinePlatform(),
+    fileSystem: wrapped(machineFileSystem(), (fs) => breakable(counting(fs))),
+  });
+  const disks = names.map((name) => `${folder}/${name}/store`);
   const bed = {
     broken,
     unmounted,
@@ -40,22 +46,20 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
       return node!.client;
     },
     async start(options: Partial<NodeOptions> = {}) {
-      const fileSystem = wrapped(machineFileSystem(), (fs) => breakable(counting(fs)));
-      node = await startNodeOn(
-        { ...machinePlatform(), fileSystem },
-        {
-          ...QUICK,
-          datanode: { settings: { diskCheckMs: 100 } },
-          directory: bed.at('ssd/meta'),
-          disks: names.map((name) => bed.at(`${name}/store`)),
-          port: ports.port,
-          s3: { port: 0 },
-          buckets: ['data'],
-          ...common,
-          ...options,
-        },
-      );
+      node = await startNodeOn(platform(), {
+        ...QUICK,
+        datanode: { settings: { diskCheckMs: 100 } },
+        directory: bed.at('ssd/meta'),
+        disks,
+        port: ports.port,
+        s3: { port: 0 },
+        buckets: ['data'],
+        ...common,
+        ...options,
+      });
     },
+    declareLost: () =>
+      declareLost(platform(), { disks, signal: new AbortController().signal }, true),
     async stop() {
       await node?.close();
       node = undefined;

@@ -37,6 +37,7 @@ export async function mirrored() {
   const { copies } = mirror;
   await node.save(recordOf(OWN));
   await copies.begin(OWN);
+  await copies.store(2);
   const owner = { nodeIds: () => [OWN], ownsDisk: (id: string) => id === OWN };
   const admission = (place: Place) => admissionTo(place, mirror, owner);
   return {

@@ -26,9 +26,22 @@ const MIN_FREE_BYTES = 2 * 1024 * 1024;
  * to have all of that, and is set aside otherwise (spec: O-85).
  */
 export async function claim(context: CopyContext, place: Place): Promise<void> {
-  const { copies, runtime, logger } = context;
+  const { copies } = context;
   assertRule(!copies.members.includes(place), 'O-85', `the copy in ${place.path} is in use`);
-  copies.witnesses.delete(place);
+  // A copy that was dropped may have to vote for the roster without it.
+  await copies.change(() => undefined);
+  // A witness keeps its id, and so its vote, for as long as its copy takes.
+  if (copies.witnesses.has(place)) {
+    await place.check();
+    await place.write({ ...(copies.stamp as Stamp), placeId: place.id as string });
+  } else await takeOver(context, place);
+  await place.clear();
+  place.problem = undefined;
+  copies.witnesses.add(place);
+}
+
+async function takeOver(context: CopyContext, place: Place): Promise<void> {
+  const { copies, runtime, logger } = context;
   await place.lock(context.admissionTo(place));
   const own = copies.stamp as Omit<Stamp, 'placeId'>;
   checkMounted(place, own.roster);
@@ -44,9 +57,6 @@ export async function claim(context: CopyContext, place: Place): Promise<void> {
   await place.syncPath();
   // With a new id, no roster that a crash may bring back names this place as a member.
   await place.write({ ...own, placeId: randomUuid(runtime) });
-  await place.clear();
-  place.problem = undefined;
-  copies.witnesses.add(place);
 }
 
 /** The return of the drive would hide a copy in its empty mount point (spec: O-87b). */

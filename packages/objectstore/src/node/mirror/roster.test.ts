@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { choosePlaces } from './placement.js';
+import { standingOf } from './quorum.js';
 import {
   decodeStamp,
   encodeStamp,
   hasDiverged,
   isCovered,
   isCurrent,
-  mayBeOutdated,
   type Roster,
 } from './roster.js';
 
@@ -54,19 +54,28 @@ test('a copy has diverged if it has used a roster that the current ones should k
   assert.equal(hasDiverged(other, own(Array.from({ length: 256 }, (_, n) => 7 + n))), false);
 });
 
-test('a start needs all members, or few enough missing drives, or most drives', () => {
+test('a stamp of a later version is refused, whatever it holds', () => {
+  const file = JSON.parse(`${encodeStamp(stampOf('a1', rosterOf('a1', 'a1')))}`);
+  for (const later of [{ ...file, formatVersion: 2 }, { formatVersion: 99 }]) {
+    const bytes = Buffer.from(JSON.stringify(later));
+    assert.throws(() => decodeStamp('file', bytes), { reason: 'UnsupportedFormat' });
+  }
+});
+
+test('a start needs a quorum, while the missing drives are none', () => {
   const cases = [
-    ['a1 b1', 'a1 b1 c1 d1 e1', 2, 'a1 b1', false],
-    ['a1 b1', 'a1 b1 c1 d1 e1', 2, 'a1 c1 d1', false],
-    ['a1 b1', 'a1 b1 c1 d1', 2, 'a1 c1', true],
+    ['a1 b1', 'a1 b1 c1 d1 e1', 2, 'a1 b1', true],
+    ['a1 b1', 'a1 b1 c1 d1 e1', 2, 'a1 c1 d1', true],
+    ['a1 b1', 'a1 b1 c1 d1', 2, 'a1 c1', false],
     ['a1 b1 c1', 'a1 b1 c1 d1', 3, 'c1 d1', false],
-    ['a1 b1', 'a1 a2 b1', 2, 'b1', false],
-    ['a1 a2', 'a1 a2 a3 a4', 2, 'a1', true],
+    ['a1 b1', 'a1 a2 a3 b1 c1', 2, 'b1 c1', true],
+    ['a1 b1', 'a1 a2 a3 b1 c1', 2, 'a1 a2 a3', false],
+    ['a1 a2', 'a1 a2 a3 a4', 2, 'a1', false],
   ] as const;
   for (const [members, places, wanted, found, expected] of cases) {
     const roster = rosterOf(members, places, wanted);
     const stamps = found.split(' ').map((id) => stampOf(id, roster));
-    assert.equal(mayBeOutdated(roster, stamps), expected, `${places}: ${found}`);
+    assert.equal(standingOf(stamps).isProven, expected, `${places}: ${found}`);
   }
 });
 

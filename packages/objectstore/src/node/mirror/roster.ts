@@ -9,7 +9,7 @@
  *
  * A new roster is first *announced* to all its members, by adding its generation to their history,
  * and only then stored as their roster. So whichever member survives a crash knows every generation
- * that another may have begun to use.
+ * that another may have begun to use. `quorum.ts` says who else must have the announcement.
  */
 import * as v from 'valibot';
 import { decodeRecord, encodeRecord } from '../../db/records.js';
@@ -18,6 +18,8 @@ import { StoreError } from '../../model/errors.js';
 export const STAMP_FILE = 'mirror.json';
 
 const FORMAT_VERSION = 1;
+/** No checksum covers the version, so later formats skip what one flipped bit makes of it. */
+const FLIPPED_VERSIONS: readonly unknown[] = [undefined, 0, 3, 5, 9];
 /** A copy that has missed more generations than this is set aside instead of being removed. */
 const MAX_HISTORY = 256;
 
@@ -28,6 +30,8 @@ const ROSTER = v.object({
   members: v.array(v.string()),
   /** How many copies the node should have. */
   wanted: v.number(),
+  /** How many drives may replace it. Release 0.3.0 leaves it out. */
+  quorum: v.optional(v.number()),
   /** Every place that stores rosters. */
   places: v.array(
     v.object({
@@ -50,6 +54,8 @@ const STAMP = v.object({
   roster: ROSTER,
   /** The generations that led to `roster`, its own, and one that was announced after it. */
   history: v.array(v.number()),
+  /** The rosters that may follow `roster`. */
+  announced: v.optional(v.array(ROSTER)),
 });
 
 export type Roster = v.InferOutput<typeof ROSTER>;
@@ -63,15 +69,17 @@ export function encodeStamp(stamp: Stamp): Uint8Array {
 
 /** Undefined if it is corrupt. */
 export function decodeStamp(path: string, bytes: Uint8Array): Stamp | undefined {
-  let content: { formatVersion?: unknown; stamp: unknown };
+  let version: unknown;
   try {
     const { formatVersion, record } = JSON.parse(Buffer.from(bytes).toString());
-    content = { formatVersion, stamp: decodeRecord(STAMP_FILE, record, path) };
+    version = formatVersion;
+    const isKnown = version === FORMAT_VERSION || FLIPPED_VERSIONS.includes(version);
+    const stamp = isKnown && decodeRecord(STAMP_FILE, record, path);
+    if (v.is(STAMP, stamp)) return stamp;
   } catch {
     return undefined;
   }
-  if (v.is(STAMP, content.stamp)) return content.stamp;
-  const what = `${path} has the unknown format version ${content.formatVersion}`;
+  const what = `${path} has the unknown format version ${JSON.stringify(version)}`;
   throw new StoreError('UnsupportedFormat', `${what}. Start the release that wrote it`);
 }
 
@@ -90,8 +98,10 @@ export const isBlank = ({ roster }: Stamp): boolean => roster.members.length ===
 export const isOfCopy = ({ placeId, roster }: Stamp): boolean => roster.members.includes(placeId);
 
 /** Whether a copy has every write up to the end of this roster's time. */
-export const isCurrent = ({ placeId, history }: Stamp, latest: Roster): boolean =>
-  latest.members.includes(placeId) && history.includes(latest.generation);
+export const isCurrent = ({ placeId, history, roster }: Stamp, latest: Roster): boolean =>
+  latest.members.includes(placeId) &&
+  history.includes(latest.generation) &&
+  roster.generation <= latest.generation;
 
 /**
  * Whether the copies with this history have all that a place has. Otherwise it has taken writes
@@ -107,32 +117,4 @@ export const isCovered = (stamp: Stamp, history: readonly number[]): boolean =>
 export function hasDiverged(stamp: Stamp | undefined, own: Omit<Stamp, 'placeId'>): boolean {
   if (stamp?.nodeId !== own.nodeId || isCovered(stamp, own.history)) return false;
   return own.history.length < MAX_HISTORY || stamp.roster.generation > (own.history[0] ?? 0);
-}
-
-/**
- * Whether the places that are away may know of a later roster than `latest`, and so of writes that
- * no copy here has. Any later roster was announced to a member of this one, and stored on all
- * drives that worked (spec: O-84).
- */
-export function mayBeOutdated(latest: Roster, found: readonly Stamp[]): boolean {
-  return missingDrives(latest, found) >= latest.wanted;
-}
-
-/**
- * Whether the places that are away were enough to start the node without those that are here. That
- * cannot be told from their failure, which the node must survive (spec: O-84a).
- */
-export const mayHaveRunApart = (latest: Roster, found: readonly Stamp[]): boolean =>
-  missingDrives(latest, found) > 0;
-
-/** How many drives are away, or 0 if all members or most drives are here. */
-function missingDrives(latest: Roster, found: readonly Stamp[]): number {
-  const isHere = (id: string): boolean => found.some(({ placeId }) => placeId === id);
-  if (latest.members.every(isHere)) return 0;
-  const hasDevices = new Set(latest.places.map(({ device }) => device)).size > 1;
-  const count = (places: Roster['places']): number =>
-    new Set(places.map(({ id, device }) => (hasDevices ? device : id))).size;
-  const all = count(latest.places);
-  const present = count(latest.places.filter(({ id }) => isHere(id)));
-  return 2 * present <= all ? all - present : 0;
 }

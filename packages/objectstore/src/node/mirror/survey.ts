@@ -1,17 +1,15 @@
 /** At a start, reads all places, and finds the current copies of the node's metadata. */
 import { dirname, join } from 'node:path';
-import { isStoreError, messageOf, problemOf, StoreError } from '../../model/errors.js';
-import { type Place, PlaceInUse } from './place.js';
 import {
-  historyOf,
-  isBlank,
-  isCurrent,
-  isOfCopy,
-  mayBeOutdated,
-  mayHaveRunApart,
-  type Roster,
-  type Stamp,
-} from './roster.js';
+  isStoreError,
+  messageOf,
+  problemOf,
+  StoreError,
+  withNextStep,
+} from '../../model/errors.js';
+import { type Place, PlaceInUse } from './place.js';
+import { pathsBeyond, standingOf } from './quorum.js';
+import { historyOf, isBlank, isCurrent, isOfCopy, type Roster, type Stamp } from './roster.js';
 import type { Root } from './trees.js';
 
 /** What `node.json` says of the metadata in a place. */
@@ -37,10 +35,8 @@ export interface Survey {
   readonly members: readonly Place[];
   /** With the history of all of them. Undefined for a single copy that has never had a roster. */
   readonly stamp: Stamp | undefined;
-  /** Only a forced survey takes these copies, since later ones may be away. */
-  readonly mayBeOutdated?: boolean;
-  /** The places that are away, if the node may have run on them alone. */
-  readonly awayPaths?: string;
+  /** Only a forced survey takes these copies: later ones may be away, or are known to be. */
+  readonly doubt?: 'unproven' | 'outdated' | undefined;
   /** The id in the blank stamps of a first start that has ended before it stored anything. */
   readonly unfinishedId?: string;
 }
@@ -67,7 +63,7 @@ export async function survey(request: SurveyRequest): Promise<Survey> {
     if (former && supersedes(own, former)) return { members: [directory], stamp: undefined };
   }
   await checkNoClone(request, places, stamped);
-  return await currentCopies(request, stamped, latest.stamp.roster);
+  return await currentCopies(request, stamped);
 }
 
 /** It was restored or recovered, and the other does not descend from it. */
@@ -215,16 +211,17 @@ async function freePlace(
   return usable[0];
 }
 
-async function currentCopies(
-  request: SurveyRequest,
-  stamped: readonly Stamped[],
-  latest: Roster,
-): Promise<Survey> {
+async function currentCopies(request: SurveyRequest, stamped: readonly Stamped[]): Promise<Survey> {
   const { directory, isForced } = request;
   const stamps = stamped.map(({ stamp }) => stamp);
-  if (!isForced && mayBeOutdated(latest, stamps)) throw tooFew(stamped, latest);
-  const here = isForced ? stamps.find(isOfCopy)?.roster : undefined;
-  const roster = stamps.some((stamp) => isCurrent(stamp, latest)) ? latest : (here ?? latest);
+  const { latest, announced, isProven, isHere } = standingOf(stamps);
+  const hasLatest = stamps.some((stamp) => isCurrent(stamp, latest));
+  const here = stamps.find(isOfCopy)?.roster;
+  if (!isForced && !isProven) {
+    const paths = pathsBeyond([latest, ...announced], isHere);
+    throw drivesMissing(paths, hasLatest ? 'latest' : here ? 'outdated' : 'none');
+  }
+  const roster = hasLatest ? latest : (here ?? latest);
   const current = stamped.filter(({ stamp }) => isCurrent(stamp, roster));
   await Promise.all(current.filter((place) => place !== directory).map(lock));
   const members = current
@@ -236,48 +233,39 @@ async function currentCopies(
     if (free !== undefined) return { members: [free], stamp: undefined };
     throw noCopy(current, latest);
   }
-  const history = historyOf(...members.map(({ stamp }) => stamp.history));
-  const isDoubtful = roster !== latest || mayBeOutdated(latest, stamps);
-  return {
-    members,
-    stamp: { ...first.stamp, roster, history },
-    mayBeOutdated: isDoubtful,
-    ...(mayHaveRunApart(latest, stamps) && { awayPaths: awayPathsOf(stamped, latest) }),
-  };
+  // The proof shows that no write was acknowledged under an announced roster.
+  const unused = isProven ? announced.map(({ generation }) => generation) : [];
+  const history = historyOf(unused, ...members.map(({ stamp }) => stamp.history));
+  const doubt = isProven ? undefined : hasLatest ? 'unproven' : 'outdated';
+  return { members, stamp: { ...first.stamp, roster, history, announced }, doubt };
 }
 
-function pathsOf(latest: Roster, ids: readonly string[]): string {
-  const places = latest.places.filter(({ id }) => ids.includes(id));
-  return places.map(({ path, directory }) => path ?? directory).join(', ');
-}
-
-const RECOVER =
-  'If they are permanently lost, `kontiki-objectstore restore` goes on from the latest copy or ' +
-  'backup that is left';
-
-function awayPathsOf(stamped: readonly Stamped[], latest: Roster): string {
-  const away = latest.places
-    .map(({ id }) => id)
-    .filter((id) => !stamped.some((one) => one.id === id));
-  return pathsOf(latest, away);
-}
-
-function tooFew(stamped: readonly Stamped[], latest: Roster): StoreError {
-  const what = `too many drives of this node are missing: ${awayPathsOf(stamped, latest)}`;
-  const why = 'They may have later metadata than those that are here. Mount them';
-  const details = { isMetadataLost: !stamped.some(({ stamp }) => isOfCopy(stamp)) };
-  return new StoreError('Unavailable', `${what}. ${why}. ${RECOVER}`, { details });
+/** Makes a start wait. `copy` is the best that the drives which are here have. */
+export function drivesMissing(
+  paths: readonly string[],
+  copy: 'latest' | 'outdated' | 'none',
+): StoreError {
+  const what = `too many drives of this node are missing or cannot be used: ${paths.join(', ')}`;
+  const command =
+    copy === 'latest'
+      ? "run `kontiki-objectstore declare-lost` with this node's --disk and --dir"
+      : '`kontiki-objectstore restore` goes on from the latest copy or backup that is left';
+  const why = `They ${copy === 'latest' ? 'may ' : ''}have writes that the others lack`;
+  const next = `${why}, so mount them. If they are permanently lost, ${command}`;
+  const details = { awaitsDrives: true, isMetadataLost: copy === 'none' };
+  return withNextStep('Unavailable', what, next, { details });
 }
 
 function noCopy(current: readonly Place[], latest: Roster): StoreError {
   const [found] = current;
-  if (found !== undefined) {
-    const what = `the metadata in ${found.path} cannot be written: ${problemOf(found.problem)}`;
-    const next = 'Repair that drive, or copy that folder to another and name it with --dir';
-    return new StoreError('Unavailable', `${what}. ${next}`, { cause: found.problem });
+  if (found === undefined) {
+    return drivesMissing(
+      pathsBeyond([latest], (id) => !latest.members.includes(id)),
+      'none',
+    );
   }
-  const where = pathsOf(latest, latest.members);
-  const what = `no drive has the current metadata of this node, which was in ${where}`;
-  const details = { isMetadataLost: true };
-  return new StoreError('Unavailable', `${what}. Mount them. ${RECOVER}`, { details });
+  const what = `the metadata in ${found.path} cannot be written: ${problemOf(found.problem)}`;
+  const next = 'Repair that drive, or copy that folder to another and name it with --dir';
+  const details = { awaitsDrives: true };
+  return withNextStep('Unavailable', what, next, { cause: found.problem, details });
 }

@@ -52,6 +52,7 @@ export class Upkeep {
   readonly #tasks: Tasks;
   readonly #backoffs = new Map<Place, Backoff>();
   #adjusting: Promise<void> | undefined;
+  #attempted: Place | undefined;
 
   constructor(deps: UpkeepDependencies) {
     const { mirror, runtime, logger, checkMs, scrubIntervalMs } = deps;
@@ -65,7 +66,7 @@ export class Upkeep {
       admissionTo: (place) => admissionTo(place, mirror, deps),
     };
     const tasks = new Tasks(runtime, logger, signal);
-    tasks.every(checkMs / 2, 'check the metadata', () => this.#check());
+    tasks.every(checkMs / 2, 'check the metadata', () => this.#check().then(() => this.#release()));
     tasks.every(checkMs / 2, 'copy the metadata', () => this.adjust());
     tasks.every(CHECKS_PER_COMPARISON * checkMs, 'compare the metadata', () =>
       this.#compare(false),
@@ -113,9 +114,20 @@ export class Upkeep {
     const check = (place: Place): Promise<void> =>
       place.check().catch((error) => {
         if (codeOf(error) === 'EMFILE' || codeOf(error) === 'ENFILE') return;
+        copies.dismiss(place, error);
         if (!copies.drop(place, error)) copies.fail(place, error);
       });
-    await Promise.all(copies.members.map(check));
+    await Promise.all([...copies.members, ...copies.witnesses].map(check));
+  }
+
+  /** Lets go of the drives that have failed, so that they can be unmounted (spec: O-88b). */
+  async #release(): Promise<void> {
+    const { places, copies } = this.#deps.mirror;
+    // A new node locks its places before they are in a roster.
+    if (copies.stamp === undefined) return;
+    const isFree = (place: Place): boolean =>
+      !copies.uses(place) && place !== this.#attempted && place.drive.isIdle;
+    await Promise.all(places.all.filter(isFree).map((place) => place.unlock()));
   }
 
   async #compare(hasDigests: boolean): Promise<void> {
@@ -176,8 +188,6 @@ export class Upkeep {
     if (!backoff.isOver || (!place.drive.isIdle && !witnesses.has(place))) return false;
     if (place.drive.pace !== 'prompt') return false;
     try {
-      // The witness may have been swapped for another drive.
-      if (witnesses.has(place)) await place.check().catch(() => witnesses.delete(place));
       if (!witnesses.has(place)) await place.read();
       return true;
     } catch (error) {
@@ -198,9 +208,8 @@ export class Upkeep {
     const { copies } = this.#context;
     for (const place of places) {
       if (copies.members.includes(place)) continue;
-      if (!copies.witnesses.has(place))
-        await this.#attempt(place, () => claim(this.#context, place));
-      else if (!place.isClean) await this.#attempt(place, () => place.clear());
+      if (copies.witnesses.has(place) && place.isClean && place.problem === undefined) continue;
+      await this.#attempt(place, () => claim(this.#context, place));
     }
     const listed = copies.stamp?.roster.places.map(({ id }) => id) ?? [];
     if ([...copies.witnesses].some(({ id }) => !listed.includes(id as string)))
@@ -208,14 +217,15 @@ export class Upkeep {
   }
 
   async #attempt(place: Place, task: () => Promise<void>): Promise<void> {
-    const { copies, signal, logger } = this.#context;
+    const { signal, logger } = this.#context;
     signal.throwIfAborted();
+    this.#attempted = place;
     await task().catch((error) => {
       signal.throwIfAborted();
       place.problem = error;
-      copies.witnesses.delete(place);
       logger.log('warn', `${place.path} cannot be used for the metadata: ${messageOf(error)}`);
     });
+    this.#attempted = undefined;
   }
 
   #backoffOf(place: Place): Backoff {

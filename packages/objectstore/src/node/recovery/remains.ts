@@ -88,7 +88,7 @@ async function chooseIndex(
   onProgress('Verifying the block index');
   const flush = await examineIndex({ platform, path, signal }, disks.owner?.indexId);
   if (flush === undefined) return backup ?? 'empty';
-  if (!mirror.mayBeOutdated || backup === undefined) return 'own';
+  if (mirror.doubt === undefined || backup === undefined) return 'own';
   return (await positionIn(platform.fileSystem, backup, 'datanode')) > flush ? backup : 'own';
 }
 

@@ -10,15 +10,13 @@
  * current, and the former ones are renamed. An interruption before that write changes nothing.
  */
 import { join } from 'node:path';
-import { NULL_LOGGER } from 'kontiki';
 import { randomUuid } from '../../common/ids.js';
-import { DEFAULT_DATANODE_SETTINGS } from '../../datanode/index.js';
 import { StoreError } from '../../model/errors.js';
 import { type ClusterDescription, ROLE_NAMES } from '../../rpc/api/node-api.js';
 import { Connections } from '../../rpc/control/connections.js';
 import type { Platform } from '../platform.js';
 import type { ServiceName } from '../startup/membership.js';
-import { NodeDirectory, type NodeRecord } from '../startup/node-file.js';
+import type { NodeDirectory, NodeRecord } from '../startup/node-file.js';
 import { rejoinedRecord } from '../startup/rejoin.js';
 import { examineMember, type MemberCondition } from './condition.js';
 import { findRemains, noBackup, type Remains } from './remains.js';
@@ -33,6 +31,7 @@ import {
 } from './running.js';
 import { positionIn, type Source } from './sources.js';
 import { type Origin, Staging } from './staging.js';
+import { openStopped } from './stopped-node.js';
 import { checkFormerIsDown, isSameStore } from './succession.js';
 
 type Members = Readonly<Record<ServiceName, MemberCondition>>;
@@ -54,17 +53,7 @@ export async function restoreNode(
   platform: Platform,
   request: RestoreRequest,
 ): Promise<RestorePlan & { readonly isDone: boolean }> {
-  const directory = await NodeDirectory.open({
-    platform,
-    directory: request.directory,
-    disks: request.disks ?? [],
-    timeoutMs: DEFAULT_DATANODE_SETTINGS.diskTimeoutMs,
-    logger: NULL_LOGGER,
-    signal: request.signal,
-    // The call that meets the failure rejects.
-    onFailure: () => undefined,
-    mayBeBroken: true,
-  });
+  const directory = await openStopped(platform, request);
   const connections = new Connections({ tls: request.tls, runtime: platform.runtime });
   try {
     await directory.discardStaged();
@@ -132,7 +121,7 @@ class Restore {
     const { node, index, addresses } = remains;
     const members = await this.#examineMembers(remains);
     const isRestored = record?.succession !== undefined;
-    const isOldCopy = mirror.mayBeOutdated || record?.claim?.clusterId === node.cluster.id;
+    const isOldCopy = mirror.doubt !== undefined || record?.claim?.clusterId === node.cluster.id;
     const broken = SERVICES.filter(
       (name) => record?.startedRoles.includes(name) && (!members[name].isIntact || isOldCopy),
     );

@@ -16,11 +16,13 @@ import { Connections } from '../../rpc/control/connections.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { NodeOptions } from '../config/options.js';
 import { resolveAddresses } from '../config/own-address.js';
+import { Places } from '../mirror/places.js';
 import { isBlank } from '../mirror/roster.js';
 import type { Platform } from '../platform.js';
 import { type Caller, clientOf, lookFor } from '../recovery/running.js';
 import { disksInUse, newestBackup, type StoreDisks } from '../recovery/sources.js';
 import { Staging } from '../recovery/staging.js';
+import { withDrives } from './drive-wait.js';
 import { type DirectoryOptions, NodeDirectory, type NodeRecord } from './node-file.js';
 import { FULL_SIZE } from './set-up.js';
 
@@ -60,11 +62,29 @@ export function rejoinedRecord(
   };
 }
 
+/** Opens the directory of a node as soon as enough of its drives are there. */
+export function openForStart(
+  context: RejoinContext,
+  given: DirectoryOptions,
+): Promise<NodeDirectory> {
+  const options = { ...given, places: new Places(given) };
+  return withDrives({ ...context, runtime: context.platform.runtime }, async () => {
+    const { directory, loss } = await openRemains(options);
+    try {
+      if (directory.record === undefined) await rejoinWithDisks(context, directory, loss);
+      return directory;
+    } catch (error) {
+      await directory.close();
+      throw error;
+    }
+  });
+}
+
 /**
  * Also opens a directory of which no copy is left, as an empty one. Its disks then decide, and
  * `loss` names the drives that had the copies.
  */
-export async function openForStart(
+async function openRemains(
   options: DirectoryOptions,
 ): Promise<{ readonly directory: NodeDirectory; readonly loss?: StoreError }> {
   try {
@@ -81,7 +101,7 @@ export async function openForStart(
 }
 
 /** Gives a directory without a node its record, if its disks belong to one. Otherwise refuses. */
-export async function rejoinWithDisks(
+async function rejoinWithDisks(
   context: RejoinContext,
   directory: NodeDirectory,
   loss: StoreError | undefined,
@@ -89,7 +109,8 @@ export async function rejoinWithDisks(
   const { options, logger, signal } = context;
   const platform = directory.view(context.platform);
   const { fileSystem: fs, runtime } = platform;
-  const disks = await disksInUse(fs, options.disks ?? []);
+  const answers = (disk: string) => directory.mirror.places.ofDisk(disk).drive.pace !== 'hung';
+  const disks = await disksInUse(fs, options.disks?.filter(answers) ?? []);
   const { owner, paths } = disks;
   const hasDirectory = directory.mirror.places.directory !== undefined;
   const lack = hasDirectory ? `${directory.path} holds no node` : 'no drive has metadata';

@@ -5,7 +5,7 @@ import { writeOff } from '../operator.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
 import type { Machine } from '../world/machine.js';
-import { mayFail, outlasts } from '../world/places.js';
+import { outlasts } from '../world/places.js';
 import { VOLUME_BYTES, type Volume } from '../world/volume.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 
@@ -27,7 +27,7 @@ export async function failing(
 
 async function fill(context: FaultContext): Promise<void> {
   const volume = anyVolume(context);
-  if (volume.availableBytes < VOLUME_BYTES || !mayFail(context.machine, volume)) return;
+  if (volume.availableBytes < VOLUME_BYTES) return;
   const isFull = context.random.chance(60);
   context.tell(`${volume.name} is ${isFull ? 'full' : 'nearly full'}`);
   volume.availableBytes = isFull ? 0 : 600_000;
@@ -62,7 +62,6 @@ function failMetadataSync(context: FaultContext): Promise<void> {
 function failOperations(context: FaultContext): Promise<void> {
   const { random, tell } = context;
   const volume = anyVolume(context);
-  if (!mayFail(context.machine, volume)) return Promise.resolve();
   const kind = pick(random, [/./, /^write$/, /^sync/, /^(read|open)$/, /^(unlink|remove|rename)$/]);
   const percent = pick(random, [5, 30, 100]);
   tell(`${percent}% of the operations ${kind} on ${volume.name} fail`);
@@ -83,9 +82,7 @@ function startWithoutDisk(context: FaultContext): Promise<void> {
   const { run, random, machine, durationMs, tell } = context;
   const machines = random.chance(40) ? run.nodes : [machine];
   const path = random.pick(machine.flags.disks?.filter((one) => machine.mounts.has(one)) ?? []);
-  if (path === undefined || !machines.every((one) => mayFail(one, one.locate(path)[0]))) {
-    return Promise.resolve();
-  }
+  if (path === undefined) return Promise.resolve();
   const hasMountPoint = random.chance(40);
   return mishandling(machines, async () => {
     tell(
@@ -126,7 +123,7 @@ function replaceDisk({ run, random, machine, tell }: FaultContext): Promise<void
 /** A disk dies, and is replaced by an empty one while the node runs. */
 function replaceDiskInUse({ run, random, machine, tell }: FaultContext): Promise<void> {
   const volume = random.pick(machine.blockVolumes.filter((one) => machine.disks.includes(one)));
-  if (volume === undefined || !mayFail(machine, volume)) return Promise.resolve();
+  if (volume === undefined) return Promise.resolve();
   let isNoticed = false;
   const fault: DiskFaults = ({ path }) => {
     isNoticed ||= path === '/disk.json';

@@ -1,4 +1,6 @@
 /** Drives that hang, turn read-only, die or are pulled, with whatever metadata is on them. */
+import { remount } from './disk-faults.js';
+import { declareDrivesLost } from '../lost-drives.js';
 import type { DiskFaults } from 'kontiki/internal/simulator';
 import { codeOf } from '#src/model/redundancy.js';
 import type { Run } from '../run.js';
@@ -102,7 +104,7 @@ async function breaking(
 function failDrive(context: FaultContext, way: string): Promise<void> {
   const { run, random, machine, durationMs } = context;
   const volume = random.pick(drivesOf(machine));
-  if (volume === undefined || !outlasts(machine, [volume])) return Promise.resolve();
+  if (volume === undefined) return Promise.resolve();
   // A drive that is replaced at once has its former self's files open for a moment.
   const forMs = 1500 + durationMs;
   return mishandling([machine], () =>
@@ -125,22 +127,26 @@ async function serves(run: Run): Promise<boolean> {
 
 /**
  * The guarantee itself: on a single node, as many drives as the policy survives fail at once, in
- * any way. The node serves again without an operator. Nothing is excused, so the checks of every
- * run show whether all that was acknowledged is still there.
+ * any way. The node serves again, and needs an operator only to start on half of its drives. Nothing
+ * is excused, so the checks of every run show whether all that was acknowledged is still there.
  */
 async function failWithinPolicy(context: FaultContext): Promise<void> {
   const { run, random, machine } = context;
-  const { m = 0 } = codeOf(run.scenario.redundancy) ?? {};
-  if (m === 0 || run.machines.length > 1 || !(await context.alone())) return;
+  if (run.machines.length > 1 || !(await context.alone())) return;
+  const policies = [run.scenario.redundancy, ...run.operator.policies];
+  const m = Math.min(...policies.map((policy) => codeOf(policy)?.m ?? 0));
+  if (m === 0) return;
   const drives = random.shuffle(drivesOf(machine));
-  if (machine.copies.length <= m || machine.blockVolumes.length < run.scenario.disks) return;
+  if (machine.blockVolumes.length < run.scenario.disks) return;
   const hasCopy = (volume: Volume): number =>
     Number(currentPlaces(machine).some((one) => one.volume === volume));
   if (random.chance(70)) drives.sort((a, b) => hasCopy(b) - hasCopy(a));
   await run.sleep(random.below(300));
   const watch = async (): Promise<void> => {
     await run.sleep(pick(random, [0, 3, 30, 300]));
-    if (random.chance(40)) await whileDown([machine], anyEnd(random), () => undefined);
+    const isHalf = machine.directoryFlag === undefined && drives.length === 2 * m;
+    const declare = () => isHalf && declareDrivesLost(run, machine);
+    if (random.chance(40)) await whileDown([machine], anyEnd(random), declare);
     const endMs = run.nowMs + SERVES_WITHIN_MS;
     await run.sleep(1500);
     while (!(await serves(run))) {
@@ -153,6 +159,33 @@ async function failWithinPolicy(context: FaultContext): Promise<void> {
   await mishandling([machine], () =>
     breaking(context, [drives.slice(0, m), undefined], SERVES_WITHIN_MS, watch),
   );
+}
+
+/**
+ * Any drives are away in turn, while the node runs or as it boots, and often exactly those that it
+ * has just run on. It may stop serving. Nothing is destroyed, so nothing is excused.
+ */
+async function failBeyondPolicy(context: FaultContext): Promise<void> {
+  const { run, random, machine } = context;
+  if (run.machines.length > 1 || !(await context.alone())) return;
+  const drives = drivesOf(machine);
+  if (drives.length < 2) return;
+  const some = () => random.shuffle([...drives]).slice(0, 1 + random.below(drives.length - 1));
+  await mishandling([machine], async () => {
+    let away = some();
+    for (let round = 0; round < 3; round++) {
+      await breaking(context, [away, 'is pulled, and put back'], 0, async () => {
+        if (round > 0) machine.release();
+        await run.sleep(pick(random, [30, 1500, 2500]));
+        if (machine.isReady) await serves(run);
+        machine.hold();
+        await anyEnd(random)(machine);
+      });
+      away = random.chance(60) ? drives.filter((one) => !away.includes(one)) : some();
+    }
+    remount(run, machine);
+    machine.release();
+  });
 }
 
 /** One copy of the metadata loses a bit or a file. The node must notice, also at a start. */
@@ -205,5 +238,6 @@ export const DRIVE_FAULTS: readonly Fault[] = [
 /** For a node that has several copies of its metadata. */
 export const MIRROR_FAULTS: readonly Fault[] = [
   { name: 'drives within the policy', weight: 12, run: failWithinPolicy },
+  { name: 'drives beyond the policy', weight: 12, run: failBeyondPolicy },
   { name: 'damaged copy of the metadata', weight: 6, run: damageCopy },
 ];

@@ -1,4 +1,5 @@
 /** A node fails only for a reason, never by a bug of its own, and no two nodes pass for one. */
+import { awaitsDrives } from '../lost-drives.js';
 import { isProgrammingError } from 'kontiki/internal/simulator';
 import { CONTAINERS } from '#src/datanode/storage/rows.js';
 import { numberOfKey } from '#src/db/keys.js';
@@ -65,6 +66,9 @@ export function nodes(run: Run): Observer {
       if (isDoomed || isClone) return;
       checkError(machine.host, error);
       if (isMishandled || volumes.some(({ hasFailed }) => hasFailed)) return;
+      // The recovery fails if that wait does not end.
+      const hasLostDrive = machine.hasLackedDisk || volumes.some(({ isHarmed }) => isHarmed);
+      if (awaitsDrives(error) && hasLostDrive) return;
       // A node that replaces a member is refused while another is down (O-23), and starts again.
       if (isStoreError(error) && error.details['lacksMajority']) return;
       run.tolerance.failUnlessExceeded(

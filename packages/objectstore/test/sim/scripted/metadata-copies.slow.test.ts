@@ -1,4 +1,7 @@
 /** The copies of a single node's metadata on its drives. */
+import { CHANGES } from '../world/volume.js';
+import { declareLost } from '#src/node/recovery/declare-lost.js';
+import { restoreRequest } from '../operator.js';
 import assert from 'node:assert/strict';
 import type { ClusterStatus } from '#src/index.js';
 import { ALL_DISK_PATHS, HOME } from '../world/machine.js';
@@ -90,9 +93,66 @@ scripted(
     const copies = copiesIn(await cluster.status());
     await node.stop();
     for (const point of copies) node.files.remove(`${point}/metadata`);
-    await assert.rejects(node.start(), /too many drives .* missing: .*metadata.*restore/);
+    await assert.rejects(node.start(), /too many drives .* missing .*metadata.*restore/);
     assert.equal((await node.restore()).action, 'new-cluster');
     await node.start();
     await cluster.store.getBucket(BUCKET);
   },
 );
+
+for (const [disks, redundancy] of [
+  [2, 'mirror-2'],
+  [4, 'rs-2-2'],
+] as const) {
+  const setup = { ...ONLY_DISKS, disks, redundancy };
+  const [first, second] = [
+    ALL_DISK_PATHS.slice(0, disks / 2),
+    ALL_DISK_PATHS.slice(disks / 2, disks),
+  ];
+
+  scripted(`a stale half of ${disks} drives waits for the other`, setup, async (cluster, node) => {
+    const { objects, run } = cluster;
+    const { machine } = node;
+    await node.start();
+    await objects.fill('before');
+    await node.stop();
+    takeAway(node, first);
+    for (const isConfirmed of [false, true]) {
+      await assert.rejects(node.start(), /too many drives .*\/mnt\/a.*declare-lost/);
+      const { lost } = await node.command((one) =>
+        declareLost(one, restoreRequest(machine), isConfirmed),
+      );
+      assert.equal(lost.length, first.length);
+    }
+    await node.start();
+    await objects.fill('later');
+    await node.stop();
+
+    machine.mountAll();
+    takeAway(node, second);
+    const changes = [];
+    const watch = (use) => CHANGES.test(use.operation) && changes.push(use);
+    for (const { watchers } of machine.volumes) watchers.add(watch);
+    const starting = node.start();
+    await run.sleep(900);
+    assert.deepEqual(changes, []);
+    machine.mountAll();
+    await starting;
+    await objects.verify();
+  });
+
+  scripted(`${disks} drives that pause together lose no copy`, setup, async (cluster, node) => {
+    const { objects, run } = cluster;
+    const running = await node.start();
+    await objects.fill('before');
+    const { copies, disks: volumes } = node.machine;
+    for (const volume of volumes)
+      Object.assign(volume, { hungUntilMs: run.nowMs + HANG_MS, isHarmed: true });
+    run.isCalm = false;
+    await run.sleep(HANG_MS);
+    await cluster.untilNoProblem(1);
+    await objects.fill('later');
+    await objects.verify();
+    assert.ok(node.running === running && node.machine.copies === copies);
+  });
+}

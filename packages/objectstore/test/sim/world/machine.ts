@@ -26,6 +26,8 @@ const DATABASE_FOLDERS = [
 ] as const;
 
 const RESTART_MS = 700;
+/** A supervisor ends a start that has waited so long for drives. */
+const START_TIMEOUT_MS = 1500;
 
 /** A machine with one node, across all runs of its process. A supervisor restarts that. */
 export class Machine {
@@ -125,6 +127,10 @@ export class Machine {
 
   get blockVolumes(): Volume[] {
     return this.blockPaths.map((path) => this.locate(path)[0]);
+  }
+
+  get isHeld(): boolean {
+    return this.#holds > 0;
   }
 
   get isReady(): boolean {
@@ -259,6 +265,13 @@ export class Machine {
     this.runsCommand = false;
     this.kill();
     return outcome;
+  }
+
+  /** Its node has said that it waits for drives. */
+  async limitWait(reason: unknown): Promise<void> {
+    const { process } = this;
+    await this.#run.sleep(START_TIMEOUT_MS);
+    if (this.process === process && this.instances.size === 0) this.#onEnd(reason);
   }
 
   retire(): void {

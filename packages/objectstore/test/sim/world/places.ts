@@ -1,12 +1,6 @@
 /** The places of a machine that have copies of its metadata, as its disks tell. */
 import { SimInode } from 'kontiki/internal/simulator';
-import {
-  decodeStamp,
-  isCurrent,
-  mayBeOutdated,
-  STAMP_FILE,
-  type Stamp,
-} from '#src/node/mirror/roster.js';
+import { decodeStamp, isCurrent, STAMP_FILE, type Stamp } from '#src/node/mirror/roster.js';
 import { HOME, type Machine } from './machine.js';
 import type { Volume } from './volume.js';
 
@@ -60,9 +54,6 @@ export function currentPlaces(machine: Machine): Pick<StampedPlace, 'volume' | '
 /** Whether the node's metadata outlasts these volumes, in copies that no fault has touched. */
 export function outlasts(machine: Machine, lost: readonly Volume[]): boolean {
   const current = currentPlaces(machine);
-  const places = stampedPlaces(machine);
-  const left = places.flatMap(({ volume, stamp }) => (lost.includes(volume) ? [] : stamp));
-  if (places[0] !== undefined && mayBeOutdated(places[0].stamp.roster, left)) return false;
   if (!current.some(({ volume }) => lost.includes(volume))) return true;
   const isRunning = (volume: Volume): boolean =>
     machine.process === undefined ||
@@ -75,10 +66,3 @@ export function outlasts(machine: Machine, lost: readonly Volume[]): boolean {
       isRunning(volume),
   );
 }
-
-/**
- * Whether a drive may fail for a while. Two halves of a node without `--dir` that fail in turn
- * would run apart, which is beyond what it survives (O-84a).
- */
-export const mayFail = (machine: Machine, volume: Volume): boolean =>
-  machine.directoryFlag !== undefined || outlasts(machine, [volume]);

@@ -29,6 +29,8 @@ export class Volume extends SimDisk {
   isBroken = false;
   /** A fault has changed its copy of the metadata, and the node has not made that anew yet. */
   hasLostMetadata = false;
+  /** It was replaced by an empty one at some time. */
+  wasWiped = false;
   /** The files of blocks that an operator has deleted. */
   readonly deletedPaths = new Set<string>();
   /** Called for each operation that succeeds, just before it takes effect. */
@@ -39,6 +41,11 @@ export class Volume extends SimDisk {
     super(run.world.loop, run.world.random('disk'), { accessUs: [10, 200], syncUs });
     this.owner = owner;
     this.name = `${owner.host}:${name}`;
+  }
+
+  override wipe(): void {
+    super.wipe();
+    this.wasWiped = true;
   }
 
   override faultOf(use: DiskUse): string | undefined {
