@@ -23,6 +23,8 @@ export interface ScmSettings {
   readonly containerBlocks: number;
   /** A node is full when none of its disks has this much free space. */
   readonly minFreeBytes: number;
+  /** A single node takes uploads even if its full drives make them survive fewer failures. */
+  readonly allowsLessProtection?: boolean;
   /** How long the members of a pipeline have to close a container through their log. */
   readonly closeTimeoutMs: number;
   /** The container copies that one node may receive at a time. */
@@ -59,6 +61,7 @@ export const DEFAULT_SCM_SETTINGS: ScmSettings = {
   containerBytes: 1024 * MIB,
   containerBlocks: 100_000,
   minFreeBytes: 32 * MIB,
+  allowsLessProtection: false,
   closeTimeoutMs: 10_000,
   syncsPerNode: 2,
   syncsInAll: 16,
@@ -76,7 +79,11 @@ export const DEFAULT_SCM_SETTINGS: ScmSettings = {
 /** Adds the defaults, and refuses values that cannot work. */
 export function resolveSettings(given: Partial<ScmSettings> = {}): ScmSettings {
   const merged = { ...DEFAULT_SCM_SETTINGS, ...given };
-  for (const [name, value] of Object.entries(merged)) {
+  const { allowsLessProtection, ...numbers } = merged;
+  if (typeof allowsLessProtection !== 'boolean') {
+    throw invalid('allowsLessProtection', 'must be true or false');
+  }
+  for (const [name, value] of Object.entries(numbers)) {
     if (!Object.hasOwn(DEFAULT_SCM_SETTINGS, name)) throw invalid(name, 'does not exist');
     if (!Number.isSafeInteger(value) || value < 1) throw invalid(name, 'must be an integer from 1');
   }

@@ -18,13 +18,12 @@ import {
   codingOf,
   type Holder,
   isFull,
-  isInService,
   isLive,
   type NodeState,
   type Order,
   refOf,
 } from '../state/state.js';
-import { countDomains, writeCodeOf } from './domains.js';
+import { lacksSpaceForParity, writeCodeOf } from './domains.js';
 
 /** The most open containers of one policy. */
 const MAX_OPEN = 32;
@@ -98,7 +97,7 @@ export class CodedWrites {
     if (!this.#policies.has(policy))
       this.#policies.set(policy, { openedAtMs: Number.NEGATIVE_INFINITY });
     this.#replenish(policy);
-    if (isOnlyProtection) refuseUnprotected(cluster, code);
+    if (isOnlyProtection) refuseUnprotected(cluster, policy);
     return [];
   }
 
@@ -156,13 +155,11 @@ export class CodedWrites {
 /**
  * Only a node that is down to one writable drive stores a block once, as a degraded mirror does.
  */
-function refuseUnprotected(view: ClusterView, code: Code | undefined): void {
-  if (code !== undefined || view.census.awaitsReports) {
+function refuseUnprotected(view: ClusterView, policy: Redundancy | undefined): void {
+  if (writeCodeOf(view, policy) !== undefined || view.census.awaitsReports) {
     throw new StoreError('Unavailable', 'no shards are open for writes yet');
   }
-  const [only, another] = [...view.nodes.values()].filter(isInService);
-  if (only === undefined || another !== undefined || !isLive(only) || countDomains(only) < 2)
-    return;
+  if (!lacksSpaceForParity(view, policy)) return;
   const next = `Free disk space, or add a disk. ${OWN_OBJECTS}`;
   throw new StoreError('ClusterFull', `too few disks have free space for the parity. ${next}`);
 }

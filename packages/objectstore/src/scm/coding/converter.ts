@@ -5,7 +5,7 @@ import { candidatesFor, placeShards, shardBytesOf } from '../placement/shard-pla
 import { isWhole, plannedSetOf, suffices, wholeBytesOf } from '../review/encodings.js';
 import { disagree, type Holders, holdersOf, reportedOf } from '../review/holders.js';
 import { type ClusterView, type ContainerState, isInService } from '../state/state.js';
-import { canPlace, countDomains, wantedCodeOf } from './domains.js';
+import { canPlace, isWeakenedByFullDrives, countDomains, wantedCodeOf } from './domains.js';
 
 /** The waiting containers that one round looks at. */
 const MAX_CANDIDATES = 64;
@@ -123,7 +123,9 @@ function hasSpace({ view, row, all }: Holders, code: Code | undefined): boolean 
   const nodes = candidatesFor(view, row.id).filter(
     (node) => isInService(node) && node.freeBytes >= bytes + view.settings.minFreeBytes,
   );
-  return code === undefined ? nodes.length >= view.replicas : canPlace(view, code, nodes);
+  if (code === undefined) return nodes.length >= view.replicas;
+  // Any code is better than a single copy.
+  return canPlace(view, code, nodes) && !(row.layout && isWeakenedByFullDrives(view, code));
 }
 
 /** Whether a container has data, and another encoding than its policy asks for. */

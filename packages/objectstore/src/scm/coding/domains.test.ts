@@ -41,6 +41,27 @@ test('new data gets the code that the writable drives hold, or the folders of on
   );
 });
 
+test('full drives do not lower the protection of new data, unless that is allowed (O-53c)', () => {
+  const withFull = (drives: string, count: number) => {
+    const holder = onDrives(drives);
+    for (const disk of holder.node.disks.slice(0, count)) disk.freeBytes = 0;
+    return [holder];
+  };
+  const codesOf = ({ view }) =>
+    [false, true]
+      .map((allowsLessProtection) => {
+        const value = { ...view.settings, allowsLessProtection };
+        return policyOf(writeCodeOf(Object.create(view, { settings: { value } }), undefined));
+      })
+      .join();
+  assertDecisions(codesOf, [
+    ['mirror-3,rs-2-2', withFull('wxyz', 1), single('rs-2-2')],
+    ['replicas,rs-2-2', withFull('wxyz', 2), single('rs-2-2')],
+    ['rs-2-2,rs-2-2', withFull('wxyZ', 1), single('rs-2-2')],
+    ['rs-2-2,rs-2-2', withFull('vwxyz', 1), single('rs-2-2')],
+  ]);
+});
+
 test('folders count for the choice of a policy (O-95a)', () => {
   assertDecisions(
     ({ view }) => checkPolicy(view, 'rs-3-1') ?? 'accepted',

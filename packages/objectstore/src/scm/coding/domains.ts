@@ -7,9 +7,11 @@ import {
   codeOf,
   domainsFor,
   domainsToChoose,
+  lossesWithin,
   policyOf,
   type Redundancy,
   sameCode,
+  spreadEvenly,
   widthOf,
 } from '../../model/redundancy.js';
 import { counted } from '../../model/text.js';
@@ -20,6 +22,7 @@ import {
   hasYetToReport,
   isHealthy,
   isInService,
+  isLive,
   type NodeState,
 } from '../state/state.js';
 
@@ -92,6 +95,19 @@ export function canPlace(view: ClusterView, code: Code, nodes = view.census.elig
 }
 
 /**
+ * Whether a single node's full drives would make this code survive fewer losses than the policy
+ * does on all its working drives (spec: O-53c).
+ */
+export function isWeakenedByFullDrives(view: ClusterView, code: Code, policy = code): boolean {
+  const { census, settings } = view;
+  const [only] = census.inServiceCount === 1 ? census.eligible : [];
+  if (only === undefined || settings.allowsLessProtection) return false;
+  const survivedBy = (one: Code, freeBytes: number): number =>
+    lossesWithin(one, spreadEvenly(widthOf(one), countDomains(only, freeBytes)));
+  return survivedBy(code, settings.minFreeBytes) < survivedBy(policy, 0);
+}
+
+/**
  * The code for blocks that are encoded as they are written. While a single node lacks a disk, it
  * has fewer data pieces, so that new blocks keep their parity. They are converted later.
  */
@@ -99,8 +115,19 @@ export function writeCodeOf(view: ClusterView, policy: Redundancy | undefined): 
   const code = codeOf(policy ?? view.policy);
   if (code === undefined) return undefined;
   const least = view.census.inServiceCount === 1 ? 1 : code.k;
-  for (let { k } = code; k >= least; k--) if (canPlace(view, { ...code, k })) return { ...code, k };
+  for (let { k } = code; k >= least; k--) {
+    const narrower = { ...code, k };
+    if (canPlace(view, narrower) && !isWeakenedByFullDrives(view, narrower, code)) return narrower;
+  }
   return undefined;
+}
+
+/** Whether a single node must refuse uploads, although it has the drives for some code. */
+export function lacksSpaceForParity(view: ClusterView, policy: Redundancy | undefined): boolean {
+  if (view.replicas > 1 || codeOf(policy ?? view.policy) === undefined) return false;
+  const [only, another] = [...view.nodes.values()].filter(isInService);
+  if (only === undefined || another !== undefined || !isLive(only)) return false;
+  return countDomains(only) >= 2 && writeCodeOf(view, policy) === undefined;
 }
 
 /**

@@ -1,4 +1,5 @@
 /** The problems of single disks. Pure. */
+import { lacksSpaceForParity } from '../coding/domains.js';
 import { type Finding, finding, OWN_OBJECTS } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { Tolerance } from '../../rpc/api/coding-api.js';
@@ -32,24 +33,27 @@ export function diskFindings(
 
 const MAX_NAMED_DISKS = 4;
 
-/** A node is full when all its disks are, and then has one finding for them. */
+/** A node is full when all its disks are, or too many for its code, and then has one finding. */
 export function fullFindings(cluster: Cluster, node: NodeState): Finding[] {
   const { address } = node.row;
-  const paths = node.disks.filter(isWritable).map(({ path }) => path);
-  if (isFull(cluster, node) && paths.length > 0) {
+  const full = node.disks.filter(
+    (disk) => takesNewData(disk) && disk.freeBytes < cluster.settings.minFreeBytes,
+  );
+  const isRefusing = full.length > 0 && lacksSpaceForParity(cluster, cluster.policy);
+  const lacking = isFull(cluster, node) ? node.disks.filter(isWritable) : isRefusing ? full : [];
+  const paths = lacking.map(({ path }) => path);
+  if (paths.length > 0) {
     const more = paths.length - MAX_NAMED_DISKS;
     const rest = more > 0 ? ` and ${counted(more, 'other disk')}` : '';
     const names = `${paths.slice(0, MAX_NAMED_DISKS).join(', ')}${rest}`;
     const what = `${address} is full: there is no space for new data on ${names}`;
     return [finding('NodeFull', { node: address }, what, `Free or add disk space. ${OWN_OBJECTS}`)];
   }
-  return node.disks
-    .filter((disk) => takesNewData(disk) && disk.freeBytes < cluster.settings.minFreeBytes)
-    .map(({ path }) => {
-      const what = `The disk ${path} of ${address} is full, and gets no new data`;
-      const next = `Free space on its file system, or add a disk. ${OWN_OBJECTS}`;
-      return finding('DiskFull', { node: address, path }, what, next);
-    });
+  return full.map(({ path }) => {
+    const what = `The disk ${path} of ${address} is full, and gets no new data`;
+    const next = `Free space on its file system, or add a disk. ${OWN_OBJECTS}`;
+    return finding('DiskFull', { node: address, path }, what, next);
+  });
 }
 
 function failureFinding(
