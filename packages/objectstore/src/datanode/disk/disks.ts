@@ -5,6 +5,7 @@ import { logEvent } from '../../common/log-events.js';
 import { allFinished } from '../../common/tasks.js';
 import { isDriveError, isOutOfSpace, isReadOnly } from '../../drive/errors.js';
 import { messageOf, StoreError } from '../../model/errors.js';
+import { joinOverlapping } from '../../rpc/api/drives.js';
 import type { Environment } from '../environment.js';
 import { DISKS, EMPTYING } from '../storage/rows.js';
 import { Disk, type DiskFailure, diskFailureOf } from './disk.js';
@@ -112,7 +113,7 @@ export class Disks {
       const own = paths.disks.length === 0 ? fallback : [];
       await this.#openUnnamed(id, [...fallback, path], own);
     }
-    this.#divideSpace();
+    this.#relateDevices();
   }
 
   /** The disk with this id, if it works. */
@@ -182,7 +183,7 @@ export class Disks {
     if (disk.failure !== undefined) return;
     this.#markFailed(disk, cause);
     this.#environment.files.forgetDirectory(disk.path);
-    this.#divideSpace();
+    this.#relateDevices();
     this.#events.onChange(disk);
   }
 
@@ -289,7 +290,7 @@ export class Disks {
     if (disk.failure !== undefined) return;
     if (isBack)
       logger.log('warn', `the disk ${path} is in use again`, logEvent({ code: 'disk-back' }));
-    this.#divideSpace();
+    this.#relateDevices();
     this.#events.onChange(disk);
     if (disk.isWritable) await this.#renewMark(disk);
   }
@@ -312,10 +313,12 @@ export class Disks {
     this.#environment.logger.log('error', text, event);
   }
 
-  /** Folders on one file system have its space once, and not once each. */
-  #divideSpace(): void {
+  /** Folders on one file system have its space once, and volumes that share a drive are one. */
+  #relateDevices(): void {
     const { working } = this;
-    for (const disk of working) {
+    const drives = joinOverlapping(working.map(({ device, id }) => device?.drive ?? id));
+    for (const [n, disk] of working.entries()) {
+      disk.device &&= { ...disk.device, drive: drives[n] as string };
       const { fileSystem } = disk.device ?? {};
       disk.shares = working.filter(({ device }) => device?.fileSystem === fileSystem).length;
     }

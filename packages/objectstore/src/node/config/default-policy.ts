@@ -1,6 +1,7 @@
 /** The policy of a single node that is given disks, and neither `--dir` nor a policy. */
 import { resolve } from 'node:path';
 import { MAX_PARITY_PIECES, policyOf, type Redundancy } from '../../model/redundancy.js';
+import { joinOverlapping } from '../../rpc/api/drives.js';
 
 /** MinIO codes over at most this many drives. */
 const MAX_WIDTH = 16;
@@ -18,6 +19,6 @@ export function policyForDrives(drives: number, parity?: number): Redundancy | u
 /** Folders on one device count once, unless all of them are on one. */
 export function countDrives(disks: readonly string[], deviceOf: (disk: string) => string): number {
   const paths = [...new Set(disks.map((disk) => resolve(disk)))];
-  const devices = new Set(paths.map(deviceOf)).size;
+  const devices = new Set(joinOverlapping(paths.map(deviceOf))).size;
   return devices > 1 ? devices : paths.length;
 }

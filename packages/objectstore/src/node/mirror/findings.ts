@@ -1,4 +1,5 @@
 /** What a node tells `status` about the copies of its metadata. */
+import { joinOverlapping } from '../../rpc/api/drives.js';
 import { problemOf } from '../../model/errors.js';
 import { finding, type NodeFinding } from '../../model/findings.js';
 import type { MetadataReport } from '../../rpc/api/node-api.js';
@@ -9,7 +10,7 @@ import { domainsOf } from './placement.js';
 
 export function reportOf({ copies }: Mirror): MetadataReport {
   const { members } = copies;
-  const devices = new Set(members.map(({ device }) => device)).size;
+  const devices = new Set(joinOverlapping(members.map(({ device }) => device))).size;
   return { paths: members.map(({ path }) => path), devices };
 }
 

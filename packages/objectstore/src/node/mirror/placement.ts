@@ -1,4 +1,5 @@
 /** Chooses the places for the copies of a node's metadata (spec: O-87). Pure. */
+import { joinOverlapping } from '../../rpc/api/drives.js';
 
 export interface Candidate {
   readonly device: string;
@@ -13,8 +14,8 @@ export interface Candidate {
 /**
  * The failure domain of each place: its device, or on a machine with only one, the place itself.
  */
-export function domainsOf(places: readonly Pick<Candidate, 'device'>[]): string[] {
-  const devices = places.map(({ device }) => device);
+export function domainsOf(places: readonly Pick<Candidate, 'device'>[]): readonly string[] {
+  const devices = joinOverlapping(places.map(({ device }) => device));
   return new Set(devices).size > 1 ? devices : devices.map((_, n) => `${n}`);
 }
 

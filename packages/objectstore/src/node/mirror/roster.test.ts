@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { choosePlaces } from './placement.js';
+import { choosePlaces, domainsOf } from './placement.js';
 import { standingOf } from './quorum.js';
 import {
   decodeStamp,
@@ -97,4 +97,9 @@ test('copies prefer --dir, stay where they are, and avoid sharing a device', () 
   assert.deepEqual(choose('a9ML b1M', 2), ['b1M', 'a9ML']);
   assert.deepEqual(choose('a1 a2 b1', 3), ['a2', 'b1']);
   assert.deepEqual(choose('a1 a2 a3', 2), ['a3', 'a2']);
+});
+
+test('volumes that share a drive are one failure domain, also through a third', () => {
+  const places = ['a', 'c+d', 'e', 'a+b', 'b+c'].map((device) => ({ device }));
+  assert.deepEqual(domainsOf(places), ['a+b+c+d', 'a+b+c+d', 'e', 'a+b+c+d', 'a+b+c+d']);
 });

@@ -33,3 +33,20 @@ export function sharingDrives<Disk extends DiskFacts>(disks: readonly Disk[]): D
     working.some((other) => other !== disk && driveOf(other) === driveOf(disk)),
   );
 }
+
+/**
+ * A logical volume is named after all the drives below it, as in `sda+sdb`. This gives the same name
+ * to all that share a drive, also through others.
+ */
+export function joinOverlapping(devices: readonly string[]): readonly string[] {
+  if (!devices.some((device) => device.includes('+'))) return devices;
+  const groups = new Map<string, string[]>();
+  const groupOf = (device: string): string[] => [
+    ...new Set(device.split('+').flatMap((drive) => groups.get(drive) ?? drive)),
+  ];
+  for (const device of devices) {
+    const group = groupOf(device);
+    for (const drive of group) groups.set(drive, group);
+  }
+  return devices.map((device) => groupOf(device).sort().join('+'));
+}
