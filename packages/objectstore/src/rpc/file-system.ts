@@ -9,6 +9,7 @@ export interface DiskSpace {
   readonly totalBytes: number;
   /** What this user may still write. */
   readonly availableBytes: number;
+  readonly inodes?: { readonly total: number; readonly free: number };
 }
 
 /** The library's file system, with what only the object store needs of one. */

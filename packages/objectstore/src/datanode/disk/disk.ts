@@ -16,6 +16,9 @@ import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { Environment } from '../environment.js';
 import type { DiskQueue } from './disk-queues.js';
 
+/** For the files of the metadata, and for the uploads between two measurements. */
+const RESERVED_INODES = 20_000;
+
 /** Why a disk is not in use. */
 export type DiskFailure = NonNullable<DiskReport['failureParts']> & {
   readonly state: 'failed' | 'missing' | 'replaced';
@@ -145,8 +148,11 @@ export class Disk {
   }
 
   async measure(): Promise<void> {
-    const { totalBytes, availableBytes } = await this.fs.space(this.path);
+    const { totalBytes, availableBytes, inodes } = await this.fs.space(this.path);
     this.#totalBytes = totalBytes;
-    this.#availableBytes = availableBytes;
+    // Inodes have a reserve too. A disk that has used a part of it has used that part of its bytes.
+    const left = inodes ? inodes.free / Math.min(RESERVED_INODES, inodes.total / 4) : 1;
+    const limitBytes = left < 1 ? Math.floor(left * this.#reserveBytes) : availableBytes;
+    this.#availableBytes = Math.min(availableBytes, limitBytes);
   }
 }

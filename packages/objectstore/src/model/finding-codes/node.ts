@@ -48,7 +48,7 @@ export const NODE_FINDINGS = {
     severity: 'warning',
     fields: ['node'],
     meaning: 'A datanode has no space for new containers.',
-    remedy: 'Free or add disk space.',
+    remedy: 'Free or add disk space, or inodes if `df -i` shows few.',
     guides: ['growing'],
   },
   CopyFailed: {

@@ -47,11 +47,18 @@ export function fullFindings(cluster: Cluster, node: NodeState): Finding[] {
     const rest = more > 0 ? ` and ${counted(more, 'other disk')}` : '';
     const names = `${paths.slice(0, MAX_NAMED_DISKS).join(', ')}${rest}`;
     const what = `${address} is full: there is no space for new data on ${names}`;
-    return [finding('NodeFull', { node: address }, what, `Free or add disk space. ${OWN_OBJECTS}`)];
+    return [
+      finding(
+        'NodeFull',
+        { node: address },
+        what,
+        `Free or add disk space, or inodes if \`df -i\` shows few. ${OWN_OBJECTS}`,
+      ),
+    ];
   }
   return full.map(({ path }) => {
     const what = `The disk ${path} of ${address} is full, and gets no new data`;
-    const next = `Free space on its file system, or add a disk. ${OWN_OBJECTS}`;
+    const next = `Free space or inodes on its file system, or add a disk. ${OWN_OBJECTS}`;
     return finding('DiskFull', { node: address, path }, what, next);
   });
 }
