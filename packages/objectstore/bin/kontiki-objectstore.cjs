@@ -2,9 +2,9 @@
 // A script, not a module: Node 20 has started its file threads by the first line of a module.
 'use strict';
 const { access, existsSync, readdirSync } = require('node:fs');
-const { availableParallelism } = require('node:os');
 const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
+const { poolSizeFor } = require('./pool-size.cjs');
 
 /** The number of this process's threads; undefined where the system does not show them. */
 function threadCount() {
@@ -27,18 +27,12 @@ function startFileThreads(size) {
   require('node:worker_threads').setEnvironmentData(key, size);
 }
 
-// A node must outlast several drives that hang, and each keeps its share of these threads: see
-// `src/common/file-threads.ts`.
-if (process.env.UV_THREADPOOL_SIZE === undefined) {
-  const ofNode = availableParallelism() > 4 ? '320' : '160';
-  const threads = ['start', 'server', 'minio'].includes(process.argv[2]) ? ofNode : '32';
-  startFileThreads(threads);
-}
-
+const { size, refusal } = poolSizeFor(process.argv.slice(2), process.env);
 const program = join(__dirname, '../dist/cli/run.js');
-if (existsSync(program)) {
+if (refusal === undefined && existsSync(program)) {
+  if (process.env.UV_THREADPOOL_SIZE === undefined) startFileThreads(`${size}`);
   void import(pathToFileURL(program).href);
 } else {
-  console.error('kontiki-objectstore: it is not built yet: run `npm run build` first');
+  console.error(`kontiki-objectstore: ${refusal ?? 'it is not built yet: run `npm run build` first'}`);
   process.exitCode = 1;
 }
