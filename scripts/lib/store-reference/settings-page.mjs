@@ -28,7 +28,8 @@ const SIZES = [
 
 export const SETTINGS_MODULES = PARTS.map(([, , folder]) => `${folder}/settings.ts`);
 
-const INTRODUCTION = `Set one with \`kontiki-objectstore start --set NAME=VALUE\`, or in the
+const INTRODUCTION = `Set one with \`--set NAME=VALUE\` of \`start\` or \`server\`, in the variable
+\`KONTIKI_SET\` (spaces separate several, and \`--set\` overrides them), or in the
 options of \`startNode\`, as in \`{ scm: { settings: { containerBytes } } }\`. Values are plain
 numbers: milliseconds or bytes, as the name says. Give all nodes the same settings. Ports,
 directories and certificates are [flags](commands.md#start). Raft settings and \`ozone-site.xml\`

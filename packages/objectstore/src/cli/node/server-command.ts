@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander';
 import { createConsoleLogger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
-import { list } from '../arguments.js';
+import { list, pairs } from '../arguments.js';
 import { expandDrives, policyOfStorageClass, repeatedDisks } from './drive-paths.js';
 import { listVariable, loadEnvironmentFile } from './minio-environment.js';
 import type { ListenerFlags } from './server-listeners.js';
@@ -15,6 +15,7 @@ type SharedFlag =
   | 'redundancy'
   | 'declare'
   | 'port'
+  | 'set'
   | 'trustedProxies'
   | 'allowAnonymousWrites';
 
@@ -115,6 +116,7 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     .option('--allow-anonymous-writes', 'let policies and ACLs allow writes without credentials')
     .option('--master-key-file <file>', 'the keys for encryption at rest, the current one first')
     .option('--master-key-lost', 'start without the master key, and without what it protects')
+    .option('--set <name=value>', 'a setting such as scm.containerBytes; repeatable', pairs)
     .option('--quiet', 'has no effect')
     .option('--anonymous', 'has no effect')
     .option('--json', 'print one line of JSON when the node is ready')

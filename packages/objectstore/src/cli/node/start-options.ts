@@ -80,7 +80,11 @@ export function nodeOptionsOf(
   defaultDirectory: string | undefined,
   logger: Logger,
 ): NodeOptions {
-  const entries = [...readConfiguration(flags.conf ?? [], logger), ...(flags.set ?? [])];
+  const entries = [
+    ...readConfiguration(flags.conf ?? [], logger),
+    ...settingsOfVariable(),
+    ...(flags.set ?? []),
+  ];
   const settingsOf = (part: string): Record<string, never> =>
     Object.fromEntries(
       entries.flatMap(([key, value]) => {
@@ -252,4 +256,15 @@ export async function declarationsOf(
     webhooks: [...webhooks, ...(file.webhooks ?? [])],
     buckets: [...buckets, ...(file.buckets ?? [])],
   };
+}
+
+/** Commas separate too, unless no further name follows, as in a list of hosts. */
+function settingsOfVariable(): (readonly [string, string])[] {
+  const words = (process.env['KONTIKI_SET'] ?? '').split(/,?\s+|,(?=[\w.-]+=|$)/);
+  return words.filter(Boolean).map((word) => {
+    const [, name, value] = /^([\w.-]+)=(.*)$/.exec(word) ?? [];
+    if (name !== undefined && value !== undefined) return [name, value];
+    const shown = JSON.stringify(word.slice(0, 60));
+    throw badArgument(`KONTIKI_SET has ${shown}: write NAME=VALUE, with spaces between settings`);
+  });
 }
