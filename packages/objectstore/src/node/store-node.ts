@@ -34,6 +34,7 @@ import { checkRoleOptions, datanodeSettingsOf } from './roles.js';
 import { foundsAlone } from './startup/first-record.js';
 import { recordFor, withStoreAdvice } from './startup/identity.js';
 import { MustRejoin } from './startup/membership.js';
+import { untilMounted } from './startup/mounts.js';
 import type { NodeDirectory } from './startup/node-file.js';
 import { checkFrontEndPorts } from './startup/preflight.js';
 import { openForStart } from './startup/rejoin.js';
@@ -77,6 +78,8 @@ const READY_TIMEOUT_MS = 2000;
  * without, until `signal` aborts.
  */
 export async function startNode(given: NodeOptions): Promise<StoreNode> {
+  checkNodeOptions(given);
+  await untilMounted(given);
   return await startNodeOn(machinePlatform(), given);
 }
 

@@ -14,23 +14,27 @@ export interface Device {
 interface Mount {
   readonly number: string;
   readonly point: string;
+  /** The folder of the file system that is mounted there. */
+  readonly root: string;
   readonly type: string;
   readonly source: string;
 }
+
+/** Tables of mounts write a space as `\040`. */
+export const unescapePath = (text: string): string =>
+  text.replace(/\\(\d{3})/g, (_, digits) => String.fromCharCode(Number.parseInt(digits, 8)));
 
 /** The mount that holds a path, from the text of `/proc/self/mountinfo`. */
 export function mountOf(mountinfo: string, path: string): Mount | undefined {
   let found: Mount | undefined;
   for (const line of mountinfo.split('\n')) {
     const fields = line.split(' ');
-    const [, , number = '', , escaped = ''] = fields;
+    const [, , number = '', root = '', escaped = ''] = fields;
     const [type = '', source = ''] = fields.slice(fields.indexOf('-', 6) + 1);
-    const point = escaped.replace(/\\(\d{3})/g, (_, digits) =>
-      String.fromCharCode(Number.parseInt(digits, 8)),
-    );
+    const point = unescapePath(escaped);
     // A later mount hides the earlier ones at and below its mount point.
     if (point === '/' ? found === undefined || found.point === '/' : isWithin(path, point)) {
-      found = { number, point, type, source };
+      found = { number, point, root, type, source };
     }
   }
   return found;

@@ -11,7 +11,7 @@ import { messageOf, notYetUsable } from '../../model/errors.js';
 import { FINISHED_FILE } from '../../model/minio-volume.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import { DEFAULT_HOST, DEFAULT_S3_PORT } from '../../node/front-ends/front-ends.js';
-import { lookAtFolder } from '../../node/startup/minio-check.js';
+import { lookAtFolder } from '../../node/startup/folder-looks.js';
 import { startNode } from '../../node/store-node.js';
 import { printWarning } from '../output.js';
 import { ImportRun } from './import-run.js';

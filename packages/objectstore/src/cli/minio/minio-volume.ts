@@ -9,7 +9,7 @@ import type { Logger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
 import { MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
 import type { NodeOptions } from '../../node/config/options.js';
-import { type FolderLook, lookAtFolder } from '../../node/startup/minio-check.js';
+import { type FolderLook, lookAtFolder } from '../../node/startup/folder-looks.js';
 
 export type ImportMode = 'off' | 'on' | 'partial';
 

@@ -5,6 +5,7 @@ import type { Logger } from 'kontiki';
 import { badArgument, lineOf } from 'kontiki/cli';
 import { codeOf } from '../../common/files.js';
 import { MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
+import { isHanging } from '../../node/startup/folder-looks.js';
 import { isBucketName } from '../../s3/http/request.js';
 import { isOwnEntry, type NodeFolder } from './own-entries.js';
 
@@ -71,6 +72,7 @@ function judge({ path, kind }: NodeFolder, inUse: readonly string[]): Map<string
 export function directoryBuckets(drives: readonly NodeFolder[], logger: Logger): string[] {
   const inUse = drives.map(({ path }) => resolve(path));
   const verdicts = drives.flatMap((drive) => {
+    if (drives.length > 1 && isHanging(drive.path)) return [];
     try {
       return [...judge(drive, inUse)];
     } catch (error) {

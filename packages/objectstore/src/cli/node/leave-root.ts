@@ -21,6 +21,8 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import type { Logger } from 'kontiki';
 import { badArgument, lineOf } from 'kontiki/cli';
+import { isHanging } from '../../node/startup/folder-looks.js';
+import { findHungFolders } from './hung-folders.js';
 import { isOwnEntry, type NodeFolder } from './own-entries.js';
 
 export interface User {
@@ -119,11 +121,26 @@ export function groupsToReach(folders: readonly NodeFolder[], user: User): numbe
   });
 }
 
-/** Does nothing unless the process is root and `KONTIKI_RUN_AS` names another user. */
-export function leaveRoot(folders: readonly NodeFolder[], logger: Logger): void {
-  if (process.getuid?.() !== 0) return;
-  const fallback = parseUser(process.env['KONTIKI_RUN_AS'] ?? '');
+/** Undefined unless the process is root and `KONTIKI_RUN_AS` names another user. */
+const wantedUser = (): User | undefined =>
+  process.getuid?.() === 0 ? parseUser(process.env['KONTIKI_RUN_AS'] ?? '') : undefined;
+
+/** Call it before anything touches the folders. A node with a single one can only wait for it. */
+export async function prepareToLeaveRoot(
+  folders: readonly NodeFolder[],
+  logger: Logger,
+): Promise<void> {
+  if (wantedUser() === undefined || folders.length < 2) return;
+  await findHungFolders(
+    folders.map(({ path }) => path),
+    logger,
+  );
+}
+
+export function leaveRoot(given: readonly NodeFolder[], logger: Logger): void {
+  const fallback = wantedUser();
   if (fallback === undefined) return;
+  const folders = given.filter(({ path }) => given.length < 2 || !isHanging(path));
   const user = userFor(folders, fallback);
   // Those of `--group-add` stay.
   const added = process.getgroups?.().filter((gid) => gid !== 0) ?? [];

@@ -53,9 +53,10 @@ async function becomeOwner({ dir, disk }: RestoreFlags): Promise<Platform> {
     throw badArgument('name the node with --dir, or with each of its --disk directories');
   }
   const { machinePlatform } = await import('../../node/platform.js');
-  const { leaveRoot } = await import('./leave-root.js');
+  const { leaveRoot, prepareToLeaveRoot } = await import('./leave-root.js');
   const { foldersOf } = await import('./own-entries.js');
   const logger = createConsoleLogger({ level: 'warn', stream: process.stderr });
+  await prepareToLeaveRoot(foldersOf(dir, disk), logger);
   leaveRoot(foldersOf(dir, disk), logger);
   return machinePlatform();
 }

@@ -9,20 +9,23 @@ import {
 } from 'kontiki/cli';
 import { formatAddress } from '../../model/address.js';
 import type { NodeOptions } from '../../node/config/options.js';
-import { type StoreNode, startNode } from '../../node/store-node.js';
+import { machinePlatform } from '../../node/platform.js';
+import { untilMounted } from '../../node/startup/mounts.js';
+import { type StoreNode, startNodeOn } from '../../node/store-node.js';
 import type { JsonOutputs } from '../json-outputs.js';
 import { settleOnMinioVolume } from '../minio/minio-volume.js';
 import { printJson, printLine, printTable } from '../output.js';
 import { openAccessLog } from './access-log.js';
 import { watchMainThread } from './hang-watch.js';
-import { leaveRoot } from './leave-root.js';
-import { foldersOf } from './own-entries.js';
+import { leaveRoot, prepareToLeaveRoot } from './leave-root.js';
+import { foldersOf, type NodeFolder } from './own-entries.js';
 import { declarationsOf, httpsOf, nodeOptionsOf, type StartFlags } from './start-options.js';
 
 /** Runs a node until a signal stops it, or it fails. */
 export async function runNode(
   flags: StartFlags,
   defaultDirectory: string | undefined,
+  bucketsIn?: (folders: readonly NodeFolder[], logger: Logger) => string[],
 ): Promise<void> {
   const logger = createConsoleLogger({ level: flags.logLevel, stream: process.stderr });
   const declarations = await declarationsOf(flags, logger);
@@ -41,12 +44,16 @@ export async function runNode(
   process.on('disconnect', () => controller.abort());
   let accessLog: ReturnType<typeof openAccessLog> | undefined;
   try {
+    const folders = foldersOf(given.directory, given.disks);
+    await prepareToLeaveRoot(folders, logger);
+    await untilMounted({ ...given, signal });
+    const buckets = bucketsIn?.(folders, logger) ?? given.buckets;
     // An import reads MinIO's files as the user that the process was started as.
-    const options = await settleOnMinioVolume(given, signal);
+    const options = await settleOnMinioVolume({ ...given, buckets }, signal);
     leaveRoot(foldersOf(options.directory, options.disks), logger);
     if (flags.accessLog !== undefined) accessLog = openAccessLog(flags.accessLog, logger);
     const s3 = { ...options.s3, accessLog: accessLog?.write };
-    await using node = await startNode({ ...options, s3, signal });
+    await using node = await startNodeOn(machinePlatform(), { ...options, s3, signal });
     watchFiles(node, flags, logger);
     tuneServerProcess();
     if (options.disks?.length) watchMainThread();

@@ -63,7 +63,6 @@ async function serve(patterns: readonly string[], flags: ServerFlags): Promise<v
   const paths = pathsOf(patterns);
   const storage = storageOf(paths, flags);
   const { directoryBuckets } = await import('./directory-buckets.js');
-  const { foldersOf } = await import('./own-entries.js');
   const { certificateOf, listenersOf } = await import('./server-listeners.js');
   const { machinePlatform } = await import('../../node/platform.js');
   const { runNode } = await import('./run-node.js');
@@ -74,12 +73,11 @@ async function serve(patterns: readonly string[], flags: ServerFlags): Promise<v
     ...storage,
     ...(await listenersOf(flags, process.env, machinePlatform())),
     ...certificateOf(flags, process.env, logger),
-    bucket: directoryBuckets(foldersOf(storage.dir, storage.disk ?? flags.disk), logger),
     allowedOrigins: listVariable('MINIO_API_CORS_ALLOW_ORIGIN') ?? ['*'],
     usedVariables: USED_VARIABLES,
     logLevel: 'warn',
   };
-  await runNode(start, undefined);
+  await runNode(start, undefined, directoryBuckets);
 }
 
 export function addServerCommand(program: Command, port: (text: string) => number): void {
