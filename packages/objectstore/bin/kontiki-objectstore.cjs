@@ -33,6 +33,8 @@ if (refusal === undefined && existsSync(program)) {
   if (process.env.UV_THREADPOOL_SIZE === undefined) startFileThreads(`${size}`);
   void import(pathToFileURL(program).href);
 } else {
-  console.error(`kontiki-objectstore: ${refusal ?? 'it is not built yet: run `npm run build` first'}`);
+  console.error(
+    `kontiki-objectstore: ${refusal ?? 'it is not built yet: run `npm run build` first'}`,
+  );
   process.exitCode = 1;
 }

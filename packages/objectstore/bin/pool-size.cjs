@@ -9,7 +9,8 @@ const MOST_THREADS = 160;
 const LEAST_THREADS = 4;
 /** A higher limit of the user is not worth a look at all processes. */
 const AMPLE_LIMIT = 4096;
-const FLAG_WITHOUT_VALUE = /=|^--?(quiet|anonymous|json|(no-)?compat|allow-anonymous-writes|master-key-lost)$/;
+const FLAG_WITHOUT_VALUE =
+  /=|^--?(quiet|anonymous|json|(no-)?compat|allow-anonymous-writes|master-key-lost)$/;
 
 function textOf(path) {
   try {
@@ -40,16 +41,21 @@ function countDrives(args, env) {
     if (!env.MINIO_VOLUMES) return Number.POSITIVE_INFINITY;
     patterns.push(...env.MINIO_VOLUMES.trim().split(/\s+/));
   }
-  return Math.max(1, patterns.reduce((sum, pattern) => sum + countPaths(pattern), 0));
+  return Math.max(
+    1,
+    patterns.reduce((sum, pattern) => sum + countPaths(pattern), 0),
+  );
 }
 
 /** The limits on tasks of the process's control groups, in both versions. */
 function* groupLimits(read) {
   for (const [, controller, own] of read('/proc/self/cgroup').matchAll(/^\d+:(pids|):(\/.*)$/gm)) {
     for (let group = posix.normalize(own); ; group = posix.dirname(group)) {
-      const numberIn = (file) => Number(read(posix.join('/sys/fs/cgroup', controller, group, file)));
+      const numberIn = (file) =>
+        Number(read(posix.join('/sys/fs/cgroup', controller, group, file)));
       const most = numberIn('pids.max');
-      if (most > 0) yield { name: 'TasksMax or --pids-limit', most, used: numberIn('pids.current') };
+      if (most > 0)
+        yield { name: 'TasksMax or --pids-limit', most, used: numberIn('pids.current') };
       if (group === '/') break;
     }
   }
@@ -63,7 +69,8 @@ function* userLimit(read) {
   let used = 0;
   for (const id of uid === 0 ? ['self'] : readdirSync('/proc').filter(Number)) {
     const status = read(`/proc/${id}/status`);
-    if (status.includes(`\nUid:\t${uid}\t`)) used += Number(/^Threads:\s+(\d+)/m.exec(status)?.[1] ?? 1);
+    if (status.includes(`\nUid:\t${uid}\t`))
+      used += Number(/^Threads:\s+(\d+)/m.exec(status)?.[1] ?? 1);
   }
   yield { name: '`ulimit -u`', most, used };
 }
@@ -78,7 +85,10 @@ function poolSizeFor(args, env, read = textOf) {
   const free = limit === undefined ? Number.POSITIVE_INFINITY : limit.most - limit.used;
   const given = env.UV_THREADPOOL_SIZE;
   const wanted = Math.min(MOST_THREADS, THREADS_PER_DRIVE * countDrives(args, env));
-  const size = given === undefined ? Math.max(LEAST_THREADS, Math.min(wanted, Math.floor(free / 2))) : Number(given) || 1;
+  const size =
+    given === undefined
+      ? Math.max(LEAST_THREADS, Math.min(wanted, Math.floor(free / 2)))
+      : Number(given) || 1;
   if (size < free) return { size };
   const what = `${size} file threads do not fit into the limit of ${limit.most} tasks`;
   const next = `Raise ${limit.name}${given === undefined ? '' : ', or lower UV_THREADPOOL_SIZE'}`;

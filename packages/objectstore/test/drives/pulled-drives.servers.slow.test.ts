@@ -1,14 +1,17 @@
 /** Pulls each drive of a node in turn under load, and puts an empty one in its place. */
+
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '#src/client/object-store.js';
 import { isStoreError } from '#src/model/errors.js';
 import { reservePorts } from '#src/node/ports.js';
 import { WAIT_MS } from '#src/node/test/cluster.test-support.js';
-import { NodeProcess } from '#src/testing/index.js';
+import { COMMAND_PATH, NodeProcess } from '#src/testing/index.js';
 import { type Drive, DriveBed, whyNoDrives } from './shared.js';
 
 const SIZES = [200, 30_000, 300_000];
@@ -85,6 +88,12 @@ async function untilWhole(store: ObjectStore, atOnce: number): Promise<void> {
   });
 }
 
+function declareLost(drives: readonly Drive[]): Promise<unknown> {
+  const disks = drives.map(({ folder }) => `--disk=${folder}`);
+  const args = ['declare-lost', `--dir=${drives[0]!.mountPoint}/meta`, ...disks, '--yes'];
+  return promisify(execFile)(process.execPath, [COMMAND_PATH, ...args]);
+}
+
 async function run(node: NodeProcess, drives: readonly Drive[], atOnce: number): Promise<Load> {
   await node.start();
   await using store = await ObjectStore.connect(node.address);
@@ -103,6 +112,8 @@ async function run(node: NodeProcess, drives: readonly Drive[], atOnce: number):
       // Open files are still read from the page cache, so only a new process proves it needs none.
       if (first % 2 === 1) await load.untilMore(6);
       await node.kill();
+      // Half of the drives cannot prove themselves, unless they have recorded the failure (O-84).
+      if (first % 2 === 0 && 2 * atOnce === drives.length) await declareLost(drives);
       await node.start();
       await load.untilMore(6);
       await load.verify(store, from);

@@ -1,5 +1,5 @@
-import type { Redundancy } from '#src/model/redundancy.js';
 import { type SeededRandom, SimWorld } from 'kontiki/internal/simulator';
+import type { Redundancy } from '#src/model/redundancy.js';
 import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
 import type { Snapshot } from './invariants/snapshots.js';
 import type { SyncedFile } from './invariants/synced-files.js';

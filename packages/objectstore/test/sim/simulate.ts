@@ -1,4 +1,3 @@
-import { lostDrives } from './lost-drives.js';
 import { loadDataStreams, REAL_WORLD } from 'kontiki/internal/simulator';
 import { VIOLATIONS } from '#src/model/rules.js';
 import { loadBusboy } from '#src/s3/body/form.js';
@@ -7,6 +6,7 @@ import { startAdvice } from './advice.js';
 import { behaviours } from './behaviours.js';
 import { FaultRunner } from './faults/runner.js';
 import { INVARIANTS } from './invariants/index.js';
+import { lostDrives } from './lost-drives.js';
 import { witness } from './model/witness.js';
 import { askGate, listContainers, prepareJoiner, readStatus, setRedundancy } from './operator.js';
 import { Recovery } from './recovery.js';

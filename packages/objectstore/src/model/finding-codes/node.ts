@@ -92,7 +92,7 @@ export const NODE_FINDINGS = {
     severity: 'warning',
     fields: ['node', 'path'],
     meaning: 'One disk of a node has no space for new data, and others have.',
-    remedy: 'Free space on its file system, or add a disk.',
+    remedy: 'Free space or inodes on its file system, or add a disk.',
     guides: ['growing'],
   },
   DiskSlow: {

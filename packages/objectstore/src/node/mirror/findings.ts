@@ -1,7 +1,8 @@
 /** What a node tells `status` about the copies of its metadata. */
-import { joinOverlapping } from '../../rpc/api/drives.js';
+
 import { problemOf } from '../../model/errors.js';
 import { finding, type NodeFinding } from '../../model/findings.js';
+import { joinOverlapping } from '../../rpc/api/drives.js';
 import type { MetadataReport } from '../../rpc/api/node-api.js';
 import { describeDivergence, type FormerCopy } from './former-copies.js';
 import type { Mirror } from './mirror.js';

@@ -1,4 +1,3 @@
-import { declareLost } from '../recovery/declare-lost.js';
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -9,6 +8,7 @@ import { machineFileSystem, type StoreFileSystem } from '../../rpc/file-system.j
 import type { NodeOptions } from '../config/options.js';
 import { machinePlatform } from '../platform.js';
 import { reservePorts } from '../ports.js';
+import { declareLost } from '../recovery/declare-lost.js';
 import { type StoreNode, startNodeOn } from '../store-node.js';
 import { QUICK, WAIT_MS } from '../test/cluster.test-support.js';
 

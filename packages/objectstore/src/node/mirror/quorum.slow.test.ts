@@ -1,8 +1,9 @@
 /** Every way in which two to six drives can fail and return, with the real `Copies`. */
-import { SeededRandom } from 'kontiki/internal/simulator';
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
+import { SeededRandom } from 'kontiki/internal/simulator';
 import { Copies } from './copies.js';
 import { standingOf } from './quorum.js';
 import { blankStamp, historyOf, isCurrent, isOfCopy } from './roster.js';

@@ -5,7 +5,7 @@ import { candidatesFor, placeShards, shardBytesOf } from '../placement/shard-pla
 import { isWhole, plannedSetOf, suffices, wholeBytesOf } from '../review/encodings.js';
 import { disagree, type Holders, holdersOf, reportedOf } from '../review/holders.js';
 import { type ClusterView, type ContainerState, isInService } from '../state/state.js';
-import { canPlace, isWeakenedByFullDrives, countDomains, wantedCodeOf } from './domains.js';
+import { canPlace, countDomains, isWeakenedByFullDrives, wantedCodeOf } from './domains.js';
 
 /** The waiting containers that one round looks at. */
 const MAX_CANDIDATES = 64;

@@ -48,15 +48,15 @@ test('full drives do not lower the protection of new data, unless that is allowe
     return [holder];
   };
   const codesOf = ({ view }) =>
-    [false, true]
+    [true, false]
       .map((allowsLessProtection) => {
-        const value = { ...view.settings, allowsLessProtection };
-        return policyOf(writeCodeOf(Object.create(view, { settings: { value } }), undefined));
+        Object.assign(view.settings, { allowsLessProtection });
+        return policyOf(writeCodeOf(view, undefined));
       })
       .join();
   assertDecisions(codesOf, [
-    ['mirror-3,rs-2-2', withFull('wxyz', 1), single('rs-2-2')],
-    ['replicas,rs-2-2', withFull('wxyz', 2), single('rs-2-2')],
+    ['rs-2-2,mirror-3', withFull('wxyz', 1), single('rs-2-2')],
+    ['rs-2-2,replicas', withFull('wxyz', 2), single('rs-2-2')],
     ['rs-2-2,rs-2-2', withFull('wxyZ', 1), single('rs-2-2')],
     ['rs-2-2,rs-2-2', withFull('vwxyz', 1), single('rs-2-2')],
   ]);

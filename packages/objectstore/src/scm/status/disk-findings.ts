@@ -1,11 +1,12 @@
 /** The problems of single disks. Pure. */
-import { lacksSpaceForParity } from '../coding/domains.js';
+
 import { type Finding, finding, OWN_OBJECTS } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { Tolerance } from '../../rpc/api/coding-api.js';
 import { isWritable, takesNewData } from '../../rpc/api/drives.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
+import { lacksSpaceForParity } from '../coding/domains.js';
 import { isFull, type NodeState } from '../state/state.js';
 
 /** `margin` is what all data survives now. It is absent if some is missing, or may be. */

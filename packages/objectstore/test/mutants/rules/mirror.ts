@@ -11,6 +11,12 @@ export const MIRROR_ROWS: readonly Row[] = [
     'undefined',
   ],
   [
+    'mirror: a node starts although the missing drives may have run alone',
+    'node/mirror/quorum.ts',
+    '!isQuorumOf(roster, (id) => !isHere(id))',
+    'true',
+  ],
+  [
     'foreign drives: a held folder is changed by its path',
     'drive/held-folder.ts',
     "this.#state === 'released' ? byPath : pin.fs",

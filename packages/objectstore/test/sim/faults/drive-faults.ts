@@ -1,8 +1,8 @@
 /** Drives that hang, turn read-only, die or are pulled, with whatever metadata is on them. */
-import { remount } from './disk-faults.js';
-import { declareDrivesLost } from '../lost-drives.js';
+
 import type { DiskFaults } from 'kontiki/internal/simulator';
 import { codeOf } from '#src/model/redundancy.js';
+import { declareDrivesLost } from '../lost-drives.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
 import { FLAT } from '../workload/buckets.js';
@@ -13,6 +13,7 @@ import { ONCE } from '../workload/operations.js';
 import type { Machine } from '../world/machine.js';
 import { currentPlaces, outlasts } from '../world/places.js';
 import { CHANGES, type Volume } from '../world/volume.js';
+import { remount } from './disk-faults.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 import { mountForeignDrives } from './late-mounts.js';
 

@@ -1,9 +1,10 @@
 /** A node fails only for a reason, never by a bug of its own, and no two nodes pass for one. */
-import { awaitsDrives } from '../lost-drives.js';
+
 import { isProgrammingError } from 'kontiki/internal/simulator';
 import { CONTAINERS } from '#src/datanode/storage/rows.js';
 import { numberOfKey } from '#src/db/keys.js';
 import { isStoreError, messageOf } from '#src/model/errors.js';
+import { awaitsDrives } from '../lost-drives.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { changesOf } from './index-rows.js';

@@ -1,10 +1,11 @@
 /** The copies of a single node's metadata on its drives. */
-import { CHANGES } from '../world/volume.js';
-import { declareLost } from '#src/node/recovery/declare-lost.js';
-import { restoreRequest } from '../operator.js';
+
 import assert from 'node:assert/strict';
 import type { ClusterStatus } from '#src/index.js';
+import { declareLost } from '#src/node/recovery/declare-lost.js';
+import { restoreRequest } from '../operator.js';
 import { ALL_DISK_PATHS, HOME } from '../world/machine.js';
+import { CHANGES } from '../world/volume.js';
 import type { ScriptedNode } from './node.js';
 import { BUCKET } from './objects.js';
 import { scripted } from './scripted.js';
