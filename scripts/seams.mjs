@@ -26,7 +26,8 @@ const FORBIDDEN = [
 /** The code that chooses or implements the real thing, and that which is not simulated. */
 const EXEMPT = [
   /^(cli|testing|ozone|console|minio)\//,
-  /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json|startup\/minio-check)\.ts$/,
+  /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json)\.ts$/,
+  /^node\/startup\/(folder-looks|mounts|mount-notes)\.ts$/,
   /^node\/gateway\/(machine-threads|thread-main)\.ts$/,
   /^datanode\/threads\/(machine-checksums|checksum-main)\.ts$/,
   /^rpc\/(devices|file-system|pinned-folder|transport)\.ts$/,

@@ -142,7 +142,7 @@ test('a database that is behind in one copy is complete before that copy is need
   await bed.verify();
 });
 
-test('two drives that were each declared lost are reported, and the runbook brings all back', async () => {
+test('two drives that have run apart are reported, and the runbook brings all back', async () => {
   const lines: string[] = [];
   const logger: Logger = {
     isEnabled: () => true,
@@ -167,10 +167,8 @@ test('two drives that were each declared lost are reported, and the runbook brin
     ['b', 'a'],
   ] as const) {
     bed.broken.set(away, DEAD_DRIVE);
-    const starting = bed.start();
-    await bed.until('the wait', async () => count(/^warn: the node waits: .*declare-lost/) > 0);
-    await bed.declareLost();
-    await starting;
+    const waiting = bed.until('the wait', async () => count(/^warn: the node waits/) > 0);
+    await Promise.all([bed.start(), waiting.then(bed.declareLost)]);
     await put(here);
     await bed.stop();
     bed.broken.clear();

@@ -32,10 +32,7 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
   let node: StoreNode | undefined;
   const counting = (fs: StoreFileSystem) => countingFolders(fs, folder, unmounted);
   const breakable: Wrap = (fs) => routedFileSystem((path) => broken.get(driveOf(path)) ?? fs);
-  const platform = () => ({
-    ...machinePlatform(),
-    fileSystem: wrapped(machineFileSystem(), (fs) => breakable(counting(fs))),
-  });
+  const platform = () => platformWith((fs) => breakable(counting(fs)));
   const disks = names.map((name) => `${folder}/${name}/store`);
   const bed = {
     broken,
@@ -95,6 +92,11 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
 }
 
 type Wrap = (fs: StoreFileSystem) => StoreFileSystem;
+
+const platformWith = (wrap: Wrap) => ({
+  ...machinePlatform(),
+  fileSystem: wrapped(machineFileSystem(), wrap),
+});
 
 /** Wraps a file system, and that of each folder which it pins. */
 function wrapped(inner: StoreFileSystem, wrap: Wrap): StoreFileSystem {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
-import { SeededRandom } from 'kontiki/internal/simulator';
+import { SeededRandom } from 'kontiki/testing';
 import { Copies } from './copies.js';
 import { standingOf } from './quorum.js';
 import { blankStamp, historyOf, isCurrent, isOfCopy } from './roster.js';

@@ -6,7 +6,7 @@ import * as v from 'valibot';
 import { replaceFile, unlessMissing } from '../../common/files.js';
 import { createDirectory, machineFileSystem } from '../../rpc/file-system.js';
 
-/** For each mount point, the folder of the file system that was mounted there. The latest is last. */
+/** For each mount point, oldest first: the folder of the file system that was mounted there. */
 export type MountNotes = Readonly<Record<string, string>>;
 
 const MAX_NOTES = 1024;

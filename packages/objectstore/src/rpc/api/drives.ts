@@ -35,8 +35,8 @@ export function sharingDrives<Disk extends DiskFacts>(disks: readonly Disk[]): D
 }
 
 /**
- * A logical volume is named after all the drives below it, as in `sda+sdb`. This gives the same name
- * to all that share a drive, also through others.
+ * A logical volume is named after all the drives below it, as in `sda+sdb`. This gives the same
+ * name to all that share a drive, also through others.
  */
 export function joinOverlapping(devices: readonly string[]): readonly string[] {
   if (!devices.some((device) => device.includes('+'))) return devices;

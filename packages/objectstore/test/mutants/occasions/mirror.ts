@@ -5,6 +5,11 @@ const MIRRORED = { ...CODED_ONE, ...BUSY, syncWrites: true, largePercent: 2 };
 
 export const MIRROR_OCCASIONS: readonly Occasion[] = [
   {
+    title: /^rule mirror: .* may have run alone/,
+    faults: ['drives beyond the policy'],
+    shape: { ...MIRRORED, disks: 2, redundancy: 'mirror-2', hasOnlyDisks: true },
+  },
+  {
     title: /^rule foreign drives: /,
     faults: thrice('drives of another store'),
     gapMs: 5000,

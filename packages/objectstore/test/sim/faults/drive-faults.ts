@@ -128,8 +128,8 @@ async function serves(run: Run): Promise<boolean> {
 
 /**
  * The guarantee itself: on a single node, as many drives as the policy survives fail at once, in
- * any way. The node serves again, and needs an operator only to start on half of its drives. Nothing
- * is excused, so the checks of every run show whether all that was acknowledged is still there.
+ * any way. The node serves again, and needs an operator only to start on half of its drives.
+ * Nothing is excused, so the checks of every run show whether all that was acknowledged is there.
  */
 async function failWithinPolicy(context: FaultContext): Promise<void> {
   const { run, random, machine } = context;
