@@ -328,10 +328,12 @@ export class CoreState implements Candidate {
 
   /**
    * The server is not paused, not installing a snapshot and not waiting for a stalled disk. One
-   * whose applies stall campaigns last: it may be the only one with the whole log.
+   * that has given way for lack of progress campaigns last: only it may have the whole log.
    */
   get mayCampaign(): boolean {
-    if (this.hasApplyStalled && this.priorityCounts) return false;
+    const sinceStallMs = this.nowMs - (this.unprovenStallsMs.at(-1) ?? Number.NEGATIVE_INFINITY);
+    const hasGivenWay = this.hasApplyStalled || sinceStallMs < this.config.stepDownWaitTimeMs;
+    if (hasGivenWay && this.priorityCounts) return false;
     const isStalled =
       this.flushIndex === this.stalledFlushIndex && this.flushIndex < this.log.lastIndex;
     return !this.electionsPaused && !this.paused && !this.replacing && !isStalled;

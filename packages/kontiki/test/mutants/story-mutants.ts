@@ -273,6 +273,14 @@ export const STORY_MUTANTS: readonly Mutant[] = [
     to: 'true',
   },
   {
+    title: 'campaign at once after giving way',
+    consequence: 'the leader that makes no progress is elected again',
+    story: 'hungLeader',
+    source: 'core/state.ts',
+    from: ' || sinceStallMs < this.config.stepDownWaitTimeMs',
+    to: '',
+  },
+  {
     title: 'wait long for entries that reach nobody',
     consequence: 'clients lose their locks',
     story: 'hungLeader',
