@@ -46,7 +46,7 @@ export const STORE_TIERS = [
   ['proto'],
   ['rpc'],
   ['db', 'drive'],
-  ['datanode', 'scm', 'om'],
+  ['datanode', 'scm', 'om', 'mirror'],
   ['client'],
   ['ozone', 's3', 'console'],
   ['minio'],

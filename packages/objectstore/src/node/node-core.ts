@@ -5,6 +5,7 @@ import { transferSettingsOf } from '../client/settings.js';
 import { logEvent } from '../common/log-events.js';
 import { backoffMs, sleep, within } from '../common/time.js';
 import { RowStamps } from '../db/row-stamps.js';
+import { Upkeep } from '../mirror/upkeep.js';
 import { parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import { DEFAULT_OM_SETTINGS } from '../om/index.js';
@@ -26,8 +27,8 @@ import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.j
 import { Auditor } from './health/auditor.js';
 import { observeCluster } from './health/cluster-metrics.js';
 import { membersOf } from './health/inspection.js';
-import { Upkeep } from './mirror/upkeep.js';
-import { wishOf } from './mirror/wish.js';
+import { admissionTo } from './metadata/admission.js';
+import { wishOf } from './metadata/wish.js';
 import { NodeService } from './node-service.js';
 import type { Platform } from './platform.js';
 import { BackupRounds } from './recovery/backup-rounds.js';
@@ -127,8 +128,11 @@ export class NodeCore {
         if (this.roles.datanode?.parity !== undefined) this.#firstParity = undefined;
         return wishOf(this.roles, deps.directory.mirror, this.#firstParity);
       },
-      nodeIds: () => [this.#record.id, this.#record.diskOwnerId ?? []].flat(),
-      ownsDisk: (id) => this.roles.datanode?.ownsDisk(id) === true,
+      admissionTo: (place) =>
+        admissionTo(place, deps.directory.mirror, {
+          nodeIds: () => [this.#record.id, this.#record.diskOwnerId ?? []].flat(),
+          ownsDisk: (id) => this.roles.datanode?.ownsDisk(id) === true,
+        }),
       beforeSecondCopy: () => deps.directory.raiseFormat().then(() => this.#record.id),
     });
     deps.resources.add('watch of the metadata', this.#upkeep);

@@ -4,6 +4,7 @@ import { metadataBackup } from '../client/admin/backup.js';
 import type { StatusSource } from '../client/status/status.js';
 import { within } from '../common/time.js';
 import { unknownMethod } from '../db/executor.js';
+import type { Upkeep } from '../mirror/upkeep.js';
 import { StoreError } from '../model/errors.js';
 import { type Finding, finding, type NodeFinding } from '../model/findings.js';
 import {
@@ -21,8 +22,7 @@ import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import { parser } from '../rpc/control/parse.js';
 import type { DatanodeRole } from '../rpc/role.js';
 import { formerFolders, type Inspected, inspect } from './health/inspection.js';
-import { mirrorFindings, reportOf } from './mirror/findings.js';
-import type { Upkeep } from './mirror/upkeep.js';
+import { mirrorFindings, reportOf } from './metadata/findings.js';
 import type { Platform } from './platform.js';
 
 export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'roles'> {

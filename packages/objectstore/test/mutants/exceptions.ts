@@ -170,15 +170,15 @@ const OUT_OF_REACH: readonly Exception[] = [
 ];
 
 const BY_CRASHES = [
-  ['sync node/mirror/place.ts clear:', 'no file of a cleared copy'],
-  ['sync node/mirror/place.ts setAside: fs.syncDirectory(path)', 'set aside whole'],
-  ['sync node/mirror/trees.ts syncFolders:', 'an update leaves'],
-  ['guard node/mirror/trees.ts finishUpdate: record', 'an update leaves'],
+  ['sync mirror/place.ts clear:', 'no file of a cleared copy'],
+  ['sync mirror/place.ts setAside: fs.syncDirectory(path)', 'set aside whole'],
+  ['sync mirror/trees.ts syncFolders:', 'an update leaves'],
+  ['guard mirror/trees.ts finishUpdate: record', 'an update leaves'],
 ] as const;
 
 const OF_COPIES: readonly Exception[] = [
   ...['place.ts setAside: fs.syncDirectory(unfinished)', 'trees.ts stageUpdate:'].map((site) => ({
-    mutant: `sync node/mirror/${site}`,
+    mutant: `sync mirror/${site}`,
     reason: "It is for file systems that reorder a folder's changes. The simulated one does not.",
   })),
   ...BY_CRASHES.map(
@@ -191,13 +191,13 @@ const OF_COPIES: readonly Exception[] = [
   {
     mutant: 'rule mirror: a node keeps one copy too few',
     reason: 'The faults spare a node that has too few copies, as it does for a while after a loss.',
-    test: ['node/mirror/mirror.slow.test.ts', 'follows a later policy'],
+    test: ['node/metadata/mirror.slow.test.ts', 'follows a later policy'],
   },
   {
     mutant: 'rule mirror: a database that lacks the last batch',
     reason:
       'It takes a crash between the writes of one batch, and later the loss of the first copy.',
-    test: ['node/mirror/mirror.slow.test.ts', 'a database that is behind'],
+    test: ['node/metadata/mirror.slow.test.ts', 'a database that is behind'],
   },
 ];
 

@@ -20,7 +20,7 @@ export const readSource = (source: string): string =>
 export function simulatedSources(): string[] {
   return readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
     .map((path) => path.replaceAll('\\', '/'))
-    .filter((path) => /^(common|datanode|db|node|om|scm)\/.*\.ts$/.test(path))
+    .filter((path) => /^(common|datanode|db|mirror|node|om|scm)\/.*\.ts$/.test(path))
     .filter((path) => !/\.test|^db\/engine\/|^node\/embedded/.test(path))
     .sort();
 }

@@ -2,11 +2,11 @@
 
 import { posix } from 'node:path';
 import type { Finding } from '#src/index.js';
+import { FORMER_COPY } from '#src/mirror/place.js';
 import { isStoreError } from '#src/model/errors.js';
 import type { FieldsOf, FindingCode } from '#src/model/findings.js';
 import { S3_VOLUME } from '#src/model/namespace.js';
 import { parseRedundancy } from '#src/model/redundancy.js';
-import { FORMER_COPY } from '#src/node/mirror/place.js';
 import { whileDown } from './faults/fault.js';
 import { giveZone } from './faults/planned-work.js';
 import type { Observer } from './observer.js';

@@ -4,8 +4,8 @@ import { dirname } from 'node:path';
 import { test } from 'node:test';
 import { SimDisk, SimWorld } from 'kontiki/internal/simulator';
 import { replaceFile } from '#src/common/files.js';
-import { Place } from '#src/node/mirror/place.js';
-import { finishUpdate, type Root, stageUpdate, treeOf } from '#src/node/mirror/trees.js';
+import { Place } from '#src/mirror/place.js';
+import { finishUpdate, type Root, stageUpdate, treeOf } from '#src/mirror/trees.js';
 import { createDirectory, type StoreFileSystem } from '#src/rpc/file-system.js';
 
 const SPEED = { accessUs: [1, 10], syncUs: [10, 100] } as const;

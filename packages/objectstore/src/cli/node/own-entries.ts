@@ -1,5 +1,5 @@
 /** The names that a node gives to the files and folders at the top of its directory and disks. */
-import { isMirrored } from '../../node/mirror/trees.js';
+import { isMirrored } from '../../mirror/trees.js';
 
 const OF_BOTH = /^(in_use\.lock|s3-spool)$/;
 const OF_DIRECTORY = /^(blocks|update|copy|mirror\.json(\.\w+)?)$/;

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { sleep } from '../../common/time.js';
+import type { Mirror } from '../../mirror/mirror.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import {
   codeOf,
@@ -10,7 +11,6 @@ import {
   type Redundancy,
 } from '../../model/redundancy.js';
 import type { ClusterDescription } from '../../rpc/api/node-api.js';
-import type { Mirror } from '../mirror/mirror.js';
 import type { NodeRecord } from '../startup/node-file.js';
 import { type SetUpContext, untilAvailable } from '../startup/set-up.js';
 import { countDrives, policyForDrives } from './default-policy.js';

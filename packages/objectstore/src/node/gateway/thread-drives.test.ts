@@ -5,9 +5,9 @@ import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { PlacedReads } from '../../client/data/placed-reads.js';
 import { FileThreads } from '../../common/file-threads.js';
 import { DiskQueues } from '../../datanode/disk/disk-queues.js';
+import { Place } from '../../mirror/place.js';
 import type { BlockRange, LocalBlocks } from '../../rpc/datanode/local-blocks.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
-import { Place } from '../mirror/place.js';
 import { datanodeSettingsOf } from '../roles.js';
 import { ThreadDrives } from './thread-drives.js';
 

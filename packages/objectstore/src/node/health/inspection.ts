@@ -1,5 +1,6 @@
 /** What a node finds wrong with itself, when `status` asks. */
 
+import type { Mirror } from '../../mirror/mirror.js';
 import { addressOf, nodeAddressOf, type PortName, parseAddress } from '../../model/address.js';
 import { messageOf } from '../../model/errors.js';
 import { type Finding, finding, type NodeFinding } from '../../model/findings.js';
@@ -7,8 +8,7 @@ import { sizeText } from '../../model/text.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { DatanodeRole, Role, ServiceRole } from '../../rpc/role.js';
 import { masterKeyFindings } from '../config/master-keys.js';
-import { setAsideFinding } from '../mirror/findings.js';
-import type { Mirror } from '../mirror/mirror.js';
+import { setAsideFinding } from '../metadata/findings.js';
 import type { Platform } from '../platform.js';
 import { FORMER_MEMBER } from '../startup/node-file.js';
 

@@ -1,8 +1,8 @@
 import type { Logger, Runtime } from 'kontiki';
 import { logEvent } from '../../common/log-events.js';
 import { sleep } from '../../common/time.js';
+import { PlaceInUse } from '../../mirror/place.js';
 import { isStoreError } from '../../model/errors.js';
-import { PlaceInUse } from '../mirror/place.js';
 
 export interface DriveWait {
   readonly runtime: Runtime;

@@ -1,9 +1,10 @@
 import type { Runtime } from 'kontiki';
+import { isEmptyDisk } from '../../datanode/index.js';
+import { makeFirstCopies } from '../../mirror/first-copies.js';
 import { plannedParityOf } from '../config/first-policy.js';
 import type { NodeOptions } from '../config/options.js';
 import type { Addresses } from '../config/own-address.js';
-import { makeFirstCopies } from '../mirror/first-copies.js';
-import { copiesFor } from '../mirror/wish.js';
+import { copiesFor } from '../metadata/wish.js';
 import type { NodeDirectory, NodeRecord } from './node-file.js';
 
 interface NewNode {
@@ -23,7 +24,7 @@ export async function storeFirstRecord(node: NewNode, record: NodeRecord): Promi
   const parity = foundsAlone(addresses) ? plannedParityOf(options, mirror) : 0;
   const disks = record.roles.includes('datanode') ? (options.disks ?? []) : [];
   const wanted = copiesFor(parity, mirror);
-  await makeFirstCopies(mirror, { nodeId: record.id, wanted, disks, runtime });
+  await makeFirstCopies(mirror, { nodeId: record.id, wanted, disks, runtime, isEmptyDisk });
   if (mirror.copies.stamp !== undefined) await directory.raiseFormat();
   await directory.save(record);
 }

@@ -5,6 +5,9 @@ import { crc32c } from 'kontiki/internal';
 import * as v from 'valibot';
 import { isKnownLevel, RELEASE_LEVEL } from '../../db/levels.js';
 import { RESTORE_ADVICE } from '../../db/records.js';
+import { Mirror, type MirrorOptions } from '../../mirror/mirror.js';
+import type { Identity } from '../../mirror/survey.js';
+import type { Root } from '../../mirror/trees.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import {
   CLUSTER_SCHEMA,
@@ -16,9 +19,6 @@ import {
   type Succession,
 } from '../../rpc/api/node-api.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
-import { Mirror, type MirrorOptions } from '../mirror/mirror.js';
-import type { Identity } from '../mirror/survey.js';
-import type { Root } from '../mirror/trees.js';
 import type { Platform } from '../platform.js';
 
 /**

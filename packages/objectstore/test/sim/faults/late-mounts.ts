@@ -1,5 +1,5 @@
 /** Drives of another store are mounted over the folders of a running node, in any order. */
-import { decodeStamp, encodeStamp, STAMP_FILE } from '#src/node/mirror/roster.js';
+import { decodeStamp, encodeStamp, STAMP_FILE } from '#src/mirror/roster.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
 import { Volume } from '../world/volume.js';

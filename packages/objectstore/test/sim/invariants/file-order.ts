@@ -6,7 +6,7 @@ import { posix } from 'node:path';
 import { SimInode } from 'kontiki/internal/simulator';
 import { APPLIED, CONTAINERS, INDEX_ID, MARKS, PIPELINES } from '#src/datanode/storage/rows.js';
 import { numberKey } from '#src/db/keys.js';
-import { STAMP_FILE } from '#src/node/mirror/roster.js';
+import { STAMP_FILE } from '#src/mirror/roster.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { HOME, type Machine } from '../world/machine.js';

@@ -2,7 +2,7 @@
  * No copy of a node's metadata passes for current without all that was acknowledged (O-81 to O-85).
  */
 import { posix } from 'node:path';
-import { decodeStamp, isOfCopy, STAMP_FILE } from '#src/node/mirror/roster.js';
+import { decodeStamp, isOfCopy, STAMP_FILE } from '#src/mirror/roster.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Machine } from '../world/machine.js';

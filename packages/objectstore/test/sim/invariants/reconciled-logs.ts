@@ -1,7 +1,7 @@
 /** A start makes the copies of a node's metadata equal, and loses no log entry by that (O-86). */
 import { crc32c } from 'kontiki/internal';
 import { SimFolder, type SimInode } from 'kontiki/internal/simulator';
-import { UPDATE_FOLDER } from '#src/node/mirror/trees.js';
+import { UPDATE_FOLDER } from '#src/mirror/trees.js';
 import type { Observer, Removal } from '../observer.js';
 import type { Run } from '../run.js';
 import { stampedPlaces } from '../world/places.js';

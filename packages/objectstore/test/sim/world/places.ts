@@ -1,6 +1,6 @@
 /** The places of a machine that have copies of its metadata, as its disks tell. */
 import { SimInode } from 'kontiki/internal/simulator';
-import { decodeStamp, isCurrent, STAMP_FILE, type Stamp } from '#src/node/mirror/roster.js';
+import { decodeStamp, isCurrent, STAMP_FILE, type Stamp } from '#src/mirror/roster.js';
 import { HOME, type Machine } from './machine.js';
 import type { Volume } from './volume.js';
 

@@ -1,5 +1,5 @@
 /** Finds the copies of the metadata that may have changes which the current ones lack. */
-import { namesIn } from '../../common/files.js';
+import { namesIn } from '../common/files.js';
 import type { Copies } from './copies.js';
 import { DIVERGED_FILE, FORMER_COPY, type Place } from './place.js';
 import type { HasRecord } from './reconcile.js';

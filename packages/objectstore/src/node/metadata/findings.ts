@@ -1,13 +1,13 @@
 /** What a node tells `status` about the copies of its metadata. */
 
+import { describeDivergence, type FormerCopy } from '../../mirror/former-copies.js';
+import type { Mirror } from '../../mirror/mirror.js';
+import type { Place } from '../../mirror/place.js';
+import { domainsOf } from '../../mirror/placement.js';
 import { problemOf } from '../../model/errors.js';
 import { finding, type NodeFinding } from '../../model/findings.js';
 import { joinOverlapping } from '../../rpc/api/drives.js';
 import type { MetadataReport } from '../../rpc/api/node-api.js';
-import { describeDivergence, type FormerCopy } from './former-copies.js';
-import type { Mirror } from './mirror.js';
-import type { Place } from './place.js';
-import { domainsOf } from './placement.js';
 
 export function reportOf({ copies }: Mirror): MetadataReport {
   const { members } = copies;

@@ -10,13 +10,13 @@
  */
 
 import type { Logger } from 'kontiki';
-import { codeOf } from '../../common/files.js';
-import { randomUuid } from '../../common/ids.js';
-import { logEvent } from '../../common/log-events.js';
-import { within } from '../../common/time.js';
-import { messageOf, problemOf, StoreError } from '../../model/errors.js';
-import { assertRule } from '../../model/rules.js';
-import type { StoreRuntime } from '../../rpc/transport.js';
+import { codeOf } from '../common/files.js';
+import { randomUuid } from '../common/ids.js';
+import { logEvent } from '../common/log-events.js';
+import { within } from '../common/time.js';
+import { messageOf, problemOf, StoreError } from '../model/errors.js';
+import { assertRule } from '../model/rules.js';
+import type { StoreRuntime } from '../rpc/transport.js';
 import { ChangeGate } from './change-gate.js';
 import type { Place } from './place.js';
 import { isQuorum, pathsBeyond, quorumFor } from './quorum.js';

@@ -1,8 +1,8 @@
 /** Decides whether a running node may take a folder for its metadata (spec: O-80d). */
 import { readDiskIdentity } from '../../datanode/index.js';
-import type { Mirror } from './mirror.js';
-import type { Admission, Place } from './place.js';
-import { isBlank } from './roster.js';
+import type { Mirror } from '../../mirror/mirror.js';
+import type { Admission, Place } from '../../mirror/place.js';
+import { isBlank } from '../../mirror/roster.js';
 
 export interface Owner {
   /** The id of the node, and the one that it had before a restore. */

@@ -12,8 +12,8 @@
  * that another may have begun to use. `quorum.ts` says who else must have the announcement.
  */
 import * as v from 'valibot';
-import { decodeRecord, encodeRecord } from '../../db/records.js';
-import { StoreError } from '../../model/errors.js';
+import { decodeRecord, encodeRecord } from '../db/records.js';
+import { StoreError } from '../model/errors.js';
 
 export const STAMP_FILE = 'mirror.json';
 

@@ -1,8 +1,8 @@
 /** Prepares a place for the node's use, and fills it with a copy while the node runs. */
 import type { Logger, Runtime } from 'kontiki';
-import { randomUuid } from '../../common/ids.js';
-import { logEvent } from '../../common/log-events.js';
-import { assertRule } from '../../model/rules.js';
+import { randomUuid } from '../common/ids.js';
+import { logEvent } from '../common/log-events.js';
+import { assertRule } from '../model/rules.js';
 import type { Copies } from './copies.js';
 import { divergenceText } from './former-copies.js';
 import { MirroredRows } from './mirrored-rows.js';

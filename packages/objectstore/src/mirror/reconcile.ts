@@ -8,7 +8,7 @@
  */
 import { readStoredLog } from 'kontiki';
 import { inspectStorage } from 'kontiki/internal';
-import { isWithin } from '../../common/files.js';
+import { isWithin } from '../common/files.js';
 import type { Copies } from './copies.js';
 import type { Place } from './place.js';
 import { DATABASE, finishUpdate, stageUpdate, type Tree, treeOf } from './trees.js';

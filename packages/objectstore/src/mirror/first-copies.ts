@@ -9,9 +9,8 @@
  */
 import { dirname } from 'node:path';
 import type { Runtime } from 'kontiki';
-import { randomUuid } from '../../common/ids.js';
-import { isEmptyDisk } from '../../datanode/index.js';
-import { createDirectory } from '../../rpc/file-system.js';
+import { randomUuid } from '../common/ids.js';
+import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
 import type { Mirror } from './mirror.js';
 import type { Place } from './place.js';
 import { type Candidate, choosePlaces } from './placement.js';
@@ -22,6 +21,7 @@ export interface FirstCopies {
   readonly wanted: number;
   readonly disks: readonly string[];
   readonly runtime: Runtime;
+  isEmptyDisk(fs: StoreFileSystem, path: string): Promise<boolean>;
 }
 
 export async function makeFirstCopies(mirror: Mirror, request: FirstCopies): Promise<void> {
@@ -35,7 +35,7 @@ export async function makeFirstCopies(mirror: Mirror, request: FirstCopies): Pro
   const stamp = blankStamp(unfinishedId ?? request.nodeId);
   const prepare = async (place: Place): Promise<(Candidate & { place: Place })[]> => {
     try {
-      if (place !== sole && !(await lockIfUnused(place))) return [];
+      if (place !== sole && !(await lockIfUnused(place, request))) return [];
       await place.syncPath();
       await place.write({ ...stamp, placeId: place.id ?? randomUuid(runtime) });
       const { availableBytes: freeBytes } = await place.fs.space(place.path);
@@ -57,7 +57,7 @@ export async function makeFirstCopies(mirror: Mirror, request: FirstCopies): Pro
 }
 
 /** The datanode reports a disk that has other files, and `claim` keeps a folder of the user's. */
-async function lockIfUnused(place: Place): Promise<boolean> {
+async function lockIfUnused(place: Place, { isEmptyDisk }: FirstCopies): Promise<boolean> {
   const { fs, stamp, problem } = place;
   const disk = dirname(place.path);
   if (problem !== undefined || (stamp !== undefined && !isBlank(stamp))) return false;

@@ -7,9 +7,9 @@ import {
   replaceFile,
   unlessMissing,
   writeFile,
-} from '../../common/files.js';
-import { decodeRecord, encodeRecord } from '../../db/records.js';
-import { createDirectory, type StoreFileSystem } from '../../rpc/file-system.js';
+} from '../common/files.js';
+import { decodeRecord, encodeRecord } from '../db/records.js';
+import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
 
 export interface Root {
   readonly path: string;

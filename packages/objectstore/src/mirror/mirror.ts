@@ -12,12 +12,12 @@
  * - `first-copies.ts` makes the copies of a new node, and `upkeep.ts` others while it runs.
  */
 import type { Logger } from 'kontiki';
-import { isWithin } from '../../common/files.js';
-import type { DatabaseEngine } from '../../db/engine/types.js';
-import { type EngineChoice, storageOf } from '../../db/storage.js';
-import { routedFileSystem } from '../../drive/file-systems.js';
-import { problemOf } from '../../model/errors.js';
-import type { StoreFileSystem } from '../../rpc/file-system.js';
+import { isWithin } from '../common/files.js';
+import type { DatabaseEngine } from '../db/engine/types.js';
+import { type EngineChoice, storageOf } from '../db/storage.js';
+import { routedFileSystem } from '../drive/file-systems.js';
+import { problemOf } from '../model/errors.js';
+import type { StoreFileSystem } from '../rpc/file-system.js';
 import { Copies } from './copies.js';
 import { divergenceText, type FormerCopy, formerCopiesIn } from './former-copies.js';
 import { MirroredFileSystem } from './mirrored-files.js';

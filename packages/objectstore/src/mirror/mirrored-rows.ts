@@ -8,10 +8,10 @@ import type {
   StoredRow,
   StoredRows,
   StoredSnapshot,
-} from '../../db/engine/types.js';
-import { type LastFlush, lastFlushOf, withKeyList } from '../../db/flushes.js';
-import { endOfPrefix } from '../../db/keys.js';
-import { createDirectory } from '../../rpc/file-system.js';
+} from '../db/engine/types.js';
+import { type LastFlush, lastFlushOf, withKeyList } from '../db/flushes.js';
+import { endOfPrefix } from '../db/keys.js';
+import { createDirectory } from '../rpc/file-system.js';
 import type { Copies, Holder } from './copies.js';
 import type { Place } from './place.js';
 import { isDatabase } from './trees.js';

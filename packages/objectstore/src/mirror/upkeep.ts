@@ -1,12 +1,11 @@
 /** Watches the copies of the metadata while a node runs, and keeps as many as it should have. */
 import type { Logger, Runtime } from 'kontiki';
-import { codeOf } from '../../common/files.js';
-import { logEvent } from '../../common/log-events.js';
-import { Tasks } from '../../common/tasks.js';
-import { sleep } from '../../common/time.js';
-import { Backoff } from '../../drive/backoff.js';
-import { messageOf } from '../../model/errors.js';
-import { admissionTo, type Owner } from './admission.js';
+import { codeOf } from '../common/files.js';
+import { logEvent } from '../common/log-events.js';
+import { Tasks } from '../common/tasks.js';
+import { sleep } from '../common/time.js';
+import { Backoff } from '../drive/backoff.js';
+import { messageOf } from '../model/errors.js';
 import type { Mirror } from './mirror.js';
 import { MirroredRows } from './mirrored-rows.js';
 import { type CopyContext, claim, makeCopy } from './new-copy.js';
@@ -22,7 +21,7 @@ export interface Wish {
   readonly disks: readonly { readonly path: string; readonly freeBytes: number }[];
 }
 
-export interface UpkeepDependencies extends Owner {
+export interface UpkeepDependencies extends Pick<CopyContext, 'admissionTo'> {
   readonly mirror: Mirror;
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -58,13 +57,7 @@ export class Upkeep {
     const { mirror, runtime, logger, checkMs, scrubIntervalMs } = deps;
     const { signal } = this.#closer;
     this.#deps = deps;
-    this.#context = {
-      copies: mirror.copies,
-      runtime,
-      logger,
-      signal,
-      admissionTo: (place) => admissionTo(place, mirror, deps),
-    };
+    this.#context = { ...deps, copies: mirror.copies, signal };
     const tasks = new Tasks(runtime, logger, signal);
     tasks.every(checkMs / 2, 'check the metadata', () => this.#check().then(() => this.#release()));
     tasks.every(checkMs / 2, 'copy the metadata', () => this.adjust());

@@ -1,17 +1,21 @@
 import { dirname, join } from 'node:path';
 import { type FileLock, NULL_LOGGER } from 'kontiki';
 import { Semaphore, syncAncestors } from 'kontiki/internal';
-import { namesIn, replaceFile, unlessMissing, writeFile } from '../../common/files.js';
-import { allFinished } from '../../common/tasks.js';
-import { Drive } from '../../drive/drive.js';
-import { FolderPath, type HeldFolder } from '../../drive/held-folder.js';
-import { StoreError } from '../../model/errors.js';
-import { createDirectory, type StoreFileSystem } from '../../rpc/file-system.js';
-import type { Platform } from '../platform.js';
+import { namesIn, replaceFile, unlessMissing, writeFile } from '../common/files.js';
+import { allFinished } from '../common/tasks.js';
+import { Drive } from '../drive/drive.js';
+import { FolderPath, type HeldFolder } from '../drive/held-folder.js';
+import { StoreError } from '../model/errors.js';
+import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
+import type { StoreRuntime } from '../rpc/transport.js';
 import { decodeStamp, encodeStamp, STAMP_FILE, type Stamp } from './roster.js';
 import { isMirrored, type Root, UPDATE_FOLDER } from './trees.js';
 
-export type PlacePlatform = Pick<Platform, 'fileSystem' | 'runtime' | 'processId'>;
+export interface PlacePlatform {
+  readonly runtime: StoreRuntime;
+  readonly fileSystem: StoreFileSystem;
+  readonly processId: number;
+}
 
 export interface PlaceOptions {
   readonly platform: PlacePlatform;

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import type { Logger } from 'kontiki';
-import { isWithin } from '../../common/files.js';
+import { isWithin } from '../common/files.js';
 import type { Copies } from './copies.js';
 import { Place, type PlacePlatform } from './place.js';
 import { placeOfDisk } from './survey.js';

@@ -1,10 +1,10 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { filesIn, mountOver, ON_LINUX } from '../../drive/late-mount.test-support.js';
+import { blankStamp, encodeStamp } from '../../mirror/roster.js';
 import { ThreadDrives } from '../gateway/thread-drives.js';
 import { machinePlatform } from '../platform.js';
 import { diskOf, mirrored, OWN, recordOf } from './new-copy.test-support.js';
-import { blankStamp, encodeStamp } from './roster.js';
 
 const OTHER = '22222222-2222-4222-8222-222222222222';
 const REFUSAL = new RegExp(`it belongs to the node ${OTHER}`);

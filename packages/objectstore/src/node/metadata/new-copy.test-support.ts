@@ -1,10 +1,10 @@
 import { NULL_LOGGER } from 'kontiki';
 import { fill, temporaryFolder } from '../../drive/late-mount.test-support.js';
+import { makeCopy } from '../../mirror/new-copy.js';
+import type { Place } from '../../mirror/place.js';
 import { machinePlatform } from '../platform.js';
 import { NodeDirectory } from '../startup/node-file.js';
 import { admissionTo } from './admission.js';
-import { makeCopy } from './new-copy.js';
-import type { Place } from './place.js';
 
 export const OWN = '11111111-1111-4111-8111-111111111111';
 

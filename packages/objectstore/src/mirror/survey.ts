@@ -1,12 +1,6 @@
 /** At a start, reads all places, and finds the current copies of the node's metadata. */
 import { dirname, join } from 'node:path';
-import {
-  isStoreError,
-  messageOf,
-  problemOf,
-  StoreError,
-  withNextStep,
-} from '../../model/errors.js';
+import { isStoreError, messageOf, problemOf, StoreError, withNextStep } from '../model/errors.js';
 import { type Place, PlaceInUse } from './place.js';
 import { pathsBeyond, standingOf } from './quorum.js';
 import { historyOf, isBlank, isCurrent, isOfCopy, type Roster, type Stamp } from './roster.js';

@@ -1,6 +1,6 @@
+import type { Mirror } from '../../mirror/mirror.js';
+import type { Wish } from '../../mirror/upkeep.js';
 import type { DatanodeRole, ServiceRole } from '../../rpc/role.js';
-import type { Mirror } from './mirror.js';
-import type { Wish } from './upkeep.js';
 
 interface Roles {
   readonly om?: ServiceRole;

@@ -1,5 +1,5 @@
 /** Chooses the places for the copies of a node's metadata (spec: O-87). Pure. */
-import { joinOverlapping } from '../../rpc/api/drives.js';
+import { joinOverlapping } from '../rpc/api/drives.js';
 
 export interface Candidate {
   readonly device: string;
