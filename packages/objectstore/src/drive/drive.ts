@@ -78,6 +78,11 @@ export class Drive {
     return this.#running.size === 0;
   }
 
+  /** An operation has missed its deadline, whether or not the drive was given up for that. */
+  get isOverdue(): boolean {
+    return this.#age > TICKS_TO_HUNG;
+  }
+
   /** What the operations of a hung drive fail with. */
   get timeout(): Error {
     const text = `it has not answered for ${durationText(this.#options.timeoutMs)}`;
@@ -92,6 +97,15 @@ export class Drive {
   /** Closes a file, a lock or a database. On a hung drive that happens when it answers again. */
   async release(start: () => Promise<unknown>): Promise<void> {
     await this.#enqueue(start, undefined, true);
+  }
+
+  /** That of the oldest operation, in ticks. */
+  get #age(): number {
+    let age = 0;
+    for (const { startTick, options } of this.#running) {
+      age = Math.max(age, (this.#tick - startTick) / (options?.patience ?? 1));
+    }
+    return age;
   }
 
   get #hasCapacity(): boolean {
@@ -140,10 +154,7 @@ export class Drive {
     this.#tick++;
     this.#timer = this.isIdle ? undefined : this.#schedule();
     if (this.#pace === 'hung') return;
-    let age = 0;
-    for (const { startTick, options } of this.#running) {
-      age = Math.max(age, (this.#tick - startTick) / (options?.patience ?? 1));
-    }
+    const age = this.#age;
     if (age > TICKS_TO_HUNG && this.#options.isIndispensable?.() !== true) this.#giveUp();
     else this.#setPace(age >= TICKS_TO_SLOW ? 'slow' : 'prompt');
   }

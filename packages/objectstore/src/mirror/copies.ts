@@ -14,10 +14,12 @@ import { codeOf } from '../common/files.js';
 import { randomUuid } from '../common/ids.js';
 import { logEvent } from '../common/log-events.js';
 import { within } from '../common/time.js';
-import { messageOf, problemOf, StoreError } from '../model/errors.js';
+import { messageOf, problemOf, withNextStep } from '../model/errors.js';
 import { assertRule } from '../model/rules.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import { ChangeGate } from './change-gate.js';
+import { assertAnnounced, assertHeld } from './invariants.js';
+import { entryOf, nextGeneration, nextRoster } from './next-roster.js';
 import type { Place } from './place.js';
 import { isQuorum, pathsBeyond, quorumFor } from './quorum.js';
 import { historyOf, type Roster, type Stamp } from './roster.js';
@@ -65,6 +67,8 @@ export class Copies {
   #wanted: number;
   /** The rosters whose quorums the next one needs. */
   #binding: readonly Roster[];
+  /** The last roster that this process has stored. No client is served before the first. */
+  #stored: Roster | undefined;
   /** The copies that were dropped, and that a binding roster may still name. */
   readonly #leaving = new Set<Place>();
   /** It has no quorum, and so stores no roster before `overrule`. */
@@ -105,27 +109,32 @@ export class Copies {
 
   /** The paths of the places that the roster names, and that are not in use. */
   get missingPaths(): string[] {
-    return pathsBeyond(this.#binding, among(this.#voters));
+    return pathsBeyond(this.#binding, among(this.voters));
   }
 
   get hasQuorum(): boolean {
-    return isQuorum(this.#binding, among(this.#voters));
+    return isQuorum(this.#binding, among(this.voters));
   }
 
-  get #voters(): Place[] {
+  get voters(): Place[] {
     return [...this.#members, ...this.witnesses];
   }
 
   uses(place: Place): boolean {
-    return this.#voters.includes(place) || this.#leaving.has(place);
+    return this.voters.includes(place) || this.#leaving.has(place);
   }
 
   /** Whether the drives that answer could not go on without this one (spec: O-80b). */
   needs(place: Place): boolean {
-    if (this.#isSuspended || !this.#voters.includes(place)) return false;
-    const others = this.#voters.filter((one) => one !== place && one.drive.pace === 'prompt');
+    if (this.#isSuspended || !this.voters.includes(place)) return false;
+    return !this.canDoWithout((one) => one === place || one.drive.pace !== 'prompt');
+  }
+
+  /** Whether the other places are a quorum, with a copy among them. */
+  canDoWithout(isOut: (place: Place) => boolean): boolean {
+    const others = this.voters.filter((one) => !isOut(one));
     const hasCopy = others.some((one) => this.#members.includes(one));
-    return !hasCopy || !isQuorum(this.#binding, among(others));
+    return hasCopy && isQuorum(this.#binding, among(others));
   }
 
   /** For a command that looks at drives which could not start the node. */
@@ -145,7 +154,9 @@ export class Copies {
     return gate.pass(async () => {
       if (this.#failure !== undefined) throw this.#failure;
       const result = await change();
+      const done = this.#members;
       await this.#storing;
+      if (this.#stored !== undefined) assertHeld(this.#stored, done);
       return result;
     });
   }
@@ -232,8 +243,8 @@ export class Copies {
   async begin(nodeId: string, after = 0): Promise<void> {
     const placeId = randomUuid(this.#deps.runtime);
     const [place] = this.#members as [Place];
-    const generation = this.#nextGeneration(after);
-    const places = [this.#entryOf(place, placeId)];
+    const generation = nextGeneration(this.#deps.runtime, after);
+    const places = [entryOf(place, placeId)];
     const roster = { generation, members: [placeId], wanted: this.#wanted, places };
     const stamp = { nodeId, placeId, roster, history: [generation] };
     await place.write(stamp);
@@ -271,8 +282,9 @@ export class Copies {
     const next =
       'Repair its drive or put the original back, and start the node. ' +
       'If its drive was mounted after this node started, only start the node again';
-    const text = `${what} (${messageOf(cause)}). ${next}`;
-    return this.#end(new StoreError('Unavailable', text, { cause }));
+    const details = { lacksDrives: this.#binding.some(({ places }) => places.length > 1) };
+    const problem = `${what} (${messageOf(cause)})`;
+    return this.#end(withNextStep('Unavailable', problem, next, { cause, details }));
   }
 
   async settled(): Promise<void> {
@@ -316,18 +328,20 @@ export class Copies {
   async #storeOnce(): Promise<void> {
     const { nodeId, ...before } = this.#stamp as Omit<Stamp, 'placeId'>;
     const members = this.#members;
-    const roster = this.#nextRoster(before.roster, before.announced ?? []);
+    const roster = this.#nextRoster();
     const history = historyOf(before.history, [roster.generation]);
     const announced = [...this.#binding.slice(1), roster];
     this.#stamp = { nodeId, roster: before.roster, history, announced };
     // A copy that has lost its stamp may have lost more, and must not be the reason to drop
     // another.
     await this.onEach((place) => place.check().then(() => this.#tell(place)));
-    if (this.#members === members) await this.#gatherQuorum(roster);
+    const quorum = this.#members === members ? await this.#gatherQuorum(roster) : [];
     if (this.#members !== members) return;
+    assertAnnounced(roster, this.#binding, quorum);
     this.#stamp = { nodeId, roster, history };
     this.#binding = [roster];
     await this.onEach((place) => this.#tell(place));
+    this.#stored = roster;
     const told = [...this.witnesses].map((place) =>
       this.#tell(place).catch((error) => this.dismiss(place, error)),
     );
@@ -342,7 +356,7 @@ export class Copies {
    * The members have the announcement. If they are too few the witnesses get it, and at last the
    * copies that were dropped, whose drives may be sound. Their stamps still claim those copies.
    */
-  async #gatherQuorum(roster: Roster): Promise<void> {
+  async #gatherQuorum(roster: Roster): Promise<Place[]> {
     const told = [...this.#members];
     const isEnough = (): boolean => isQuorum(this.#binding, among(told));
     const ask = (places: Set<Place>, tell: (place: Place) => Promise<void>): Promise<unknown> => {
@@ -360,38 +374,17 @@ export class Copies {
       const announced = [...this.#binding, roster];
       await ask(this.#leaving, (place) => place.write({ ...(place.stamp as Stamp), announced }));
     }
-    if (isEnough()) return;
+    if (isEnough()) return told;
     const paths = pathsBeyond(this.#binding, among(told)).join(', ');
     const what = `too few drives are left to record that these have failed: ${paths}`;
-    const next = 'Start the node again: it waits for them, and has lost nothing';
-    throw this.#end(new StoreError('Unavailable', `${what}. ${next}`));
+    const next = 'Mount or repair them. Nothing is lost, and a start waits for them';
+    throw this.#end(withNextStep('Unavailable', what, next, { details: { lacksDrives: true } }));
   }
 
-  #nextRoster(before: Roster, announced: readonly Roster[]): Roster {
-    const voters = this.#voters;
-    const { path, mountPoint } = voters.find(({ isDirectory }) => isDirectory) ?? {};
-    const lastDirectory = path && mountPoint ? { path, mountPoint } : before.lastDirectory;
-    const known = [...(this.#stamp?.history ?? []), ...announced.map((one) => one.generation)];
-    const roster = {
-      generation: this.#nextGeneration(Math.max(0, ...known)),
-      members: this.#members.map(({ id }) => id as string),
-      wanted: this.#wanted,
-      places: voters.map((one) => this.#entryOf(one, one.id as string)),
-      ...(lastDirectory && { lastDirectory }),
-    };
-    const isWhole = this.#deps.named.every((place) => voters.includes(place));
+  #nextRoster(): Roster {
+    const { runtime, named } = this.#deps;
+    const roster = nextRoster(runtime, this.#stamp as Stamp, this);
+    const isWhole = named.every((place) => this.voters.includes(place));
     return { ...roster, quorum: quorumFor(roster, isWhole ? undefined : this.#binding[0]) };
-  }
-
-  #entryOf({ device, path, isDirectory }: Place, id: string): Roster['places'][number] {
-    return isDirectory ? { id, device, directory: path } : { id, device, path };
-  }
-
-  /**
-   * The random part keeps two histories from drawing the same number after a clock was set back.
-   */
-  #nextGeneration(last: number): number {
-    const { clock, random } = this.#deps.runtime;
-    return Math.max(1000 * Math.floor(clock.wallTimeMs()), last + 1) + (random.nextUint32() % 1000);
   }
 }

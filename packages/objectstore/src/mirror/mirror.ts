@@ -6,10 +6,22 @@
  * that fails costs no restart and no replay, however large the store is. A node with a single copy
  * runs the same code.
  *
+ * The invariants, which `invariants.ts` asserts:
+ *
+ * 1. When a change is acknowledged, each copy that the stored roster names has it.
+ * 2. A roster names at least one copy, and is later than every roster before it.
+ * 3. A roster is stored only after each of its copies has stored its announcement.
+ * 4. So has a quorum of the roster before, and of each that was announced since.
+ * 5. The files of a copy are removed only after its stamp has ceased to claim it.
+ *
+ * By 4, a start that finds a quorum finds the latest roster. By 3 it can tell that roster's copies
+ * from older images of them, and by 1 and 5 any of those copies has all that was acknowledged.
+ *
  * - `survey.ts` and `reconcile.ts` find the current copies at a start, and make them equal.
  * - `copies.ts` runs each operation on them, and drops those that fail. `roster.ts` records that.
  * - `quorum.ts` says which drives may record it, and which may start the node.
  * - `first-copies.ts` makes the copies of a new node, and `upkeep.ts` others while it runs.
+ * - `ballast.ts` keeps space for the day on which the drives are full.
  */
 import type { Logger } from 'kontiki';
 import { isWithin } from '../common/files.js';
@@ -29,7 +41,9 @@ import { isOfCopy } from './roster.js';
 import { drivesMissing, type Survey, type SurveyRequest, survey } from './survey.js';
 import { isMirrored } from './trees.js';
 
-export interface MirrorOptions extends PlacesOptions, Pick<SurveyRequest, 'identify' | 'isForced'> {
+export interface MirrorOptions
+  extends PlacesOptions,
+    Pick<SurveyRequest, 'identify' | 'isForced' | 'mustExist'> {
   readonly platform: PlacePlatform & EngineChoice;
   /** Those of an earlier attempt to start. */
   readonly places?: Places;

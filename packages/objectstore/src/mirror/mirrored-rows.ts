@@ -1,5 +1,7 @@
 /** A database of which each copy of the node's metadata has an instance of its own. */
+import { createHash } from 'node:crypto';
 import { Semaphore } from 'kontiki/internal';
+import { allFinished } from '../common/tasks.js';
 import type {
   Batch,
   DatabaseEngine,
@@ -13,6 +15,7 @@ import { type LastFlush, lastFlushOf, withKeyList } from '../db/flushes.js';
 import { endOfPrefix } from '../db/keys.js';
 import { createDirectory } from '../rpc/file-system.js';
 import type { Copies, Holder } from './copies.js';
+import { MirroredSnapshot, noCopyLeft, readFirst } from './mirrored-snapshot.js';
 import type { Place } from './place.js';
 import { isDatabase } from './trees.js';
 
@@ -44,83 +47,6 @@ export function mirroredEngine(
     create: (directory) => open('create', directory),
     open: (directory) => open('open', directory),
   };
-}
-
-/** Runs a synchronous read on the first copy that can. See `Copies.read`. */
-function readFirst<Source, Result>(
-  copies: Copies,
-  sources: ReadonlyMap<Place, Source>,
-  read: (source: Source) => Result,
-): Result {
-  let failures: [Place, unknown][] | undefined;
-  for (const place of copies.readable) {
-    const source = sources.get(place);
-    if (source === undefined) continue;
-    try {
-      const result = read(source);
-      for (const [other, cause] of failures ?? []) copies.drop(other, cause);
-      return result;
-    } catch (error) {
-      failures = [...(failures ?? []), [place, error]];
-    }
-  }
-  throw failures?.[0]?.[1] ?? noCopyLeft();
-}
-
-const noCopyLeft = (): Error => new Error('no copy of the metadata has this state any more');
-
-/** The same state in each copy, so that a scan can go on in another when one fails. */
-class MirroredSnapshot implements StoredSnapshot {
-  readonly #copies: Copies;
-  readonly #snapshots = new Map<Place, StoredSnapshot>();
-  #users = 1;
-
-  constructor(copies: Copies, instances: ReadonlyMap<Place, StoredRows>) {
-    this.#copies = copies;
-    for (const [place, rows] of instances) this.#snapshots.set(place, rows.snapshot());
-  }
-
-  share(): this {
-    this.#users++;
-    return this;
-  }
-
-  get(key: string): string | undefined {
-    return readFirst(this.#copies, this.#snapshots, (snapshot) => snapshot.get(key));
-  }
-
-  scan(range: StoredRange): StoredCursor {
-    let { from } = range;
-    let open: { readonly place: Place; readonly cursor: StoredCursor } | undefined;
-    const read = (place: Place, count: number): Promise<StoredRow[]> => {
-      const snapshot = this.#snapshots.get(place) as StoredSnapshot;
-      if (open?.place !== place) open = { place, cursor: snapshot.scan({ ...range, from }) };
-      const { cursor } = open;
-      return place.drive.run(() => cursor.next(count));
-    };
-    return {
-      next: async (count) => {
-        const places = this.#copies.readable.filter((place) => this.#snapshots.has(place));
-        if (places.length === 0) throw noCopyLeft();
-        const page = await this.#copies.read((place) => read(place, count), places);
-        if (page.length > 0) from = `${page.at(-1)?.[0]}\0`;
-        return page;
-      },
-      seek: (key) => {
-        from = key;
-        if (open !== undefined && this.#copies.members.includes(open.place)) open.cursor.seek(key);
-      },
-    };
-  }
-
-  async close(): Promise<void> {
-    if (--this.#users > 0) return;
-    const closes = [...this.#snapshots].flatMap(([place, snapshot]) =>
-      // The instance of a dropped copy is closed with its snapshots.
-      this.#copies.members.includes(place) ? place.drive.release(() => snapshot.close()) : [],
-    );
-    await Promise.all(closes);
-  }
 }
 
 /** An instance in a copy that is being made. It gets every write, and is not read. */
@@ -234,25 +160,39 @@ export class MirroredRows implements StoredRows, Holder {
     return this.#order.run(async () => undefined);
   }
 
-  /** Reads every row of one copy, which makes the engine verify it. */
-  async verify(place: Place, afterPage: () => Promise<void>): Promise<void> {
-    const rows = this.#instances.get(place);
-    const snapshot = rows?.snapshot();
-    if (snapshot === undefined) return;
-    const cursor = snapshot.scan(EVERYTHING);
-    const isOpen = (): boolean => this.#instances.get(place) === rows;
-    const next = (): Promise<StoredRow[]> =>
-      place.drive
-        .run(() => cursor.next(PAGE_ROWS))
-        .catch((error) => {
-          if (isOpen()) this.#copies.drop(place, error);
-          return [];
-        });
-    try {
-      while (isOpen() && (await next()).length > 0) await afterPage();
-    } finally {
-      if (isOpen()) await place.drive.release(() => snapshot.close());
-    }
+  /** Reads the same state in every copy, which also makes the engine verify it. */
+  async digests(afterPage: () => Promise<void>): Promise<Map<Place, string>> {
+    const states = await this.#order.run(async () =>
+      [...this.#instances].map(([place, rows]) => ({
+        place,
+        snapshot: rows.snapshot(),
+        hash: createHash('sha256'),
+        isOpen: () => this.#instances.get(place) === rows,
+      })),
+    );
+    const reads = states.map(async ({ place, snapshot, hash, isOpen }) => {
+      let cursor: StoredCursor | undefined;
+      const next = (): Promise<StoredRow[]> => {
+        cursor ??= snapshot.scan(EVERYTHING);
+        return cursor.next(PAGE_ROWS);
+      };
+      try {
+        while (isOpen()) {
+          const page = await place.drive.run(next).catch((error) => {
+            if (isOpen()) this.#copies.drop(place, error);
+            return [];
+          });
+          if (page.length === 0) return;
+          hash.update(page.map(([key, record]) => `${key.length} ${key}${record}\n`).join(''));
+          await afterPage();
+        }
+      } finally {
+        if (isOpen()) await place.drive.release(() => snapshot.close());
+      }
+    });
+    await allFinished(reads);
+    const whole = states.filter(({ isOpen }) => isOpen());
+    return new Map(whole.map(({ place, hash }) => [place, hash.digest('hex')]));
   }
 
   #openIn(place: Place, how: 'create' | 'open'): Promise<StoredRows> {

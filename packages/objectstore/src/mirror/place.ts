@@ -8,6 +8,8 @@ import { FolderPath, type HeldFolder } from '../drive/held-folder.js';
 import { StoreError } from '../model/errors.js';
 import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
 import type { StoreRuntime } from '../rpc/transport.js';
+import { Ballast } from './ballast.js';
+import { assertUnclaimed } from './invariants.js';
 import { decodeStamp, encodeStamp, STAMP_FILE, type Stamp } from './roster.js';
 import { isMirrored, type Root, UPDATE_FOLDER } from './trees.js';
 
@@ -56,6 +58,7 @@ export class Place {
   /** It is `--dir`, and not the folder `metadata` of a disk. */
   readonly isDirectory: boolean;
   readonly drive: Drive;
+  readonly ballast: Ballast;
   /** The folder above it, which is its disk unless it is `--dir`. */
   readonly parent: FolderPath;
   /** As it was last read or written. */
@@ -80,6 +83,7 @@ export class Place {
     this.path = path;
     this.isDirectory = isDirectory;
     this.#platform = platform;
+    this.ballast = new Ballast(platform.runtime);
     this.drive = new Drive({
       path,
       runtime: platform.runtime,
@@ -153,6 +157,7 @@ export class Place {
         const stamp = await this.#readStamp(fs);
         if (checkFolder !== undefined) await checkFolder(folder, stamp);
         else if (stamp?.placeId !== this.id) throw new Error(ANOTHER_FOLDER);
+        await this.ballast.dropIfFull(folder);
         this.#lock = await fs.tryLock(join(path, 'in_use.lock'), String(this.#platform.processId));
         if (this.#lock === undefined) throw new PlaceInUse(path);
         this.#folder = folder;
@@ -187,6 +192,7 @@ export class Place {
 
   /** Removes a copy that its stamp no longer claims. */
   async clear(): Promise<void> {
+    assertUnclaimed(this);
     const names = await this.contents();
     for (const name of names) {
       // Where operations go by path, a drive with another copy may have been mounted here since.

@@ -147,3 +147,18 @@ export async function dropDiffering(
     copies.drop(place, new Error(`its ${unit.slice(1)} is missing, corrupt or outdated`));
   }
 }
+
+/**
+ * Drops the copies whose database has other rows than most. False if they differ without a
+ * majority: a dropped copy is overwritten, and any of these may be the right one (spec: O-86c).
+ */
+export function dropOutvoted(copies: Copies, name: string, digests: Map<Place, string>): boolean {
+  const all = [...digests.values()];
+  const most = all.find((one) => 2 * all.filter((other) => other === one).length > all.length);
+  if (most === undefined) return all.length === 0;
+  for (const [place, digest] of digests) {
+    if (digest === most) continue;
+    copies.drop(place, new Error(`its database ${name.slice(1)} has other rows than most copies`));
+  }
+  return true;
+}

@@ -19,6 +19,8 @@ export interface SurveyRequest {
   readonly disks: readonly Place[];
   /** Takes the latest copy that is here, even if a later one is away. */
   readonly isForced: boolean;
+  /** Places without a node are drives that are missing. */
+  readonly mustExist?: boolean;
   placeAt(path: string): Place;
   /** Undefined if the place has no `node.json` that can be read. */
   identify(place: Root): Promise<Identity | undefined>;
@@ -45,6 +47,11 @@ export async function survey(request: SurveyRequest): Promise<Survey> {
   const { directory, disks, identify } = request;
   const places = [...(directory ? [directory] : []), ...disks];
   await Promise.all(places.map(read));
+  if (request.mustExist && !places.some(hasRoster)) {
+    const paths = places.map(({ path }) => path);
+    if (!(await Promise.all(places.map(identify))).some(Boolean))
+      throw drivesMissing(paths, 'none');
+  }
   if (directory !== undefined) await lock(directory);
   const own =
     directory?.problem === undefined ? directory && (await identify(directory)) : undefined;

@@ -2,7 +2,7 @@
 import type { Logger, Runtime } from 'kontiki';
 import { codeOf } from '../common/files.js';
 import { logEvent } from '../common/log-events.js';
-import { Tasks } from '../common/tasks.js';
+import { allFinished, Tasks } from '../common/tasks.js';
 import { sleep } from '../common/time.js';
 import { Backoff } from '../drive/backoff.js';
 import { messageOf } from '../model/errors.js';
@@ -11,7 +11,7 @@ import { MirroredRows } from './mirrored-rows.js';
 import { type CopyContext, claim, makeCopy } from './new-copy.js';
 import type { Place } from './place.js';
 import { type Candidate, choosePlaces } from './placement.js';
-import { dropDiffering } from './reconcile.js';
+import { dropDiffering, dropOutvoted } from './reconcile.js';
 import { placeOfDisk } from './survey.js';
 
 /** What the node wants of its mirror. */
@@ -38,13 +38,15 @@ export interface UpkeepDependencies extends Pick<CopyContext, 'admissionTo'> {
 
 /** The names of the files in all copies are compared at every so many checks. */
 const CHECKS_PER_COMPARISON = 30;
-const SCRUB_PAUSE_MS = 20;
+const SCRUB_PAUSE_MS = 50;
 
 type Choice = Candidate & { readonly place: Place };
 
 export class Upkeep {
   /** The place that is being filled. */
   target: Place | undefined;
+  /** The databases whose copies differed at the last scrub, with no majority. */
+  disputed: readonly string[] = [];
   readonly #deps: UpkeepDependencies;
   readonly #context: CopyContext;
   readonly #closer = new AbortController();
@@ -61,6 +63,7 @@ export class Upkeep {
     const tasks = new Tasks(runtime, logger, signal);
     tasks.every(checkMs / 2, 'check the metadata', () => this.#check().then(() => this.#release()));
     tasks.every(checkMs / 2, 'copy the metadata', () => this.adjust());
+    tasks.every(checkMs, 'keep the ballast', () => this.adjustBallast());
     tasks.every(CHECKS_PER_COMPARISON * checkMs, 'compare the metadata', () =>
       this.#compare(false),
     );
@@ -83,11 +86,19 @@ export class Upkeep {
   async scrub(): Promise<void> {
     const { copies, runtime, signal } = this.#context;
     await this.#compare(true);
-    for (const place of copies.members.length > 1 ? copies.members : []) {
-      for (const rows of [...copies.holders].filter((one) => one instanceof MirroredRows)) {
-        await rows.verify(place, () => sleep(runtime, SCRUB_PAUSE_MS, signal));
-      }
+    const databases = [...copies.holders].filter((one) => one instanceof MirroredRows);
+    const disputed: string[] = [];
+    for (const rows of copies.members.length > 1 ? databases : []) {
+      const digests = await rows.digests(() => sleep(runtime, SCRUB_PAUSE_MS, signal));
+      if (!dropOutvoted(copies, rows.name, digests)) disputed.push(rows.name);
     }
+    this.disputed = disputed;
+  }
+
+  async adjustBallast(): Promise<void> {
+    const { copies, signal } = this.#context;
+    const prompt = copies.voters.filter(({ drive }) => drive.pace === 'prompt');
+    await allFinished(prompt.map((place) => place.ballast.adjust(place, signal)));
   }
 
   requestScrub(): void {
@@ -110,7 +121,7 @@ export class Upkeep {
         copies.dismiss(place, error);
         if (!copies.drop(place, error)) copies.fail(place, error);
       });
-    await Promise.all([...copies.members, ...copies.witnesses].map(check));
+    await Promise.all(copies.voters.map(check));
   }
 
   /** Lets go of the drives that have failed, so that they can be unmounted (spec: O-88b). */

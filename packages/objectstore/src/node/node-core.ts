@@ -28,6 +28,7 @@ import { Auditor } from './health/auditor.js';
 import { observeCluster } from './health/cluster-metrics.js';
 import { membersOf } from './health/inspection.js';
 import { admissionTo } from './metadata/admission.js';
+import { checkDrivesAnswer } from './metadata/limits.js';
 import { wishOf } from './metadata/wish.js';
 import { NodeService } from './node-service.js';
 import type { Platform } from './platform.js';
@@ -270,7 +271,9 @@ export class NodeCore {
   /** Waits a little for the copies of the metadata, so that no write is taken with too few. */
   async untilMirrored(): Promise<void> {
     const twice = this.#upkeep.adjust().then(() => this.#upkeep.adjust());
-    await within(this.#deps.runtime, MIRROR_WAIT_MS, twice);
+    // The next check tries again, and logs a failure.
+    const ballast = () => Promise.allSettled([this.#upkeep.adjustBallast()]);
+    await within(this.#deps.runtime, MIRROR_WAIT_MS, twice.then(ballast));
   }
 
   get running(): readonly (readonly [name: RaftRoleName, role: Role])[] {
@@ -279,6 +282,7 @@ export class NodeCore {
 
   /** Rejects unless this node can reach the OM and, as a datanode, has the data that it should. */
   async checkReady(timeoutMs: number): Promise<void> {
+    checkDrivesAnswer(this.#deps.directory.mirror);
     if (this.roles.datanode?.isRegistered === false) {
       throw new StoreError('Unavailable', 'the SCM does not answer the heartbeats of this node');
     }

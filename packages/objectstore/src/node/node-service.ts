@@ -26,7 +26,7 @@ import { mirrorFindings, reportOf } from './metadata/findings.js';
 import type { Platform } from './platform.js';
 
 export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'roles'> {
-  readonly upkeep: Pick<Upkeep, 'target' | 'requestScrub'>;
+  readonly upkeep: Pick<Upkeep, 'disputed' | 'target' | 'requestScrub'>;
   readonly platform: Platform;
   readonly zone: string | undefined;
   readonly signal: AbortSignal;
@@ -111,7 +111,7 @@ export class NodeService {
     const { id, address } = this.#deps.describe();
     const found = await within(platform.runtime, INSPECT_WAIT_MS, this.#examineDrives(address));
     const { findings = [busyFinding(address)], paths = [], backup } = found ?? {};
-    const ofMirror = mirrorFindings(mirror, upkeep.target, address);
+    const ofMirror = mirrorFindings(mirror, upkeep, address);
     return {
       id,
       wallTimeMs: platform.runtime.clock.wallTimeMs(),

@@ -26,6 +26,8 @@ import { resolveSettings as scmSettings } from '../scm/settings.js';
 import { masterKeysOf } from './config/master-keys.js';
 import type { NodeOptions } from './config/options.js';
 import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.js';
+import { refusalOfUploads } from './metadata/limits.js';
+import { isIndispensable } from './metadata/wish.js';
 import type { Platform } from './platform.js';
 import type { NodeDirectory, NodeRecord } from './startup/node-file.js';
 
@@ -90,6 +92,11 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
       access: client,
       settings,
       postJson,
+      // In a larger group another member takes over when this one stops.
+      refusalOfUploads(raft) {
+        const refusal = refusalOfUploads(mirror);
+        return refusal && isIndispensable({ raft }) ? refusal : undefined;
+      },
     }),
   );
 }

@@ -9,7 +9,6 @@ import {
 import { DEFAULT_USER, ObjectStore } from '../client/object-store.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { logEvent } from '../common/log-events.js';
-import { PORTS_PER_NODE, parseAddress } from '../model/address.js';
 import { StoreError } from '../model/errors.js';
 import type { RoleName } from '../rpc/api/node-api.js';
 import { checkDisksHoldPolicy } from './config/first-policy.js';
@@ -17,12 +16,7 @@ import { checkListeners } from './config/listeners.js';
 import { checkNodeOptions, type HttpsOptions, type NodeOptions } from './config/options.js';
 import { resolveAddresses } from './config/own-address.js';
 import { applyOzoneProperties } from './config/ozone-properties.js';
-import {
-  DEFAULT_HOST,
-  localUrl,
-  startFrontEnds,
-  startWebConsole,
-} from './front-ends/front-ends.js';
+import { startFrontEnds, startWebConsole } from './front-ends/front-ends.js';
 import { checkOzoneOptions, type OzoneAddress } from './front-ends/ozone.js';
 import { NodeLog } from './health/node-log.js';
 import { namesOf } from './health/node-names.js';
@@ -84,6 +78,8 @@ export async function startNode(given: NodeOptions): Promise<StoreNode> {
 }
 
 interface Embedding {
+  /** This process has run the node before. So drives without a node are missing, and not new. */
+  readonly hasRun?: boolean;
   /** Copies of its directory may run beside it, as separate stores. */
   readonly mayBeCopy?: boolean;
   /** Is called once the directory is known to be a node's, and before the roles start. */
@@ -165,10 +161,10 @@ class NodeLife {
 }
 
 /** Finds out who the node is, and refuses what would fail later. The cluster stays as it is. */
-async function prepare(platform: Platform, options: NodeOptions, life: NodeLife) {
+async function prepare(platform: Platform, options: NodeOptions, life: NodeLife, hasRun: boolean) {
   const { resources, logger } = life;
   const { signal } = life.controller;
-  const context = { platform, options, logger, signal };
+  const context = { platform, options, logger, signal, hasRun };
   const directory = await openForStart(context, {
     platform,
     directory: options.directory,
@@ -194,11 +190,12 @@ async function start(
   platform: Platform,
   options: NodeOptions,
   life: NodeLife,
-  { mayBeCopy = false, prepareDirectory }: Embedding,
+  { mayBeCopy = false, hasRun = false, prepareDirectory }: Embedding,
 ): Promise<StoreNode> {
   const { resources, logger } = life;
   const { signal } = life.controller;
-  const { directory, addresses, identity, runtime } = await prepare(platform, options, life);
+  const prepared = await prepare(platform, options, life, hasRun);
+  const { directory, addresses, identity, runtime } = prepared;
   const onFailure = (error: Error): void => life.fail(withStoreAdvice(error));
   const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };
   const core = new NodeCore({ ...deps, platform, mayBeCopy }, identity);
@@ -281,8 +278,6 @@ async function monitor(
   metrics: MetricRegistries,
 ): Promise<string | undefined> {
   if (options.monitoring === undefined) return undefined;
-  const { host = DEFAULT_HOST, port = parseAddress(address).port + PORTS_PER_NODE } =
-    options.monitoring;
   const { startMonitoring } = await import('./front-ends/monitoring.js');
   core.observeCluster(metrics);
   const registries = (): (readonly [string, MetricRegistry[]])[] => [
@@ -294,6 +289,11 @@ async function monitor(
     }),
   ];
   const checkReady = readinessOf(life, core);
-  const monitoring = await startMonitoring({ host, port, registries, checkReady });
-  return localUrl(false, host, life.resources.add('monitoring port', monitoring).port);
+  const monitoring = await startMonitoring({
+    ...options.monitoring,
+    address,
+    registries,
+    checkReady,
+  });
+  return life.resources.add('monitoring port', monitoring).url;
 }

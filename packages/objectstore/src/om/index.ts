@@ -42,7 +42,11 @@ export interface OmContext extends ServiceContext {
   readonly postJson?: PostJson | undefined;
   /** Reaches the datanodes. Without it, this member takes no inline bytes and recovers no lease. */
   readonly access?: BlockAccess | undefined;
+  /** Why this member begins no upload now. Those that have begun may still commit. */
+  refusalOfUploads?(raft: ServiceRole['raft']): Error | undefined;
 }
+
+const UPLOADS = new Set(['openKey', 'leaseBlocks', 'createMultipartUpload']);
 
 type OmService = ReplicatedService<OmCommands & InternalCommands, OmQueries>;
 
@@ -56,7 +60,9 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   const keyring = new Keyring(context.masterKeys ?? [], runtime.random);
   let leader: OmLeader | undefined;
   const isTimeInDoubt = (): boolean => leader?.time.doubt() !== undefined;
-  const admitInline = (): string => leader?.inline?.admit() ?? 'no-pipeline';
+  const refusal = () => context.refusalOfUploads?.(service.raft);
+  const admitInline = (): string =>
+    refusal() ? 'full' : (leader?.inline?.admit() ?? 'no-pipeline');
   const service: OmService = new ReplicatedService(
     omDefinition({ scm, runtime, settings, keyring, isTimeInDoubt, admitInline }),
     context,
@@ -79,13 +85,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
 
   async function handleWithoutLog({ method, args }: ControlRequest): Promise<unknown> {
     if (method === 'describeMasterKeys') {
-      return {
-        ids: keyring.ids,
-        isOnDemand: context.isMasterKeyOnDemand,
-        masterKeyId: storeKeysOf(service.database).at(-1)?.masterKeyId,
-        neededIds: keyring.neededIds(service.database),
-        lockedOut: lockedOut.describe(),
-      };
+      return { ...masterKeysOf(context, service, keyring), lockedOut: lockedOut.describe() };
     }
     if (leader === undefined || leader.hasEnded) throw service.notLeader();
     if (method === 'prepareEncryption') return await prepareEncryption(leader, keyring);
@@ -105,6 +105,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     handle(request) {
       if (WITHOUT_LOG.has(request.method)) return handleWithoutLog(request);
       if (request.method !== 'probeMember') counters.requests.increment();
+      if (UPLOADS.has(request.method) && refusal()) return Promise.reject(refusal());
       if (KEY_READS.has(request.method)) return readKeys(request, service, context.access, files);
       if (request.method === 'recoverLease') return recoverLease(request, service, files);
       if (request.method === 'createSnapshot' && leader?.hasEnded === false) {
@@ -116,6 +117,15 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     },
     updateTls: (tls) => service.raft.updateTls({ default: tls }),
     close: () => service.close(),
+  };
+}
+
+function masterKeysOf(context: OmContext, service: OmService, keyring: Keyring) {
+  return {
+    ids: keyring.ids,
+    isOnDemand: context.isMasterKeyOnDemand,
+    masterKeyId: storeKeysOf(service.database).at(-1)?.masterKeyId,
+    neededIds: keyring.neededIds(service.database),
   };
 }
 

@@ -94,6 +94,15 @@ export class Machine implements AsyncDisposable {
     return ObjectStore.connect(`127.0.0.1:${this.#ports.port}`, { connectTimeoutMs: 60_000 });
   }
 
+  /** The status and the text of the reply, or undefined while the port is closed. */
+  probe(name: 'livez' | 'readyz'): Promise<string | undefined> {
+    this.assertRunning();
+    const url = `http://127.0.0.1:${this.#ports.port + METRICS_OFFSET}/${name}`;
+    return fetch(url, { headers: { connection: 'close' } })
+      .then(async (reply) => `${reply.status} ${await reply.text()}`)
+      .catch(() => undefined);
+  }
+
   /** The sum of a metric's series. */
   async metric(name: string): Promise<number> {
     const url = `http://127.0.0.1:${this.#ports.port + METRICS_OFFSET}/metrics`;

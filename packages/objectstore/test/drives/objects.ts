@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
-import { GetObjectCommand, PutObjectCommand, S3ServiceException } from '@aws-sdk/client-s3';
+import {
+  DeleteObjectCommand,
+  GetObjectCommand,
+  PutObjectCommand,
+  S3ServiceException,
+} from '@aws-sdk/client-s3';
 import { eventually } from 'kontiki/testing';
 import { BUCKET, type Machine } from './machine.js';
 
@@ -31,6 +36,13 @@ export class Objects {
       await eventually('an upload', put, WAIT_MS);
       this.#bodies.set(input.Key, input.Body);
     }
+  }
+
+  async deleteAll(): Promise<void> {
+    for (const Key of this.#bodies.keys()) {
+      await this.#machine.s3.send(new DeleteObjectCommand({ Bucket: BUCKET, Key }));
+    }
+    this.#bodies.clear();
   }
 
   async verify(): Promise<void> {

@@ -177,6 +177,11 @@ const BY_CRASHES = [
 ] as const;
 
 const OF_COPIES: readonly Exception[] = [
+  {
+    mutant: 'guard mirror/ballast.ts',
+    reason: 'The ballast holds no data.',
+    test: ['mirror/ballast.test.ts', 'the ballast stays'],
+  },
   ...['place.ts setAside: fs.syncDirectory(unfinished)', 'trees.ts stageUpdate:'].map((site) => ({
     mutant: `sync mirror/${site}`,
     reason: "It is for file systems that reorder a folder's changes. The simulated one does not.",

@@ -19,6 +19,7 @@ import { openAccessLog } from './access-log.js';
 import { watchMainThread } from './hang-watch.js';
 import { leaveRoot, prepareToLeaveRoot } from './leave-root.js';
 import { foldersOf, type NodeFolder } from './own-entries.js';
+import { withRestarts } from './restarts.js';
 import { declarationsOf, httpsOf, nodeOptionsOf, type StartFlags } from './start-options.js';
 
 /** Runs a node until a signal stops it, or it fails. */
@@ -32,9 +33,6 @@ export async function runNode(
   const given = { ...nodeOptionsOf(flags, defaultDirectory, logger), declarations };
   const controller = new AbortController();
   const { signal } = controller;
-  const isStopped = new Promise<undefined>((done) => {
-    signal.addEventListener('abort', () => done(undefined));
-  });
   onStopSignal(() => controller.abort());
   watchNpx(() => {
     logger.log('warn', 'stopping, because the npx that started this node has ended');
@@ -53,14 +51,7 @@ export async function runNode(
     leaveRoot(foldersOf(options.directory, options.disks), logger);
     if (flags.accessLog !== undefined) accessLog = openAccessLog(flags.accessLog, logger);
     const s3 = { ...options.s3, accessLog: accessLog?.write };
-    await using node = await startNodeOn(machinePlatform(), { ...options, s3, signal });
-    watchFiles(node, flags, logger);
-    tuneServerProcess();
-    if (options.disks?.length) watchMainThread();
-    if (flags.json) printJson<'start, server'>(readyLine(node, options));
-    else printWelcome(node, options);
-    const failure = await Promise.race([isStopped, node.stopped]);
-    if (failure !== undefined) throw failure;
+    await serve({ ...options, s3, signal, logger }, flags);
   } catch (error) {
     if (!signal.aborted || error !== signal.reason) throw error;
   } finally {
@@ -68,13 +59,53 @@ export async function runNode(
   }
 }
 
-function watchFiles(node: StoreNode, flags: StartFlags, logger: Logger): void {
-  const cluster: Parameters<typeof renewCertificates>[0] = {
-    updateTls: (slots) => node.updateTls({ cluster: slots.default }),
+type Renewal = Parameters<StoreNode['updateTls']>[0];
+
+async function serve(
+  options: Parameters<typeof withRestarts>[0],
+  flags: StartFlags,
+): Promise<void> {
+  const { logger, signal } = options;
+  let running: StoreNode | undefined;
+  let renewed: Renewal = {};
+  const renew = (renewal: Renewal): void => {
+    running?.updateTls(renewal);
+    renewed = { ...renewed, ...renewal };
   };
-  renewCertificates(cluster, flags, logger);
+  await withRestarts(options, async (state) => {
+    const { hasRun } = state;
+    const tls = renewed.cluster ?? options.tls;
+    const node = await startNodeOn(machinePlatform(), { ...options, tls }, { hasRun });
+    running = node;
+    // `stopped` has the failure of the node, and the log has those of closing it.
+    const close = (): void => void node.close().catch(() => undefined);
+    signal.addEventListener('abort', close);
+    try {
+      node.updateTls(renewed);
+      if (hasRun) logger.log('warn', `the node serves again at ${node.s3Endpoint ?? node.address}`);
+      else {
+        watchFiles(renew, flags, logger);
+        tuneServerProcess();
+        if (options.disks?.length) watchMainThread();
+        if (flags.json) printJson<'start, server'>(readyLine(node, options));
+        else printWelcome(node, options);
+      }
+      state.hasRun = true;
+      const failure = await node.stopped;
+      if (failure !== undefined) throw failure;
+      await node.close();
+    } finally {
+      running = undefined;
+      signal.removeEventListener('abort', close);
+      close();
+    }
+  });
+}
+
+function watchFiles(renew: (renewal: Renewal) => void, flags: StartFlags, logger: Logger): void {
+  renewCertificates({ updateTls: (slots) => renew({ cluster: slots.default }) }, flags, logger);
   const paths = [flags.httpsCert, flags.httpsKey].filter((path) => path !== undefined);
-  watchCertificates(paths, () => node.updateTls({ https: httpsOf(flags) }), logger);
+  watchCertificates(paths, () => renew({ https: httpsOf(flags) }), logger);
 }
 
 /** Output may end up in a log: a secret is printed when it is new, later only to a terminal. */

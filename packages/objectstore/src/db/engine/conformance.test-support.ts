@@ -56,7 +56,7 @@ export function testEngine(name: string, engine: DatabaseEngine): void {
   testCorruption(name, engine);
 }
 
-function testReads(name: string, engine: DatabaseEngine): void {
+export function testReads(name: string, engine: DatabaseEngine): void {
   test(`${name}: reads, scans and seeks agree with a map, also after a restart`, async (t) => {
     const { rows: first, open } = await setUp(t, engine);
     let rows = first;
@@ -119,7 +119,7 @@ function testReads(name: string, engine: DatabaseEngine): void {
   });
 }
 
-function testSnapshots(name: string, engine: DatabaseEngine): void {
+export function testSnapshots(name: string, engine: DatabaseEngine): void {
   test(`${name}: a snapshot keeps its state`, async (t) => {
     const { rows } = await setUp(t, engine);
     await rows.write(new Map(Object.entries({ 't/a': '1', 't/b': '1' })));

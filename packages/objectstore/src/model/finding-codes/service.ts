@@ -97,14 +97,14 @@ export const SERVICE_FINDINGS = {
     severity: 'warning',
     fields: ['node', 'path', 'availableBytes'],
     meaning: "The file system of a node's `--dir` has little space left.",
-    remedy: 'Free space there: the node stops when it is full.',
+    remedy: 'Free space there: the node takes no uploads when it is full.',
     guides: ['growing'],
   },
   DirectoryFull: {
     severity: 'error',
     fields: ['node', 'path', 'availableBytes'],
     meaning: "The file system of a node's `--dir` has less than 8 MiB left.",
-    remedy: 'Free space there at once: the node stops when it is full.',
+    remedy: 'Free space there at once: the node takes no uploads when it is full.',
     guides: ['growing'],
   },
   DirectoryUnused: {
@@ -120,6 +120,13 @@ export const SERVICE_FINDINGS = {
     optionalFields: ['path'],
     meaning: "A node's metadata survives the loss of fewer drives than its policy does.",
     remedy: 'Wait while a copy is made. If none is, repair the drive of `path`, or add a disk.',
+    guides: ['failed-disk'],
+  },
+  MetadataCopiesDiffer: {
+    severity: 'error',
+    fields: ['node'],
+    meaning: "The copies of a database on a node's drives differ, and no majority of them agrees.",
+    remedy: 'Follow "Copies of the metadata differ" in the runbook.',
     guides: ['failed-disk'],
   },
   MetadataDiverged: {

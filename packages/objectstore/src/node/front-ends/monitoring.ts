@@ -1,11 +1,15 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type MetricRegistry, PROMETHEUS_CONTENT_TYPE, prometheusText } from 'kontiki';
+import { PORTS_PER_NODE, parseAddress } from '../../model/address.js';
 import { messageOf, notYetUsable } from '../../model/errors.js';
+import { DEFAULT_HOST, localUrl } from './front-ends.js';
 
 export interface MonitoringOptions {
-  readonly host: string;
-  readonly port: number;
+  readonly host?: string | undefined;
+  /** Default: the one after those of the node at `address`. */
+  readonly port?: number | undefined;
+  readonly address: string;
   /** The registries of each role. Its name becomes the label `store_role`. */
   registries(): readonly (readonly [role: string, registries: readonly MetricRegistry[]])[];
   /** Rejects with the reason if the node cannot serve requests now. */
@@ -13,7 +17,7 @@ export interface MonitoringOptions {
 }
 
 export interface Monitoring {
-  readonly port: number;
+  readonly url: string;
   close(): Promise<void>;
 }
 
@@ -22,7 +26,8 @@ const REQUEST_TIMEOUT_MS = 10_000;
 
 /** Serves `/metrics`, `/livez` and `/readyz`, without authentication. */
 export async function startMonitoring(options: MonitoringOptions): Promise<Monitoring> {
-  const { host, port } = options;
+  const { host = DEFAULT_HOST, port = parseAddress(options.address).port + PORTS_PER_NODE } =
+    options;
   const limits = { requestTimeout: REQUEST_TIMEOUT_MS, headersTimeout: REQUEST_TIMEOUT_MS };
   const server = createServer(limits, (request, response) => {
     const [path] = (request.url ?? '').split('?');
@@ -37,7 +42,7 @@ export async function startMonitoring(options: MonitoringOptions): Promise<Monit
     server.listen(port, host, resolve);
   });
   return {
-    port: (server.address() as AddressInfo).port,
+    url: localUrl(false, host, (server.address() as AddressInfo).port),
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve());

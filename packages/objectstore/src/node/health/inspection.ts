@@ -71,7 +71,7 @@ async function directoryFindings(node: Inspected): Promise<Finding[]> {
     if (availableBytes < Math.max(32 * MIB, Math.min(384 * MIB, totalBytes / 10))) {
       const left = `${sizeText(availableBytes)} of space left for its metadata`;
       const what = `${address} has only ${left} in ${directory}`;
-      const next = `Free space on the file system of ${directory}: the node stops when it is full`;
+      const next = `Free space on the file system of ${directory}: uploads fail when it is full`;
       const code = availableBytes < 8 * MIB ? 'DirectoryFull' : 'DirectoryNearlyFull';
       findings.push(finding(code, { node: address, path: directory, availableBytes }, what, next));
     }

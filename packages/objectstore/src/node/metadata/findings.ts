@@ -4,6 +4,7 @@ import { describeDivergence, type FormerCopy } from '../../mirror/former-copies.
 import type { Mirror } from '../../mirror/mirror.js';
 import type { Place } from '../../mirror/place.js';
 import { domainsOf } from '../../mirror/placement.js';
+import type { Upkeep } from '../../mirror/upkeep.js';
 import { problemOf } from '../../model/errors.js';
 import { finding, type NodeFinding } from '../../model/findings.js';
 import { joinOverlapping } from '../../rpc/api/drives.js';
@@ -15,10 +16,9 @@ export function reportOf({ copies }: Mirror): MetadataReport {
   return { paths: members.map(({ path }) => path), devices };
 }
 
-/** `target` is the place that is getting a copy. */
 export function mirrorFindings(
   { copies, places }: Mirror,
-  target: Place | undefined,
+  { target, disputed }: Pick<Upkeep, 'target' | 'disputed'>,
   node: string,
 ): NodeFinding[] {
   const { members, wanted } = copies;
@@ -48,6 +48,12 @@ export function mirrorFindings(
       'Mount, repair or replace that drive, and the directory is filled again by itself. ' +
       'To do without that drive, start with another --dir or with none';
     findings.push(finding('DirectoryUnused', { node, path: directory.path }, what, next));
+  }
+  for (const name of disputed) {
+    const paths = members.map(({ path }) => path + name).join(', ');
+    const what = `the copies of a database on ${node} have different rows: ${paths}`;
+    const next = 'Follow "Copies of the metadata differ" in the runbook';
+    findings.push({ ...finding('MetadataCopiesDiffer', { node }, what, next), blocksRepair: true });
   }
   return findings;
 }

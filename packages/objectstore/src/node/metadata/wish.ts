@@ -9,7 +9,7 @@ interface Roles {
 }
 
 /** With fewer than three voters, the group stops with any one of them. */
-function isIndispensable({ raft }: ServiceRole): boolean {
+export function isIndispensable({ raft }: Pick<ServiceRole, 'raft'>): boolean {
   return raft.groupIds.some((id) => {
     const voters = raft.findDivision(id)?.configuration?.cur.voters ?? [];
     return voters.length < 3 && voters.some((voter) => voter.id === raft.id);

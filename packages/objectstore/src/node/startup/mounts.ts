@@ -43,9 +43,7 @@ export function unmountedAmong(
 }
 
 /** Resolves when a folder holds a store, or when no drive is known to be missing. */
-export async function untilMounted(
-  options: Pick<NodeOptions, 'directory' | 'disks' | 'logger' | 'signal'>,
-): Promise<void> {
+export async function untilMounted(options: NodeOptions): Promise<void> {
   if (process.platform !== 'linux') return;
   const { directory = [], disks = [], logger = NULL_LOGGER, signal } = options;
   /** A node also runs in a sandbox that hides these files, and with a read-only home. */
@@ -60,7 +58,7 @@ export async function untilMounted(
   const textOf = async (path: string): Promise<string> =>
     (await ifPossible(() => unlessMissing(readFile(path, 'utf8')))) ?? '';
   const notesPath = await ifPossible(() => notesPathOf(process.env));
-  await withDrives({ runtime: nodeRuntime(), logger, signal }, async () => {
+  await withDrives({ runtime: nodeRuntime(), logger, signal, options }, async () => {
     const looks = await Promise.all([directory, disks].flat().map(lookAtFolder));
     const paths = looks.flatMap(({ realPath }) => realPath ?? []);
     const mountinfo = await textOf('/proc/self/mountinfo');

@@ -1,0 +1,56 @@
+/** Keeps the process of a node that has stopped for lack of drives or space, and starts it again. */
+
+import { type Logger, nodeRuntime } from 'kontiki';
+import { codeOf } from '../../common/files.js';
+import { sleep } from '../../common/time.js';
+import { isDriveError, isOutOfSpace } from '../../drive/errors.js';
+import { isStoreError, messageOf } from '../../model/errors.js';
+import type { NodeOptions } from '../../node/config/options.js';
+import { WaitingProbes } from '../../node/front-ends/waiting-probes.js';
+
+const FIRST_PAUSE_MS = 500;
+const LONGEST_PAUSE_MS = 15_000;
+/** After a run of this length, the pauses begin again with the first. */
+const CALM_MS = 600_000;
+
+/** LevelDB has only the system's text for it. */
+const NO_SPACE = /\bENOSPC\b|\bEDQUOT\b|No space left on device|quota exceeded/i;
+
+/** A role that gets the same error from all copies of the metadata fails as on a single disk. */
+function isForLackOfDrives(error: unknown, hasSeveral: boolean): boolean {
+  if (!(error instanceof Error)) return false;
+  if (isStoreError(error) && error.details['lacksDrives'] === true) return true;
+  if (isOutOfSpace(error) || NO_SPACE.test(error.message)) return true;
+  if (hasSeveral && (isDriveError(error) || codeOf(error) === 'LEVEL_IO_ERROR')) return true;
+  return isForLackOfDrives(error.cause, hasSeveral);
+}
+
+interface Run {
+  /** The node has been ready in this process. */
+  hasRun: boolean;
+}
+
+/** Repeats `run` until it resolves, or fails for another reason. */
+export async function withRestarts(
+  options: NodeOptions & { readonly logger: Logger; readonly signal: AbortSignal },
+  run: (state: Run) => Promise<void>,
+): Promise<void> {
+  const { logger, signal, disks = [] } = options;
+  const state = { hasRun: false };
+  const runtime = nodeRuntime();
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
+    const startMs = runtime.clock.nowMs();
+    try {
+      return await run(state);
+    } catch (error) {
+      if (signal.aborted || !isForLackOfDrives(error, state.hasRun && disks.length > 1))
+        throw error;
+      if (runtime.clock.nowMs() - startMs > CALM_MS) pauseMs = FIRST_PAUSE_MS;
+      const text = `the node starts again by itself: ${messageOf(error)}`;
+      logger.log('warn', text);
+      await using probes = new WaitingProbes(options, logger);
+      await probes.answer(text);
+      await sleep(runtime, pauseMs, signal);
+    }
+  }
+}

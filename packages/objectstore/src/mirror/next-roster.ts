@@ -1,0 +1,40 @@
+/** Describes the places that are in use as a roster. */
+import type { Runtime } from 'kontiki';
+import type { Place } from './place.js';
+import type { Roster, Stamp } from './roster.js';
+
+export function entryOf(
+  { device, path, isDirectory }: Place,
+  id: string,
+): Roster['places'][number] {
+  return isDirectory ? { id, device, directory: path } : { id, device, path };
+}
+
+/** The random part keeps two histories from drawing the same number after a clock was set back. */
+export function nextGeneration({ clock, random }: Runtime, last: number): number {
+  return Math.max(1000 * Math.floor(clock.wallTimeMs()), last + 1) + (random.nextUint32() % 1000);
+}
+
+interface InUse {
+  readonly members: readonly Place[];
+  readonly voters: readonly Place[];
+  readonly wanted: number;
+}
+
+/** It has no quorum yet. */
+export function nextRoster(
+  runtime: Runtime,
+  { roster, history, announced = [] }: Omit<Stamp, 'placeId'>,
+  { members, voters, wanted }: InUse,
+): Roster {
+  const { path, mountPoint } = voters.find(({ isDirectory }) => isDirectory) ?? {};
+  const lastDirectory = path && mountPoint ? { path, mountPoint } : roster.lastDirectory;
+  const known = [...history, ...announced.map((one) => one.generation)];
+  return {
+    generation: nextGeneration(runtime, Math.max(0, ...known)),
+    members: members.map(({ id }) => id as string),
+    wanted,
+    places: voters.map((one) => entryOf(one, one.id as string)),
+    ...(lastDirectory && { lastDirectory }),
+  };
+}
