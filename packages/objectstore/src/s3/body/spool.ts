@@ -12,8 +12,9 @@ import { S3Error } from '../errors.js';
 import { type SharedCount, Tally } from '../tally.js';
 
 export const SLOT_BYTES = 16 * 1024;
-/** The node's metadata is on the same file system, and needs this much. */
-const RESERVE_BYTES = 1024 ** 3;
+/** Metadata and blocks share its file system. The larger it is, the more it leaves to them. */
+const reserveBeside = (usedBytes: number): number =>
+  Math.min(1024 ** 3, 96 * 1024 ** 2 + 4 * usedBytes);
 const SLOTS_PER_CHECK = 1024;
 const AES_BLOCK_BYTES = 16;
 
@@ -71,7 +72,7 @@ export class Spool {
     try {
       if (this.#allSlots.used > this.#maxSlots) throw new Error('s3.maxSpoolBytes is reached');
       if (slot.index >= this.#checkedSlots) {
-        if ((await fileSystem.freeBytes(directory)) < RESERVE_BYTES)
+        if ((await fileSystem.freeBytes(directory)) < reserveBeside(this.usedBytes))
           throw new Error('the disk is nearly full');
         this.#checkedSlots = slot.index + SLOTS_PER_CHECK;
       }
