@@ -75,6 +75,14 @@ describe('the demand for gateway threads', () => {
     const first = { 'cpu/cpu.cfs_quota_us': '300000\n', 'cpu/cpu.cfs_period_us': '100000\n' };
     assert.equal(limitsOf(first).cores, 3);
     assert.equal(limitsOf({ ...first, 'cpu/cpu.cfs_quota_us': '-1\n' }).cores, Infinity);
+    assert.equal(limitsOf({ ...second, 'pod/memory.high': '4096\n' }).memoryBytes, 4096);
+    const unit = {
+      '/proc/self/cgroup': '5:cpuset:/\n4:cpu,cpuacct:/a/b\n3:memory:/a/b\n0::/\n',
+      'cpu/a/b/cpu.cfs_quota_us': '200000\n',
+      'cpu/a/b/cpu.cfs_period_us': '100000\n',
+      'memory/a/memory.limit_in_bytes': `${GIB}\n`,
+    };
+    assert.deepEqual(limitsOf(unit), { cores: 2, memoryBytes: GIB });
   });
 
   it('refuses settings that it cannot follow', () => {

@@ -105,17 +105,30 @@ export interface Means {
 /** The least CPU quota and memory limit of this process's control group and those above it. */
 export function controlGroupLimits(read = textOf): Means {
   const positive = (value: number): number => (value > 0 ? value : Number.POSITIVE_INFINITY);
-  const numberIn = (path: string): number => Number(read(`/sys/fs/cgroup/${path}`));
-  let cores = positive(numberIn('cpu/cpu.cfs_quota_us') / numberIn('cpu/cpu.cfs_period_us'));
-  let memoryBytes = positive(numberIn('memory/memory.limit_in_bytes'));
-  const [, own = '/'] = /^0::(\/.*)$/m.exec(read('/proc/self/cgroup')) ?? [];
-  for (let group = posix.normalize(own); ; group = posix.dirname(group)) {
-    const [quota, period] = read(posix.join('/sys/fs/cgroup', group, 'cpu.max')).split(' ');
-    cores = Math.min(cores, positive(Number(quota) / Number(period)));
-    const limit = read(posix.join('/sys/fs/cgroup', group, 'memory.max'));
-    memoryBytes = Math.min(memoryBytes, positive(Number(limit)));
-    if (group === '/') return { cores, memoryBytes };
-  }
+  const groups = read('/proc/self/cgroup');
+  /** Version 1 has a tree for each controller. The one tree of version 2 has no name. */
+  const least = (tree: string, limit: (file: (name: string) => string) => number): number => {
+    const [, own = '/'] =
+      new RegExp(`^\\d+:(?:.*,)?${tree}(?:,.*)?:(/.*)$`, 'm').exec(groups) ?? [];
+    let found = Number.POSITIVE_INFINITY;
+    for (let group = posix.normalize(own); ; group = posix.dirname(group)) {
+      const folder = posix.join('/sys/fs/cgroup', tree, group);
+      found = Math.min(found, positive(limit((name) => read(posix.join(folder, name)))));
+      if (group === '/') return found;
+    }
+  };
+  const ratio = ([quota, period]: string[]): number => Number(quota) / Number(period);
+  return {
+    cores: Math.min(
+      least('', (file) => ratio(file('cpu.max').split(' '))),
+      least('cpu', (file) => ratio([file('cpu.cfs_quota_us'), file('cpu.cfs_period_us')])),
+    ),
+    memoryBytes: Math.min(
+      least('', (file) => Number(file('memory.max'))),
+      least('', (file) => Number(file('memory.high'))),
+      least('memory', (file) => Number(file('memory.limit_in_bytes'))),
+    ),
+  };
 }
 
 /** What this process may use of its machine. */
