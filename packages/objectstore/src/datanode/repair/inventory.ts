@@ -22,7 +22,7 @@ interface Pass {
   readonly endMs: number;
   readonly durationMs: number;
   /** The containers that it found to lack files. */
-  readonly lacking: number;
+  readonly lacking: readonly number[];
 }
 
 export class Inventory {
@@ -59,10 +59,14 @@ export class Inventory {
       const next = 'Wait, or read its log if this lasts';
       return [{ ...finding('FilesUnchecked', { node: address }, what, next), blocksStop: true }];
     }
-    if (this.#last.lacking === 0) return [];
-    const what = `${address} has lost files of ${counted(this.#last.lacking, 'container')}`;
+    // A container that was repaired or rebuilt since is no longer corrupt, or is gone.
+    const containers = this.#last.lacking.filter(
+      (id) => this.#containers.get(id)?.isCorrupt,
+    ).length;
+    if (containers === 0) return [];
+    const what = `${address} has lost files of ${counted(containers, 'container')}`;
     const next = 'Find out what removed them. They are copied back if another node has them';
-    const fields = { node: address, containers: this.#last.lacking };
+    const fields = { node: address, containers };
     return [{ ...finding('FilesLost', fields, what, next), blocksStop: true }];
   }
 
@@ -81,10 +85,10 @@ export class Inventory {
   async #run(): Promise<void> {
     const { clock } = this.#environment.runtime;
     const startMs = clock.nowMs();
-    let lacking = 0;
+    const lacking: number[] = [];
     for (const container of [...this.#containers.values()]) {
       if (!container.isReplica || container.isCorrupt) continue;
-      if (!(await this.#isComplete(container))) lacking++;
+      if (!(await this.#isComplete(container))) lacking.push(container.id);
     }
     const endMs = clock.nowMs();
     this.#last = { endMs, durationMs: endMs - startMs, lacking };
