@@ -9,6 +9,8 @@ export interface Device {
   readonly drive: string;
   /** The same for all subvolumes of one Btrfs, and all datasets of one ZFS pool. */
   readonly fileSystem: string;
+  /** No block device was found below it, as with NFS, FUSE and ZFS. */
+  readonly isUnknown?: true;
 }
 
 interface Mount {
@@ -58,7 +60,7 @@ export async function drivesBelow(link: string): Promise<string[]> {
 /** Without Linux's `/proc` and `/sys`, each file system counts as a drive. */
 export async function deviceOf(path: string): Promise<Device> {
   const { dev } = await stat(path, { bigint: true });
-  const unknown = { drive: `${dev}`, fileSystem: `${dev}` };
+  const unknown: Device = { drive: `${dev}`, fileSystem: `${dev}`, isUnknown: true };
   if (process.platform !== 'linux') return unknown;
   const real = await realpath(path);
   try {
@@ -70,7 +72,8 @@ export async function deviceOf(path: string): Promise<Device> {
     const named = type === 'btrfs' ? await unlessMissing(realpath(source)) : undefined;
     const link =
       type === 'btrfs' ? `class/block/${basename(named ?? source)}` : `dev/block/${number}`;
-    return { drive: (await drivesBelow(`/sys/${link}`)).join('+') || fileSystem, fileSystem };
+    const drive = (await drivesBelow(`/sys/${link}`)).join('+');
+    return drive ? { drive, fileSystem } : { drive: fileSystem, fileSystem, isUnknown: true };
   } catch {
     // A sandbox may hide or forbid these files, which says nothing about the drive.
     return unknown;

@@ -38,6 +38,7 @@ const disk = v.object({
   // A later release may have more states, and must not be silenced for that.
   state: v.optional(text),
   device: v.optional(text),
+  isDeviceUnknown: flag,
   capacityBytes: amount,
   freeBytes: amount,
   usedBytes: amount,

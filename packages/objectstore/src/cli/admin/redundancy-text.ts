@@ -47,6 +47,13 @@ function folderNotes({ nodes }: StorageStatus): string[] {
   ];
 }
 
+function deviceNotes({ nodes }: StorageStatus, tolerance: Tolerance): string[] {
+  const unknown = nodes.flatMap(({ disks }) => disks.filter((disk) => disk.isDeviceUnknown));
+  if (unknown.length === 0 || tolerance.disks <= tolerance.nodes) return [];
+  const paths = [...new Set(unknown.map(({ path }) => path))].join(', ');
+  return [`That is not certain: the drives below ${paths} are unknown, and may be the same.`];
+}
+
 /** The code may survive more than the OM and the SCM do, without which no block is found. */
 function metadataNotes(status: ClusterStatus, { nodes }: Tolerance): string[] {
   const { om, scm } = status;
@@ -73,7 +80,12 @@ function survivalLine(status: ClusterStatus, storage: StorageStatus): string {
     ? `Right now ${failures} may fail without a loss of data.`
     : 'Right now the failure of a single drive can lose data.';
   const folders = survives.nodes > 0 ? [] : folderNotes(storage);
-  return [claim, ...folders, ...metadataNotes(status, survives)].join(' ');
+  return [
+    claim,
+    ...deviceNotes(storage, survives),
+    ...folders,
+    ...metadataNotes(status, survives),
+  ].join(' ');
 }
 
 function conversionText({ codedContainers, unconverted, converting }: RedundancyStatus): string {
@@ -118,6 +130,7 @@ export function promiseLines(policy: Redundancy, status: ClusterStatus): string[
   const claim = failures ? `survives the loss of ${failures}` : 'can be lost with a single drive';
   return [
     `Data with the policy ${policyText(policy, storage)} ${claim}.`,
+    ...deviceNotes(storage, tolerance),
     ...(isWeaker
       ? ['That is weaker than three replicas: while a node is gone, one bad sector loses a block.']
       : []),

@@ -16,7 +16,7 @@ import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { Environment } from '../environment.js';
 import type { DiskQueue } from './disk-queues.js';
 
-/** For the files of the metadata, and for the uploads between two measurements. */
+/** For the files of the metadata. */
 const RESERVED_INODES = 20_000;
 
 /** Why a disk is not in use. */
@@ -63,6 +63,8 @@ export class Disk {
   #failure: DiskFailure | undefined;
   #totalBytes = 0;
   #availableBytes = 0;
+  #freeInodes = Number.POSITIVE_INFINITY;
+  #reserveInodes = RESERVED_INODES;
 
   constructor(
     id: string,
@@ -104,15 +106,17 @@ export class Disk {
 
   /** What new blocks may use. */
   get freeBytes(): number {
-    if (!this.isWritable) return 0;
+    if (!this.isWritable || this.#freeInodes < this.#reserveInodes) return 0;
     const belowCapacity = this.#settings.diskCapacityBytes - this.usedBytes;
     const share = Math.floor((this.#availableBytes - this.#reserveBytes) / this.shares);
     return Math.max(0, Math.min(belowCapacity, share));
   }
 
-  /** Until its containers are closed, a follower may use half of the reserve. */
+  /** Until its containers are closed, a follower may use a part of each reserve. */
   get isExhausted(): boolean {
-    return this.#availableBytes < this.#reserveBytes / 2;
+    return (
+      this.#availableBytes < this.#reserveBytes / 2 || this.#freeInodes < 0.9 * this.#reserveInodes
+    );
   }
 
   get report(): DiskReport {
@@ -120,7 +124,12 @@ export class Disk {
     const share = Math.floor(this.#totalBytes / this.shares);
     const capacityBytes = Math.min(share, this.#settings.diskCapacityBytes);
     const report = { id, path, state, capacityBytes, freeBytes, usedBytes };
-    if (failure === undefined) return { ...report, ...(device && { device: device.drive }) };
+    if (failure === undefined)
+      return {
+        ...report,
+        ...(device && { device: device.drive }),
+        ...(device?.isUnknown && { isDeviceUnknown: true }),
+      };
     const { state: _state, isHung: _isHung, ...failureParts } = failure;
     const { problem, next } = failure;
     return { ...report, failure: next ? `${problem}. ${next}` : problem, failureParts };
@@ -136,9 +145,10 @@ export class Disk {
     this.folder?.giveUp();
   }
 
-  /** Accounts for a write until the next `measure`. */
+  /** Accounts for a write, which may begin a file, until the next `measure`. */
   consume(bytes: number): void {
     this.#availableBytes -= bytes;
+    this.#freeInodes--;
   }
 
   /** Like `consume`, for a copy, which must leave the reserve to the writes that are logged. */
@@ -150,9 +160,8 @@ export class Disk {
   async measure(): Promise<void> {
     const { totalBytes, availableBytes, inodes } = await this.fs.space(this.path);
     this.#totalBytes = totalBytes;
-    // Inodes have a reserve too. A disk that has used a part of it has used that part of its bytes.
-    const left = inodes ? inodes.free / Math.min(RESERVED_INODES, inodes.total / 4) : 1;
-    const limitBytes = left < 1 ? Math.floor(left * this.#reserveBytes) : availableBytes;
-    this.#availableBytes = Math.min(availableBytes, limitBytes);
+    this.#availableBytes = availableBytes;
+    this.#freeInodes = inodes?.free ?? Number.POSITIVE_INFINITY;
+    if (inodes !== undefined) this.#reserveInodes = Math.min(RESERVED_INODES, inodes.total / 6);
   }
 }

@@ -82,6 +82,8 @@ export interface DiskReport {
   readonly state?: DiskState;
   /** The same for the disks of a node that are folders on one drive. */
   readonly device?: string;
+  /** The node cannot tell which drives lie below it, so `device` stands for its file system. */
+  readonly isDeviceUnknown?: boolean;
   readonly capacityBytes: number;
   /** What the store may still use, after the reserve. */
   readonly freeBytes: number;
