@@ -22,6 +22,7 @@ export {
 } from '../rpc/threads/accepting.js';
 export { ThreadedTransport } from '../rpc/threads/index.js';
 export { isRetainedBy } from '../rpc/threads/server-stream.js';
+export { isAnyThreadStuck, Supervisor, startWorker } from '../rpc/threads/supervisor.js';
 export { loadHttpsIdentity } from '../rpc/tls/https.js';
 export {
   OK_STATUS,

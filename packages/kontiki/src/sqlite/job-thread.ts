@@ -1,6 +1,6 @@
 /** The threads that all databases of this process share. */
-import { Worker } from 'node:worker_threads';
-import { entryPoint } from '../rpc/threads/entry-point.js';
+import type { Worker } from 'node:worker_threads';
+import { Supervisor, startWorker } from '../rpc/threads/supervisor.js';
 import { createDeferred, type Deferred } from '../runtime/deferred.js';
 import type { Driver } from './driver.js';
 import type { Jobs } from './jobs.js';
@@ -34,6 +34,7 @@ const idle = new Set<JobThread>();
 class JobThread {
   readonly location: string;
   readonly #worker: Worker;
+  readonly #supervisor: Supervisor<JobReply>;
   readonly #isAborted = new Int32Array(new SharedArrayBuffer(4));
   #waiting: Deferred<unknown> | undefined;
   #ended: Error | undefined;
@@ -41,19 +42,21 @@ class JobThread {
   constructor(location: string) {
     this.location = location;
     const workerData: ThreadData = { location, isAborted: this.#isAborted };
-    this.#worker = new Worker(entryPoint(new URL('./worker-main.js', import.meta.url)), {
+    this.#worker = startWorker(new URL('./worker-main.js', import.meta.url), {
       name: 'kontiki-sqlite',
       workerData,
       // The main thread has printed any warning about the driver.
       env: { ...process.env, NODE_NO_WARNINGS: '1' },
       resourceLimits: { maxYoungGenerationSizeMb: 4 },
     });
-    this.#worker.on('message', (reply: JobReply) => {
-      if ('result' in reply) this.#waiting?.resolve(reply.result);
-      else this.#waiting?.reject(Object.assign(new Error(reply.message), { code: reply.code }));
+    this.#supervisor = new Supervisor(this.#worker, {
+      farewell: 'exit',
+      onMessage: (reply) => {
+        if ('result' in reply) this.#waiting?.resolve(reply.result);
+        else this.#waiting?.reject(Object.assign(new Error(reply.message), { code: reply.code }));
+      },
+      onExit: (error) => this.#end(error ?? new Error('the thread of the database has ended')),
     });
-    this.#worker.on('error', (error) => this.#end(error));
-    this.#worker.on('exit', () => this.#end(new Error('the thread of the database has ended')));
   }
 
   readonly run = (name: JobRequest['name'], argument = ''): Promise<unknown> => {
@@ -70,7 +73,7 @@ class JobThread {
     Atomics.store(this.#isAborted, 0, 0);
     this.#worker.unref();
     if (this.#ended === undefined && idle.size < IDLE_MAX) idle.add(this);
-    else this.#worker.postMessage('exit');
+    else this.#supervisor.end();
   }
 
   #end(error: Error): void {

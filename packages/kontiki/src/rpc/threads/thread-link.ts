@@ -1,12 +1,10 @@
 import type { Socket } from 'node:net';
-import { type Transferable, Worker } from 'node:worker_threads';
-import { toError } from '../../common/errors.js';
+import type { Transferable, Worker } from 'node:worker_threads';
 import { Loan } from '../../common/loans.js';
 import { LOG_LEVELS, type Logger, type LogLevel } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { ConnectionError } from '../grpc/errors.js';
 import { Received } from './backlog.js';
-import { entryPoint } from './entry-point.js';
 import { type Guarded, guard, unguard } from './exit-guard.js';
 import { Outbox } from './outbox.js';
 import { unpackError } from './packed-errors.js';
@@ -20,7 +18,7 @@ import {
   type ToThreadRecord,
 } from './protocol.js';
 import type { Lease, SlabPool } from './slab-pool.js';
-import { StallWatch } from './stall-watch.js';
+import { Supervisor, startWorker } from './supervisor.js';
 
 /** The start-up data of a thread. */
 export interface ThreadData {
@@ -40,7 +38,7 @@ export interface ThreadData {
 export type CreateThread = (name: string, data: ThreadData) => Worker;
 
 export const createWorker: CreateThread = (name, workerData) =>
-  new Worker(entryPoint(new URL('./worker/main.js', import.meta.url)), { name, workerData });
+  startWorker(new URL('./worker/main.js', import.meta.url), { name, workerData });
 
 /** A stream, channel or server of the main thread, whose other half is in the thread. */
 export interface ThreadEnd {
@@ -88,16 +86,14 @@ export class ThreadLink implements Guarded {
   readonly #unreturned = new FinalizationRegistry<number>((capacity) =>
     this.outbox.add([ToThread.WRITE_OFF, capacity]),
   );
-  readonly #exited: Promise<void>;
   readonly #presence: Presence;
-  readonly #watch: StallWatch;
+  readonly #supervisor: Supervisor<Batch<FromThreadRecord>>;
   readonly #received = new Received();
   readonly #isAborted = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #afterInput: (() => void)[] = [];
   readonly #startedAtMs: number;
   #nextStream = 2;
   #nextOwner = 1;
-  #error: Error | undefined;
   #isStopping = false;
   /** Set when the thread is gone. */
   #loss: ConnectionError | undefined;
@@ -114,24 +110,10 @@ export class ThreadLink implements Guarded {
     });
     this.#worker.unref();
     this.outbox = new Outbox(this.#worker, runtime.timers, PACKETS, () => this.#presence.confirm());
-    this.#worker.on('message', (batch: Batch<FromThreadRecord>) => this.#receive(batch));
-    this.#worker.on('error', (error) => {
-      this.#error = toError(error);
-    });
-    this.#watch = new StallWatch({
-      worker: this.#worker,
-      timers: runtime.timers,
-      ask: () => this.afterInput(() => undefined),
-      onStall: (error) => {
-        this.#error ??= error;
-        void this.#worker.terminate();
-      },
-    });
-    this.#exited = new Promise((resolve) => {
-      this.#worker.once('exit', () => {
-        this.#onExit();
-        resolve();
-      });
+    this.#supervisor = new Supervisor(this.#worker, {
+      watch: { timers: runtime.timers, ask: () => this.afterInput(() => undefined) },
+      onMessage: (batch) => this.#receive(batch),
+      onExit: (failure) => this.#onExit(failure),
     });
     guard(this);
   }
@@ -224,16 +206,16 @@ export class ThreadLink implements Guarded {
   async stop(limitMs: number, stopRecord: ToThreadRecord): Promise<void> {
     if (this.isGone) return;
     this.#isStopping = true;
-    this.#watch.stop();
+    this.#supervisor.unwatch();
     this.#worker.ref();
     this.outbox.add(stopRecord);
     const { logger, name, runtime } = this.#options;
     let timer: Timer = runtime.timers.schedule(limitMs, () => {
       logger.log('warn', `${name} did not end in ${limitMs} ms`);
       this.abort();
-      timer = runtime.timers.schedule(ABORT_LIMIT_MS, () => void this.#worker.terminate());
+      timer = runtime.timers.schedule(ABORT_LIMIT_MS, () => this.#supervisor.end());
     });
-    await this.#exited;
+    await this.#supervisor.exited;
     timer.cancel();
   }
 
@@ -310,12 +292,11 @@ export class ThreadLink implements Guarded {
     this.#options.logger.log(level as LogLevel, message, packed === undefined ? undefined : rest);
   }
 
-  #onExit(): void {
+  #onExit(failure: Error | undefined): void {
     unguard(this);
-    this.#watch.stop();
     const { name, logger } = this.#options;
-    const reason = this.#error === undefined ? '' : `: ${this.#error.message}`;
-    const cause = this.#error === undefined ? undefined : { cause: this.#error };
+    const reason = failure === undefined ? '' : `: ${failure.message}`;
+    const cause = failure === undefined ? undefined : { cause: failure };
     const error = new ConnectionError(`${name} ended${reason}`, cause);
     this.#loss = error;
     if (!this.#isStopping) logger.log('error', error.message, { error });

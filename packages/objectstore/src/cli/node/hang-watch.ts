@@ -6,8 +6,8 @@
  * one of its file threads is stuck.
  */
 import { Worker } from 'node:worker_threads';
+import { isAnyThreadStuck } from 'kontiki/internal';
 import { isAnyDriveHung } from '../../drive/drive.js';
-import { isAnyThreadStuck } from '../../node/gateway/machine-threads.js';
 
 const BEAT_MS = 1000;
 /** Beats are counted, and not seconds, so that a pause of the whole process does no harm. */

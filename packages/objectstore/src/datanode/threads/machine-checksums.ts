@@ -1,4 +1,4 @@
-import { Worker } from 'node:worker_threads';
+import { Supervisor, startWorker } from 'kontiki/internal';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import type { ChecksumPlatform } from './checksum-jobs.js';
 
@@ -9,20 +9,11 @@ const YOUNG_GENERATION_MB = 2;
 export const MACHINE_CHECKSUMS: ChecksumPlatform = {
   suits: (data) => data.length > SMALL_BLOCK_BYTES && data.buffer instanceof SharedArrayBuffer,
   start({ onResults, onExit }) {
-    // Under `--input-type`, which a thread inherits, Node refuses a file as its entry point.
-    const file = new URL('./checksum-main.js', import.meta.url);
-    const program = `import ${JSON.stringify(file.href)};`;
-    const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(program)}`), {
+    const worker = startWorker(new URL('./checksum-main.js', import.meta.url), {
       name: 'checksums',
       resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
     });
-    worker.on('message', onResults);
-    worker.on('messageerror', onExit);
-    worker.on('error', onExit);
-    worker.once('exit', () => onExit(undefined));
-    return {
-      post: (jobs) => worker.postMessage(jobs),
-      kill: () => void worker.terminate(),
-    };
+    const supervisor = new Supervisor(worker, { onMessage: onResults, onExit });
+    return { post: (jobs) => worker.postMessage(jobs), kill: () => supervisor.end() };
   },
 };

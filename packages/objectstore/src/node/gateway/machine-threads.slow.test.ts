@@ -2,8 +2,8 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, it, type TestContext } from 'node:test';
 import threads, { type WorkerOptions } from 'node:worker_threads';
+import { isAnyThreadStuck } from 'kontiki/internal';
 import { eventually } from '../../s3/test/store.test-support.js';
-import { isAnyThreadStuck } from './machine-threads.js';
 import { hasThreads, startThreadedNode } from './threads.test-support.js';
 
 /** Holds a thread within Node's HTTP parser, from a request for `/stall` until it is let go. */

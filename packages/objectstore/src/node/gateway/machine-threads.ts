@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, totalmem } from 'node:os';
 import { posix } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { type Transferable, Worker } from 'node:worker_threads';
-import { canHandOver, canShareSockets } from 'kontiki/internal';
+import type { Transferable } from 'node:worker_threads';
+import { canHandOver, canShareSockets, Supervisor, startWorker } from 'kontiki/internal';
 import { threadsFor } from './demand.js';
 import {
   type BusyMeter,
@@ -16,12 +16,6 @@ import {
 
 /** Node 24 would let it grow to 192 MB in each thread, and be no faster. */
 const YOUNG_GENERATION_MB = 24;
-
-/** The threads that were told to end, and have not. */
-const dying = new Set<Worker>();
-
-/** Node cannot exit while a thread waits for a drive that hangs, and may abort if one spins. */
-export const isAnyThreadStuck = (): boolean => dying.size > 0;
 
 export function busyMeter(): BusyMeter {
   let last = performance.eventLoopUtilization();
@@ -47,34 +41,17 @@ function spareCoresMeter(): ThreadPlatform['spareCores'] {
   };
 }
 
-function startThread({ onMessage, onExit }: ThreadEvents): ThreadHandle {
-  // Under `--input-type`, which a thread inherits, Node refuses a file as its entry point.
-  const program = `import ${JSON.stringify(new URL('./thread-main.js', import.meta.url).href)};`;
-  const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(program)}`), {
+function startThread(events: ThreadEvents): ThreadHandle {
+  const worker = startWorker(new URL('./thread-main.js', import.meta.url), {
     name: 's3 gateway',
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
   });
-  let failure: Error | undefined;
-  let hasExited = false;
-  // The process may not survive it if `terminate` stops a thread within Node's HTTP parser. So a
-  // thread ends itself, and one that is stuck is left alone until it can (spec: O-111b).
-  const kill = (): void => {
-    if (hasExited || dying.has(worker)) return;
-    dying.add(worker);
-    worker.postMessage(END);
-    worker.unref();
+  // A thread ends itself, and one that is stuck is left alone until it can (spec: O-111b).
+  const supervisor = new Supervisor(worker, { ...events, farewell: END });
+  return {
+    post: (batch, moved) => worker.postMessage(batch, moved as Transferable[]),
+    kill: () => supervisor.end(),
   };
-  worker.on('message', onMessage);
-  worker.on('messageerror', kill);
-  worker.on('error', (error) => {
-    failure ??= error instanceof Error ? error : new Error(String(error));
-  });
-  worker.once('exit', () => {
-    hasExited = true;
-    dying.delete(worker);
-    onExit(failure);
-  });
-  return { post: (batch, moved) => worker.postMessage(batch, moved as Transferable[]), kill };
 }
 
 /** Undefined where Node has no way to bring a connection to another thread. */

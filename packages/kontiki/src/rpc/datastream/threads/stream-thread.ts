@@ -1,4 +1,4 @@
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { assert } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import type { Timers } from '../../../common/runtime.js';
@@ -6,8 +6,7 @@ import { RaftIOException } from '../../../protocol/exceptions.js';
 import { copyInto } from '../../../runtime/copy-into.js';
 import { createDeferred, type Deferred } from '../../../runtime/deferred.js';
 import { ListenError } from '../../listen-error.js';
-import { entryPoint } from '../../threads/entry-point.js';
-import { StallWatch } from '../../threads/stall-watch.js';
+import { Supervisor, startWorker } from '../../threads/supervisor.js';
 import { packetBuffers } from '../packet-buffers.js';
 import type {
   AcceptHandler,
@@ -53,6 +52,7 @@ const REPLIES_AHEAD_MAX = 64;
 export class StreamThread {
   readonly post: (message: ToWorker) => void;
   readonly #worker: Worker;
+  readonly #supervisor: Supervisor<FromWorker[]>;
   readonly #logger: Logger;
   readonly #listeners = new Map<number, PacketListener>();
   readonly #servers = new Map<number, RemoteServer>();
@@ -63,25 +63,17 @@ export class StreamThread {
 
   constructor(name: string, logger: Logger, timers: Timers) {
     this.#logger = logger;
-    this.#worker = new Worker(entryPoint(new URL('./worker-main.js', import.meta.url)), { name });
+    this.#worker = startWorker(new URL('./worker-main.js', import.meta.url), { name });
     this.post = createOutbox(this.#worker);
-    this.#worker.on('message', (batch: FromWorker[]) => {
-      for (const message of batch) this.#receive(message);
-    });
-    const report = (error: Error): void => logger.log('error', `thread ${name} failed`, { error });
-    const watch = new StallWatch({
-      worker: this.#worker,
-      timers,
-      ask: () => this.post({ kind: 'ping' }),
-      onStall: (error) => {
-        report(error);
-        void this.#worker.terminate();
+    this.#supervisor = new Supervisor(this.#worker, {
+      watch: { timers, ask: () => this.post({ kind: 'ping' }) },
+      onMessage: (batch) => {
+        for (const message of batch) this.#receive(message);
       },
-    });
-    this.#worker.on('error', report);
-    this.#worker.once('exit', () => {
-      watch.stop();
-      this.#onExit();
+      onExit: (error) => {
+        if (error !== undefined) logger.log('error', `thread ${name} failed`, { error });
+        this.#onExit();
+      },
     });
     this.#updateReference();
   }
@@ -129,7 +121,8 @@ export class StreamThread {
   async stop(): Promise<void> {
     this.#isStopping = true;
     this.#worker.ref();
-    await this.#worker.terminate();
+    this.#supervisor.end();
+    await this.#supervisor.exited;
   }
 
   #connectionOf(id: number): PacketConnection {
