@@ -9,6 +9,9 @@ export type RaftLogEvent =
   | { readonly code: 'peer-failed'; readonly peerId: string; readonly reason: string }
   | { readonly code: 'peer-replied'; readonly peerId: string }
   | { readonly code: 'leader-followed' }
+  | { readonly code: 'start-arguments-overridden' }
+  /** `problem` is the line without the advice that holds only for a server of the library. */
+  | { readonly code: 'advice-given'; readonly problem: string }
   | { readonly code: 'role-changed'; readonly role: string }
   | { readonly code: 'snapshot-taken'; readonly index: number }
   | { readonly code: 'torn-record-truncated' };

@@ -1,4 +1,5 @@
 import { InvalidArgumentError, messageOf } from '../common/errors.js';
+import { withEvent } from '../common/log-events.js';
 import type { Logger } from '../common/logger.js';
 import type { Timers } from '../common/runtime.js';
 import {
@@ -151,10 +152,13 @@ export class HostedGroups {
     if (this.#divisions.has(groupId.uuid)) return;
     const stateMachine = this.#newMachine(groupId);
     if (stateMachine === undefined) {
-      const text =
-        `${groupId} is on disk, but there is no state machine for it, so it is not served. ` +
-        `If it is the group that you mean, start with its id (--raftGroup ${groupId.uuid})`;
-      this.#deps.logger.log('warn', text);
+      const problem = `${groupId} is on disk, but there is no state machine for it, so it is not served`;
+      const next = `If it is the group that you mean, start with its id (--raftGroup ${groupId.uuid})`;
+      this.#deps.logger.log(
+        'warn',
+        `${problem}. ${next}`,
+        withEvent({ code: 'advice-given', problem }),
+      );
       return;
     }
     this.#host(createGroup(groupId, []), 'RECOVER', stateMachine);

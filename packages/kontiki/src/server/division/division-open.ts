@@ -1,4 +1,5 @@
 import { InvalidArgumentError, messageOf } from '../../common/errors.js';
+import { withEvent } from '../../common/log-events.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import { ConfigurationError } from '../../config/errors.js';
@@ -238,7 +239,9 @@ function checkStartArguments(options: DivisionOpenOptions, engine: RaftEngine): 
   const start = { selfId, peers: group.peers, port: config.listeners.server.port, stored };
   const otherId = otherIdOf(start, engine.votedFor);
   if (otherId !== undefined) throw new InvalidArgumentError(otherId);
-  for (const { level, text } of compareStartArguments(start)) logger.log(level, text);
+  for (const { level, text } of compareStartArguments(start)) {
+    logger.log(level, text, withEvent({ code: 'start-arguments-overridden' }));
+  }
 }
 
 /** Where the data that is not in the log goes: state machine data and data streams. */

@@ -84,7 +84,9 @@ export class OperatorLog {
     this.#silentPeers.set(peerId, reason);
     if (isMisrouted(reason) && !this.#misrouted.has(peerId)) {
       this.#misrouted.add(peerId);
-      this.#logger.log('error', `${peerId} does not count toward a majority: ${reason}`);
+      const what = `${peerId} does not count toward a majority`;
+      const problem = `${what}: its address leads to another server`;
+      this.#logger.log('error', `${what}: ${reason}`, withEvent({ code: 'advice-given', problem }));
       return;
     }
     const fields = withEvent({ code: 'peer-failed', peerId, reason });

@@ -55,14 +55,18 @@ test('a line names nodes by their addresses, and leaves paths and unknown ids al
 });
 
 test("a datanode's lines do not have the library's advice on a failed or unopened group", () => {
-  const { log, raft, wait } = setUp();
-  const failure = new StateMachineFailedError(23, new Error('its disk is missing')).message;
-  raft('warn', 'A', `closing after a failure: ${failure}`);
+  const { log, wait } = setUp();
+  const error = new StateMachineFailedError(23, new Error('its disk is missing'));
+  log.log('warn', `datanode: ${SELF}: ${SELF}@group-A: closing: ${error.message}`, { error });
   const unserved = 'group-B is on disk, so it is not served';
   const advice = 'If it is the group that you mean, start with its id (--raftGroup 1)';
-  log.log('warn', `datanode: ${SELF}: ${unserved}. ${advice}`);
+  log.log(
+    'warn',
+    `datanode: ${SELF}: ${unserved}. ${advice}`,
+    logEvent({ code: 'advice-given', problem: unserved }),
+  );
   assert.deepEqual(wait(), [
-    'datanode: group-A: closing after a failure: applying entry 23 failed: its disk is missing',
+    'datanode: group-A: closing, because applying entry 23 failed: its disk is missing',
     `datanode: ${unserved}`,
   ]);
 });

@@ -3,8 +3,15 @@
  * in each group of each failed call, which happens at every start and stop of a healthy cluster.
  */
 
-import type { Logger, LogLevel, Runtime, Timer } from 'kontiki';
+import {
+  type Logger,
+  type LogLevel,
+  type Runtime,
+  StateMachineFailedError,
+  type Timer,
+} from 'kontiki';
 import { type LogEvent, logEvent, logEventOf } from '../../common/log-events.js';
+import { messageOf } from '../../model/errors.js';
 
 type Fields = Readonly<Record<string, unknown>> | undefined;
 
@@ -23,12 +30,17 @@ const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/.source;
 const RAFT_LINE = new RegExp(`^(om|scm|datanode): ${UUID}: (?:${UUID}@(group-\\w+): )?(.*)$`, 's');
 /** An id that is part of a path stays. */
 const MEMBER = new RegExp(`(?<![\\w/.-])(${UUID})(?:@group-\\w+)?(?![\\w/-])`, 'g');
-/** On addresses that differ from the stored ones. A node checks and moves those itself. */
-const LIBRARY_ADVICE = /`kontiki storage move`|`kontiki member`/;
-/** A datanode needs no help with a pipeline that has failed, or that it has not opened. */
-const PIPELINE_ADVICE = /\. (?:This is fatal, because|If it is the group that you mean,) .*$/s;
-/** A node that has lost its directory has a new id at its address, and the groups replace it. */
-const MISROUTING_ADVICE = /; correct the host name or .* was started with/;
+
+/**
+ * The library's advice does not apply to a node. Its groups replace a member that has a new id, and
+ * a datanode needs no help with a pipeline that has failed, or that it has not opened.
+ */
+function withoutAdvice(role: string, text: string, fields: Fields): string {
+  const [event, error] = [logEventOf(fields), fields?.['error']];
+  if (event?.code === 'advice-given') return event.problem;
+  if (role !== 'datanode' || !(error instanceof StateMachineFailedError)) return text;
+  return `closing, because applying entry ${error.logIndex} failed: ${messageOf(error.cause)}`;
+}
 
 interface Silence {
   /** The latest failure in each group. */
@@ -58,15 +70,16 @@ export class NodeLog implements Logger {
   log(level: LogLevel, message: string, fields?: Fields): void {
     const [, role, group, text = ''] = RAFT_LINE.exec(message) ?? [];
     const pauseMs = fields?.['pauseMs'];
+    const event = logEventOf(fields);
     if (role === undefined) this.#write(level, message, fields);
-    else if (LIBRARY_ADVICE.test(text)) this.#write('debug', message, fields);
+    // A node checks and moves its addresses itself.
+    else if (event?.code === 'start-arguments-overridden') this.#write('debug', message, fields);
     else if (typeof pauseMs === 'number') this.#pause(text, pauseMs);
     else {
-      const event = logEventOf(fields);
       const isPassing = group !== undefined && event !== undefined && this.#track(group, event);
       const where = role === 'datanode' && group ? `${role}: ${group}` : role;
-      const own = role === 'datanode' ? text.replace(PIPELINE_ADVICE, '') : text;
-      const line = `${where}: ${own.replace(MISROUTING_ADVICE, '')}`;
+      const own = withoutAdvice(role, text, fields);
+      const line = `${where}: ${own}`;
       // The stack of the error would repeat the advice.
       const { error: _error, ...others } = fields ?? {};
       const kept = own === text ? fields : others;
