@@ -1,6 +1,7 @@
 /**
  * Checks that the object store can be simulated: its sources take the clock, timers, randomness,
- * files, sockets and threads from what they are given, and never from Node itself.
+ * files, sockets and threads from what they are given, and never from Node itself. They declare the
+ * sizes of their pages and batches with `loopSize`.
  *
  *   node scripts/seams.mjs [ROOT]
  */
@@ -26,7 +27,7 @@ const FORBIDDEN = [
 /** The code that chooses or implements the real thing, and that which is not simulated. */
 const EXEMPT = [
   /^(cli|testing|ozone|console|minio)\//,
-  /^node\/(platform|embedded|front-ends\/monitoring|ports|post-json)\.ts$/,
+  /^node\/(platform|embedded|front-ends\/(monitoring|waiting-probes)|ports|post-json)\.ts$/,
   /^node\/startup\/(folder-looks|mounts|mount-notes)\.ts$/,
   /^node\/gateway\/(machine-threads|thread-main)\.ts$/,
   /^datanode\/threads\/(machine-checksums|checksum-main)\.ts$/,
@@ -43,15 +44,21 @@ const ENTRY_POINTS = new Set([
   'om/definition.ts: nodeRuntime(',
 ]);
 
+const SIZES = 'PAGE_(?:ROWS|BLOCKS|SIZE)|STEP_ROWS|_BATCH|S_PER_(?:PAGE|CALL|TICK|READ|ROW)';
+/** A name with `MAX_` is a limit that callers see, unless it has a small value too. */
+const PLAIN_SIZE = new RegExp(String.raw`\bconst ((?!MAX_)\w*(?:${SIZES})) = \d`, 'g');
+
 function problemsOf(path, text) {
   const name = path.slice(STORE_SOURCE.length + 1);
   if (EXEMPT.some((pattern) => pattern.test(name))) return [];
-  return FORBIDDEN.flatMap((pattern) => [...text.matchAll(pattern)])
+  const at = ({ index }) => `${path}:${text.slice(0, index).split('\n').length}`;
+  const uses = FORBIDDEN.flatMap((pattern) => [...text.matchAll(pattern)])
     .filter(([found]) => !ENTRY_POINTS.has(`${name}: ${found}`))
-    .map((match) => {
-      const line = text.slice(0, match.index).split('\n').length;
-      return `${path}:${line}: ${match[1] ?? match[0]} cannot be simulated; use what is injected`;
-    });
+    .map((use) => `${at(use)}: ${use[1] ?? use[0]} cannot be simulated; use what is injected`);
+  const sizes = [...text.matchAll(PLAIN_SIZE)].map(
+    (size) => `${at(size)}: no simulated run reaches ${size[1]}; declare it with loopSize`,
+  );
+  return [...uses, ...sizes];
 }
 
 const root = rootArgument();

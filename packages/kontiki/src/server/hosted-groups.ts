@@ -152,8 +152,10 @@ export class HostedGroups {
     if (this.#divisions.has(groupId.uuid)) return;
     const stateMachine = this.#newMachine(groupId);
     if (stateMachine === undefined) {
-      const problem = `${groupId} is on disk, but there is no state machine for it, so it is not served`;
-      const next = `If it is the group that you mean, start with its id (--raftGroup ${groupId.uuid})`;
+      const what = `${groupId} is on disk, but there is no state machine for it`;
+      const problem = `${what}, so it is not served`;
+      const flag = `--raftGroup ${groupId.uuid}`;
+      const next = `If it is the group that you mean, start with its id (${flag})`;
       this.#deps.logger.log(
         'warn',
         `${problem}. ${next}`,

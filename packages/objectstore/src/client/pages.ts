@@ -1,6 +1,7 @@
+import { loopSize } from '../common/loop-size.js';
 import type { Page } from '../rpc/api/om-api.js';
 
-export const PAGE_SIZE = 1000;
+export const PAGE_SIZE = loopSize(1000, 4);
 
 /** Yields the items of all pages. `fetch` gets the last item of the previous page. */
 export async function* itemsOf<Item>(

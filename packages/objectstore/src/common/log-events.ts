@@ -28,6 +28,7 @@ type StoreLogEvent =
         | 'mark-mismatched'
         | 'member-rejoining'
         | 'metadata-copied'
+        | 'metadata-copies-differ'
         | 'metadata-copy-dropped'
         | 'metadata-set-aside'
         | 'node-stopping'

@@ -1,10 +1,11 @@
 /** Chooses the absent replicas that a heartbeat names. */
+import { loopSize } from '../common/loop-size.js';
 import type { AbsentReplica } from '../rpc/api/scm-api.js';
 import type { ContainerSet } from './storage/container-set.js';
 import { originOf } from './storage/rows.js';
 
 /** A lost disk may have thousands, which would make every heartbeat large until it is replaced. */
-const ABSENT_PER_HEARTBEAT = 32;
+const ABSENT_PER_HEARTBEAT = loopSize(32, 4);
 
 /** Those that were named go to the back of the queue. */
 export function takeAbsent(

@@ -2,6 +2,7 @@
 
 import type { Runtime, TermIndex, Timer } from 'kontiki';
 import { stageCopy } from 'kontiki/internal';
+import { loopSize } from '../common/loop-size.js';
 import { StoreError } from '../model/errors.js';
 import type { Database, Records } from './database.js';
 import type { DatabaseStorage } from './engine/types.js';
@@ -11,7 +12,7 @@ import { verifyRecord } from './records.js';
 /** Empty at the end. */
 export type CopyPage = readonly (readonly [key: string, record: string])[];
 
-const PAGE_ROWS = 4096;
+const PAGE_ROWS = loopSize(4096, 40);
 const IDLE_MS = 30_000;
 const MAX_COPIES = 4;
 

@@ -1,3 +1,4 @@
+import { loopSize } from '../common/loop-size.js';
 import type { StoredCursor } from './engine/types.js';
 import type { Cursor, Entry } from './types.js';
 
@@ -15,8 +16,8 @@ export interface DecodingCursor extends StoredCursor {
   decode(key: string, record: string): unknown;
 }
 
-const FIRST_BATCH = 8;
-const MAX_BATCH = 1024;
+const FIRST_BATCH = loopSize(8, 1);
+const MAX_BATCH = loopSize(1024, 4);
 
 /** Merges stored rows with pending changes. Batches grow while they are used, not skipped. */
 export class MergingCursor<Row> implements Cursor<Row> {

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import type { Runtime, Timer } from 'kontiki';
+import { loopSize } from '../common/loop-size.js';
 import { StoreError } from '../model/errors.js';
 import type { Change } from './cursor.js';
 import type { DatabaseStorage, StoredRow, StoredRows } from './engine/types.js';
@@ -41,7 +42,7 @@ export interface Records {
 }
 
 const FLUSH_DELAY_MS = 1000;
-const FLUSH_CHANGES = 4096;
+const FLUSH_CHANGES = loopSize(4096, 16);
 /** Above this, `capacity` makes writers wait. */
 const MAX_PENDING_CHANGES = 65_536;
 

@@ -1,3 +1,4 @@
+import { loopSize } from '../common/loop-size.js';
 import { type ErrorRecord, isStoreError, StoreError, toErrorRecord } from '../model/errors.js';
 import type { Database } from './database.js';
 import type { Command, CommandContext } from './definition.js';
@@ -25,7 +26,7 @@ export const APPLIED = table<{ term: number; index: number }>('_applied');
 export const RESULTS = table<CommandResult>('_outcome');
 export const PERIOD = table<{ number: number; startedMs: number }>('_period', { isCached: true });
 /** A result is found in its own period and the next. */
-const PERIOD_MS = 10 * 60_000;
+const PERIOD_MS = loopSize(10 * 60_000, 10_000);
 
 export type AnyCommand = Command<unknown, unknown, unknown>;
 

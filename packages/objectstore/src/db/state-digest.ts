@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Runtime } from 'kontiki';
+import { loopSize } from '../common/loop-size.js';
 import { sleep } from '../common/time.js';
 import type { Database } from './database.js';
 import { APPLIED, RESULTS } from './executor.js';
@@ -14,7 +15,7 @@ export const isReplicated = (key: string): boolean =>
   !LOCAL_PREFIXES.some((prefix) => key.startsWith(prefix));
 
 /** A step takes a few milliseconds, so a digest uses a small part of one core. */
-const STEP_ROWS = 256;
+const STEP_ROWS = loopSize(256, 30);
 const PAUSE_MS = 20;
 
 /**

@@ -7,7 +7,7 @@ import { temporaryFolder } from '../drive/late-mount.test-support.js';
 import { machineFileSystem } from '../rpc/file-system.js';
 import { Ballast } from './ballast.js';
 
-test('the ballast stays until bytes or inodes run out, and returns when there is room', async () => {
+test('the ballast stays until bytes or inodes run out, and returns with the room', async () => {
   using folder = temporaryFolder();
   const { path } = folder;
   const ballast = new Ballast(nodeRuntime());

@@ -1,6 +1,6 @@
 /**
  * Files that only take up space, and go when their drive is full (spec: O-88c). The reserve of a
- * disk binds the node's own blocks and no other program, and even a start and a deletion must write.
+ * disk binds the node's own blocks and no other program, and even a start must write.
  */
 import type { Runtime } from 'kontiki';
 import { namesIn, writeFile } from '../common/files.js';

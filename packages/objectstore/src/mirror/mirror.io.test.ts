@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { SeededRandom } from 'kontiki/internal/simulator';
+import fc from 'fast-check';
 import {
   allRows,
   sorted,
@@ -29,11 +29,20 @@ const engine = {
 testReads('mirror', engine);
 testSnapshots('mirror', engine);
 
+function seeded(seed: number) {
+  const draw = (arbitrary) =>
+    fc.sample(arbitrary, { seed: Math.imul(seed++, 0x9e3779b1), numRuns: 1, unbiased: true })[0];
+  return {
+    below: (end) => draw(fc.nat(end - 1)),
+    shuffle: (items) => draw(fc.shuffledSubarray(items, { minLength: items.length })),
+  };
+}
+
 /** Makes one change to a folder and to its model, in which each file is open. */
 async function changeFile(fs, folder, model, random) {
   const [name, other] = random.shuffle([...'abcd']);
   const entry = model.get(name);
-  const kind = random.pick(['write', 'write', 'truncate', 'rename', 'unlink']);
+  const [kind] = random.shuffle(['write', 'write', 'truncate', 'rename', 'unlink']);
   if (entry === undefined) {
     await rejects(fs.readFile(`${folder}/${name}`), { code: 'ENOENT' });
     model.set(name, { file: await fs.open(`${folder}/${name}`, 'w+'), text: '' });
@@ -57,7 +66,7 @@ test('each copy agrees with a plain model while drives fail at any step, and ret
   using folder = temporaryFolder();
   await using bed = await databaseIn(folder.path);
   const { fileSystem: fs, root, copies, places } = bed.mirror;
-  const [random, files, records] = [new SeededRandom(1), new Map(), new Map()];
+  const [random, files, records] = [seeded(1), new Map(), new Map()];
   await fs.mkdir(`${root}/s3`, { recursive: false });
   let copied = 0;
   for (let round = 0; round < 12; round++) {
@@ -66,7 +75,7 @@ test('each copy agrees with a plain model while drives fail at any step, and ret
     for (let step = 0; step < 8; step++) {
       await changeFile(fs, `${root}/s3`, files, random);
       const key = `t/${random.below(20)}`;
-      if (random.chance(30)) records.delete(key);
+      if (random.below(3) === 0) records.delete(key);
       else records.set(key, `${round} ${step}`);
       await bed.rows.write(new Map([[key, records.get(key)]]));
     }

@@ -1,6 +1,8 @@
 /** A database of which each copy of the node's metadata has an instance of its own. */
+
 import { createHash } from 'node:crypto';
 import { Semaphore } from 'kontiki/internal';
+import { loopSize } from '../common/loop-size.js';
 import { allFinished } from '../common/tasks.js';
 import type {
   Batch,
@@ -22,7 +24,7 @@ import { isDatabase } from './trees.js';
 /** An engine verifies all its files as it opens, and a write may wait for a compaction. */
 const OPENING = { patience: 1000, isCompound: true, undo: (rows: StoredRows) => rows.close() };
 const WRITING = { patience: 3, isCompound: true };
-const PAGE_ROWS = 2048;
+const PAGE_ROWS = loopSize(2048, 100);
 const EVERYTHING: StoredRange = { from: '', end: endOfPrefix(''), isBulk: true };
 
 /** Directories are below `root`, which stands for each copy's own folder. */

@@ -155,7 +155,7 @@ export async function dropDiffering(
 export function dropOutvoted(copies: Copies, name: string, digests: Map<Place, string>): boolean {
   const all = [...digests.values()];
   const most = all.find((one) => 2 * all.filter((other) => other === one).length > all.length);
-  if (most === undefined) return all.length === 0;
+  if (most === undefined) return false;
   for (const [place, digest] of digests) {
     if (digest === most) continue;
     copies.drop(place, new Error(`its database ${name.slice(1)} has other rows than most copies`));

@@ -90,6 +90,9 @@ export class Upkeep {
     const disputed: string[] = [];
     for (const rows of copies.members.length > 1 ? databases : []) {
       const digests = await rows.digests(() => sleep(runtime, SCRUB_PAUSE_MS, signal));
+      if (new Set(digests.values()).size < 2) continue;
+      const text = `the copies of the database ${rows.name.slice(1)} have different rows`;
+      this.#deps.logger.log('error', text, logEvent({ code: 'metadata-copies-differ' }));
       if (!dropOutvoted(copies, rows.name, digests)) disputed.push(rows.name);
     }
     this.disputed = disputed;

@@ -207,13 +207,9 @@ async function start(
   const { client, record, cluster } = environment;
   resources.add('leaderships', { close: () => handOver(core) });
   const listen = async () => {
-    const frontEnds = await startFrontEnds({
-      ...environment,
-      metrics,
-      resources,
-      checkReady: readinessOf(life, core),
-    });
-    const web = await startWebConsole({ ...environment, metrics, resources }, frontEnds);
+    const parts = { ...environment, metrics, resources };
+    const frontEnds = await startFrontEnds({ ...parts, checkReady: readinessOf(life, core) });
+    const web = await startWebConsole(parts, frontEnds);
     return { frontEnds, web };
   };
   // A joining node does all that can fail before the cluster counts on it.

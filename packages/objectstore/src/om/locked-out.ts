@@ -1,5 +1,7 @@
 /** Finds what is sealed under master keys that this member lacks. */
+
 import type { Clock, Logger } from 'kontiki';
+import { loopSize } from '../common/loop-size.js';
 import type { Database } from '../db/database.js';
 import { textOfKey } from '../db/keys.js';
 import type { Entry, Table } from '../db/types.js';
@@ -9,7 +11,7 @@ import { type Keyring, storeKeysOf } from './state/keyring.js';
 import { SAVED } from './state/snapshot-tables.js';
 import { ACCESS_KEYS, HISTORY, ID_LENGTH, KEYS, nameInGroup, WEBHOOKS } from './state/tables.js';
 
-const PAGE_ROWS = 2048;
+const PAGE_ROWS = loopSize(2048, 2);
 const MAX_EXAMPLES = 5;
 const SHARE_OF_TIME = 0.1;
 

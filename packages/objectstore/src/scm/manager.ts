@@ -1,3 +1,4 @@
+import { loopSize } from '../common/loop-size.js';
 import { StoreError } from '../model/errors.js';
 import type { Heartbeat, HeartbeatReply, ScmApi, StorageStatus } from '../rpc/api/scm-api.js';
 import type { ArgsOf, Empty, ResultOf } from '../rpc/control/service.js';
@@ -30,13 +31,13 @@ import { listContainers, statusOf } from './status/status.js';
 type Args<Name extends keyof ScmApi> = ArgsOf<ScmApi, Name>;
 type Result<Name extends keyof ScmApi> = ResultOf<ScmApi, Name>;
 
-const REVIEWS_PER_CALL = 128;
+const REVIEWS_PER_CALL = loopSize(128, 6);
 /**
  * The heartbeats of all nodes share this many. If they took longer than their interval, nodes would
  * seem silent, which would cause more reviews, and the SCM would never catch up.
  */
 const REVIEWS_PER_ROUND = 2048;
-const REVIEWS_PER_TICK = 256;
+const REVIEWS_PER_TICK = loopSize(256, 8);
 /**
  * A placement looks at every node and pipeline. Up to this many, any call may make one. The larger
  * a cluster is beyond that, the more calls come between, and the more it is left to the ticks.

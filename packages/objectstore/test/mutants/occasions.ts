@@ -4,13 +4,7 @@
  * The occasions are listed by subject in `occasions/`.
  */
 
-import {
-  CROWDED_EVERY,
-  drawFaulty,
-  drawReplicated,
-  drawScenario,
-  type Scenario,
-} from '../sim/scenario.js';
+import { drawCrowded, drawFaulty, drawReplicated, type Scenario } from '../sim/scenario.js';
 import type { Mutant } from './mutant.js';
 import { CODING_OCCASIONS } from './occasions/coding.js';
 import { DISK_OCCASIONS } from './occasions/disks.js';
@@ -45,7 +39,7 @@ export function occasionOf(mutant: Mutant): Occasion | undefined {
 
 export function scenarioFor(seed: number, occasion: Occasion | undefined): Scenario {
   if (occasion === undefined) return drawFaulty(seed);
-  if (occasion.isCrowded) return { ...drawScenario(seed * CROWDED_EVERY), ...occasion.shape };
+  if (occasion.isCrowded) return { ...drawCrowded(seed), ...occasion.shape };
   const { firstMs = FIRST_MS, gapMs = 1000, afterMs = AFTER_MS, shape } = occasion;
   const faults = occasion.faults.map((name, n) => ({
     ...{ name, atMs: firstMs + n * gapMs },

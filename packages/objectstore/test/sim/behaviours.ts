@@ -85,6 +85,7 @@ const OTHERS = [
   'write checked in each copy',
   'served without its drives',
   'drives declared lost',
+  'drive destroyed within the policy',
   'loss reported',
   'damaged node wiped',
   'damaged node restored',

@@ -6,15 +6,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '#src/model/errors.js';
 import { readCorpus, readScenario } from './corpus.js';
 import { FAULTS } from './faults/index.js';
-import {
-  crowded,
-  drawCoded,
-  drawFaulty,
-  drawScenario,
-  type Scenario,
-  visited,
-  withFault,
-} from './scenario.js';
+import { drawScenario, type Kind, type Scenario } from './scenario.js';
 import type { Order } from './seed-process.js';
 import { shrink } from './shrink.js';
 import { simulate } from './simulate.js';
@@ -22,18 +14,15 @@ import { describeTimeline, describeVerdict } from './timeline.js';
 import { Totals } from './totals.js';
 import { runAll } from './workers.js';
 
-interface Options {
+interface Options extends Kind {
   readonly seeds: number;
   readonly from?: number;
   readonly minutes?: number;
   readonly workers: number;
   readonly corpus?: true;
-  readonly coded?: true;
-  readonly crowded?: true;
   readonly smallPages?: true;
   readonly seed?: number;
   readonly scenario?: string;
-  readonly fault?: string;
   readonly shrink?: true;
   readonly save?: string;
   readonly log?: true;
@@ -103,14 +92,6 @@ async function replay(given: Scenario, options: Options): Promise<boolean> {
   return violation === undefined;
 }
 
-function scenarioOf(seed: number, options: Options): Scenario {
-  const { fault, coded } = options;
-  const base = coded ? drawCoded(seed) : drawFaulty(seed);
-  if (options.crowded) return crowded(base);
-  if (fault !== undefined) return visited(withFault(base, fault));
-  return coded ? visited(base) : drawScenario(seed);
-}
-
 function* seedsOf(options: Options): Generator<Order> {
   const { seeds, from, minutes } = options;
   const first = from ?? (minutes === undefined ? 1 : 1_000_000 + (Date.now() % 1_000_000_000));
@@ -121,7 +102,7 @@ function* seedsOf(options: Options): Generator<Order> {
     minutes === undefined ? seed < first + seeds : performance.now() < endMs;
     seed++
   ) {
-    yield (options.fault ?? options.coded ?? options.crowded) ? scenarioOf(seed, options) : seed;
+    yield (options.fault ?? options.coded ?? options.crowded) ? drawScenario(seed, options) : seed;
   }
 }
 
@@ -153,7 +134,7 @@ function runHere(options: Options): Promise<boolean> {
     throw new Error(`--save: the folder ${dirname(options.save)} does not exist. Create it first`);
   }
   if (options.scenario !== undefined) return replay(readScenario(options.scenario), options);
-  if (options.seed !== undefined) return replay(scenarioOf(options.seed, options), options);
+  if (options.seed !== undefined) return replay(drawScenario(options.seed, options), options);
   if (options.shrink || options.save !== undefined || options.log) {
     throw new Error('--shrink, --save and --log need --seed or --scenario');
   }

@@ -159,17 +159,30 @@ const CODED_SHAPES: readonly (Partial<Scenario> & { readonly weight: number })[]
   { weight: 3, founders: 1, joiners: 0, disks: 4, redundancy: 'rs-2-2' },
 ];
 
+/** The machine of the guide to one machine, with the default policy for its drives. */
+const MACHINE_SHAPES: typeof CODED_SHAPES = (
+  [
+    [4, 'mirror-2'],
+    [3, 'rs-2-1'],
+    [5, 'rs-2-2'],
+    [1, 'rs-3-2'],
+    [1, 'rs-3-3'],
+    [1, 'rs-4-3'],
+    [2, 'rs-4-4'],
+  ] as const
+).map(([weight, redundancy], n) => ({ weight, founders: 1, joiners: 0, disks: n + 2, redundancy }));
+
 /** The scenario of a seed with erasure coding, whose policy may change among its other faults. */
-export function drawCoded(seed: number): Scenario {
+function drawCoded(seed: number, shapes = CODED_SHAPES, onlyDisksPercent = 40): Scenario {
   const base = drawReplicated(seed);
   const random = new SeededRandom(mix(seed, 0xc0ded));
-  const { weight: _, ...shape } = pickByWeight(random, CODED_SHAPES);
+  const { weight: _, ...shape } = pickByWeight(random, shapes);
   const changes = plan(random, CODING_FAULTS, random.below(4), base.durationMs);
   const count = shape.founders === 1 ? 1 + random.below(3) : 0;
   const ofDrives = plan(random, [...DRIVE_FAULTS, ...MIRROR_FAULTS], count, base.durationMs);
   const faults = [...base.faults, ...changes, ...ofDrives].sort((a, b) => a.atMs - b.atMs);
   const coded = { ...base, ...shape, largePercent: pick(random, [2, 10, 20]), faults };
-  return (shape.disks ?? 0) >= 2 && random.chance(40) ? withOnlyDisks(coded) : coded;
+  return (shape.disks ?? 0) >= 2 && random.chance(onlyDisksPercent) ? withOnlyDisks(coded) : coded;
 }
 
 /** The same scenario without `--dir`. Other faults take the place of those that need one. */
@@ -236,7 +249,7 @@ export function visited(base: Scenario): Scenario {
 }
 
 /** One seed in so many is crowded. */
-export const CROWDED_EVERY = 5;
+const CROWDED_EVERY = 5;
 
 /** Its nodes serve S3 on threads, which die and hang among its other faults. */
 export function threaded(base: Scenario): Scenario {
@@ -248,15 +261,27 @@ export function threaded(base: Scenario): Scenario {
   return { ...base, gatewayThreads: 2, faults };
 }
 
-/** One seed in so many has gateway threads. */
-const THREADED_EVERY = 7;
-
-export function drawScenario(seed: number): Scenario {
-  const base = drawUnthreaded(seed);
-  return seed % THREADED_EVERY === THREADED_EVERY - 1 ? threaded(base) : base;
+/** What the flags of the command ask of every seed. */
+export interface Kind {
+  readonly coded?: true;
+  readonly crowded?: true;
+  readonly fault?: string;
 }
 
-function drawUnthreaded(seed: number): Scenario {
-  if (seed % CROWDED_EVERY !== 0) return visited(drawFaulty(seed));
-  return crowded(seed % 2 === 0 ? drawFaulty(seed) : drawReplicated(seed));
+/** A third of all seeds are one machine with several drives, and half have gateway threads. */
+export function drawScenario(seed: number, kind: Kind = {}): Scenario {
+  const { coded, fault } = kind;
+  const isMachine = seed % 3 === 2;
+  const draw = coded ? drawCoded : drawFaulty;
+  const base = isMachine ? drawCoded(seed, MACHINE_SHAPES, 75) : draw(seed);
+  const isCrowded = kind.crowded ?? (!coded && !fault && seed % CROWDED_EVERY === 0);
+  const busy = isCrowded ? crowded(base) : visited(fault ? withFault(base, fault) : base);
+  return seed % 4 >= 2 ? threaded(busy) : busy;
+}
+
+/** The crowded runs that search for mutants. Most need neither a code nor several nodes. */
+export function drawCrowded(number: number): Scenario {
+  const seed = number * CROWDED_EVERY;
+  const base = crowded(seed % 2 === 0 ? drawFaulty(seed) : drawReplicated(seed));
+  return seed % 7 === 6 ? threaded(base) : base;
 }

@@ -1,4 +1,4 @@
-/** Keeps the process of a node that has stopped for lack of drives or space, and starts it again. */
+/** Starts a node again in its process, after it has stopped for lack of drives or space. */
 
 import { type Logger, nodeRuntime } from 'kontiki';
 import { codeOf } from '../../common/files.js';

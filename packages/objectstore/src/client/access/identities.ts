@@ -1,4 +1,5 @@
 /** What takes more than one call of the OM's methods for users, groups and named policies. */
+import { loopSize } from '../../common/loop-size.js';
 import { BUILT_IN_POLICIES, type Group, type NamedPolicy } from '../../model/access/identities.js';
 import { isStoreError } from '../../model/errors.js';
 import type { Caller, KeyChanges, OmClient } from '../../rpc/api/om-api.js';
@@ -6,7 +7,7 @@ import { allPages, compareNames, PAGE_SIZE } from '../pages.js';
 import { findStoredKey } from './replaced-keys.js';
 
 /** A policy has up to 20 KiB. */
-const POLICIES_PER_PAGE = 100;
+const POLICIES_PER_PAGE = loopSize(100, 2);
 
 /** With the built-in ones, by name. */
 export async function allPolicies(om: OmClient): Promise<NamedPolicy[]> {

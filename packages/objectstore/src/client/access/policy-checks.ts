@@ -1,10 +1,11 @@
 /** The checks of a new bucket policy that need the store. */
+import { loopSize } from '../../common/loop-size.js';
 import { unknownUsersText, usersOf } from '../../model/access/flaws.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { malformedPolicy } from '../../model/access/policy-errors.js';
 import type { OmClient } from '../../rpc/api/om-api.js';
 
-const USERS_PER_CALL = 100;
+const USERS_PER_CALL = loopSize(100, 2);
 
 /**
  * Like `parseNewPolicy`, and refuses a user who does not exist (S3-71b). The owner of the

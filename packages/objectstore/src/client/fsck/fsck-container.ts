@@ -1,4 +1,5 @@
 /** Examines the blocks of one container, for `fsck` and for audits. */
+import { loopSize } from '../../common/loop-size.js';
 import type { BlockId, NodeRef } from '../../model/blocks.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import { sameShardSet } from '../../model/pieces.js';
@@ -67,7 +68,7 @@ interface Scope extends StoreScope {
 /**
  * A datanode reads all blocks of a page within one call to verify them, so such pages are short.
  */
-const VERIFIED_PAGE = 256;
+const VERIFIED_PAGE = loopSize(256, 3);
 
 /**
  * Compares the OM's blocks of a container with those on the datanodes, while clients go on writing.

@@ -1,4 +1,5 @@
 /** Keeps a repair from the files that may have the last bytes of a key (spec: O-29). */
+import { loopSize } from '../../common/loop-size.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import { findKeptFolders } from '../../rpc/api/node-api.js';
@@ -9,7 +10,7 @@ export type NodePath = readonly [node: NodeRef, path: string];
 
 /** A node may have to read or remove whole containers. */
 export const NODE_TIMEOUT_MS = 600_000;
-const IDS_PER_CALL = 20_000;
+const IDS_PER_CALL = loopSize(20_000, 5);
 const NAMED_FOLDERS = 20;
 
 export const mayHaveBlocks = ([, path]: NodePath): boolean =>

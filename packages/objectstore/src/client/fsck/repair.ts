@@ -1,4 +1,5 @@
 /** `fsck --repair`: frees what no key needs, and deletes the keys that can never be read again. */
+import { loopSize } from '../../common/loop-size.js';
 import type { BlockId, NodeRef } from '../../model/blocks.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { removeUnaccounted, restoreBlocks } from '../../rpc/api/node-api.js';
@@ -46,7 +47,7 @@ export interface RepairReport extends RepairPlan {
 type Cluster = StatusSource & Pick<ClusterClient, 'blocks' | 'runtime'>;
 
 const MAX_LOST_KEYS = 100_000;
-const IDS_PER_CALL = 1000;
+const IDS_PER_CALL = loopSize(1000, 2);
 
 /** Each step is idempotent, so a repair that was interrupted is simply run again. */
 export async function repair(cluster: Cluster, asked: RepairOptions): Promise<RepairReport> {

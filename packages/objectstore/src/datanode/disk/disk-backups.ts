@@ -1,5 +1,6 @@
 import { Semaphore } from 'kontiki/internal';
 import { codeOf, contentOf, writeFile } from '../../common/files.js';
+import { loopSize } from '../../common/loop-size.js';
 import { allFinished } from '../../common/tasks.js';
 import {
   type BackupHeader,
@@ -24,7 +25,7 @@ import type { Disks } from './disks.js';
 const KEPT_BACKUPS = 3;
 const MIN_COPIES = 2;
 const SCM_TIMEOUT_MS = 5000;
-const PAGE_ROWS = 4096;
+const PAGE_ROWS = loopSize(4096, 7);
 
 export interface DiskBackupsDependencies {
   readonly environment: Environment;

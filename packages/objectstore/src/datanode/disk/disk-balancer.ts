@@ -6,6 +6,7 @@
  */
 
 import { logEvent } from '../../common/log-events.js';
+import { loopSize } from '../../common/loop-size.js';
 import { Throttle } from '../../common/tasks.js';
 import { isWorthMoving, shareOf, type Usage } from '../../model/balance.js';
 import { messageOf } from '../../model/errors.js';
@@ -20,7 +21,7 @@ import type { Disk } from './disk.js';
 /** A container whose move has failed waits for so many checks of the disks. */
 const RETRY_CHECKS = 15;
 /** One search looks at so many containers of all disks together, and as many crowded shards. */
-const MAX_CANDIDATES = 256;
+const MAX_CANDIDATES = loopSize(256, 8);
 
 const usageOf = ({ usedBytes, freeBytes }: Disk): Usage => ({
   usedBytes,

@@ -1,4 +1,5 @@
 /** Lists the blocks of a rebuild's sources side by side, and says which of them can be read. */
+import { loopSize } from '../../common/loop-size.js';
 import type { BlockRef, NodeRef } from '../../model/blocks.js';
 import type { Chunk } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
@@ -44,7 +45,7 @@ interface ListsOptions {
   readonly signal: AbortSignal;
 }
 
-const PAGE_BLOCKS = 256;
+const PAGE_BLOCKS = loopSize(256, 2);
 
 type Row = readonly [Source, BlockData];
 

@@ -4,6 +4,7 @@
  * stay read and verified, and compares their lists with its own. The same proof lets a replica go
  * for shards, and a shard for replicas or other shards: each of them must have every block.
  */
+import { loopSize } from '../../common/loop-size.js';
 import { chunksAgree, lengthOf } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import type { BlockData } from '../../proto/datanode-types.js';
@@ -23,7 +24,7 @@ export interface Proof {
   readonly deletionSequence: number;
 }
 
-const PAGE_BLOCKS = 256;
+const PAGE_BLOCKS = loopSize(256, 2);
 /** A proof that waited longer for its command is made again. */
 const PROOF_VALID_MS = 60_000;
 

@@ -1,4 +1,5 @@
 import { Semaphore } from 'kontiki/internal';
+import { loopSize } from '../../common/loop-size.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
 import type { Chunk } from '../../model/checksums.js';
@@ -25,7 +26,7 @@ export interface ContainerListener {
   syncLater(container: Container, path: string | undefined): void;
 }
 
-const PAGE_ROWS = 256;
+const PAGE_ROWS = loopSize(256, 3);
 
 /** One replica or shard on this node: the rows of its blocks, and the writes in flight. */
 export class Container extends ContainerState {

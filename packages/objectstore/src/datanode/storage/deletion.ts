@@ -1,5 +1,6 @@
 /** Deleting blocks, and reclaiming their space. Callers hold `Container.exclusive`. */
 
+import { loopSize } from '../../common/loop-size.js';
 import { allFinished } from '../../common/tasks.js';
 import { isStoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
@@ -12,7 +13,7 @@ import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
 /** A pack is compacted when at most this part of it is live. */
 const LIVE_RATIO = 0.5;
 /** The blocks that compaction moves at a time. */
-const MOVE_BATCH = 64;
+const MOVE_BATCH = loopSize(64, 2);
 const MOVE_BATCH_BYTES = 16 * 1024 * 1024;
 
 export interface Deletion {

@@ -5,13 +5,14 @@
 
 import type { TermIndex } from 'kontiki';
 import { readBuffer, unlessMissing } from '../../common/files.js';
+import { loopSize } from '../../common/loop-size.js';
 import type { Chunk } from '../../model/checksums.js';
 import type { Environment } from '../environment.js';
 import { headerOf, RECORD_HEADER_BYTES, recordsIn } from './pack-records.js';
 import type { PackPosition } from './rows.js';
 
 /** Two buffers each, and the system call takes 1024. */
-const MAX_BATCH_RECORDS = 512;
+const MAX_BATCH_RECORDS = loopSize(512, 2);
 
 /** The record of a log entry that is not applied yet. */
 export interface StagedRecord extends TermIndex {

@@ -1,6 +1,8 @@
 /** Finds out which databases and logs in the directory of a stopped node are intact. */
+
 import { isCorruption, readStoredLog } from 'kontiki';
 import { inspectStorage } from 'kontiki/internal';
+import { loopSize } from '../../common/loop-size.js';
 import { INDEX_FORMAT, INDEX_ID } from '../../datanode/index.js';
 import type { Database } from '../../db/database.js';
 import { APPLIED } from '../../db/executor.js';
@@ -31,7 +33,7 @@ export interface MemberCondition {
   readonly isIntact: boolean;
 }
 
-const PAGE_ROWS = 4096;
+const PAGE_ROWS = loopSize(4096, 7);
 
 export async function examineMember(
   examination: Examination,

@@ -1,6 +1,8 @@
 /** Prepares the databases from which a restored or recovered cluster starts. */
+
 import { isCorruption, readStoredLog, type StoredEntry } from 'kontiki';
 import { installCopy } from 'kontiki/internal';
+import { loopSize } from '../../common/loop-size.js';
 import { INDEX_FORMAT } from '../../datanode/index.js';
 import type { DatabaseName } from '../../db/backup-file.js';
 import { type CopyPage, receiveCopy } from '../../db/copy.js';
@@ -36,7 +38,7 @@ export interface Seeded {
   readonly logProblem: string | undefined;
 }
 
-const PAGE_ROWS = 4096;
+const PAGE_ROWS = loopSize(4096, 7);
 
 function definitionOf(name: ServiceName, { runtime }: Platform): ServiceDefinition<object, object> {
   const call = () => Promise.reject(new StoreError('Internal', 'a replay does not call the SCM'));

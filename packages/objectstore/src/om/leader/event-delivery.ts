@@ -1,5 +1,7 @@
 /** Sends the queued events to their webhooks: at least once, and in order for each key. */
+
 import type { Logger, Runtime } from 'kontiki';
+import { loopSize } from '../../common/loop-size.js';
 import { sleep } from '../../common/time.js';
 import { numberKey } from '../../db/keys.js';
 import { messageOf } from '../../model/errors.js';
@@ -31,7 +33,7 @@ type Work = Pick<Maintenance, 'read' | 'om' | 'signal'>;
 
 const TICK_MS = 100;
 /** Bounds what one tick reads and sends, and so the log entry that confirms it. */
-const EVENTS_PER_TICK = 1000;
+const EVENTS_PER_TICK = loopSize(1000, 3);
 /** About 30 MB. When the keys that fail have this many events, the later events wait too. */
 const MAX_SCHEDULED_EVENTS = 100_000;
 const WARN_EVERY_MS = 60_000;

@@ -1,4 +1,5 @@
 /** Finds what lifecycle rules have made due, a page at a time, and logs its expiry. */
+import { loopSize } from '../../common/loop-size.js';
 import { numberKey, textOfKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { isStoreError } from '../../model/errors.js';
@@ -9,7 +10,7 @@ import { BUCKETS, type Bucket, type KeyRow, UPLOADS } from '../state/tables.js';
 import type { UploadName } from '../state/uploads.js';
 import { isFrozen, type Maintenance } from './maintenance.js';
 
-const BUCKETS_PER_PAGE = 100;
+const BUCKETS_PER_PAGE = loopSize(100, 2);
 
 export async function sweepLifecycle(work: Maintenance): Promise<void> {
   for (let from = ''; !work.signal.aborted && !isFrozen(work); ) {

@@ -1,5 +1,7 @@
 /** The leader's background work. Each function does all that is due, in bounded log entries. */
+
 import type { Logger, Runtime } from 'kontiki';
+import { loopSize } from '../../common/loop-size.js';
 import { sleep } from '../../common/time.js';
 import { numberKey } from '../../db/keys.js';
 import { levelOf } from '../../db/levels.js';
@@ -31,7 +33,7 @@ export interface Maintenance {
 }
 
 /** With one more row of `FREED`, still within what the SCM accepts. */
-const MAX_BLOCKS_PER_PURGE = 5000;
+const MAX_BLOCKS_PER_PURGE = loopSize(5000, 5);
 
 /** Runs `round` again and again, until the signal aborts. */
 export async function repeat(

@@ -1,5 +1,7 @@
 /** Webhooks, and the feed of events that listeners read. */
+
 import * as v from 'valibot';
+import { loopSize } from '../../common/loop-size.js';
 import { numberKey, textKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
@@ -29,7 +31,7 @@ import {
 
 const DEFAULT_MAX_BACKLOG = 1_000_000;
 const WATCH_MS = 120_000;
-const EVENTS_PER_READ = 500;
+const EVENTS_PER_READ = loopSize(500, 2);
 const EVENTS_PER_DROP = 10_000;
 
 const isWebhookUrl = (url: string): boolean =>

@@ -3,7 +3,9 @@
  * locks freely, and remove locked versions. That is safe because they reach only buckets that no
  * client has ever seen.
  */
+
 import * as v from 'valibot';
+import { loopSize } from '../../common/loop-size.js';
 import { numberKey, textKey, textOfKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
@@ -46,7 +48,7 @@ import * as schema from './schemas.js';
 
 const { flag, name, optionalName } = schema;
 const LEVEL = 3;
-const VERSIONS_PER_STEP = 500;
+const VERSIONS_PER_STEP = loopSize(500, 2);
 /** An importer has far fewer at a time, and each of its starts aborts those that are left. */
 const MAX_OPEN_UPLOADS = 10_000;
 

@@ -2,6 +2,7 @@
  * The difference between two states of a bucket (spec: O-73). It reads only the rows that were
  * saved between them. Renames are found by the id of a key or a directory.
  */
+import { loopSize } from '../../common/loop-size.js';
 import { numberOfKey, textOfKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
@@ -12,7 +13,7 @@ import { type Bucket, ID_LENGTH, KEYS, type KeyRow, pairKey } from '../state/tab
 import { SnapshotReader } from './view.js';
 
 /** The most saved rows that one page examines. */
-const MAX_ROWS_PER_PAGE = 4096;
+const MAX_ROWS_PER_PAGE = loopSize(4096, 3);
 
 /** Whether a key in the place of another one has the same bytes and attributes. */
 export function isSameKey(a: KeyRow, b: KeyRow): boolean {

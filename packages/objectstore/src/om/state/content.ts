@@ -4,6 +4,7 @@
  * small write whatever its size.
  */
 
+import { loopSize } from '../../common/loop-size.js';
 import { numberKey } from '../../db/keys.js';
 import { levelOf } from '../../db/levels.js';
 import type { Reader, Transaction } from '../../db/types.js';
@@ -31,8 +32,8 @@ import {
 } from './tables.js';
 
 /** The most blocks in a row of `LIST_PAGES` or `FREED`. */
-export const BLOCKS_PER_ROW = 256;
-export const PARTS_PER_ROW = 64;
+export const BLOCKS_PER_ROW = loopSize(256, 1);
+export const PARTS_PER_ROW = loopSize(64, 1);
 /** A longer list is freed in the background. */
 const MAX_BLOCKS_FREED_AT_ONCE = 16;
 /** Stands for the time at which blocks were freed that no reader can know of. */

@@ -1,4 +1,5 @@
 /** CompleteMultipartUpload. */
+import { loopSize } from '../../common/loop-size.js';
 import type { BlockRef } from '../../model/blocks.js';
 import { isStoreError } from '../../model/errors.js';
 import type { OmCommands, Written } from '../../rpc/api/om-api.js';
@@ -23,7 +24,7 @@ import { calculateChecksum, withHeartbeat } from './stored-bytes.js';
 type Completion = ArgsOf<OmCommands, 'completeMultipartUpload'>;
 
 /** With their blocks, this many parts of the largest size fit into one reply. */
-const PARTS_PER_PAGE = 100;
+const PARTS_PER_PAGE = loopSize(100, 2);
 
 function parsePart(xml: ValueOf<typeof PART>): Completion['parts'][number] {
   const { PartNumber: partNumber } = xml;

@@ -5,6 +5,7 @@
  * of itself; after a close without its pipeline; and while no replica is left, since a missing
  * container that no key uses is no loss.
  */
+import { loopSize } from '../../common/loop-size.js';
 import type { ScmApi } from '../../rpc/api/scm-api.js';
 import type { ArgsOf, ResultOf } from '../../rpc/control/service.js';
 import type { Cluster } from '../cluster.js';
@@ -12,7 +13,7 @@ import { type ContainerState, isHealthy, leaderOf } from '../state/state.js';
 import { suffices } from './encodings.js';
 import { type Holders, holdersOf } from './holders.js';
 
-const MAX_AUDITS_PER_CALL = 16;
+const MAX_AUDITS_PER_CALL = loopSize(16, 2);
 /** A container with lost blocks is audited again after this long, as their keys may be gone. */
 const REPEAT_MS = 10_000;
 

@@ -1,3 +1,4 @@
+import { loopSize } from '../../common/loop-size.js';
 import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
 import { readDeletions } from '../state/deletion-log.js';
@@ -9,7 +10,7 @@ import { copyCommand } from './copy-plan.js';
 const MAX_CONTAINERS = 256;
 const MAX_DELETED_BLOCKS = 20_000;
 /** Reviews pause when this many rows wait to be logged. */
-const MAX_CHANGES = 5000;
+const MAX_CHANGES = loopSize(5000, 8);
 /** The cost of a container at rest, as a share of a full review. */
 const AT_REST_COST = 1 / 8;
 

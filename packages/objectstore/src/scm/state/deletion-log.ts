@@ -1,12 +1,13 @@
 /** The deleted-block log: for each container, the numbered deletions of its blocks. */
+import { loopSize } from '../../common/loop-size.js';
 import type { BlockId } from '../../model/blocks.js';
 import type { Cluster } from '../cluster.js';
 import { type ContainerRow, DELETIONS, deletionKey, keptAfterOf } from './rows.js';
 import type { ContainerState } from './state.js';
 
 /** The deletions of one container that are sent or dropped at a time. */
-const MAX_DELETIONS = 256;
-const MAX_LISTED_BLOCKS = 10_000;
+const MAX_DELETIONS = loopSize(256, 2);
+const MAX_LISTED_BLOCKS = loopSize(10_000, 2);
 
 export interface Deletion {
   readonly sequence: number;

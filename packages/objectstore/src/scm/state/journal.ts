@@ -1,8 +1,9 @@
+import { loopSize } from '../../common/loop-size.js';
 import type { RowChange } from './rows.js';
 
 /** One log entry holds the changes of this many calls, or about this many rows. */
-const MAX_CALLS = 32;
-const MAX_CHANGES = 5000;
+const MAX_CALLS = loopSize(32, 2);
+const MAX_CHANGES = loopSize(5000, 4);
 
 interface Batch {
   readonly changes: (readonly RowChange[])[];

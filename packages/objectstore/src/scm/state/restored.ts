@@ -1,7 +1,8 @@
+import { loopSize } from '../../common/loop-size.js';
 import type { Database } from '../../db/database.js';
 import { CLUSTER, CONTAINERS, PIPELINES, TERM } from './rows.js';
 
-const PAGE_ROWS = 4096;
+const PAGE_ROWS = loopSize(4096, 2);
 
 /**
  * Changes a copy of the SCM from which a new cluster starts. It is frozen. Its pipelines are

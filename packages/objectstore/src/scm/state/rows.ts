@@ -2,7 +2,9 @@
  * What the SCM keeps in its log and its database. The leader decides on a copy in memory and logs
  * the changed rows, so the log has one command, and followers decide nothing.
  */
+
 import type { TermIndex } from 'kontiki';
+import { loopSize } from '../../common/loop-size.js';
 import type { ServiceDefinition } from '../../db/definition.js';
 import { numberKey } from '../../db/keys.js';
 import { type Reader, type Table, table } from '../../db/types.js';
@@ -161,7 +163,7 @@ export interface StoredRows {
   readonly tombstones: readonly Tombstone[];
 }
 
-const LOAD_PAGE_ROWS = 2048;
+const LOAD_PAGE_ROWS = loopSize(2048, 2);
 
 /** The rows of which there are few. */
 export async function loadRows(reader: Reader): Promise<StoredRows> {

@@ -5,8 +5,8 @@ import { writeOff } from '../operator.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
 import type { Machine } from '../world/machine.js';
-import { outlasts } from '../world/places.js';
 import { VOLUME_BYTES, type Volume } from '../world/volume.js';
+import { destroyDrive } from './drive-losses.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 
 const METADATA = [/\/(db|index)\//, /\/log_/, /\.json$|raft-meta/];
@@ -107,9 +107,7 @@ function startWithoutDisk(context: FaultContext): Promise<void> {
 function replaceDisk({ run, random, machine, tell }: FaultContext): Promise<void> {
   const volume = random.pick(machine.blockVolumes.filter((one) => machine.disks.includes(one)));
   if (volume === undefined) return Promise.resolve();
-  const replace = (): void => {
-    if (outlasts(machine, [volume])) run.tolerance.harm(machine, [volume], () => volume.wipe());
-  };
+  const replace = () => destroyDrive(run, machine, volume);
   return mishandling([machine], async () => {
     tell(`${volume.name} is replaced`);
     await whileDown([machine], anyEnd(random), replace);
@@ -134,9 +132,7 @@ function replaceDiskInUse({ run, random, machine, tell }: FaultContext): Promise
     volume.faults.add(fault);
     await run.until(() => isNoticed, 2000);
     await run.during(500);
-    if (isNoticed && outlasts(machine, [volume])) {
-      run.tolerance.harm(machine, [volume], () => volume.wipe());
-    }
+    if (isNoticed) destroyDrive(run, machine, volume);
     volume.faults.delete(fault);
   });
 }

@@ -1,7 +1,6 @@
 /** Drives that hang, turn read-only, die or are pulled, with whatever metadata is on them. */
 
 import type { DiskFaults } from 'kontiki/internal/simulator';
-import { codeOf } from '#src/model/redundancy.js';
 import { declareDrivesLost } from '../lost-drives.js';
 import type { Run } from '../run.js';
 import { pick } from '../scenario.js';
@@ -14,6 +13,7 @@ import type { Machine } from '../world/machine.js';
 import { currentPlaces, outlasts } from '../world/places.js';
 import { CHANGES, type Volume } from '../world/volume.js';
 import { remount } from './disk-faults.js';
+import { destroyDrive, parityOf } from './drive-losses.js';
 import { anyEnd, type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 import { mountForeignDrives } from './late-mounts.js';
 
@@ -51,11 +51,7 @@ const FAILURES: Readonly<Record<string, Failure>> = {
   'dies, and is replaced'({ run, machine }, volume) {
     const end = refusing(volume, () => 'EIO');
     return () => {
-      const replace = (): void => {
-        volume.wipe();
-        volume.hasLostMetadata = true;
-      };
-      if (outlasts(machine, [volume])) run.tolerance.harm(machine, [volume], replace);
+      if (destroyDrive(run, machine, volume)) volume.hasLostMetadata = true;
       end();
     };
   },
@@ -134,8 +130,7 @@ async function serves(run: Run): Promise<boolean> {
 async function failWithinPolicy(context: FaultContext): Promise<void> {
   const { run, random, machine } = context;
   if (run.machines.length > 1 || !(await context.alone())) return;
-  const policies = [run.scenario.redundancy, ...run.operator.policies];
-  const m = Math.min(...policies.map((policy) => codeOf(policy)?.m ?? 0));
+  const m = parityOf(run);
   if (m === 0) return;
   const drives = random.shuffle(drivesOf(machine));
   if (machine.blockVolumes.length < run.scenario.disks) return;

@@ -68,6 +68,11 @@ export function metadataCopies(run: Run): Observer {
         run.fail(NAME, `${volume.name}${path} has another history, and is not set aside`);
       }
     },
+    onLog(machine, _level, message, _error, event) {
+      if (event?.code !== 'metadata-copies-differ') return;
+      const isDamaged = machine.isDoomed || machine.volumes.some((one) => one.hasLostMetadata);
+      if (!isDamaged) run.fail(NAME, `no fault has changed a copy, and ${message}`);
+    },
     onRemoval({ machine, volume, path, replacement }) {
       if (!path.endsWith('/node.json') || replacement !== undefined) return;
       const stamp = durableStampOf(volume, path.slice(0, -'/node.json'.length));

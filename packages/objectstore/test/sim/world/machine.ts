@@ -17,7 +17,7 @@ export const HOME = '/srv/node';
 export const PORT = 9854;
 export const DISK_PATHS = ['/mnt/a', '/mnt/b'] as const;
 /** Only a scenario that uses the others has them. */
-export const ALL_DISK_PATHS = [...DISK_PATHS, '/mnt/c', '/mnt/d'];
+export const ALL_DISK_PATHS = [...DISK_PATHS, ...[...'cdefgh'].map((name) => `/mnt/${name}`)];
 
 const DATABASE_FOLDERS = [
   ['om', 'om/db'],

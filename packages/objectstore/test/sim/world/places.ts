@@ -1,6 +1,6 @@
 /** The places of a machine that have copies of its metadata, as its disks tell. */
 import { SimInode } from 'kontiki/internal/simulator';
-import { decodeStamp, isCurrent, STAMP_FILE, type Stamp } from '#src/mirror/roster.js';
+import { decodeStamp, STAMP_FILE, type Stamp } from '#src/mirror/roster.js';
 import { HOME, type Machine } from './machine.js';
 import type { Volume } from './volume.js';
 
@@ -48,7 +48,10 @@ export function currentPlaces(machine: Machine): Pick<StampedPlace, 'volume' | '
   const places = stampedPlaces(machine);
   const [latest] = places;
   if (latest === undefined) return [{ volume: machine.home, path: '' }];
-  return places.filter(({ stamp }) => isCurrent(stamp, latest.stamp.roster));
+  const { members, generation } = latest.stamp.roster;
+  return places.filter(
+    ({ stamp }) => members.includes(stamp.placeId) && stamp.history.includes(generation),
+  );
 }
 
 /** Whether the node's metadata outlasts these volumes, in copies that no fault has touched. */
