@@ -33,6 +33,12 @@ export interface CopiesDependencies {
   onFailure(error: Error): void;
 }
 
+/**
+ * `claim` makes an `unused` place a `witness`, which stores the roster. With a copy it is a
+ * `member`. One that has failed is `leaving`, and may vote, until a roster without it is stored.
+ */
+export type PlaceState = 'unused' | 'witness' | 'member' | 'leaving';
+
 /** What has files or databases open in each copy. */
 export interface Holder {
   /** Opens in a new copy what is open in the others. Nothing changes meanwhile. */
@@ -120,8 +126,10 @@ export class Copies {
     return [...this.#members, ...this.witnesses];
   }
 
-  uses(place: Place): boolean {
-    return this.voters.includes(place) || this.#leaving.has(place);
+  stateOf(place: Place): PlaceState {
+    if (this.#members.includes(place)) return 'member';
+    if (this.witnesses.has(place)) return 'witness';
+    return this.#leaving.has(place) ? 'leaving' : 'unused';
   }
 
   /** Whether the drives that answer could not go on without this one (spec: O-80b). */

@@ -29,7 +29,8 @@ const engine = {
 testReads('mirror', engine);
 testSnapshots('mirror', engine);
 
-function seeded(seed: number) {
+function seeded() {
+  let seed = 1;
   const draw = (arbitrary) =>
     fc.sample(arbitrary, { seed: Math.imul(seed++, 0x9e3779b1), numRuns: 1, unbiased: true })[0];
   return {
@@ -66,7 +67,7 @@ test('each copy agrees with a plain model while drives fail at any step, and ret
   using folder = temporaryFolder();
   await using bed = await databaseIn(folder.path);
   const { fileSystem: fs, root, copies, places } = bed.mirror;
-  const [random, files, records] = [seeded(1), new Map(), new Map()];
+  const [random, files, records] = [seeded(), new Map(), new Map()];
   await fs.mkdir(`${root}/s3`, { recursive: false });
   let copied = 0;
   for (let round = 0; round < 12; round++) {

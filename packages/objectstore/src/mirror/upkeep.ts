@@ -133,7 +133,7 @@ export class Upkeep {
     // A new node locks its places before they are in a roster.
     if (copies.stamp === undefined) return;
     const isFree = (place: Place): boolean =>
-      !copies.uses(place) && place !== this.#attempted && place.drive.isIdle;
+      copies.stateOf(place) === 'unused' && place !== this.#attempted && place.drive.isIdle;
     await Promise.all(places.all.filter(isFree).map((place) => place.unlock()));
   }
 

@@ -53,7 +53,8 @@ import { checkCluster, checkMove, checkVacated, findCluster } from './startup/bo
 import { storeFirstRecord } from './startup/first-record.js';
 import { watchLevel } from './startup/level-watch.js';
 import { ensureMembership, MustRejoin } from './startup/membership.js';
-import type { NodeDirectory, NodeRecord } from './startup/node-file.js';
+import type { NodeDirectory } from './startup/node-file.js';
+import { admitted, type NodeRecord, removedFrom, stateOf } from './startup/node-record.js';
 import { isMemberNeeded, raiseReplicas } from './startup/set-up.js';
 
 export interface NodeCoreDependencies {
@@ -245,15 +246,13 @@ export class NodeCore {
       );
     }
     if (formerRoles.length > 0) {
-      const startedRoles = this.#record.startedRoles.filter((role) => !formerRoles.includes(role));
-      await this.#save({ formerRoles, startedRoles, hasRejoined: true });
+      await this.#save(removedFrom(this.#record, formerRoles));
       throw new MustRejoin();
     }
-    const { id, isSetUp } = this.#record;
+    const isFirstStart = stateOf(this.#record) === 'founding';
     const mirror = await mirrorOfReplicas(context, this.#record, cluster, options);
     if (mirror === undefined) await raiseReplicas(context, this.#record, cluster, options.replicas);
-    const startedRoles = this.#record.roles.filter((role) => role !== 's3');
-    await this.#save({ startedRoles, isSetUp: true });
+    await this.#save(admitted(this.#record));
     this.#startBackgroundWork(client);
     const { datanode } = this.roles;
     datanode?.register();
@@ -261,7 +260,6 @@ export class NodeCore {
       await sleep(runtime, backoffMs(attempt), signal);
     }
     const policy = options.redundancy ?? mirror;
-    const isFirstStart = !isSetUp && cluster.founders.some((founder) => founder.id === id);
     const isDefault = policy === undefined;
     const wish = policy ?? defaultPolicyOf(options, cluster, this.#deps.directory.mirror);
     if (wish) await setFirstPolicy(context, cluster, { policy: wish, isFirstStart, isDefault });

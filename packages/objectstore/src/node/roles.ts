@@ -29,7 +29,8 @@ import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.j
 import { refusalOfUploads } from './metadata/limits.js';
 import { isIndispensable } from './metadata/wish.js';
 import type { Platform } from './platform.js';
-import type { NodeDirectory, NodeRecord } from './startup/node-file.js';
+import type { NodeDirectory } from './startup/node-file.js';
+import type { NodeRecord } from './startup/node-record.js';
 
 /** What the roles of one node are started from. */
 export interface RoleEnvironment {

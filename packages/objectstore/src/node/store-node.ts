@@ -30,6 +30,7 @@ import { recordFor, withStoreAdvice } from './startup/identity.js';
 import { MustRejoin } from './startup/membership.js';
 import { untilMounted } from './startup/mounts.js';
 import type { NodeDirectory } from './startup/node-file.js';
+import { stateOf } from './startup/node-record.js';
 import { checkFrontEndPorts } from './startup/preflight.js';
 import { openForStart } from './startup/rejoin.js';
 import { type FirstKey, setUpContent, untilWritable } from './startup/set-up.js';
@@ -213,8 +214,7 @@ async function start(
     return { frontEnds, web };
   };
   // A joining node does all that can fail before the cluster counts on it.
-  const isJoining = !record.isSetUp && !cluster.founders.some(({ id }) => id === record.id);
-  const early = isJoining ? await listen() : undefined;
+  const early = stateOf(record) === 'joining' ? await listen() : undefined;
   await core.takePlace(environment);
   const store = new ObjectStore(client, DEFAULT_USER, () => Promise.resolve());
   const setUp = { client, runtime, logger, signal };

@@ -11,7 +11,7 @@ import {
   type Redundancy,
 } from '../../model/redundancy.js';
 import type { ClusterDescription } from '../../rpc/api/node-api.js';
-import type { NodeRecord } from '../startup/node-file.js';
+import type { NodeRecord } from '../startup/node-record.js';
 import { type SetUpContext, untilAvailable } from '../startup/set-up.js';
 import { countDrives, policyForDrives } from './default-policy.js';
 import type { NodeOptions } from './options.js';

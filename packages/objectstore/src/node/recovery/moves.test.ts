@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { NodeRecord } from '../startup/node-file.js';
+import type { NodeRecord } from '../startup/node-record.js';
 import { pendingMoves } from './moves.js';
 
 const [A, B, C, D, E] = ['a:9854', 'b:9854', 'c:9854', 'd:9854', 'e:9854'];

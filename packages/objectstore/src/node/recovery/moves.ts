@@ -7,7 +7,7 @@ import type { RpcTransport } from 'kontiki';
 import { formatAddress, PORTS_PER_NODE, parseAddress } from '../../model/address.js';
 import { StoreError } from '../../model/errors.js';
 import { type StoreRuntime, transportOf } from '../../rpc/transport.js';
-import type { NodeRecord } from '../startup/node-file.js';
+import type { NodeRecord } from '../startup/node-record.js';
 
 /** New addresses by old ones. */
 export type Moves = Readonly<Record<string, string>>;

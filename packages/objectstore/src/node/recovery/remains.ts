@@ -5,7 +5,8 @@ import { formatAddress, parseAddress } from '../../model/address.js';
 import { StoreError } from '../../model/errors.js';
 import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/node-api.js';
 import type { Platform } from '../platform.js';
-import type { NodeDirectory, NodeRecord } from '../startup/node-file.js';
+import type { NodeDirectory } from '../startup/node-file.js';
+import type { NodeRecord } from '../startup/node-record.js';
 import { examineIndex } from './condition.js';
 import type { RestoreRequest } from './restore-plan.js';
 import {

@@ -9,6 +9,7 @@
  * All new folders are first built under other names. One write of `node.json` then makes them
  * current, and the former ones are renamed. An interruption before that write changes nothing.
  */
+
 import { join } from 'node:path';
 import { randomUuid } from '../../common/ids.js';
 import { StoreError } from '../../model/errors.js';
@@ -16,8 +17,10 @@ import { type ClusterDescription, ROLE_NAMES } from '../../rpc/api/node-api.js';
 import { Connections } from '../../rpc/control/connections.js';
 import type { Platform } from '../platform.js';
 import type { ServiceName } from '../startup/membership.js';
-import type { NodeDirectory, NodeRecord } from '../startup/node-file.js';
+import type { NodeDirectory } from '../startup/node-file.js';
+import { type NodeRecord, removedFrom, stateOf, UNSTARTED } from '../startup/node-record.js';
 import { rejoinedRecord } from '../startup/rejoin.js';
+import { isIntact, judgeDamage } from '../startup/start-plan.js';
 import { examineMember, type MemberCondition } from './condition.js';
 import { findRemains, noBackup, type Remains } from './remains.js';
 import type { PlannedBackup, RestorePlan, RestoreRequest } from './restore-plan.js';
@@ -120,28 +123,43 @@ class Restore {
     const { record, mirror } = this.#directory;
     const { node, index, addresses } = remains;
     const members = await this.#examineMembers(remains);
-    const isRestored = record?.succession !== undefined;
+    const state = record === undefined ? 'new' : stateOf(record);
+    const isRestored = state === 'restored' || state === 'awaiting';
     const isOldCopy = mirror.doubt !== undefined || record?.claim?.clusterId === node.cluster.id;
     const broken = SERVICES.filter(
       (name) => record?.startedRoles.includes(name) && (!members[name].isIntact || isOldCopy),
     );
     const isSound = broken.length === 0 && (index ?? 'own') === 'own' && !isOldCopy;
-    if (record?.cluster !== undefined && isSound && !isRestored) return { action: 'none' };
+    const lost = isSound ? 'nothing' : broken.length > 0 ? 'members' : 'rest';
+    if (isIntact({ state, lost })) return { action: 'none' };
 
     // A restored node that has not run yet joins another restored one by itself.
     const { nodes, leader } = await lookFor(this.#caller, addresses, ({ cluster }) =>
       isRestored ? remains.formerIds.includes(cluster.id) : isSameStore(cluster, node.cluster),
     );
-    if (record?.cluster !== undefined && !isRestored) {
-      if (broken.length === 0 || leader?.cluster.id === record.cluster.id) {
-        return await this.#keep(remains, record, broken, leader);
-      }
-      if (leader === undefined) checkIsAlone(remains, record, broken);
+    const others = record === undefined ? [] : otherMembers(record, node.cluster);
+    const survivor = survivorAmong(nodes, node.cluster);
+    const action = judgeDamage({
+      state,
+      lost,
+      leader: leader ? (leader.cluster.id === node.cluster.id ? 'own' : 'other') : 'none',
+      hasOthers: others.length > 0,
+      hasSurvivor: survivor !== undefined,
+    });
+    switch (action) {
+      case 'none':
+        return { action };
+      case 'keep':
+        return await this.#keep(remains, record as NodeRecord, broken, leader);
+      case 'rejoin':
+        return await this.#rejoin(remains, leader as Member);
+      case 'others are down':
+        throw othersAreDown(remains, others, broken);
+      case 'survivor':
+        throw hasSurvived(survivor as Member);
+      case 'found':
+        return await this.#foundFromLatest(remains, members, isSound && isRestored);
     }
-    if (leader !== undefined) return await this.#rejoin(remains, leader);
-    if (isSound && record?.succession?.lastIndex !== undefined) return { action: 'none' };
-    checkNoSurvivor(nodes, node.cluster);
-    return await this.#foundFromLatest(remains, members, isSound && isRestored);
   }
 
   /** The groups must forget a member that has lost its log, since it has forgotten its votes. */
@@ -154,12 +172,10 @@ class Restore {
     await this.#stageIndex(remains, leader !== undefined);
     if (leader === undefined || broken.length === 0) return { action: 'keep-cluster', record };
     const { runtime } = this.#platform;
-    const startedRoles = record.startedRoles.filter((role) => !broken.some((one) => one === role));
-    const formerRoles = [...new Set([...(record.formerRoles ?? []), ...broken])];
     const { claim: _settled, ...kept } = record;
     return {
       action: 'rejoin',
-      record: { ...kept, cluster: leader.cluster, startedRoles, formerRoles, hasRejoined: true },
+      record: { ...kept, cluster: leader.cluster, ...removedFrom(record, broken) },
       prepare: async () => {
         const { signal } = this.#request;
         for (const name of broken) {
@@ -304,22 +320,25 @@ function restoredRecord(
   succession: NodeRecord['succession'],
 ): NodeRecord {
   const diskOwnerId = disks.owner?.nodeId ?? node.id;
-  const record = { ...node, isSetUp: false, startedRoles: [], succession };
+  const record = { ...node, ...UNSTARTED, succession };
   return diskOwnerId === node.id ? record : { ...record, diskOwnerId };
 }
 
-/** The other members would follow a new cluster, and give up metadata that may be later. */
-function checkIsAlone(
-  { node, backup }: Remains,
-  { address: own, claim }: NodeRecord,
-  broken: readonly ServiceName[],
-): void {
-  const { id, om, scm } = node.cluster;
+function otherMembers(
+  { address, claim }: NodeRecord,
+  { id, om, scm }: ClusterDescription,
+): string[] {
   const members = new Set([...om, ...scm, ...(claim?.clusterId === id ? claim.members : [])]);
-  const others = [...members].filter((address) => address !== own);
-  if (others.length === 0) return;
+  return [...members].filter((member) => member !== address);
+}
+
+function othersAreDown(
+  { backup }: Remains,
+  others: readonly string[],
+  broken: readonly ServiceName[],
+): StoreError {
   const names = broken.map((name) => name.toUpperCase()).join(' and the ');
-  throw new StoreError(
+  return new StoreError(
     'PreconditionFailed',
     `the ${names} of this node cannot be used, and no leader answers at ${others.join(', ')}. ` +
       'Start those nodes, and repeat the command. If too few of them are left, run `recover` on ' +
@@ -327,13 +346,15 @@ function checkIsAlone(
   );
 }
 
-function checkNoSurvivor(nodes: readonly Member[], { id }: ClusterDescription): void {
-  const survivor = nodes.find(
+function survivorAmong(nodes: readonly Member[], { id }: ClusterDescription): Member | undefined {
+  return nodes.find(
     ({ address, cluster, succession }) =>
       cluster.id === id && succession === undefined && cluster.om.includes(address),
   );
-  if (survivor === undefined) return;
-  throw new StoreError(
+}
+
+function hasSurvived(survivor: Member): StoreError {
+  return new StoreError(
     'PreconditionFailed',
     `${survivor.address} still has the OM, which a backup would replace with an earlier state. ` +
       'Start the other members. If too few of them are left, stop that node, run `recover` on ' +

@@ -21,7 +21,7 @@ import { decodeRecord } from '../../db/records.js';
 import { isStoreError, problemOf, StoreError } from '../../model/errors.js';
 import { type BackupKind, type ClusterDescription, lineageOf } from '../../rpc/api/node-api.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
-import type { NodeRecord } from '../startup/node-file.js';
+import type { NodeRecord } from '../startup/node-record.js';
 
 /** The disks that a node has formatted. */
 export interface StoreDisks {

@@ -7,13 +7,15 @@
  * An operator may restore several nodes of one store. At its first start each asks the others, and
  * all follow the one that replies with the latest metadata.
  */
+
 import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime } from 'kontiki';
 import { backoffMs, sleep } from '../../common/time.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { type ClusterDescription, lineageOf } from '../../rpc/api/node-api.js';
 import { MustRejoin } from '../startup/membership.js';
-import type { NodeRecord } from '../startup/node-file.js';
+import { FOUNDING, following, type NodeRecord, stateOf, yielding } from '../startup/node-record.js';
+import { judgePeers } from '../startup/start-plan.js';
 import { type Caller, describeAll, lookFor, type Member } from './running.js';
 
 export interface SuccessionContext extends Caller {
@@ -61,22 +63,24 @@ export async function settleSuccession(context: SuccessionContext): Promise<void
     const record = context.record();
     const others = await askOthers(context);
     const successor = successorOf(record, others);
-    if (successor !== undefined) return await follow(context, successor);
-    const { succession, cluster } = record;
-    if (succession === undefined || cluster === undefined) return;
-    const { addresses, lastIndex } = succession;
+    const { addresses = [], lastIndex = -1 } = record.succession ?? {};
     const restored = others.filter((other) => other.succession?.lastIndex !== undefined);
-    if (
-      lastIndex !== undefined &&
-      restored.some((other) => hasLaterMetadata(other, lastIndex, record.id))
-    ) {
-      await context.save({ succession: { addresses } });
-    } else if (lastIndex !== undefined && restored.length === 0) {
-      await checkFormerIsDown(context, [...addresses, ...context.seeds], cluster.formerIds ?? []);
+    const isBehind = restored.some((other) => hasLaterMetadata(other, lastIndex, record.id));
+    const action = judgePeers({
+      state: stateOf(record),
+      hasSuccessor: successor !== undefined,
+      rival: isBehind ? 'later' : restored.length > 0 ? 'earlier' : 'none',
+    });
+    if (action === 'follow') return await follow(context, successor as Member);
+    if (action === 'go on') return;
+    if (action === 'yield') await context.save(yielding(record));
+    else if (action === 'found') {
+      const { formerIds = [] } = record.cluster ?? {};
+      await checkFormerIsDown(context, [...addresses, ...context.seeds], formerIds);
       const isHeard = (address: string): boolean =>
         address === record.address || others.some((other) => other.address === address);
       if (addresses.every(isHeard) || runtime.clock.nowMs() - startMs >= PATIENCE_MS) {
-        return await context.save({ succession: undefined });
+        return await context.save(FOUNDING);
       }
     } else if (runtime.clock.nowMs() - reportedMs > REPORT_EVERY_MS && attempt > 8) {
       reportedMs = runtime.clock.nowMs();
@@ -192,17 +196,6 @@ function hasLaterMetadata(other: Member, lastIndex: number, id: string): boolean
 }
 
 async function follow(context: SuccessionContext, { address, cluster }: Member): Promise<void> {
-  const { roles, startedRoles, succession } = context.record();
-  const hadLaterMetadata = (succession?.lastIndex ?? -1) > (cluster.seedIndex ?? Infinity);
-  const formerRoles = roles.filter((role) => role === 'om' || role === 'scm');
   context.logger.log('warn', `the store was restored or recovered on ${address}: joining it`);
-  await context.save({
-    cluster,
-    formerRoles,
-    succession: undefined,
-    hasRejoined: true,
-    isSetUp: false,
-    hadLaterMetadata,
-    startedRoles: startedRoles.filter((role) => role === 'datanode'),
-  });
+  await context.save(following(context.record(), cluster));
 }

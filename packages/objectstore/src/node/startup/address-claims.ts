@@ -21,7 +21,7 @@ import {
   type Member,
 } from '../recovery/running.js';
 import { isSameStore } from '../recovery/succession.js';
-import type { NodeRecord, StoredClaim } from './node-file.js';
+import type { NodeRecord, StoredClaim } from './node-record.js';
 import { FULL_SIZE } from './set-up.js';
 
 export interface AddressClaimsDependencies extends Caller {

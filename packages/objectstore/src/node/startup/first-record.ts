@@ -5,7 +5,8 @@ import { plannedParityOf } from '../config/first-policy.js';
 import type { NodeOptions } from '../config/options.js';
 import type { Addresses } from '../config/own-address.js';
 import { copiesFor } from '../metadata/wish.js';
-import type { NodeDirectory, NodeRecord } from './node-file.js';
+import type { NodeDirectory } from './node-file.js';
+import type { NodeRecord } from './node-record.js';
 
 interface NewNode {
   readonly options: NodeOptions;

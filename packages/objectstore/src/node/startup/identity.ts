@@ -5,7 +5,7 @@ import { StoreError } from '../../model/errors.js';
 import { ROLE_NAMES } from '../../rpc/api/node-api.js';
 import type { NodeOptions } from '../config/options.js';
 import { pendingMoves } from '../recovery/moves.js';
-import type { NodeRecord } from './node-file.js';
+import { type NodeRecord, stateOf, UNSTARTED } from './node-record.js';
 
 /** The record for this start. Refuses changes that the rest of the cluster could not follow. */
 export function recordFor(
@@ -16,16 +16,10 @@ export function recordFor(
 ): NodeRecord {
   const roles = ROLE_NAMES.filter((role) => (given ?? stored?.roles ?? ROLE_NAMES).includes(role));
   if (stored?.cluster === undefined) {
-    return {
-      id: stored?.id ?? randomUuid(runtime),
-      address,
-      roles,
-      startedRoles: [],
-      isSetUp: false,
-    };
+    return { id: stored?.id ?? randomUuid(runtime), address, roles, ...UNSTARTED };
   }
   const dropped = stored.startedRoles.filter((role) => !roles.includes(role));
-  if (dropped.some((role) => role !== 'datanode') && stored.succession?.lastIndex !== undefined) {
+  if (dropped.some((role) => role !== 'datanode') && stateOf(stored) === 'restored') {
     throw new StoreError(
       'InvalidConfiguration',
       'the OM and the SCM were restored on this node, and --roles leaves them out. Start it ' +

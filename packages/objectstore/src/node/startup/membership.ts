@@ -6,7 +6,7 @@ import { isStoreError, StoreError } from '../../model/errors.js';
 import type { GroupApi, GroupMembers } from '../../rpc/api/group-api.js';
 import type { Connections } from '../../rpc/control/connections.js';
 import type { LeaderClient } from '../../rpc/control/leader-client.js';
-import type { NodeRecord } from './node-file.js';
+import type { NodeRecord } from './node-record.js';
 import { FULL_SIZE, type SetUpContext, untilAvailable } from './set-up.js';
 
 export type ServiceName = 'om' | 'scm';

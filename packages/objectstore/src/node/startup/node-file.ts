@@ -11,15 +11,14 @@ import type { Root } from '../../mirror/trees.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import {
   CLUSTER_SCHEMA,
-  type ClusterDescription,
   NODE_SCHEMA,
   ROLE_NAMES,
   ROLES_SCHEMA,
   type RoleName,
-  type Succession,
 } from '../../rpc/api/node-api.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { Platform } from '../platform.js';
+import { type NodeRecord, staged, swapped } from './node-record.js';
 
 /**
  * From this version on, the file has a checksum. A node gets it with the second copy of its
@@ -28,39 +27,6 @@ import type { Platform } from '../platform.js';
  */
 const CHECKED_VERSION = 2;
 const FILE_NAME = 'node.json';
-
-/** A running cluster had a member at the address at which this node ran alone. */
-export interface StoredClaim {
-  readonly address: string;
-  readonly clusterId: string;
-  /** The addresses of the others. */
-  readonly members: readonly string[];
-}
-
-export interface NodeRecord {
-  readonly id: string;
-  readonly address: string;
-  readonly roles: readonly RoleName[];
-  readonly cluster?: ClusterDescription;
-  /** The roles whose directories exist. One that is missing later was lost. */
-  readonly startedRoles: readonly RoleName[];
-  /** The node has become a member of its groups, and has set the replica count. */
-  readonly isSetUp: boolean;
-  /** The groups that have removed its member. Their folders are renamed at the next start. */
-  readonly formerRoles?: readonly RoleName[];
-  /** It has joined a group a second time, and so is no founder any more. */
-  readonly hasRejoined?: boolean;
-  /** The roles whose restored folders have yet to take the place of the present ones. */
-  readonly stagedRoles?: readonly RoleName[] | undefined;
-  readonly succession?: Succession | undefined;
-  /** It was restored to a later state than the cluster that it then had to join. */
-  readonly hadLaterMetadata?: boolean | undefined;
-  /** The id that its disks name: the one that it had before it first lost its directory. */
-  readonly diskOwnerId?: string | undefined;
-  readonly claim?: StoredClaim | undefined;
-  /** New addresses by old ones, until the OM and the SCM know their members by the new. */
-  readonly moves?: Readonly<Record<string, string>> | undefined;
-}
 
 /** The name of the folder of a former member. */
 export const FORMER_MEMBER = /^(om|scm|datanode)\.former-\d+$/;
@@ -203,8 +169,7 @@ export class NodeDirectory {
     const isGuarded = isMirror || record.diskOwnerId !== undefined;
     if (isGuarded) this.#version = Math.max(this.#version, CHECKED_VERSION);
     await this.mirror.prevail(record.id);
-    const startedRoles = record.startedRoles.filter((role) => !stagedRoles.includes(role));
-    await this.save({ ...record, startedRoles, stagedRoles });
+    await this.save({ ...record, ...staged(record, stagedRoles) });
     await this.#finishSwap();
   }
 
@@ -217,8 +182,7 @@ export class NodeDirectory {
       await this.#fs.rename(this.stagedFolderOf(role), join(this.path, role));
     }
     await this.#fs.syncDirectory(this.path);
-    const startedRoles = [...record.startedRoles, ...record.stagedRoles];
-    await this.save({ ...record, startedRoles, stagedRoles: undefined });
+    await this.save({ ...record, ...swapped(record) });
   }
 
   async close(): Promise<void> {

@@ -6,7 +6,7 @@ import { CONSOLE_PORT_OFFSET } from '../front-ends/console.js';
 import { DEFAULT_HOST, DEFAULT_S3_PORT } from '../front-ends/front-ends.js';
 import { DEFAULT_OZONE_GRPC_PORT, DEFAULT_OZONE_RPC_PORT } from '../front-ends/ozone.js';
 import type { Platform } from '../platform.js';
-import type { NodeRecord } from './node-file.js';
+import type { NodeRecord } from './node-record.js';
 
 type Listener = readonly [what: string, host: string, port: number, flag: string];
 

@@ -6,6 +6,7 @@
  * directory can use them again if it was only unmounted. The block index comes from its newest
  * backup. Files that this does not name are kept, and the other nodes supply their blocks.
  */
+
 import type { Logger, Runtime } from 'kontiki';
 import { randomUuid } from '../../common/ids.js';
 import { logEvent } from '../../common/log-events.js';
@@ -23,8 +24,10 @@ import { type Caller, clientOf, lookFor } from '../recovery/running.js';
 import { disksInUse, newestBackup, type StoreDisks } from '../recovery/sources.js';
 import { Staging } from '../recovery/staging.js';
 import { withDrives } from './drive-wait.js';
-import { type DirectoryOptions, NodeDirectory, type NodeRecord } from './node-file.js';
+import { type DirectoryOptions, NodeDirectory } from './node-file.js';
+import { type NodeRecord, UNSTARTED } from './node-record.js';
 import { FULL_SIZE } from './set-up.js';
+import { judgeDisks } from './start-plan.js';
 
 export interface RejoinContext {
   readonly platform: Platform;
@@ -56,8 +59,7 @@ export function rejoinedRecord(
       role === 'om' || role === 'scm' ? isNeeded(cluster[role]) : true,
     ),
     cluster,
-    startedRoles: [],
-    isSetUp: false,
+    ...UNSTARTED,
     formerRoles: ['om', 'scm'],
     ...(owner && { diskOwnerId: owner.nodeId }),
   };
@@ -129,24 +131,27 @@ async function rejoinWithDisks(
   const { address, peers, join } = await resolveAddresses(options, backup?.node?.address, platform);
   const { om = [], scm = [] } = backup?.cluster ?? {};
   const seeds = [...new Set([...peers, ...join, ...om, ...scm])].filter((one) => one !== address);
-  if (seeds.length === 0 && loss !== undefined && !hasDirectory) throw loss;
   const connections = new Connections({ tls: options.tls, runtime });
   const caller = { connections, runtime, logger, signal };
   const found = await ask(caller, seeds, owner.clusterId).finally(() => connections.close());
-  if (found === undefined) {
+  const former = found?.nodes.find(({ id }) => id === owner.nodeId) ?? backup?.node ?? { address };
+  const action = judgeDisks({
+    hasOnlyMissingCopies: seeds.length === 0 && loss !== undefined && !hasDirectory,
+    cluster: found && { replicas: found.replicas, hasOtherAddress: former.address !== address },
+  });
+  if (action === 'wait') throw loss;
+  if (action === 'no leader' || found === undefined) {
     const others = 'If it is lost, start the other nodes of the store, and name one with --join';
     const next = `${mount}. ${others}. If there are none, run ${RESTORE}`;
     const where =
       seeds.length === 0 ? 'no other node is known' : `none of ${seeds.join(', ')} leads`;
     throw refuse(`and ${where}`, next);
   }
-  const { cluster, replicas, nodes } = found;
-  const former = nodes.find(({ id }) => id === owner.nodeId)?.address ?? backup?.node?.address;
-  if (former !== undefined && former !== address) {
+  if (action === 'other address') {
     const next = `Check --disk and --address. If it has moved here, run ${RESTORE} --address`;
-    throw refuse(`whose address is ${former}`, next);
+    throw refuse(`whose address is ${former.address}`, next);
   }
-  if (replicas === 1) {
+  if (action === 'one replica') {
     // No other node has its latest blocks, and only the real directory has their checksums.
     throw refuse('and the store keeps one replica', `${mount}. If it is lost, run ${RESTORE}`);
   }
@@ -157,7 +162,10 @@ async function rejoinWithDisks(
   const staging = new Staging({ platform, directory, signal, warn, onProgress: () => undefined });
   await staging.addIndex(backup ?? 'empty', disks);
   const roles = backup?.node?.roles ?? ROLE_NAMES;
-  await directory.swap(rejoinedRecord(runtime, { address, roles }, cluster, disks), staging.roles);
+  await directory.swap(
+    rejoinedRecord(runtime, { address, roles }, found.cluster, disks),
+    staging.roles,
+  );
 }
 
 /** Refuses to found a node where another has been, although no `--disk` says which. */

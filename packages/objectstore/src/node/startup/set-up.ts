@@ -12,7 +12,7 @@ import type { ClusterDescription } from '../../rpc/api/node-api.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
 import type { CallOptions } from '../../rpc/control/service.js';
 import { cleanPresetKey, type NodeOptions } from '../config/options.js';
-import type { NodeRecord } from './node-file.js';
+import { type NodeRecord, stateOf } from './node-record.js';
 
 export interface SetUpContext {
   readonly client: Pick<ClusterClient, 'om' | 'scm'>;
@@ -54,12 +54,12 @@ export async function isMemberNeeded(context: SetUpContext, address: string): Pr
  */
 export async function raiseReplicas(
   context: SetUpContext,
-  { id, isSetUp }: NodeRecord,
+  record: NodeRecord,
   { founders }: ClusterDescription,
   wanted: number | undefined,
 ): Promise<void> {
   const { scm } = context.client;
-  const isFounding = !isSetUp && founders.some((founder) => founder.id === id);
+  const isFounding = stateOf(record) === 'founding';
   const datanodes = founders.filter((founder) => founder.roles.includes('datanode')).length;
   const replicas = wanted ?? (isFounding ? Math.min(FULL_SIZE, datanodes || FULL_SIZE) : 1);
   if (wanted === undefined && replicas === 1) return;
