@@ -19,7 +19,8 @@ test('a node changes no drive that is mounted after its start', { skip }, async 
   const drives = bed.addMany(4);
   await using machine = await Machine.on(drives.map(({ folder }) => folder));
   const objects = new Objects(machine);
-  await machine.start();
+  // The next start has no note of these mounts, as in a new container. It would otherwise wait.
+  await machine.start([], { XDG_STATE_HOME: drives[0]!.mountPoint });
   await objects.add();
   await machine.stop();
   const digests = () => forEachFile(machine.disks, 'sha1sum', '{}', '+');

@@ -63,7 +63,7 @@ export class Machine implements AsyncDisposable {
     return this.#running ?? this.#fail('does not run');
   }
 
-  async start(flags: readonly string[] = []): Promise<void> {
+  async start(flags: readonly string[] = [], env: NodeJS.ProcessEnv = {}): Promise<void> {
     const { nodeFlags = [], hasTestKey = true } = this.#options;
     const { port } = this.#ports;
     const args = [
@@ -75,7 +75,7 @@ export class Machine implements AsyncDisposable {
     const keys = { KONTIKI_ACCESS_KEY: accessKeyId, KONTIKI_SECRET_KEY: secretAccessKey };
     const child = spawn(process.execPath, args, {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-      env: { ...process.env, ...(hasTestKey && keys) },
+      env: { ...process.env, ...(hasTestKey && keys), ...env },
     });
     const s3 = s3ClientOf(port + S3_OFFSET);
     const ended = once(child, 'close').finally(() => {
