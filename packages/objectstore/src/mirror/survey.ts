@@ -19,8 +19,8 @@ export interface SurveyRequest {
   readonly disks: readonly Place[];
   /** Takes the latest copy that is here, even if a later one is away. */
   readonly isForced: boolean;
-  /** Places without a node are drives that are missing. */
-  readonly mustExist?: boolean;
+  /** The id of the node that this process has run on these places. No other is started. */
+  readonly formerId?: string | undefined;
   placeAt(path: string): Place;
   /** Undefined if the place has no `node.json` that can be read. */
   identify(place: Root): Promise<Identity | undefined>;
@@ -47,11 +47,7 @@ export async function survey(request: SurveyRequest): Promise<Survey> {
   const { directory, disks, identify } = request;
   const places = [...(directory ? [directory] : []), ...disks];
   await Promise.all(places.map(read));
-  if (request.mustExist && !places.some(hasRoster)) {
-    const paths = places.map(({ path }) => path);
-    if (!(await Promise.all(places.map(identify))).some(Boolean))
-      throw drivesMissing(paths, 'none');
-  }
+  if (request.formerId !== undefined) await checkIsFormer(request, places);
   if (directory !== undefined) await lock(directory);
   const own =
     directory?.problem === undefined ? directory && (await identify(directory)) : undefined;
@@ -65,6 +61,18 @@ export async function survey(request: SurveyRequest): Promise<Survey> {
   }
   await checkNoClone(request, places, stamped);
   return await currentCopies(request, stamped);
+}
+
+/** Places without a node are drives that are missing (spec: O-88d). */
+async function checkIsFormer(request: SurveyRequest, places: readonly Place[]): Promise<void> {
+  const identities = await Promise.all(places.map(request.identify));
+  const paths = places.map(({ path }) => path);
+  const other = paths[identities.findIndex((one) => one && one.id !== request.formerId)];
+  if (other !== undefined) {
+    const next = 'If its drive was mounted after this node started, only start the node again';
+    throw withNextStep('Unavailable', `${other} now has the metadata of another node`, next);
+  }
+  if (!identities.some(Boolean)) throw drivesMissing(paths, 'none');
 }
 
 /** It was restored or recovered, and the other does not descend from it. */

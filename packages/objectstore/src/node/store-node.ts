@@ -79,8 +79,8 @@ export async function startNode(given: NodeOptions): Promise<StoreNode> {
 }
 
 interface Embedding {
-  /** This process has run the node before. So drives without a node are missing, and not new. */
-  readonly hasRun?: boolean;
+  /** The id of the node that this process has run on these drives before. */
+  readonly formerId?: string | undefined;
   /** Copies of its directory may run beside it, as separate stores. */
   readonly mayBeCopy?: boolean;
   /** Is called once the directory is known to be a node's, and before the roles start. */
@@ -162,10 +162,15 @@ class NodeLife {
 }
 
 /** Finds out who the node is, and refuses what would fail later. The cluster stays as it is. */
-async function prepare(platform: Platform, options: NodeOptions, life: NodeLife, hasRun: boolean) {
+async function prepare(
+  platform: Platform,
+  options: NodeOptions,
+  life: NodeLife,
+  formerId?: string,
+) {
   const { resources, logger } = life;
   const { signal } = life.controller;
-  const context = { platform, options, logger, signal, hasRun };
+  const context = { platform, options, logger, signal, formerId };
   const directory = await openForStart(context, {
     platform,
     directory: options.directory,
@@ -191,11 +196,11 @@ async function start(
   platform: Platform,
   options: NodeOptions,
   life: NodeLife,
-  { mayBeCopy = false, hasRun = false, prepareDirectory }: Embedding,
+  { mayBeCopy = false, formerId, prepareDirectory }: Embedding,
 ): Promise<StoreNode> {
   const { resources, logger } = life;
   const { signal } = life.controller;
-  const prepared = await prepare(platform, options, life, hasRun);
+  const prepared = await prepare(platform, options, life, formerId);
   const { directory, addresses, identity, runtime } = prepared;
   const onFailure = (error: Error): void => life.fail(withStoreAdvice(error));
   const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };

@@ -26,8 +26,8 @@ function isForLackOfDrives(error: unknown, hasSeveral: boolean): boolean {
 }
 
 interface Run {
-  /** The node has been ready in this process. */
-  hasRun: boolean;
+  /** Set once the node has been ready in this process. */
+  formerId?: string;
 }
 
 /** Repeats `run` until it resolves, or fails for another reason. */
@@ -36,15 +36,15 @@ export async function withRestarts(
   run: (state: Run) => Promise<void>,
 ): Promise<void> {
   const { logger, signal, disks = [] } = options;
-  const state = { hasRun: false };
+  const state: Run = {};
   const runtime = nodeRuntime();
   for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
     const startMs = runtime.clock.nowMs();
     try {
       return await run(state);
     } catch (error) {
-      if (signal.aborted || !isForLackOfDrives(error, state.hasRun && disks.length > 1))
-        throw error;
+      const hasSeveral = state.formerId !== undefined && disks.length > 1;
+      if (signal.aborted || !isForLackOfDrives(error, hasSeveral)) throw error;
       if (runtime.clock.nowMs() - startMs > CALM_MS) pauseMs = FIRST_PAUSE_MS;
       const text = `the node starts again by itself: ${messageOf(error)}`;
       logger.log('warn', text);

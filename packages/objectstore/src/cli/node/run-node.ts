@@ -73,24 +73,24 @@ async function serve(
     renewed = { ...renewed, ...renewal };
   };
   await withRestarts(options, async (state) => {
-    const { hasRun } = state;
     const tls = renewed.cluster ?? options.tls;
-    const node = await startNodeOn(machinePlatform(), { ...options, tls }, { hasRun });
+    const node = await startNodeOn(machinePlatform(), { ...options, tls }, state);
     running = node;
     // `stopped` has the failure of the node, and the log has those of closing it.
     const close = (): void => void node.close().catch(() => undefined);
     signal.addEventListener('abort', close);
     try {
       node.updateTls(renewed);
-      if (hasRun) logger.log('warn', `the node serves again at ${node.s3Endpoint ?? node.address}`);
-      else {
+      if (state.formerId !== undefined) {
+        logger.log('warn', `the node serves again at ${node.s3Endpoint ?? node.address}`);
+      } else {
         watchFiles(renew, flags, logger);
         tuneServerProcess();
         if (options.disks?.length) watchMainThread();
         if (flags.json) printJson<'start, server'>(readyLine(node, options));
         else printWelcome(node, options);
       }
-      state.hasRun = true;
+      state.formerId = node.id;
       const failure = await node.stopped;
       if (failure !== undefined) throw failure;
       await node.close();

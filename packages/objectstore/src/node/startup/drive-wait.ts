@@ -13,7 +13,7 @@ export interface DriveWait {
   /** With `monitoring`, its probes are answered meanwhile. */
   readonly options: NodeOptions;
   /** This process has run the node before, and a drive that hangs may keep a lock of that run. */
-  readonly hasRun?: boolean | undefined;
+  readonly formerId?: string | undefined;
 }
 
 const RETRY_MS = 1000;
@@ -21,7 +21,7 @@ const REMIND_MS = 60_000;
 
 /** Repeats a step of a start for as long as it lacks drives, and says which (spec: O-84a). */
 export async function withDrives<Result>(
-  { runtime, logger, signal, options, hasRun }: DriveWait,
+  { runtime, logger, signal, options, formerId }: DriveWait,
   attempt: () => Promise<Result>,
 ): Promise<Result> {
   let said: { readonly text: string; readonly atMs: number } | undefined;
@@ -31,7 +31,7 @@ export async function withDrives<Result>(
       return await attempt();
     } catch (error) {
       // `declare-lost` and `restore` run beside a node that waits.
-      const isHeld = (hasRun || said !== undefined) && error instanceof PlaceInUse;
+      const isHeld = (formerId ?? said) !== undefined && error instanceof PlaceInUse;
       if (!isStoreError(error) || !(error.details['awaitsDrives'] || isHeld)) throw error;
       const [text, atMs] = [`the node waits: ${error.message}`, runtime.clock.nowMs()];
       if (said === undefined || atMs - said.atMs >= REMIND_MS || (!isHeld && said.text !== text)) {

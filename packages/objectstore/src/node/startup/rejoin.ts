@@ -34,7 +34,7 @@ export interface RejoinContext {
   readonly options: NodeOptions;
   readonly logger: Logger;
   readonly signal: AbortSignal;
-  readonly hasRun: boolean;
+  readonly formerId: string | undefined;
 }
 
 /** Long enough for nodes that are started together to elect a leader. */
@@ -72,7 +72,8 @@ export function openForStart(
 ): Promise<NodeDirectory> {
   const options = { ...given, places: new Places(given) };
   return withDrives({ ...context, runtime: context.platform.runtime }, async () => {
-    if (context.hasRun) return await NodeDirectory.open({ ...options, mustExist: true });
+    const { formerId } = context;
+    if (formerId !== undefined) return await NodeDirectory.open({ ...options, formerId });
     const { directory, loss } = await openRemains(options);
     try {
       if (directory.record === undefined) await rejoinWithDisks(context, directory, loss);
