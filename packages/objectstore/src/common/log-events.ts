@@ -6,6 +6,7 @@ type Fields = Parameters<Logger['log']>[2];
 
 type StoreLogEvent =
   | { readonly code: 'disk-failed'; readonly path: string; readonly isIoError: boolean }
+  | { readonly code: 'drives-awaited'; readonly error: Error }
   | { readonly code: 'database-rebuilding'; readonly directory: string }
   | {
       readonly code: 'voters-changed';
@@ -22,7 +23,6 @@ type StoreLogEvent =
         | 'database-rebuilt'
         | 'disk-back'
         | 'disk-read-only'
-        | 'drives-awaited'
         | 'folder-adopted'
         | 'manifest-adopted'
         | 'mark-mismatched'

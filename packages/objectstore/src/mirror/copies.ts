@@ -14,6 +14,7 @@ import { codeOf } from '../common/files.js';
 import { randomUuid } from '../common/ids.js';
 import { logEvent } from '../common/log-events.js';
 import { within } from '../common/time.js';
+import { isOutOfSpace } from '../drive/errors.js';
 import { messageOf, problemOf, withNextStep } from '../model/errors.js';
 import { assertRule } from '../model/rules.js';
 import type { StoreRuntime } from '../rpc/transport.js';
@@ -286,11 +287,15 @@ export class Copies {
 
   /** Ends all changes, because the last copy is lost. */
   fail(place: Place, cause: unknown): Error {
+    if (isOutOfSpace(cause)) {
+      const what = `no space or inode is left for the metadata in ${place.path}`;
+      return this.#end(withNextStep('Unavailable', what, 'Free some on each drive', { cause }));
+    }
     const what = `${place.path} has failed, or was removed or replaced while the node ran`;
     const next =
       'Repair its drive or put the original back, and start the node. ' +
       'If its drive was mounted after this node started, only start the node again';
-    const details = { lacksDrives: this.#binding.some(({ places }) => places.length > 1) };
+    const details = { lacksDrives: this.#wanted > 1 };
     const problem = `${what} (${messageOf(cause)})`;
     return this.#end(withNextStep('Unavailable', problem, next, { cause, details }));
   }

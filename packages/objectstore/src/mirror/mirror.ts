@@ -43,7 +43,7 @@ import { isMirrored } from './trees.js';
 
 export interface MirrorOptions
   extends PlacesOptions,
-    Pick<SurveyRequest, 'identify' | 'isForced' | 'formerId'> {
+    Pick<SurveyRequest, 'identify' | 'isForced' | 'formerId' | 'needsFolders'> {
   readonly platform: PlacePlatform & EngineChoice;
   /** Those of an earlier attempt to start. */
   readonly places?: Places;

@@ -5,6 +5,7 @@ import { namesIn, replaceFile, unlessMissing, writeFile } from '../common/files.
 import { allFinished } from '../common/tasks.js';
 import { Drive } from '../drive/drive.js';
 import { FolderPath, type HeldFolder } from '../drive/held-folder.js';
+import { mountPointOf } from '../drive/mount-point.js';
 import { StoreError } from '../model/errors.js';
 import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
 import type { StoreRuntime } from '../rpc/transport.js';
@@ -167,9 +168,8 @@ export class Place {
       await folder.release();
       throw error;
     }
-    const { drive, fileSystem } = await fs.deviceOf(path);
-    this.device = drive;
-    if (this.isDirectory) this.mountPoint = await this.#topOf(fileSystem);
+    this.device = (await fs.deviceOf(path)).drive;
+    if (this.isDirectory) this.mountPoint = (await mountPointOf(fs, path)).top;
   }
 
   /** An earlier process may have made the folders that lead to it, and ended before their fsync. */
@@ -219,16 +219,6 @@ export class Place {
     await fs.rename(unfinished, folder);
     await fs.syncDirectory(path);
     return folder;
-  }
-
-  /** The highest folder up to which its path stays on this file system. */
-  async #topOf(fileSystem: string): Promise<string> {
-    let top = this.path;
-    while (top !== dirname(top)) {
-      if ((await this.fs.deviceOf(dirname(top))).fileSystem !== fileSystem) break;
-      top = dirname(top);
-    }
-    return top;
   }
 
   async #readStamp(fs = this.fs): Promise<Stamp | undefined> {

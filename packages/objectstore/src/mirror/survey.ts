@@ -19,6 +19,8 @@ export interface SurveyRequest {
   readonly disks: readonly Place[];
   /** Takes the latest copy that is here, even if a later one is away. */
   readonly isForced: boolean;
+  /** The folder of a disk is not created: it could lie in an empty mount point. */
+  readonly needsFolders?: boolean;
   /** The id of the node that this process has run on these places. No other is started. */
   readonly formerId?: string | undefined;
   placeAt(path: string): Place;
@@ -185,7 +187,7 @@ async function withoutRoster(request: SurveyRequest, places: readonly Place[]): 
  * place with a `blank` stamp proves that it is not.
  */
 async function soleCopy(
-  { directory, disks }: SurveyRequest,
+  { directory, disks, needsFolders }: SurveyRequest,
   blank: Place | undefined,
 ): Promise<Place> {
   let sole = directory;
@@ -194,6 +196,11 @@ async function soleCopy(
     if (sole === undefined || sole.problem !== undefined) sole = place;
   }
   if (sole === undefined || sole.problem !== undefined) sole = blank ?? sole ?? (disks[0] as Place);
+  const { reader, path: disk } = sole.parent;
+  if (needsFolders && sole !== directory && !sole.problem && !(await reader.exists(disk))) {
+    const what = `no disk has the metadata of a node, and ${disk} does not exist`;
+    throw withNextStep('InvalidArgument', what, 'Check --disk, and mount the drives');
+  }
   if (sole !== directory) await lock(sole);
   if (sole.problem === undefined) return sole;
   const what = `cannot use the directory ${sole.path}: ${messageOf(sole.problem)}`;

@@ -1,10 +1,14 @@
 /** What hits all drives at once ends no process. */
+
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
 import { eventually } from 'kontiki/testing';
+import { COMMAND_PATH } from '#src/testing/index.js';
 import { BUCKET, Machine, settingFlags } from './machine.js';
-import { Objects, WAIT_MS } from './objects.js';
+import { failedDisks, Objects, WAIT_MS } from './objects.js';
 import { DriveBed, whyNoDrives } from './shared.js';
 
 const skip = whyNoDrives();
@@ -69,4 +73,27 @@ test('a node waits for drives that all pause or vanish, and is not ready', { ski
   await objects.add();
   await objects.verify();
   await machine.stop();
+});
+
+test('a folder in an empty mount point does not replace its drive', { skip }, async () => {
+  using bed = new DriveBed();
+  await using node = await started(bed, 2);
+  const { drives, machine, objects } = node;
+  const [first, second] = drives;
+  first.pull();
+  mkdirSync(first.folder);
+  await objects.add();
+  await machine.stop();
+  await machine.start(FLAGS);
+  assert.deepEqual(await failedDisks(machine), [first.folder]);
+  assert.deepEqual(readdirSync(first.folder), []);
+
+  second.pull();
+  await until(machine, /^503 the node waits: too many drives/);
+  const args = [COMMAND_PATH, 'declare-lost', '--disk', second.folder];
+  await assert.rejects(promisify(execFile)(process.execPath, args), /mount the drives/);
+  assert.deepEqual(readdirSync(second.mountPoint), []);
+  for (const drive of drives) drive.mount();
+  await until(machine, /^200/);
+  await objects.verify();
 });

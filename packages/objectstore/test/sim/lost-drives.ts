@@ -35,8 +35,8 @@ function isBeyondReturn({ nowMs }: Run, machine: Machine): boolean {
 
 export function lostDrives(run: Run): Observer {
   return {
-    onLog(machine, _level, _message, error, event) {
-      if (event?.code === 'drives-awaited') run.spawn(machine.limitWait(error));
+    onLog(machine, _level, _message, _error, event) {
+      if (event?.code === 'drives-awaited') run.spawn(machine.limitWait(event.error));
     },
     onFailure(machine, error) {
       if (!awaitsDrives(error) || machine.isHeld || !isBeyondReturn(run, machine)) return;

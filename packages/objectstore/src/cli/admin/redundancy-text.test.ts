@@ -41,3 +41,11 @@ test('a policy that is chosen for folders on one drive promises nothing', () => 
   assert.match(claimOf('xyz'), / survives the loss of any 2 drives\.$/);
   assert.match(claimOf('xxx'), / can be lost with a single drive\.$/);
 });
+
+test('status says when it cannot tell which drives lie below a disk', () => {
+  const status = statusWith('wxyz', 2, 3);
+  status.storage.nodes[0].disks[1].isDeviceUnknown = true;
+  for (const lines of [redundancyLines(status), promiseLines('rs-2-2', status)]) {
+    assert.match(lines.join(' '), /That is not certain: the drives below \/1 are unknown/);
+  }
+});

@@ -4,7 +4,7 @@ import { type Logger, nodeRuntime } from 'kontiki';
 import { codeOf } from '../../common/files.js';
 import { sleep } from '../../common/time.js';
 import { isDriveError, isOutOfSpace } from '../../drive/errors.js';
-import { isStoreError, messageOf } from '../../model/errors.js';
+import { isStoreError, problemOf } from '../../model/errors.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import { WaitingProbes } from '../../node/front-ends/waiting-probes.js';
 
@@ -46,7 +46,8 @@ export async function withRestarts(
       const hasSeveral = state.formerId !== undefined && disks.length > 1;
       if (signal.aborted || !isForLackOfDrives(error, hasSeveral)) throw error;
       if (runtime.clock.nowMs() - startMs > CALM_MS) pauseMs = FIRST_PAUSE_MS;
-      const text = `the node starts again by itself: ${messageOf(error)}`;
+      const next = 'It goes on by itself once its drives are mounted, and have space';
+      const text = `the node waits: ${problemOf(error)}. ${next}`;
       logger.log('warn', text);
       await using probes = new WaitingProbes(options, logger);
       await probes.answer(text);

@@ -65,3 +65,12 @@ test('an old address cannot move to two places', () => {
   assert.deepEqual(optionsOf('a:1=b:1', 'a:1=b:1').moved, { 'a:1': 'b:1' });
   assert.throws(() => optionsOf('a:1=b:1', 'a:1=c:1'), /names both b:1 and c:1 for a:1/);
 });
+
+test('KONTIKI_SET has settings, and --set overrides them', (t) => {
+  t.after(() => delete process.env.KONTIKI_SET);
+  process.env.KONTIKI_SET = 's3.threads=3, s3.minThreads=1\r\n';
+  const { threads, minThreads } = optionsWith('s3.threads', '2').s3.settings;
+  assert.deepEqual([threads, minThreads], [2, 1]);
+  process.env.KONTIKI_SET = 's3.threads = 3';
+  assert.throws(() => optionsWith('s3.threads', '2'), /KONTIKI_SET has "s3.threads"/);
+});

@@ -1,9 +1,10 @@
 /** Finds out which disk is at a path, formats an empty one, and locks it. */
-import { dirname } from 'node:path';
+
 import { unlessMissing, writeFile } from '../../common/files.js';
 import { randomUuid } from '../../common/ids.js';
 import { isOutOfSpace, isReadOnly } from '../../drive/errors.js';
 import type { HeldFolder } from '../../drive/held-folder.js';
+import { type MountPoint, mountPointOf } from '../../drive/mount-point.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import { createDirectory, type StoreFileSystem } from '../../rpc/file-system.js';
 import type { Environment } from '../environment.js';
@@ -83,11 +84,11 @@ export class DiskOpener {
       }
       await disk.measure();
       disk.device = await fs.deviceOf(path);
-      const isMountPoint = await this.#isMountPoint(path);
+      const { top, below } = await this.#mountPointOf(path);
       index.write((tx) => {
         tx.put(DISKS, disk.id, path);
-        if (isMountPoint) tx.put(MOUNT_POINTS, path, true);
-        else tx.delete(MOUNT_POINTS, path);
+        tx.put(MOUNT_POINTS, top, true);
+        for (const folder of below) tx.delete(MOUNT_POINTS, folder);
       });
     } catch (error) {
       await this.release(disk);
@@ -169,17 +170,16 @@ export class DiskOpener {
     return await location.hold();
   }
 
-  async #isMountPoint(path: string): Promise<boolean> {
-    const fs = this.#environment.queues.at(path).location.reader;
-    const [own, parent] = await Promise.all([fs.deviceOf(path), fs.deviceOf(dirname(path))]);
-    return own.fileSystem !== parent.fileSystem;
+  #mountPointOf(path: string): Promise<MountPoint> {
+    return mountPointOf(this.#environment.queues.at(path).location.reader, path);
   }
 
   async #format(folder: HeldFolder, wasUsed: boolean): Promise<DiskIdentity> {
     const { index, runtime, logger } = this.#environment;
     const { fs, path } = folder;
     // The rebuild of its containers would fill the file system that the mount point lies on.
-    const isAway = index.get(MOUNT_POINTS, path) === true && !(await this.#isMountPoint(path));
+    const { below } = await this.#mountPointOf(path);
+    const isAway = wasUsed && below.some((one) => index.get(MOUNT_POINTS, one) === true);
     if (isAway || !(await folder.isAtPath())) {
       const next = 'Mount it, or an empty drive in its place';
       throw unusable('its drive is not mounted', next, { isMissing: true });

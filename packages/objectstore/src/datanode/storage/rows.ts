@@ -26,7 +26,7 @@ export const DISKS = table<string>('d');
 /** The marks that each disk may bear, by its id; see `disk-marks.ts`. */
 export const MARKS = table<readonly string[]>('m');
 
-/** The paths of disks that were mount points when they were last opened. */
+/** Where the file systems of the disks were mounted when those were last opened. */
 export const MOUNT_POINTS = table<true>('o');
 
 /** The disks that are being emptied, by their ids. */

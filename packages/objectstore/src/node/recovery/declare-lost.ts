@@ -1,4 +1,5 @@
 /** `declare-lost`: an operator lets a node go on without the drives that it waits for (O-84b). */
+import { PlaceInUse } from '../../mirror/place.js';
 import { withNextStep } from '../../model/errors.js';
 import type { Platform } from '../platform.js';
 import { openStopped, type StoppedNode } from './stopped-node.js';
@@ -16,13 +17,17 @@ export async function declareLost(
   node: StoppedNode,
   isConfirmed: boolean,
 ): Promise<LostDrives> {
-  const directory = await openStopped(platform, node);
+  const directory = await openStopped(platform, node).catch((cause) => {
+    if (!(cause instanceof PlaceInUse)) throw cause;
+    const next = 'If it serves, nothing needs to be done. If it still waits, repeat this command';
+    throw withNextStep('PreconditionFailed', 'the node is using these drives', next, { cause });
+  });
   try {
     const { copies, doubt } = directory.mirror;
     if (doubt === 'outdated' || (copies.stamp ?? directory.record) === undefined) {
       const what = 'none of these folders has the current metadata of a node';
       const next =
-        'Check --disk and --dir. If all copies are lost, run `kontiki-objectstore restore`';
+        'Check --disk and --dir, and mount the drives. If all copies are lost, run `restore`';
       throw withNextStep('PreconditionFailed', what, next);
     }
     const lost = doubt === undefined ? [] : copies.missingPaths;

@@ -4,7 +4,7 @@ import type { Platform } from '../platform.js';
 import { NodeDirectory } from '../startup/node-file.js';
 import type { RestoreRequest } from './restore-plan.js';
 
-export type StoppedNode = Pick<RestoreRequest, 'directory' | 'disks' | 'signal'>;
+export type StoppedNode = Pick<RestoreRequest, 'directory' | 'disks' | 'from' | 'signal'>;
 
 /** Opens whatever is left of the directory of a node that is stopped, or waits for drives. */
 export function openStopped(platform: Platform, node: StoppedNode): Promise<NodeDirectory> {
@@ -18,5 +18,6 @@ export function openStopped(platform: Platform, node: StoppedNode): Promise<Node
     // The call that meets the failure rejects.
     onFailure: () => undefined,
     mayBeBroken: true,
+    needsFolders: node.from === undefined,
   });
 }

@@ -36,7 +36,7 @@ export async function withDrives<Result>(
       const [text, atMs] = [`the node waits: ${error.message}`, runtime.clock.nowMs()];
       if (said === undefined || atMs - said.atMs >= REMIND_MS || (!isHeld && said.text !== text)) {
         await probes.answer(text);
-        logger.log('warn', text, logEvent({ code: 'drives-awaited' }, { error }));
+        logger.log('warn', text, logEvent({ code: 'drives-awaited', error }));
         said = { text, atMs };
       }
     }
