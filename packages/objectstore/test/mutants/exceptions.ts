@@ -178,6 +178,11 @@ const BY_CRASHES = [
 
 const OF_COPIES: readonly Exception[] = [
   {
+    mutant: 'guard node/gateway/thread-drives.ts',
+    reason: 'The simulator has no slow clients, and so no spool.',
+    test: ['node/metadata/admission.test.ts', 'a gateway thread spools only'],
+  },
+  {
     mutant: 'guard mirror/ballast.ts',
     reason: 'The ballast holds no data.',
     test: ['mirror/ballast.test.ts', 'the ballast stays'],

@@ -92,7 +92,7 @@ const SERVER: readonly HelpGroup[] = [
   },
   {
     title: 'Storage',
-    names: ['--disk', '--redundancy'],
+    names: ['--disk', '--redundancy', '--set'],
     example: `${NAME} server '/data{1...4}' --redundancy rs-3-1`,
   },
   {
