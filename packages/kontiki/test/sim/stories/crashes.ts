@@ -57,7 +57,11 @@ export async function crashes(stage: Stage): Promise<void> {
     await restart(stage, member);
     const isOfSender = stage.random.chance(25);
     const victim = isOfSender ? await stage.whenLed() : member;
-    await whenBusy(stage, victim, isOfSender ? /copy-/ : /\/sm/, isOfSender ? 20 : 45);
+    if (isOfSender) await whenBusy(stage, victim, /copy-/, 20);
+    else if (kind !== 'fetched' || stage.random.chance(50))
+      await whenBusy(stage, victim, /\/sm/, 45);
+    // Between the two renames of an install, no state is in place.
+    else await stage.sleep(8000, () => filesOf(victim, /\.replaced\//).length > 0);
     crash(victim);
     await restart(stage, victim);
   }

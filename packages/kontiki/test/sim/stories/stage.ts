@@ -39,6 +39,8 @@ export class Stage {
   readonly members: SimMember[] = [];
   /** Checked after each event. */
   readonly invariants = new Set<() => void>();
+  /** Each gets the lines that the servers log. */
+  readonly readers = new Set<(line: string) => void>();
   readonly #logger: BehaviourLogger;
   #group!: RaftGroup;
   #machine!: { create: Create; options: RaftOptions };
@@ -96,7 +98,13 @@ export class Stage {
     const { create, options } = this.#machine;
     const member = new SimMember(this.world, peer, {
       group: this.#group,
-      logger: this.#logger,
+      logger: {
+        isEnabled: (level) => this.#logger.isEnabled(level),
+        log: (level, line, fields) => {
+          for (const read of this.readers) read(line);
+          this.#logger.log(level, line, fields);
+        },
+      },
       hasDataBesideLog: false,
       sources: undefined,
       options: { ...OPTIONS, ...options },

@@ -19,6 +19,8 @@ export async function hungLeader(stage: Stage): Promise<void> {
   const store = new StoreClient(stage.client(), { runtime: stage.user });
   const lock = await stage.settle('a lock', store.lock('held'));
   await stage.sleep(1000 + stage.random.below(4000));
+  const reasons: string[] = [];
+  stage.readers.add((line) => reasons.push(...(/LOG_STALLED|NO_PROGRESS/.exec(line) ?? [])));
   if (cause === 'disk') leader.disk.slowUs.add({ us: 1e9 });
   else if (cause === 'read') leader.division!.inspection!.log.read = never;
   else leader.division!.stateMachine.applyTransaction = never;
@@ -30,6 +32,9 @@ export async function hungLeader(stage: Stage): Promise<void> {
   await stage.sleep(12_000);
   const successor = await stage.whenLed();
   const term = successor.division!.currentTerm;
+  // The other reason would not work with followers that report no progress, such as Ratis.
+  const isByLog = cause !== 'disk' || reasons[0] === 'LOG_STALLED';
+  check(isByLog, 'says why', () => `the disk hangs, and the leader gives way for ${reasons}`);
   await stage.sleep(12_000);
   check(
     successor.division!.currentTerm === term,
