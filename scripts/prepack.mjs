@@ -61,6 +61,8 @@ function leaveOutUnreachableDeclarations() {
 
 function copyManual() {
   for (const path of copies) cpSync(join(REPOSITORY, path), join(home, path), { recursive: true });
+  // The store's package has that part of the manual.
+  if (name === 'kontiki') rmSync(join(home, 'docs/objectstore'), { recursive: true });
   const isCopy = (path) => copies.some((copy) => path === copy || path.startsWith(`${copy}/`));
   const isPacked = (path) => (path === 'LICENSE' || isCopy(path)) && existsSync(join(home, path));
   for (const page of listFiles(home).filter((path) => path.endsWith('.md') && isCopy(path))) {
