@@ -211,8 +211,22 @@ const OF_COPIES: readonly Exception[] = [
   },
 ];
 
+const OF_READ_ONLY_DISKS = [
+  'disk/container-move.ts moveContainer: source.isReadOnly',
+  'start/disk-scan.ts #list: disk.isReadOnly',
+  'storage/container-set.ts clear: disk?.isWritable',
+  'storage/deletion.ts removeBlockFiles: container.disk?.isReadOnly',
+].map(
+  (site): Exception => ({
+    mutant: `guard datanode/${site}`,
+    reason: 'The disk refuses the removal, which matters only if it stays read-only.',
+    test: ['../test/sim/scripted/read-only.slow.test.ts', 'tries to remove nothing'],
+  }),
+);
+
 const EXCEPTIONS = [
   ...OF_COPIES,
+  ...OF_READ_ONLY_DISKS,
   ...SAVINGS,
   ...SECOND_DEFENCES,
   ...OUT_OF_REACH,
