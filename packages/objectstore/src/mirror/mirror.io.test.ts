@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import {
@@ -115,4 +115,14 @@ test('a copy with other rows is dropped, but only in favour of a majority', asyn
   deepEqual(await compare(), [true, paths]);
   await change(others[0]);
   deepEqual(await compare(), [false, paths]);
+});
+
+test('a start makes the files of all copies equal (O-86)', async () => {
+  using folder = temporaryFolder();
+  const { rows, disks } = await databaseIn(folder.path);
+  await rows.close();
+  const paths = disks.map((disk) => `${disk}/metadata/om/last`);
+  writeFileSync(paths[1], 'written');
+  await (await databaseIn(folder.path, 'open')).rows.close();
+  for (const path of paths) equal(readFileSync(path, 'utf8'), 'written');
 });

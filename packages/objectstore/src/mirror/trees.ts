@@ -136,9 +136,14 @@ export async function finishUpdate(root: Root): Promise<void> {
       if (await fs.exists(`${folder}/${n}`)) await fs.rename(`${folder}/${n}`, path + name);
     }
     await syncFolders(root, [...plan.removed, ...plan.files]);
-    await fs.unlink(`${folder}/${PLAN}`);
-    await fs.syncDirectory(folder);
+    await forgetPlan(fs, folder);
   }
   await fs.removeTree(folder);
   await fs.syncDirectory(path);
+}
+
+/** A plan that came back would undo later writes. */
+async function forgetPlan(fs: StoreFileSystem, folder: string): Promise<void> {
+  await fs.unlink(`${folder}/${PLAN}`);
+  await fs.syncDirectory(folder);
 }

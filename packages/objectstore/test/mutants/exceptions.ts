@@ -174,9 +174,21 @@ const BY_CRASHES = [
   ['sync mirror/place.ts setAside: fs.syncDirectory(path)', 'set aside whole'],
   ['sync mirror/trees.ts syncFolders:', 'an update leaves'],
   ['guard mirror/trees.ts finishUpdate: record', 'an update leaves'],
+  ['sync mirror/trees.ts finishUpdate: fs.syncDirectory(folder)', 'a plan is durable'],
+  ['sync mirror/trees.ts finishUpdate: fs.syncDirectory(path)', 'a plan is durable'],
+  ['sync mirror/trees.ts forgetPlan:', 'a plan is durable'],
 ] as const;
 
 const OF_COPIES: readonly Exception[] = [
+  {
+    mutant: 'guard mirror/trees.ts finishUpdate: !(await',
+    reason: 'It saves an fsync: a folder that does not exist has no plan, and nothing to remove.',
+  },
+  {
+    mutant: 'rule mirror: the logs are not made equal',
+    reason: 'Copies that differ are mostly dropped at their next change, and made anew.',
+    test: ['mirror/mirror.io.test.ts', 'a start makes the files'],
+  },
   {
     mutant: 'guard node/gateway/thread-drives.ts',
     reason: 'The simulator has no slow clients, and so no spool.',

@@ -103,6 +103,26 @@ test('an update leaves the old copy or the new one, and later writes stay (O-86)
   assert.deepEqual([...outcomes].sort(), ['done', 'new', 'old']);
 });
 
+test('after any kill, a plan is durable while it is followed, and not afterwards', async () => {
+  for (let steps = 1, isDone = false; !isDone; steps++) {
+    const { disk, run, fill } = machineOf(steps);
+    await fill('/copy', OLD);
+    await fill('/best', NEW);
+    const isPlanned = () => disk.tree.findDurable('/copy/update/plan') !== undefined;
+    const unplanned: string[] = [];
+    disk.faults.add(({ operation, path }) => {
+      if (operation === 'remove' && path.includes('log_') && !isPlanned()) unplanned.push(path);
+    });
+    isDone = await run(async (at) => {
+      const trees = ['/copy', '/best'].map((path) => treeOf(at(path), { hasDigests: true }));
+      await stageUpdate(at('/copy'), [await trees[0]!, await trees[1]!], () => at('/best'));
+      await finishUpdate(at('/copy'));
+    }, steps);
+    await run((at) => finishUpdate(at('/copy')));
+    assert.deepEqual([unplanned, isPlanned()], [[], false], `step ${steps}`);
+  }
+});
+
 test('a copy is set aside whole, in one folder (O-85)', async () => {
   for (let seed = 0; seed < 100; seed++) {
     const { disk, run, fill, filesIn } = machineOf(seed);

@@ -22,12 +22,6 @@ export const MIRROR_OCCASIONS: readonly Occasion[] = [
     shape: MIRRORED,
   },
   {
-    title: /^sync mirror\/trees.* (stageUpdate|finishUpdate):|^rule mirror: .* a start/,
-    faults: ['crash twice', 'crash twice', 'crash twice', 'crash twice'],
-    gapMs: 1500,
-    shape: { ...MIRRORED, syncUs: 30_000 },
-  },
-  {
     title: /^rule mirror: |^\w+ mirror\//,
     faults: ['drives within the policy'],
     shape: MIRRORED,
