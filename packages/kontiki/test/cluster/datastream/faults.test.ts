@@ -73,7 +73,8 @@ test('an abort, and the close of the client, have the servers clean up at once',
 });
 
 test('the stream of a client that died is cleaned up after the grace period', async () => {
-  await using t = await startStreamCluster({ [GRACE]: 20 });
+  // A cut reaches data streams only in memory.
+  await using t = await startStreamCluster({ [GRACE]: 20 }, { rpc: 'memory' });
   await using client = t.cluster.client();
   const output = chain(client, t.ids);
   await output.writePacket(BYTE);

@@ -36,7 +36,8 @@ test('a source that fails, or stalls, fails the reader', async () => {
 });
 
 test('the source waits for a slow reader, and ends when the reader aborts', async () => {
-  await using t = await startStreamCluster();
+  // Sockets have buffers of their own, so the window is exact only in memory.
+  await using t = await startStreamCluster({}, { rpc: 'memory' });
   await using client = t.cluster.client({ leaderId: t.ids[0] });
   const controller = new AbortController();
   const input = client.dataStream().streamReadOnly('endless', { signal: controller.signal });

@@ -82,7 +82,8 @@ test('packets reach the sink in order with their SYNC and CLOSE', async () => {
 });
 
 test('a slow state machine at the end of a chain holds the source back', async () => {
-  await using t = await startStreamCluster();
+  // Sockets have buffers of their own, so the window is exact only in memory.
+  await using t = await startStreamCluster({}, { rpc: 'memory' });
   await using client = t.cluster.client();
   t.machine(t.ids[2]).writes.close();
   let produced = 0;
