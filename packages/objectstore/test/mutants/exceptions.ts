@@ -66,6 +66,11 @@ const SAVINGS: readonly Exception[] = [
 /** Another check or fsync covers for each, so one of them alone does no harm in a whole cluster. */
 const SECOND_DEFENCES: readonly Exception[] = [
   {
+    mutant: 'guard datanode/storage/deletion.ts compact: container.disk === undefined',
+    reason: 'A disk that was given up refuses the removal by itself (O-80e).',
+    test: ['datanode/storage/deletion.test.ts', 'a pack stays'],
+  },
+  {
     mutant: 'sync db/copy.ts start:',
     reason: 'Without it the copy is of a moment up to a second earlier, and the log has the rest.',
     test: ['db/flushes.test.ts', 'a copy has'],

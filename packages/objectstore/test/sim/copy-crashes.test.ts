@@ -26,6 +26,7 @@ function machineOf(seed: number) {
     const runtime = world.startProcess('machine');
     const fileSystem = disk.mount(runtime) as StoreFileSystem;
     fileSystem.deviceOf = async () => ({ drive: 'disk', fileSystem: 'disk' });
+    fileSystem.space = async () => ({ totalBytes: 1e12, availableBytes: 1e12 });
     const pinned = { fs: fileSystem, isAtPath: async () => true, release: async () => undefined };
     fileSystem.pin = async (path) => ({ ...pinned, id: path, nativePath: path });
     const options = { timeoutMs: 1e6, isIndispensable: () => true, onHung: () => undefined };

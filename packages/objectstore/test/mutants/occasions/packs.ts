@@ -33,7 +33,7 @@ export const PACK_OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, syncWrites: true, largePercent: 100, operations: ['put'] },
   },
   {
-    title: /^rule a failed fsync is|compact: container\.disk/,
+    title: /^rule a failed fsync is/,
     faults: ['failed disk in a compaction'],
     afterMs: 8000,
     shape: { ...THREE, ...BUSY },
