@@ -66,6 +66,11 @@ const SAVINGS: readonly Exception[] = [
 /** Another check or fsync covers for each, so one of them alone does no harm in a whole cluster. */
 const SECOND_DEFENCES: readonly Exception[] = [
   {
+    mutant: 'sync datanode/disk/disk-opener.ts #prepare:',
+    reason: 'The next mark of the disk fsyncs the same folder, mostly before any block is stored.',
+    test: ['datanode/disk/disks.test.ts', 'fsynced as it opens'],
+  },
+  {
     mutant: 'guard datanode/storage/deletion.ts compact: container.disk === undefined',
     reason: 'A disk that was given up refuses the removal by itself (O-80e).',
     test: ['datanode/storage/deletion.test.ts', 'a pack stays'],
@@ -109,6 +114,26 @@ const SECOND_DEFENCES: readonly Exception[] = [
 
 /** They matter in states that no run produces, or one in thousands. */
 const OUT_OF_REACH: readonly Exception[] = [
+  {
+    mutant: 'rule coding: shards share a disk',
+    reason: 'It shows on drives of different sizes, and the simulated ones are equal.',
+    test: ['datanode/storage/shards.test.ts', 'get different drives'],
+  },
+  {
+    mutant: 'rule coding: a build ignores the pieces',
+    reason: 'It takes a block that can be decoded only with a piece in an orphan.',
+    test: ['../test/sim/scripted/mistakes.slow.test.ts', 'corrupt pieces are restored'],
+  },
+  {
+    mutant: 'rule a key that has returned is dismissed',
+    reason: 'It takes a disk that returns between the plan of a repair and its confirmation.',
+    test: ['../test/sim/scripted/mistakes.slow.test.ts', 'a key whose block returns'],
+  },
+  {
+    mutant: 'rule a repair deletes bytes of lost keys',
+    reason: 'It takes a lost block in an orphan that no container can use.',
+    test: ['client/fsck/repair.test.ts', 'has bytes of a lost key'],
+  },
   {
     mutant: 'rule a commit trusts bytes',
     reason: 'It needs a failed fsync, a restart, and a new leader that repeats that very commit.',

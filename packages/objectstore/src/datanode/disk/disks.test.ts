@@ -65,7 +65,7 @@ async function oneDisk() {
     return disks;
   };
   const bed = {
-    ...{ path, index, files, events, start, disks: await start() },
+    ...{ fileSystem, path, index, files, events, start, disks: await start() },
     async [Symbol.asyncDispose]() {
       await Promise.all([files.close(), bed.disks.close(), index.close()]);
       root[Symbol.dispose]();
@@ -111,4 +111,18 @@ test('a disk of another store is not changed, noticed or not (O-80d)', ON_LINUX,
   }
   equal(disks.at(path).failure?.problem, 'it belongs to the cluster other');
   deepEqual(filesIn(path), foreign);
+});
+
+test('a disk is fsynced as it opens, since an earlier fsync may have failed', async (t) => {
+  await using bed = await oneDisk();
+  await bed.disks.close();
+  const synced: string[] = [];
+  const pin = bed.fileSystem.pin.bind(bed.fileSystem);
+  t.mock.method(bed.fileSystem, 'pin', async (path) => {
+    const pinned = await pin(path);
+    t.mock.method(pinned.fs, 'syncDirectory', async (folder) => void synced.push(folder));
+    return pinned;
+  });
+  bed.disks = await bed.start();
+  equal(synced.includes(bed.path), true);
 });

@@ -1,13 +1,7 @@
 /** The occasions for the mutants of erasure coding. */
-import { BUSY, CODED, CODED_ONE, type Occasion, ONE, thrice } from './occasion.js';
+import { BUSY, CODED, CODED_ONE, type Occasion, thrice } from './occasion.js';
 
 export const CODING_OCCASIONS: readonly Occasion[] = [
-  {
-    title: /^rule coding: a build ignores/,
-    faults: [...thrice('flipped bit in a block'), 'return of a disk during a repair'],
-    gapMs: 10,
-    shape: { ...CODED_ONE, largePercent: 0, scrubIntervalMs: 600_000, operations: ['put'] },
-  },
   { title: /^rule coding: a frozen/, faults: ['freeze at a deletion'], shape: CODED },
   {
     title: /^rule coding: a node takes/,
@@ -51,11 +45,6 @@ export const CODING_OCCASIONS: readonly Occasion[] = [
     title: /^rule coding: replicas go/,
     faults: thrice('flipped bit in a new shard'),
     shape: CODED,
-  },
-  {
-    title: /^rule coding: shards share/,
-    faults: ['restart'],
-    shape: { ...CODED, ...ONE, disks: 3 },
   },
   {
     title: /^sync datanode\/coding\/|^sync .* makeDurable:/,

@@ -21,7 +21,6 @@ export const DISK_OCCASIONS: readonly Occasion[] = [
     shape: { ...CODED_ONE, redundancy: 'mirror-2', scrubIntervalMs: 600_000 },
   },
   { title: /^sync .* formatDisk:/, faults: ['added disk'], shape: ONE },
-  { title: /^sync .*disk-opener\.ts.* #prepare:/, faults: ['disk replaced in use'], shape: ONE },
   {
     title: /^sync .* takeBack:/,
     faults: ['restore of all directories', 'restore of all directories'],

@@ -1,5 +1,5 @@
 /** The occasions for the mutants of backups, restores and `fsck --repair`. */
-import { BUSY, CODED_ONE, JOINED, type Occasion, ONE, THREE, thrice } from './occasion.js';
+import { BUSY, JOINED, type Occasion, ONE, THREE, thrice } from './occasion.js';
 
 export const RECOVERY_OCCASIONS: readonly Occasion[] = [
   {
@@ -13,11 +13,6 @@ export const RECOVERY_OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, containerBlocks: 30 },
   },
   {
-    title: /^rule a repair deletes bytes/,
-    faults: ['disk that misses a conversion'],
-    shape: CODED_ONE,
-  },
-  {
     title: /^rule a block is denied/,
     faults: ['repair beside copied folders'],
     shape: { ...ONE, disks: 2, containerBlocks: 4 },
@@ -26,11 +21,6 @@ export const RECOVERY_OCCASIONS: readonly Occasion[] = [
     title: /^rule a repair does not wait/,
     faults: ['repair after a start'],
     shape: { ...THREE, ...BUSY },
-  },
-  {
-    title: /^rule a key that has returned/,
-    faults: ['return of a disk during a repair'],
-    shape: { ...ONE, disks: 2 },
   },
   { title: /^rule a frozen store removes/, faults: ['backups during a freeze'], shape: ONE },
   { title: /#prune:/, faults: ['backups beside a full disk'], shape: { ...ONE, disks: 2 } },

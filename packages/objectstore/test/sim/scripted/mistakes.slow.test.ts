@@ -156,3 +156,24 @@ scripted(
     );
   },
 );
+
+scripted(
+  'corrupt pieces are restored from copies of their folders',
+  { nodes: 1, disks: 3, hasOnlyDisks: true, redundancy: 'rs-2-1' },
+  async (cluster, node) => {
+    const { files } = node;
+    await node.start();
+    await cluster.objects.fill('key');
+    await node.stop();
+    for (const disk of DISK_PATHS) {
+      files.put(`${disk}/set-aside`, files.copy(`${disk}/containers`));
+      for (const file of files.find(`${disk}/containers`, /\.(pack|block)$/)) {
+        if (files.read(file).length > 50_000) files.flipBit(file, 50_000);
+      }
+    }
+    await node.start();
+    await cluster.admin.fsck({ verify: true });
+    await cluster.run.sleep(20_000);
+    await cluster.objects.verify();
+  },
+);
