@@ -20,7 +20,7 @@ test('a mistake in an edited scenario is refused by name', (t) => {
   for (const [change, message] of [
     [{ operations: ['fly'] }, /operations\.0: there is no operation "fly"/],
     [{ disks: 'three' }, /disks: .*"three"/],
-    [{ disks: 5 }, /disks: .*<=4/],
+    [{ disks: 9 }, /disks: .*<=8/],
     [{ redundancy: 'rs-9' }, /"rs-9" is no redundancy policy/],
     [{ faults: [null] }, /faults\.0: .*null/],
     [{ faults: [{ name: 'flood', atMs: 0, seed: 0 }] }, /there is no fault "flood"/],
