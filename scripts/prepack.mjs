@@ -13,7 +13,7 @@ import { cpSync, existsSync, readFileSync, realpathSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
 import { includePackages, removeIncludedPackages } from './lib/included-packages.mjs';
-import { withoutDeadLinks } from './lib/links.mjs';
+import { linkedPaths, withoutDeadLinks } from './lib/links.mjs';
 import { unreachableDeclarations } from './lib/reachable-declarations.mjs';
 import { manualOf } from './lib/root-manifest.mjs';
 import { inDependencyOrder, manifestOf, workspaces } from './lib/workspaces.mjs';
@@ -59,10 +59,17 @@ function leaveOutUnreachableDeclarations() {
   }
 }
 
+/** The store's package has them. Those stay that the README links to. */
+function leaveOutStorePages() {
+  const linked = linkedPaths('README.md', readFileSync(join(home, 'README.md'), 'utf8'));
+  for (const path of listFiles(home, 'docs/objectstore')) {
+    if (!linked.includes(path)) rmSync(join(home, path));
+  }
+}
+
 function copyManual() {
   for (const path of copies) cpSync(join(REPOSITORY, path), join(home, path), { recursive: true });
-  // The store's package has that part of the manual.
-  if (name === 'kontiki') rmSync(join(home, 'docs/objectstore'), { recursive: true });
+  if (name === 'kontiki') leaveOutStorePages();
   const isCopy = (path) => copies.some((copy) => path === copy || path.startsWith(`${copy}/`));
   const isPacked = (path) => (path === 'LICENSE' || isCopy(path)) && existsSync(join(home, path));
   for (const page of listFiles(home).filter((path) => path.endsWith('.md') && isCopy(path))) {
