@@ -69,7 +69,7 @@ export async function settleSuccession(context: SuccessionContext): Promise<void
     const action = judgePeers({
       state: stateOf(record),
       hasSuccessor: successor !== undefined,
-      rival: isBehind ? 'later' : restored.length > 0 ? 'earlier' : 'none',
+      others: isBehind ? 'later' : restored.length > 0 ? 'earlier' : 'none',
     });
     if (action === 'follow') return await follow(context, successor as Member);
     if (action === 'go on') return;

@@ -39,11 +39,11 @@ test('disks rejoin only a led cluster with several replicas, at their address (O
   equal(judgeDisks({ hasOnlyMissingCopies: true }), 'wait');
 });
 
-test('a node founds a cluster only without a rival, and never runs beside a successor', () => {
-  const facts = all({ state, hasSuccessor: BOTH, rival: ['none', 'earlier', 'later'] });
+test('a node founds a cluster only if no other is restored, and follows a successor', () => {
+  const facts = all({ state, hasSuccessor: BOTH, others: ['none', 'earlier', 'later'] });
   const judged = (action) => facts.filter((one) => judgePeers(one) === action);
-  deepEqual(judged('found'), [{ state: 'restored', hasSuccessor: false, rival: 'none' }]);
-  deepEqual(judged('yield'), [{ state: 'restored', hasSuccessor: false, rival: 'later' }]);
+  deepEqual(judged('found'), [{ state: 'restored', hasSuccessor: false, others: 'none' }]);
+  deepEqual(judged('yield'), [{ state: 'restored', hasSuccessor: false, others: 'later' }]);
   deepEqual(
     judged('follow'),
     facts.filter((one) => one.hasSuccessor),

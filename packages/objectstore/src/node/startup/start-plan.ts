@@ -25,16 +25,16 @@ export interface Peers {
   readonly state: NodeState;
   readonly hasSuccessor: boolean;
   /** The best metadata of the others that are `restored`, against its own. */
-  readonly rival: 'none' | 'earlier' | 'later';
+  readonly others: 'none' | 'earlier' | 'later';
 }
 
 export type PeersAction = 'follow' | 'go on' | 'yield' | 'found' | 'wait';
 
-export function judgePeers({ state, hasSuccessor, rival }: Peers): PeersAction {
+export function judgePeers({ state, hasSuccessor, others }: Peers): PeersAction {
   if (hasSuccessor) return 'follow';
   if (state === 'awaiting') return 'wait';
   if (state !== 'restored') return 'go on';
-  return ({ none: 'found', earlier: 'wait', later: 'yield' } as const)[rival];
+  return ({ none: 'found', earlier: 'wait', later: 'yield' } as const)[others];
 }
 
 /** What a `restore` without a named backup has found. A node without a record is `new`. */
