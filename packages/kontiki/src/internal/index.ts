@@ -41,6 +41,7 @@ export { nonBlockingFileSystem } from '../runtime/vfs/node-file-system.js';
 export { retryOnExhaustion } from '../runtime/vfs/retry-on-exhaustion.js';
 export { NEVER, Watchdog } from '../runtime/watchdog.js';
 export { inspectStorage } from '../server/offline/inspect-storage.js';
+export { PREVIEW } from '../statemachine/preview.js';
 export { installCopy, recoverCopy, stageCopy } from '../statemachine/state-directory.js';
 export { crc32c } from '../storage/crc32c.js';
 export { openLog, openStorage } from '../storage/index.js';

@@ -9,7 +9,7 @@ import { numberKey } from '../db/keys.js';
 import { storageOf } from '../db/storage.js';
 import { Datanodes, KIB, MIB, type TestNode, until } from './datanodes.test-support.js';
 import { ContainerState } from './storage/container-state.js';
-import { CONTAINERS, type ContainerRow, INDEX_FORMAT } from './storage/rows.js';
+import { CONTAINERS, type ContainerRow, INDEX_FORMAT, INDEX_RESIDENT } from './storage/rows.js';
 
 const BALANCE = 'even out the disks';
 const SIZES = [100, 300];
@@ -21,7 +21,12 @@ type SetPlan = { readonly disks: readonly number[] } & Partial<ContainerRow>;
 /** Gives a stopped node closed shard sets. Those on the first disk fill half of it. */
 async function addSets(node: TestNode, sets: readonly SetPlan[]): Promise<void> {
   const index = await Database.open({
-    ...{ directory: `${node.directory}/index`, format: INDEX_FORMAT, storage: storageOf() },
+    ...{
+      directory: `${node.directory}/index`,
+      format: INDEX_FORMAT,
+      resident: INDEX_RESIDENT,
+      storage: storageOf(),
+    },
     runtime: nodeRuntime(),
     onFailure: (error) => ok(false, error),
   });

@@ -145,6 +145,12 @@ export class Commands {
    * other survivors meanwhile, and two nodes must never delete on the strength of each other.
    */
   async #trim(command: Trim, survivors: readonly Holding[]): Promise<void> {
+    const container = this.#deps.containers.get(command.containerId);
+    const uncovered = container && this.#proofs.get(container)?.uncovered;
+    await container?.withBlocks(uncovered ?? [], () => this.#trimLoaded(command, survivors));
+  }
+
+  async #trimLoaded(command: Trim, survivors: readonly Holding[]): Promise<void> {
     const { containers, environment, nodeId } = this.#deps;
     const { runtime, signal } = environment;
     const container = containers.get(command.containerId);

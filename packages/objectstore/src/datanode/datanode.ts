@@ -50,7 +50,7 @@ import { Scrubber } from './repair/scrubber.js';
 import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
 import { Cleanup } from './storage/cleanup.js';
 import { type ContainerEvents, ContainerSet } from './storage/container-set.js';
-import { INDEX_FORMAT } from './storage/rows.js';
+import { INDEX_FORMAT, INDEX_RESIDENT } from './storage/rows.js';
 import { PortThreads, type PortThreadsContext, workerGroupsOf } from './threads/port-threads.js';
 import { withRoutineRefusals } from './write/block-stream.js';
 import { BlockDrafts } from './write/drafts.js';
@@ -200,6 +200,7 @@ export class Datanode implements DatanodeRole {
     const index = await Database.open({
       directory: `${context.directory}/index`,
       format: INDEX_FORMAT,
+      resident: INDEX_RESIDENT,
       storage: storageOf(context),
       mustExist: hasLogs ? 'this datanode has run before' : undefined,
       runtime: context.runtime,

@@ -46,5 +46,5 @@ export async function startDatanode(context: DatanodeContext): Promise<DatanodeR
 }
 export { listBackups } from './disk/backup-names.js';
 export { reconcileIndex } from './start/index-restore.js';
-export { INDEX_FORMAT, INDEX_ID } from './storage/rows.js';
+export { INDEX_FORMAT, INDEX_ID, INDEX_RESIDENT } from './storage/rows.js';
 export type { ChecksumPlatform } from './threads/checksum-jobs.js';

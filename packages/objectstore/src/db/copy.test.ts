@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { installCopy, recoverCopy } from 'kontiki/internal';
 import { CopySource, receiveCopy } from './copy.js';
-import { APPLIED } from './executor.js';
 import { copyAt, roleFolder } from './folder.test-support.js';
+import { APPLIED } from './positions.js';
 import { encodeRecord } from './records.js';
 
 const EXPIRED = /the database copy has expired/;

@@ -6,7 +6,7 @@ import { loopSize } from '../common/loop-size.js';
 import { StoreError } from '../model/errors.js';
 import type { Database, Records } from './database.js';
 import type { DatabaseStorage } from './engine/types.js';
-import { APPLIED } from './executor.js';
+import { APPLIED } from './positions.js';
 import { verifyRecord } from './records.js';
 
 /** Empty at the end. */

@@ -1,30 +1,19 @@
 import { loopSize } from '../common/loop-size.js';
-import type { StoredCursor } from './engine/types.js';
+import type { StoredRange } from './engine/types.js';
+import type { Change, Overlay } from './pending.js';
+import type { StoredState } from './stored-state.js';
 import type { Cursor, Entry } from './types.js';
-
-/** A change that is not yet on disk. An undefined row is a deletion. */
-export interface Change {
-  readonly row: unknown;
-}
-
-/** Pending changes in key order. */
-export interface ChangeIndex {
-  getPairOrNextHigher(key: string): [string, Change] | undefined;
-}
-
-export interface DecodingCursor extends StoredCursor {
-  decode(key: string, record: string): unknown;
-}
 
 const FIRST_BATCH = loopSize(8, 1);
 const MAX_BATCH = loopSize(1024, 4);
 
 /** Merges stored rows with pending changes. Batches grow while they are used, not skipped. */
 export class MergingCursor<Row> implements Cursor<Row> {
-  readonly #stored: DecodingCursor;
-  readonly #changes: ChangeIndex;
+  readonly #stored: StoredState;
+  readonly #changes: Overlay;
   readonly #prefix: string;
-  readonly #end: string;
+  /** The stored rows that are neither fetched nor skipped. */
+  #rest: StoredRange;
   #batch: [string, string][] = [];
   #position = 0;
   #batchSize = FIRST_BATCH;
@@ -34,15 +23,11 @@ export class MergingCursor<Row> implements Cursor<Row> {
   /** No key below this one is returned any more. */
   #from: string;
 
-  constructor(
-    stored: DecodingCursor,
-    changes: ChangeIndex,
-    range: { readonly tablePrefix: string; readonly from: string; readonly end: string },
-  ) {
+  constructor(stored: StoredState, changes: Overlay, tablePrefix: string, range: StoredRange) {
     this.#stored = stored;
     this.#changes = changes;
-    this.#prefix = range.tablePrefix;
-    this.#end = range.end;
+    this.#prefix = tablePrefix;
+    this.#rest = range;
     this.#from = range.from;
     this.#findChange(range.from);
   }
@@ -73,8 +58,8 @@ export class MergingCursor<Row> implements Cursor<Row> {
     if (this.#change !== undefined && this.#change[0] < target) this.#findChange(target);
     while ((this.#batch[this.#position]?.[0] ?? target) < target) this.#position++;
     if (this.#position < this.#batch.length || this.#isExhausted) return;
-    if (target >= this.#end) this.#isExhausted = true;
-    else this.#stored.seek(target);
+    if (target >= this.#rest.end) this.#isExhausted = true;
+    else if (target > this.#rest.from) this.#rest = { ...this.#rest, from: target };
     this.#batchSize = FIRST_BATCH;
   }
 
@@ -103,14 +88,16 @@ export class MergingCursor<Row> implements Cursor<Row> {
   }
 
   #findChange(from: string): void {
-    const change = this.#changes.getPairOrNextHigher(from);
-    this.#change = change !== undefined && change[0] < this.#end ? change : undefined;
+    this.#change = this.#changes.first(from, this.#rest.end);
   }
 
   async #fill(wanted = 0): Promise<void> {
-    this.#batch = await this.#stored.next(Math.min(MAX_BATCH, Math.max(wanted, this.#batchSize)));
+    const count = Math.min(MAX_BATCH, Math.max(wanted, this.#batchSize));
+    const { rows, isLast } = await this.#stored.scan(this.#rest, count);
+    this.#batch = rows;
     this.#position = 0;
-    this.#isExhausted = this.#batch.length === 0;
+    this.#isExhausted = isLast;
+    if (!isLast) this.#rest = { ...this.#rest, from: `${rows.at(-1)?.[0]}\0` };
     this.#batchSize = Math.min(MAX_BATCH, this.#batchSize * 4);
   }
 }

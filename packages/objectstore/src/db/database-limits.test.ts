@@ -60,18 +60,18 @@ test('a failed database reports that once, refuses all use, and stores nothing m
   await assert.rejects(writing, refusal);
   await assert.rejects(records.next(1), refusal);
   assert.throws(() => database.records(), refusal);
-  assert.throws(() => database.get(ROWS, 'a'), refusal);
+  await assert.rejects(() => database.load(ROWS, 'a'), refusal);
   await assert.rejects(database.flush(), refusal);
   await database.close();
   assert.deepEqual([failures.length, runtime.scheduled.size], [1, 0]);
-  assert.equal((await open()).get(ROWS, numberKey(0)), undefined);
+  assert.equal(await (await open()).load(ROWS, numberKey(0)), undefined);
 });
 
 test('a closed database refuses all use, which is no failure', async (t) => {
   const { failures, open } = roleFolder(t);
   const database = await open();
   await database.close();
-  assert.throws(() => database.get(ROWS, 'a'), { reason: 'Closed' });
+  await assert.rejects(() => database.load(ROWS, 'a'), { reason: 'Closed' });
   assert.deepEqual(failures, []);
 });
 

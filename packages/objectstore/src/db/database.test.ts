@@ -8,11 +8,13 @@ import fc from 'fast-check';
 import { nodeRuntime } from 'kontiki';
 import { Database, type DatabaseOptions } from './database.js';
 import { numberKey, textKey, textOfKey } from './keys.js';
+import { loadMany } from './load-many.js';
 import { storageOf } from './storage.js';
-import { table } from './types.js';
+import { residentTable, table } from './types.js';
 
 const ROWS = table<unknown>('r');
 const OTHER = table<unknown>('s');
+const RESIDENT = residentTable<unknown>('c');
 
 async function setUp(t: TestContext) {
   const folder = await mkdtemp(join(tmpdir(), 'kontiki-db-'));
@@ -26,6 +28,7 @@ async function setUp(t: TestContext) {
     const database = await Database.open({
       directory: join(folder, name),
       format: { name: 'test', version: 1 },
+      resident: [RESIDENT],
       storage: storageOf(),
       runtime: nodeRuntime(),
       onFailure: (error) => failures.push(error),
@@ -41,13 +44,13 @@ const all = (database: Database) => database.read((reader) => reader.scan(ROWS).
 
 test('a cached row or miss never hides a later write', async (t) => {
   const database = await (await setUp(t)).open();
-  for (const rows of [ROWS, table<unknown>('c', { isCached: true })]) {
-    assert.equal(database.get(rows, 'k'), undefined);
+  for (const rows of [ROWS, RESIDENT]) {
+    assert.equal(await database.load(rows, 'k'), undefined);
     for (const row of [1, 2, undefined, 3]) {
       database.write((tx) => (row === undefined ? tx.delete(rows, 'k') : tx.put(rows, 'k', row)));
-      assert.equal(database.get(rows, 'k'), row);
+      assert.equal(await database.load(rows, 'k'), row);
       await database.flush();
-      assert.equal(database.get(rows, 'k'), row);
+      assert.equal(await database.load(rows, 'k'), row);
     }
   }
 });
@@ -101,10 +104,11 @@ test('a reader keeps its state while others write and flush', async (t) => {
       ['flushed', 1],
       ['pending', 1],
     ]);
-    assert.deepEqual(
-      ['flushed', 'pending', 'new'].map((key) => reader.get(ROWS, key)),
-      [1, 1, undefined],
-    );
+    assert.deepEqual(await loadMany(reader, ROWS, ['flushed', 'pending', 'new']), [
+      1,
+      1,
+      undefined,
+    ]);
   });
 });
 
@@ -113,7 +117,7 @@ test('a transaction sees its own writes, and leaves nothing if it throws', async
   const failing = database.write(async (tx) => {
     tx.put(ROWS, 'a', 1);
     assert.deepEqual(await tx.scan(ROWS).next(), ['a', 1]);
-    assert.equal(database.get(ROWS, 'a'), undefined);
+    assert.equal(await database.load(ROWS, 'a'), undefined);
     throw new RangeError('refused');
   });
   await assert.rejects(failing, RangeError);
@@ -128,7 +132,7 @@ test('a write during a flush is kept for the next one, after `beforeFlush` ran',
   during = () => database.write((tx) => tx.put(ROWS, 'a', 2));
   await database.flush();
   during = () => undefined;
-  assert.equal(database.get(ROWS, 'a'), 2);
+  assert.equal(await database.load(ROWS, 'a'), 2);
   await database.flush();
   await cp(join(folder, 'db'), join(folder, 'copy'), { recursive: true });
   assert.deepEqual(await all(await open('copy')), [['a', 2]]);
@@ -167,8 +171,8 @@ test('a record with wrong bytes stops the database', async (t) => {
   await level.put('r/a', (await level.get('r/a'))!.replace(/100$/, '101'));
   await level.close();
   const database = await open();
-  assert.throws(() => database.get(ROWS, 'a'), { reason: 'Corrupt' });
-  assert.throws(() => database.get(ROWS, 'b'), { reason: 'Corrupt' });
+  await assert.rejects(() => database.load(ROWS, 'a'), { reason: 'Corrupt' });
+  await assert.rejects(() => database.load(ROWS, 'b'), { reason: 'Corrupt' });
   assert.equal(failures.length, 1);
 });
 
@@ -215,19 +219,20 @@ test('`discardBelow` deletes more rows than a batch holds, and no others', async
   );
 });
 
-test('a cached row follows its writes, and not those that are refused', async (t) => {
+test('a resident row follows its writes, and not those that are refused', async (t) => {
   const database = await (await setUp(t)).open();
-  const cached = table<number>('c', { isCached: true });
   for (const row of [1, 2, undefined, 3]) {
-    database.write((tx) => (row === undefined ? tx.delete(cached, '') : tx.put(cached, '', row)));
+    database.write((tx) =>
+      row === undefined ? tx.delete(RESIDENT, '') : tx.put(RESIDENT, '', row),
+    );
     await database.flush();
-    assert.equal(database.get(cached, ''), row);
+    assert.equal(database.get(RESIDENT, ''), row);
     assert.throws(() =>
       database.write((tx) => {
-        tx.put(cached, '', 9);
+        tx.put(RESIDENT, '', 9);
         throw new Error('refused');
       }),
     );
-    assert.equal(database.get(cached, ''), row);
+    assert.equal(database.get(RESIDENT, ''), row);
   }
 });

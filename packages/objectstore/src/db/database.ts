@@ -2,23 +2,28 @@ import { dirname } from 'node:path';
 import type { Runtime, Timer } from 'kontiki';
 import { loopSize } from '../common/loop-size.js';
 import { StoreError } from '../model/errors.js';
-import type { Change } from './cursor.js';
+import type { ControlRequest } from '../rpc/control/control-protocol.js';
+import { EVERYTHING, pagerOf } from './engine/pages.js';
 import type { DatabaseStorage, StoredRow, StoredRows } from './engine/types.js';
+import { FlushedRows } from './flushed-rows.js';
 import { FLUSHES } from './flushes.js';
 import { FORMAT, isReadable } from './format.js';
-import { endOfPrefix, numberKey, numberOfKey } from './keys.js';
-import { RELEASE_LEVEL } from './levels.js';
-import { PendingChanges } from './pending.js';
+import { numberKey, numberOfKey } from './keys.js';
+import { LEVEL, RELEASE_LEVEL } from './levels.js';
+import { type Change, Overlay, PendingChanges } from './pending.js';
+import { APPLIED, PERIOD } from './positions.js';
 import { corruption, DatabaseError, encodeRecord, unavailable } from './records.js';
 import type { RowStamps } from './row-stamps.js';
-import type { Reader, Table, Transaction } from './types.js';
-import { View, type ViewSource } from './view.js';
+import type { Reader, ResidentTable, Table, Transaction } from './types.js';
+import { type Moment, ReadView, run, type ViewSource, WriteView } from './view.js';
 
 export interface DatabaseOptions {
   /** Its parent must exist. */
   readonly directory: string;
   /** What the database holds, and the version of its rows. Anything else is refused. */
   readonly format: { readonly name: string; readonly version: number };
+  /** The tables for `get`, beside those that every database has. */
+  readonly resident?: readonly ResidentTable<unknown>[] | undefined;
   readonly storage: DatabaseStorage;
   /** Why there must be a database already. Without this, a missing one is created. */
   readonly mustExist?: string | undefined;
@@ -49,13 +54,19 @@ const MAX_PENDING_CHANGES = 65_536;
 /**
  * An ordered key-value store on an engine. Writes go to a buffer that reads see at once, and reach
  * the disk within about a second, in atomic, synced batches. After a crash the state is that of
- * some earlier moment between two transactions.
+ * some earlier moment between two transactions. No read blocks the thread.
  */
 export class Database {
   readonly #options: DatabaseOptions;
   readonly #source: ViewSource;
-  /** The changes that no flush has taken yet. `#source.pending` has them until they are on disk. */
-  #unflushed = new Map<string, Change>();
+  readonly #rows: StoredRows;
+  /** A transaction that never writes. */
+  readonly #live: WriteView;
+  /** The changes that no flush has taken yet. `#latest` has them until they are on disk. */
+  #unflushed = new PendingChanges();
+  #latest: Moment;
+  /** The last transaction after which a reader has begun. */
+  #lastPinned = -1;
   /** By table, the key below which `discardBelow` has left nothing. */
   readonly #discarded = new Map<string, string>();
   #flushCount = 0;
@@ -67,13 +78,17 @@ export class Database {
 
   private constructor(options: DatabaseOptions, rows: StoredRows) {
     this.#options = options;
-    this.#source = {
+    this.#rows = rows;
+    const context = {
       directory: options.directory,
-      rows,
-      pending: new PendingChanges(),
-      cache: new Map(),
-      failed: (error) => this.#fail(error),
+      timers: options.runtime.timers,
+      assertUsable: () => void this.#usable(),
+      failed: (error: unknown) => this.#fail(error),
     };
+    const flushed = new FlushedRows(context, rows, options.storage.engine.cacheBytes);
+    this.#latest = { pending: new Overlay([this.#unflushed], 0), stored: flushed.current };
+    this.#source = { flushed, latest: () => this.#usable(), pin: () => this.#pin() };
+    this.#live = new WriteView(this.#source);
   }
 
   /** Opens or creates a database. Rejects with `Corrupt` or `UnsupportedFormat`. */
@@ -83,6 +98,8 @@ export class Database {
     });
     const database = new Database(options, rows);
     try {
+      const tables = [FORMAT, LEVEL, APPLIED, PERIOD, ...(options.resident ?? [])];
+      for (const table of tables) await database.#source.flushed.keep(table);
       await database.#check();
     } catch (error) {
       await rows.close();
@@ -92,13 +109,28 @@ export class Database {
     return database;
   }
 
-  get<Row>(rows: Table<Row>, key: string): Row | undefined {
-    return this.#view().get(rows, key);
+  get<Row>(rows: ResidentTable<Row>, key: string): Row | undefined {
+    return this.#live.get(rows, key);
   }
 
-  /** Runs `body` on one consistent state. It may be asynchronous. */
-  read<Result>(body: (reader: Reader) => Result): Result {
-    return this.#run(body, () => undefined);
+  /** The row as it is at the call. */
+  load<Row>(rows: Table<Row>, key: string): Promise<Row | undefined> {
+    return this.#live.load(rows, key);
+  }
+
+  /** Undefined if the row must be loaded. */
+  peek<Row>(rows: Table<Row>, key: string): { readonly row: Row | undefined } | undefined {
+    return this.#live.peek(rows.prefix + key) as { row: Row } | undefined;
+  }
+
+  /** Runs `body` on the present state. It may be asynchronous. */
+  read<Result>(body: (reader: Reader) => Result, onRead?: ControlRequest['onRead']): Result {
+    return run(new ReadView(this.#source, onRead), body);
+  }
+
+  /** Like `read`, but each read sees the latest state, and so its row stays in the cache. */
+  readAhead<Result>(body: (reader: Reader) => Result): Result {
+    return run(new WriteView(this.#source), body);
   }
 
   /**
@@ -106,7 +138,8 @@ export class Database {
    * the caller keeps other writers away from its rows meanwhile.
    */
   write<Result>(body: (tx: Transaction) => Result): Result {
-    return this.#run(body, (view) => this.#commit(view.changes));
+    this.#usable();
+    return run(new WriteView(this.#source), body, (view) => this.#commit(view.changes));
   }
 
   /** All rows of a table that fits in memory, or those of its keys that have a prefix. */
@@ -127,7 +160,8 @@ export class Database {
   /** A promise to wait for, if the disk is too far behind. */
   capacity(): Promise<void> | undefined {
     const { maxPendingChanges = MAX_PENDING_CHANGES } = this.#options.storage.engine;
-    return this.#source.pending.size > maxPendingChanges ? this.flush() : undefined;
+    const count = this.#latest.pending.layers.reduce((sum, { latest }) => sum + latest.size, 0);
+    return count > maxPendingChanges ? this.flush() : undefined;
   }
 
   /** Resolves when all earlier writes are durable. Concurrent callers share one batch. */
@@ -160,17 +194,8 @@ export class Database {
 
   /** All flushed rows as they are stored, from one moment, for a copy. The caller closes it. */
   records(): Records {
-    if (this.#failure !== undefined) throw this.#failure;
-    const snapshot = this.#source.rows.snapshot();
-    const cursor = snapshot.scan({ from: '', end: endOfPrefix(''), isBulk: true });
-    return {
-      next: async (count) => {
-        const page = await cursor.next(count).catch((error) => void this.#fail(error));
-        if (page === undefined || this.#failure !== undefined) throw this.#failure;
-        return page;
-      },
-      close: () => snapshot.close(),
-    };
+    const stored = this.#usable().stored.retain();
+    return { next: pagerOf(stored, EVERYTHING), close: async () => stored.release() };
   }
 
   /** Stops the database as corrupt, for a reason that its files do not show. */
@@ -189,48 +214,45 @@ export class Database {
       this.#timer?.cancel();
       // `onFailure` has reported a flush that fails.
       await this.#flushing.catch(() => undefined);
-      await this.#source.rows.close();
+      await this.#source.flushed.close();
     }
   }
 
-  #view(): View {
+  #usable(): Moment {
     if (this.#failure !== undefined) throw this.#failure;
-    return new View(this.#source);
+    return this.#latest;
   }
 
-  #run<Result>(body: (view: View) => Result, succeeded: (view: View) => void): Result {
-    const view = this.#view();
-    let result: Result;
-    try {
-      result = body(view);
-    } catch (error) {
-      view.close();
-      throw error;
-    }
-    if (result instanceof Promise) {
-      const finished = result.then((value: unknown) => {
-        succeeded(view);
-        return value;
-      });
-      return finished.finally(() => view.close()) as Result;
-    }
-    view.close();
-    succeeded(view);
-    return result;
+  #pin(): Moment {
+    const moment = this.#usable();
+    this.#lastPinned = moment.pending.sequence;
+    moment.stored.retain();
+    return moment;
+  }
+
+  #setLatest(layers: readonly PendingChanges[], sequence = this.#latest.pending.sequence): void {
+    this.#latest = { pending: new Overlay(layers, sequence), stored: this.#source.flushed.current };
+  }
+
+  #takeUnflushed(): ReadonlyMap<string, Change> {
+    const { latest } = this.#unflushed;
+    this.#unflushed = new PendingChanges();
+    this.#setLatest([this.#unflushed, ...this.#latest.pending.layers]);
+    return latest;
   }
 
   #commit(changes: ReadonlyMap<string, Change>): void {
-    if (this.#failure !== undefined) throw this.#failure;
+    const { layers, sequence } = this.#usable().pending;
     if (changes.size === 0) return;
     const { stamps } = this.#options;
     for (const [key, change] of changes) {
       stamps?.raise(key);
-      this.#source.pending.set(key, change);
-      this.#unflushed.set(key, change);
+      this.#unflushed.set(key, change.row, sequence + 1, this.#lastPinned);
     }
+    this.#setLatest(layers, sequence + 1);
     // A failure has reached `onFailure` by the time the promise rejects.
     const flushInBackground = (): void => void this.flush().catch(() => undefined);
-    if (this.#unflushed.size >= FLUSH_CHANGES) flushInBackground();
+    if (this.#unflushed.latest.size >= FLUSH_CHANGES) flushInBackground();
     else
       this.#timer ??= this.#options.runtime.timers.schedule(
         FLUSH_DELAY_MS,
@@ -240,16 +262,13 @@ export class Database {
   }
 
   async #flush(): Promise<void> {
-    const { rows, pending, cache } = this.#source;
     this.#timer?.cancel();
     this.#timer = undefined;
     if (this.#failure !== undefined) throw this.#failure;
-    const changes = this.#unflushed;
-    if (changes.size === 0) return;
-    this.#unflushed = new Map();
+    if (this.#unflushed.latest.size === 0) return;
+    let changes = this.#takeUnflushed();
     while ((await this.#options.beforeFlush?.()) === 'again') {
-      for (const [key, change] of this.#unflushed) changes.set(key, change);
-      this.#unflushed = new Map();
+      changes = new Map([...changes, ...this.#takeUnflushed()]);
     }
     const batch = new Map<string, string | undefined>();
     for (const [key, { row }] of changes) {
@@ -258,12 +277,9 @@ export class Database {
     batch.set(FLUSHES.prefix + numberKey(this.#flushCount), undefined);
     const marker = FLUSHES.prefix + numberKey(++this.#flushCount);
     batch.set(marker, encodeRecord(marker, true));
-    await rows.write(batch);
-    for (const [key, change] of changes) {
-      if (pending.get(key) !== change) continue;
-      pending.delete(key);
-      cache.delete(key);
-    }
+    await this.#rows.write(batch);
+    this.#source.flushed.advance(changes, batch);
+    this.#setLatest([this.#unflushed]);
   }
 
   async #check(): Promise<void> {

@@ -1,5 +1,5 @@
 import type { ArgsOf, ResultOf } from '../rpc/control/service.js';
-import type { Reader, Transaction } from './types.js';
+import type { Reader, ResidentTable, Transaction } from './types.js';
 
 export interface CommandContext<Prepared> {
   /** The cluster's time when the leader logged the command. It may go backwards. */
@@ -21,6 +21,8 @@ export interface Command<Args, Result, Prepared = undefined> {
   conceal?(args: Args, rows: Pick<Reader, 'get'>): Args;
   /** Runs on the leader before logging, for what is not deterministic. Returns a JSON value. */
   prepare?(args: Args): Prepared | Promise<Prepared>;
+  /** Loads rows that `apply` will read, so that the commands after it need not wait for those. */
+  prefetch?(reader: Reader, args: Args): Promise<unknown>;
   /**
    * Runs on every member, one command at a time, and must be deterministic. A StoreError is the
    * command's result and discards its changes. Any other error stops this member.
@@ -49,6 +51,7 @@ export interface ServiceDefinition<CommandApi, QueryApi> {
   readonly name: 'om' | 'scm';
   /** Of the rows. A database of another version is refused. */
   readonly formatVersion: number;
+  readonly resident?: readonly ResidentTable<unknown>[];
   readonly commands: Commands<CommandApi>;
   readonly queries: Queries<QueryApi>;
 }

@@ -14,7 +14,7 @@ import { backoffMs, sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';
 import { isStoreError, messageOf } from '../model/errors.js';
 import type { Database } from './database.js';
-import { APPLIED } from './executor.js';
+import { APPLIED } from './positions.js';
 import { digestOf } from './state-digest.js';
 
 /** `none`: the member has no digest for that position, and will not get one. */

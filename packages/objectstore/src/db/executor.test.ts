@@ -14,14 +14,15 @@ const counter: ServiceDefinition<{ add(args: { limit: number }): number }, objec
   commands: {
     add: {
       parse,
-      apply(tx, { limit }) {
-        const sum = (tx.get(COUNTS, 'sum') ?? 0) + 1;
+      async apply(tx, { limit }) {
+        const sum = ((await tx.load(COUNTS, 'sum')) ?? 0) + 1;
         tx.put(COUNTS, 'sum', sum);
         if (limit < 0) throw new TypeError('a bug');
         if (sum > limit) throw new StoreError('QuotaExceeded', 'over the limit');
         return sum;
       },
-      onRefusal: (tx) => tx.put(COUNTS, 'refusals', (tx.get(COUNTS, 'refusals') ?? 0) + 1),
+      onRefusal: async (tx) =>
+        tx.put(COUNTS, 'refusals', ((await tx.load(COUNTS, 'refusals')) ?? 0) + 1),
     },
   },
 };
@@ -33,7 +34,7 @@ test('a retry gets the first result, also across a jump of the clock', async () 
   nowMs = 1e12;
   assert.equal(await service.call('add', { limit: 9 }), 2);
   assert.equal(await service.call('add', { limit: 9 }, { requestId: 'a' }), 1);
-  assert.equal(service.database.get(COUNTS, 'sum'), 2);
+  assert.equal(await service.database.load(COUNTS, 'sum'), 2);
 });
 
 test('a refusal discards the changes, runs `onRefusal` once, and stays a refusal', async () => {
@@ -41,12 +42,12 @@ test('a refusal discards the changes, runs `onRefusal` once, and stays a refusal
   const refused = { reason: 'QuotaExceeded' };
   await assert.rejects(service.call('add', { limit: 0 }, { requestId: 'a' }), refused);
   await assert.rejects(service.call('add', { limit: 9 }, { requestId: 'a' }), refused);
-  assert.equal(service.database.get(COUNTS, 'sum'), undefined);
-  assert.equal(service.database.get(COUNTS, 'refusals'), 1);
+  assert.equal(await service.database.load(COUNTS, 'sum'), undefined);
+  assert.equal(await service.database.load(COUNTS, 'refusals'), 1);
 });
 
 test('any other error is not a result', async () => {
   await using service = await localService(counter);
   await assert.rejects(service.call('add', { limit: -1 }), TypeError);
-  assert.equal(service.database.get(COUNTS, 'refusals'), undefined);
+  assert.equal(await service.database.load(COUNTS, 'refusals'), undefined);
 });

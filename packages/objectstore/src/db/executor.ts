@@ -4,6 +4,7 @@ import type { Database } from './database.js';
 import type { Command, CommandContext } from './definition.js';
 import { noteLevel } from './format.js';
 import { numberKey } from './keys.js';
+import { APPLIED, PERIOD } from './positions.js';
 import { DatabaseError } from './records.js';
 import { type Reader, type Transaction, table } from './types.js';
 
@@ -20,26 +21,23 @@ export interface LoggedCommand {
 
 export type CommandResult = { readonly result: unknown } | { readonly error: ErrorRecord };
 
-/** The last entry whose changes the database has. */
-export const APPLIED = table<{ term: number; index: number }>('_applied');
 /** The results of recent commands, by period and request id. They make retries idempotent. */
 export const RESULTS = table<CommandResult>('_outcome');
-export const PERIOD = table<{ number: number; startedMs: number }>('_period', { isCached: true });
 /** A result is found in its own period and the next. */
 const PERIOD_MS = loopSize(10 * 60_000, 10_000);
 
 export type AnyCommand = Command<unknown, unknown, unknown>;
 
 /**
- * Applies a command once, with its result and its log position in the same transaction. Throws or
+ * Applies a command once, with its result and its log position in the same transaction. It
  * rejects only if this member cannot go on.
  */
-export function execute(
+export async function execute(
   database: Database,
   command: AnyCommand,
   logged: LoggedCommand,
   position: { readonly term: number; readonly index: number },
-): CommandResult | Promise<CommandResult> {
+): Promise<CommandResult> {
   const { args, timeMs, prepared, version: level } = logged;
   const context: CommandContext<unknown> = { timeMs, level, index: position.index, prepared };
   const record = (tx: Transaction, reply: CommandResult): CommandResult => {
@@ -48,25 +46,33 @@ export function execute(
     tx.put(APPLIED, '', position);
     return reply;
   };
-  const refuse = (error: unknown): CommandResult | Promise<CommandResult> => {
-    if (!isStoreError(error) || error instanceof DatabaseError) throw error;
-    return database.write((tx) =>
-      andThen(command.onRefusal?.(tx, args, context), () =>
-        record(tx, { error: toErrorRecord(error) }),
-      ),
-    );
-  };
-
   try {
-    const reply = database.write((tx) => {
-      const earlier = storedResultOf(tx, logged.requestId);
-      if (earlier !== undefined) return record(tx, earlier);
-      return andThen(command.apply(tx, args, context), (result) => record(tx, { result }));
+    return await database.write(async (tx) => {
+      const earlier = await storedResultOf(tx, logged.requestId);
+      return record(tx, earlier ?? { result: await command.apply(tx, args, context) });
     });
-    return reply instanceof Promise ? reply.catch(refuse) : reply;
   } catch (error) {
-    return refuse(error);
+    if (!isStoreError(error) || error instanceof DatabaseError) throw error;
+    return await database.write(async (tx) => {
+      await command.onRefusal?.(tx, args, context);
+      return record(tx, { error: toErrorRecord(error) });
+    });
   }
+}
+
+/**
+ * Loads rows that a command will read, side by side with those of other commands. No result
+ * depends on it. It never rejects: the command itself meets each refusal and failure again.
+ */
+export function prefetch(
+  database: Database,
+  command: AnyCommand,
+  { requestId, args }: Pick<LoggedCommand, 'requestId' | 'args'>,
+): Promise<unknown> {
+  return database.readAhead((reader) => {
+    const own = async () => await command.prefetch?.(reader, args);
+    return Promise.allSettled([storedResultOf(reader, requestId), own()]);
+  });
 }
 
 /** The entry of `methods` with this name, which comes from the network or the log. */
@@ -80,13 +86,15 @@ export function unknownMethod(service: string, method: string): StoreError {
   return new StoreError('NotSupported', `${text}: ${next}`, { details: { isUnknownMethod: true } });
 }
 
-function storedResultOf(reader: Reader, requestId: string): CommandResult | undefined {
+async function storedResultOf(
+  reader: Reader,
+  requestId: string,
+): Promise<CommandResult | undefined> {
   const period = reader.get(PERIOD, '')?.number;
   if (period === undefined) return undefined;
-  return (
-    reader.get(RESULTS, numberKey(period) + requestId) ??
-    reader.get(RESULTS, numberKey(period - 1) + requestId)
-  );
+  const loads = [period, period - 1].map((one) => reader.load(RESULTS, numberKey(one) + requestId));
+  const [recent, earlier] = await Promise.all(loads);
+  return recent ?? earlier;
 }
 
 /** A jump of the clock, in either direction, ends one period and no more. */
@@ -96,9 +104,4 @@ function advancePeriod(tx: Transaction, timeMs: number): number {
   const number = (period?.number ?? 0) + 1;
   tx.put(PERIOD, '', { number, startedMs: timeMs });
   return number;
-}
-
-/** Stays synchronous unless `value` is a promise. */
-function andThen<A, B>(value: A | Promise<A>, next: (value: A) => B): B | Promise<B> {
-  return value instanceof Promise ? value.then(next) : next(value);
 }

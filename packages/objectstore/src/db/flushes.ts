@@ -1,6 +1,7 @@
 /**
  * The row that numbers the batches of a database, and lets one copy of it catch up with another.
  */
+import { withSnapshot } from './engine/pages.js';
 import type { Batch, StoredRows } from './engine/types.js';
 import { endOfPrefix, numberOfKey } from './keys.js';
 import { decodeRecord, encodeRecord } from './records.js';
@@ -32,15 +33,10 @@ export function withKeyList(batch: Batch): Batch {
 }
 
 export async function lastFlushOf(rows: StoredRows, where: string): Promise<LastFlush> {
-  const snapshot = rows.snapshot();
-  try {
-    const range = { from: FLUSHES.prefix, end: endOfPrefix(FLUSHES.prefix) };
-    const [found] = await snapshot.scan(range).next(1);
-    if (found === undefined) return { number: 0, keys: undefined };
-    const row = decodeRecord(...found, where);
-    const number = numberOfKey(found[0], FLUSHES.prefix.length);
-    return { number, keys: Array.isArray(row) ? row : undefined };
-  } finally {
-    await snapshot.close();
-  }
+  const range = { from: FLUSHES.prefix, end: endOfPrefix(FLUSHES.prefix) };
+  const [found] = (await withSnapshot(rows, (snapshot) => snapshot.scan(range, 1))).rows;
+  if (found === undefined) return { number: 0, keys: undefined };
+  const row = decodeRecord(...found, where);
+  const number = numberOfKey(found[0], FLUSHES.prefix.length);
+  return { number, keys: Array.isArray(row) ? row : undefined };
 }

@@ -5,10 +5,10 @@ import type { TestContext } from 'node:test';
 import type { CopyPage } from './copy.js';
 import { Database, type DatabaseOptions } from './database.js';
 import { simulatedEngine } from './engine/simulated-engine.test-support.js';
-import { APPLIED } from './executor.js';
 import { FORMAT } from './format.js';
 import { numberKey } from './keys.js';
 import { ManualRuntime } from './manual-runtime.test-support.js';
+import { APPLIED } from './positions.js';
 import { encodeRecord } from './records.js';
 import { storageOf } from './storage.js';
 

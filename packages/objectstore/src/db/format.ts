@@ -3,14 +3,14 @@
  * so this row is what keeps an earlier one from misreading the other rows (spec: O-94).
  */
 import { LEVEL, levelOf, RELEASE_LEVEL } from './levels.js';
-import { type Transaction, table } from './types.js';
+import { residentTable, type Transaction } from './types.js';
 
 export interface Format {
   readonly name: string;
   readonly version: number;
 }
 
-export const FORMAT = table<Format>('_format', { isCached: true });
+export const FORMAT = residentTable<Format>('_format');
 
 /**
  * The SCM's database and the block index get this version with their first shard, so that a release

@@ -5,13 +5,13 @@
  * member of an earlier release stops at the first entry of a level that it does not know, and
  * refuses a database that has applied one; see `format.ts`.
  */
-import { type Reader, table } from './types.js';
+import { type Reader, residentTable } from './types.js';
 
 /** The highest level that this release knows: 1 in 0.1.0, 2 in 0.2.0, and 3 in 0.3.0. */
 export const RELEASE_LEVEL = 3;
 
 /** The highest level of an applied entry. Absent while that is 1. */
-export const LEVEL = table<number>('_level', { isCached: true });
+export const LEVEL = residentTable<number>('_level');
 
 export function levelOf(reader: Pick<Reader, 'get'>): number {
   return reader.get(LEVEL, '') ?? 1;

@@ -24,6 +24,7 @@ export async function localService<C, Q>(
   const database = await Database.open({
     directory: join(folder, 'db'),
     format: { name, version },
+    resident: definition.resident,
     storage: storageOf(),
     runtime: nodeRuntime(),
     onFailure: (error) => queueMicrotask(() => assertNoFailure(error)),

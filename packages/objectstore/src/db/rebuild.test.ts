@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { APPLIED } from './executor.js';
 import { nodeOf } from './fake-group.test-support.js';
 import { copyAt, roleFolder } from './folder.test-support.js';
 import type { LogStart } from './log-start.js';
 import { loggerInto } from './manual-runtime.test-support.js';
+import { APPLIED } from './positions.js';
 import { markCorrupt, rebuild, refuseIfMarked } from './rebuild.js';
 import { corruption } from './records.js';
 

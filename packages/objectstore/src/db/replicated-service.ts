@@ -15,10 +15,10 @@ import type { Database, DatabaseOptions } from './database.js';
 import type { Query, ServiceDefinition } from './definition.js';
 import {
   type AnyCommand,
-  APPLIED,
   type CommandResult,
   findMethod,
   type LoggedCommand,
+  prefetch,
   unknownMethod,
 } from './executor.js';
 import { GroupLeader, type Leadership } from './group-leader.js';
@@ -26,11 +26,11 @@ import { levelOf, RELEASE_LEVEL } from './levels.js';
 import { noteLogCreated, refuseWithoutLog } from './lost-log.js';
 import type { Probe } from './member-probes.js';
 import { MemberRepair, type RepairContext } from './member-repair.js';
+import { APPLIED } from './positions.js';
 import { RaftMember } from './raft-member.js';
 import { DatabaseError } from './records.js';
 import { DatabaseStateMachine } from './state-machine.js';
 import { storageOf } from './storage.js';
-import { WatchedReader } from './watched-reader.js';
 
 /** What a node gives its OM and its SCM. */
 export interface ServiceContext extends RepairContext {
@@ -150,6 +150,9 @@ export class ReplicatedService<CommandApi, QueryApi> {
     const command = findMethod<AnyCommand>(this.#definition.commands, method);
     if (command === undefined) return await this.#handleGroupMethod(method, args);
     const parsed = command.parse(args);
+    this.#requireLeader();
+    const loading = prefetch(this.database, command, { requestId, args: parsed });
+    if (command.prefetch !== undefined) await loading;
     const leader = this.#requireLeader();
     const { level } = leader;
     const { since = 1 } = command;
@@ -203,8 +206,8 @@ export class ReplicatedService<CommandApi, QueryApi> {
     try {
       return await this.database.read((reader) => {
         observeState?.(reader.get(APPLIED, '')?.index ?? -1);
-        return query.run(onRead === undefined ? reader : new WatchedReader(reader, onRead), args);
-      });
+        return query.run(reader, args);
+      }, onRead);
     } catch (error) {
       // Another member can reply.
       throw error instanceof DatabaseError ? this.#member.notLeader(error.message) : error;

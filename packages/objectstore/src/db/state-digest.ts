@@ -3,8 +3,9 @@ import type { Runtime } from 'kontiki';
 import { loopSize } from '../common/loop-size.js';
 import { sleep } from '../common/time.js';
 import type { Database } from './database.js';
-import { APPLIED, RESULTS } from './executor.js';
+import { RESULTS } from './executor.js';
 import { endOfPrefix } from './keys.js';
+import { APPLIED } from './positions.js';
 import type { Table } from './types.js';
 
 const EVERY_TABLE: Table<unknown> = { prefix: '' };

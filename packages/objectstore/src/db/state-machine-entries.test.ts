@@ -5,9 +5,10 @@ import { NULL_LOGGER } from 'kontiki';
 import { installCopy } from 'kontiki/internal';
 import { problemOf } from '../model/errors.js';
 import { receiveCopy } from './copy.js';
-import { APPLIED, type LoggedCommand, RESULTS } from './executor.js';
+import { type LoggedCommand, RESULTS } from './executor.js';
 import { copyAt, roleFolder } from './folder.test-support.js';
 import { levelOf, RELEASE_LEVEL } from './levels.js';
+import { APPLIED } from './positions.js';
 import { DatabaseStateMachine } from './state-machine.js';
 
 const PERIOD_MS = 10 * 60_000;

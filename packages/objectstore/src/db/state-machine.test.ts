@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
-import { APPLIED } from './executor.js';
+import { APPLIED } from './positions.js';
 import { DatabaseStateMachine } from './state-machine.js';
 import { storageOf } from './storage.js';
 import { table } from './types.js';
@@ -28,21 +28,21 @@ test('the position of a copy names no command that is still being applied', asyn
   t.after(() => machine.close().then(() => rm(folder, { recursive: true })));
   const storage = { currentDirectory: folder, readConfiguration: async () => undefined };
   await machine.initialize(undefined as never, storage as never);
-  const copied = () => {
+  const copied = async () => {
     const database = machine.upToDate();
-    return [database.get(APPLIED, '')?.index, database.get(ROWS, 'a')];
+    return [database.get(APPLIED, '')?.index, await database.load(ROWS, 'a')];
   };
   machine.notifyTermIndexUpdated(1, 0);
-  assert.deepEqual(copied(), [0, undefined]);
+  assert.deepEqual(await copied(), [0, undefined]);
 
   const logged = { version: 1, requestId: 'r', timeMs: 0, method: 'slow', args: {} };
   const context = { logEntry: { term: 1, index: 1 }, logData: Buffer.from(JSON.stringify(logged)) };
   machine.applyTransactionSerial(context as never);
   const applied = machine.applyTransaction(context as never);
-  assert.deepEqual(copied(), [0, undefined]);
+  assert.deepEqual(await copied(), [0, undefined]);
   finish();
   await applied;
-  assert.deepEqual(copied(), [1, 1]);
+  assert.deepEqual(await copied(), [1, 1]);
   machine.notifyTermIndexUpdated(1, 2);
-  assert.deepEqual(copied(), [2, 1]);
+  assert.deepEqual(await copied(), [2, 1]);
 });

@@ -8,7 +8,8 @@ import {
   type TermIndex,
   type TransactionContext,
 } from 'kontiki';
-import { StoreError } from '../model/errors.js';
+import { PREVIEW } from 'kontiki/internal';
+import { messageOf, StoreError } from '../model/errors.js';
 import { decodeJson, encodeJson } from '../rpc/control/control-protocol.js';
 import { type CopyPage, writeCopy } from './copy.js';
 import { Database, type DatabaseOptions } from './database.js';
@@ -16,17 +17,17 @@ import type { ServiceDefinition } from './definition.js';
 import type { DatabaseStorage } from './engine/types.js';
 import {
   type AnyCommand,
-  APPLIED,
   type CommandResult,
   execute,
   findMethod,
   type LoggedCommand,
-  PERIOD,
+  prefetch,
   RESULTS,
 } from './executor.js';
 import { numberKey } from './keys.js';
 import { isKnownLevel } from './levels.js';
 import { type LogStart, logStartOf } from './log-start.js';
+import { APPLIED, PERIOD } from './positions.js';
 import { refuseIfMarked } from './rebuild.js';
 import { corruption, type DatabaseError, isCorrupt } from './records.js';
 
@@ -58,11 +59,6 @@ export interface DatabaseStateMachineOptions {
 
 const NOTHING = new Uint8Array(0);
 
-function encodeResult(reply: CommandResult, observe: ReturnType<CommandObserver>): Uint8Array {
-  observe?.(reply);
-  return encodeJson(reply);
-}
-
 /** Keeps a service's state in a database. Members copy it row by row, through the control port. */
 export class DatabaseStateMachine extends DurableStateMachine {
   readonly #options: DatabaseStateMachineOptions;
@@ -74,6 +70,7 @@ export class DatabaseStateMachine extends DurableStateMachine {
   #failure: Error | undefined;
   /** `lastAppliedTermIndex` names a command whose changes are not in the database yet. */
   #isApplying = false;
+  #isLeader = false;
 
   constructor(options: DatabaseStateMachineOptions) {
     super({ logger: options.logger, fs: options.storage.fileSystem, directory: options.directory });
@@ -89,7 +86,9 @@ export class DatabaseStateMachine extends DurableStateMachine {
   /** Undefined while the database is being opened or replaced. */
   get state(): { readonly database: Database; readonly appliedIndex: number } | undefined {
     const database = this.#failure === undefined ? this.#database : undefined;
-    return database && { database, appliedIndex: this.lastAppliedTermIndex.index };
+    if (database === undefined) return undefined;
+    const appliedIndex = this.lastAppliedTermIndex.index - Number(this.#isApplying);
+    return { database, appliedIndex };
   }
 
   override async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
@@ -127,15 +126,29 @@ export class DatabaseStateMachine extends DurableStateMachine {
     context.exception = new StoreError('NotSupported', "send commands to the node's control port");
   }
 
-  applyTransaction(context: TransactionContext): Promise<Uint8Array> | Uint8Array {
+  async applyTransaction(context: TransactionContext): Promise<Uint8Array> {
     if (this.#failure !== undefined) throw this.#failure;
+    this.#isApplying = true;
     try {
-      const full = this.database.capacity();
-      const reply =
-        full === undefined ? this.#apply(context) : full.then(() => this.#apply(context));
-      return reply instanceof Promise ? this.#finishApply(reply) : reply;
+      await this.database.capacity();
+      const reply = await this.#apply(context);
+      this.#isApplying = false;
+      return encodeJson(reply);
     } catch (error) {
       return this.#fail(error);
+    }
+  }
+
+  /** A leader has prefetched before it logged. */
+  [PREVIEW](logData: Uint8Array): void {
+    const database = this.#database;
+    if (this.#isLeader || database === undefined) return;
+    try {
+      const { command, logged } = this.#decode(logData);
+      void prefetch(database, command, logged);
+    } catch (error) {
+      // Its apply fails in the same way, if it is ever committed.
+      this.logger.log('debug', `an entry is not prefetched: ${messageOf(error)}`);
     }
   }
 
@@ -176,10 +189,12 @@ export class DatabaseStateMachine extends DurableStateMachine {
   }
 
   notifyLeaderReady(): void {
+    this.#isLeader = true;
     this.#options.onLeadership(true);
   }
 
   notifyNotLeader(): void {
+    this.#isLeader = false;
     this.#options.onLeadership(false);
   }
 
@@ -187,34 +202,29 @@ export class DatabaseStateMachine extends DurableStateMachine {
     this.#options.onFailure(cause);
   }
 
-  #apply({ logEntry, logData }: TransactionContext): Promise<Uint8Array> | Uint8Array {
+  #decode(logData: Uint8Array): { command: AnyCommand; logged: LoggedCommand } {
     const { commands, name } = this.#options.definition;
     const logged = decodeJson(logData) as LoggedCommand;
     const command = findMethod<AnyCommand>(commands, logged.method);
-    if (logEntry === undefined || !isKnownLevel(logged.version) || command === undefined) {
+    if (!isKnownLevel(logged.version) || command === undefined) {
       throw new StoreError(
         'UnsupportedFormat',
         `the ${name} log has the command ${logged.method} of version ${logged.version}, which ` +
           'this release does not know. Upgrade this node',
       );
     }
-    const position = { term: logEntry.term, index: logEntry.index };
-    this.#options.beforeCommand(position.index, logged.timeMs);
-    const observe = this.#options.runtime.observeCommand?.(name, logged, this.database);
-    const reply = execute(this.database, command, logged, position);
-    if (reply instanceof Promise) return reply.then((one) => encodeResult(one, observe));
-    return encodeResult(reply, observe);
+    return { command, logged };
   }
 
-  #finishApply(reply: Promise<Uint8Array>): Promise<Uint8Array> {
-    this.#isApplying = true;
-    return reply.then(
-      (bytes) => {
-        this.#isApplying = false;
-        return bytes;
-      },
-      (error) => this.#fail(error),
-    );
+  async #apply({ logEntry, logData }: TransactionContext): Promise<CommandResult> {
+    const { definition, runtime } = this.#options;
+    const { command, logged } = this.#decode(logData);
+    const { term, index } = logEntry as TermIndex;
+    this.#options.beforeCommand(index, logged.timeMs);
+    const observe = runtime.observeCommand?.(definition.name, logged, this.database);
+    const reply = await execute(this.database, command, logged, { term, index });
+    observe?.(reply);
+    return reply;
   }
 
   /** The service reads the database past Raft, and must not do so after a failed apply. */
@@ -236,6 +246,7 @@ export class DatabaseStateMachine extends DurableStateMachine {
       runtime,
       stamps,
       format: { name: definition.name, version: definition.formatVersion },
+      resident: definition.resident,
       mustExist: logStart > 0 ? 'the start of its Raft log has been purged' : undefined,
       onFailure: (error) => (isOpen ? this.#options.onFailure(error) : undefined),
     });

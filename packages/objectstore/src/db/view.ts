@@ -1,93 +1,104 @@
-import { type Change, MergingCursor } from './cursor.js';
-import type { StoredRows, StoredSnapshot } from './engine/types.js';
+import type { ControlRequest } from '../rpc/control/control-protocol.js';
+import { MergingCursor } from './cursor.js';
+import type { FlushedRows } from './flushed-rows.js';
 import { endOfPrefix } from './keys.js';
-import type { ChangeTree, PendingChanges } from './pending.js';
-import { decodeRecord } from './records.js';
-import type { Cursor, Range, Table, Transaction } from './types.js';
+import { type Change, Overlay, PendingChanges } from './pending.js';
+import type { StoredState } from './stored-state.js';
+import type { Cursor, Range, Reader, ResidentTable, Table, Transaction } from './types.js';
+
+/** A database between two transactions. */
+export interface Moment {
+  readonly pending: Overlay;
+  readonly stored: StoredState;
+}
 
 /** What a view uses of its database. */
 export interface ViewSource {
-  readonly directory: string;
-  readonly rows: StoredRows;
-  readonly pending: PendingChanges;
-  /**
-   * Decoded rows of the tables that are cached, and `ABSENT` for recent misses in any table.
-   * Pending changes hide it, and their flush removes what they outdate.
-   */
-  readonly cache: Map<string, unknown>;
-  /** Translates an error of the engine, and stops the database. */
-  failed(error: unknown): Error;
+  readonly flushed: FlushedRows;
+  /** Valid until the next write or flush. Throws if the database has failed. */
+  latest(): Moment;
+  /** Valid until its stored state is released. */
+  pin(): Moment;
 }
 
-const MAX_CACHED_ROWS = 1024;
-const ABSENT = Symbol('absent');
-
-/**
- * A reader or a transaction. Until its first scan it reads the live state, which cannot change
- * while its user runs; the first scan pins the state for the rest of its life.
- */
-export class View implements Transaction {
-  readonly changes = new Map<string, Change>();
-  readonly #source: ViewSource;
-  #pinned: { pending: ChangeTree; snapshot: StoredSnapshot } | undefined;
+abstract class View implements Reader {
+  protected readonly source: ViewSource;
 
   constructor(source: ViewSource) {
-    this.#source = source;
+    this.source = source;
   }
 
-  get<Row>(table: Table<Row>, key: string): Row | undefined {
-    const { pending, cache } = this.#source;
-    const fullKey = table.prefix + key;
-    const pinned = this.#pinned;
-    const change = this.changes.get(fullKey) ?? (pinned?.pending ?? pending).get(fullKey);
-    if (change !== undefined) return change.row as Row | undefined;
-    if (pinned !== undefined) return this.#stored(fullKey);
-    const cached = cache.get(fullKey);
-    if (cached !== undefined) return cached === ABSENT ? undefined : (cached as Row);
-    const row = this.#stored<Row>(fullKey);
-    if (row !== undefined && !table.isCached) return row;
-    if (cache.size >= MAX_CACHED_ROWS) cache.clear();
-    cache.set(fullKey, row === undefined ? ABSENT : row);
-    return row;
+  get<Row>({ prefix }: ResidentTable<Row>, key: string): Row | undefined {
+    const found = this.peek(prefix + key);
+    if (found === undefined) throw new Error(`the database was opened without the table ${prefix}`);
+    return found.row as Row | undefined;
   }
 
-  #stored<Row>(fullKey: string): Row | undefined {
-    const { rows, directory } = this.#source;
-    try {
-      const record = (this.#pinned?.snapshot ?? rows).get(fullKey);
-      return record === undefined ? undefined : (decodeRecord(fullKey, record, directory) as Row);
-    } catch (error) {
-      throw this.#source.failed(error);
-    }
+  async load<Row>({ prefix }: Table<Row>, key: string): Promise<Row | undefined> {
+    const whole = prefix + key;
+    const found = this.peek(whole);
+    return (found ? found.row : await this.source.flushed.load(this.moment.stored, whole)) as Row;
   }
 
-  scan<Row>(table: Table<Row>, range: Range = {}): Cursor<Row> {
-    const { rows, pending, directory } = this.#source;
-    const fail = (error: unknown): never => {
-      throw this.#source.failed(error);
-    };
-    const start = table.prefix + (range.prefix ?? '');
-    const from = maximum(start, table.prefix + (range.from ?? ''));
-    const limit = range.to === undefined ? undefined : table.prefix + range.to;
+  /** The row with this whole key, if it is known without a read. */
+  peek(key: string): Change | undefined {
+    const { pending, stored } = this.moment;
+    return pending.get(key) ?? this.source.flushed.peek(stored, key);
+  }
+
+  scan<Row>({ prefix }: Table<Row>, range: Range = {}): Cursor<Row> {
+    const start = prefix + (range.prefix ?? '');
+    const from = maximum(start, prefix + (range.from ?? ''));
+    const limit = range.to === undefined ? undefined : prefix + range.to;
     const end = limit !== undefined && limit < endOfPrefix(start) ? limit : endOfPrefix(start);
+    const { stored, pending } = this.pinForScan(from, end);
+    return new MergingCursor(stored, pending, prefix, { from, end, isBulk: range.isBulk === true });
+  }
 
-    this.#pinned ??= { pending: pending.sorted(), snapshot: rows.snapshot() };
-    const changes = this.#pinned.pending.clone();
-    for (const [key, change] of this.changes)
-      if (key >= from && key < end) changes.set(key, change);
-    const cursor = this.#pinned.snapshot.scan({ from, end, isBulk: range.isBulk === true });
-    const stored = {
-      next: (count: number) => cursor.next(count).catch(fail),
-      seek: (key: string) => cursor.seek(key),
-      decode(key: string, record: string): unknown {
-        try {
-          return decodeRecord(key, record, directory);
-        } catch (error) {
-          return fail(error);
-        }
-      },
-    };
-    return new MergingCursor(stored, changes, { tablePrefix: table.prefix, from, end });
+  protected abstract get moment(): Moment;
+
+  protected abstract pinForScan(from: string, end: string): Moment;
+}
+
+export class ReadView extends View {
+  protected readonly moment: Moment;
+  readonly #onRead: ControlRequest['onRead'];
+
+  /** `onRead` is told of all that is read, also of the rows that are absent. */
+  constructor(source: ViewSource, onRead: ControlRequest['onRead']) {
+    super(source);
+    this.moment = source.pin();
+    this.#onRead = onRead;
+  }
+
+  override peek(key: string): Change | undefined {
+    // A stamp that is taken after a change says nothing of the row before it (spec: O-115).
+    this.#onRead?.(this.#isLatest(key) ? key : undefined);
+    return super.peek(key);
+  }
+
+  close(): void {
+    this.moment.stored.release();
+  }
+
+  protected pinForScan(): Moment {
+    this.#onRead?.(undefined);
+    return this.moment;
+  }
+
+  #isLatest(key: string): boolean {
+    const { pending, stored } = this.source.latest();
+    if (pending.sequence === this.moment.pending.sequence) return true;
+    return stored === this.moment.stored && pending.get(key) === this.moment.pending.get(key);
+  }
+}
+
+export class WriteView extends View implements Transaction {
+  readonly changes = new Map<string, Change>();
+  readonly #scanned: StoredState[] = [];
+
+  override peek(key: string): Change | undefined {
+    return this.changes.get(key) ?? super.peek(key);
   }
 
   put<Row>(table: Table<Row>, key: string, row: Row): void {
@@ -98,10 +109,47 @@ export class View implements Transaction {
     this.changes.set(table.prefix + key, { row: undefined });
   }
 
-  /** Releases the cursors in the background. */
   close(): void {
-    this.#pinned?.snapshot.close().catch((error) => this.#source.failed(error));
+    for (const stored of this.#scanned) stored.release();
+  }
+
+  protected get moment(): Moment {
+    return this.source.latest();
+  }
+
+  protected pinForScan(from: string, end: string): Moment {
+    const { pending, stored } = this.source.pin();
+    this.#scanned.push(stored);
+    const own = new PendingChanges();
+    for (const [key, { row }] of this.changes)
+      if (key >= from && key < end) own.set(key, row, 0, 0);
+    return { stored, pending: new Overlay([own, ...pending.layers], pending.sequence) };
   }
 }
 
 const maximum = (a: string, b: string): string => (a > b ? a : b);
+
+/** Closes the view when `body` has finished, which may be asynchronous. */
+export function run<Own extends ReadView | WriteView, Result>(
+  view: Own,
+  body: (view: Own) => Result,
+  succeeded?: (view: Own) => void,
+): Result {
+  let result: Result;
+  try {
+    result = body(view);
+  } catch (error) {
+    view.close();
+    throw error;
+  }
+  if (result instanceof Promise) {
+    const finished = result.then((value: unknown) => {
+      succeeded?.(view);
+      return value;
+    });
+    return finished.finally(() => view.close()) as Result;
+  }
+  view.close();
+  succeeded?.(view);
+  return result;
+}

@@ -4,20 +4,12 @@ import { createHash } from 'node:crypto';
 import { Semaphore } from 'kontiki/internal';
 import { loopSize } from '../common/loop-size.js';
 import { allFinished } from '../common/tasks.js';
-import type {
-  Batch,
-  DatabaseEngine,
-  StoredCursor,
-  StoredRange,
-  StoredRow,
-  StoredRows,
-  StoredSnapshot,
-} from '../db/engine/types.js';
+import { EVERYTHING, pagerOf, withSnapshot } from '../db/engine/pages.js';
+import type { Batch, DatabaseEngine, StoredRows, StoredSnapshot } from '../db/engine/types.js';
 import { type LastFlush, lastFlushOf, withKeyList } from '../db/flushes.js';
-import { endOfPrefix } from '../db/keys.js';
 import { createDirectory } from '../rpc/file-system.js';
 import type { Copies, Holder } from './copies.js';
-import { MirroredSnapshot, noCopyLeft, readFirst } from './mirrored-snapshot.js';
+import { MirroredSnapshot, noCopyLeft } from './mirrored-snapshot.js';
 import type { Place } from './place.js';
 import { isDatabase } from './trees.js';
 
@@ -25,7 +17,6 @@ import { isDatabase } from './trees.js';
 const OPENING = { patience: 1000, isCompound: true, undo: (rows: StoredRows) => rows.close() };
 const WRITING = { patience: 3, isCompound: true };
 const PAGE_ROWS = loopSize(2048, 100);
-const EVERYTHING: StoredRange = { from: '', end: endOfPrefix(''), isBulk: true };
 
 /** Directories are below `root`, which stands for each copy's own folder. */
 export function mirroredEngine(
@@ -46,6 +37,7 @@ export function mirroredEngine(
   };
   return {
     maxPendingChanges: engine.maxPendingChanges,
+    cacheBytes: engine.cacheBytes,
     create: (directory) => open('create', directory),
     open: (directory) => open('open', directory),
   };
@@ -67,8 +59,8 @@ export class MirroredRows implements StoredRows, Holder {
   readonly #instances = new Map<Place, StoredRows>();
   /** Writes, the pages of a new copy and closes take turns. */
   readonly #order = new Semaphore(1);
-  /** While a batch is in only some copies, scans use the state before it. */
-  #before: MirroredSnapshot | undefined;
+  /** Of the state after the last batch, which a new copy has too. */
+  #latest: MirroredSnapshot | undefined;
   #pupil: Pupil | undefined;
 
   constructor(engine: DatabaseEngine, copies: Copies, name: string) {
@@ -87,12 +79,9 @@ export class MirroredRows implements StoredRows, Holder {
     if (how === 'open' && this.#instances.size > 1) await this.#catchUp();
   }
 
-  get(key: string): string | undefined {
-    return readFirst(this.#copies, this.#instances, (rows) => rows.get(key));
-  }
-
   snapshot(): StoredSnapshot {
-    return this.#before?.share() ?? new MirroredSnapshot(this.#copies, this.#instances);
+    this.#latest = this.#latest?.share() ?? new MirroredSnapshot(this.#copies, this.#instances);
+    return this.#latest;
   }
 
   write(batch: Batch): Promise<void> {
@@ -130,9 +119,9 @@ export class MirroredRows implements StoredRows, Holder {
       await this.#order.run(async () => {
         if (this.#instances.size === 0) this.#dismiss(pupil);
         if (this.#pupil !== pupil) throw pupil.failure ?? new Error('a database was closed');
-        const snapshot = this.snapshot();
-        const reading = snapshot.scan({ ...EVERYTHING, from }).next(PAGE_ROWS);
-        const page = await reading.finally(() => snapshot.close());
+        const page = await withSnapshot(this, (one) =>
+          pagerOf(one, { ...EVERYTHING, from })(PAGE_ROWS),
+        );
         pupil.isComplete = page.length === 0;
         if (pupil.isComplete) return;
         from = `${page.at(-1)?.[0]}\0`;
@@ -148,6 +137,7 @@ export class MirroredRows implements StoredRows, Holder {
     }
     this.#pupil = undefined;
     this.#instances.set(place, pupil.rows);
+    this.#latest?.add(pupil.rows);
   }
 
   detach(place: Place): void {
@@ -173,11 +163,8 @@ export class MirroredRows implements StoredRows, Holder {
       })),
     );
     const reads = states.map(async ({ place, snapshot, hash, isOpen }) => {
-      let cursor: StoredCursor | undefined;
-      const next = (): Promise<StoredRow[]> => {
-        cursor ??= snapshot.scan(EVERYTHING);
-        return cursor.next(PAGE_ROWS);
-      };
+      const nextPage = pagerOf(snapshot, EVERYTHING);
+      const next = () => nextPage(PAGE_ROWS);
       try {
         while (isOpen()) {
           const page = await place.drive.run(next).catch((error) => {
@@ -202,6 +189,7 @@ export class MirroredRows implements StoredRows, Holder {
   }
 
   async #write(given: Batch): Promise<void> {
+    this.#latest = undefined;
     const isAlone = this.#instances.size === 1 && this.#pupil === undefined;
     const batch = isAlone ? given : withKeyList(given);
     const writeTo = (place: Place): Promise<void> => {
@@ -209,15 +197,11 @@ export class MirroredRows implements StoredRows, Holder {
       if (rows === undefined) return Promise.reject(noCopyLeft());
       return place.drive.run(() => rows.write(batch), WRITING);
     };
-    if (isAlone) return await this.#copies.onEach(writeTo);
-    const before = new MirroredSnapshot(this.#copies, this.#instances);
-    this.#before = before;
     const taught = this.#teach(batch);
     try {
       await this.#copies.onEach(writeTo);
     } finally {
-      this.#before = undefined;
-      await Promise.all([taught, before.close()]);
+      await taught;
     }
   }
 
@@ -255,13 +239,15 @@ export class MirroredRows implements StoredRows, Holder {
     const [ahead] = copies.members.toSorted((a, b) => numberOf(b) - numberOf(a)) as [Place];
     const source = this.#instances.get(ahead) as StoredRows;
     const { keys } = flushes.get(ahead) as LastFlush;
-    await copies.onEach((place) => {
+    await copies.onEach(async (place) => {
       const lag = numberOf(ahead) - numberOf(place);
       if (lag === 0) return undefined;
       if (lag > 1 || keys === undefined) {
         throw new Error(`its database ${this.name.slice(1)} is older than that in ${ahead.path}`);
       }
-      const batch = new Map(keys.map((key) => [key, source.get(key)]));
+      const read = () => withSnapshot(source, (snapshot) => snapshot.getMany(keys));
+      const records = await ahead.drive.run(read, WRITING);
+      const batch = new Map(keys.map((key, n) => [key, records[n]]));
       const rows = this.#instances.get(place) as StoredRows;
       return place.drive.run(() => rows.write(batch), WRITING);
     });

@@ -1,86 +1,65 @@
-import type {
-  StoredCursor,
-  StoredRange,
-  StoredRow,
-  StoredRows,
-  StoredSnapshot,
-} from '../db/engine/types.js';
+import type { StoredPage, StoredRange, StoredRows, StoredSnapshot } from '../db/engine/types.js';
 import type { Copies } from './copies.js';
 import type { Place } from './place.js';
 
-/** Runs a synchronous read on the first copy that can. See `Copies.read`. */
-export function readFirst<Source, Result>(
-  copies: Copies,
-  sources: ReadonlyMap<Place, Source>,
-  read: (source: Source) => Result,
-): Result {
-  let failures: [Place, unknown][] | undefined;
-  for (const place of copies.readable) {
-    const source = sources.get(place);
-    if (source === undefined) continue;
-    try {
-      const result = read(source);
-      for (const [other, cause] of failures ?? []) copies.drop(other, cause);
-      return result;
-    } catch (error) {
-      failures = [...(failures ?? []), [place, error]];
-    }
-  }
-  throw failures?.[0]?.[1] ?? noCopyLeft();
-}
-
 export const noCopyLeft = (): Error => new Error('no copy of the metadata has this state any more');
 
-/** The same state in each copy, so that a scan can go on in another when one fails. */
+/** The same state in each copy, so that a read can go on in another when one fails. */
 export class MirroredSnapshot implements StoredSnapshot {
   readonly #copies: Copies;
-  readonly #snapshots = new Map<Place, StoredSnapshot>();
+  readonly #instances: ReadonlyMap<Place, StoredRows>;
+  /** By instance, because a place that gets a new copy has lost the snapshots of its old one. */
+  readonly #snapshots = new Map<StoredRows | undefined, StoredSnapshot>();
   #users = 1;
 
+  /** `instances` follows the copies that come and go. */
   constructor(copies: Copies, instances: ReadonlyMap<Place, StoredRows>) {
     this.#copies = copies;
-    for (const [place, rows] of instances) this.#snapshots.set(place, rows.snapshot());
+    this.#instances = instances;
+    for (const rows of instances.values()) this.add(rows);
   }
 
-  share(): this {
+  /** Takes in an instance that has this state. */
+  add(rows: StoredRows): void {
+    if (this.#users > 0) this.#snapshots.set(rows, rows.snapshot());
+  }
+
+  /** Undefined if it is closed. */
+  share(): this | undefined {
+    if (this.#users === 0) return undefined;
     this.#users++;
     return this;
   }
 
-  get(key: string): string | undefined {
-    return readFirst(this.#copies, this.#snapshots, (snapshot) => snapshot.get(key));
+  getMany(keys: readonly string[]): Promise<(string | undefined)[]> {
+    return this.#read((snapshot) => snapshot.getMany(keys));
   }
 
-  scan(range: StoredRange): StoredCursor {
-    let { from } = range;
-    let open: { readonly place: Place; readonly cursor: StoredCursor } | undefined;
-    const read = (place: Place, count: number): Promise<StoredRow[]> => {
-      const snapshot = this.#snapshots.get(place) as StoredSnapshot;
-      if (open?.place !== place) open = { place, cursor: snapshot.scan({ ...range, from }) };
-      const { cursor } = open;
-      return place.drive.run(() => cursor.next(count));
-    };
-    return {
-      next: async (count) => {
-        const places = this.#copies.readable.filter((place) => this.#snapshots.has(place));
-        if (places.length === 0) throw noCopyLeft();
-        const page = await this.#copies.read((place) => read(place, count), places);
-        if (page.length > 0) from = `${page.at(-1)?.[0]}\0`;
-        return page;
-      },
-      seek: (key) => {
-        from = key;
-        if (open !== undefined && this.#copies.members.includes(open.place)) open.cursor.seek(key);
-      },
-    };
+  scan(range: StoredRange, count: number): Promise<StoredPage> {
+    return this.#read((snapshot) => snapshot.scan(range, count));
   }
 
+  /** The instance of a dropped copy is closed with its snapshots. */
   async close(): Promise<void> {
     if (--this.#users > 0) return;
-    const closes = [...this.#snapshots].flatMap(([place, snapshot]) =>
-      // The instance of a dropped copy is closed with its snapshots.
-      this.#copies.members.includes(place) ? place.drive.release(() => snapshot.close()) : [],
-    );
+    const closes = [...this.#usable()].map(([{ drive }, one]) => drive.release(() => one.close()));
     await Promise.all(closes);
+  }
+
+  #usable(): Map<Place, StoredSnapshot> {
+    const usable = new Map<Place, StoredSnapshot>();
+    for (const place of this.#copies.readable) {
+      const snapshot = this.#snapshots.get(this.#instances.get(place));
+      if (snapshot !== undefined) usable.set(place, snapshot);
+    }
+    return usable;
+  }
+
+  #read<Result>(read: (snapshot: StoredSnapshot) => Promise<Result>): Promise<Result> {
+    const usable = this.#usable();
+    if (usable.size === 0) return Promise.reject(noCopyLeft());
+    const readIn = (place: Place) =>
+      place.drive.run(() => read(usable.get(place) as StoredSnapshot));
+    return this.#copies.read(readIn, [...usable.keys()]);
   }
 }

@@ -1,5 +1,6 @@
 import { nodeRuntime, type Runtime } from 'kontiki';
 import type { ServiceDefinition } from '../db/definition.js';
+import { residentTablesOf } from '../db/types.js';
 import type { OmCommands, OmQueries } from '../rpc/api/om-api.js';
 import type { ScmClient } from '../rpc/api/scm-api.js';
 import { BlockAllocator } from './leader/block-allocator.js';
@@ -37,7 +38,8 @@ import { volumeCommands, volumeQueries } from './methods/volumes.js';
 import { type OmSettings, omSettings } from './settings.js';
 import { Keyring } from './state/keyring.js';
 import type { ClockNote } from './state/locks.js';
-import { FORMAT_VERSION } from './state/tables.js';
+import * as snapshotTables from './state/snapshot-tables.js';
+import * as tables from './state/tables.js';
 
 export interface OmDefinitionOptions {
   readonly scm: ScmClient;
@@ -61,7 +63,8 @@ export function omDefinition(
   const noteClock = (): ClockNote => (isTimeInDoubt?.() ? { isTimeInDoubt: true } : undefined);
   return {
     name: 'om',
-    formatVersion: FORMAT_VERSION,
+    formatVersion: tables.FORMAT_VERSION,
+    resident: residentTablesOf(tables, snapshotTables),
     commands: {
       ...volumeCommands,
       ...bucketCommands,

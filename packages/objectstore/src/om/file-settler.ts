@@ -54,7 +54,8 @@ export class FileSettler {
   /** Closes a file whose recovery has begun. `key` is its path, if that is known. */
   async recover(openId: number, key?: string): Promise<void> {
     await this.#settle(openId, key, true);
-    if (key === undefined || !this.#deps.read((reader) => syncedRowOf(reader, openId))) return;
+    if (key === undefined || !(await this.#deps.read((reader) => syncedRowOf(reader, openId))))
+      return;
     // The caller's next attempt finds it closed by `recoverAll`.
     throw new StoreError('Unavailable', 'the file was moved during its recovery: try again');
   }
@@ -95,7 +96,9 @@ export class FileSettler {
 
   async #settle(openId: number, path: string | undefined, isFinal: boolean): Promise<void> {
     const { read, om, measure } = this.#deps;
-    const last = read((reader) => blocksOf(reader, syncedRowOf(reader, openId)?.data).at(-1));
+    const last = await read(async (reader) =>
+      (await blocksOf(reader, (await syncedRowOf(reader, openId))?.data)).at(-1),
+    );
     const known = last && blockRefOf(last);
     const block = known && (await measure(known, isFinal));
     if (!isFinal && block?.length === known?.length) return;
@@ -115,10 +118,10 @@ async function syncedFilesIn(reader: Reader, { volume, bucket }: BucketName): Pr
 
 /** A directory does not know its parent, so a file below a renamed one has to be searched for. */
 async function pathOf(reader: Reader, openId: number): Promise<string> {
-  const { file, synced } = reader.get(OPEN_KEYS, numberKey(openId)) ?? {};
+  const { file, synced } = (await reader.load(OPEN_KEYS, numberKey(openId))) ?? {};
   const bucket = file && findBucket(reader, file.volume, file.bucket);
-  if (file === undefined || bucket === undefined || !syncedRowOf(reader, openId)) return '';
-  if (findSlot(reader, bucket, file.key)?.rowKey === synced?.rowKey) return file.key;
+  if (file === undefined || bucket === undefined || !(await syncedRowOf(reader, openId))) return '';
+  if ((await findSlot(reader, bucket, file.key))?.rowKey === synced?.rowKey) return file.key;
   const source = keySource(reader, bucket, '', '');
   for (let entry = await source.next(); entry !== undefined; entry = await source.next()) {
     if (entry.row.id === synced?.id) return textOfKey(entry.name);

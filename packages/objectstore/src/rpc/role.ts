@@ -80,7 +80,7 @@ export interface DatanodeRole extends Role {
   readonly reads: ReadSource &
     LocalBlocks & {
       /** Of a block or its data pieces, those that a reader would get now. It never fails. */
-      placesOf(block: BlockRef): PlacedBlock[];
+      placesOf(block: BlockRef): Promise<PlacedBlock[]>;
     };
   /** The paths of the disks that work, and are not slow. */
   readonly promptDisks: readonly string[];

@@ -1,5 +1,6 @@
 import type { Logger, Random } from 'kontiki';
 import { type LogEvent, logEvent } from '../common/log-events.js';
+import type { Database } from '../db/database.js';
 import { CODED_VERSION, FORMAT } from '../db/format.js';
 import { numberKey } from '../db/keys.js';
 import type { Table } from '../db/types.js';
@@ -63,8 +64,8 @@ export interface ClusterOptions {
   readonly logger: Logger;
   /** Only for the end of a maintenance. */
   wallTimeMs(): number;
-  /** A row of `DELETIONS`, if it is committed. */
-  readDeletion(key: string): readonly number[] | undefined;
+  /** The committed rows. */
+  database(): Pick<Database, 'peek' | 'load'>;
   count(event: ScmEvent, amount: number): void;
 }
 
@@ -73,6 +74,8 @@ export class Cluster implements ClusterView {
   readonly options: ClusterOptions;
   readonly settings: ScmSettings;
   readonly nodes = new Map<string, NodeState>();
+  /** The containers whose deletions are being loaded to be settled. */
+  readonly settling = new Set<number>();
   readonly pipelines = new PipelineTable();
   readonly containers = new ContainerTable();
   readonly tombstones = new IdMap<Tombstone>();

@@ -14,7 +14,6 @@ import { SCM_GAUGES, SCM_METRICS } from './metrics.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
 import { Journal } from './state/journal.js';
 import {
-  DELETIONS,
   loadContainers,
   loadRows,
   SCM_DEFINITION,
@@ -103,7 +102,8 @@ class Scm implements ServiceRole {
   /** A result may rest on any change so far, so it waits until all are committed. */
   async #run<Result>(leader: Leader, decide: () => Result): Promise<Result> {
     try {
-      return decide();
+      const result = decide();
+      return result instanceof Promise ? await result : result;
     } finally {
       await leader.journal.commit(leader.manager.cluster.takeChanges()).catch(() => {
         // The next tick meets the same failure, and reports it unless the leadership has ended.
@@ -140,7 +140,7 @@ class Scm implements ServiceRole {
       logger,
       nowMs: () => runtime.clock.nowMs(),
       wallTimeMs: () => runtime.clock.wallTimeMs(),
-      readDeletion: (key) => this.#service.database.get(DELETIONS, key),
+      database: () => this.#service.database,
       count: (event, amount) => this.#counters[event].increment(amount),
     };
     const manager = await this.#service.database.read(async (reader) => {

@@ -58,7 +58,7 @@ export interface ManagerOptions extends ClusterOptions {
  * The SCM during one leadership. It is synchronous and does no I/O: after each call or tick, the
  * caller commits `cluster.takeChanges()`, and only then sends the result.
  */
-export class Manager implements ScmApi {
+export class Manager implements Omit<ScmApi, 'listDeleting'> {
   readonly cluster: Cluster;
   readonly #options: ManagerOptions;
   readonly #registry: NodeRegistry;
@@ -277,7 +277,7 @@ export class Manager implements ScmApi {
     return listUnknown(this.cluster, nodeId);
   }
 
-  listDeleting({ containerId, after }: Args<'listDeleting'>): Result<'listDeleting'> {
+  listDeleting({ containerId, after }: Args<'listDeleting'>): Promise<Result<'listDeleting'>> {
     return listDeleting(this.cluster, containerId, after);
   }
 

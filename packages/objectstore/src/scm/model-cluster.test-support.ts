@@ -1,4 +1,5 @@
 /** The SCM's manager with model datanodes, on a virtual clock. */
+
 import assert from 'node:assert/strict';
 import { NULL_LOGGER } from 'kontiki';
 import { SeededRandom } from 'kontiki/testing';
@@ -13,6 +14,7 @@ import { deletionBacklog, obstacleToDeletion } from './review/deletions.js';
 import { conditionOf } from './review/health.js';
 import { holdersAtRest, holdersOf } from './review/holders.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
+import { committedRows } from './state/committed-rows.test-support.js';
 import * as rows from './state/rows.js';
 
 const STEP_MS = 500;
@@ -81,7 +83,7 @@ export class ModelCluster {
       logger: NULL_LOGGER,
       nowMs: () => this.#nowMs,
       wallTimeMs: () => this.#nowMs + this.wallShiftMs,
-      readDeletion: (key) => this.#stored.get(rows.DELETIONS.prefix + key) as number[] | undefined,
+      database: committedRows((key) => this.#stored.get(key)),
       count: () => undefined,
     });
     return this.scm;

@@ -59,7 +59,7 @@ export const DEFAULT_SCM_SETTINGS: ScmSettings = {
   pipelinesPerNode: 2,
   containersPerPipeline: 2,
   containerBytes: 1024 * MIB,
-  containerBlocks: 100_000,
+  containerBlocks: 20_000,
   minFreeBytes: 32 * MIB,
   allowsLessProtection: false,
   closeTimeoutMs: 10_000,

@@ -42,6 +42,7 @@ async function change<Result>(
   assert.ok(directory, `no disk has the database of the ${name}`);
   const database = await Database.open({
     ...{ directory, format: { name, version: 1 }, storage: storageOf(), runtime: nodeRuntime() },
+    resident: [OM.COUNTERS, SCM.CLUSTER, INDEX.DISKS],
     // Each failure also rejects a call.
     onFailure() {},
   });
@@ -66,7 +67,7 @@ async function writeEach<Item>(
 
 async function addContainers(scm: Database, modelId: number, added: number[]): Promise<Ids> {
   const cluster = scm.get(SCM.CLUSTER, '')!;
-  const { layout, pipelineId, memberCount } = scm.get(SCM.CONTAINERS, numberKey(modelId))!;
+  const { layout, pipelineId, memberCount } = (await scm.load(SCM.CONTAINERS, numberKey(modelId)))!;
   const width = layout === undefined ? 0 : layout.k + layout.m;
   const ownerOf = (n: number): number =>
     n === 0 ? modelId : cluster.nextContainerId + (n - 1) * (1 + width);
@@ -117,8 +118,9 @@ function repeaterOf(model: string): (disk: string, id: number) => void {
 /** Each repetition begins one disk further, so that all disks get the same share. */
 async function addFolders(index: Database, ids: Ids, added: number[]): Promise<void> {
   const disks = await index.all(INDEX.DISKS);
+  const rows = new Map(await index.all(INDEX.CONTAINERS));
   const models = ids.partsOf(0).map((id) => {
-    const row = index.get(INDEX.CONTAINERS, numberKey(id))!;
+    const row = rows.get(numberKey(id))!;
     return { row, repeat: repeaterOf(`${index.get(INDEX.DISKS, row.diskId)}/containers/${id}`) };
   });
   await writeEach(index, added, (tx, repetition) => {

@@ -47,6 +47,8 @@ export interface Scenario {
   readonly backupIntervalMs?: number;
   /** Above this many unflushed changes, a database makes its writers wait. Default: its own. */
   readonly maxPendingChanges?: number;
+  /** Databases cache no row, so a prefetch is of no use either. */
+  readonly isCold?: boolean;
   /** The file system can write and fsync in one call. */
   readonly writesThrough: boolean;
   /** How many of the objects are too large for a pack. */
@@ -143,6 +145,7 @@ export function drawReplicated(seed: number): Scenario {
     faults: plan(random, kinds, 2 + random.below(7), durationMs),
     ...(random.chance(20) && { backupIntervalMs: 3000 }),
     ...(random.chance(20) && { maxPendingChanges: pick(random, [4, 30]) }),
+    isCold: seed % 3 === 2,
   };
 }
 

@@ -4,6 +4,7 @@ import { createMetadataEntry, createStateMachineEntry } from '../../proto/wire/i
 import type { LogEntry } from '../../proto/wire/types.js';
 import { StateMachineException } from '../../protocol/exceptions.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
+import { PREVIEW } from '../../statemachine/preview.js';
 import type { StateMachine, TransactionContext } from '../../statemachine/types.js';
 import { RaftLogIOException } from '../../storage/errors.js';
 import type { RaftLog } from '../../storage/types.js';
@@ -14,6 +15,7 @@ type Applied = Promise<Uint8Array | undefined> | Uint8Array | undefined;
 
 /** An updater over in-memory entries; `apply` stands in for the state machine. */
 class Fixture {
+  readonly machine: StateMachine;
   readonly calls: string[] = [];
   readonly completed: [number, ApplyResult][] = [];
   readonly failures: Error[] = [];
@@ -56,6 +58,7 @@ class Fixture {
         },
       },
     } as unknown as StateMachine;
+    this.machine = machine;
     this.updater = new Updater(log, machine, -1, {
       nowMs: () => this.nowMs,
       transactionOf: (entry) => Transaction.ofEntry(RaftPeerRole.FOLLOWER, entry),
@@ -394,4 +397,24 @@ test('a close does not wait for a disk that may recover', async () => {
   await new Promise(setImmediate);
   f.updater.step();
   assert.deepEqual([isOver, f.failures.length], [true, 1]);
+});
+
+test('sequential applies follow each other within the time of one step', async () => {
+  const f = new Fixture('wwwww');
+  Object.assign(f.machine, { sequentialApplies: true });
+  f.apply = async () => { f.nowMs += 3; };
+  f.updater.setCommitIndex(4);
+  f.updater.step();
+  assert.equal(f.updater.calledIndex, 0);
+  await new Promise(setImmediate);
+  assert.equal(f.updater.appliedIndex, 2);
+});
+
+test('a state machine is shown each write once, and a bounded number ahead', () => {
+  const f = new Fixture(`wm${'w'.repeat(200)}`);
+  const shown: number[] = [];
+  Object.assign(f.machine, { [PREVIEW]: (data: Uint8Array) => shown.push(data[0]!) });
+  f.updater.step();
+  f.updater.step();
+  assert.deepEqual([shown.slice(0, 2), shown.length], [[0, 2], 127]);
 });

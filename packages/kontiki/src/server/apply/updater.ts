@@ -8,6 +8,7 @@ import type { StateMachine } from '../../statemachine/types.js';
 import { isOfProcess } from '../../storage/errors.js';
 import type { RaftLog } from '../../storage/types.js';
 import { resultBytesOf, stateMachineExceptionOf } from '../shared/state-machine-results.js';
+import { Previews } from './previews.js';
 import type { Transaction } from './transaction-context.js';
 
 /** The result of applying a write: a message, or the application's error. */
@@ -59,6 +60,9 @@ export class Updater {
   readonly #log: RaftLog;
   readonly #machine: StateMachine;
   readonly #hooks: UpdaterHooks;
+  readonly #previews: Previews;
+  /** The end of the last step's time budget. */
+  #untilMs = 0;
   /** The last index passed to the state machine. */
   #called: number;
   /** The highest index passed to the state machine before the last resume. */
@@ -94,6 +98,7 @@ export class Updater {
     this.#log = log;
     this.#machine = machine;
     this.#hooks = hooks;
+    this.#previews = new Previews(log, machine);
     this.#called = appliedIndex;
     this.#applied = appliedIndex;
     this.#reported = appliedIndex;
@@ -230,6 +235,7 @@ export class Updater {
     if (this.#readAfterMs > 0 && this.#hooks.nowMs() >= this.#readAfterMs) {
       this.#readAfterMs = Number.NEGATIVE_INFINITY;
     }
+    if (!this.#failed && !this.#finishing) this.#previews.showAfter(this.#called);
     if (!this.#failed && this.#called < this.#commitIndex) {
       try {
         this.#applyAll();
@@ -251,15 +257,25 @@ export class Updater {
     this.#read = [];
   }
 
+  #mayApply(): boolean {
+    if (this.#paused || this.#yielding || this.#ended || this.#isHeld()) return false;
+    if (this.#called >= this.#holdIndex && !this.#finishing) return false;
+    const most = this.#machine.sequentialApplies === true ? 1 : OUTSTANDING_MAX;
+    return this.#called < this.#commitIndex && this.#outstanding < most;
+  }
+
+  /** Otherwise sequential applies that resolve at once would each take a turn of the event loop. */
+  #continueStep(): void {
+    if (this.#failed || this.#machine.sequentialApplies !== true || !this.#mayApply()) return;
+    if (this.#hooks.nowMs() >= this.#untilMs) return;
+    const entry = this.#log.getCached(this.#called + 1);
+    if (entry?.kind === EntryKind.STATE_MACHINE) this.#apply(entry);
+  }
+
   #applyAll(): void {
-    if (this.#paused || this.#yielding || this.#ended) return;
-    const untilMs = this.#hooks.nowMs() + STEP_MS;
-    let count = 0;
-    while (this.#called < this.#commitIndex && !this.#isHeld()) {
-      if (this.#called >= this.#holdIndex && !this.#finishing) return;
-      if (this.#outstanding >= OUTSTANDING_MAX) return;
-      if (this.#outstanding > 0 && this.#machine.sequentialApplies === true) return;
-      if (shouldCheckClock(count++) && this.#hooks.nowMs() >= untilMs) {
+    this.#untilMs = this.#hooks.nowMs() + STEP_MS;
+    for (let count = 0; this.#mayApply(); count++) {
+      if (shouldCheckClock(count) && this.#hooks.nowMs() >= this.#untilMs) {
         this.#yielding = true;
         this.#hooks.nextTick(() => {
           this.#yielding = false;
@@ -268,9 +284,6 @@ export class Updater {
       }
       const entry = this.#next();
       if (entry === undefined) return;
-      this.#called = entry.index;
-      this.#calledBytes += entry.stored.length;
-      this.#hooks.committed(entry.kind);
       this.#apply(entry);
     }
   }
@@ -325,6 +338,9 @@ export class Updater {
   }
 
   #apply(entry: LogEntry): void {
+    this.#called = entry.index;
+    this.#calledBytes += entry.stored.length;
+    this.#hooks.committed(entry.kind);
     if (entry.kind === EntryKind.STATE_MACHINE) {
       this.#applyWrite(entry);
       return;
@@ -391,6 +407,7 @@ export class Updater {
     if (this.#abandoned) return;
     try {
       this.#complete(entry, transaction, result);
+      this.#continueStep();
     } catch (error) {
       this.#failed = true;
       this.#hooks.failed(toError(error));

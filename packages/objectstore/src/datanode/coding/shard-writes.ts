@@ -85,7 +85,7 @@ export class ShardWrites {
 
   #checkWritable(container: Container, request: DatanodeRequest): void {
     if (container.row.state !== 'open' || !container.isReplica) throw notOpen(request, 'is closed');
-    if (container.find(request.localId) === undefined) return;
+    if (!container.hasRow(request.localId)) return;
     throw notOpen(request, `has committed or deleted the block ${request.localId}`);
   }
 

@@ -16,7 +16,7 @@ import { OpenFiles } from '../../drive/open-files.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
 import type { Environment } from '../environment.js';
 import { DEFAULT_DATANODE_SETTINGS } from '../settings.js';
-import { DISKS, INDEX_FORMAT } from '../storage/rows.js';
+import { DISKS, INDEX_FORMAT, INDEX_RESIDENT } from '../storage/rows.js';
 import { DiskQueues } from './disk-queues.js';
 import { Disks } from './disks.js';
 
@@ -31,6 +31,7 @@ async function oneDisk() {
   const index = await Database.open({
     directory,
     format: INDEX_FORMAT,
+    resident: INDEX_RESIDENT,
     storage,
     runtime,
     onFailure() {},

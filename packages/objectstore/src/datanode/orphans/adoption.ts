@@ -53,7 +53,7 @@ export async function adoptRecords(
   container: Container,
   pack: number,
 ): Promise<void> {
-  const { fs, files, index } = environment;
+  const { fs, files } = environment;
   const { directory } = container;
   // An open descriptor would hide that a block's present pack is gone.
   files.forgetDirectory(directory);
@@ -65,6 +65,6 @@ export async function adoptRecords(
     const path = container.packs.pathOf(pack);
     await environment.files.writeAgain(path, record[1], bytes);
     for (const one of [path, undefined]) container.syncLater(one);
-    index.write((tx) => container.replace(tx, block.localId, [block, { ...block, record }]));
+    await container.setBlock({ ...block, record });
   }
 }

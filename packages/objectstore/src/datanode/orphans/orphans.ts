@@ -152,7 +152,7 @@ export class Orphans {
 
   /** Sets a file of a container aside if it may be an orphan. Its caller is about to remove it. */
   async rescue(container: Container, name: string): Promise<void> {
-    if (mayBeOrphan(container, name)) await setAside(this.#environment, container, name);
+    if (await mayBeOrphan(container, name)) await setAside(this.#environment, container, name);
   }
 
   /** Keeps the bytes of a block whose id a block of another history is about to take. */
@@ -219,18 +219,20 @@ export class Orphans {
     // Under the name of a block, a rebuild would overwrite them and a deletion would remove them.
     const folder = { id: container.id, disk, directory };
     for (const name of match.namesakes) await setAside(environment, folder, name);
-    if (!isWanted()) return;
-    container.placeUnverified(disk, this.claim(disk, container.id).lastPack ?? 0);
-    // The process that wrote these files may have ended before their fsync.
-    for (const path of [...match.paths, directory]) container.syncLater(path);
-    index.write((tx) => {
-      for (const [localId, block] of match.blocks) {
-        container.replace(tx, localId, [block, { ...block, record: match.records.get(localId) }]);
-      }
+    await container.withChangeable([...match.blocks.keys()], [...match.records.values()], () => {
+      if (!isWanted()) return;
+      container.placeUnverified(disk, this.claim(disk, container.id).lastPack ?? 0);
+      // The process that wrote these files may have ended before their fsync.
+      for (const path of [...match.paths, directory]) container.syncLater(path);
+      index.write((tx) => {
+        for (const [localId, block] of match.blocks) {
+          container.replace(tx, localId, [block, { ...block, record: match.records.get(localId) }]);
+        }
+      });
+      const text = `${directory} takes the place of a replica that was written off`;
+      logger.log('info', text, logEvent({ code: 'folder-adopted' }));
+      if (!match.isComplete) container.markCorrupt(`${directory} lacks blocks`);
     });
-    const text = `${directory} takes the place of a replica that was written off`;
-    logger.log('info', text, logEvent({ code: 'folder-adopted' }));
-    if (!match.isComplete) container.markCorrupt(`${directory} lacks blocks`);
   }
 
   /**

@@ -13,7 +13,7 @@ import type { Block, Found, PackPosition } from '../storage/rows.js';
 
 /** The rows of one container. */
 export interface Rows {
-  find(localId: number): Found;
+  load(localId: number): Promise<Found> | Found;
   blocks(): AsyncIterable<Block> | Iterable<Block>;
 }
 
@@ -50,20 +50,20 @@ export async function* matchRecords(
   rows: Rows,
 ): AsyncGenerator<Match, void> {
   const { bytes, records, broken } = await readPack(fs, `${directory}/${pack}.pack`, pack);
-  const match = (localId: number, record: PackPosition): Match[] => {
-    const block = rows.find(localId);
+  const match = async (localId: number, record: PackPosition): Promise<Match[]> => {
+    const block = await rows.load(localId);
     const [chunk, more] = typeof block === 'object' ? block.chunks : [];
     if (typeof block !== 'object' || chunk === undefined || more !== undefined) return [];
     const whole = bytes.subarray(record[1], record[1] + RECORD_HEADER_BYTES + chunk.length);
     const isMatch = matchesChunk(chunk, whole.subarray(RECORD_HEADER_BYTES));
     return isMatch ? [{ block, record, bytes: whole }] : [];
   };
-  for (const { localId, position } of records) yield* match(localId, position);
+  for (const { localId, position } of records) yield* await match(localId, position);
   if (broken.length === 0) return;
   for await (const { localId, record, length, chunks } of rows.blocks()) {
     if (record !== undefined || length > SMALL_BLOCK_BYTES || !chunks[0]?.checksums.length)
       continue;
-    for (const position of broken) yield* match(localId, position);
+    for (const position of broken) yield* await match(localId, position);
   }
 }
 
@@ -74,7 +74,7 @@ export async function findRecords(
   names: Iterable<string>,
   blocks: ReadonlyMap<number, Block>,
 ): Promise<Map<number, PackPosition>> {
-  const rows: Rows = { find: (id) => blocks.get(id), blocks: () => blocks.values() };
+  const rows: Rows = { load: (id) => blocks.get(id), blocks: () => blocks.values() };
   const found = new Map<number, PackPosition>();
   for (const pack of packsAmong(names)) {
     for await (const { block, record } of matchRecords(fs, [directory, pack], rows)) {

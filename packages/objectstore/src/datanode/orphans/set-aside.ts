@@ -21,12 +21,14 @@ export const isStray = (name: string): boolean =>
  * named (spec: O-13). That is any file that the store did not write. Of its own files, it is those
  * that the folder had when its rows became incomplete.
  */
-export function mayBeOrphan(container: Container, name: string): boolean {
+export async function mayBeOrphan(container: Container, name: string): Promise<boolean> {
   if (!OWN_FILE.test(name)) return isStray(name);
   const { preservedPacks } = container.row;
   const number = Number.parseInt(name, 10);
   if (preservedPacks === undefined) return false;
-  return name.endsWith('.pack') ? number <= preservedPacks : container.find(number) === undefined;
+  return name.endsWith('.pack')
+    ? number <= preservedPacks
+    : (await container.load(number)) === undefined;
 }
 
 /** Moves a file of a container to `set-aside/CONTAINER/`, if it still exists. */

@@ -73,28 +73,20 @@ export class LocalReads implements ReadSource, LocalBlocks {
     }
   }
 
-  place(range: BlockRange): BlockPlace | undefined {
-    if (this.#options.signal.aborted) throw this.#unavailable('it is closed');
-    try {
-      return this.#place(range);
-    } catch (error) {
-      throw this.#refusal(error);
-    }
+  place(range: BlockRange): Promise<BlockPlace | undefined> {
+    return this.#watch(() => this.#place(range));
   }
 
-  placesOf(whole: BlockRef): PlacedBlock[] {
-    const found: PlacedBlock[] = [];
-    if (this.#options.signal.aborted) return found;
-    try {
-      for (const block of this.#deps.requests.partsOf(whole)) {
-        const place = this.#place({ block, start: 0, end: block.length });
-        if (place !== undefined) found.push([block, place]);
-      }
-    } catch (error) {
-      // The reader asks for the places that it lacks, and then gets this failure.
-      if (!isStoreError(error)) throw error;
-    }
-    return found;
+  async placesOf(whole: BlockRef): Promise<PlacedBlock[]> {
+    if (this.#options.signal.aborted) return [];
+    const parts = this.#deps.requests.partsOf(whole).map(async (block): Promise<PlacedBlock[]> => {
+      const place = await this.#place({ block, start: 0, end: block.length }).catch((error) => {
+        // The reader asks for the places that it lacks, and then gets this failure.
+        if (!isStoreError(error)) throw error;
+      });
+      return place === undefined ? [] : [[block, place]];
+    });
+    return (await Promise.all(parts)).flat();
   }
 
   async read({ block, start, end }: BlockRange): Promise<Uint8Array> {
@@ -110,7 +102,7 @@ export class LocalReads implements ReadSource, LocalBlocks {
     this.#deps.metrics.read.increment(bytes);
   }
 
-  #place({ block, start, end }: BlockRange): BlockPlace | undefined {
+  #place({ block, start, end }: BlockRange): Promise<BlockPlace | undefined> {
     const request = readRequestOf(Command.ReadBlock, block);
     request.offset = start;
     request.length = end - start;

@@ -135,9 +135,9 @@ export class ReadRequests {
   }
 
   /** See `LocalBlocks.place`. The request is a ReadBlock of at least one byte. */
-  place(request: DatanodeRequest): BlockPlace | undefined {
+  async place(request: DatanodeRequest): Promise<BlockPlace | undefined> {
     if (this.#isDecoded(request)) return undefined;
-    const { container, block } = this.#findStored(request);
+    const { container, block } = await this.#findStored(request);
     const { disk } = container;
     if (request.offset >= block.length) throw outOfRange(request, block);
     if (disk?.isPrompt !== true) return undefined;
@@ -179,9 +179,9 @@ export class ReadRequests {
     return (await this.#find(request)).block;
   }
 
-  #find(request: DatanodeRequest): ReadableBlock | Promise<ReadableBlock> {
+  async #find(request: DatanodeRequest): Promise<ReadableBlock> {
     if (this.#isDecoded(request)) return this.#coding.decoded.find(request);
-    const { container, block } = this.#findStored(request);
+    const { container, block } = await this.#findStored(request);
     return { block, read: (slice) => readSlice(this.#environment, container, block, slice) };
   }
 
@@ -189,9 +189,19 @@ export class ReadRequests {
     return shardPlace === 0 && this.#containers.decodes(containerId);
   }
 
-  #findStored(request: DatanodeRequest): { container: Container; block: Block } {
-    const { containerId, shardPlace } = request;
+  #findStored(request: DatanodeRequest): Promise<{ container: Container; block: Block }> {
     const container = this.#container(request);
+    return container.withBlocks([request.localId], () => this.#findLoaded(container, request));
+  }
+
+  #assertCurrent(container: Container, request: DatanodeRequest): void {
+    if (this.#container(request) === container) return;
+    throw new StoreError('Unavailable', `container ${container.id} was replaced: read it again`);
+  }
+
+  #findLoaded(container: Container, request: DatanodeRequest) {
+    const { containerId, shardPlace } = request;
+    this.#assertCurrent(container, request);
     const { shard } = container.row;
     if (shardPlace !== 0 && shardPlace !== (shard && placeOf(shard, containerId))) {
       const what = `container ${containerId} is not the shard that the reader assumes`;
@@ -276,9 +286,7 @@ export class ReadRequests {
       if (verifiedBytes >= MAX_PAGE_VERIFIED_BYTES) break;
     }
     // The rows of a container that is being deleted would look like a short list.
-    if (this.#container(request) !== container) {
-      throw new StoreError('Unavailable', `container ${container.id} was replaced: list it again`);
-    }
+    this.#assertCurrent(container, request);
     const { state, commitSequenceId } = before;
     // A repair may have gone back in the deletions, and added a block that is listed here.
     const deletionSequence = Math.min(before.deletionSequence, container.row.deletionSequence);

@@ -172,7 +172,7 @@ export class Rebuild {
   async #fillBlock(work: Work, supply: Supply): Promise<void> {
     const { container, lists, terms, refill } = work;
     const { localId, commitSequenceId } = supply.block;
-    const found = container.find(localId);
+    const found = await container.load(localId);
     if (found === 'deleted' || (found === undefined && terms.isAhead)) return;
     const relation = found && compare(found, supply);
     // The shards of a set must agree on the version of a block, so none gives up its own.
@@ -184,7 +184,8 @@ export class Rebuild {
     if (relation === 'other') await this.#deps.containers.orphans.displace(container, localId);
     if (own !== undefined && relation !== 'shorter') {
       if (await this.#isSound(work, own)) {
-        if (own.commitSequenceId < commitSequenceId) refill.setRow({ ...own, commitSequenceId });
+        if (own.commitSequenceId < commitSequenceId)
+          await refill.setRow({ ...own, commitSequenceId });
         return;
       }
       await refill.recordCorruption(own);
@@ -206,7 +207,7 @@ export class Rebuild {
         Math.min(container.row.deletionSequence, lists.deletionSequence),
       );
     }
-    refill.setRow(row);
+    await refill.setRow(row);
   }
 
   /** Goes through the container's blocks in a window that no source can supply (spec: O-8). */
@@ -221,10 +222,13 @@ export class Rebuild {
       else if (terms.isListComplete) dropped.push(block);
       else this.#lost.push(block.localId);
     }
-    environment.index.write((tx) => {
-      for (const block of dropped) container.replace(tx, block.localId, [block, undefined]);
-      if (dropped.length > 0) container.markForCleanup(tx);
-    });
+    const localIds = dropped.map(({ localId }) => localId);
+    await container.withChangeable(localIds, [], () =>
+      environment.index.write((tx) => {
+        for (const block of dropped) container.replace(tx, block.localId, [block, undefined]);
+        if (dropped.length > 0) container.markForCleanup(tx);
+      }),
+    );
     const withFiles = dropped.flatMap(({ localId, record }) => (record ? [] : localId));
     await removeBlockFiles(environment, container, withFiles);
   }

@@ -100,16 +100,12 @@ export class Refill {
       );
     }
     await this.recordCorruption(own);
-    this.setRow(await this.#store(own.localId, content));
+    await this.setRow(await this.#store(own.localId, content));
     return true;
   }
 
-  setRow(block: Block): void {
-    const container = this.#container;
-    const before = container.find(block.localId);
-    this.#deps.environment.index.write((tx) =>
-      container.replace(tx, block.localId, [before, block]),
-    );
+  async setRow(block: Block): Promise<void> {
+    await this.#container.setBlock(block);
     this.hasWritten = true;
   }
 

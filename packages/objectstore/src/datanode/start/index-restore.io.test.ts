@@ -5,7 +5,7 @@ import { nodeRuntime } from 'kontiki';
 import { Database } from '../../db/database.js';
 import { storageOf } from '../../db/storage.js';
 import { Datanodes, KIB, until } from '../datanodes.test-support.js';
-import { BLOCKS, fromBlockRow, INDEX_FORMAT, keyOf } from '../storage/rows.js';
+import { BLOCKS, fromBlockRow, INDEX_FORMAT, INDEX_RESIDENT, keyOf } from '../storage/rows.js';
 import { reconcileIndex } from './index-restore.js';
 
 test('a restored index names the pack to which a block has moved since', async () => {
@@ -25,12 +25,19 @@ test('a restored index names the pack to which a block has moved since', async (
   renameSync(earlier, directory);
 
   const [storage, runtime] = [storageOf(), nodeRuntime()];
-  const options = { directory, format: INDEX_FORMAT, storage, runtime, onFailure() {} };
+  const options = {
+    directory,
+    format: INDEX_FORMAT,
+    resident: INDEX_RESIDENT,
+    storage,
+    runtime,
+    onFailure() {},
+  };
   const index = await Database.open(options);
   try {
     await reconcileIndex({ index, fs: storage.fileSystem, disks: node.disks, onProgress() {} });
-    equal(index.get(BLOCKS, keyOf(1, 1)), undefined);
-    deepEqual(fromBlockRow(4, index.get(BLOCKS, keyOf(1, 4)) as never).record, [2, 0]);
+    equal(await index.load(BLOCKS, keyOf(1, 1)), undefined);
+    deepEqual(fromBlockRow(4, (await index.load(BLOCKS, keyOf(1, 4))) as never).record, [2, 0]);
   } finally {
     await index.close();
   }

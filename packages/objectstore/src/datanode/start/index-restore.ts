@@ -11,7 +11,7 @@ import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table } from '../../db/types.js';
 import { readDiskIdentity } from '../disk/disk-identity.js';
 import { findRecords } from '../orphans/search.js';
-import { replaceBlock } from '../storage/block-rows.js';
+import { heldRowsOf, replaceBlock } from '../storage/block-rows.js';
 import type { Manifest } from '../storage/manifest.js';
 import {
   APPLIED,
@@ -131,6 +131,8 @@ async function reconcile(
   const names = new Set((await fs.list(directory)).map(({ name }) => name));
   const records = await findRecords(fs, directory, names, blocks);
   await clear(index, PACKS, prefix);
+  const rows = heldRowsOf(index, id);
+  rows.packs.beginResidence('rows');
   let stored: ContainerRow = {
     ...row,
     usedBytes: 0,
@@ -145,7 +147,10 @@ async function reconcile(
       const corrupt = names.has(`${old.record?.[0]}.pack`) && !hasFile ? old.record : undefined;
       const block = { ...old, record: records.get(localId) ?? corrupt };
       const after = block.record === undefined && !hasFile ? undefined : block;
-      stored = { ...stored, ...replaceBlock(tx, { id, row: stored }, localId, [undefined, after]) };
+      stored = {
+        ...stored,
+        ...replaceBlock(tx, { ...rows, row: stored }, localId, [undefined, after]),
+      };
     }
     tx.put(CONTAINERS, prefix, stored);
     if (row.shard !== undefined) markCoded(tx, INDEX_FORMAT.name);

@@ -131,9 +131,9 @@ export async function readSlice(
     if (data !== undefined) return data;
     // It may have been compacted, repaired or deleted during the read.
     const name = nameOf({ containerId: container.id, localId });
-    const current = container.isReplica ? container.find(localId) : undefined;
+    const current = await container.load(localId);
     const end = slice.offset + slice.length;
-    if (typeof current !== 'object' || current.length < end) {
+    if (!container.isReplica || typeof current !== 'object' || current.length < end) {
       throw new StoreError('NoSuchBlock', `${name} is not here`);
     }
     if (isRetry && `${current.record}` === `${tried.record}`) {
@@ -158,7 +158,7 @@ export async function readLogged(
     const data = await trySlice(environment, container, { localId, record }, chunk);
     if (data !== undefined) return data;
   }
-  const found = container.find(localId);
+  const found = await container.load(localId);
   if (found === 'deleted') return undefined;
   if (found?.chunks.some((own) => sameChunk(own, chunk))) {
     return readSlice(environment, container, found, chunk).catch((error) => {

@@ -76,7 +76,10 @@ export class Cleanup {
         const { staged } = container.packs;
         for (const [index, { isRecovered, localId }] of staged) {
           // An idle log never passes the index of an entry that a crash has kept out of it.
-          const isDeleted = isRecovered === true && container.find(localId) === 'deleted';
+          const isDeleted =
+            isRecovered === true &&
+            container.row.state === 'open' &&
+            container.find(localId) === 'deleted';
           if (index <= applied || state !== 'open' || isDeleted) staged.delete(index);
         }
         const isComplete = await compact(environment, orphans, container);

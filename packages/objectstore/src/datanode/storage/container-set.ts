@@ -104,6 +104,7 @@ export class ContainerSet {
     for (const [key, row] of rows) {
       this.add(numberOfKey(key), row).needsRecovery = row.shard === undefined;
     }
+    await allFinished(this.unclosed().map((container) => container.loadIfOpen()));
     await this.disks.open(paths, new Set(rows.map(([, { diskId }]) => diskId)));
     await new DiskScan(this.#environment, this).run();
     for (const container of this.#containers.values()) {

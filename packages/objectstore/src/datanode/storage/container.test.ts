@@ -24,7 +24,8 @@ test('a replica refuses a change that breaks a rule', async () => {
     ...{ usedBytes: 0, blockCount: 0, commitSequenceId: 0, deletionSequence: 0 },
   });
   container.place({ usedBytes: 0, containersDirectory: '/nowhere' } as Disk);
-  local.database.write((tx) => container.replace(tx, 7, [undefined, createBlock(7, 1, [])]));
+  await container.setBlock(createBlock(7, 1, []));
+  assert.throws(() => container.find(7), /the rule O-130\./);
   const { row } = container;
   assert.throws(() => container.begin({ ...row, state: 'open' }), /the rule O-2\./);
   assert.throws(() => container.beginCopy(), /the rule O-7\./);

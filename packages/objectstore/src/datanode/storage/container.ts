@@ -4,7 +4,7 @@ import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
 import type { Chunk } from '../../model/checksums.js';
 import type { Environment } from '../environment.js';
-import { replaceBlock } from './block-rows.js';
+import { type ContainerRows, heldRowsOf, replaceBlock } from './block-rows.js';
 import { ContainerState } from './container-state.js';
 import { OpenBlock } from './open-block.js';
 import { Packs } from './packs.js';
@@ -16,6 +16,7 @@ import {
   fromBlockRow,
   keyOf,
   PACKS,
+  type PackPosition,
   TOMBSTONE,
 } from './rows.js';
 
@@ -49,6 +50,7 @@ export class Container extends ContainerState {
   readonly #listener: ContainerListener;
   readonly #maintenance = new Semaphore(1);
   #packs: Packs | undefined;
+  readonly #rows: ContainerRows;
 
   constructor(
     environment: Environment,
@@ -58,6 +60,17 @@ export class Container extends ContainerState {
   ) {
     super(environment, id, row);
     this.#listener = listener;
+    this.#rows = heldRowsOf(environment.index, id);
+    if (row.state !== 'open') return;
+    // A piece never grows, so its write asks only whether its id is taken.
+    this.#rows.blocks.beginResidence(row.shard === undefined ? 'rows' : 'ids');
+    this.#rows.packs.beginResidence('rows');
+  }
+
+  /** At a start, before anything uses it. */
+  async loadIfOpen(): Promise<void> {
+    if (this.row.state !== 'open') return;
+    await Promise.all([this.#rows.blocks.loadResident(), this.#rows.packs.loadResident()]);
   }
 
   get packs(): Packs {
@@ -108,8 +121,47 @@ export class Container extends ContainerState {
     return `${this.directory}/${localId}.block`;
   }
 
+  /** Whether an open container has committed or deleted this block. */
+  hasRow(localId: number): boolean {
+    return this.#rows.blocks.has(localId);
+  }
+
+  load(localId: number): Promise<Found> {
+    return this.withBlocks([localId], () => this.find(localId));
+  }
+
+  /** Runs `body` when `find` has these blocks. */
+  withBlocks<Result>(localIds: readonly number[], body: () => Result): Promise<Awaited<Result>> {
+    return this.#rows.blocks.hold(localIds, body);
+  }
+
+  /**
+   * Runs `body` when `find` and `replace` work for these blocks. They may get the records in
+   * `added`. The caller holds `exclusive`, so that none moves to another pack meanwhile.
+   */
+  withChangeable<Result>(
+    localIds: readonly number[],
+    added: readonly (PackPosition | undefined)[],
+    body: () => Result,
+  ): Promise<Awaited<Result>> {
+    const { blocks, packs } = this.#rows;
+    return blocks.hold(localIds, () => {
+      const records = [...localIds.map((id) => (blocks.get(id) || undefined)?.[2]), ...added];
+      return packs.hold([...new Set(records.flatMap((record) => record?.[0] ?? []))], body);
+    });
+  }
+
+  /** Adds the row of a block, or replaces it. See `withChangeable`. */
+  setBlock(block: Block): Promise<void> {
+    const { localId, record } = block;
+    return this.withChangeable([localId], [record], () =>
+      this.environment.index.write((tx) => this.replace(tx, localId, [this.find(localId), block])),
+    );
+  }
+
+  /** For an open replica, and within `withBlocks`. */
   find(localId: number): Found {
-    const row = this.environment.index.get(BLOCKS, keyOf(this.id, localId));
+    const row = this.#rows.blocks.get(localId);
     if (row === undefined) return undefined;
     return row === TOMBSTONE ? 'deleted' : fromBlockRow(localId, row);
   }
@@ -130,19 +182,21 @@ export class Container extends ContainerState {
 
   /** Replaces what `find` has just returned for a local id, and keeps the totals. */
   replace(tx: Transaction, localId: number, change: readonly [before: Found, after: Found]): void {
-    this.update(replaceBlock(tx, this, localId, change), tx);
+    this.update(replaceBlock(tx, { ...this.#rows, row: this.row }, localId, change), tx);
   }
 
   /** Deletes the rows of its blocks and packs, or only the tombstones. */
   async clearRows(which: 'all' | 'tombstones'): Promise<void> {
     const { index, signal } = this.environment;
+    const prefix = numberKey(this.id);
     const tables: Table<unknown>[] = which === 'all' ? [BLOCKS, PACKS] : [BLOCKS];
     for (const rows of tables) {
-      for await (const page of index.pages(rows, { prefix: numberKey(this.id) }, PAGE_ROWS)) {
+      const held = rows === BLOCKS ? this.#rows.blocks : this.#rows.packs;
+      for await (const page of index.pages(rows, { prefix }, PAGE_ROWS)) {
         signal.throwIfAborted();
         const doomed = page.filter(([, row]) => which === 'all' || row === TOMBSTONE);
         index.write((tx) => {
-          for (const [key] of doomed) tx.delete(rows, key);
+          for (const [key] of doomed) held.set(tx, numberOfKey(key, prefix.length), undefined);
         });
         await index.capacity();
       }
@@ -153,6 +207,8 @@ export class Container extends ContainerState {
   }
 
   protected onChange(before: ContainerRow): void {
+    if (this.row.state !== 'open')
+      for (const rows of Object.values(this.#rows)) rows.endResidence();
     this.#listener.changed(this, before);
   }
 

@@ -7,7 +7,7 @@ async function removedBy(hasRow: boolean, duringFlush: (state: State) => void) {
   const state: State = { row: hasRow ? [1, 1, 1] : undefined, disk: {} };
   const removed: string[] = [];
   const environment = {
-    index: { get: () => state.row, flush: async () => duringFlush(state) },
+    index: { load: () => state.row, flush: async () => duringFlush(state) },
     fs: {
       stat: async () => ({ sizeBytes: 100 }),
     },
@@ -46,7 +46,7 @@ test('the former file of a block stays if its new pack may be bad', async () => 
   };
   const container = {
     ...{ openBlocks: new Map(), blockPath: (id: number) => `${id}.block` },
-    find: (id: number) => (id === 1 ? { record: [3, 0] } : 'deleted'),
+    load: (id: number) => (id === 1 ? { record: [3, 0] } : 'deleted'),
   };
   await removeBlockFiles(environment as never, container as never, [1, 2]);
   deepEqual(removed, ['2.block']);

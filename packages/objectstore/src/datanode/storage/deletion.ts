@@ -29,8 +29,8 @@ export async function deleteBlocks(
 ): Promise<void> {
   const { index, metrics } = environment;
   const withFiles: number[] = [];
-  for (const { sequence, localIds } of deletions) {
-    if (!container.isReplica || sequence !== container.row.deletionSequence + 1) continue;
+  const apply = ({ sequence, localIds }: Deletion): void => {
+    if (!container.isReplica || sequence !== container.row.deletionSequence + 1) return;
     // A closed container takes no write that a tombstone would have to stop.
     const after = container.row.state === 'closed' ? undefined : 'deleted';
     index.write((tx) => {
@@ -43,6 +43,9 @@ export async function deleteBlocks(
       }
       container.recordDeletion(tx, sequence);
     });
+  };
+  for (const deletion of deletions) {
+    await container.withChangeable(deletion.localIds, [], () => apply(deletion));
     await index.capacity();
   }
   await removeBlockFiles(environment, container, withFiles);
@@ -59,7 +62,7 @@ export async function removeBlockFiles(
   await environment.index.flush();
   for (const localId of localIds) {
     environment.signal.throwIfAborted();
-    const found = container.find(localId);
+    const found = await container.load(localId);
     const isUnused = typeof found !== 'object' || found.record !== undefined;
     assertRule(isUnused, 'O-8', `the file of block ${container.id}/${localId} is still in use`);
     // The block's new pack may be lost or unsynced, and a repair then needs this file.
@@ -86,18 +89,19 @@ export async function sweep(
     container.openBlocks.clear();
     container.packs.staged.clear();
   }
-  const unused: number[] = [];
+  const localIds: number[] = [];
   for (const { name } of await environment.fs.list(container.directory)) {
     const path = `${container.directory}/${name}`;
     if (/^\d+\.block\.new$/.test(name) && !container.isWritingDraft(path)) {
       await environment.files.remove(path);
     }
-    if (!/^\d+\.block$/.test(name)) continue;
-    const localId = Number.parseInt(name, 10);
-    const found = container.find(localId);
-    const isUnused = found === undefined ? isFinal : found === 'deleted' || found.record;
-    if (isUnused) unused.push(localId);
+    if (/^\d+\.block$/.test(name)) localIds.push(Number.parseInt(name, 10));
   }
+  const isUnused = (localId: number) => {
+    const found = container.find(localId);
+    return found === undefined ? isFinal : found === 'deleted' || found.record;
+  };
+  const unused = await container.withBlocks(localIds, () => localIds.filter(isUnused));
   for (const localId of unused) await orphans.rescue(container, `${localId}.block`);
   await removeBlockFiles(environment, container, unused);
   if (state === 'closed') await container.clearRows('tombstones');
@@ -122,14 +126,14 @@ export async function compact(
   for (const pack of await packs.list()) {
     const key = keyOf(container.id, pack);
     const { sizeBytes } = await fs.stat(packs.pathOf(pack));
-    if ((index.get(PACKS, key)?.[0] ?? 0) > sizeBytes * LIVE_RATIO) continue;
+    if (((await index.load(PACKS, key))?.[0] ?? 0) > sizeBytes * LIVE_RATIO) continue;
     if (!packs.retire(pack)) {
       isComplete = false;
       continue;
     }
-    const row = index.get(PACKS, key);
+    const row = await index.load(PACKS, key);
     if (row !== undefined) await moveBlocks(environment, container, pack, row);
-    const wasEmptied = index.get(PACKS, key) === undefined;
+    const wasEmptied = (await index.load(PACKS, key)) === undefined;
     // This fsyncs the new pack, and then the index.
     await index.flush();
     // If the new pack was removed meanwhile, its blocks go back to the old one.
@@ -138,11 +142,11 @@ export async function compact(
     // compaction.
     if (container.isCorrupt) await orphans.adoptRecords(container, pack);
     // A block that could not be moved keeps its pack until it is rebuilt.
-    if (index.get(PACKS, key) !== undefined || !wasEmptied) continue;
+    if ((await index.load(PACKS, key)) !== undefined || !wasEmptied) continue;
+    const isUnused = (await index.load(PACKS, key)) === undefined;
+    assertRule(isUnused, 'O-8', `pack ${pack} of container ${container.id} is still in use`);
     // After a failed fsync, the old pack may have the only durable copies until the repair.
     if (container.disk === undefined || container.integrity === 'unsynced') break;
-    const isUnused = index.get(PACKS, key) === undefined;
-    assertRule(isUnused, 'O-8', `pack ${pack} of container ${container.id} is still in use`);
     await orphans.rescue(container, `${pack}.pack`);
     await environment.files.remove(packs.pathOf(pack));
     metrics.compactions.increment();
@@ -166,7 +170,7 @@ async function moveBlocks(
     });
     if (data === undefined) return;
     const record = await container.packs.append({ localId, chunk, data });
-    environment.index.write((tx) => container.replace(tx, localId, [block, { ...block, record }]));
+    await container.setBlock({ ...block, record });
   };
   const batch: Block[] = [];
   for await (const block of container.blocks(minLocalId, maxLocalId)) {

@@ -1,7 +1,7 @@
 /** The tables of the block index. */
 import type { TermIndex } from 'kontiki';
 import { numberKey } from '../../db/keys.js';
-import { table } from '../../db/types.js';
+import { residentTable, table } from '../../db/types.js';
 import type { Pipeline } from '../../model/blocks.js';
 import { type ChecksumType, type Chunk, digestOf, lengthOf } from '../../model/checksums.js';
 import type { ShardOf, WholeBlock } from '../../model/pieces.js';
@@ -18,19 +18,19 @@ export const MANIFEST = 'manifest';
 export const OWN_FILE = /^\d+\.(block|pack)$/;
 
 /** The random id that ties disks to this index, under the empty key. */
-export const INDEX_ID = table<string>('i');
+export const INDEX_ID = residentTable<string>('i');
 
 /** The last path of each disk, by its id. */
-export const DISKS = table<string>('d');
+export const DISKS = residentTable<string>('d');
 
 /** The marks that each disk may bear, by its id; see `disk-marks.ts`. */
-export const MARKS = table<readonly string[]>('m');
+export const MARKS = residentTable<readonly string[]>('m');
 
 /** Where the file systems of the disks were mounted when those were last opened. */
-export const MOUNT_POINTS = table<true>('o');
+export const MOUNT_POINTS = residentTable<true>('o');
 
 /** The disks that are being emptied, by their ids. */
-export const EMPTYING = table<true>('e');
+export const EMPTYING = residentTable<true>('e');
 
 /** The scrub on demand. A pass takes the containers after `doneId`, up to `lastId`, in order. */
 export interface ScrubRow {
@@ -40,7 +40,7 @@ export interface ScrubRow {
   readonly last?: ScrubResult;
 }
 
-export const SCRUB = table<ScrubRow>('s');
+export const SCRUB = residentTable<ScrubRow>('s');
 
 export interface PipelineRow extends Pipeline {
   /**
@@ -50,10 +50,21 @@ export interface PipelineRow extends Pipeline {
   readonly closingWith?: readonly number[];
 }
 
-export const PIPELINES = table<PipelineRow>('p');
+export const PIPELINES = residentTable<PipelineRow>('p');
 
 /** The last applied entry of each pipeline. */
-export const APPLIED = table<TermIndex>('a');
+export const APPLIED = residentTable<TermIndex>('a');
+
+export const INDEX_RESIDENT = [
+  INDEX_ID,
+  DISKS,
+  MARKS,
+  MOUNT_POINTS,
+  EMPTYING,
+  SCRUB,
+  PIPELINES,
+  APPLIED,
+];
 
 /** Where a record of a pack file starts. */
 export type PackPosition = readonly [pack: number, offset: number];

@@ -56,13 +56,14 @@ export class Applier {
     const { containers } = this.#deps;
     const { containerId, localId } = request;
     const container = containers.ofPipeline(containerId, this.#pipelineId);
+    if (container.row.state !== 'open' || container.isAbsent) return;
     const found = container.find(localId);
-    if (container.row.state !== 'open' || container.isAbsent || found === 'deleted') return;
+    if (found === 'deleted') return;
     const chunks = request.chunks.slice(found?.chunks.length ?? 0);
     if (await this.#renew(container, { localId, chunks, record: undefined })) {
       container.syncLater(container.blockPath(localId));
       container.syncLater();
-    } else if (container.find(localId) !== 'deleted') {
+    } else if ((await container.load(localId)) !== 'deleted') {
       container.markCorrupt(`${nameOf(request)} is logged, and its bytes are not here`);
     }
   }

@@ -158,7 +158,7 @@ export async function openSink(
   localId: number,
 ): Promise<BlockSink> {
   const isUsed = container.openBlocks.has(localId) || container.proposed.has(localId);
-  if (isUsed || container.find(localId) !== undefined) {
+  if (isUsed || container.hasRow(localId)) {
     throw notOpen(
       `${nameOf({ containerId: container.id, localId })} was written or deleted before`,
     );

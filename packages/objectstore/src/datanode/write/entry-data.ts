@@ -91,7 +91,10 @@ export class EntryData {
     const data =
       container && (await readLogged(this.#deps.environment, container, { localId, index, chunk }));
     if (data !== undefined) return data;
-    if (chunk.checksumType === ChecksumType.NONE && container?.find(localId) !== 'deleted') {
+    if (
+      chunk.checksumType === ChecksumType.NONE &&
+      (await container?.load(localId)) !== 'deleted'
+    ) {
       throw new StoreError('Corrupt', `a follower needs bytes of ${nameOf(request)} that are gone`);
     }
     return new Uint8Array(chunk.length);
@@ -197,7 +200,7 @@ export class EntryData {
     for (let attempt = 0; ; attempt++) {
       const { state } = container.row;
       const isClosed = state !== 'open' && state !== 'sealed';
-      if (isClosed || container.find(request.localId) === 'deleted') return undefined;
+      if (isClosed || (await container.load(request.localId)) === 'deleted') return undefined;
       const failures: string[] = [];
       for (const peer of this.#deps.peers()) {
         try {

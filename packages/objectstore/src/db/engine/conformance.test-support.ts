@@ -7,27 +7,25 @@ import fc from 'fast-check';
 import { nodeFileSystem } from 'kontiki';
 import { encodeRecord } from '../records.js';
 import { filesOf, restore, variantsOf } from './files.test-support.js';
-import type { DatabaseEngine, StoredCursor, StoredRow, StoredRows } from './types.js';
+import { pagerOf, withSnapshot } from './pages.js';
+import type { DatabaseEngine, StoredRow, StoredRows, StoredSnapshot } from './types.js';
 
 export const EVERYTHING = { from: '', end: '\u0100' };
 
-export async function drain(cursor: StoredCursor, count = 1000): Promise<StoredRow[]> {
+export async function drain(snapshot: StoredSnapshot, range = EVERYTHING, count = 1000) {
+  const next = pagerOf(snapshot, range);
   const rows: StoredRow[] = [];
-  for (let page = await cursor.next(count); page.length > 0; page = await cursor.next(count)) {
+  for (let page = await next(count); page.length > 0; page = await next(count)) {
     assert.ok(page.length <= count);
     rows.push(...page);
   }
   return rows;
 }
 
-export async function allRows(rows: StoredRows): Promise<StoredRow[]> {
-  const snapshot = rows.snapshot();
-  try {
-    return await drain(snapshot.scan(EVERYTHING));
-  } finally {
-    await snapshot.close();
-  }
-}
+export const allRows = (rows: StoredRows) => withSnapshot(rows, drain);
+
+export const rowOf = async (rows: StoredRows, key: string) =>
+  (await withSnapshot(rows, (snapshot) => snapshot.getMany([key])))[0];
 
 export const sorted = (model: ReadonlyMap<string, string>): StoredRow[] =>
   [...model].sort(([a], [b]) => (a < b ? -1 : 1));
@@ -57,7 +55,7 @@ export function testEngine(name: string, engine: DatabaseEngine): void {
 }
 
 export function testReads(name: string, engine: DatabaseEngine): void {
-  test(`${name}: reads, scans and seeks agree with a map, also after a restart`, async (t) => {
+  test(`${name}: reads and scans agree with a map, also after a restart`, async (t) => {
     const { rows: first, open } = await setUp(t, engine);
     let rows = first;
     const unit = fc.constantFrom('a', 'b', '\0', '\n', '\x80', '\xfe');
@@ -67,7 +65,7 @@ export function testReads(name: string, engine: DatabaseEngine): void {
     const model = new Map<string, string>();
     let runs = 0;
     const property = fc.asyncProperty(changes, key, key, key, async (batch, ...keys) => {
-      const [from, middle, end] = keys.sort();
+      const [from, , end] = keys.sort();
       await rows.write(new Map(batch));
       for (const [key, record] of batch) {
         if (record === undefined) model.delete(key);
@@ -75,18 +73,11 @@ export function testReads(name: string, engine: DatabaseEngine): void {
       }
       if (++runs % 10 === 0) rows = await rows.close().then(() => open());
       for (const key of [...keys, ...new Map(batch).keys()]) {
-        assert.equal(rows.get(key), model.get(key));
+        assert.equal(await rowOf(rows, key), model.get(key));
       }
       const snapshot = rows.snapshot();
       const expected = sorted(model).filter(([key]) => key >= from && key < end);
-      assert.deepEqual(await drain(snapshot.scan({ from, end, isBulk: true }), 3), expected);
-      const cursor = snapshot.scan({ from, end });
-      const [head] = await cursor.next(1);
-      if (head !== undefined && head[0] < middle && middle < end) {
-        cursor.seek(middle);
-        const rest = expected.filter(([key]) => key >= middle);
-        assert.deepEqual(await drain(cursor, 2), rest);
-      }
+      assert.deepEqual(await drain(snapshot, { from, end }, 3), expected);
       await snapshot.close();
     });
     await fc.assert(property, { numRuns: 60 });
@@ -97,18 +88,17 @@ export function testReads(name: string, engine: DatabaseEngine): void {
     const { rows } = await setUp(t, engine);
     const record = 'x'.repeat(100_000);
     await rows.write(new Map(Array.from({ length: 30 }, (_, index) => [`t/${index}`, record])));
-    const cursor = rows.snapshot().scan(EVERYTHING);
-    const { length } = await cursor.next(1000);
+    const { length } = (await rows.snapshot().scan(EVERYTHING, 1000)).rows;
     assert.ok(length >= 1 && length <= 11, `${length} rows`);
-    assert.equal((await drain(cursor)).length, 30 - length);
+    assert.equal((await allRows(rows)).length, 30);
   });
 
   test(`${name}: a key of any length is found, also if it is not ASCII`, async (t) => {
     const { rows } = await setUp(t, engine);
     const keys = Array.from({ length: 600 }, (_, n) => `t/${n % 2 ? '' : 'a'}${'\xe9'.repeat(n)}`);
     await rows.write(new Map(keys.map((key) => [key, `${key.length}`])));
-    assert.equal(rows.get('t/'), undefined);
-    for (const key of keys) assert.equal(rows.get(key), `${key.length}`);
+    assert.equal(await rowOf(rows, 't/'), undefined);
+    for (const key of keys) assert.equal(await rowOf(rows, key), `${key.length}`);
   });
 
   test(`${name}: a write that has resolved is in the files`, async (t) => {
@@ -126,31 +116,25 @@ export function testSnapshots(name: string, engine: DatabaseEngine): void {
     const snapshot = rows.snapshot();
     await rows.write(new Map(Object.entries({ 't/a': '2', 't/b': undefined, 't/c': '2' })));
     const keys = ['t/a', 't/b', 't/c'];
-    assert.deepEqual(
-      keys.map((key) => [snapshot.get(key), rows.get(key)]),
-      [
-        ['1', '2'],
-        ['1', undefined],
-        [undefined, '2'],
-      ],
-    );
-    const found = await drain(snapshot.scan(EVERYTHING));
+    assert.deepEqual(await snapshot.getMany(keys), ['1', '1', undefined]);
+    assert.deepEqual(await rows.snapshot().getMany(keys), ['2', undefined, '2']);
+    const found = await drain(snapshot);
     assert.deepEqual(Object.fromEntries(found), { 't/a': '1', 't/b': '1' });
   });
 
-  test(`${name}: a snapshot during a write has all of the batch or nothing`, async (t) => {
+  test(`${name}: a snapshot that is read during a write has nothing of the batch`, async (t) => {
     const { rows } = await setUp(t, engine);
     const batchOf = (record: string) => new Map(['t/a', 't/b', 't/c'].map((key) => [key, record]));
     await rows.write(batchOf('0'));
     for (let round = 1; round <= 20; round++) {
+      const snapshot = rows.snapshot();
       let isWritten = false;
       const written = rows.write(batchOf(`${round}`)).finally(() => {
         isWritten = true;
       });
       while (!isWritten) {
-        assert.ok([`${round - 1}`, `${round}`].includes(rows.get('t/b')!));
-        const found = await allRows(rows);
-        assert.deepEqual(found, [...batchOf(found[0]![1])]);
+        assert.deepEqual(await snapshot.getMany(['t/b']), [`${round - 1}`]);
+        assert.deepEqual(await drain(snapshot), [...batchOf(`${round - 1}`)]);
         await new Promise(setImmediate);
       }
       await written;
@@ -198,7 +182,7 @@ function testCorruption(name: string, engine: DatabaseEngine): void {
       });
       if (opened === undefined) continue;
       try {
-        for (const key of ROUND_KEYS) assert.equal(opened.get(key), model.get(key), what);
+        for (const key of ROUND_KEYS) assert.equal(await rowOf(opened, key), model.get(key), what);
         assert.deepEqual(await allRows(opened), sorted(model), what);
       } finally {
         await opened.close();

@@ -4,8 +4,9 @@
  * file and its committed size, so a torn batch is ignored and a truncated file is an error. A batch
  * is committed by the fsync of `head`, whose few bytes lie in one sector.
  *
- * The files are verified when the database opens, when they are compacted, and at each bulk scan.
+ * The files are verified when the database opens, when they are compacted, and at each full scan.
  */
+import { fail } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { VirtualFileSystem } from 'kontiki';
 import sortedBtree from 'sorted-btree';
@@ -13,7 +14,7 @@ import { corruption } from '../records.js';
 import type {
   Batch,
   DatabaseEngine,
-  StoredCursor,
+  StoredPage,
   StoredRange,
   StoredRow,
   StoredRows,
@@ -35,16 +36,22 @@ const CHECKSUM_DIGITS = 8;
 const HEAD_CHARACTERS = 64;
 const PAGE_CHARACTERS = 512 * 1024;
 
-/** The file of batches is rewritten when it has grown by `compactionBytes` and doubled. */
-export function simulatedEngine({ compactionBytes = 64 * 1024 } = {}): DatabaseEngine {
+/**
+ * The file of batches is rewritten when it has grown by `compactionBytes` and doubled. One in
+ * `readsPerSeek` reads waits for the disk, so it is overtaken, and hangs or fails with that.
+ */
+export function simulatedEngine({
+  compactionBytes = 64 * 1024,
+  readsPerSeek = Number.POSITIVE_INFINITY,
+} = {}): DatabaseEngine {
   return {
     async create(directory, fileSystem) {
-      const rows = new SimulatedRows(directory, fileSystem, compactionBytes);
+      const rows = new SimulatedRows(directory, fileSystem, compactionBytes, readsPerSeek);
       await rows.create();
       return rows;
     },
     async open(directory, fileSystem) {
-      const rows = new SimulatedRows(directory, fileSystem, compactionBytes);
+      const rows = new SimulatedRows(directory, fileSystem, compactionBytes, readsPerSeek);
       await rows.load();
       return rows;
     },
@@ -56,16 +63,29 @@ export function everyRowOf(rows: StoredRows): StoredRow[] {
   return (rows as SimulatedRows).all;
 }
 
+/** One of them. */
+export function recordOf(rows: StoredRows, key: string): string | undefined {
+  return (rows as SimulatedRows).get(key);
+}
+
 class SimulatedRows implements StoredRows {
   readonly #directory: string;
   readonly #fs: VirtualFileSystem;
   readonly #compactionBytes: number;
+  readonly #readsPerSeek: number;
+  #reads = 0;
   #tree = newTree();
   #head: Head = { generation: 0, sizeBytes: 0 };
   #compactedBytes = 0;
   #lastUse: Promise<unknown> = Promise.resolve();
 
-  constructor(directory: string, fs: VirtualFileSystem, compactionBytes: number) {
+  constructor(
+    directory: string,
+    fs: VirtualFileSystem,
+    compactionBytes: number,
+    readsPerSeek: number,
+  ) {
+    this.#readsPerSeek = readsPerSeek;
     this.#directory = directory;
     this.#fs = fs;
     this.#compactionBytes = compactionBytes;
@@ -96,11 +116,15 @@ class SimulatedRows implements StoredRows {
   }
 
   snapshot(): StoredSnapshot {
-    const tree = this.#tree.clone();
+    let tree: Tree | undefined = this.#tree.clone();
+    const open = (): Tree => tree ?? fail('a snapshot is used after its close');
     return {
-      get: (key) => tree.get(key),
-      scan: (range) => this.#cursor(tree, range),
-      close: async () => undefined,
+      getMany: (keys) => this.#seek().then(() => keys.map((key) => open().get(key))),
+      scan: (range, count) => this.#seek().then(() => this.#scan(open(), range, count)),
+      async close() {
+        open();
+        tree = undefined;
+      },
     };
   }
 
@@ -121,26 +145,21 @@ class SimulatedRows implements StoredRows {
     await this.#lastUse;
   }
 
-  #cursor(tree: Tree, range: StoredRange): StoredCursor {
-    let { from, isBulk: mustVerify } = range;
-    return {
-      next: async (count) => {
-        if (mustVerify) await this.#exclusively(() => this.#readFiles());
-        mustVerify = false;
-        const rows: StoredRow[] = [];
-        let size = 0;
-        for (const [key, record] of tree.entries(from)) {
-          if (key >= range.end || rows.length >= count || size >= PAGE_CHARACTERS) break;
-          rows.push([key, record]);
-          size += key.length + record.length;
-          from = `${key}\0`;
-        }
-        return rows;
-      },
-      seek(key) {
-        from = key;
-      },
-    };
+  async #seek(): Promise<void> {
+    if (++this.#reads % this.#readsPerSeek === 0) await this.#fs.exists(`${this.#directory}/head`);
+  }
+
+  async #scan(tree: Tree, range: StoredRange, count: number): Promise<StoredPage> {
+    if (range.isBulk && range.from === '') await this.#exclusively(() => this.#readFiles());
+    const rows: StoredRow[] = [];
+    let size = 0;
+    for (const [key, record] of tree.entries(range.from)) {
+      if (key >= range.end) break;
+      size += key.length + record.length;
+      const isFull = rows.push([key, record]) >= count || size >= PAGE_CHARACTERS;
+      if (isFull) return { rows, isLast: false };
+    }
+    return { rows, isLast: true };
   }
 
   async #compact(): Promise<void> {

@@ -14,16 +14,17 @@ export type Batch = ReadonlyMap<string, string | undefined>;
 export interface DatabaseEngine {
   /** Writers wait while more changes than this have yet to reach it. Default: 65,536. */
   readonly maxPendingChanges?: number | undefined;
+  /** The memory for a database's recent rows. Default: 16 MiB. */
+  readonly cacheBytes?: number | undefined;
   /** Fills an empty directory. Its content is durable when the first write has resolved. */
   create(directory: string, fileSystem: VirtualFileSystem): Promise<StoredRows>;
   /** Never creates a database, and changes no file of one that it refuses. */
   open(directory: string, fileSystem: VirtualFileSystem): Promise<StoredRows>;
 }
 
-/** An open database. A read during a write sees each key from before or from after the write. */
+/** An open database. */
 export interface StoredRows {
-  get(key: string): string | undefined;
-  /** The state between two batches. The caller closes it, once. */
+  /** The state after the last batch. Not during a write. The caller closes it, once. */
   snapshot(): StoredSnapshot;
   /** Atomic, and durable when it resolves. One at a time, and none after one has failed. */
   write(batch: Batch): Promise<void>;
@@ -32,9 +33,10 @@ export interface StoredRows {
 }
 
 export interface StoredSnapshot {
-  get(key: string): string | undefined;
-  scan(range: StoredRange): StoredCursor;
-  /** Also closes the cursors. */
+  getMany(keys: readonly string[]): Promise<(string | undefined)[]>;
+  /** The first rows of a range: at most `count`, and about 1 MiB. */
+  scan(range: StoredRange, count: number): Promise<StoredPage>;
+  /** Not during a read. */
   close(): Promise<void>;
 }
 
@@ -46,12 +48,11 @@ export interface StoredRange {
   readonly isBulk?: boolean;
 }
 
-/** One call at a time. */
-export interface StoredCursor {
-  /** At most `count` rows and about 1 MiB. Empty only at the end. */
-  next(count: number): Promise<StoredRow[]>;
-  /** Skips forward to a key in the range that is above all rows returned so far. */
-  seek(key: string): void;
+export interface StoredPage {
+  /** Empty only in the last page. */
+  readonly rows: StoredRow[];
+  /** No row follows. If it is false, none may follow either. */
+  readonly isLast: boolean;
 }
 
 /** Where databases are kept. */

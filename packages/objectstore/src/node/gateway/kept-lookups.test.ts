@@ -8,7 +8,6 @@ import { ManualRuntime } from '../../db/manual-runtime.test-support.js';
 import { RowStamps } from '../../db/row-stamps.js';
 import { storageOf } from '../../db/storage.js';
 import { table } from '../../db/types.js';
-import { WatchedReader } from '../../db/watched-reader.js';
 import type { ControlHandler } from '../../rpc/control/control-protocol.js';
 import { Channel } from './channel.js';
 import { KeptLookups } from './kept-lookups.js';
@@ -46,13 +45,12 @@ async function setUp(t: TestContext) {
     calls.push(method);
     if (method === 'catchUp') return await member.barrier();
     const { key, scans, moreRows = 0 } = args as Args;
-    return await database.read(async (own) => {
-      const reader = new WatchedReader(own, onRead!);
-      for (let n = 0; n < moreRows; n++) reader.get(OTHERS, `${n}`);
-      const row = reader.get(ROWS, key);
+    return await database.read(async (reader) => {
+      for (let n = 0; n < moreRows; n++) await reader.load(OTHERS, `${n}`);
+      const row = await reader.load(ROWS, key);
       if (scans) await reader.scan(OTHERS).next();
       return { key: row && { blocks: [], ...row } };
-    });
+    }, onRead);
   };
   const common = { timers: runtime.timers, onFailure: assert.ifError };
   const main = new Channel<Api, ThreadApi>({

@@ -11,13 +11,14 @@
  * The threads do not read the database. LevelDB's shared handles have one lock for all drives, and
  * a thread that hangs would keep a database open which the member must replace.
  */
+
+import { RecentlyUsed } from '../../common/recently-used.js';
 import { areUnchanged, type SeenStamps } from '../../db/row-stamps.js';
 import type { ControlRequest } from '../../rpc/control/control-protocol.js';
 import type { PlacedBlock } from '../../rpc/datanode/local-blocks.js';
 import type { StoreRuntime } from '../../rpc/transport.js';
 import type { Channel } from './channel.js';
 import type { MainApi, ThreadApi } from './protocol.js';
-import { RecentlyUsed } from './recently-used.js';
 
 const MAX_BYTES = 16 * 1024 * 1024;
 const BARRIER: ControlRequest = { service: 'om', method: 'catchUp', requestId: '', args: {} };

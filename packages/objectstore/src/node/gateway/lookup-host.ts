@@ -24,7 +24,7 @@ export async function lookUpFor(host: LookupHost, args: unknown): Promise<Stampe
   const result = (await host.dispatch(request)) as Found;
   // A synced file grows on the datanodes, without a change of its rows (spec: O-61).
   if (result.key?.openId !== undefined) return { result, seen: undefined, places: undefined };
-  return { result, seen: read.seen, places: placesFor(host, result, args as ReadOptions) };
+  return { result, seen: read.seen, places: await placesFor(host, result, args as ReadOptions) };
 }
 
 /** The places of a small object that is about to be read whole. They save the thread a call. */
@@ -32,7 +32,7 @@ function placesFor(
   host: LookupHost,
   { key }: Found,
   { select }: ReadOptions,
-): readonly PlacedBlock[] | undefined {
+): Promise<readonly PlacedBlock[]> | undefined {
   const block = key?.blocks.length === 1 ? key.blocks[0] : undefined;
   if (block === undefined || block.inline !== undefined) return undefined;
   const isWhole = select?.start === undefined && select?.suffix === undefined;

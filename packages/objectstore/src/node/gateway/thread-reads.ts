@@ -1,4 +1,5 @@
 import type { Runtime } from 'kontiki';
+import { RecentlyUsed } from '../../common/recently-used.js';
 import type {
   BlockPlace,
   BlockRange,
@@ -8,7 +9,6 @@ import type {
 } from '../../rpc/datanode/local-blocks.js';
 import type { Channel } from './channel.js';
 import type { DatanodeApi, ThreadApi } from './protocol.js';
-import { RecentlyUsed } from './recently-used.js';
 
 const NOTE_MS = 100;
 /** For a larger block, asking for its place costs little beside reading it. */

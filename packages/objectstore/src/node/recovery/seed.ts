@@ -3,21 +3,16 @@
 import { isCorruption, readStoredLog, type StoredEntry } from 'kontiki';
 import { installCopy } from 'kontiki/internal';
 import { loopSize } from '../../common/loop-size.js';
-import { INDEX_FORMAT } from '../../datanode/index.js';
+import { INDEX_FORMAT, INDEX_RESIDENT } from '../../datanode/index.js';
 import type { DatabaseName } from '../../db/backup-file.js';
 import { type CopyPage, receiveCopy } from '../../db/copy.js';
 import { Database } from '../../db/database.js';
 import type { ServiceDefinition } from '../../db/definition.js';
-import {
-  type AnyCommand,
-  APPLIED,
-  execute,
-  findMethod,
-  type LoggedCommand,
-} from '../../db/executor.js';
+import { type AnyCommand, execute, findMethod, type LoggedCommand } from '../../db/executor.js';
 import { type Format, noteLevel } from '../../db/format.js';
 import { isKnownLevel, LEVEL, RELEASE_LEVEL } from '../../db/levels.js';
 import { noteLogAwaited } from '../../db/lost-log.js';
+import { APPLIED } from '../../db/positions.js';
 import { refuseIfMarked } from '../../db/rebuild.js';
 import { storageOf } from '../../db/storage.js';
 import { messageOf, StoreError } from '../../model/errors.js';
@@ -59,7 +54,17 @@ export function openDatabase(
   const storage = storageOf(platform);
   const { runtime } = platform;
   const mustExist = 'this node has had it';
-  return Database.open({ directory, format, storage, runtime, mustExist, onFailure() {} });
+  const name = format.name as DatabaseName;
+  const resident = name === 'datanode' ? INDEX_RESIDENT : definitionOf(name, platform).resident;
+  return Database.open({
+    directory,
+    format,
+    resident,
+    storage,
+    runtime,
+    mustExist,
+    onFailure() {},
+  });
 }
 
 /** Makes a database of these pages. Its parent must exist. */

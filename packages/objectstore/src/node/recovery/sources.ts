@@ -14,9 +14,9 @@ import {
   pagesOf,
   verifyBackup,
 } from '../../db/backup-file.js';
-import { APPLIED } from '../../db/executor.js';
 import { FLUSHES } from '../../db/flushes.js';
 import { numberOfKey } from '../../db/keys.js';
+import { APPLIED } from '../../db/positions.js';
 import { decodeRecord } from '../../db/records.js';
 import { isStoreError, problemOf, StoreError } from '../../model/errors.js';
 import { type BackupKind, type ClusterDescription, lineageOf } from '../../rpc/api/node-api.js';

@@ -175,8 +175,10 @@ class Sender {
   async #attempt(attempt: Attempt): Promise<void> {
     const { sequence } = attempt;
     try {
+      const row = await this.#work.read((reader) =>
+        reader.load(EVENTS, pairKey(this.#id, sequence)),
+      );
       const webhook = this.#webhook();
-      const row = this.#work.read((reader) => reader.get(EVENTS, pairKey(this.#id, sequence)));
       // An operator may have dropped it since it was scheduled.
       if (webhook !== undefined && row !== undefined) {
         await this.#post(webhook, row);

@@ -70,7 +70,7 @@ async function readVersions(
   after: VersionPosition | undefined,
   limit: number,
 ): Promise<Named<KeyRow>[]> {
-  const source = versionSource(reader, bucket, '', after);
+  const source = await versionSource(reader, bucket, '', after);
   const page: Named<KeyRow>[] = [];
   while (page.length < limit) {
     const entry = await source.next();

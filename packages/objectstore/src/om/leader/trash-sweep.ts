@@ -36,7 +36,7 @@ export async function sweepTrash(work: Maintenance): Promise<void> {
 }
 
 async function sweepBucket(work: Maintenance, bucket: Bucket, times: TrashTimes): Promise<void> {
-  const trash = work.read((reader) => reader.get(KEYS, childKey(bucket.id, TRASH)));
+  const trash = await work.read((reader) => reader.load(KEYS, childKey(bucket.id, TRASH)));
   if (trash?.kind !== 'directory') return;
   const ref = { volume: bucket.volume, bucket: bucket.name, bucketId: bucket.id };
   for await (const homes of directoriesIn(work, trash.id)) {

@@ -8,7 +8,7 @@ import type { OmQueries, OmStatistics } from '../../rpc/api/om-api.js';
 import { count } from '../../rpc/control/parse.js';
 import type { ResultOf } from '../../rpc/control/service.js';
 import { unusedBlocks } from '../state/allocations.js';
-import { STORE_ID, usageOf } from '../state/buckets.js';
+import { storeUsageOf } from '../state/buckets.js';
 import { countersOf } from '../state/counters.js';
 import { MAX_BLOCK_PAGE_ITEMS, MAX_COUNTS } from '../state/limits.js';
 import { BLOCKS, type BlockRow, FROZEN, ID_LENGTH, LEASES, pairKey } from '../state/tables.js';
@@ -72,7 +72,7 @@ export const accountingQueries: SomeQueries<
 export function statisticsOf(reader: Pick<Reader, 'get'>): OmStatistics {
   const { volumes, buckets, openKeys, leases, multipartUploads, freedBlocks, garbage } =
     countersOf(reader);
-  const { keys, bytes: usedBytes } = usageOf(reader, STORE_ID);
+  const { keys, bytes: usedBytes } = storeUsageOf(reader);
   const pendingDeletions = freedBlocks + garbage;
   return {
     volumes,

@@ -40,8 +40,8 @@ export const aclCommands: SomeCommands<'changeAcl'> = {
       how: v.picklist(['add', 'remove', 'set']),
       entries: listOf(entry, MAX_ACL_ENTRIES),
     }),
-    apply(tx, { how, entries, ...holder }) {
-      const { acl: before, store } = placeOf(tx, holder);
+    async apply(tx, { how, entries, ...holder }) {
+      const { acl: before, store } = await placeOf(tx, holder);
       const acl = entries.reduce(
         how === 'remove' ? withoutRights : withRights,
         how === 'set' ? [] : before,
@@ -57,11 +57,14 @@ export const aclCommands: SomeCommands<'changeAcl'> = {
 export const aclQueries: SomeQueries<'getAcl'> = {
   getAcl: {
     parse: fields(holder),
-    run: (reader, args) => ({ entries: placeOf(reader, args).acl }),
+    run: async (reader, args) => ({ entries: (await placeOf(reader, args)).acl }),
   },
 };
 
-function placeOf(reader: Reader, { volume, bucket: name, key, isPrefix }: AclHolder): Place {
+async function placeOf(
+  reader: Reader,
+  { volume, bucket: name, key, isPrefix }: AclHolder,
+): Promise<Place> {
   if (name === undefined) {
     const row = requireVolume(reader, volume);
     return {
@@ -76,19 +79,19 @@ function placeOf(reader: Reader, { volume, bucket: name, key, isPrefix }: AclHol
     const store: Place['store'] = (tx, acl) => putBucket(tx, { ...bucket, ...passed, acl });
     return { acl: aclEntriesOf(bucket), store };
   }
-  return isPrefix ? prefixPlace(reader, bucket, key) : keyPlace(reader, bucket, key);
+  return isPrefix ? await prefixPlace(reader, bucket, key) : await keyPlace(reader, bucket, key);
 }
 
-function keyPlace(reader: Reader, bucket: Bucket, key: string): Place {
-  const target = targetOf(reader, bucket, key);
-  const slot = findSlot(target.reader, target.bucket, target.key);
+async function keyPlace(reader: Reader, bucket: Bucket, key: string): Promise<Place> {
+  const target = await targetOf(reader, bucket, key);
+  const slot = await findSlot(target.reader, target.bucket, target.key);
   const row = slot?.row;
   if (slot === undefined || row === undefined) throw noSuchKey(key);
   return {
     acl: aclEntriesOf(row),
-    store(tx, acl) {
+    async store(tx, acl) {
       checkWritable(bucket, key);
-      setKeyRow(tx, slot, { ...row, acl });
+      await setKeyRow(tx, slot, { ...row, acl });
       if (row.kind === 'directory' && hasDefaults(acl)) {
         putBucket(tx, { ...bucket, hasDirectoryDefaults: true });
       }
@@ -96,12 +99,12 @@ function keyPlace(reader: Reader, bucket: Bucket, key: string): Place {
   };
 }
 
-function prefixPlace(reader: Reader, bucket: Bucket, prefix: string): Place {
+async function prefixPlace(reader: Reader, bucket: Bucket, prefix: string): Promise<Place> {
   if (!prefix.endsWith('/')) {
     throw new StoreError('InvalidName', `${quoted(prefix)} is no prefix: end it with a slash`);
   }
   const rowKey = childKey(bucket.id, prefix);
-  const before = reader.get(PREFIX_ACLS, rowKey);
+  const before = await reader.load(PREFIX_ACLS, rowKey);
   return {
     acl: before ?? [],
     store(tx, acl) {

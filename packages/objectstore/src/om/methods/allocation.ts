@@ -67,27 +67,31 @@ export function allocationCommands(
       blocks: await supply.blocks(blockCount, exclude, wish),
       validMs: isLongLived ? settings.longLivedOpenKeyMs : settings.openKeyMs,
     }),
-    apply(tx, { target, intent, isLongLived }, { timeMs, level, prepared: { blocks, validMs } }) {
-      if (target !== undefined) checkTarget(tx, target, intent?.conditions);
+    async apply(
+      tx,
+      { target, intent, isLongLived },
+      { timeMs, level, prepared: { blocks, validMs } },
+    ) {
+      if (target !== undefined) await checkTarget(tx, target, intent?.conditions);
       const isPinned = level >= 2 && target && isLongLived;
-      const parent = isPinned ? makeParent(tx, target, intent?.owner, timeMs) : {};
+      const parent = isPinned ? await makeParent(tx, target, intent?.owner, timeMs) : {};
       const openId = createOpenKey(tx, validMs, timeMs, { intent, ...parent });
-      extendOpenKey(tx, openId, blocks, timeMs);
+      await extendOpenKey(tx, openId, blocks, timeMs);
       return { openId, blocks, validMs };
     },
   };
   const allocateBlocks: PreparedCommand<'allocateBlocks', AllocatedBlock[]> = {
     parse: fields({ openId: count, blockCount, exclude: exclusions, wish }),
     prepare: ({ blockCount, exclude, wish }) => supply.blocks(blockCount, exclude, wish),
-    apply(tx, { openId }, { timeMs, prepared: blocks }) {
-      extendOpenKey(tx, openId, blocks, timeMs);
+    async apply(tx, { openId }, { timeMs, prepared: blocks }) {
+      await extendOpenKey(tx, openId, blocks, timeMs);
       return { blocks };
     },
   };
   const abortKey: PreparedCommand<'abortKey', undefined> = {
     parse: fields({ openId: count }),
-    apply(tx, { openId }) {
-      closeOpenKey(tx, openId);
+    async apply(tx, { openId }) {
+      await closeOpenKey(tx, openId);
       return {};
     },
   };
@@ -111,26 +115,36 @@ type Target = NonNullable<ArgsOf<OmCommands, 'openKey'>['target']>;
  * Creates the parents of a file when it is opened, and not when it is committed. Otherwise a slow
  * task of a failed job would bring back its deleted directory, or add its output to the next run's.
  */
-function makeParent(tx: Transaction, target: Target, owner: string | undefined, timeMs: number) {
+async function makeParent(
+  tx: Transaction,
+  target: Target,
+  owner: string | undefined,
+  timeMs: number,
+) {
   const bucket = requireBucket(tx, target);
   const { volume, name, id: bucketId } = bucket;
   const file = { volume, bucket: name, bucketId, key: target.key, openedMs: timeMs };
   if (target.uploadId !== undefined || namesDirectory(bucket, target.key)) return { file };
-  const slot = makeSlot(tx, bucket, target.key, { owner: owner ?? bucket.owner, timeMs });
+  const slot = await makeSlot(tx, bucket, target.key, { owner: owner ?? bucket.owner, timeMs });
   return { file, parentId: parentIdOf(slot) };
 }
 
-function checkTarget(reader: Reader, target: Target, conditions: Conditions | undefined): void {
+async function checkTarget(
+  reader: Reader,
+  target: Target,
+  conditions: Conditions | undefined,
+): Promise<void> {
   const { key, uploadId, file } = target;
   const bucket = requireBucket(reader, target);
   if (uploadId !== undefined) {
-    if (requireUpload(reader, bucket, { key, uploadId }).cipher) throw cannotDecrypt('the upload');
+    if ((await requireUpload(reader, bucket, { key, uploadId })).cipher)
+      throw cannotDecrypt('the upload');
     return;
   }
   // Its commit creates the directory.
   if (file === undefined && namesDirectory(bucket, key)) return;
   checkDefaultEncryption(bucket, false);
-  const slot = checkedSlot(reader, bucket, key);
+  const slot = await checkedSlot(reader, bucket, key);
   if (slot?.row?.kind === 'directory') throw notAFile(key);
   if (slot === undefined && file?.parents === false) throw noParent(key);
   if (slot?.row !== undefined && file?.overwrite === false) throw keyExists(key);

@@ -77,9 +77,9 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
         ...acl,
       };
       checkSettings(tx, bucket, settings ?? {}, prepared);
-      noteSchedule(tx, rest, undefined, bucket);
+      await noteSchedule(tx, rest, undefined, bucket);
       tx.put(BUCKETS, childKey(volumeId, name), bucket);
-      return bucketInfo(tx, bucket);
+      return await bucketInfo(tx, bucket);
     },
   },
   deleteBucket: {
@@ -103,9 +103,9 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
         ? await tx.scan(PREFIX_ACLS, range).take(MAX_PREFIX_ACLS)
         : [];
       for (const [rowKey] of prefixAcls) tx.delete(PREFIX_ACLS, rowKey);
-      addUsage(tx, bucket, { bytes: -usageOf(tx, bucket.id).bytes, keys: 0 });
+      await addUsage(tx, bucket, { bytes: -(await usageOf(tx, bucket.id)).bytes, keys: 0 });
       tx.delete(BUCKETS, childKey(bucket.volumeId, bucket.name));
-      dropSchedule(tx, bucket);
+      await dropSchedule(tx, bucket);
       if (bucket.lastSnapshotId !== undefined) tx.delete(RESTORED, numberKey(bucket.id));
       addCount(tx, 'buckets', -1);
       return {};
@@ -119,7 +119,7 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
     }),
     since: ({ set, unset }) => (unset?.includes('snapshotSchedule') ? 2 : levelOfSettings(set)),
     prepare: ({ bucket, set }) => prepareSettings(bucket, set),
-    apply(tx, { set, unset = [], ...ref }, { prepared, level }) {
+    async apply(tx, { set, unset = [], ...ref }, { prepared, level }) {
       const before = requireBucket(tx, ref);
       // The leader has read the policy with the name in the request.
       if (set?.policy !== undefined && before.name !== ref.bucket) {
@@ -142,7 +142,7 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
         throw new StoreError('InvalidArgument', 'versioning cannot be unset: suspend it instead');
       }
       checkSettings(tx, bucket, set ?? {}, prepared);
-      noteSchedule(tx, ref, before, bucket);
+      await noteSchedule(tx, ref, before, bucket);
       changeBucket(tx, bucket, level);
       return {};
     },
@@ -152,11 +152,11 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
 export const bucketQueries: SomeQueries<'getBucket' | 'listBuckets'> = {
   getBucket: {
     parse: fields(bucketRef),
-    run(reader, ref) {
+    async run(reader, ref) {
       const row = requireBucketOrLink(reader, ref);
       const end = endOfLinks(reader, row);
       if (end.kind === 'loop' || end.kind === 'too-long') throw brokenLink(row, end);
-      return bucketInfo(reader, row);
+      return await bucketInfo(reader, row);
     },
   },
   listBuckets: {
@@ -164,8 +164,8 @@ export const bucketQueries: SomeQueries<'getBucket' | 'listBuckets'> = {
     run(reader, { volume, owner, prefix = '', after = '', limit }) {
       const { id } = requireVolume(reader, volume);
       const range = { prefix: childKey(id, prefix), from: `${childKey(id, after)}\0` };
-      return pageOf(reader.scan(BUCKETS, range), limit, (row) => {
-        const bucket = bucketInfo(reader, row);
+      return pageOf(reader.scan(BUCKETS, range), limit, async (row) => {
+        const bucket = await bucketInfo(reader, row);
         return (owner ?? bucket.owner) === bucket.owner ? bucket : undefined;
       });
     },

@@ -8,6 +8,7 @@ import { noteChange } from '../state/events.js';
 import { matchesEtag, otherEtag } from '../state/key-writes.js';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, quoted } from '../state/limits.js';
 import { type ClockNote, lockedError, protectionOf, safeTimeOf } from '../state/locks.js';
+import { prefetchVersions } from '../state/prefetch.js';
 import type { Bucket } from '../state/tables.js';
 import { addVersion, findVersion, removeVersion, versionIdOf } from '../state/versions.js';
 import { fields, type PreparedCommand } from './method-types.js';
@@ -31,6 +32,7 @@ export function deletionCommand(
       owner: v.optional(owner),
     }),
     prepare: noteClock,
+    prefetch: (reader, args) => prefetchVersions(reader, args, args.keys),
     async apply(tx, args, { timeMs, prepared }) {
       const bucket = requireBucket(tx, args);
       const deleter: Deleter = {
@@ -65,7 +67,7 @@ export async function deleteKey(
   { by, owner, family, timeMs, safeTimeMs }: Deleter,
 ): Promise<Deleted> {
   if (isReadOnly(bucket, key)) return refused(readOnlySnapshot(key));
-  const slot = findSlot(tx, bucket, key);
+  const slot = await findSlot(tx, bucket, key);
   if (slot === undefined) return { existed: false };
   const change = { key: slot.key, by: { ...by, owner }, timeMs };
   const addsMarker = bucket.versioning !== undefined && versionId === undefined;
@@ -73,7 +75,7 @@ export async function deleteKey(
   if (row === undefined && (!addsMarker || ifMatch || !canExist(key))) return { existed: false };
   if (row !== undefined && ifMatch && !matchesEtag(row, ifMatch)) return refused(otherEtag(key));
   if (addsMarker || row === undefined) {
-    const marker = addVersion(tx, slot, { owner, size: 0, kind: 'marker' }, timeMs);
+    const marker = await addVersion(tx, slot, { owner, size: 0, kind: 'marker' }, timeMs);
     noteChange(tx, bucket, { ...change, name: `${family}:DeleteMarkerCreated`, row: marker });
     const existed = slot.row !== undefined;
     return { existed, versionId: versionIdOf(marker), isDeleteMarker: true };

@@ -40,11 +40,11 @@ import { flag, keyRef, name, optionalName, owner, pageLimit } from './schemas.js
 export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = {
   createDirectory: {
     parse: fields({ ...keyRef, owner }),
-    apply(tx, args, { timeMs }) {
+    async apply(tx, args, { timeMs }) {
       const bucket = requireDirectories(requireBucket(tx, args));
       if (args.key === '') return {};
       try {
-        makeDirectory(tx, bucket, args.key.replace(/\/$/, ''), { owner: args.owner, timeMs });
+        await makeDirectory(tx, bucket, args.key.replace(/\/$/, ''), { owner: args.owner, timeMs });
       } catch (error) {
         if (!isStoreError(error, 'NotADirectory')) throw error;
         throw new StoreError('KeyExists', error.message);
@@ -61,13 +61,13 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
         throw new StoreError('NotSupported', message);
       }
       checkWritable(bucket, args.key);
-      const from = findSlot(tx, bucket, args.key);
+      const from = await findSlot(tx, bucket, args.key);
       if (from?.row === undefined) throw noSuchKey(args.key);
-      if (openIdOf(tx, from.row) !== undefined) {
+      if ((await openIdOf(tx, from.row)) !== undefined) {
         throw leaseError('open', `${quoted(args.key)} is open: close it, or recover its lease`);
       }
-      const target = args.intoDirectory ? placeIn(tx, from, args.to) : args.to;
-      const to = checkedSlot(tx, bucket, target);
+      const target = args.intoDirectory ? await placeIn(tx, from, args.to) : args.to;
+      const to = await checkedSlot(tx, bucket, target);
       if (to === undefined) throw noParent(target);
       if (to.rowKey === from.rowKey) return {};
       if (to.parents.includes(from.row.id)) {
@@ -77,12 +77,12 @@ export const directoryCommands: SomeCommands<'createDirectory' | 'renameKey'> = 
       if (to.row !== undefined) {
         if (!args.overwrite) throw keyExists(to.key);
         await checkReplaceable(tx, to.key, to.row, from.row);
-        destroy(tx, to, to.row, timeMs);
-        noteOverwrite(tx, to, from.row);
+        await destroy(tx, to, to.row, timeMs);
+        await noteOverwrite(tx, to, from.row);
       }
       // A checkpoint that is taken out of the trash and put back must age anew.
       const { stampedMs: _, ...row } = from.row;
-      moveEntry(tx, { from, to, row, by: args, timeMs, level });
+      await moveEntry(tx, { from, to, row, by: args, timeMs, level });
       return {};
     },
   },
@@ -108,14 +108,14 @@ async function listDirectory(
     withBlocks,
   }: { key: string; from: string; limit: number; withBlocks: boolean },
 ) {
-  const slot = key === '' ? undefined : findSlot(reader, bucket, key);
+  const slot = key === '' ? undefined : await findSlot(reader, bucket, key);
   if (key !== '' && slot?.row === undefined) throw noSuchKey(key);
   const start = textKey(from);
   // A reader that got the blocks of an encrypted key would take them for its bytes.
-  const describe = (name: string, row: KeyRow): KeyInfo =>
+  const describe = (name: string, row: KeyRow): Promise<KeyInfo> =>
     keyInfoOf(reader, name, row, withBlocks && row.cipher === undefined);
   if (slot?.row !== undefined && slot.row.kind !== 'directory') {
-    const all = textKey(key) >= start ? [describe(key, slot.row)] : [];
+    const all = textKey(key) >= start ? [await describe(key, slot.row)] : [];
     return { items: all.slice(0, limit), isTruncated: all.length > limit };
   }
   const path = slot === undefined ? '' : textKey(`${slot.key}/`);
@@ -129,7 +129,7 @@ async function listDirectory(
     const [rowKey, row] = entry;
     if (rowKey.endsWith('/')) continue;
     if (items.length === limit) return { items, isTruncated: true };
-    const item = describe(textOfKey(path + rowKey.slice(ID_LENGTH)), row);
+    const item = await describe(textOfKey(path + rowKey.slice(ID_LENGTH)), row);
     // The page ends early rather than outgrow a reply.
     weight += item.blocks.length + 2 * (item.parts?.length ?? 0);
     if (weight > MAX_BLOCKS_PER_KEY && items.length > 0) return { items, isTruncated: true };
@@ -148,33 +148,39 @@ interface Move {
   readonly level: number;
 }
 
-export function moveEntry(tx: Transaction, { from, to, level, ...change }: Move): void {
-  detach(tx, from, change.row);
-  attach(tx, to, change.row);
-  noteMove(tx, change.row.id, from, to);
+export async function moveEntry(
+  tx: Transaction,
+  { from, to, level, ...change }: Move,
+): Promise<void> {
+  await detach(tx, from, change.row);
+  await attach(tx, to, change.row);
+  await noteMove(tx, change.row.id, from, to);
   noteChange(tx, to.bucket, { ...change, name: 'ObjectCreated:Copy', key: to.key });
   noteChange(tx, from.bucket, { ...change, name: 'ObjectRemoved:Delete', key: from.key });
-  if (level >= 2) for (const slot of [from, to]) touchParent(tx, slot, change.timeMs);
+  if (level >= 2) for (const slot of [from, to]) await touchParent(tx, slot, change.timeMs);
 }
 
 /** Creates a directory with its parents, unless it exists. */
-export function makeDirectory(
+export async function makeDirectory(
   tx: Transaction,
   bucket: Bucket,
   key: string,
   creator: { readonly owner: string; readonly timeMs: number },
-): { slot: Slot; row: KeyRow } {
-  const slot = makeSlot(tx, bucket, key, creator);
+): Promise<{ slot: Slot; row: KeyRow }> {
+  const slot = await makeSlot(tx, bucket, key, creator);
   if (slot.row !== undefined && slot.row.kind !== 'directory') throw keyExists(key);
-  return { slot, row: slot.row ?? putDirectory(tx, slot, parentOf(tx, slot), creator) };
+  return {
+    slot,
+    row: slot.row ?? (await putDirectory(tx, slot, await parentOf(tx, slot), creator)),
+  };
 }
 
 /** The path of `from` inside `to` if that is another directory; otherwise `to`. */
-function placeIn(reader: Reader, { bucket, key, rowKey }: Slot, to: string): string {
+async function placeIn(reader: Reader, { bucket, key, rowKey }: Slot, to: string): Promise<string> {
   if (bucket.layout === 'flat') return to;
   const name = key.slice(key.lastIndexOf('/') + 1);
   if (to === '') return name;
-  const slot = findSlot(reader, bucket, to);
+  const slot = await findSlot(reader, bucket, to);
   return slot?.row?.kind === 'directory' && slot.rowKey !== rowKey ? `${slot.key}/${name}` : to;
 }
 

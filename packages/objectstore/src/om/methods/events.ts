@@ -103,8 +103,8 @@ export function eventCommands(
     dropEvents: {
       since: 3,
       parse: fields({ name, sequences: listOf(count, EVENTS_PER_DROP) }),
-      apply: (tx, { name, sequences }) => ({
-        dropped: dequeue(tx, requireWebhook(tx, name).id, sequences, 'dropped'),
+      apply: async (tx, { name, sequences }) => ({
+        dropped: await dequeue(tx, requireWebhook(tx, name).id, sequences, 'dropped'),
       }),
     },
     ...listenerCommands,
@@ -164,7 +164,7 @@ export const eventQueries: SomeQueries<'listWebhooks' | 'readEvents'> = {
   },
   readEvents: {
     parse: fields({ bucketId: count, from: count }),
-    run(reader, { bucketId, from }) {
+    async run(reader, { bucketId, from }) {
       const end = reader.get(FEED_STATE, '')?.end ?? 0;
       if (from < end - FEED_EVENTS || from > end) {
         const what = `the listener is more than ${FEED_EVENTS} events behind, and has missed some`;
@@ -173,7 +173,7 @@ export const eventQueries: SomeQueries<'listWebhooks' | 'readEvents'> = {
       const next = Math.min(end, from + EVENTS_PER_READ);
       const events: BucketEvent[] = [];
       for (let position = from; position < next; position++) {
-        const row = reader.get(FEED, numberKey(position));
+        const row = await reader.load(FEED, numberKey(position));
         if (row && (bucketId === STORE_ID || row.bucketId === bucketId)) events.push(row.event);
       }
       return { events, next, hasMore: next < end };

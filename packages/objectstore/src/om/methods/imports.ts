@@ -29,6 +29,7 @@ import {
   IMPORTS,
   type KeyRow,
   PARTS,
+  type StoredBlock,
   UPLOADS,
 } from '../state/tables.js';
 import { removeUpload, requireUpload } from '../state/uploads.js';
@@ -73,10 +74,10 @@ const beginImport: PreparedCommand<'beginImport', undefined> = {
     if (begun?.source === source && begun.fingerprint === fingerprint) {
       await abortUploads(tx, begun.bucket);
       const bucketId = begun.bucket.id;
-      return { bucketId, usedBytes: usageOf(tx, bucketId).bytes, isNew: false };
+      return { bucketId, usedBytes: (await usageOf(tx, bucketId)).bytes, isNew: false };
     }
     const ids = await admitBucket(tx, { volume: S3_VOLUME, bucket: name }, level);
-    if (!args.isAgain && tx.get(IMPORT_RECORDS, recordKey(source, name)) !== undefined) {
+    if (!args.isAgain && (await tx.load(IMPORT_RECORDS, recordKey(source, name))) !== undefined) {
       const message = `the bucket ${name} was imported before: name it with --again if it is meant`;
       throw new StoreError('PreconditionFailed', message);
     }
@@ -121,9 +122,9 @@ const importVersion: PreparedCommand<'importVersion', undefined> = {
     const { key, versionId, modifiedMs, content, etag, lock } = args;
     const { bucket } = requireImport(tx, args);
     const { owner } = bucket;
-    const slot = makeSlot(tx, bucket, key, { owner, timeMs });
+    const slot = await makeSlot(tx, bucket, key, { owner, timeMs });
     if (versionId !== undefined && (await findVersion(tx, slot, versionId)) !== undefined) {
-      if (content.kind === 'data') discardData(tx, content.data);
+      if (content.kind === 'data') await discardData(tx, content.data);
       return {};
     }
     const isNull = versionId === NULL_VERSION;
@@ -146,11 +147,11 @@ const importVersion: PreparedCommand<'importVersion', undefined> = {
       importedId: isNull ? undefined : versionId,
     };
     const target = isNull ? bucket : { ...bucket, versioning: 'enabled' as const };
-    addVersion(tx, { ...slot, bucket: target }, version, modifiedMs);
+    await addVersion(tx, { ...slot, bucket: target }, version, modifiedMs);
     return {};
   },
-  onRefusal(tx, { content }) {
-    if (content.kind === 'data') discardData(tx, content.data);
+  async onRefusal(tx, { content }) {
+    if (content.kind === 'data') await discardData(tx, content.data);
   },
 };
 
@@ -165,23 +166,24 @@ async function takeContent(
     const { data } = content;
     const taken: Pick<KeyRow, 'data'>[] = [];
     // The receipt must not name the blocks: a repeated call would give them a second holder.
-    commitData(tx, { ...context, data, target: [bucket.id, key] }, (claim) =>
-      taken.push({ data: claim() }),
+    await commitData(tx, { ...context, data, target: [bucket.id, key] }, async (claim) =>
+      taken.push({ data: await claim() }),
     );
     if (taken.length > 0) return { size: data.size, ...taken[0] };
     throw new StoreError('InvalidArgument', 'the blocks are committed already: write them again');
   }
-  const upload = requireUpload(tx, bucket, { key, uploadId: content.uploadId });
+  const upload = await requireUpload(tx, bucket, { key, uploadId: content.uploadId });
   const rows = await tx.scan(PARTS, { prefix: numberKey(upload.id) }).take(MAX_PARTS);
-  const blocks = rows.flatMap(([rowKey, part]) => {
+  const blocks: StoredBlock[] = [];
+  for (const [rowKey, part] of rows) {
     tx.delete(PARTS, rowKey);
-    return dissolveContent(tx, part.data);
-  });
+    for (const block of await dissolveContent(tx, part.data)) blocks.push(block);
+  }
   if (blocks.length > MAX_BLOCKS_PER_KEY) {
     const what = `a key can have ${MAX_BLOCKS_PER_KEY} blocks`;
     throw new StoreError('LimitExceeded', `${what}: split the data over several keys`);
   }
-  removeUpload(tx, bucket, upload);
+  await removeUpload(tx, bucket, upload);
   const parts = rows.map(([, { info }]) => info);
   return { size: upload.bytes, data: storeContent(tx, blocks, parts) };
 }
@@ -191,7 +193,7 @@ const discardImport: PreparedCommand<'discardImport', undefined> = {
   parse: fields({ ...importRef, key: optionalName }),
   async apply(tx, args, { timeMs }) {
     const { bucket } = requireImport(tx, args);
-    const versions = versionSource(tx, bucket, textKey(args.key ?? ''), undefined);
+    const versions = await versionSource(tx, bucket, textKey(args.key ?? ''), undefined);
     const page: { key: string; row: KeyRow }[] = [];
     while (page.length < VERSIONS_PER_STEP) {
       const entry = await versions.next();
@@ -200,7 +202,7 @@ const discardImport: PreparedCommand<'discardImport', undefined> = {
       page.push({ key, row: entry.row });
     }
     for (const { key, row } of page) {
-      const slot = makeSlot(tx, bucket, key, { owner: bucket.owner, timeMs });
+      const slot = await makeSlot(tx, bucket, key, { owner: bucket.owner, timeMs });
       await removeVersion(tx, slot, { ...row, lock: undefined }, timeMs);
     }
     const isDone = page.length < VERSIONS_PER_STEP;
@@ -229,7 +231,7 @@ const finishImport: PreparedCommand<'finishImport', PreparedSettings> = {
     const bucket = { ...hidden, ...settings };
     checkSettings(tx, bucket, settings, prepared);
     if (args.isCheck) return {};
-    const { keys } = usageOf(tx, bucket.id);
+    const { keys } = await usageOf(tx, bucket.id);
     if (keys !== objects) {
       const what = `the import of ${bucket.name} has ${keys} objects and not ${objects}`;
       throw new StoreError('PreconditionFailed', `${what}: repeat it, one import at a time`);
@@ -245,7 +247,7 @@ const finishImport: PreparedCommand<'finishImport', PreparedSettings> = {
 
 async function abortUploads(tx: Transaction, bucket: Bucket): Promise<void> {
   const uploads = await tx.scan(UPLOADS, { prefix: numberKey(bucket.id) }).take(MAX_OPEN_UPLOADS);
-  for (const [, upload] of uploads) abortUpload(tx, bucket, upload);
+  for (const [, upload] of uploads) await abortUpload(tx, bucket, upload);
 }
 
 export const importCommands: SomeCommands<
@@ -258,9 +260,9 @@ export const importCommands: SomeCommands<
   recordImport: {
     since: LEVEL,
     parse: fields({ source, subject: name }),
-    apply(tx, { source, subject }, { timeMs }) {
+    async apply(tx, { source, subject }, { timeMs }) {
       const key = recordKey(source, subject);
-      tx.put(IMPORT_RECORDS, key, tx.get(IMPORT_RECORDS, key) ?? { finishedMs: timeMs });
+      tx.put(IMPORT_RECORDS, key, (await tx.load(IMPORT_RECORDS, key)) ?? { finishedMs: timeMs });
       return {};
     },
   },
@@ -279,8 +281,8 @@ export const importQueries: SomeQueries<'listImports' | 'getImportRecord'> = {
   },
   getImportRecord: {
     parse: fields({ source, subject: name }),
-    run(reader, { source, subject }) {
-      const record = reader.get(IMPORT_RECORDS, recordKey(source, subject));
+    async run(reader, { source, subject }) {
+      const record = await reader.load(IMPORT_RECORDS, recordKey(source, subject));
       return record === undefined ? {} : { record };
     },
   },

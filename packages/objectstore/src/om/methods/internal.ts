@@ -1,6 +1,7 @@
 /** The commands of the leader's background work. The network cannot call them. */
 
 import type { Commands } from '../../db/definition.js';
+import { loadMany } from '../../db/load-many.js';
 import type { Transaction } from '../../db/types.js';
 import {
   type Expiration,
@@ -22,6 +23,7 @@ import { dequeue, noteChange } from '../state/events.js';
 import { collectGarbage } from '../state/garbage.js';
 import { storeKeysOf } from '../state/keyring.js';
 import { protectionOf } from '../state/locks.js';
+import { prefetchVersions } from '../state/prefetch.js';
 import {
   ACCESS_KEYS,
   BLOCKS,
@@ -107,9 +109,10 @@ export const internalCommands: Commands<InternalCommands> = {
   },
   forgetBlocks: {
     parse: trusted,
-    apply(tx, { rowKeys }) {
+    prefetch: (reader, { rowKeys }) => loadMany(reader, FREED, rowKeys),
+    async apply(tx, { rowKeys }) {
       for (const rowKey of rowKeys) {
-        const ids = tx.get(FREED, rowKey) ?? [];
+        const ids = (await tx.load(FREED, rowKey)) ?? [];
         for (const id of ids) tx.delete(BLOCKS, pairKey(...id));
         tx.delete(FREED, rowKey);
         addCount(tx, 'freedBlocks', -ids.length);
@@ -143,13 +146,14 @@ export const internalCommands: Commands<InternalCommands> = {
   forgetEvents: {
     since: 2,
     parse: trusted,
-    apply(tx, { name, id, sequences }) {
-      if (tx.get(WEBHOOKS, name)?.id === id) dequeue(tx, id, sequences, 'delivered');
+    async apply(tx, { name, id, sequences }) {
+      if (tx.get(WEBHOOKS, name)?.id === id) await dequeue(tx, id, sequences, 'delivered');
       return {};
     },
   },
   applyLifecycle: {
     parse: trusted,
+    prefetch: (reader, args) => prefetchVersions(reader, args, args.versions),
     async apply(tx, args, { timeMs }) {
       const bucket = requireBucket(tx, args);
       const clock = { timeMs, dayMs: args.dayMs };
@@ -159,10 +163,10 @@ export const internalCommands: Commands<InternalCommands> = {
         if (await expireVersion(tx, bucket, version, clock)) expired.versions++;
       }
       for (const name of args.uploads) {
-        const upload = tx.get(UPLOADS, uploadKey(bucket, name));
+        const upload = await tx.load(UPLOADS, uploadKey(bucket, name));
         if (upload === undefined) continue;
         if (!isDue(uploadExpirationOf(bucket.lifecycle, upload.info, args.dayMs), timeMs)) continue;
-        abortUpload(tx, bucket, upload);
+        await abortUpload(tx, bucket, upload);
         expired.uploads++;
       }
       return expired;
@@ -198,8 +202,8 @@ async function expireVersion(
   version: DueVersion,
   { timeMs, dayMs }: { readonly timeMs: number; readonly dayMs: number },
 ): Promise<boolean> {
-  const slot = findSlot(tx, bucket, version.key);
-  const row = slot && versionById(tx, slot, version.id);
+  const slot = await findSlot(tx, bucket, version.key);
+  const row = slot && (await versionById(tx, slot, version.id));
   if (slot === undefined || row === undefined) return false;
   if (!isDue(expirationOfVersion(bucket, version, row, dayMs), timeMs)) return false;
   const isCurrent = slot.row?.id === row.id;

@@ -12,6 +12,7 @@ import { type Bucket, type KeyRow, PARTS, pairKey, UPLOADS } from '../state/tabl
 import { versionIdOf } from '../state/versions.js';
 
 type KeyBlocks = ResultOf<OmQueries, 'listKeyBlocks'>;
+type Name = Omit<KeyBlocks['items'][number], 'blocks'> | undefined;
 type Position = NonNullable<KeyBlocks['next']>;
 
 /** A version of a key, or a part of an unfinished upload. */
@@ -19,7 +20,7 @@ interface User {
   readonly position: Position;
   readonly data: KeyRow['data'];
   /** Undefined if it only waits to be freed. */
-  name(): Omit<KeyBlocks['items'][number], 'blocks'> | undefined;
+  name(): Name | Promise<Name>;
 }
 
 export async function listKeyBlocks(
@@ -31,11 +32,11 @@ export async function listKeyBlocks(
   let examined = 0;
   let blockCount = 0;
   for await (const user of usersOf(reader, requireBucket(reader, args), args.after)) {
-    const all = blocksOf(reader, user.data);
+    const all = await blocksOf(reader, user.data);
     const blocks = all
       .filter(([containerId]) => wanted?.has(containerId) ?? true)
       .map(([containerId, localId]) => ({ containerId, localId }));
-    const name = blocks.length > 0 ? user.name() : undefined;
+    const name = blocks.length > 0 ? await user.name() : undefined;
     if (name !== undefined) items.push({ ...name, blocks });
     blockCount += all.length;
     const isFull = ++examined === args.limit || blockCount >= MAX_BLOCK_PAGE_ITEMS;
@@ -47,7 +48,7 @@ export async function listKeyBlocks(
 async function* usersOf(reader: Reader, bucket: Bucket, after?: Position): AsyncGenerator<User> {
   const { saved, upload } = after ?? {};
   if (saved === undefined && upload === undefined) {
-    const source = versionSource(reader, bucket, '', after);
+    const source = await versionSource(reader, bucket, '', after);
     for (let entry = await source.next(); entry !== undefined; entry = await source.next()) {
       const key = textOfKey(entry.name);
       const { row } = entry;
@@ -57,8 +58,8 @@ async function* usersOf(reader: Reader, bucket: Bucket, after?: Position): Async
   }
   if (upload === undefined && bucket.snapshotCount) {
     for await (const { position, row, name: path } of heldRows(reader, bucket, saved ?? '')) {
-      const name = () => {
-        const key = path();
+      const name = async () => {
+        const key = await path();
         return row && key !== undefined ? { key, versionId: versionIdOf(row) } : undefined;
       };
       yield { position: { key: '', id: 0, saved: position }, data: row?.data, name };

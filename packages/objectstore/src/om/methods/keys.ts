@@ -1,6 +1,7 @@
 /** Writes single keys. */
 
 import * as v from 'valibot';
+import { readEach } from '../../db/load-many.js';
 import { isPublicGrant, withGrants } from '../../model/access/acl.js';
 import { StoreError } from '../../model/errors.js';
 import type { KeyAttributes } from '../../model/namespace.js';
@@ -27,6 +28,7 @@ import type { Keyring } from '../state/keyring.js';
 import { quoted } from '../state/limits.js';
 import { lockedError, protectionOf } from '../state/locks.js';
 import { noteRights } from '../state/noted-rights.js';
+import { prefetchCommit, prefetchVersions } from '../state/prefetch.js';
 import { updateVersion, versionIdOf } from '../state/versions.js';
 import { compact } from './attributes.js';
 import { makeDirectory } from './directories.js';
@@ -76,29 +78,32 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
     sourceTags: v.optional(schema.pairs),
     ifRevision: v.optional(count),
   }),
-  apply(tx, given, { timeMs, level }) {
-    const { intent, parentId, synced } = openKeyOf(tx, given.data) ?? {};
+  prefetch: prefetchCommit,
+  async apply(tx, given, { timeMs, level }) {
+    const { intent, parentId, synced } = (await openKeyOf(tx, given.data)) ?? {};
     const args = withIntent(given, intent);
     const { key, data, owner, etag, lock, cipher, conditions } = args;
     const target = [args.volume, args.bucket, key];
-    return commitData(tx, { data, target, timeMs, level }, (claim) => {
+    return await commitData(tx, { data, target, timeMs, level }, async (claim) => {
       const bucket = requireBucket(tx, args);
-      if (parentId !== undefined) checkParent(tx, bucket, key, parentId);
+      if (parentId !== undefined) await checkParent(tx, bucket, key, parentId);
       requireRevision(tx, args.ifRevision);
       if (synced !== undefined) {
         const attrs = compact(args.attributes);
-        return writtenOf(closeByWriter(tx, bucket, args, { etag, attrs, timeMs }));
+        return writtenOf(await closeByWriter(tx, bucket, args, { etag, attrs, timeMs }));
       }
-      const place = () => findSlot(tx, bucket, key)?.rowKey ?? '';
-      const content = data.inline ? storeInline(tx, data.inline, data.size, place()) : claim();
+      const place = async () => (await findSlot(tx, bucket, key))?.rowKey ?? '';
+      const content = data.inline
+        ? storeInline(tx, data.inline, data.size, await place())
+        : await claim();
       if (data.size === 0 && namesDirectory(bucket, key)) {
         // This is how S3 clients make a folder.
-        const { slot, row } = makeDirectory(tx, bucket, key.slice(0, -1), { owner, timeMs });
+        const { slot, row } = await makeDirectory(tx, bucket, key.slice(0, -1), { owner, timeMs });
         checkConditions(slot, conditions);
         return writtenOf({ ...row, etag });
       }
       checkDefaultEncryption(bucket, cipher !== undefined);
-      const source = args.sourceTags && findSlot(tx, bucket, key)?.row;
+      const source = args.sourceTags && (await findSlot(tx, bucket, key))?.row;
       if (source && source.id === conditions?.ifObjectId) {
         checkSourceTags(tx, key, source, args.sourceTags);
       }
@@ -108,7 +113,7 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
       const version = { owner, size, etag, data: content, sum, attrs, lock, cipher };
       const how = args.isForm ? 'Post' : args.isCopy ? 'Copy' : 'Put';
       const write = { key, conditions, event: `ObjectCreated:${how}`, by: args } as const;
-      return withinQuota(tx, bucket, () => writeKey(tx, bucket, write, version, timeMs));
+      return await withinQuota(tx, bucket, () => writeKey(tx, bucket, write, version, timeMs));
     });
   },
   onRefusal: (tx, { data }) => discardData(tx, data),
@@ -128,11 +133,13 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
     sourceTags: v.optional(schema.pairs),
     kms: v.nullish(schema.kms),
   }),
-  apply(tx, args, { timeMs, level }) {
+  prefetch: (reader, args) =>
+    readEach([args, args.source], (ref) => prefetchVersions(reader, ref, [ref])),
+  async apply(tx, args, { timeMs, level }) {
     const bucket = requireBucket(tx, args);
-    const from = targetOf(tx, requireBucket(tx, args.source), args.source.key);
+    const from = await targetOf(tx, requireBucket(tx, args.source), args.source.key);
     const sourceRef = { ...args.source, key: from.key };
-    return withVersion(from.reader, from.bucket, sourceRef, ({ key }, source) => {
+    return await withVersion(from.reader, from.bucket, sourceRef, async ({ key }, source) => {
       if (source.kind === 'directory') throw notAFile(key);
       if ((args.sourceObjectId ?? source.id) !== source.id) {
         const message = `the source ${quoted(key)} was overwritten meanwhile: copy it again`;
@@ -147,7 +154,7 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
         throw new StoreError('InvalidArgument', message);
       }
       checkDefaultEncryption(bucket, source.cipher !== undefined);
-      retainContent(tx, source.data);
+      await retainContent(tx, source.data);
       // An ACL in a snapshot may have been withdrawn since.
       const isOld = from.prefix !== '' && level >= 3;
       const inherited = withGrants(source.attrs ?? {}, (grant) =>
@@ -166,7 +173,7 @@ const copyKey: PreparedCommand<'copyKey', undefined> = {
         cipher: args.cipher ?? cipherOfCopy(source.cipher, args.kms),
       };
       const write = { ...args, event: 'ObjectCreated:Copy', by: args } as const;
-      return withinQuota(tx, bucket, () => writeKey(tx, bucket, write, version, timeMs));
+      return await withinQuota(tx, bucket, () => writeKey(tx, bucket, write, version, timeMs));
     });
   },
 };
@@ -181,8 +188,9 @@ const updateKey: PreparedCommand<'updateKey', undefined> = {
     modifiedMs: v.optional(schema.instant),
     ifObjectId: v.optional(count),
   }),
+  prefetch: (reader, args) => prefetchVersions(reader, args, [args]),
   apply: (tx, args, { timeMs, level }) =>
-    withVersion(tx, requireBucket(tx, args), args, (slot, row) => {
+    withVersion(tx, requireBucket(tx, args), args, async (slot, row) => {
       const { tags, isPublic, grants, modifiedMs = row.modifiedMs } = args;
       if (level >= 2 && (args.ifObjectId ?? row.id) !== row.id) {
         const message = `${quoted(slot.key)} was overwritten meanwhile: try again`;
@@ -193,8 +201,8 @@ const updateKey: PreparedCommand<'updateKey', undefined> = {
       const acl = isPublic !== undefined && { isPublic, grants };
       const attrs = compact({ ...row.attrs, ...(tags && { tags }), ...acl });
       if (acl) checkNotPublic(tx, slot.bucket, attrs);
-      updateVersion(tx, slot, { ...row, attrs, modifiedMs });
-      if (tags || acl) noteRights(tx, slot, { ...row, attrs });
+      await updateVersion(tx, slot, { ...row, attrs, modifiedMs });
+      if (tags || acl) await noteRights(tx, slot, { ...row, attrs });
       const change = { key: slot.key, row, by: args, timeMs };
       const tagging = `ObjectTagging:${tags?.length ? 'Put' : 'Delete'}` as const;
       if (tags) noteChange(tx, slot.bucket, { ...change, name: tagging });

@@ -64,9 +64,11 @@ async function listVersions(
   args: ListArgs & { afterVersionId?: string },
 ) {
   const { after: key, afterVersionId } = args;
-  const after = key ? { key, id: positionOf(reader, bucket, key, afterVersionId) } : undefined;
-  const slot = after?.id ? findSlot(reader, bucket, after.key) : undefined;
-  const source = versionSource(reader, bucket, textKey(args.prefix ?? ''), after);
+  const after = key
+    ? { key, id: await positionOf(reader, bucket, key, afterVersionId) }
+    : undefined;
+  const slot = after?.id ? await findSlot(reader, bucket, after.key) : undefined;
+  const source = await versionSource(reader, bucket, textKey(args.prefix ?? ''), after);
   const latestId = slot && (await findVersion(reader, slot))?.id;
   let previous = key;
   return await list(source, args, (name, row) => {
@@ -77,10 +79,15 @@ async function listVersions(
 }
 
 /** The id below which a listing continues in `key`; 0 if it continues with the next key. */
-function positionOf(reader: Reader, bucket: Bucket, key: string, versionId?: string): number {
-  const slot = versionId ? findSlot(reader, bucket, key) : undefined;
+async function positionOf(
+  reader: Reader,
+  bucket: Bucket,
+  key: string,
+  versionId?: string,
+): Promise<number> {
+  const slot = versionId ? await findSlot(reader, bucket, key) : undefined;
   if (!versionId || slot === undefined) return 0;
-  const id = idOfVersion(reader, slot, versionId);
+  const id = await idOfVersion(reader, slot, versionId);
   if (id !== undefined || versionId === NULL_VERSION) return id ?? 0;
   // All versions that the key had then are gone.
   if (bucket.hasImportedIds && isImportedVersionId(versionId)) return 0;

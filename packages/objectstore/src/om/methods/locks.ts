@@ -22,10 +22,10 @@ export function lockCommand(noteClock: () => ClockNote): PreparedCommand<'setLoc
       bypassesGovernance: flag,
     }),
     prepare: noteClock,
-    apply(tx, args, { timeMs, prepared }) {
+    async apply(tx, args, { timeMs, prepared }) {
       const bucket = requireBucket(tx, args);
       requireObjectLock(bucket);
-      return withVersion(tx, bucket, args, (slot, row) => {
+      return await withVersion(tx, bucket, args, async (slot, row) => {
         const before = row.lock?.retention;
         const { retention: after = before, hasLegalHold = row.lock?.hasLegalHold } = args;
         if (before && !(after?.mode === before.mode && after.untilMs >= before.untilMs)) {
@@ -34,7 +34,10 @@ export function lockCommand(noteClock: () => ClockNote): PreparedCommand<'setLoc
           if (why !== undefined) throw lockedError(why);
         }
         const hold = hasLegalHold !== undefined && { hasLegalHold };
-        updateVersion(tx, slot, { ...row, lock: { ...(after && { retention: after }), ...hold } });
+        await updateVersion(tx, slot, {
+          ...row,
+          lock: { ...(after && { retention: after }), ...hold },
+        });
         return {};
       });
     },

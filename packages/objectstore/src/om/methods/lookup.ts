@@ -47,17 +47,17 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
   return {
     getKey: {
       parse: fields({ ...versionRef, ...readOptions, withBlocks: v.boolean() }),
-      run(reader, args) {
+      async run(reader, args) {
         const bucket = requireBucket(reader, args);
         if (args.key === '') {
           const { id, createdMs: ms, owner } = bucket;
-          return keyInfoOf(reader, '', { id, ms, owner, size: 0, kind: 'directory' }, false);
+          return await keyInfoOf(reader, '', { id, ms, owner, size: 0, kind: 'directory' }, false);
         }
-        const directory = virtualDirectory(reader, bucket, args.key);
+        const directory = await virtualDirectory(reader, bucket, args.key);
         if (directory !== undefined) return directory;
-        const target = targetOf(reader, bucket, args.key);
+        const target = await targetOf(reader, bucket, args.key);
         const version = target.prefix === '' ? args : { ...args, key: target.key };
-        return withVersion(target.reader, target.bucket, version, ({ key }, row) =>
+        return await withVersion(target.reader, target.bucket, version, ({ key }, row) =>
           foundKey(reader, keyring, target.prefix + key, row, args),
         );
       },
@@ -75,7 +75,7 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
         withoutUsage: flag,
         ...readOptions,
       }),
-      run(reader, args) {
+      async run(reader, args) {
         const { key, uploadId } = args;
         const accessKey = findAccessKey(reader, keyring, args);
         const named =
@@ -92,50 +92,45 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
           level,
           ...(level >= 2 && args.knownLevel && { revision: revisionOf(reader) }),
           ...(accessKey && { accessKey }),
-          ...(named && bucket && { bucket: bucketInfo(reader, named, !args.withoutUsage) }),
+          ...(named && bucket && { bucket: await bucketInfo(reader, named, !args.withoutUsage) }),
         };
         if (bucket === undefined || key === undefined) return result;
         if (uploadId !== undefined) {
-          const row = reader.get(UPLOADS, uploadKey(bucket, { key, uploadId }));
+          const row = await reader.load(UPLOADS, uploadKey(bucket, { key, uploadId }));
           if (row === undefined) return result;
           const cipher = row.cipher && { cipher: revealCipher(keyring, reader, row.cipher) };
           const values = row.values && { values: row.values };
           return { ...result, upload: { ...row.info, ...cipher, ...values } };
         }
+        const found = await findObject(reader, keyring, bucket, { key, args });
         // A spread with a further field would give each result a hidden class of its own.
-        const withKey = (found: FoundKey | undefined) =>
-          found ? Object.assign(result, { key: found }) : result;
-        const found = findObject(reader, keyring, bucket, { key, args });
-        return found instanceof Promise ? found.then(withKey) : withKey(found);
+        return found ? Object.assign(result, { key: found }) : result;
       },
     },
   };
 }
 
 /** A key as S3 sees it. There a directory exists only under its name with a slash. */
-function findObject(
+async function findObject(
   reader: Reader,
   keyring: Keyring,
   bucket: Bucket,
   { key, args }: { key: string; args: ReadOptions & { versionId?: string } },
-): FoundKey | undefined | Promise<FoundKey | undefined> {
-  const directory = virtualDirectory(reader, bucket, key);
+): Promise<FoundKey | undefined> {
+  const directory = await virtualDirectory(reader, bucket, key);
   if (directory !== undefined) return key.endsWith('/') ? directory : undefined;
-  if (namesMissingSnapshot(reader, bucket, key)) return undefined;
-  const target = targetOf(reader, bucket, key);
-  const slot = findSlot(target.reader, target.bucket, target.key);
+  if (await namesMissingSnapshot(reader, bucket, key)) return undefined;
+  const target = await targetOf(reader, bucket, key);
+  const slot = await findSlot(target.reader, target.bucket, target.key);
   if (slot === undefined || (slot.row?.kind === 'directory' && slot.key === target.key)) {
     return undefined;
   }
-  const describe = (row: KeyRow | undefined) => {
-    if (row === undefined) return undefined;
-    const found = foundKey(reader, keyring, target.prefix + slot.key, row, args);
-    if (target.snapshotId === undefined) return found;
-    const later = laterRightsOf(reader, bucket, target.snapshotId, slot, row);
-    return { ...found, laterTags: laterTagsOf(later) };
-  };
-  const found = findVersion(target.reader, slot, args.versionId);
-  return found instanceof Promise ? found.then(describe) : describe(found);
+  const row = await findVersion(target.reader, slot, args.versionId);
+  if (row === undefined) return undefined;
+  const found = await foundKey(reader, keyring, target.prefix + slot.key, row, args);
+  if (target.snapshotId === undefined) return found;
+  const later = await laterRightsOf(reader, bucket, target.snapshotId, slot, row);
+  return { ...found, laterTags: laterTagsOf(later) };
 }
 
 /** A gateway of 0.1.0 would ignore a policy, and judge a link by its own name. */
@@ -166,22 +161,22 @@ function findAccessKey(
   return isAsStored ? key : effectiveKey(reader, key);
 }
 
-function foundKey(
+async function foundKey(
   reader: Reader,
   keyring: Keyring,
   key: string,
   row: KeyRow,
   { knownLevel, select, withBlocks = false }: ReadOptions,
-): FoundKey {
+): Promise<FoundKey> {
   const { cipher } = row;
   if (cipher !== undefined && withBlocks && !knownLevel) throw cannotDecrypt(quoted(key));
   const info =
     select === undefined
-      ? keyInfoOf(reader, key, row, withBlocks)
+      ? await keyInfoOf(reader, key, row, withBlocks)
       : Object.assign(
           describeKey(key, row),
-          openingOf(reader, row),
-          extentOf(reader, row, holds(select, row) ? select : {}, withBlocks),
+          await openingOf(reader, row),
+          await extentOf(reader, row, holds(select, row) ? select : {}, withBlocks),
         );
   if (cipher === undefined || (cipher.kind === 'store' && !withBlocks)) return info;
   return { ...info, cipher: revealCipher(keyring, reader, cipher) };

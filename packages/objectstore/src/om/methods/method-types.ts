@@ -22,11 +22,11 @@ export function fields<Args>(entries: v.ObjectEntries): (args: unknown) => Args 
 export async function pageOf<Row, Item>(
   cursor: Cursor<Row>,
   limit: number,
-  itemOf: (row: Row) => Item | undefined,
+  itemOf: (row: Row) => Item | undefined | Promise<Item | undefined>,
 ): Promise<Page<Item>> {
   const items: Item[] = [];
   for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
-    const item = itemOf(entry[1]);
+    const item = await itemOf(entry[1]);
     if (item === undefined) continue;
     if (items.length === limit) return { items, isTruncated: true };
     items.push(item);

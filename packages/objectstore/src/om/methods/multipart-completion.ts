@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { numberKey } from '../../db/keys.js';
+import { readEach } from '../../db/load-many.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import {
@@ -19,6 +20,7 @@ import { findSlot } from '../state/entries.js';
 import { storedChecksum, writtenOf } from '../state/key-rows.js';
 import { writeKey } from '../state/key-writes.js';
 import { MAX_BLOCKS_PER_KEY, MAX_PARTS } from '../state/limits.js';
+import { prefetchContent } from '../state/prefetch.js';
 import { type Bucket, PARTS, type PartRow, type StoredBlock, UPLOADS } from '../state/tables.js';
 import { noSuchUpload, removeUpload, uploadKey } from '../state/uploads.js';
 import { fields, type PreparedCommand } from './method-types.js';
@@ -58,8 +60,8 @@ export function completionCommand({
     prepare: () => ({ minPartBytes }),
     async apply(tx, args, { timeMs, prepared, level }) {
       const bucket = requireBucket(tx, args);
-      const upload = tx.get(UPLOADS, uploadKey(bucket, args));
-      if (upload === undefined) return earlierResult(tx, bucket, args);
+      const upload = await tx.load(UPLOADS, uploadKey(bucket, args));
+      if (upload === undefined) return await earlierResult(tx, bucket, args);
       const stored = await tx.scan(PARTS, { prefix: numberKey(upload.id) }).take(MAX_PARTS);
       const chosen = chooseParts(args.parts, new Map(stored.map(([, row]) => byNumber(row))));
       const parts = chosen.map(({ info }) => info);
@@ -68,12 +70,15 @@ export function completionCommand({
       const verified = level >= 2 ? args.verifiedChecksum : undefined;
       const sum = storedChecksum(verified ?? checkedChecksum(upload.info, parts, args.checksum));
 
+      await readEach(stored, ([, { data }]) =>
+        prefetchContent(tx, typeof data === 'number' ? data : undefined),
+      );
       const blocks: StoredBlock[] = [];
       const isChosen = new Set(chosen);
       for (const [rowKey, part] of stored) {
         tx.delete(PARTS, rowKey);
-        if (!isChosen.has(part)) releaseContent(tx, part.data, timeMs);
-        else for (const block of dissolveContent(tx, part.data)) blocks.push(block);
+        if (!isChosen.has(part)) await releaseContent(tx, part.data, timeMs);
+        else for (const block of await dissolveContent(tx, part.data)) blocks.push(block);
         if (blocks.length > MAX_BLOCKS_PER_KEY) {
           const what = `a key can have ${MAX_BLOCKS_PER_KEY} blocks`;
           throw new StoreError('LimitExceeded', `${what}: split the data over several keys`);
@@ -85,9 +90,9 @@ export function completionCommand({
       const { attrs, lock, cipher } = upload;
       const version = { owner, size, etag, data, sum, attrs, uploadId, lock, cipher };
       const write = { ...args, event: 'ObjectCreated:CompleteMultipartUpload', by: args } as const;
-      return withinQuota(tx, bucket, () => {
-        removeUpload(tx, bucket, upload);
-        return writeKey(tx, bucket, write, version, timeMs);
+      return await withinQuota(tx, bucket, async () => {
+        await removeUpload(tx, bucket, upload);
+        return await writeKey(tx, bucket, write, version, timeMs);
       });
     },
   };
@@ -96,9 +101,9 @@ export function completionCommand({
 const byNumber = (part: PartRow): [number, PartRow] => [part.info.partNumber, part];
 
 /** A client that lost the reply repeats the call, which succeeds while its key is current. */
-function earlierResult(reader: Reader, bucket: Bucket, args: Completion): Written {
-  const row = findSlot(reader, bucket, args.key)?.row;
-  const parts = row?.uploadId === args.uploadId ? partsOf(reader, row.data) : undefined;
+async function earlierResult(reader: Reader, bucket: Bucket, args: Completion): Promise<Written> {
+  const row = (await findSlot(reader, bucket, args.key))?.row;
+  const parts = row?.uploadId === args.uploadId ? await partsOf(reader, row.data) : undefined;
   const isSame =
     parts?.length === args.parts.length && args.parts.every((part, at) => isPart(part, parts[at]));
   if (row === undefined || !isSame) throw noSuchUpload(args);

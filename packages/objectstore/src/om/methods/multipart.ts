@@ -51,10 +51,10 @@ export function startUploadCommand(
       redundancy: v.optional(redundancy),
     }),
     conceal: concealCipher(keyring),
-    apply(tx, args, { timeMs, level }) {
+    async apply(tx, args, { timeMs, level }) {
       const { key, owner, lock, cipher } = args;
       const bucket = requireBucketOrImport(tx, args);
-      if (checkedSlot(tx, bucket, key)?.row?.kind === 'directory') throw notAFile(key);
+      if ((await checkedSlot(tx, bucket, key))?.row?.kind === 'directory') throw notAFile(key);
       if (lock !== undefined) requireObjectLock(bucket);
       checkDefaultEncryption(bucket, cipher !== undefined);
       const checksum = chosenChecksum(args.checksumAlgorithm, args.checksumType);
@@ -82,23 +82,23 @@ export const multipartCommands: SomeCommands<'commitPart' | 'abortMultipartUploa
       etag: v.optional(schema.etag),
       checksum: schema.checksum,
     }),
-    apply(tx, args, { timeMs, level }) {
+    async apply(tx, args, { timeMs, level }) {
       const { partNumber, data, checksum } = args;
       const target = [args.volume, args.bucket, args.key, args.uploadId, partNumber];
-      return commitData(tx, { data, target, timeMs, level }, (claim) => {
+      return await commitData(tx, { data, target, timeMs, level }, async (claim) => {
         const bucket = requireBucketOrImport(tx, args);
-        const upload = requireUpload(tx, bucket, args);
+        const upload = await requireUpload(tx, bucket, args);
         const etag = args.etag ?? opaqueEtag(nextId(tx));
         const { isEncrypted = false } = args;
         if (isEncrypted !== (upload.cipher !== undefined)) throw cannotDecrypt('the upload');
         const size = sizeOf(data.size, isEncrypted);
         const info = { partNumber, size, etag, modifiedMs: timeMs, ...(checksum && { checksum }) };
-        const replaced = tx.get(PARTS, pairKey(upload.id, partNumber));
-        tx.put(PARTS, pairKey(upload.id, partNumber), { info, data: claim() });
-        releaseContent(tx, replaced?.data, timeMs);
+        const replaced = await tx.load(PARTS, pairKey(upload.id, partNumber));
+        tx.put(PARTS, pairKey(upload.id, partNumber), { info, data: await claim() });
+        await releaseContent(tx, replaced?.data, timeMs);
         const bytes = size - (replaced?.info.size ?? 0);
         tx.put(UPLOADS, uploadKey(bucket, args), { ...upload, bytes: upload.bytes + bytes });
-        withinQuota(tx, bucket, () => addUsage(tx, bucket, { bytes, keys: 0 }));
+        await withinQuota(tx, bucket, () => addUsage(tx, bucket, { bytes, keys: 0 }));
         return info;
       });
     },
@@ -108,8 +108,8 @@ export const multipartCommands: SomeCommands<'commitPart' | 'abortMultipartUploa
     parse: fields(uploadRef),
     async apply(tx, args, { timeMs }) {
       const bucket = requireBucket(tx, args);
-      const upload = requireUpload(tx, bucket, args);
-      abortUpload(tx, bucket, upload);
+      const upload = await requireUpload(tx, bucket, args);
+      await abortUpload(tx, bucket, upload);
       await collect(tx, upload.id, { kind: 'parts' }, { timeMs, budget: PARTS_FREED_AT_ONCE });
       return {};
     },
@@ -119,7 +119,8 @@ export const multipartCommands: SomeCommands<'commitPart' | 'abortMultipartUploa
 export const multipartQueries: SomeQueries<'getMultipartUpload' | 'listParts'> = {
   getMultipartUpload: {
     parse: fields(uploadRef),
-    run: (reader, args) => requireUpload(reader, requireBucket(reader, args), args).info,
+    run: async (reader, args) =>
+      (await requireUpload(reader, requireBucket(reader, args), args)).info,
   },
   listParts: {
     parse: fields({
@@ -129,18 +130,22 @@ export const multipartQueries: SomeQueries<'getMultipartUpload' | 'listParts'> =
       withBlocks: schema.flag,
     }),
     async run(reader, args) {
-      const { id, info } = requireUpload(reader, requireBucket(reader, args), args);
+      const { id, info } = await requireUpload(reader, requireBucket(reader, args), args);
       const range = { prefix: numberKey(id), from: `${pairKey(id, args.after ?? 0)}\0` };
-      const page = await pageOf(reader.scan(PARTS, range), args.limit, ({ info, data }) =>
-        args.withBlocks ? { ...info, blocks: blockRefsOf(reader, data) } : info,
+      const page = await pageOf(reader.scan(PARTS, range), args.limit, async ({ info, data }) =>
+        args.withBlocks ? { ...info, blocks: await blockRefsOf(reader, data) } : info,
       );
       return { ...page, upload: info };
     },
   },
 };
 
-export function abortUpload(tx: Transaction, bucket: Bucket, upload: UploadRow): void {
-  removeUpload(tx, bucket, upload);
+export async function abortUpload(
+  tx: Transaction,
+  bucket: Bucket,
+  upload: UploadRow,
+): Promise<void> {
+  await removeUpload(tx, bucket, upload);
   addGarbage(tx, upload.id, 'parts');
 }
 

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { numberKey, numberOfKey } from '../../db/keys.js';
+import { readEach } from '../../db/load-many.js';
 import type { OpenFile } from '../../rpc/api/ozone-api.js';
 import { count } from '../../rpc/control/parse.js';
 import { requireBucket } from '../state/buckets.js';
@@ -12,11 +13,12 @@ import { name, pageLimit } from './schemas.js';
 export const openFileQueries: SomeQueries<'listOpenFiles' | 'getRecentContainers'> = {
   getRecentContainers: {
     parse: fields({ openId: count }),
-    run(reader, { openId }) {
-      const open = reader.get(OPEN_KEYS, numberKey(openId));
+    async run(reader, { openId }) {
+      const open = await reader.load(OPEN_KEYS, numberKey(openId));
       if (open?.synced === undefined) return {};
       const numbers = [open.allocations - 2, open.allocations - 1].filter((one) => one >= 0);
-      const blocks = numbers.flatMap((one) => reader.get(ALLOCATIONS, pairKey(openId, one)) ?? []);
+      const rows = await readEach(numbers, (one) => reader.load(ALLOCATIONS, pairKey(openId, one)));
+      const blocks = rows.flatMap((row) => row ?? []);
       return { containerIds: blocks.map(([containerId]) => containerId) };
     },
   },
@@ -39,7 +41,7 @@ export const openFileQueries: SomeQueries<'listOpenFiles' | 'getRecentContainers
         if (items.length === limit) return { items, isTruncated: true, total };
         const owner = intent?.owner ?? '';
         const openId = numberOfKey(rowKey);
-        const row = syncedRowOf(reader, openId);
+        const row = await syncedRowOf(reader, openId);
         const synced = row && { syncedBytes: row.size };
         items.push({ ...named, openId, owner, parentId: parentId ?? id, ...synced });
       }

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { readEach } from '../../db/load-many.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { count } from '../../rpc/control/parse.js';
@@ -45,20 +46,22 @@ export const recoveryCommands: SomeCommands<'setFrozen' | 'dismissKey' | 'record
       refuseIfFrozen(tx);
       const bucket = requireBucket(tx, args);
       const { containerId, localId } = args.block;
-      const hasBlock = (data: PartRow['data']): boolean =>
-        blocksOf(tx, data).some((block) => block[0] === containerId && block[1] === localId);
+      const hasBlock = async (data: PartRow['data']): Promise<boolean> =>
+        (await blocksOf(tx, data)).some(
+          (block) => block[0] === containerId && block[1] === localId,
+        );
       if (args.part !== undefined) {
-        const upload = tx.get(UPLOADS, uploadKey(bucket, { key: args.key, ...args.part }));
-        const part = upload && tx.get(PARTS, pairKey(upload.id, args.part.partNumber));
-        if (!upload || !part || !hasBlock(part.data)) return { isDeleted: false };
-        removePart(tx, bucket, [upload, part], timeMs);
+        const upload = await tx.load(UPLOADS, uploadKey(bucket, { key: args.key, ...args.part }));
+        const part = upload && (await tx.load(PARTS, pairKey(upload.id, args.part.partNumber)));
+        if (!upload || !part || !(await hasBlock(part.data))) return { isDeleted: false };
+        await removePart(tx, bucket, [upload, part], timeMs);
         return { isDeleted: true };
       }
       // A snapshot never changes. It keeps its lost keys until it is deleted.
       if (isReadOnly(bucket, args.key)) return { isDeleted: false, isLocked: true };
-      const slot = findSlot(tx, bucket, args.key);
+      const slot = await findSlot(tx, bucket, args.key);
       const row = slot && (await findVersion(tx, slot, args.versionId));
-      if (slot === undefined || row === undefined || !hasBlock(row.data))
+      if (slot === undefined || row === undefined || !(await hasBlock(row.data)))
         return { isDeleted: false };
       if (protectionOf(row, safeTimeOf(tx, timeMs, { isTimeInDoubt: true }))) {
         return { isDeleted: false, isLocked: true };
@@ -77,11 +80,14 @@ export const recoveryCommands: SomeCommands<'setFrozen' | 'dismissKey' | 'record
   recordLostBlocks: {
     since: 3,
     parse: fields({ blocks: listOf(blockId, MAX_RECORDED_BLOCKS) }),
-    apply(tx, { blocks }) {
+    async apply(tx, { blocks }) {
       refuseIfFrozen(tx);
-      const used = blocks.filter(({ containerId, localId }) => {
+      const rows = await readEach(blocks, (id) =>
+        tx.load(BLOCKS, pairKey(id.containerId, id.localId)),
+      );
+      const used = blocks.filter(({ containerId, localId }, n) => {
         const key = pairKey(containerId, localId);
-        const row = tx.get(BLOCKS, key);
+        const row = rows[n];
         if (typeof row !== 'object' || 'openId' in row) return false;
         tx.put(BLOCKS, key, [row[0], row[1], true]);
         return true;

@@ -43,29 +43,34 @@ export const snapshotCommands: Commands<SnapshotCommands> = {
   renameSnapshot: {
     since: 2,
     parse: fields({ ...snapshotRef, to: name }),
-    apply(tx, args) {
+    async apply(tx, args) {
       requireAdministrator(tx, args, 'rename a snapshot');
       const bucket = requireBucket(tx, args);
-      return renameSnapshot(tx, bucket, requireSnapshot(tx, bucket, args.name), args.to);
+      return await renameSnapshot(
+        tx,
+        bucket,
+        await requireSnapshot(tx, bucket, args.name),
+        args.to,
+      );
     },
   },
   deleteSnapshot: {
     since: 2,
     parse: fields(snapshotRef),
-    apply(tx, args) {
+    async apply(tx, args) {
       requireAdministrator(tx, args, 'delete a snapshot');
       const bucket = requireBucket(tx, args);
-      removeSnapshot(tx, bucket, requireSnapshot(tx, bucket, args.name));
+      await removeSnapshot(tx, bucket, await requireSnapshot(tx, bucket, args.name));
       return {};
     },
   },
   restoreSnapshot: {
     since: 2,
     parse: fields({ ...snapshotRef, prefix: optionalName }),
-    apply(tx, args, { timeMs }) {
+    async apply(tx, args, { timeMs }) {
       requireAdministrator(tx, args, 'restore a snapshot');
       const bucket = requireBucket(tx, args);
-      const snapshot = requireSnapshot(tx, bucket, args.name);
+      const snapshot = await requireSnapshot(tx, bucket, args.name);
       checkPrefix(args.prefix ?? '');
       return startRestore(tx, bucket, { snapshot, prefix: args.prefix ?? '', timeMs });
     },
@@ -94,10 +99,10 @@ export const snapshotQueries: Queries<SnapshotQueries> = {
       token: v.optional(name),
       limit: between(1, MAX_PAGE_ITEMS),
     }),
-    run(reader, { from, to, prefix = '', token, limit, ...ref }) {
+    async run(reader, { from, to, prefix = '', token, limit, ...ref }) {
       const bucket = requireBucket(reader, ref);
-      const fromId = requireSnapshot(reader, bucket, from).id;
-      const toId = to === undefined ? undefined : requireSnapshot(reader, bucket, to).id;
+      const fromId = (await requireSnapshot(reader, bucket, from)).id;
+      const toId = to === undefined ? undefined : (await requireSnapshot(reader, bucket, to)).id;
       if (toId !== undefined && toId < fromId) {
         const message = `the snapshot ${to} is older than ${from}: name the older one first`;
         throw new StoreError('InvalidArgument', message);
@@ -108,9 +113,9 @@ export const snapshotQueries: Queries<SnapshotQueries> = {
   },
   getRestore: {
     parse: fields(bucketRef),
-    run(reader, ref) {
+    async run(reader, ref) {
       const id = numberKey(requireBucket(reader, ref).id);
-      const restore = reader.get(RESTORES, id)?.info ?? reader.get(RESTORED, id);
+      const restore = (await reader.load(RESTORES, id))?.info ?? (await reader.load(RESTORED, id));
       return restore === undefined ? {} : { restore };
     },
   },
@@ -131,7 +136,7 @@ export const internalSnapshotCommands: Commands<InternalSnapshotCommands> = {
     parse: trusted,
     async apply(tx, args, { timeMs }) {
       const bucket = requireBucket(tx, args);
-      const job = tx.get(RESTORES, numberKey(bucket.id));
+      const job = await tx.load(RESTORES, numberKey(bucket.id));
       if (job === undefined) return {};
       await new RestoreStep(tx, bucket, job, timeMs, args.policyTags).run(args.budget);
       return {};

@@ -42,19 +42,19 @@ export function syncCommands(settings: OmSettings): SomeCommands<'syncFile' | 'r
     parse: fields({ ...keyRef, force: flag }),
     prepare: () => settings.leaseSoftLimitMs ?? DEFAULT_OM_SETTINGS.leaseSoftLimitMs,
     apply: (tx, args, { timeMs, prepared: softLimitMs }) =>
-      withVersion(tx, requireBucket(tx, args), args, ({ key }, row) => {
+      withVersion(tx, requireBucket(tx, args), args, async ({ key }, row) => {
         if (row.kind === 'directory') {
           throw new StoreError('NoSuchKey', `${quoted(key)} is a directory: name a file`);
         }
-        const openId = openIdOf(tx, row);
+        const openId = await openIdOf(tx, row);
         if (openId === undefined) return {};
-        const { expiresMs, validMs } = requireOpenKey(tx, openId);
+        const { expiresMs, validMs } = await requireOpenKey(tx, openId);
         const waitMs = expiresMs - validMs + softLimitMs - timeMs;
-        if (waitMs > 0 && !args.force && !isRecovering(tx, openId)) {
+        if (waitMs > 0 && !args.force && !(await isRecovering(tx, openId))) {
           const what = `the writer of ${quoted(key)} was active a moment ago`;
           throw leaseError('fresh', `${what}: try again in ${Math.ceil(waitMs / 1000)} s`);
         }
-        beginRecovery(tx, openId);
+        await beginRecovery(tx, openId);
         return { openId };
       }),
   };
@@ -71,10 +71,10 @@ const syncFile: PreparedCommand<'syncFile', undefined> = {
       v.check(({ openId }) => openId !== undefined, 'expected an open key'),
     ),
   }),
-  apply(tx, args, { timeMs }) {
+  async apply(tx, args, { timeMs }) {
     const { key, data } = args;
     const openId = data.openId as number;
-    const open = requireOpenKey(tx, openId);
+    const open = await requireOpenKey(tx, openId);
     const { file, parentId, intent } = open;
     const bucket = requireBucket(tx, args);
     // An open key has no `file` if it was logged at level 1.
@@ -86,20 +86,26 @@ const syncFile: PreparedCommand<'syncFile', undefined> = {
       const message = `${quoted(key)} was not opened as this file: sync no part of an upload`;
       throw new StoreError('InvalidArgument', message);
     }
-    checkParent(tx, bucket, key, parentId);
-    withinQuota(tx, bucket, () => {
+    await checkParent(tx, bucket, key, parentId);
+    await withinQuota(tx, bucket, async () => {
       if (open.synced === undefined) {
         checkSyncable(bucket);
         const { owner = bucket.owner, attributes } = intent ?? {};
         const conditions = args.conditions ?? intent?.conditions;
         const write = { key, conditions, event: 'ObjectCreated:Put', by: {} } as const;
-        writeKey(tx, bucket, write, { owner, size: 0, attrs: compact(attributes), openId }, timeMs);
-        const { rowKey, row } = findSlot(tx, bucket, key) as Slot & { row: KeyRow };
+        await writeKey(
+          tx,
+          bucket,
+          write,
+          { owner, size: 0, attrs: compact(attributes), openId },
+          timeMs,
+        );
+        const { rowKey, row } = (await findSlot(tx, bucket, key)) as Slot & { row: KeyRow };
         tx.put(OPEN_KEYS, numberKey(openId), { ...open, synced: { id: row.id, rowKey } });
       }
-      syncBlocks(tx, writableFile(tx, bucket, { key, openId, timeMs }), data, timeMs);
+      await syncBlocks(tx, await writableFile(tx, bucket, { key, openId, timeMs }), data, timeMs);
     });
-    extendOpenKey(tx, openId, [], timeMs);
+    await extendOpenKey(tx, openId, [], timeMs);
     return {};
   },
 };
@@ -112,23 +118,28 @@ function checkSyncable(bucket: Bucket): void {
 }
 
 /** The writer's last commit of a synced file. */
-export function closeByWriter(
+export async function closeByWriter(
   tx: Transaction,
   bucket: Bucket,
   args: Caller & { readonly key: string; readonly data: WrittenData },
   { etag, attrs, timeMs }: Pick<KeyRow, 'etag' | 'attrs'> & { readonly timeMs: number },
-): KeyRow {
+): Promise<KeyRow> {
   const { key, data } = args;
-  const file = writableFile(tx, bucket, { key, openId: data.openId as number, timeMs });
-  const row = withinQuota(tx, bucket, () => setBlocks(tx, file, data.blocks, timeMs));
+  const file = await writableFile(tx, bucket, { key, openId: data.openId as number, timeMs });
+  const row = await withinQuota(tx, bucket, () => setBlocks(tx, file, data.blocks, timeMs));
   const whole = { ...row, etag: etag ?? row.etag, attrs: compact({ ...row.attrs, ...attrs }) };
-  if (attrs !== undefined) noteRights(tx, file.slot, whole);
-  return close(tx, { ...file, row: whole }, args, timeMs);
+  if (attrs !== undefined) await noteRights(tx, file.slot, whole);
+  return await close(tx, { ...file, row: whole }, args, timeMs);
 }
 
-function close(tx: Transaction, { slot, row }: SyncedFile, by: Caller, timeMs: number): KeyRow {
+async function close(
+  tx: Transaction,
+  { slot, row }: SyncedFile,
+  by: Caller,
+  timeMs: number,
+): Promise<KeyRow> {
   const { openId: _, ...closed } = row;
-  updateVersion(tx, slot, closed);
+  await updateVersion(tx, slot, closed);
   const change = { key: slot.key, row: closed, by: { ...by, owner: row.owner }, timeMs };
   noteChange(tx, slot.bucket, { ...change, name: 'ObjectCreated:Put' });
   return closed;
@@ -145,19 +156,19 @@ export interface SyncedFileCommands {
 export const settleFile: Commands<SyncedFileCommands>['settleFile'] = {
   since: 2,
   parse: (args) => args as Parameters<SyncedFileCommands['settleFile']>[0],
-  apply(tx, { openId, key, block, isFinal }, { timeMs }) {
-    const { file: opened, synced } = tx.get(OPEN_KEYS, numberKey(openId)) ?? {};
+  async apply(tx, { openId, key, block, isFinal }, { timeMs }) {
+    const { file: opened, synced } = (await tx.load(OPEN_KEYS, numberKey(openId))) ?? {};
     if (opened === undefined || synced === undefined) return {};
-    const row = syncedRowOf(tx, openId);
+    const row = await syncedRowOf(tx, openId);
     const bucket = findBucket(tx, opened.volume, opened.bucket);
-    const slot = bucket && findSlot(tx, bucket, key);
+    const slot = bucket && (await findSlot(tx, bucket, key));
     if (row !== undefined && slot?.rowKey === synced.rowKey) {
       const file = { openId, slot, row };
-      const grown = block === undefined ? row : growFile(tx, file, block, timeMs);
-      const isLast = blocksOf(tx, grown.data).at(-1)?.[1] === block?.localId;
-      if (isFinal && isLast) close(tx, { ...file, row: grown }, {}, timeMs);
+      const grown = block === undefined ? row : await growFile(tx, file, block, timeMs);
+      const isLast = (await blocksOf(tx, grown.data)).at(-1)?.[1] === block?.localId;
+      if (isFinal && isLast) await close(tx, { ...file, row: grown }, {}, timeMs);
     }
-    if (isFinal) closeOpenKey(tx, openId);
+    if (isFinal) await closeOpenKey(tx, openId);
     return {};
   },
 };

@@ -63,13 +63,13 @@ export const trashCommand: Command<TrashArgs, { deleted: number }, ClockNote> = 
     if (isTrashHeld(tx, { isInDoubt: prepared?.isTimeInDoubt === true })) return { deleted };
     const home = `${TRASH}/${args.user}`;
     for (const name of args.names) {
-      const slot = findSlot(tx, bucket, `${home}/${name}`);
+      const slot = await findSlot(tx, bucket, `${home}/${name}`);
       if (slot?.row === undefined) continue;
       const stamped = { ...slot.row, stampedMs: timeMs };
       const step = trashStepOf(name, slot.row, args, timeMs);
-      if (step === 'stamp') setKeyRow(tx, slot, stamped);
-      const free = step === 'checkpoint' && freeCheckpoint(tx, bucket, home, timeMs);
-      if (free) moveEntry(tx, { from: slot, to: free, row: stamped, by: {}, timeMs, level });
+      if (step === 'stamp') await setKeyRow(tx, slot, stamped);
+      const free = step === 'checkpoint' && (await freeCheckpoint(tx, bucket, home, timeMs));
+      if (free) await moveEntry(tx, { from: slot, to: free, row: stamped, by: {}, timeMs, level });
       if (step === 'delete' && (await remove(tx, slot, timeMs))) deleted++;
     }
     return { deleted };
@@ -84,10 +84,14 @@ async function remove(tx: Transaction, { bucket, key }: Slot, timeMs: number): P
 }
 
 /** Its name is the time in UTC, as `yyMMddHHmmss`. If none is free, a later sweep tries. */
-function freeCheckpoint(reader: Reader, bucket: Bucket, home: string, timeMs: number) {
+async function freeCheckpoint(reader: Reader, bucket: Bucket, home: string, timeMs: number) {
   const time = new Date(timeMs).toISOString().replace(/\D/g, '').slice(-15, -3);
   for (let attempt = 0; attempt < MAX_NAME_ATTEMPTS; attempt++) {
-    const slot = findSlot(reader, bucket, `${home}/${time}${attempt === 0 ? '' : `-${attempt}`}`);
+    const slot = await findSlot(
+      reader,
+      bucket,
+      `${home}/${time}${attempt === 0 ? '' : `-${attempt}`}`,
+    );
     if (slot?.row === undefined) return slot;
   }
   return undefined;

@@ -26,12 +26,16 @@ import {
 } from '../state/snapshot-tables.js';
 import { BUCKETS, type Bucket, childKey, HISTORY, KEYS } from '../state/tables.js';
 
-export function findSnapshot(reader: Reader, bucket: Bucket, name: string) {
-  return reader.get(SNAPSHOTS, childKey(bucket.id, name));
+export async function findSnapshot(reader: Reader, bucket: Bucket, name: string) {
+  return await reader.load(SNAPSHOTS, childKey(bucket.id, name));
 }
 
-export function requireSnapshot(reader: Reader, bucket: Bucket, name: string): SnapshotInfo {
-  const snapshot = findSnapshot(reader, bucket, name);
+export async function requireSnapshot(
+  reader: Reader,
+  bucket: Bucket,
+  name: string,
+): Promise<SnapshotInfo> {
+  const snapshot = await findSnapshot(reader, bucket, name);
   if (snapshot !== undefined) return snapshot;
   const message = `the bucket ${bucket.name} has no snapshot ${quoted(name)}: list its snapshots`;
   throw new StoreError('NoSuchSnapshot', message);
@@ -67,9 +71,9 @@ export async function takeSnapshot(
   wish: { name?: string | undefined; origin: SnapshotInfo['origin']; timeMs: number },
 ): Promise<SnapshotInfo> {
   const { origin, timeMs } = wish;
-  const name = wish.name ?? freeName(tx, bucket, NAME_STARTS[origin], timeMs);
-  checkNewName(tx, bucket, name);
-  const ids = snapshotIdsOf(tx, bucket.id);
+  const name = wish.name ?? (await freeName(tx, bucket, NAME_STARTS[origin], timeMs));
+  await checkNewName(tx, bucket, name);
+  const ids = await snapshotIdsOf(tx, bucket.id);
   if (ids.length === 0) await checkRootIsFree(tx, bucket);
   const isFull = ids.length >= MAX_SNAPSHOTS_PER_BUCKET;
   if (isFull || addSnapshotCount(tx, 'snapshots', 1) > MAX_SNAPSHOTS) {
@@ -78,7 +82,7 @@ export async function takeSnapshot(
       : `the store has its limit of ${MAX_SNAPSHOTS}`;
     throw new StoreError('LimitExceeded', `${what} snapshots: delete some`);
   }
-  const { keys: keyCount, bytes: usedBytes } = usageOf(tx, bucket.id);
+  const { keys: keyCount, bytes: usedBytes } = await usageOf(tx, bucket.id);
   const snapshot = {
     name,
     id: nextId(tx),
@@ -94,18 +98,27 @@ export async function takeSnapshot(
   return snapshot;
 }
 
-export function renameSnapshot(tx: Transaction, bucket: Bucket, old: SnapshotInfo, name: string) {
-  checkUnused(tx, bucket, old);
-  checkNewName(tx, bucket, name);
+export async function renameSnapshot(
+  tx: Transaction,
+  bucket: Bucket,
+  old: SnapshotInfo,
+  name: string,
+) {
+  await checkUnused(tx, bucket, old);
+  await checkNewName(tx, bucket, name);
   const snapshot: SnapshotInfo = { ...old, name, origin: 'manual' };
   tx.delete(SNAPSHOTS, childKey(bucket.id, old.name));
   tx.put(SNAPSHOTS, childKey(bucket.id, name), snapshot);
   return snapshot;
 }
 
-export function removeSnapshot(tx: Transaction, bucket: Bucket, snapshot: SnapshotInfo): void {
-  checkUnused(tx, bucket, snapshot);
-  const kept = snapshotIdsOf(tx, bucket.id).filter((id) => id !== snapshot.id);
+export async function removeSnapshot(
+  tx: Transaction,
+  bucket: Bucket,
+  snapshot: SnapshotInfo,
+): Promise<void> {
+  await checkUnused(tx, bucket, snapshot);
+  const kept = (await snapshotIdsOf(tx, bucket.id)).filter((id) => id !== snapshot.id);
   const end = kept.find((id) => id > snapshot.id) ?? countersOf(tx).lastId + 1;
   tx.delete(SNAPSHOTS, childKey(bucket.id, snapshot.name));
   storeIds(tx, bucket, kept);
@@ -113,13 +126,17 @@ export function removeSnapshot(tx: Transaction, bucket: Bucket, snapshot: Snapsh
   addGarbage(tx, snapshot.id, 'snapshot', { bucketId: bucket.id, epoch: end });
 }
 
-export function isUsedByRestore(reader: Reader, bucket: Bucket, { id }: SnapshotInfo): boolean {
-  const restore = reader.get(RESTORES, numberKey(bucket.id));
+export async function isUsedByRestore(
+  reader: Reader,
+  bucket: Bucket,
+  { id }: SnapshotInfo,
+): Promise<boolean> {
+  const restore = await reader.load(RESTORES, numberKey(bucket.id));
   return id === restore?.snapshotId || id === restore?.info.id;
 }
 
-function checkUnused(reader: Reader, bucket: Bucket, snapshot: SnapshotInfo): void {
-  if (!isUsedByRestore(reader, bucket, snapshot)) return;
+async function checkUnused(reader: Reader, bucket: Bucket, snapshot: SnapshotInfo): Promise<void> {
+  if (!(await isUsedByRestore(reader, bucket, snapshot))) return;
   const message = `a running restore needs the snapshot ${snapshot.name}: wait until it ends`;
   throw new StoreError('RestoreInProgress', message);
 }
@@ -137,18 +154,23 @@ function storeIds(tx: Transaction, bucket: Bucket, ids: readonly number[]): void
   if (ids.length <= 1) noteRevision(tx);
 }
 
-function checkNewName(reader: Reader, bucket: Bucket, name: string): void {
+async function checkNewName(reader: Reader, bucket: Bucket, name: string): Promise<void> {
   checkName('snapshot', name);
-  if (findSnapshot(reader, bucket, name) === undefined) return;
+  if ((await findSnapshot(reader, bucket, name)) === undefined) return;
   throw new StoreError('SnapshotExists', `the snapshot ${name} exists: choose another name`);
 }
 
 /** The time is in UTC, as `yyyyMMdd-HHmmss.SSS`. */
-function freeName(reader: Reader, bucket: Bucket, start: string, timeMs: number): string {
+async function freeName(
+  reader: Reader,
+  bucket: Bucket,
+  start: string,
+  timeMs: number,
+): Promise<string> {
   const time = new Date(timeMs).toISOString().replace(/[-:Z+]/g, '');
   for (let attempt = 0; ; attempt++) {
     const name = `${start}${time.replace('T', '-')}${attempt === 0 ? '' : `-${attempt}`}`;
-    if (findSnapshot(reader, bucket, name) === undefined) return name;
+    if ((await findSnapshot(reader, bucket, name)) === undefined) return name;
   }
 }
 
@@ -158,7 +180,7 @@ async function checkRootIsFree(reader: Reader, bucket: Bucket): Promise<void> {
   const isTaken =
     bucket.layout === 'flat'
       ? ((await reader.scan(KEYS, range).next()) ?? (await reader.scan(HISTORY, range).next()))
-      : reader.get(KEYS, childKey(bucket.id, SNAPSHOT_DIRECTORY));
+      : await reader.load(KEYS, childKey(bucket.id, SNAPSHOT_DIRECTORY));
   if (isTaken === undefined) return;
   throw new StoreError(
     'KeyExists',

@@ -33,29 +33,29 @@ export class Names {
   }
 
   /** The key or the directory in a row, unless that lies in a deleted directory. */
-  at(rowKey: string): { key: string; row: KeyRow } | undefined {
-    const row = this.#reader.get(KEYS, rowKey);
-    const path = row && this.pathOfParent(rowKey);
+  async at(rowKey: string): Promise<{ key: string; row: KeyRow } | undefined> {
+    const row = await this.#reader.load(KEYS, rowKey);
+    const path = row && (await this.pathOfParent(rowKey));
     if (row === undefined || path === undefined) return undefined;
     return { key: path + textOfKey(rowKey.slice(ID_LENGTH)), row };
   }
 
   /** It finds only what has a place. */
-  withId(id: number): { key: string; row: KeyRow } | undefined {
-    const place = this.#reader.get(PLACES, placeKey(id));
-    return place !== undefined && this.#reader.get(KEYS, place)?.id === id
-      ? this.at(place)
+  async withId(id: number): Promise<{ key: string; row: KeyRow } | undefined> {
+    const place = await this.#reader.load(PLACES, placeKey(id));
+    return place !== undefined && (await this.#reader.load(KEYS, place))?.id === id
+      ? await this.at(place)
       : undefined;
   }
 
   /** With its slash. Undefined if this state lacks that directory. */
-  pathOfParent(rowKey: string): string | undefined {
+  async pathOfParent(rowKey: string): Promise<string | undefined> {
     const unknown: [id: number, name: string][] = [];
     let id = numberOfKey(rowKey);
     while (!this.#directories.has(id)) {
-      const place = this.#reader.get(PLACES, placeKey(id));
+      const place = await this.#reader.load(PLACES, placeKey(id));
       this.#directories.set(id, undefined);
-      if (place === undefined || this.#reader.get(KEYS, place)?.id !== id) break;
+      if (place === undefined || (await this.#reader.load(KEYS, place))?.id !== id) break;
       unknown.push([id, textOfKey(place.slice(ID_LENGTH))]);
       id = numberOfKey(place);
     }
@@ -101,9 +101,9 @@ export async function differenceOf(
     const rowKey = key.slice(2 * ID_LENGTH);
     if (rowKey.startsWith('@') || (bucket.layout !== 'flat' && rowKey.endsWith('/'))) continue;
     // A row that changed in several epochs counts in the first.
-    const first = reader.get(EPOCHS, rowKey)?.find((epoch) => epoch >= fromId);
+    const first = (await reader.load(EPOCHS, rowKey))?.find((epoch) => epoch >= fromId);
     if (first !== numberOfKey(key, ID_LENGTH)) continue;
-    const changes = changesAt(rowKey, older, newer).filter((one) => concerns(one, prefix));
+    const changes = (await changesAt(rowKey, older, newer)).filter((one) => concerns(one, prefix));
     for (const [at, change] of changes.entries()) {
       if (key === start.key && at < start.done) continue;
       if (items.length === limit) return { items, next: tokenOf(key, at) };
@@ -112,21 +112,21 @@ export async function differenceOf(
   }
 }
 
-function changesAt(rowKey: string, older: Names, newer: Names): SnapshotChange[] {
-  const before = older.at(rowKey);
-  const after = newer.at(rowKey);
+async function changesAt(rowKey: string, older: Names, newer: Names): Promise<SnapshotChange[]> {
+  const before = await older.at(rowKey);
+  const after = await newer.at(rowKey);
   if (before !== undefined && before.row.id === after?.row.id) {
     return isChanged(before.row, after.row) ? [changeOf('modify', after)] : [];
   }
   const changes: SnapshotChange[] = [];
-  const moved = before && newer.withId(before.row.id);
+  const moved = before && (await newer.withId(before.row.id));
   if (before !== undefined && moved !== undefined) {
     changes.push({ ...changeOf('rename', moved), key: before.key, to: moved.key });
     if (isChanged(before.row, moved.row)) changes.push(changeOf('modify', moved));
   }
   // The deletion of a directory stands for all that it held.
-  const gone = moved || newer.pathOfParent(rowKey) === undefined ? undefined : before;
-  const added = after && older.withId(after.row.id) === undefined ? after : undefined;
+  const gone = moved || (await newer.pathOfParent(rowKey)) === undefined ? undefined : before;
+  const added = after && (await older.withId(after.row.id)) === undefined ? after : undefined;
   if (gone && added && gone.row.kind === undefined && added.row.kind === undefined) {
     return isSameKey(gone.row, added.row) ? [] : [changeOf('modify', added)];
   }

@@ -13,7 +13,7 @@ export interface HeldRow {
   readonly position: string;
   readonly row: KeyRow | undefined;
   /** Its path in the newest snapshot that has it. Undefined if it only waits to be freed. */
-  name(): string | undefined;
+  name(): Promise<string | undefined>;
 }
 
 /** The saved rows of a bucket that follow the position `after`. */
@@ -22,14 +22,14 @@ export async function* heldRows(reader: Reader, bucket: Bucket, after: string) {
   const cursor = reader.scan(SAVED, { prefix: numberKey(bucket.id), from: `${after}\0` });
   for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
     const [position, { row }] = entry;
-    const name = (): string | undefined => {
+    const name = async (): Promise<string | undefined> => {
       const epoch = numberOfKey(position, ID_LENGTH);
       const rowKey = position.slice(2 * ID_LENGTH);
-      const previous = reader.get(EPOCHS, rowKey)?.findLast((one) => one < epoch) ?? 0;
+      const previous = (await reader.load(EPOCHS, rowKey))?.findLast((one) => one < epoch) ?? 0;
       const snapshot = snapshots.findLast(({ id }) => id > previous && id <= epoch);
       if (snapshot === undefined) return undefined;
       const names = new Names(new SnapshotReader(reader, bucket.id, snapshot.id), bucket);
-      return snapshotPrefix(snapshot.name) + (names.at(rowKey)?.key ?? '');
+      return snapshotPrefix(snapshot.name) + ((await names.at(rowKey))?.key ?? '');
     };
     yield { position, row, name } satisfies HeldRow;
   }

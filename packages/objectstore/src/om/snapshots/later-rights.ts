@@ -23,26 +23,32 @@ export interface LaterRights {
 }
 
 /** `row` is an object of a snapshot, and `old` is its place there. */
-export function laterRightsOf(
+export async function laterRightsOf(
   reader: Reader,
   bucket: Bucket,
   snapshotId: number,
   old: Slot,
   row: KeyRow,
-): LaterRights {
+): Promise<LaterRights> {
   const since = { bucketId: bucket.id, snapshotId };
-  const present = findSlot(reader, bucket, old.key)?.row;
+  const present = (await findSlot(reader, bucket, old.key))?.row;
   return {
-    last: notedRights(reader, since, 'object', row) ?? storedRights(reader, old, row.id),
-    successor: notedRights(reader, since, 'lineage', row),
+    last:
+      (await notedRights(reader, since, 'object', row)) ??
+      (await storedRights(reader, old, row.id)),
+    successor: await notedRights(reader, since, 'lineage', row),
     present: present && present.kind === undefined ? rightsOf(present) : undefined,
   };
 }
 
 /** A change below level 3 has no note, and shows only in the object, wherever that is now. */
-function storedRights(reader: Reader, old: Slot, id: number): Rights | undefined {
-  const rowKey = reader.get(PLACES, placeKey(id)) ?? old.rowKey;
-  const version = versionById(reader, { ...old, rowKey, row: reader.get(KEYS, rowKey) }, id);
+async function storedRights(reader: Reader, old: Slot, id: number): Promise<Rights | undefined> {
+  const rowKey = (await reader.load(PLACES, placeKey(id))) ?? old.rowKey;
+  const version = await versionById(
+    reader,
+    { ...old, rowKey, row: await reader.load(KEYS, rowKey) },
+    id,
+  );
   return version && rightsOf(version);
 }
 

@@ -1,5 +1,7 @@
 /** Leads the ordinary lookups and listings into `.snapshot/NAME/` (spec: O-72). */
+
 import { textKey } from '../../db/keys.js';
+import { readEach } from '../../db/load-many.js';
 import type { Reader } from '../../db/types.js';
 import type { KeyInfo } from '../../model/namespace.js';
 import {
@@ -29,10 +31,10 @@ export interface ReadTarget {
 }
 
 /** Fails with `NoSuchSnapshot`. */
-export function targetOf(reader: Reader, bucket: Bucket, path: string): ReadTarget {
+export async function targetOf(reader: Reader, bucket: Bucket, path: string): Promise<ReadTarget> {
   const parsed = bucket.snapshotCount ? parseSnapshotPath(path) : undefined;
   if (parsed === undefined) return { reader, bucket, key: path, prefix: '' };
-  const { id, name } = requireSnapshot(reader, bucket, parsed.name);
+  const { id, name } = await requireSnapshot(reader, bucket, parsed.name);
   return {
     reader: new SnapshotReader(reader, bucket.id, id),
     bucket: bucketInSnapshot(bucket),
@@ -42,18 +44,22 @@ export function targetOf(reader: Reader, bucket: Bucket, path: string): ReadTarg
   };
 }
 
-export function namesMissingSnapshot(reader: Reader, bucket: Bucket, path: string): boolean {
+export async function namesMissingSnapshot(
+  reader: Reader,
+  bucket: Bucket,
+  path: string,
+): Promise<boolean> {
   const parsed = bucket.snapshotCount ? parseSnapshotPath(path) : undefined;
-  return parsed !== undefined && findSnapshot(reader, bucket, parsed.name) === undefined;
+  return parsed !== undefined && (await findSnapshot(reader, bucket, parsed.name)) === undefined;
 }
 
 /** In a bucket of directories, `.snapshot` and each `.snapshot/NAME` are directories. */
-export function virtualDirectory(reader: Reader, bucket: Bucket, path: string) {
+export async function virtualDirectory(reader: Reader, bucket: Bucket, path: string) {
   if (!bucket.snapshotCount || bucket.layout === 'flat') return undefined;
-  if (isRoot(path)) return directoryInfo(reader, bucket);
+  if (isRoot(path)) return await directoryInfo(reader, bucket);
   const parsed = parseSnapshotPath(path);
-  const snapshot = parsed?.key === '' ? findSnapshot(reader, bucket, parsed.name) : undefined;
-  return snapshot && directoryInfo(reader, bucket, snapshot);
+  const snapshot = parsed?.key === '' ? await findSnapshot(reader, bucket, parsed.name) : undefined;
+  return snapshot && (await directoryInfo(reader, bucket, snapshot));
 }
 
 /** Runs a listing where its prefix leads. A snapshot that does not exist has no keys. */
@@ -74,8 +80,8 @@ export async function listThrough<Args extends ListArgs, Item extends { readonly
       .sort();
     return { items: [], prefixes: all.slice(0, args.limit), isTruncated: all.length > args.limit };
   }
-  if (namesMissingSnapshot(reader, bucket, path)) return nothing;
-  const target = targetOf(reader, bucket, path);
+  if (await namesMissingSnapshot(reader, bucket, path)) return nothing;
+  const target = await targetOf(reader, bucket, path);
   const inner = positionIn(target, after);
   if (inner === undefined) return nothing;
   const page = await list(target.reader, target.bucket, {
@@ -97,12 +103,12 @@ export async function listDirectoryThrough<Args extends DirectoryArgs>(
   list: (reader: Reader, bucket: Bucket, args: Args) => Promise<Page<KeyInfo>>,
 ): Promise<Page<KeyInfo>> {
   if (bucket.snapshotCount && isRoot(args.key)) {
-    const all = (await allSnapshots(reader, bucket))
-      .map((snapshot) => directoryInfo(reader, bucket, snapshot))
-      .filter(({ key }) => key >= textKey(args.from));
+    const snapshots = await allSnapshots(reader, bucket);
+    const infos = await readEach(snapshots, (snapshot) => directoryInfo(reader, bucket, snapshot));
+    const all = infos.filter(({ key }) => key >= textKey(args.from));
     return { items: all.slice(0, args.limit), isTruncated: all.length > args.limit };
   }
-  const target = targetOf(reader, bucket, args.key);
+  const target = await targetOf(reader, bucket, args.key);
   if (target.prefix === '') return await list(reader, bucket, args);
   const from = positionIn(target, args.from);
   if (from === undefined) return { items: [], isTruncated: false };
@@ -125,10 +131,14 @@ function withPrefix<Item extends { readonly key: string }>(
   return { items: items.map((item) => ({ ...item, key: prefix + item.key })), isTruncated };
 }
 
-function directoryInfo(reader: Reader, bucket: Bucket, snapshot?: SnapshotInfo): KeyInfo {
+async function directoryInfo(
+  reader: Reader,
+  bucket: Bucket,
+  snapshot?: SnapshotInfo,
+): Promise<KeyInfo> {
   const { id, createdMs: ms } = snapshot ?? bucket;
   const row: KeyRow = { id, ms, owner: bucket.owner, size: 0, kind: 'directory' };
-  return keyInfoOf(
+  return await keyInfoOf(
     reader,
     snapshot ? SNAPSHOT_ROOT + snapshot.name : SNAPSHOT_DIRECTORY,
     row,

@@ -45,11 +45,11 @@ export async function startRestore(
   bucket: Bucket,
   { snapshot, prefix, timeMs }: { snapshot: SnapshotInfo; prefix: string; timeMs: number },
 ): Promise<RestoreInfo> {
-  if (tx.get(RESTORES, numberKey(bucket.id)) !== undefined) {
+  if ((await tx.load(RESTORES, numberKey(bucket.id))) !== undefined) {
     const message = `the bucket ${bucket.name} is being restored: wait until that ends`;
     throw new StoreError('RestoreInProgress', message);
   }
-  checkNotBlocked(tx, bucket, snapshot, prefix);
+  await checkNotBlocked(tx, bucket, snapshot, prefix);
   const undo = await takeSnapshot(tx, bucket, { origin: 'restore', timeMs });
   const info = {
     id: undo.id,
@@ -69,13 +69,18 @@ export async function startRestore(
 }
 
 /** A file above the prefix is not the restore's to replace, and no key can come back below it. */
-function checkNotBlocked(tx: Reader, bucket: Bucket, snapshot: SnapshotInfo, prefix: string): void {
+async function checkNotBlocked(
+  tx: Reader,
+  bucket: Bucket,
+  snapshot: SnapshotInfo,
+  prefix: string,
+): Promise<void> {
   if (bucket.layout === 'flat') return;
   const past = new SnapshotReader(tx, bucket.id, snapshot.id);
   for (let end = prefix.indexOf('/'); end > 0; end = prefix.indexOf('/', end + 1)) {
     const key = prefix.slice(0, end);
-    const row = findSlot(tx, bucket, key)?.row;
-    if (row === undefined || findSlot(past, bucket, key)?.row?.kind !== 'directory') return;
+    const row = (await findSlot(tx, bucket, key))?.row;
+    if (row === undefined || (await findSlot(past, bucket, key))?.row?.kind !== 'directory') return;
     if (row.kind === 'directory') continue;
     const what = `${quoted(key)} is a file now, and was a directory in ${snapshot.name}`;
     throw new StoreError('NotADirectory', `${what}: rename or delete it, and restore again`);
@@ -135,7 +140,7 @@ export class RestoreStep {
     const entries = await this.#tx.scan(EPOCHS, range).take(budget);
     for (const [rowKey] of entries) {
       const name = rowKey.slice(ID_LENGTH);
-      this.#restoreKey(textOfKey(name), this.#past.get(KEYS, rowKey));
+      await this.#restoreKey(textOfKey(name), await this.#past.load(KEYS, rowKey));
       this.#from = `${name}\0`;
     }
     return entries.length < budget;
@@ -148,7 +153,7 @@ export class RestoreStep {
       for (const name of names) {
         left--;
         this.#from = `${name}\0`;
-        isEntered = !name.endsWith('/') && this.#visit(this.#path + textOfKey(name));
+        isEntered = !name.endsWith('/') && (await this.#visit(this.#path + textOfKey(name)));
         if (isEntered) break;
       }
       if (isEntered || hasMore) continue;
@@ -168,7 +173,10 @@ export class RestoreStep {
     // The batch is small, since the names after a directory are read again.
     const limit = Math.min(most, 2 * DIRECTORY_ROWS);
     const found = new Set<string>();
-    for (const id of new Set([this.#directoryIn(this.#tx), this.#directoryIn(this.#past)])) {
+    for (const id of new Set([
+      await this.#directoryIn(this.#tx),
+      await this.#directoryIn(this.#past),
+    ])) {
       if (id === undefined) continue;
       const rows = new EverUsedRows(this.#tx, { prefix: id + rest, from: id + this.#from });
       for (let count = 0; count <= limit; count++) {
@@ -180,19 +188,20 @@ export class RestoreStep {
     return { names: [...found].sort().slice(0, limit), hasMore: found.size > limit };
   }
 
-  #directoryIn(reader: Reader): string | undefined {
+  async #directoryIn(reader: Reader): Promise<string | undefined> {
     const bucket = this.#bucket;
-    const id = this.#path === '' ? bucket.id : findSlot(reader, bucket, this.#path)?.row?.id;
+    const id =
+      this.#path === '' ? bucket.id : (await findSlot(reader, bucket, this.#path))?.row?.id;
     return id === undefined ? undefined : numberKey(id);
   }
 
   /** Returns whether it has entered a directory. */
-  #visit(key: string): boolean {
-    const wanted = findSlot(this.#past, this.#bucket, key)?.row;
+  async #visit(key: string): Promise<boolean> {
+    const wanted = (await findSlot(this.#past, this.#bucket, key))?.row;
     if (wanted?.kind === 'directory') {
-      if (!this.#restoreDirectory(key, wanted)) return false;
-    } else if (findSlot(this.#tx, this.#bucket, key)?.row?.kind !== 'directory') {
-      if (this.#covers(key)) this.#restoreKey(key, wanted);
+      if (!(await this.#restoreDirectory(key, wanted))) return false;
+    } else if ((await findSlot(this.#tx, this.#bucket, key))?.row?.kind !== 'directory') {
+      if (this.#covers(key)) await this.#restoreKey(key, wanted);
       return false;
     }
     this.#path = `${key}/`;
@@ -205,89 +214,102 @@ export class RestoreStep {
     const key = this.#path.slice(0, -1);
     this.#path = key.slice(0, key.lastIndexOf('/') + 1);
     this.#from = `${textKey(key.slice(this.#path.length))}\0`;
-    const wanted = findSlot(this.#past, this.#bucket, key)?.row;
+    const wanted = (await findSlot(this.#past, this.#bucket, key))?.row;
     if (wanted?.kind === 'directory' || !this.#covers(`${key}/`)) return;
-    const slot = findSlot(this.#tx, this.#bucket, key);
+    const slot = await findSlot(this.#tx, this.#bucket, key);
     const row = slot?.row;
     if (slot && row?.kind === 'directory' && !this.#isNewer(row)) {
-      if (!(await hasChildren(this.#tx, row.id))) this.#remove(slot, row);
+      if (!(await hasChildren(this.#tx, row.id))) await this.#remove(slot, row);
     }
-    if (wanted !== undefined && this.#covers(key)) this.#restoreKey(key, wanted);
+    if (wanted !== undefined && this.#covers(key)) await this.#restoreKey(key, wanted);
   }
 
   /** Returns whether the directory exists now. */
-  #restoreDirectory(key: string, wanted: KeyRow): boolean {
-    const slot = findSlot(this.#tx, this.#bucket, key);
+  async #restoreDirectory(key: string, wanted: KeyRow): Promise<boolean> {
+    const slot = await findSlot(this.#tx, this.#bucket, key);
     const row = slot?.row;
     if (slot !== undefined && row?.kind === 'directory') {
       const hasOtherAcl = JSON.stringify(row.acl) !== JSON.stringify(wanted.acl);
       if (hasOtherAcl && this.#covers(`${key}/`) && !this.#isNewer(row)) {
         const { acl: _, ...rest } = row;
-        setKeyRow(this.#tx, slot, { ...rest, ...(wanted.acl && { acl: wanted.acl }) });
+        await setKeyRow(this.#tx, slot, { ...rest, ...(wanted.acl && { acl: wanted.acl }) });
       }
       return true;
     }
     if (
       slot === undefined ||
-      (row !== undefined && !(this.#covers(key) && this.#canUndo(slot, row)))
+      (row !== undefined && !(this.#covers(key) && (await this.#canUndo(slot, row))))
     ) {
       this.#counts.skipped++;
       return false;
     }
-    if (row !== undefined) this.#remove(slot, row);
+    if (row !== undefined) await this.#remove(slot, row);
     // A checkpoint of the trash must age anew.
     const { stampedMs: _, ...directory } = wanted;
-    attach(this.#tx, slot, { ...directory, id: nextId(this.#tx) });
+    await attach(this.#tx, slot, { ...directory, id: nextId(this.#tx) });
     return true;
   }
 
-  #withPresentRights(key: string, saved: KeyRow): KeyRow {
-    const old = findSlot(this.#past, this.#bucket, key);
+  async #withPresentRights(key: string, saved: KeyRow): Promise<KeyRow> {
+    const old = await findSlot(this.#past, this.#bucket, key);
     if (old === undefined || levelOf(this.#tx) < 3) return saved;
-    const later = laterRightsOf(this.#tx, this.#bucket, this.#job.snapshotId, old, saved);
+    const later = await laterRightsOf(this.#tx, this.#bucket, this.#job.snapshotId, old, saved);
     const attributes = restoredAttributes(saved, later, this.#bucket, this.#policyTags);
     return { ...saved, attrs: compact(attributes) };
   }
 
-  #restoreKey(key: string, saved: KeyRow | undefined): void {
-    const slot = findSlot(this.#tx, this.#bucket, key);
+  async #restoreKey(key: string, saved: KeyRow | undefined): Promise<void> {
+    const slot = await findSlot(this.#tx, this.#bucket, key);
     const row = slot?.row;
     if (row === undefined || saved === undefined ? row === saved : isSameKey(row, saved)) return;
-    const wanted = saved && this.#withPresentRights(key, saved);
+    const wanted = saved && (await this.#withPresentRights(key, saved));
     if (row !== undefined && wanted !== undefined && isSameKey(row, wanted)) return;
-    if (slot === undefined || (row && (row.kind === 'directory' || !this.#canUndo(slot, row)))) {
+    if (
+      slot === undefined ||
+      (row && (row.kind === 'directory' || !(await this.#canUndo(slot, row))))
+    ) {
       this.#counts.skipped++;
     } else if (wanted !== undefined) {
-      this.#write(slot, wanted);
+      await this.#write(slot, wanted);
     } else if (row !== undefined) {
-      this.#remove(slot, row);
+      await this.#remove(slot, row);
     }
   }
 
-  #write(slot: Slot, wanted: KeyRow): void {
+  async #write(slot: Slot, wanted: KeyRow): Promise<void> {
     const tx = this.#tx;
     const timeMs = this.#timeMs;
     const bucket = this.#bucket;
     const { owner, size, data, sum, attrs, cipher, acl } = wanted;
-    retainContent(tx, data);
+    await retainContent(tx, data);
     const lock = lockOfNewVersion(bucket, undefined, timeMs);
     const version = { owner, size, etag: etagOf(wanted), data, sum, attrs, cipher, lock };
     const identity = levelOf(tx) >= 3 && identityOf(wanted);
-    const row = addVersion(tx, slot, { ...version, ...(acl && { acl }), ...identity }, timeMs);
+    const row = await addVersion(
+      tx,
+      slot,
+      { ...version, ...(acl && { acl }), ...identity },
+      timeMs,
+    );
     noteChange(tx, bucket, { name: 'ObjectCreated:Copy', key: slot.key, row, by: {}, timeMs });
     this.#counts.restored++;
   }
 
-  #remove(slot: Slot, row: KeyRow): void {
+  async #remove(slot: Slot, row: KeyRow): Promise<void> {
     const tx = this.#tx;
     const timeMs = this.#timeMs;
     const bucket = this.#bucket;
     const change = { key: slot.key, by: {}, timeMs };
     if (bucket.versioning === undefined) {
-      destroy(tx, slot, row, timeMs);
+      await destroy(tx, slot, row, timeMs);
       noteChange(tx, bucket, { ...change, name: 'ObjectRemoved:Delete', row });
     } else {
-      const marker = addVersion(tx, slot, { owner: bucket.owner, size: 0, kind: 'marker' }, timeMs);
+      const marker = await addVersion(
+        tx,
+        slot,
+        { owner: bucket.owner, size: 0, kind: 'marker' },
+        timeMs,
+      );
       noteChange(tx, bucket, { ...change, name: 'ObjectRemoved:DeleteMarkerCreated', row: marker });
     }
     if (row.kind !== 'directory') this.#counts.deleted++;
@@ -298,9 +320,13 @@ export class RestoreStep {
   }
 
   /** Whether the snapshot that the restore took first has all of this key. */
-  #canUndo({ rowKey }: Slot, row: KeyRow): boolean {
-    const saved = this.#undo.get(KEYS, rowKey);
-    return saved?.id === row.id && !isChanged(saved, row) && openIdOf(this.#tx, row) === undefined;
+  async #canUndo({ rowKey }: Slot, row: KeyRow): Promise<boolean> {
+    const saved = await this.#undo.load(KEYS, rowKey);
+    return (
+      saved?.id === row.id &&
+      !isChanged(saved, row) &&
+      (await openIdOf(this.#tx, row)) === undefined
+    );
   }
 
   #isNewer(directory: KeyRow): boolean {

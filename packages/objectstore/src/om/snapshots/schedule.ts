@@ -16,18 +16,23 @@ import {
 } from './catalog.js';
 
 /** For a bucket that is created or whose settings change. */
-export function noteSchedule(tx: Transaction, by: Caller, before: Bucket | undefined, now: Bucket) {
+export async function noteSchedule(
+  tx: Transaction,
+  by: Caller,
+  before: Bucket | undefined,
+  now: Bucket,
+) {
   if (before?.snapshotSchedule === now.snapshotSchedule) return;
   requireAdministrator(tx, by, 'change a schedule of snapshots');
-  if (now.snapshotSchedule === undefined) dropSchedule(tx, now);
+  if (now.snapshotSchedule === undefined) await dropSchedule(tx, now);
   else if (before?.snapshotSchedule === undefined) {
     tx.put(SCHEDULES, numberKey(now.id), { volume: now.volume, bucket: now.name });
     addSnapshotCount(tx, 'schedules', 1);
   }
 }
 
-export function dropSchedule(tx: Transaction, bucket: Bucket): void {
-  if (tx.get(SCHEDULES, numberKey(bucket.id)) === undefined) return;
+export async function dropSchedule(tx: Transaction, bucket: Bucket): Promise<void> {
+  if ((await tx.load(SCHEDULES, numberKey(bucket.id))) === undefined) return;
   tx.delete(SCHEDULES, numberKey(bucket.id));
   addSnapshotCount(tx, 'schedules', -1);
 }
@@ -45,19 +50,23 @@ export function isScheduleDue(
 export async function runSchedule(tx: Transaction, ref: BucketRef, timeMs: number): Promise<void> {
   const bucket = requireBucket(tx, ref);
   const { snapshotSchedule: schedule } = bucket;
-  const lastMs = tx.get(SCHEDULES, numberKey(bucket.id))?.lastMs;
+  const lastMs = (await tx.load(SCHEDULES, numberKey(bucket.id)))?.lastMs;
   if (schedule === undefined || !isScheduleDue(schedule, lastMs, timeMs)) return;
   if (tx.get(FROZEN, '') === undefined) {
     const own = (await allSnapshots(tx, bucket)).filter(({ origin }) => origin === 'schedule');
     for (const old of own.sort((a, b) => b.id - a.id).slice(schedule.keep - 1)) {
-      if (!isUsedByRestore(tx, bucket, old)) removeSnapshot(tx, bucket, old);
+      if (!(await isUsedByRestore(tx, bucket, old))) await removeSnapshot(tx, bucket, old);
     }
   }
   await takeSnapshot(tx, bucket, { origin: 'schedule', timeMs });
-  noteScheduleRun(tx, bucket.id, timeMs);
+  await noteScheduleRun(tx, bucket.id, timeMs);
 }
 
-export function noteScheduleRun(tx: Transaction, bucketId: number, timeMs: number): void {
-  const row = tx.get(SCHEDULES, numberKey(bucketId));
+export async function noteScheduleRun(
+  tx: Transaction,
+  bucketId: number,
+  timeMs: number,
+): Promise<void> {
+  const row = await tx.load(SCHEDULES, numberKey(bucketId));
   if (row !== undefined) tx.put(SCHEDULES, numberKey(bucketId), { ...row, lastMs: timeMs });
 }

@@ -1,5 +1,5 @@
 /** Reads a bucket as a snapshot saw it, with the code that reads the present. */
-import type { Cursor, Entry, Range, Reader, Table } from '../../db/types.js';
+import type { Cursor, Entry, Range, Reader, ResidentTable, Table } from '../../db/types.js';
 import { EPOCHS, PLACES, SAVED, type SavedRow, savedKey } from '../state/snapshot-tables.js';
 import { type Bucket, HISTORY, KEYS, type KeyRow, USAGE, type Usage } from '../state/tables.js';
 
@@ -28,12 +28,19 @@ export class SnapshotReader implements Reader {
     this.#snapshotId = snapshotId;
   }
 
-  get<Row>(table: Table<Row>, key: string): Row | undefined {
+  get<Row>(table: ResidentTable<Row>, key: string): Row | undefined {
+    return this.#present.get(table, key);
+  }
+
+  async load<Row>(table: Table<Row>, key: string): Promise<Row | undefined> {
     if (table === HISTORY) return undefined;
     if (table === USAGE) return MAY_HOLD_KEYS as Row;
     const isSaved = table === KEYS || table === PLACES;
-    const saved = isSaved ? this.#saved(key, this.#present.get(EPOCHS, key)) : undefined;
-    const row = saved === undefined ? this.#present.get(table, key) : (saved.row ?? saved.place);
+    const saved = isSaved
+      ? await this.#saved(key, await this.#present.load(EPOCHS, key))
+      : undefined;
+    const row =
+      saved === undefined ? await this.#present.load(table, key) : (saved.row ?? saved.place);
     return (table === KEYS && row ? closed(row as KeyRow) : row) as Row | undefined;
   }
 
@@ -42,7 +49,7 @@ export class SnapshotReader implements Reader {
     const rows = new EverUsedRows(this.#present, range);
     const next = async (): Promise<Entry<Row> | undefined> => {
       for (let found = await rows.next(); found !== undefined; found = await rows.next()) {
-        const { row } = this.#saved(found.key, found.epochs) ?? found;
+        const { row } = (await this.#saved(found.key, found.epochs)) ?? found;
         if (row !== undefined) return [found.key, closed(row) as Row];
       }
       return undefined;
@@ -62,10 +69,10 @@ export class SnapshotReader implements Reader {
     };
   }
 
-  #saved(key: string, epochs: readonly number[] | undefined): SavedRow | undefined {
+  async #saved(key: string, epochs: readonly number[] | undefined): Promise<SavedRow | undefined> {
     const epoch = epochs?.find((one) => one >= this.#snapshotId);
     if (epoch === undefined) return undefined;
-    return this.#present.get(SAVED, savedKey(this.#bucketId, epoch, key));
+    return await this.#present.load(SAVED, savedKey(this.#bucketId, epoch, key));
   }
 }
 

@@ -53,10 +53,14 @@ export function inherit(owner: string, parent: Acl | undefined, staysDefault = f
 }
 
 /** That of the longest prefix of `key` that has one. */
-export function prefixAclOf(reader: Reader, bucket: Bucket, key: string): Acl | undefined {
+export async function prefixAclOf(
+  reader: Reader,
+  bucket: Bucket,
+  key: string,
+): Promise<Acl | undefined> {
   if (!bucket.prefixAcls) return undefined;
   for (let end = key.lastIndexOf('/'); end > 0; end = key.lastIndexOf('/', end - 1)) {
-    const acl = reader.get(PREFIX_ACLS, childKey(bucket.id, key.slice(0, end + 1)));
+    const acl = await reader.load(PREFIX_ACLS, childKey(bucket.id, key.slice(0, end + 1)));
     if (acl !== undefined) return acl;
   }
   return undefined;

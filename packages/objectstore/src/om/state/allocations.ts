@@ -1,6 +1,7 @@
 /** Open keys and leases: they hold blocks from their allocation until a commit, or their expiry. */
 
 import { numberKey, numberOfKey } from '../../db/keys.js';
+import { readEach } from '../../db/load-many.js';
 import type { Transaction } from '../../db/types.js';
 import type { BlockId } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
@@ -50,28 +51,36 @@ export function createOpenKey(
   return openId;
 }
 
-export function openKeyOf(tx: Transaction, { openId }: WrittenData): OpenKeyRow | undefined {
-  return openId === undefined ? undefined : tx.get(OPEN_KEYS, numberKey(openId));
+export async function openKeyOf(
+  tx: Transaction,
+  { openId }: WrittenData,
+): Promise<OpenKeyRow | undefined> {
+  return openId === undefined ? undefined : await tx.load(OPEN_KEYS, numberKey(openId));
 }
 
 /** Adds blocks to an open key, and renews it. */
-export function extendOpenKey(
+export async function extendOpenKey(
   tx: Transaction,
   openId: number,
   added: readonly BlockId[],
   timeMs: number,
-): void {
-  const open = requireOpenKey(tx, openId);
-  if (open.synced !== undefined) refuseIfRecovering(tx, openId);
+): Promise<void> {
+  const open = await requireOpenKey(tx, openId);
+  if (open.synced !== undefined) await refuseIfRecovering(tx, openId);
   const blocks = open.blocks + added.length;
   if (blocks > MAX_BLOCKS_PER_OPEN_KEY) {
     const what = `an upload can allocate ${MAX_BLOCKS_PER_OPEN_KEY} blocks`;
     throw new StoreError('LimitExceeded', `${what}: split the data over several keys`);
   }
   const ids = added.map(({ containerId, localId }): StoredBlockId => [containerId, localId]);
+  await readEach(ids, (id) => tx.load(BLOCKS, pairKey(...id)));
   for (const id of ids) {
     const key = pairKey(...id);
-    assertRule(tx.get(BLOCKS, key) === undefined, 'O-15', 'a block id would get a second holder');
+    assertRule(
+      (await tx.load(BLOCKS, key)) === undefined,
+      'O-15',
+      'a block id would get a second holder',
+    );
     tx.put(BLOCKS, key, { openId });
   }
   let { allocations } = open;
@@ -83,9 +92,9 @@ export function extendOpenKey(
 }
 
 /** Takes a synced file from its writer. The leader closes it once it knows its length (O-64). */
-export function beginRecovery(tx: Transaction, openId: number): void {
-  if (isRecovering(tx, openId)) return;
-  clearDeadline(tx, requireOpenKey(tx, openId).expiresMs, openId);
+export async function beginRecovery(tx: Transaction, openId: number): Promise<void> {
+  if (await isRecovering(tx, openId)) return;
+  clearDeadline(tx, (await requireOpenKey(tx, openId)).expiresMs, openId);
   tx.put(RECOVERING, numberKey(openId), true);
 }
 
@@ -93,19 +102,19 @@ export function beginRecovery(tx: Transaction, openId: number): void {
  * Frees the blocks that an open key still holds, and returns their number. That of a synced file
  * stays for as long as the file is open.
  */
-export function closeOpenKey(tx: Transaction, openId: number): number {
-  const open = tx.get(OPEN_KEYS, numberKey(openId));
-  if (open === undefined || syncedRowOf(tx, openId) !== undefined) return 0;
+export async function closeOpenKey(tx: Transaction, openId: number): Promise<number> {
+  const open = await tx.load(OPEN_KEYS, numberKey(openId));
+  if (open === undefined || (await syncedRowOf(tx, openId)) !== undefined) return 0;
   const unused: StoredBlockId[] = [];
   for (let number = 0; number < open.allocations; number++) {
-    for (const id of tx.get(ALLOCATIONS, pairKey(openId, number)) ?? []) {
-      if (isHeldBy(tx, openId, pairKey(...id))) unused.push(id);
+    for (const id of (await tx.load(ALLOCATIONS, pairKey(openId, number))) ?? []) {
+      if (await isHeldBy(tx, openId, pairKey(...id))) unused.push(id);
     }
     tx.delete(ALLOCATIONS, pairKey(openId, number));
   }
   freeBlocks(tx, unused, NEVER_COMMITTED);
   tx.delete(OPEN_KEYS, numberKey(openId));
-  if (open.synced !== undefined && isRecovering(tx, openId))
+  if (open.synced !== undefined && (await isRecovering(tx, openId)))
     tx.delete(RECOVERING, numberKey(openId));
   else clearDeadline(tx, open.expiresMs, openId);
   addCount(tx, 'openKeys', -1);
@@ -144,30 +153,34 @@ interface DataCommit {
  * Runs `commit` with the blocks of `data` as its content, unless their open key was committed to
  * the same `target` before: then it returns the result of that commit.
  */
-export function commitData<Result>(
+export async function commitData<Result>(
   tx: Transaction,
   { data, target, timeMs, level }: DataCommit,
-  commit: (claim: () => Content | undefined) => Result,
-): Result {
+  commit: (claim: () => Promise<Content | undefined>) => Promise<Result>,
+): Promise<Result> {
   const { openId } = data;
-  const claim = (): Content | undefined => storeContent(tx, claimBlocks(tx, data, level));
-  if (openId === undefined) return commit(claim);
-  const receipt = tx.get(RECEIPTS, numberKey(openId));
+  const claim = async (): Promise<Content | undefined> =>
+    storeContent(tx, await claimBlocks(tx, data, level));
+  if (openId === undefined) return await commit(claim);
+  const receipt = await tx.load(RECEIPTS, numberKey(openId));
   const targetText = JSON.stringify(target);
   if (receipt?.target === targetText) return receipt.result as Result;
-  const result = commit(claim);
-  closeOpenKey(tx, openId);
+  const result = await commit(claim);
+  await closeOpenKey(tx, openId);
   tx.put(RECEIPTS, numberKey(openId), { target: targetText, result });
   setDeadline(tx, timeMs + RECEIPT_MS, openId, 'receipt');
   return result;
 }
 
 /** Frees those blocks of a refused commit that its open key or lease holds. */
-export function discardData(tx: Transaction, { openId, leaseId, blocks }: WrittenData): void {
-  if (openId !== undefined) closeOpenKey(tx, openId);
+export async function discardData(
+  tx: Transaction,
+  { openId, leaseId, blocks }: WrittenData,
+): Promise<void> {
+  if (openId !== undefined) await closeOpenKey(tx, openId);
   if (leaseId === undefined) return;
   for (const block of blocks) {
-    if (useLeased(tx, leaseId, block)) {
+    if (await useLeased(tx, leaseId, block)) {
       freeBlocks(tx, [[block.containerId, block.localId]], NEVER_COMMITTED);
     }
   }
@@ -191,22 +204,22 @@ export async function expireOverdue(
     const id = numberOfKey(key, ID_LENGTH);
     if (kind === 'openKey') {
       // It may be from before the settings were lowered.
-      const validMs = tx.get(OPEN_KEYS, numberKey(id))?.validMs ?? 0;
+      const validMs = (await tx.load(OPEN_KEYS, numberKey(id)))?.validMs ?? 0;
       if (beyondMs !== undefined && numberOfKey(key) - validMs <= timeMs) continue;
-      if (syncedRowOf(tx, id) === undefined) rows += closeOpenKey(tx, id);
-      else beginRecovery(tx, id);
+      if ((await syncedRowOf(tx, id)) === undefined) rows += await closeOpenKey(tx, id);
+      else await beginRecovery(tx, id);
       openKeys++;
       continue;
     }
     clearDeadline(tx, numberOfKey(key), id);
-    if (kind === 'lease') rows += closeLease(tx, id);
+    if (kind === 'lease') rows += await closeLease(tx, id);
     else tx.delete(RECEIPTS, numberKey(id));
   }
   return openKeys;
 }
 
-function closeLease(tx: Transaction, leaseId: number): number {
-  const lease = tx.get(LEASES, numberKey(leaseId));
+async function closeLease(tx: Transaction, leaseId: number): Promise<number> {
+  const lease = await tx.load(LEASES, numberKey(leaseId));
   if (lease === undefined) return 0;
   const unused = unusedBlocks(lease);
   freeBlocks(tx, unused, NEVER_COMMITTED);
@@ -216,18 +229,22 @@ function closeLease(tx: Transaction, leaseId: number): number {
 }
 
 /** Gives each block one reference. An empty block stays with its holder, which frees it. */
-export function claimBlocks(tx: Transaction, data: WrittenData, level: number): StoredBlock[] {
+export async function claimBlocks(
+  tx: Transaction,
+  data: WrittenData,
+  level: number,
+): Promise<StoredBlock[]> {
   const { openId, leaseId, blocks } = data;
-  if (openId !== undefined) requireOpenKey(tx, openId);
+  if (openId !== undefined) await requireOpenKey(tx, openId);
   const claimed: StoredBlock[] = [];
   for (const block of blocks) {
     const { containerId, localId, length, commitSequenceId, digest } = block;
     if (length === 0) continue;
     const key = pairKey(containerId, localId);
     const isHeld =
-      leaseId === undefined ? isHeldBy(tx, openId, key) : useLeased(tx, leaseId, block);
+      leaseId === undefined ? await isHeldBy(tx, openId, key) : await useLeased(tx, leaseId, block);
     if (!isHeld) {
-      if (leaseId !== undefined && !tx.get(LEASES, numberKey(leaseId))) throw expired();
+      if (leaseId !== undefined && !(await tx.load(LEASES, numberKey(leaseId)))) throw expired();
       throw new StoreError(
         'InvalidArgument',
         `the block ${containerId}/${localId} was not allocated for this upload, or is committed ` +
@@ -242,12 +259,12 @@ export function claimBlocks(tx: Transaction, data: WrittenData, level: number): 
 }
 
 /** Takes a block out of a lease. False if the lease does not hold it. */
-export function useLeased(
+export async function useLeased(
   tx: Transaction,
   leaseId: number,
   { containerId, localId }: BlockId,
-): boolean {
-  const lease = tx.get(LEASES, numberKey(leaseId));
+): Promise<boolean> {
+  const lease = await tx.load(LEASES, numberKey(leaseId));
   if (lease?.containerId !== containerId) return false;
   const offset = localId - lease.firstLocalId;
   if (offset < 0 || offset >= lease.count || isUsed(lease, offset)) return false;
@@ -262,13 +279,17 @@ function isUsed({ spent }: LeaseRow, offset: number): boolean {
   return ((spent[offset >> 5] ?? 0) & (1 << (offset & 31))) !== 0;
 }
 
-function isHeldBy(tx: Transaction, openId: number | undefined, blockKey: string): boolean {
-  const row = tx.get(BLOCKS, blockKey);
+async function isHeldBy(
+  tx: Transaction,
+  openId: number | undefined,
+  blockKey: string,
+): Promise<boolean> {
+  const row = await tx.load(BLOCKS, blockKey);
   return typeof row === 'object' && 'openId' in row && row.openId === openId;
 }
 
-export function requireOpenKey(tx: Transaction, openId: number): OpenKeyRow {
-  const open = tx.get(OPEN_KEYS, numberKey(openId));
+export async function requireOpenKey(tx: Transaction, openId: number): Promise<OpenKeyRow> {
+  const open = await tx.load(OPEN_KEYS, numberKey(openId));
   if (open === undefined) throw expired();
   return open;
 }

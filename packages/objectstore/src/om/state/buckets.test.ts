@@ -19,30 +19,30 @@ import { ACCESS_KEYS, type Bucket, USAGE, VOLUMES } from './tables.js';
 
 const refOf = (bucket: string) => ({ volume: S3_VOLUME, bucket });
 
-const add = (rows: MemoryRows, bucket: Bucket, bytes: number, keys: number): void =>
+const add = (rows: MemoryRows, bucket: Bucket, bytes: number, keys: number): Promise<void> =>
   withinQuota(rows, bucket, () => addUsage(rows, bucket, { bytes, keys }));
 
-test('a quota can be used up, and above it only a change that adds is refused', () => {
+test('a quota can be used up, and above it only a change that adds is refused', async () => {
   const rows = new MemoryRows();
   const bucket = rows.newBucket({ quota: { bytes: 10, keys: 2 } });
-  add(rows, bucket, 10, 2);
-  assert.throws(() => add(rows, bucket, 1, 0), /quota of 10 bytes of the bucket photos/);
-  assert.throws(() => add(rows, bucket, 0, 1), /quota of 2 keys of the bucket photos/);
-  add(rows, bucket, -11, 0);
+  await add(rows, bucket, 10, 2);
+  await assert.rejects(() => add(rows, bucket, 1, 0), /quota of 10 bytes of the bucket photos/);
+  await assert.rejects(() => add(rows, bucket, 0, 1), /quota of 2 keys of the bucket photos/);
+  await add(rows, bucket, -11, 0);
   assert.deepEqual(rows.all(USAGE), Array(3).fill({ bytes: 0, keys: 3 }));
-  add(rows, bucket, 0, -3);
+  await add(rows, bucket, 0, -3);
   assert.deepEqual(rows.all(USAGE), []);
 });
 
-test("a volume's quota limits its bytes, and its keys only at level 1", () => {
-  const addAt = (level: number, bytes: number, keys: number) => () => {
+test("a volume's quota limits its bytes, and its keys only at level 1", async () => {
+  const addAt = (level: number, bytes: number, keys: number) => async () => {
     const rows = new MemoryRows(level);
     rows.put(VOLUMES, textKey(S3_VOLUME), { ...S3_VOLUME_INFO, quota: { bytes: 10, keys: 1 } });
-    add(rows, rows.newBucket(), bytes, keys);
+    await add(rows, rows.newBucket(), bytes, keys);
   };
-  assert.throws(addAt(2, 11, 1), /quota of 10 bytes of the volume s3v/);
-  assert.throws(addAt(1, 10, 2), /quota of 1 keys of the volume s3v/);
-  assert.doesNotThrow(addAt(2, 10, 2));
+  await assert.rejects(addAt(2, 11, 1), /quota of 10 bytes of the volume s3v/);
+  await assert.rejects(addAt(1, 10, 2), /quota of 1 keys of the volume s3v/);
+  await assert.doesNotReject(addAt(2, 10, 2));
 });
 
 test('from level 2, a change of a bucket refuses calls that were authorized before (O-36)', () => {
@@ -78,7 +78,7 @@ test('a chain of 16 links leads to its bucket, whose id a call may name', async 
   const ofLink = { ...refOf('1'), bucketId: links[0]!.id };
   assert.throws(() => requireBucket(rows, ofLink), { reason: 'NoSuchBucket' });
   const link = { source: refOf('1'), real: refOf('0'), s3Name: '0' };
-  assert.deepEqual(bucketInfo(rows, links[1]!).link, link);
-  assert.deepEqual(bucketInfo(rows, links[16]!).link, { source: refOf('16') });
+  assert.deepEqual((await bucketInfo(rows, links[1]!)).link, link);
+  assert.deepEqual((await bucketInfo(rows, links[16]!)).link, { source: refOf('16') });
   assert.deepEqual([await countBuckets(rows, 1), await countBuckets(rows, 1, 5)], [18, 5]);
 });

@@ -13,6 +13,7 @@ import {
   type Bucket,
   childKey,
   REVISION,
+  STORE_USAGE,
   USAGE,
   type Usage,
   VOLUMES,
@@ -119,19 +120,24 @@ export async function countBuckets(
 }
 
 /** A link shows the real bucket under its own name. Without its usage, it looks empty. */
-export function bucketInfo(reader: Reader, row: Bucket, withUsage = true): BucketInfo {
-  const infoOf = (own: Bucket) => ownInfo(own, withUsage ? usageOf(reader, own.id) : UNUSED);
+export async function bucketInfo(
+  reader: Reader,
+  row: Bucket,
+  withUsage = true,
+): Promise<BucketInfo> {
+  const infoOf = async (own: Bucket) =>
+    ownInfo(own, withUsage ? await usageOf(reader, own.id) : UNUSED);
   const { source, volume, name, createdMs } = row;
-  if (source === undefined) return infoOf(row);
+  if (source === undefined) return await infoOf(row);
   const end = endOfLinks(reader, row);
-  if (end.kind !== 'bucket') return { ...infoOf(row), link: { source } };
+  if (end.kind !== 'bucket') return { ...(await infoOf(row)), link: { source } };
   const { real, s3Name } = end;
   const link = {
     source,
     real: { volume: real.volume, bucket: real.name },
     ...(s3Name && { s3Name }),
   };
-  return { ...infoOf(real), volume, name, createdMs, link };
+  return { ...(await infoOf(real)), volume, name, createdMs, link };
 }
 
 /** A bucket that was created at level 1 has the `Caller` in its row. */
@@ -151,19 +157,23 @@ function ownInfo(row: Bucket & Caller, { bytes, keys }: Usage): BucketInfo {
   return Object.assign(bucket, { usedBytes: bytes, keyCount: keys });
 }
 
-export function usageOf(reader: Pick<Reader, 'get'>, id: number): Usage {
-  return reader.get(USAGE, numberKey(id)) ?? UNUSED;
+export function storeUsageOf(reader: Pick<Reader, 'get'>): Usage {
+  return reader.get(STORE_USAGE, '') ?? UNUSED;
+}
+
+export async function usageOf(reader: Reader, id: number): Promise<Usage> {
+  return (await reader.load(USAGE, numberKey(id))) ?? UNUSED;
 }
 
 /** Adds to the usage of the store, of a bucket and its volume, and of some of its directories. */
-export function addUsage(
+export async function addUsage(
   tx: Transaction,
   bucket: Bucket,
   delta: Usage,
   directoryIds: readonly number[] = [],
-): void {
+): Promise<void> {
   for (const id of [STORE_ID, bucket.volumeId, bucket.id, ...directoryIds]) {
-    const before = usageOf(tx, id);
+    const before = await usageOf(tx, id);
     const usage = { bytes: before.bytes + delta.bytes, keys: before.keys + delta.keys };
     if (usage.bytes === 0 && usage.keys === 0) tx.delete(USAGE, numberKey(id));
     else tx.put(USAGE, numberKey(id), usage);
@@ -171,28 +181,32 @@ export function addUsage(
 }
 
 /** Refuses `change` if it raises the usage of the bucket, to above its quota or its volume's. */
-export function withinQuota<Result>(tx: Transaction, bucket: Bucket, change: () => Result): Result {
-  const before = usageOf(tx, bucket.id);
-  const result = change();
-  const after = usageOf(tx, bucket.id);
+export async function withinQuota<Result>(
+  tx: Transaction,
+  bucket: Bucket,
+  change: () => Promise<Result>,
+): Promise<Result> {
+  const before = await usageOf(tx, bucket.id);
+  const result = await change();
+  const after = await usageOf(tx, bucket.id);
   const volume = requireVolume(tx, bucket.volume);
   for (const unit of ['bytes', 'keys'] as const) {
     if (after[unit] <= before[unit]) continue;
-    checkQuota(tx, 'bucket', bucket, unit);
+    await checkQuota(tx, 'bucket', bucket, unit);
     // From level 2, the `keys` of a volume's quota limit its buckets.
-    if (unit === 'bytes' || levelOf(tx) < 2) checkQuota(tx, 'volume', volume, unit);
+    if (unit === 'bytes' || levelOf(tx) < 2) await checkQuota(tx, 'volume', volume, unit);
   }
   return result;
 }
 
-function checkQuota(
+async function checkQuota(
   reader: Reader,
   kind: string,
   { id, name, quota }: { id: number; name: string; quota?: Quota },
   unit: keyof Usage,
-): void {
+): Promise<void> {
   const limit = quota?.[unit];
-  if (limit === undefined || usageOf(reader, id)[unit] <= limit) return;
+  if (limit === undefined || (await usageOf(reader, id))[unit] <= limit) return;
   const what = `this would exceed the quota of ${limit} ${unit} of the ${kind} ${name}`;
   throw new StoreError('QuotaExceeded', `${what}: delete keys, or raise the quota`);
 }

@@ -40,23 +40,26 @@ test('content of each length is stored in its tables, read, and freed completely
     const parts = partCount === 0 ? undefined : partsOfTen(partCount);
     const content = storeContent(rows, blocks, parts);
     assert.deepEqual([rows.tables().join(' '), rows.all(LIST_PAGES).length], [tables, pages]);
-    assert.deepEqual([blocksOf(rows, content), partsOf(rows, content)], [blocks, parts]);
-    retainContent(rows, content);
-    releaseContent(rows, content, 5);
+    assert.deepEqual(
+      [await blocksOf(rows, content), await partsOf(rows, content)],
+      [blocks, parts],
+    );
+    await retainContent(rows, content);
+    await releaseContent(rows, content, 5);
     assert.equal(rows.tables().join(' '), tables);
-    releaseContent(rows, content, 5);
+    await releaseContent(rows, content, 5);
     await collectGarbage(rows, 5, 1000);
     assert.deepEqual([rows.tables(), rows.freed()], [['b', 'freed'], numbers(blockCount)]);
   }
 });
 
-test('a list of up to 16 blocks is freed at once, and a longer one in the background', () => {
-  const outcomes = [16, 17].map((count) => {
+test('a list of up to 16 blocks is freed at once, and a longer one in the background', async () => {
+  const outcomes = [16, 17].map(async (count) => {
     const rows = new MemoryRows();
-    releaseContent(rows, storeContent(rows, rows.newBlocks(count)), 5);
+    await releaseContent(rows, storeContent(rows, rows.newBlocks(count)), 5);
     return [countersOf(rows).freedBlocks, countersOf(rows).garbage];
   });
-  assert.deepEqual(outcomes, [
+  assert.deepEqual(await Promise.all(outcomes), [
     [16, 0],
     [0, 1],
   ]);
@@ -72,41 +75,43 @@ test('freed blocks are queued 256 to a row, by their time', () => {
   assert.deepEqual(new Set(rows.all(BLOCKS)), new Set(['freed']));
 });
 
-test('shared content is not dissolved, and released content is not used (O-16)', () => {
+test('shared content is not dissolved, and released content is not used (O-16)', async () => {
   const rows = new MemoryRows();
   const list = storeContent(rows, rows.newBlocks(2)) as number;
-  retainContent(rows, list);
-  assert.throws(() => dissolveContent(rows, list), /dissolved while it is shared/);
+  await retainContent(rows, list);
+  await assert.rejects(() => dissolveContent(rows, list), /dissolved while it is shared/);
   rows.put(LISTS, numberKey(list), { references: 0, blocks: 2 });
-  assert.throws(() => retainContent(rows, list), /used after its release/);
+  await assert.rejects(() => retainContent(rows, list), /used after its release/);
   for (const [row, message] of [
     [[10, 0], /used after its release/],
     ['freed', /lacks the reference count/],
     [{ openId: 3 }, /lacks the reference count/],
   ] as const) {
     rows.put(BLOCKS, pairKey(1, 1), row);
-    assert.throws(() => retainContent(rows, [1, 1, 10, 0]), message);
+    await assert.rejects(() => retainContent(rows, [1, 1, 10, 0]), message);
   }
 });
 
-test('the block of inline bytes goes into their key, unless that has moved or is shared', () => {
+test('the block of inline bytes goes into their key, unless that has moved or is shared', async () => {
   for (const fate of ['alone', 'shared', 'moved']) {
     const rows = new MemoryRows();
     const id = storeInline(rows, BYTES, 3, 'k') as number;
     const [block] = rows.newBlocks(1);
     rows.put(KEYS, 'k', { ...ROW, data: fate === 'moved' ? undefined : id });
-    if (fate === 'shared') retainContent(rows, id);
-    replaceInline(rows, id, rows.all(INLINE)[0]!, block!);
+    if (fate === 'shared') await retainContent(rows, id);
+    await replaceInline(rows, id, rows.all(INLINE)[0]!, block!);
     assert.deepEqual(rows.tables(), fate === 'alone' ? ['b', 'k'] : ['b', 'k', 'list', 'page']);
-    assert.deepEqual(blocksOf(rows, fate === 'alone' ? rows.get(KEYS, 'k')?.data : id), [block]);
+    assert.deepEqual(await blocksOf(rows, fate === 'alone' ? rows.get(KEYS, 'k')?.data : id), [
+      block,
+    ]);
   }
 });
 
-test('the total of inline bytes follows each write and release', () => {
+test('the total of inline bytes follows each write and release', async () => {
   const rows = new MemoryRows();
   const [first] = [3, 4].map((length) => storeInline(rows, BYTES, length, 'k'));
   assert.equal(inlineTotalOf(rows), 7);
-  releaseContent(rows, first, 5);
+  await releaseContent(rows, first, 5);
   assert.equal(inlineTotalOf(rows), 4);
 });
 
@@ -116,8 +121,8 @@ function longKey(level: number, isEncrypted = false) {
   const blocks = rows.newBlocks(300, isEncrypted ? storedSizeOf(10) : 10);
   const data = storeContent(rows, blocks, partsOfTen(300));
   const cipher = isEncrypted ? ({ kind: 'store', key: 'k' } as const) : undefined;
-  return (selection: Selection, withBlocks = true) => {
-    const found = extentOf(rows, { ...ROW, size: 3000, data, cipher }, selection, withBlocks);
+  return async (selection: Selection, withBlocks = true) => {
+    const found = await extentOf(rows, { ...ROW, size: 3000, data, cipher }, selection, withBlocks);
     return {
       blocks: found.blocks.map(({ localId }) => localId),
       parts: found.parts?.map(({ partNumber }) => partNumber),
@@ -126,7 +131,7 @@ function longKey(level: number, isEncrypted = false) {
   };
 }
 
-test('a range gets exactly the blocks that it overlaps, and if encrypted those parts', () => {
+test('a range gets exactly the blocks that it overlaps, and if encrypted those parts', async () => {
   // Around the ends of the key, of a page of parts, and of a page of blocks.
   const edges = [0, 1, 10, 639, 640, 641, 2559, 2560, 2561, 2999, 3000];
   for (const level of [1, 2]) {
@@ -137,7 +142,7 @@ test('a range gets exactly the blocks that it overlaps, and if encrypted those p
         for (const end of edges.slice(at + 1)) {
           const before = Math.floor(start / 10);
           const overlapped = numbers(Math.ceil(end / 10) - before, before + 1);
-          assert.deepEqual(select({ start, end }), {
+          assert.deepEqual(await select({ start, end }), {
             blocks: overlapped,
             parts: isEncrypted ? overlapped : undefined,
             partCount: 300,
@@ -151,19 +156,19 @@ test('a range gets exactly the blocks that it overlaps, and if encrypted those p
   }
 });
 
-test('a suffix or a range ends with the key, and an empty range has no block', () => {
+test('a suffix or a range ends with the key, and an empty range has no block', async () => {
   for (const select of [longKey(2), longKey(2, true)]) {
-    assert.deepEqual(select({ suffix: 11 }).blocks, [299, 300]);
-    assert.deepEqual(select({ suffix: 4000 }).blocks, numbers(300));
-    assert.deepEqual(select({ start: 2995, end: 4000 }).blocks, [300]);
-    assert.deepEqual(select({ start: 15, end: 15 }).blocks, []);
+    assert.deepEqual((await select({ suffix: 11 })).blocks, [299, 300]);
+    assert.deepEqual((await select({ suffix: 4000 })).blocks, numbers(300));
+    assert.deepEqual((await select({ start: 2995, end: 4000 })).blocks, [300]);
+    assert.deepEqual((await select({ start: 15, end: 15 })).blocks, []);
   }
 });
 
-test('a part is found by its number on any page, with or without its blocks', () => {
+test('a part is found by its number on any page, with or without its blocks', async () => {
   for (const select of [longKey(1), longKey(2)]) {
     for (const partNumber of [1, 64, 65, 300]) {
-      assert.deepEqual(select({ partNumber }), {
+      assert.deepEqual(await select({ partNumber }), {
         blocks: [partNumber],
         parts: [partNumber],
         partCount: 300,
@@ -172,17 +177,17 @@ test('a part is found by its number on any page, with or without its blocks', ()
         partsStoredOffset: (partNumber - 1) * storedSizeOf(10),
       });
     }
-    const withoutBlocks = select({ partNumber: 2 }, false);
+    const withoutBlocks = await select({ partNumber: 2 }, false);
     assert.deepEqual([withoutBlocks.blocks, withoutBlocks.parts], [[], [2]]);
-    assert.deepEqual(select({ partNumber: 400 }).parts, []);
-    assert.deepEqual(select({}, false), { blocks: [], parts: undefined });
+    assert.deepEqual((await select({ partNumber: 400 })).parts, []);
+    assert.deepEqual(await select({}, false), { blocks: [], parts: undefined });
   }
 });
 
-test('a key without parts is its own first part, and inline bytes count as its block', () => {
+test('a key without parts is its own first part, and inline bytes count as its block', async () => {
   const rows = new MemoryRows();
   const row = { ...ROW, size: 3, data: storeInline(rows, BYTES, 3, 'k') };
-  const found = extentOf(rows, row, { partNumber: 1 }, true);
+  const found = await extentOf(rows, row, { partNumber: 1 }, true);
   assert.deepEqual([found.blocks.map(({ inline }) => inline), found.parts], [[BYTES], undefined]);
-  assert.deepEqual(extentOf(rows, row, { partNumber: 1 }, false).blocks, []);
+  assert.deepEqual((await extentOf(rows, row, { partNumber: 1 }, false)).blocks, []);
 });

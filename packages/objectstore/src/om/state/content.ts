@@ -7,6 +7,7 @@
 import { loopSize } from '../../common/loop-size.js';
 import { numberKey } from '../../db/keys.js';
 import { levelOf } from '../../db/levels.js';
+import { readEach } from '../../db/load-many.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { PartInfo } from '../../model/namespace.js';
@@ -84,88 +85,116 @@ function storeIndex(
   tx.put(LIST_INDEXES, numberKey(id), { blockPages, partPages, partCount: parts.length });
 }
 
-function dropIndex(tx: Transaction, id: number): void {
-  const index = tx.get(LIST_INDEXES, numberKey(id));
+async function dropIndex(tx: Transaction, id: number): Promise<void> {
+  const index = await tx.load(LIST_INDEXES, numberKey(id));
   if (index === undefined) return;
   for (const page of index.partPages.keys()) tx.delete(PART_PAGES, pairKey(id, page));
   tx.delete(LIST_INDEXES, numberKey(id));
 }
 
-export function pageOfBlocks(reader: Reader, id: number, page: number): readonly StoredBlock[] {
-  return reader.get(LIST_PAGES, pairKey(id, page)) ?? missing('block list page');
+export async function pageOfBlocks(
+  reader: Reader,
+  id: number,
+  page: number,
+): Promise<readonly StoredBlock[]> {
+  return (await reader.load(LIST_PAGES, pairKey(id, page))) ?? missing('block list page');
 }
 
-export function pageOfParts(reader: Reader, id: number, page: number): readonly PartInfo[] {
-  return reader.get(PART_PAGES, pairKey(id, page)) ?? missing('list of parts');
+export async function pageOfParts(
+  reader: Reader,
+  id: number,
+  page: number,
+): Promise<readonly PartInfo[]> {
+  return (await reader.load(PART_PAGES, pairKey(id, page))) ?? missing('list of parts');
 }
 
-export function blocksOf(reader: Reader, content: Content | undefined): StoredBlock[] {
+export async function blocksOf(
+  reader: Reader,
+  content: Content | undefined,
+): Promise<StoredBlock[]> {
   if (typeof content !== 'number') return content === undefined ? [] : [content];
-  const count = listOf(reader, content).blocks;
+  const count = (await listOf(reader, content)).blocks;
   const blocks: StoredBlock[] = [];
   for (let page = 0; blocks.length < count; page++) {
-    blocks.push(...pageOfBlocks(reader, content, page));
+    blocks.push(...(await pageOfBlocks(reader, content, page)));
   }
   return blocks;
 }
 
-export function partsOf(reader: Reader, content?: Content): readonly PartInfo[] | undefined {
+export async function partsOf(
+  reader: Reader,
+  content?: Content,
+): Promise<readonly PartInfo[] | undefined> {
   if (typeof content !== 'number') return undefined;
-  const pages = reader.get(LIST_INDEXES, numberKey(content))?.partPages;
-  if (!pages?.length) return reader.get(LIST_PARTS, numberKey(content));
-  return pages.flatMap((_, page) => pageOfParts(reader, content, page));
+  const pages = (await reader.load(LIST_INDEXES, numberKey(content)))?.partPages;
+  if (!pages?.length) return await reader.load(LIST_PARTS, numberKey(content));
+  return (await readEach([...pages.keys()], (page) => pageOfParts(reader, content, page))).flat();
 }
 
 /** The inverse of `storeContent`, for content that is not shared. */
-export function dissolveContent(tx: Transaction, content: Content | undefined): StoredBlock[] {
-  const blocks = blocksOf(tx, content);
+export async function dissolveContent(
+  tx: Transaction,
+  content: Content | undefined,
+): Promise<StoredBlock[]> {
+  const blocks = await blocksOf(tx, content);
   if (typeof content !== 'number') return blocks;
-  const isShared = listOf(tx, content).references > 1;
+  const isShared = (await listOf(tx, content)).references > 1;
   assertRule(!isShared, 'O-16', `the block list ${content} would be dissolved while it is shared`);
   tx.delete(LISTS, numberKey(content));
-  if (blocks.length === 0) dropInline(tx, content);
-  dropIndex(tx, content);
+  if (blocks.length === 0) await dropInline(tx, content);
+  await dropIndex(tx, content);
   for (let page = 0; page * BLOCKS_PER_ROW < blocks.length; page++) {
     tx.delete(LIST_PAGES, pairKey(content, page));
   }
   return blocks;
 }
 
-export function retainContent(tx: Transaction, content: Content | undefined): void {
-  if (content !== undefined) addReferences(tx, content, 1);
+export async function retainContent(tx: Transaction, content: Content | undefined): Promise<void> {
+  if (content !== undefined) await addReferences(tx, content, 1);
 }
 
-export function releaseContent(tx: Transaction, content: Content | undefined, timeMs: number) {
-  if (content === undefined || addReferences(tx, content, -1) > 0) return;
+export async function releaseContent(
+  tx: Transaction,
+  content: Content | undefined,
+  timeMs: number,
+) {
+  if (content === undefined || (await addReferences(tx, content, -1)) > 0) return;
   if (typeof content !== 'number') {
     freeBlocks(tx, [content], timeMs);
     return;
   }
   tx.delete(LIST_PARTS, numberKey(content));
-  if (listOf(tx, content).blocks <= MAX_BLOCKS_FREED_AT_ONCE) {
-    releaseBlocks(tx, dissolveContent(tx, content), timeMs);
+  if ((await listOf(tx, content)).blocks <= MAX_BLOCKS_FREED_AT_ONCE) {
+    await releaseBlocks(tx, await dissolveContent(tx, content), timeMs);
   } else {
     tx.delete(LISTS, numberKey(content));
-    dropIndex(tx, content);
+    await dropIndex(tx, content);
     addGarbage(tx, content, 'list');
   }
 }
 
 /** Drops the references of a list. The lists that a synced file has had share blocks (O-62). */
-export function releaseBlocks(tx: Transaction, blocks: readonly StoredBlock[], timeMs: number) {
+export async function releaseBlocks(
+  tx: Transaction,
+  blocks: readonly StoredBlock[],
+  timeMs: number,
+) {
+  await readEach(blocks, ([containerId, localId]) =>
+    tx.load(BLOCKS, pairKey(containerId, localId)),
+  );
   const unused: StoredBlock[] = [];
   for (const block of blocks) {
-    const row = tx.get(BLOCKS, pairKey(block[0], block[1]));
+    const row = await tx.load(BLOCKS, pairKey(block[0], block[1]));
     const isShared = typeof row === 'object' && !('openId' in row) && row[1] > 1;
-    if (isShared) addReferences(tx, block, -1);
+    if (isShared) await addReferences(tx, block, -1);
     else unused.push(block);
   }
   freeBlocks(tx, unused, timeMs);
 }
 
 /** One more reference to a committed block, which may have grown. */
-export function retainGrown(tx: Transaction, block: StoredBlock): void {
-  const references = addReferences(tx, block, 1);
+export async function retainGrown(tx: Transaction, block: StoredBlock): Promise<void> {
+  const references = await addReferences(tx, block, 1);
   tx.put(BLOCKS, pairKey(block[0], block[1]), [block[2], references]);
 }
 
@@ -197,23 +226,23 @@ export function addGarbage(
 }
 
 /** Returns the new count. */
-function addReferences(tx: Transaction, content: Content, delta: number): number {
+async function addReferences(tx: Transaction, content: Content, delta: number): Promise<number> {
   if (typeof content === 'number') {
-    const { references, blocks } = listOf(tx, content);
+    const { references, blocks } = await listOf(tx, content);
     assertRule(references > 0, 'O-16', `the block list ${content} is used after its release`);
     tx.put(LISTS, numberKey(content), { references: references + delta, blocks });
     return references + delta;
   }
   const key = pairKey(content[0], content[1]);
-  const row = tx.get(BLOCKS, key);
+  const row = await tx.load(BLOCKS, key);
   if (typeof row !== 'object' || 'openId' in row) return missing('reference count');
   assertRule(row[1] > 0, 'O-16', 'a block is used after its release');
   tx.put(BLOCKS, key, row[2] ? [row[0], row[1] + delta, true] : [row[0], row[1] + delta]);
   return row[1] + delta;
 }
 
-function listOf(reader: Reader, id: number): { references: number; blocks: number } {
-  return reader.get(LISTS, numberKey(id)) ?? missing('block list');
+async function listOf(reader: Reader, id: number): Promise<{ references: number; blocks: number }> {
+  return (await reader.load(LISTS, numberKey(id))) ?? missing('block list');
 }
 
 function missing(what: string): never {

@@ -25,9 +25,13 @@ export interface Slot {
 }
 
 /** Undefined if a parent is missing. A path that ends with a slash finds only a directory. */
-export function findSlot(reader: Reader, bucket: Bucket, key: string): Slot | undefined {
-  if (!namesDirectory(bucket, key)) return walk(reader, bucket, key, () => undefined);
-  const slot = walk(reader, bucket, key.slice(0, -1), () => undefined);
+export async function findSlot(
+  reader: Reader,
+  bucket: Bucket,
+  key: string,
+): Promise<Slot | undefined> {
+  if (!namesDirectory(bucket, key)) return await walk(reader, bucket, key, () => undefined);
+  const slot = await walk(reader, bucket, key.slice(0, -1), () => undefined);
   return slot?.row?.kind === 'directory' ? slot : undefined;
 }
 
@@ -36,40 +40,44 @@ export function namesDirectory(bucket: Bucket, key: string): boolean {
 }
 
 /** Like `findSlot` for a name that is to be written: it must be valid, and not below a file. */
-export function checkedSlot(reader: Reader, bucket: Bucket, key: string): Slot | undefined {
+export async function checkedSlot(
+  reader: Reader,
+  bucket: Bucket,
+  key: string,
+): Promise<Slot | undefined> {
   checkWritable(bucket, key);
   checkKeyName(key, bucket.layout === 'directories', levelOf(reader));
-  return walk(reader, bucket, key, (rowKey) => refuseFile(reader, rowKey, key));
+  return await walk(reader, bucket, key, (rowKey) => refuseFile(reader, rowKey, key));
 }
 
 /** Like `checkedSlot`, but creates the missing parents. */
-export function makeSlot(
+export async function makeSlot(
   tx: Transaction,
   bucket: Bucket,
   key: string,
   creator: { readonly owner: string; readonly timeMs: number },
-): Slot {
+): Promise<Slot> {
   checkWritable(bucket, key);
   checkKeyName(key, bucket.layout === 'directories', levelOf(tx));
-  const slot = walk(tx, bucket, key, (rowKey, parent, parents) => {
-    refuseFile(tx, rowKey, key);
+  const slot = await walk(tx, bucket, key, async (rowKey, parent, parents) => {
+    await refuseFile(tx, rowKey, key);
     const path = key.split('/', parents.length + 1).join('/');
     const missing = { bucket, key: path, rowKey, parents, row: undefined };
-    return putDirectory(tx, missing, parent ?? bucket, creator);
+    return await putDirectory(tx, missing, parent ?? bucket, creator);
   });
   return slot as Slot;
 }
 
-export function putDirectory(
+export async function putDirectory(
   tx: Transaction,
   slot: Slot,
   parent: Bucket | KeyRow,
   { owner, timeMs }: { readonly owner: string; readonly timeMs: number },
-): KeyRow {
+): Promise<KeyRow> {
   const acl = inherit(owner, parent.acl, true);
   const row: KeyRow = { id: nextId(tx), ms: timeMs, owner, size: 0, kind: 'directory', ...acl };
-  setKeyRow(tx, slot, row);
-  setKeyRow(tx, slot, row, `${slot.rowKey}/`);
+  await setKeyRow(tx, slot, row);
+  await setKeyRow(tx, slot, row, `${slot.rowKey}/`);
   return row;
 }
 
@@ -79,30 +87,46 @@ export function parentIdOf({ parents, bucket }: Slot): number {
 }
 
 /** The directory or the bucket that holds a slot. */
-export function parentOf(reader: Reader, { bucket, key, parents }: Slot): Bucket | KeyRow {
+export async function parentOf(
+  reader: Reader,
+  { bucket, key, parents }: Slot,
+): Promise<Bucket | KeyRow> {
   if (parents.length === 0) return bucket;
-  return findSlot(reader, bucket, key.slice(0, key.lastIndexOf('/')))?.row ?? bucket;
+  return (await findSlot(reader, bucket, key.slice(0, key.lastIndexOf('/'))))?.row ?? bucket;
 }
 
 /** A new key gets the default entries of its prefix, or else of its directory or its bucket. */
-export function aclOfNewKey(reader: Reader, slot: Slot, owner: string) {
+export async function aclOfNewKey(reader: Reader, slot: Slot, owner: string) {
   const { bucket, key } = slot;
   if (!bucket.prefixAcls && !bucket.hasDirectoryDefaults && !hasDefaults(bucket.acl))
     return undefined;
-  const sources = [prefixAclOf(reader, bucket, key), parentOf(reader, slot).acl, bucket.acl];
+  const sources = [
+    await prefixAclOf(reader, bucket, key),
+    (await parentOf(reader, slot)).acl,
+    bucket.acl,
+  ];
   return inherit(owner, sources.find(hasDefaults));
 }
 
 /** Sets the modification time of the directory that holds a slot. A bucket has none. */
-export function touchParent(tx: Transaction, { bucket, key, parents }: Slot, timeMs: number): void {
+export async function touchParent(
+  tx: Transaction,
+  { bucket, key, parents }: Slot,
+  timeMs: number,
+): Promise<void> {
   if (parents.length === 0) return;
-  const parent = findSlot(tx, bucket, key.slice(0, key.lastIndexOf('/')));
-  if (parent?.row !== undefined) setKeyRow(tx, parent, { ...parent.row, modifiedMs: timeMs });
+  const parent = await findSlot(tx, bucket, key.slice(0, key.lastIndexOf('/')));
+  if (parent?.row !== undefined) await setKeyRow(tx, parent, { ...parent.row, modifiedMs: timeMs });
 }
 
 /** Refuses a file whose directory was deleted, renamed or replaced since the file was opened. */
-export function checkParent(reader: Reader, bucket: Bucket, key: string, parentId: number): void {
-  const slot = findSlot(reader, bucket, key);
+export async function checkParent(
+  reader: Reader,
+  bucket: Bucket,
+  key: string,
+  parentId: number,
+): Promise<void> {
+  const slot = await findSlot(reader, bucket, key);
   if (slot !== undefined && parentIdOf(slot) === parentId) return;
   const what = slot === undefined ? 'deleted or renamed' : 'replaced';
   throw new StoreError(
@@ -112,30 +136,35 @@ export function checkParent(reader: Reader, bucket: Bucket, key: string, parentI
 }
 
 /** Puts a key, or a directory with its contents, into an empty slot. */
-export function attach(tx: Transaction, slot: Slot, row: KeyRow): void {
-  setKeyRow(tx, slot, row);
-  if (row.kind === 'directory') setKeyRow(tx, slot, row, `${slot.rowKey}/`);
-  addUsage(tx, slot.bucket, weightOf(tx, row), slot.parents);
+export async function attach(tx: Transaction, slot: Slot, row: KeyRow): Promise<void> {
+  await setKeyRow(tx, slot, row);
+  if (row.kind === 'directory') await setKeyRow(tx, slot, row, `${slot.rowKey}/`);
+  await addUsage(tx, slot.bucket, await weightOf(tx, row), slot.parents);
 }
 
 /** The inverse of `attach`. */
-export function detach(tx: Transaction, slot: Slot, row: KeyRow): void {
-  setKeyRow(tx, slot, undefined);
-  if (row.kind === 'directory') setKeyRow(tx, slot, undefined, `${slot.rowKey}/`);
-  const { bytes, keys } = weightOf(tx, row);
-  addUsage(tx, slot.bucket, { bytes: -bytes, keys: -keys }, slot.parents);
+export async function detach(tx: Transaction, slot: Slot, row: KeyRow): Promise<void> {
+  await setKeyRow(tx, slot, undefined);
+  if (row.kind === 'directory') await setKeyRow(tx, slot, undefined, `${slot.rowKey}/`);
+  const { bytes, keys } = await weightOf(tx, row);
+  await addUsage(tx, slot.bucket, { bytes: -bytes, keys: -keys }, slot.parents);
 }
 
 /** Removes what is in a slot permanently. */
-export function destroy(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number): void {
-  detach(tx, slot, row);
+export async function destroy(
+  tx: Transaction,
+  slot: Slot,
+  row: KeyRow,
+  timeMs: number,
+): Promise<void> {
+  await detach(tx, slot, row);
   const epoch = epochOf(slot.bucket);
   if (row.kind === 'directory') {
     if (epoch !== undefined) tx.put(PLACES, placeKey(row.id), slot.rowKey);
     addGarbage(tx, row.id, 'directory', epoch);
   } else {
-    dropPlace(tx, epoch, row.id);
-    releaseContent(tx, row.data, timeMs);
+    await dropPlace(tx, epoch, row.id);
+    await releaseContent(tx, row.data, timeMs);
   }
 }
 
@@ -155,7 +184,7 @@ export function isReadOnly(bucket: Bucket, key: string): boolean {
 }
 
 export async function hasChildren(reader: Reader, parentId: number): Promise<boolean> {
-  if (usageOf(reader, parentId).keys > 0) return true;
+  if ((await usageOf(reader, parentId)).keys > 0) return true;
   return (await reader.scan(KEYS, { prefix: numberKey(parentId) }).next()) !== undefined;
 }
 
@@ -172,17 +201,17 @@ export function noParent(key: string): StoreError {
   return new StoreError('NoSuchDirectory', message);
 }
 
-function weightOf(reader: Reader, row: KeyRow): Usage {
-  return row.kind === 'directory' ? usageOf(reader, row.id) : { bytes: row.size, keys: 1 };
+async function weightOf(reader: Reader, row: KeyRow): Promise<Usage> {
+  return row.kind === 'directory' ? await usageOf(reader, row.id) : { bytes: row.size, keys: 1 };
 }
 
-function refuseFile(reader: Reader, rowKey: string, key: string): undefined {
-  if (reader.get(KEYS, rowKey) === undefined) return undefined;
+async function refuseFile(reader: Reader, rowKey: string, key: string): Promise<undefined> {
+  if ((await reader.load(KEYS, rowKey)) === undefined) return undefined;
   const message = `a parent of ${quoted(key)} is a file: delete it, or choose another path`;
   throw new StoreError('NotADirectory', message);
 }
 
-function walk(
+async function walk(
   reader: Reader,
   bucket: Bucket,
   key: string,
@@ -190,19 +219,20 @@ function walk(
     rowKey: string,
     above: KeyRow | undefined,
     parents: readonly number[],
-  ) => KeyRow | undefined,
-): Slot | undefined {
+  ) => Promise<KeyRow | undefined> | undefined,
+): Promise<Slot | undefined> {
   const names = bucket.layout === 'flat' ? [key] : key.split('/');
   const last = names.pop() ?? '';
   const parents: number[] = [];
   let parent: KeyRow | undefined;
   for (const name of names) {
     const parentKey = childKey(parents.at(-1) ?? bucket.id, name);
-    const found = reader.get(KEYS, parentKey);
-    parent = found?.kind === 'directory' ? found : onMissingParent(parentKey, parent, parents);
+    const found = await reader.load(KEYS, parentKey);
+    parent =
+      found?.kind === 'directory' ? found : await onMissingParent(parentKey, parent, parents);
     if (parent === undefined) return undefined;
     parents.push(parent.id);
   }
   const rowKey = childKey(parents.at(-1) ?? bucket.id, last);
-  return { bucket, key, rowKey, parents, row: reader.get(KEYS, rowKey) };
+  return { bucket, key, rowKey, parents, row: await reader.load(KEYS, rowKey) };
 }

@@ -1,6 +1,8 @@
 /** Queues an event in the log entry of its change (spec: O-33, O-33a). */
+
 import { numberKey, textKey } from '../../db/keys.js';
 import { levelOf } from '../../db/levels.js';
+import { loadMany } from '../../db/load-many.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { type BucketEvent, type EventName, isWanted } from '../../model/events.js';
@@ -86,14 +88,15 @@ function enqueue(tx: Transaction, webhook: WebhookRow, row: EventRow): void {
 }
 
 /** Takes those of the events out of a webhook's queue that are still in it, and counts them. */
-export function dequeue(
+export async function dequeue(
   tx: Transaction,
   id: number,
   sequences: readonly number[],
   why: 'delivered' | 'dropped',
-): number {
+): Promise<number> {
   const keys = [...new Set(sequences)].map((one) => pairKey(id, one));
-  const queued = keys.filter((key) => tx.get(EVENTS, key));
+  const rows = await loadMany(tx, EVENTS, keys);
+  const queued = keys.filter((_, n) => rows[n] !== undefined);
   for (const key of queued) tx.delete(EVENTS, key);
   const { length, dropped } = queueOf(tx, id);
   tx.put(QUEUES, numberKey(id), {

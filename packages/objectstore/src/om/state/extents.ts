@@ -10,15 +10,16 @@ import { blockRefOf } from './key-rows.js';
 import { type KeyRow, LIST_INDEXES, type ListIndex, type StoredBlock } from './tables.js';
 
 interface Layout extends ListIndex {
-  blocks(page: number): readonly StoredBlock[];
-  parts(page: number): readonly PartInfo[];
+  blocks(page: number): Promise<readonly StoredBlock[]>;
+  parts(page: number): Promise<readonly PartInfo[]>;
 }
 
 type Parts = PartRun & { readonly parts: readonly PartInfo[] };
 
 /** Content without an index is short, or from 0.1.0, and counts as one page. */
-function layoutOf(reader: Reader, { data }: KeyRow): Layout {
-  const index = typeof data === 'number' ? reader.get(LIST_INDEXES, numberKey(data)) : undefined;
+async function layoutOf(reader: Reader, { data }: KeyRow): Promise<Layout> {
+  const index =
+    typeof data === 'number' ? await reader.load(LIST_INDEXES, numberKey(data)) : undefined;
   if (typeof data === 'number' && index !== undefined) {
     return {
       ...index,
@@ -26,41 +27,42 @@ function layoutOf(reader: Reader, { data }: KeyRow): Layout {
       parts: (page) => pageOfParts(reader, data, page),
     };
   }
-  const parts = partsOf(reader, data) ?? [];
+  const parts = (await partsOf(reader, data)) ?? [];
   return {
     blockPages: [0],
     partPages: [[0, 0]],
     partCount: parts.length,
     blocks: () => blocksOf(reader, data),
-    parts: () => parts,
+    parts: async () => parts,
   };
 }
 
-export function extentOf(
+export async function extentOf(
   reader: Reader,
   row: KeyRow,
   selection: Selection,
   withBlocks: boolean,
-): Pick<FoundKey, 'blocks' | 'parts' | 'extent'> {
+): Promise<Pick<FoundKey, 'blocks' | 'parts' | 'extent'>> {
   const { partNumber } = selection;
   if (!withBlocks && partNumber === undefined) return { blocks: [] };
-  const layout = layoutOf(reader, row);
+  const layout = await layoutOf(reader, row);
   const { partCount } = layout;
   let [start, end] = rangeOf(row.size, selection);
   let run: Parts | undefined;
   if (partCount > 0 && partNumber !== undefined) {
-    run = partAt(layout, partNumber - 1);
+    run = await partAt(layout, partNumber - 1);
     [start, end] = [run.offset, run.offset + (run.parts[0]?.size ?? 0)];
   } else if (partCount > 0 && row.cipher !== undefined) {
-    run = partsIn(layout, start, end);
+    run = await partsIn(layout, start, end);
   }
   const { offset = 0, storedOffset = 0, parts = [{ partNumber: 0, size: row.size }] } = run ?? {};
   if (row.cipher !== undefined && start < end) {
     [start, end] = storedRangeOf({ parts, offset, storedOffset }, start, end);
   }
-  const { blocks, blocksOffset } = blocksIn(layout, start, withBlocks ? end : start);
+  const { blocks, blocksOffset } = await blocksIn(layout, start, withBlocks ? end : start);
   const extent = { partCount, blocksOffset, partsOffset: offset, partsStoredOffset: storedOffset };
-  const inline = withBlocks && blocks.length === 0 ? inlineRefOf(reader, row.data) : undefined;
+  const inline =
+    withBlocks && blocks.length === 0 ? await inlineRefOf(reader, row.data) : undefined;
   return {
     blocks: inline ? [inline] : blocks.map(blockRefOf),
     ...(run && { parts: run.parts }),
@@ -73,10 +75,10 @@ function rangeOf(size: number, { start = 0, end = size, suffix }: Selection): [n
 }
 
 /** The parts from the first of a page on, each with its place. */
-function* partsFrom({ partPages, parts }: Layout, firstPage: number) {
+async function* partsFrom({ partPages, parts }: Layout, firstPage: number) {
   let [offset = 0, storedOffset = 0] = partPages[firstPage] ?? [];
   for (let page = firstPage; page < partPages.length; page++) {
-    for (const part of parts(page)) {
+    for (const part of await parts(page)) {
       yield { part, offset, storedOffset };
       offset += part.size;
       storedOffset += storedSizeOf(part.size);
@@ -84,20 +86,20 @@ function* partsFrom({ partPages, parts }: Layout, firstPage: number) {
   }
 }
 
-function partAt(layout: Layout, index: number): Parts {
+async function partAt(layout: Layout, index: number): Promise<Parts> {
   const page = Math.min(layout.partPages.length - 1, Math.floor(index / PARTS_PER_ROW));
   let at = page * PARTS_PER_ROW;
-  for (const { part, ...place } of partsFrom(layout, page)) {
+  for await (const { part, ...place } of partsFrom(layout, page)) {
     if (at++ === index) return { parts: [part], ...place };
   }
   return { parts: [], offset: 0, storedOffset: 0 };
 }
 
-function partsIn(layout: Layout, start: number, end: number): Parts {
+async function partsIn(layout: Layout, start: number, end: number): Promise<Parts> {
   const page = layout.partPages.findLastIndex(([offset]) => offset <= start);
   const parts: PartInfo[] = [];
   let first = { offset: 0, storedOffset: 0 };
-  for (const { part, ...place } of partsFrom(layout, page)) {
+  for await (const { part, ...place } of partsFrom(layout, page)) {
     if (place.offset >= end) break;
     if (place.offset + part.size <= start) continue;
     if (parts.push(part) === 1) first = place;
@@ -105,13 +107,13 @@ function partsIn(layout: Layout, start: number, end: number): Parts {
   return { parts, ...first };
 }
 
-function blocksIn({ blockPages, blocks: pageAt }: Layout, start: number, end: number) {
+async function blocksIn({ blockPages, blocks: pageAt }: Layout, start: number, end: number) {
   const blocks: StoredBlock[] = [];
   let page = blockPages.findLastIndex((offset) => offset <= start);
   let offset = blockPages[page] ?? 0;
   let blocksOffset = 0;
   for (; start < end && page < blockPages.length && offset < end; page++) {
-    for (const block of pageAt(page)) {
+    for (const block of await pageAt(page)) {
       const isWanted = offset < end && offset + block[2] > start;
       if (isWanted && blocks.push(block) === 1) blocksOffset = offset;
       offset += block[2];

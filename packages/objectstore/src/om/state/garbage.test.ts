@@ -54,21 +54,21 @@ test('the uploads of a deleted bucket and a deleted tree leave no row', async ()
   addCount(rows, 'multipartUploads', 1);
   addParts(rows, 70, 2);
   addGarbage(rows, bucket.id, 'uploads');
-  for (const key of ['a/k', 'a/b/k', 'a/b/c/k']) rows.write(bucket, key);
-  const slot = findSlot(rows, bucket, 'a')!;
-  destroy(rows, slot, slot.row!, 5);
+  for (const key of ['a/k', 'a/b/k', 'a/b/c/k']) await rows.write(bucket, key);
+  const slot = (await findSlot(rows, bucket, 'a'))!;
+  await destroy(rows, slot, slot.row!, 5);
   for (let depth = 0; depth < 3; depth++) await collectGarbage(rows, 5, 1000);
   assert.deepEqual([rows.tables(), rows.freed()], [['b', 'freed'], numbers(5)]);
   assert.deepEqual([countersOf(rows).garbage, countersOf(rows).multipartUploads], [0, 0]);
 });
 
-test('a removed part gives back its block and its bytes', () => {
+test('a removed part gives back its block and its bytes', async () => {
   const rows = new MemoryRows();
   const bucket = rows.newBucket();
   addParts(rows, 70, 2);
-  addUsage(rows, bucket, { bytes: 20, keys: 0 });
-  removePart(rows, bucket, [uploadOf(70), rows.all(PARTS)[1]!], 5);
+  await addUsage(rows, bucket, { bytes: 20, keys: 0 });
+  await removePart(rows, bucket, [uploadOf(70), rows.all(PARTS)[1]!], 5);
   assert.deepEqual([rows.all(PARTS).length, rows.freed()], [1, [2]]);
   assert.deepEqual(rows.all(UPLOADS), [{ ...uploadOf(70), bytes: 10 }]);
-  assert.deepEqual(usageOf(rows, bucket.id), { bytes: 10, keys: 0 });
+  assert.deepEqual(await usageOf(rows, bucket.id), { bytes: 10, keys: 0 });
 });

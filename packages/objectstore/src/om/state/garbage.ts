@@ -1,9 +1,11 @@
 /** Takes apart, in bounded steps, what was too large to free in the entry that deleted it. */
 
 import { numberKey, numberOfKey } from '../../db/keys.js';
+import { readEach } from '../../db/load-many.js';
 import type { Table, Transaction } from '../../db/types.js';
 import { addGarbage, BLOCKS_PER_ROW, releaseBlocks, releaseContent } from './content.js';
 import { addCount } from './counters.js';
+import { prefetchContent } from './prefetch.js';
 import { dropPlace, dropSavedRows, epochOfGarbage, saveKeyRow } from './saved-rows.js';
 import { PLACES, placeKey } from './snapshot-tables.js';
 import {
@@ -32,7 +34,7 @@ export async function collectGarbage(tx: Transaction, timeMs: number, budget: nu
 }
 
 /** Works on one item of garbage, and returns the rows that it removed. */
-export function collect(
+export async function collect(
   tx: Transaction,
   id: number,
   { kind, from = '', at }: GarbageRow,
@@ -51,25 +53,28 @@ export function collect(
   async function drain<Row>(
     rows: Table<Row>,
     weight: number,
-    free: (row: Row, key: string) => void,
+    free: (row: Row, key: string) => Promise<void> | void,
+    prefetch?: (row: Row) => Promise<unknown>,
   ) {
     const limit = Math.ceil(budget / weight);
     const entries = await tx.scan(rows, { prefix, from }).take(limit + 1);
     const next = entries.length > limit ? entries.pop() : undefined;
+    if (prefetch) await readEach(entries, ([, row]) => prefetch(row));
     for (const [key, row] of entries) {
       tx.delete(rows, key);
-      free(row, key);
+      await free(row, key);
     }
     continueAt(next?.[0]);
     return entries.length * weight;
   }
 
+  const prefetch = ({ data }: Pick<KeyRow, 'data'>) => prefetchContent(tx, data);
   switch (kind) {
     case 'directory': {
       tx.delete(USAGE, prefix);
-      const epoch = at && epochOfGarbage(tx, at);
-      dropPlace(tx, epoch, id);
-      return drain(KEYS, 1, (row, key) => removeChild(tx, { row, key, epoch, timeMs }));
+      const epoch = at && (await epochOfGarbage(tx, at));
+      await dropPlace(tx, epoch, id);
+      return drain(KEYS, 1, (row, key) => removeChild(tx, { row, key, epoch, timeMs }), prefetch);
     }
     case 'snapshot': {
       const range = { id, bucketId: at?.bucketId ?? 0, end: at?.epoch ?? 0, from };
@@ -81,7 +86,7 @@ export function collect(
     case 'list':
       return drain(LIST_PAGES, BLOCKS_PER_ROW, (blocks) => releaseBlocks(tx, blocks, timeMs));
     case 'parts':
-      return drain(PARTS, 1, (part) => releaseContent(tx, part.data, timeMs));
+      return drain(PARTS, 1, (part) => releaseContent(tx, part.data, timeMs), prefetch);
     case 'events':
       return drain(EVENTS, 1, () => undefined);
     case 'uploads':
@@ -93,7 +98,7 @@ export function collect(
 }
 
 /** For a row of a deleted directory, which the snapshots up to `epoch` still see. */
-function removeChild(
+async function removeChild(
   tx: Transaction,
   {
     row,
@@ -101,11 +106,11 @@ function removeChild(
     epoch,
     timeMs,
   }: { row: KeyRow; key: string; epoch: Epoch | undefined; timeMs: number },
-): void {
-  if (epoch !== undefined) saveKeyRow(tx, epoch, key, () => row, true);
+): Promise<void> {
+  if (epoch !== undefined) await saveKeyRow(tx, epoch, key, () => row, true);
   if (row.kind !== 'directory') {
-    dropPlace(tx, epoch, row.id);
-    releaseContent(tx, row.data, timeMs);
+    await dropPlace(tx, epoch, row.id);
+    await releaseContent(tx, row.data, timeMs);
   } else if (!key.endsWith('/')) {
     // The place lets `fsck` name the keys that snapshots hold in this directory.
     if (epoch !== undefined) tx.put(PLACES, placeKey(row.id), key);

@@ -39,16 +39,20 @@ export function storeInline(
   return id;
 }
 
-export function inlineRefOf(reader: Reader, content: Content | undefined): BlockRef | undefined {
-  const row = typeof content === 'number' ? reader.get(INLINE, numberKey(content)) : undefined;
+export async function inlineRefOf(
+  reader: Reader,
+  content: Content | undefined,
+): Promise<BlockRef | undefined> {
+  const row =
+    typeof content === 'number' ? await reader.load(INLINE, numberKey(content)) : undefined;
   return (
     row && inlineRef(content as number, row.length, { base64: row.base64, digest: row.digest })
   );
 }
 
 /** Forgets the bytes of a list, if it has any (spec: O-34b). */
-export function dropInline(tx: Transaction, id: number): void {
-  const row = tx.get(INLINE, numberKey(id));
+export async function dropInline(tx: Transaction, id: number): Promise<void> {
+  const row = await tx.load(INLINE, numberKey(id));
   if (row === undefined) return;
   tx.delete(INLINE, numberKey(id));
   const total = inlineTotalOf(tx) - row.length;
@@ -57,15 +61,15 @@ export function dropInline(tx: Transaction, id: number): void {
 }
 
 /** Replaces inline bytes by a block with the same bytes, and takes over its one reference. */
-export function replaceInline(
+export async function replaceInline(
   tx: Transaction,
   id: number,
   { rowKey }: InlineRow,
   block: StoredBlock,
-): void {
-  const { references = 0 } = tx.get(LISTS, numberKey(id)) ?? {};
-  const row = tx.get(KEYS, rowKey);
-  dropInline(tx, id);
+): Promise<void> {
+  const { references = 0 } = (await tx.load(LISTS, numberKey(id))) ?? {};
+  const row = await tx.load(KEYS, rowKey);
+  await dropInline(tx, id);
   if (references === 1 && row?.data === id) {
     tx.put(KEYS, rowKey, { ...row, data: block });
     tx.delete(LISTS, numberKey(id));

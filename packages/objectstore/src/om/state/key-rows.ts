@@ -67,9 +67,12 @@ export function blockRefOf(block: StoredBlock): BlockRef {
   };
 }
 
-export function blockRefsOf(reader: Reader, content: Content | undefined): BlockRef[] {
-  const blocks = blocksOf(reader, content);
-  const inline = blocks.length === 0 ? inlineRefOf(reader, content) : undefined;
+export async function blockRefsOf(
+  reader: Reader,
+  content: Content | undefined,
+): Promise<BlockRef[]> {
+  const blocks = await blocksOf(reader, content);
+  const inline = blocks.length === 0 ? await inlineRefOf(reader, content) : undefined;
   return inline === undefined ? blocks.map(blockRefOf) : [inline];
 }
 
@@ -84,18 +87,26 @@ export function describeKey(key: string, row: KeyRow): Omit<KeyInfo, 'blocks'> {
   return Object.assign(summaryOf(key, row), details, row.attrs, ...protection);
 }
 
-export function keyInfoOf(reader: Reader, key: string, row: KeyRow, withBlocks: boolean): KeyInfo {
-  const blocks = withBlocks ? blockRefsOf(reader, row.data) : [];
-  const parts = partsOf(reader, row.data);
+export async function keyInfoOf(
+  reader: Reader,
+  key: string,
+  row: KeyRow,
+  withBlocks: boolean,
+): Promise<KeyInfo> {
+  const blocks = withBlocks ? await blockRefsOf(reader, row.data) : [];
+  const parts = await partsOf(reader, row.data);
   return Object.assign(
     describeKey(key, row),
     { blocks },
     parts && { parts },
-    openingOf(reader, row),
+    await openingOf(reader, row),
   );
 }
 
-export function openingOf(reader: Reader, row: KeyRow): Pick<KeyInfo, 'openId'> | undefined {
-  const openId = openIdOf(reader, row);
+export async function openingOf(
+  reader: Reader,
+  row: KeyRow,
+): Promise<Pick<KeyInfo, 'openId'> | undefined> {
+  const openId = await openIdOf(reader, row);
   return openId === undefined ? undefined : { openId };
 }

@@ -24,26 +24,26 @@ export interface KeyWrite {
 }
 
 /** Makes `version`, whose content has a reference for it, the current version of a key. */
-export function writeKey(
+export async function writeKey(
   tx: Transaction,
   bucket: Bucket,
   { key, conditions, event, by }: KeyWrite,
   version: NewVersion,
   timeMs: number,
-): Written {
+): Promise<Written> {
   const { owner } = version;
-  const slot = makeSlot(tx, bucket, key, { owner, timeMs });
+  const slot = await makeSlot(tx, bucket, key, { owner, timeMs });
   if (slot.row?.kind === 'directory') throw notAFile(key);
   checkConditions(slot, conditions);
   checkNotPublic(tx, bucket, version.attrs);
   const lock = lockOfNewVersion(bucket, version.lock, timeMs);
   // As in Ozone, an ACL outlives the bytes that it was set for.
-  const acl = slot.row?.acl ? { acl: slot.row.acl } : aclOfNewKey(tx, slot, owner);
+  const acl = slot.row?.acl ? { acl: slot.row.acl } : await aclOfNewKey(tx, slot, owner);
   const lineage = lineageAt(tx, slot);
   const whole =
     lock || acl || lineage ? { ...version, ...(lock && { lock }), ...acl, ...lineage } : version;
-  const row = addVersion(tx, slot, whole, timeMs);
-  noteOverwrite(tx, slot, row);
+  const row = await addVersion(tx, slot, whole, timeMs);
+  await noteOverwrite(tx, slot, row);
   noteChange(tx, bucket, { name: event, key, row, by: { ...by, owner }, timeMs });
   return writtenOf(row);
 }
@@ -105,26 +105,20 @@ export function noSuchKey(key: string): StoreError {
   return new StoreError('NoSuchKey', `there is no key ${quoted(key)}: check its name`);
 }
 
-/**
- * Calls `use` with a version or a directory; fails if there is none, or a delete marker. It awaits
- * nothing before `use`, since a reader without a cursor would see the writes in between.
- */
-export function withVersion<Result>(
+/** Calls `use` with a version or a directory; fails if there is none, or a delete marker. */
+export async function withVersion<Result>(
   reader: Reader,
   bucket: Bucket,
   { key, versionId }: { readonly key: string; readonly versionId?: string },
-  use: (slot: Slot, row: KeyRow) => Result,
-): Result | Promise<Result> {
+  use: (slot: Slot, row: KeyRow) => Result | Promise<Result>,
+): Promise<Result> {
   // A read has left the prefix of a snapshot behind by now.
   checkWritable(bucket, key);
-  const slot = findSlot(reader, bucket, key);
+  const slot = await findSlot(reader, bucket, key);
   if (slot === undefined) throw versionError(key, versionId);
-  const check = (row: KeyRow | undefined): Result => {
-    if (row === undefined || row.kind === 'marker') throw versionError(key, versionId, row);
-    return use(slot, row);
-  };
-  const found = findVersion(reader, slot, versionId);
-  return found instanceof Promise ? found.then(check) : check(found);
+  const row = await findVersion(reader, slot, versionId);
+  if (row === undefined || row.kind === 'marker') throw versionError(key, versionId, row);
+  return await use(slot, row);
 }
 
 function versionError(key: string, versionId?: string, marker?: KeyRow): StoreError {

@@ -21,6 +21,10 @@ export class MemoryRows implements Transaction {
     return this.#rows.get(table.prefix + key) as Row | undefined;
   }
 
+  async load<Row>(table: Table<Row>, key: string): Promise<Row | undefined> {
+    return this.get(table, key);
+  }
+
   put<Row>(table: Table<Row>, key: string, row: Row): void {
     this.#rows.set(table.prefix + key, row);
   }
@@ -85,9 +89,9 @@ export class MemoryRows implements Transaction {
   }
 
   /** Writes a key of one new block, at the time 1000. */
-  write(bucket: Bucket, key: string, version: Partial<NewVersion> = {}) {
+  async write(bucket: Bucket, key: string, version: Partial<NewVersion> = {}) {
     const whole = { owner: 'ann', size: 10, data: this.newBlocks(1)[0], ...version };
-    return writeKey(this, bucket, { key, event: 'ObjectCreated:Put', by: {} }, whole, 1000);
+    return await writeKey(this, bucket, { key, event: 'ObjectCreated:Put', by: {} }, whole, 1000);
   }
 }
 

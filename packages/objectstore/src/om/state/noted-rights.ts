@@ -30,24 +30,30 @@ function takesNotes(reader: Reader, bucket: Bucket): boolean {
   return Boolean(bucket.snapshotCount) && levelOf(reader) >= 3;
 }
 
-function note(tx: Transaction, bucket: Bucket, kind: NoteKind, about: KeyRow, row: KeyRow): void {
+async function note(
+  tx: Transaction,
+  bucket: Bucket,
+  kind: NoteKind,
+  about: KeyRow,
+  row: KeyRow,
+): Promise<void> {
   const epoch = epochOf(bucket);
   const id = subjectOf(kind, about);
   // What is newer than the latest snapshot is in none.
   if (epoch === undefined || id > epoch.epoch || !takesNotes(tx, bucket)) return;
-  replaceSaved(tx, epoch, noteKey(kind, id), { later: rightsOf(row) });
+  await replaceSaved(tx, epoch, noteKey(kind, id), { later: rightsOf(row) });
 }
 
 /** After the ACL or the tags of `row`, which is a version of the slot's key, were set. */
-export function noteRights(tx: Transaction, slot: Slot, row: KeyRow): void {
-  note(tx, slot.bucket, 'object', row, row);
-  if (slot.row?.id === row.id) note(tx, slot.bucket, 'lineage', row, row);
+export async function noteRights(tx: Transaction, slot: Slot, row: KeyRow): Promise<void> {
+  await note(tx, slot.bucket, 'object', row, row);
+  if (slot.row?.id === row.id) await note(tx, slot.bucket, 'lineage', row, row);
 }
 
 /** After `row` has taken the place of the slot's object, if that had one. */
-export function noteOverwrite(tx: Transaction, slot: Slot, row: KeyRow): void {
+export async function noteOverwrite(tx: Transaction, slot: Slot, row: KeyRow): Promise<void> {
   if (slot.row === undefined || slot.row.kind !== undefined) return;
-  note(tx, slot.bucket, 'lineage', slot.row, row);
+  await note(tx, slot.bucket, 'lineage', slot.row, row);
 }
 
 /** To be spread into a new object that is written to this slot. */
@@ -61,13 +67,15 @@ export function identityOf(row: KeyRow): Pick<KeyRow, 'originalId' | 'lineageId'
 }
 
 /** The latest note about an object of a snapshot, unless it is older than that snapshot. */
-export function notedRights(
+export async function notedRights(
   reader: Reader,
   { bucketId, snapshotId }: { readonly bucketId: number; readonly snapshotId: number },
   kind: NoteKind,
   row: KeyRow,
-): Rights | undefined {
+): Promise<Rights | undefined> {
   const key = noteKey(kind, subjectOf(kind, row));
-  const [epoch = 0] = reader.get(EPOCHS, key) ?? [];
-  return epoch < snapshotId ? undefined : reader.get(SAVED, savedKey(bucketId, epoch, key))?.later;
+  const [epoch = 0] = (await reader.load(EPOCHS, key)) ?? [];
+  return epoch < snapshotId
+    ? undefined
+    : (await reader.load(SAVED, savedKey(bucketId, epoch, key)))?.later;
 }

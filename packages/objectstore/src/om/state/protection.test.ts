@@ -62,9 +62,9 @@ test('a new version gets the default retention in days or years, unless it bring
 test('a locked version is not removed, even if no command has checked it (O-32)', async () => {
   const rows = new MemoryRows();
   const bucket = rows.newBucket({ versioning: 'enabled', objectLock: {} });
-  const remove = (mode: 'COMPLIANCE' | 'GOVERNANCE') => {
-    rows.write(bucket, mode, { lock: { retention: { mode, untilMs: 2000 } } });
-    const slot = findSlot(rows, bucket, mode)!;
+  const remove = async (mode: 'COMPLIANCE' | 'GOVERNANCE') => {
+    await rows.write(bucket, mode, { lock: { retention: { mode, untilMs: 2000 } } });
+    const slot = (await findSlot(rows, bucket, mode))!;
     return removeVersion(rows, slot, slot.row!, 1999);
   };
   await assert.rejects(remove('COMPLIANCE'), /a locked version would be removed/);

@@ -13,7 +13,7 @@ function setUp(settings: Partial<Bucket> = {}) {
   const rows = new MemoryRows();
   let bucket = rows.newBucket(settings);
   const ids: number[] = [];
-  const slotOf = (key: string) => findSlot(rows, bucket, key)!;
+  const slotOf = async (key: string) => (await findSlot(rows, bucket, key))!;
   const keepOnly = (...numbers: number[]) =>
     rows.put(
       SNAPSHOT_IDS,
@@ -27,7 +27,7 @@ function setUp(settings: Partial<Bucket> = {}) {
     keepOnly,
     bucket: () => bucket,
     put: (key: string, etag: string) => rows.write(bucket, key, { etag }),
-    remove: (key: string) => destroy(rows, slotOf(key), slotOf(key).row!, 5),
+    remove: async (key: string) => destroy(rows, await slotOf(key), (await slotOf(key)).row!, 5),
     snapshot() {
       ids.push(nextId(rows));
       keepOnly(...ids.keys());
@@ -42,35 +42,35 @@ function setUp(settings: Partial<Bucket> = {}) {
   };
 }
 
-test('only the first change after a snapshot saves a row, and keeps its block (O-70)', () => {
+test('only the first change after a snapshot saves a row, and keeps its block (O-70)', async () => {
   const { rows, put, remove, snapshot, saved } = setUp();
-  put('k', 'a');
+  await put('k', 'a');
   snapshot();
-  put('k', 'b');
-  put('k', 'c');
-  put('new', 'x');
+  await put('k', 'b');
+  await put('k', 'c');
+  await put('new', 'x');
   assert.deepEqual([saved(), rows.freed()], [['0 a', '0 nothing'], [2]]);
-  remove('new');
+  await remove('new');
   snapshot();
-  remove('k');
+  await remove('k');
   assert.deepEqual(saved(), ['0 a', '1 c']);
 });
 
-test('nothing is saved once all snapshots of a bucket are deleted', () => {
+test('nothing is saved once all snapshots of a bucket are deleted', async () => {
   const { rows, put } = setUp({ lastSnapshotId: 0 });
-  put('k', 'a');
-  put('k', 'b');
+  await put('k', 'a');
+  await put('k', 'b');
   assert.deepEqual([rows.tables(), rows.freed()], [['b', 'freed', 'k', 'use'], [1]]);
 });
 
 test('a saved row goes with the last snapshot that sees it, in bounded steps (O-71)', async () => {
   const { rows, ids, bucket, put, snapshot, keepOnly, saved } = setUp();
-  put('k', 'a');
+  await put('k', 'a');
   snapshot();
-  put('k', 'b');
+  await put('k', 'b');
   snapshot();
   snapshot();
-  put('k', 'c');
+  await put('k', 'c');
   const drop = (from: string, limit: number) => {
     const range = { id: ids[0]!, bucketId: bucket().id, end: ids[2]! + 1, from };
     return dropSavedRows(rows, range, { limit, timeMs: 5 });
@@ -93,38 +93,38 @@ test('a saved row goes with the last snapshot that sees it, in bounded steps (O-
   );
 });
 
-test('the contents of a deleted directory belong to the snapshots from before its deletion', () => {
+test('the contents of a deleted directory belong to the snapshots from before its deletion', async () => {
   const { rows, ids, bucket, snapshot, keepOnly } = setUp();
   for (let count = 0; count < 3; count++) snapshot();
-  const epoch = () => epochOfGarbage(rows, { bucketId: bucket().id, epoch: ids[1]! }).epoch;
-  assert.equal(epoch(), ids[1]);
+  const epoch = async () => (await epochOfGarbage(rows, { bucketId: bucket().id, epoch: ids[1]! })).epoch;
+  assert.equal(await epoch(), ids[1]);
   keepOnly(0, 2);
-  assert.equal(epoch(), ids[0]);
+  assert.equal(await epoch(), ids[0]);
   keepOnly(2);
-  assert.equal(epoch(), 0);
+  assert.equal(await epoch(), 0);
 });
 
-test('the first place of what a snapshot has is saved, and that of a newer key is not', () => {
+test('the first place of what a snapshot has is saved, and that of a newer key is not', async () => {
   const { rows, slotOf, put, remove, snapshot, saved } = setUp();
-  const move = (key: string, from: string, to: string) =>
-    noteMove(rows, slotOf(key).row!.id, slotOf(from), slotOf(to));
-  put('old', 'a');
-  move('old', 'before', 'old');
+  const move = async (key: string, from: string, to: string) =>
+    noteMove(rows, (await slotOf(key)).row!.id, await slotOf(from), await slotOf(to));
+  await put('old', 'a');
+  await move('old', 'before', 'old');
   assert.deepEqual(rows.all(PLACES), []);
   snapshot();
-  put('new', 'b');
-  move('old', 'old', 'x');
-  move('old', 'x', 'y');
-  move('new', 'new', 'z');
-  remove('new');
-  assert.deepEqual([saved(), rows.all(PLACES)], [['0 old'], [slotOf('y').rowKey]]);
+  await put('new', 'b');
+  await move('old', 'old', 'x');
+  await move('old', 'x', 'y');
+  await move('new', 'new', 'z');
+  await remove('new');
+  assert.deepEqual([saved(), rows.all(PLACES)], [['0 old'], [(await slotOf('y')).rowKey]]);
 });
 
-test('a change after a snapshot gives each directory above it a place', () => {
+test('a change after a snapshot gives each directory above it a place', async () => {
   const { rows, bucket, put, snapshot } = setUp({ layout: 'directories' });
-  const [a = 0, b = 0] = makeSlot(rows, bucket(), 'a/b/k', { owner: 'ann', timeMs: 0 }).parents;
+  const [a = 0, b = 0] = (await makeSlot(rows, bucket(), 'a/b/k', { owner: 'ann', timeMs: 0 })).parents;
   snapshot();
-  put('a/b/k', 'x');
+  await put('a/b/k', 'x');
   assert.deepEqual(rows.entries(PLACES), [
     [placeKey(a), childKey(bucket().id, 'a')],
     [placeKey(b), childKey(a, 'b')],

@@ -41,60 +41,72 @@ export function epochOf({ id, lastSnapshotId }: Bucket): Epoch | undefined {
  * Changes the row of a slot in `KEYS`, or with `undefined` deletes it. It must be called before the
  * old row's content is released. `rowKey` can name the second row of a directory.
  */
-export function setKeyRow(
+export async function setKeyRow(
   tx: Transaction,
   slot: Slot,
   row: KeyRow | undefined,
   rowKey = slot.rowKey,
-): void {
+): Promise<void> {
   const epoch = epochOf(slot.bucket);
   if (epoch !== undefined) {
-    placeParents(tx, slot);
-    saveKeyRow(tx, epoch, rowKey, () => tx.get(KEYS, rowKey), row === undefined);
+    await placeParents(tx, slot);
+    await saveKeyRow(tx, epoch, rowKey, () => tx.load(KEYS, rowKey), row === undefined);
   }
   if (row === undefined) tx.delete(KEYS, rowKey);
   else tx.put(KEYS, rowKey, row);
 }
 
-export function saveKeyRow(
+export async function saveKeyRow(
   tx: Transaction,
   { bucketId, epoch }: Epoch,
   rowKey: string,
-  oldRow: () => KeyRow | undefined,
+  oldRow: () => Promise<KeyRow | undefined> | KeyRow | undefined,
   isDeletion: boolean,
-): void {
+): Promise<void> {
   if (epoch === 0) return;
-  const epochs = tx.get(EPOCHS, rowKey) ?? [];
+  const epochs = (await tx.load(EPOCHS, rowKey)) ?? [];
   const last = epochs.at(-1) ?? 0;
   if (last < epoch) {
-    const row = oldRow();
-    retainContent(tx, row?.data);
+    const row = await oldRow();
+    await retainContent(tx, row?.data);
     save(tx, { bucketId, epoch }, rowKey, epochs, row === undefined ? {} : { row });
-  } else if (isDeletion && tx.get(SAVED, savedKey(bucketId, last, rowKey))?.row === undefined) {
+  } else if (
+    isDeletion &&
+    (await tx.load(SAVED, savedKey(bucketId, last, rowKey)))?.row === undefined
+  ) {
     // A key that comes and goes between two snapshots leaves nothing behind.
     forget(tx, { bucketId, epoch: last }, rowKey, epochs);
   }
 }
 
 /** For a key that has one saved row at most, which holds no content. */
-export function replaceSaved(tx: Transaction, at: Epoch, key: string, row: SavedRow): void {
-  const [old] = tx.get(EPOCHS, key) ?? [];
+export async function replaceSaved(
+  tx: Transaction,
+  at: Epoch,
+  key: string,
+  row: SavedRow,
+): Promise<void> {
+  const [old] = (await tx.load(EPOCHS, key)) ?? [];
   if (old !== undefined) tx.delete(SAVED, savedKey(at.bucketId, old, key));
   save(tx, at, key, [], row);
 }
 
-export function noteMove(tx: Transaction, id: number, from: Slot, to: Slot): void {
+export async function noteMove(tx: Transaction, id: number, from: Slot, to: Slot): Promise<void> {
   const epoch = epochOf(from.bucket);
   if (epoch === undefined) return;
-  savePlace(tx, epoch, id, from.rowKey);
+  await savePlace(tx, epoch, id, from.rowKey);
   tx.put(PLACES, placeKey(id), to.rowKey);
 }
 
 /** For a key or a directory that is removed permanently. */
-export function dropPlace(tx: Transaction, epoch: Epoch | undefined, id: number): void {
-  const place = epoch && tx.get(PLACES, placeKey(id));
+export async function dropPlace(
+  tx: Transaction,
+  epoch: Epoch | undefined,
+  id: number,
+): Promise<void> {
+  const place = epoch && (await tx.load(PLACES, placeKey(id)));
   if (epoch === undefined || place === undefined) return;
-  savePlace(tx, epoch, id, place);
+  await savePlace(tx, epoch, id, place);
   tx.delete(PLACES, placeKey(id));
 }
 
@@ -102,11 +114,11 @@ export function dropPlace(tx: Transaction, epoch: Epoch | undefined, id: number)
  * The epoch for the contents of a directory that was deleted in `deleted`. They are removed later,
  * and the snapshots that were taken in between must not hold them.
  */
-export function epochOfGarbage(tx: Transaction, deleted: Epoch): Epoch {
+export async function epochOfGarbage(tx: Transaction, deleted: Epoch): Promise<Epoch> {
   const { bucketId } = deleted;
   return {
     bucketId,
-    epoch: snapshotIdsOf(tx, bucketId).findLast((id) => id <= deleted.epoch) ?? 0,
+    epoch: (await snapshotIdsOf(tx, bucketId)).findLast((id) => id <= deleted.epoch) ?? 0,
   };
 }
 
@@ -123,32 +135,32 @@ export async function dropSavedRows(
   const range = { from: from || pairKey(bucketId, id), to: pairKey(bucketId, end) };
   const entries = await tx.scan(SAVED, range).take(limit + 1);
   const next = entries.length > limit ? entries.pop()?.[0] : undefined;
-  const ids = snapshotIdsOf(tx, bucketId);
+  const ids = await snapshotIdsOf(tx, bucketId);
   for (const [key, { row }] of entries) {
     const epoch = numberOfKey(key, ID_LENGTH);
     const rowKey = key.slice(2 * ID_LENGTH);
-    const epochs = tx.get(EPOCHS, rowKey) ?? [];
+    const epochs = (await tx.load(EPOCHS, rowKey)) ?? [];
     // A note serves no snapshot that is older than its subject.
     const previous = idInNoteKey(rowKey) ?? epochs.findLast((one) => one < epoch) ?? 0;
     if (ids.some((one) => one > previous && one <= epoch)) continue;
     forget(tx, { bucketId, epoch }, rowKey, epochs);
-    releaseContent(tx, row?.data, timeMs);
+    await releaseContent(tx, row?.data, timeMs);
   }
   return { rows: entries.length, next };
 }
 
-function savePlace(tx: Transaction, epoch: Epoch, id: number, place: string): void {
+async function savePlace(tx: Transaction, epoch: Epoch, id: number, place: string): Promise<void> {
   // What is newer than the latest snapshot is in none.
   if (id > epoch.epoch) return;
-  const epochs = tx.get(EPOCHS, placeKey(id)) ?? [];
+  const epochs = (await tx.load(EPOCHS, placeKey(id))) ?? [];
   if ((epochs.at(-1) ?? 0) < epoch.epoch) save(tx, epoch, placeKey(id), epochs, { place });
 }
 
 /** The parents of a directory with a place have one too. */
-function placeParents(tx: Transaction, { bucket, key, parents }: Slot): void {
+async function placeParents(tx: Transaction, { bucket, key, parents }: Slot): Promise<void> {
   for (let at = parents.length - 1; at >= 0; at--) {
     const id = placeKey(parents[at] ?? 0);
-    if (tx.get(PLACES, id) !== undefined) return;
+    if ((await tx.load(PLACES, id)) !== undefined) return;
     tx.put(PLACES, id, childKey(parents[at - 1] ?? bucket.id, key.split('/')[at] ?? ''));
   }
 }

@@ -1,6 +1,6 @@
 /** The stored format of bucket snapshots. All these tables are empty below level 2. */
 import { numberKey, numberOfKey } from '../../db/keys.js';
-import { type Reader, table } from '../../db/types.js';
+import { type Reader, residentTable, table } from '../../db/types.js';
 import type { BucketName, KeyAttributes } from '../../model/namespace.js';
 import type { RestoreInfo, SnapshotInfo } from '../../model/snapshots.js';
 import { type KeyRow, pairKey } from './tables.js';
@@ -54,7 +54,7 @@ export const RESTORES = table<RestoreRow>('restore');
 /** By bucket id: the latest restore that has finished. */
 export const RESTORED = table<RestoreInfo>('restored');
 /** Under the empty key. */
-export const SNAPSHOT_COUNTS = table<SnapshotCounts>('snapcount', { isCached: true });
+export const SNAPSHOT_COUNTS = residentTable<SnapshotCounts>('snapcount');
 
 /** No key of `KEYS` begins like it, so both kinds of rows can share `EPOCHS` and `SAVED`. */
 export const placeKey = (id: number): string => `@${numberKey(id)}`;
@@ -74,8 +74,8 @@ export function savedKey(bucketId: number, epoch: number, key: string): string {
   return pairKey(bucketId, epoch) + key;
 }
 
-export function snapshotIdsOf(reader: Reader, bucketId: number): readonly number[] {
-  return reader.get(SNAPSHOT_IDS, numberKey(bucketId)) ?? [];
+export async function snapshotIdsOf(reader: Reader, bucketId: number): Promise<readonly number[]> {
+  return (await reader.load(SNAPSHOT_IDS, numberKey(bucketId))) ?? [];
 }
 
 export function snapshotCountsOf(reader: Pick<Reader, 'get'>): SnapshotCounts {

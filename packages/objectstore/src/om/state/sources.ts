@@ -68,15 +68,15 @@ export function groupSource<Row>(
 }
 
 /** All versions and delete markers, by key and then newest first. */
-export function versionSource(
+export async function versionSource(
   reader: Reader,
   bucket: Bucket,
   prefix: string,
   after: VersionPosition | undefined,
-): Source<KeyRow> {
+): Promise<Source<KeyRow>> {
   let from = '';
   if (after !== undefined) {
-    const current = findSlot(reader, bucket, after.key)?.row;
+    const current = (await findSlot(reader, bucket, after.key))?.row;
     from = textKey(after.key) + (current !== undefined && current.id < after.id ? '' : '\0');
   }
   const keys = keySource(reader, bucket, prefix, from);
@@ -117,18 +117,16 @@ class TreeSource implements Source<KeyRow> {
   readonly #from: string;
   /** The directories that are being read, outermost first. A path ends with its slash. */
   readonly #stack: { id: string; path: string; cursor: Cursor<KeyRow> }[] = [];
+  #unopened: { readonly bucket: Bucket; readonly prefix: string } | undefined;
 
   constructor(reader: Reader, bucket: Bucket, prefix: string, from: string) {
     this.#reader = reader;
     this.#from = from;
-    const path = prefix.slice(0, prefix.lastIndexOf('/') + 1);
-    const id = path === '' ? bucket.id : findSlot(reader, bucket, textOfKey(path))?.row?.id;
-    if (id !== undefined && from < endOfPrefix(path)) {
-      this.#enter(id, path, prefix.slice(path.length));
-    }
+    this.#unopened = { bucket, prefix };
   }
 
   async next(): Promise<Named<KeyRow> | undefined> {
+    if (this.#unopened) await this.#open(this.#unopened.bucket, this.#unopened.prefix);
     for (let top = this.#stack.at(-1); top !== undefined; top = this.#stack.at(-1)) {
       const entry = await top.cursor.next();
       if (entry === undefined) {
@@ -138,7 +136,8 @@ class TreeSource implements Source<KeyRow> {
       const [rowKey, row] = entry;
       const name = top.path + rowKey.slice(ID_LENGTH);
       if (row.kind !== 'directory') return { name, row };
-      if (name.endsWith('/') && usageOf(this.#reader, row.id).keys > 0) this.#enter(row.id, name);
+      if (name.endsWith('/') && (await usageOf(this.#reader, row.id)).keys > 0)
+        this.#enter(row.id, name);
     }
     return undefined;
   }
@@ -147,6 +146,15 @@ class TreeSource implements Source<KeyRow> {
     while (this.#stack.at(-1)?.path.startsWith(prefix)) this.#stack.pop();
     const top = this.#stack.at(-1);
     top?.cursor.seek(endOfPrefix(top.id + prefix.slice(top.path.length)));
+  }
+
+  async #open(bucket: Bucket, prefix: string): Promise<void> {
+    this.#unopened = undefined;
+    const path = prefix.slice(0, prefix.lastIndexOf('/') + 1);
+    const top = path === '' ? bucket : (await findSlot(this.#reader, bucket, textOfKey(path)))?.row;
+    if (top !== undefined && this.#from < endOfPrefix(path)) {
+      this.#enter(top.id, path, prefix.slice(path.length));
+    }
   }
 
   #enter(directoryId: number, path: string, namePrefix = ''): void {

@@ -4,7 +4,7 @@
  * ids from one counter.
  */
 import { numberKey, textKey } from '../../db/keys.js';
-import { table } from '../../db/types.js';
+import { residentTable, table } from '../../db/types.js';
 import type { Group, NamedPolicy } from '../../model/access/identities.js';
 import type { BucketEvent } from '../../model/events.js';
 import type { InlineBytes } from '../../model/inline.js';
@@ -228,25 +228,27 @@ export interface GarbageRow {
   readonly from?: string;
 }
 
-export const COUNTERS = table<Counters>('count', { isCached: true });
+export const COUNTERS = residentTable<Counters>('count');
 /** By the id of a volume, a bucket or a directory; 0 is the store. Absent if nothing is used. */
-export const USAGE = table<Usage>('use', { isCached: true });
+export const USAGE = table<Usage>('use');
+/** The store's row of it, under the empty key. */
+export const STORE_USAGE = residentTable<Usage>('use', numberKey(0));
 /** By name. The S3 volume has no row until it is changed. */
-export const VOLUMES = table<VolumeInfo>('vol', { isCached: true });
+export const VOLUMES = residentTable<VolumeInfo>('vol');
 /** By volume id and name. */
-export const BUCKETS = table<Bucket>('bucket', { isCached: true });
+export const BUCKETS = residentTable<Bucket>('bucket');
 /** Under the empty key: how many changes of settings and rights there were, from level 2 on. */
-export const REVISION = table<number>('revision', { isCached: true });
+export const REVISION = residentTable<number>('revision');
 /** By bucket id and prefix. */
 export const PREFIX_ACLS = table<readonly AclEntry[]>('acl');
-export const ACCESS_KEYS = table<AccessKeyRow>('access', { isCached: true });
+export const ACCESS_KEYS = residentTable<AccessKeyRow>('access');
 /** By name, from level 3 on. */
-export const POLICIES = table<NamedPolicy>('policy', { isCached: true });
-export const GROUPS = table<Group>('group', { isCached: true });
+export const POLICIES = residentTable<NamedPolicy>('policy');
+export const GROUPS = residentTable<Group>('group');
 /** The rows of those two, under `policies` and `groups`. */
-export const NAMED_COUNTS = table<number>('named', { isCached: true });
+export const NAMED_COUNTS = residentTable<number>('named');
 /** The store keys, oldest first, under the empty key. */
-export const KEYRING = table<readonly StoreKeyRow[]>('ring', { isCached: true });
+export const KEYRING = residentTable<readonly StoreKeyRow[]>('ring');
 
 /**
  * Current versions, never delete markers, by parent id and name. The parent is the bucket or a
@@ -264,7 +266,7 @@ export const NULL_VERSIONS = table<number>('null');
 /** By `groupKey` and `importedId`: the id of that version, which it outlives in the same way. */
 export const IMPORTED_IDS = table<number>('alias');
 /** By name: the buckets of the S3 volume that are being imported. */
-export const IMPORTS = table<ImportRow>('import', { isCached: true });
+export const IMPORTS = residentTable<ImportRow>('import');
 /** By the id of the other store, a NUL and the subject. */
 export const IMPORT_RECORDS = table<ImportRecord>('imported');
 /** By `groupKey` and upload id. */
@@ -287,7 +289,7 @@ export const PART_PAGES = table<readonly PartInfo[]>('partpage');
 /** By list id: the bytes of a list that has no block yet. */
 export const INLINE = table<InlineRow>('inline');
 /** Their sum, under the empty key. Absent while it is 0. */
-export const INLINE_TOTAL = table<number>('inlined', { isCached: true });
+export const INLINE_TOTAL = residentTable<number>('inlined');
 /** Blocks for the SCM, by the time they were freed (0: never committed) and the first of them. */
 export const FREED = table<readonly StoredBlockId[]>('freed');
 /** By id: what nothing refers to any more, and is taken apart in the background. */
@@ -305,24 +307,24 @@ export const LEASES = table<LeaseRow>('lease');
 export const DEADLINES = table<'openKey' | 'lease' | 'receipt'>('due');
 
 /** By name. */
-export const WEBHOOKS = table<WebhookRow>('hook', { isCached: true });
+export const WEBHOOKS = residentTable<WebhookRow>('hook');
 /** By the id of the webhook. */
-export const QUEUES = table<QueueRow>('queue', { isCached: true });
+export const QUEUES = residentTable<QueueRow>('queue');
 /** By the id of the webhook and the event's sequence. */
 export const EVENTS = table<EventRow>('event');
 /** By position: the latest events of the buckets that have listeners. */
 export const FEED = table<{ bucketId: number; event: BucketEvent }>('feed');
 /** Under the empty key: the feed's next position, and until when each bucket has a listener. */
-export const FEED_STATE = table<{
+export const FEED_STATE = residentTable<{
   end: number;
   watches: readonly (readonly [bucketId: number, untilMs: number])[];
-}>('watch', { isCached: true });
+}>('watch');
 
 /** A recent time that the OM trusted, under the empty key. */
-export const TRUSTED_TIME = table<number>('time', { isCached: true });
+export const TRUSTED_TIME = residentTable<number>('time');
 
 /** Present, under the empty key, while deletion and expiry are frozen. */
-export const FROZEN = table<true>('frozen', { isCached: true });
+export const FROZEN = residentTable<true>('frozen');
 
 /** The width of a number in a row key. */
 export const ID_LENGTH = numberKey(0).length;

@@ -25,8 +25,12 @@ export function uploadKey(bucket: Bucket, { key, uploadId }: UploadName): string
   return groupKey(bucket.id, key) + textKey(uploadId);
 }
 
-export function requireUpload(reader: Reader, bucket: Bucket, name: UploadName): UploadRow {
-  const upload = reader.get(UPLOADS, uploadKey(bucket, name));
+export async function requireUpload(
+  reader: Reader,
+  bucket: Bucket,
+  name: UploadName,
+): Promise<UploadRow> {
+  const upload = await reader.load(UPLOADS, uploadKey(bucket, name));
   if (upload === undefined) throw noSuchUpload(name);
   return upload;
 }
@@ -40,21 +44,25 @@ export function noSuchUpload({ key, uploadId }: UploadName): StoreError {
 }
 
 /** The caller takes care of its parts. */
-export function removeUpload(tx: Transaction, bucket: Bucket, upload: UploadRow): void {
+export async function removeUpload(
+  tx: Transaction,
+  bucket: Bucket,
+  upload: UploadRow,
+): Promise<void> {
   tx.delete(UPLOADS, uploadKey(bucket, upload.info));
-  addUsage(tx, bucket, { bytes: -upload.bytes, keys: 0 });
+  await addUsage(tx, bucket, { bytes: -upload.bytes, keys: 0 });
   addCount(tx, 'multipartUploads', -1);
 }
 
 /** The upload goes on, and can be completed when the part was sent again. */
-export function removePart(
+export async function removePart(
   tx: Transaction,
   bucket: Bucket,
   [upload, { info, data }]: readonly [UploadRow, PartRow],
   timeMs: number,
-): void {
+): Promise<void> {
   tx.delete(PARTS, pairKey(upload.id, info.partNumber));
-  releaseContent(tx, data, timeMs);
+  await releaseContent(tx, data, timeMs);
   tx.put(UPLOADS, uploadKey(bucket, upload.info), { ...upload, bytes: upload.bytes - info.size });
-  addUsage(tx, bucket, { bytes: -info.size, keys: 0 });
+  await addUsage(tx, bucket, { bytes: -info.size, keys: 0 });
 }

@@ -19,52 +19,61 @@ function oneKey() {
   const rows = new MemoryRows();
   const plain = rows.newBucket();
   const bucket: Bucket = { ...plain, versioning: 'enabled' };
-  const slot = () => findSlot(rows, bucket, 'k')!;
+  const slot = async () => (await findSlot(rows, bucket, 'k'))!;
   return {
     rows,
     bucket,
     slot,
-    put: (etag: string, versioning?: Bucket['versioning']) =>
-      rows.write({ ...plain, ...(versioning && { versioning }) }, 'k', { etag }).versionId,
-    mark: () => numberKey(addVersion(rows, slot(), MARKER, 5).id),
+    put: async (etag: string, versioning?: Bucket['versioning']) =>
+      (await rows.write({ ...plain, ...(versioning && { versioning }) }, 'k', { etag })).versionId,
+    mark: async () => numberKey((await addVersion(rows, await slot(), MARKER, 5)).id),
     remove: async (versionId: string) =>
-      removeVersion(rows, slot(), (await findVersion(rows, slot(), versionId))!, 5),
+      removeVersion(rows, await slot(), (await findVersion(rows, await slot(), versionId))!, 5),
     /** The current version, then the history. */
-    state: () => [slot().row, ...rows.all(HISTORY)].map((row) => row?.etag ?? row?.kind ?? '-'),
+    state: async () =>
+      [(await slot()).row, ...rows.all(HISTORY)].map((row) => row?.etag ?? row?.kind ?? '-'),
   };
 }
 
-test('a null version replaces only the null version, wherever that is', () => {
+test('a null version replaces only the null version, wherever that is', async () => {
   const { rows, bucket, put, state } = oneKey();
-  put('a');
-  put('b', 'enabled');
-  assert.deepEqual(state(), ['b', 'a']);
-  put('c', 'suspended');
-  put('d', 'suspended');
-  assert.deepEqual([...state(), ...rows.freed()], ['d', 'b', 1, 3]);
-  assert.deepEqual(usageOf(rows, bucket.id), { bytes: 20, keys: 2 });
+  await put('a');
+  await put('b', 'enabled');
+  assert.deepEqual(await state(), ['b', 'a']);
+  await put('c', 'suspended');
+  await put('d', 'suspended');
+  assert.deepEqual([...(await state()), ...rows.freed()], ['d', 'b', 1, 3]);
+  assert.deepEqual(await usageOf(rows, bucket.id), { bytes: 20, keys: 2 });
 });
 
 test('when the newest version goes, the next becomes current unless it is a marker', async () => {
   const { rows, bucket, slot, put, mark, remove, state } = oneKey();
-  const versions = [put('a', 'suspended'), put('b', 'enabled'), mark(), put('c', 'enabled')];
-  const nullId = idOfVersion(rows, slot(), 'null');
+  const versions = [
+    await put('a', 'suspended'),
+    await put('b', 'enabled'),
+    await mark(),
+    await put('c', 'enabled'),
+  ];
+  const nullId = await idOfVersion(rows, await slot(), 'null');
   await remove(versions[3]!);
-  assert.deepEqual(state(), ['-', 'marker', 'b', 'a']);
+  assert.deepEqual(await state(), ['-', 'marker', 'b', 'a']);
   await remove(versions[2]!);
-  assert.deepEqual([...state(), usageOf(rows, bucket.id).keys], ['b', 'a', 2]);
+  assert.deepEqual([...(await state()), (await usageOf(rows, bucket.id)).keys], ['b', 'a', 2]);
   await remove('null');
   // A listing can go on after the null version for as long as the key has others.
-  assert.deepEqual([...state(), idOfVersion(rows, slot(), 'null')], ['b', nullId]);
+  assert.deepEqual(
+    [...(await state()), await idOfVersion(rows, await slot(), 'null')],
+    ['b', nullId],
+  );
   await remove(versions[1]!);
   assert.deepEqual(rows.tables(), ['b', 'freed']);
 });
 
 test('a version is found only by the id that it shows, and a marker is named as one', async () => {
   const { rows, bucket, slot, put, mark } = oneKey();
-  put('a');
-  const hiddenId = numberKey(slot().row!.id);
-  const markerId = mark();
+  await put('a');
+  const hiddenId = numberKey((await slot()).row!.id);
+  const markerId = await mark();
   const read = async (key: string, versionId?: string) =>
     withVersion(rows, bucket, { key, ...(versionId && { versionId }) }, (_, row) => row.etag);
   const details = { isDeleteMarker: true, versionId: markerId, modifiedMs: 5 };
@@ -73,16 +82,16 @@ test('a version is found only by the id that it shows, and a marker is named as 
   await assert.rejects(read('k', markerId), { reason: 'NoSuchVersion', details });
   await assert.rejects(read('k', hiddenId), { reason: 'NoSuchVersion', details: {} });
   await assert.rejects(read('other'), { reason: 'NoSuchKey', details: {} });
-  assert.equal(idOfVersion(rows, slot(), '3'), undefined);
+  assert.equal(await idOfVersion(rows, await slot(), '3'), undefined);
 });
 
 test('a listing of versions continues with those that are older than its position', async () => {
   const { rows, bucket, slot, put } = oneKey();
-  put('a', 'enabled');
-  put('b', 'enabled');
+  await put('a', 'enabled');
+  await put('b', 'enabled');
   const firstAfter = async (id: number) =>
-    (await versionSource(rows, bucket, '', { key: 'k', id }).next())?.row.etag;
-  const { id } = slot().row!;
+    (await (await versionSource(rows, bucket, '', { key: 'k', id })).next())?.row.etag;
+  const { id } = (await slot()).row!;
   assert.deepEqual(await Promise.all([id + 1, id, id - 1].map(firstAfter)), ['b', 'a', undefined]);
 });
 

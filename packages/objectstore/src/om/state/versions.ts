@@ -30,36 +30,46 @@ export function versionIdOf(row: KeyRow): string {
 }
 
 /** The `id` that a version has or had. Undefined if that is unknown. */
-export function idOfVersion(reader: Reader, slot: Slot, versionId: string): number | undefined {
+export async function idOfVersion(
+  reader: Reader,
+  slot: Slot,
+  versionId: string,
+): Promise<number | undefined> {
   if (isImportedVersionId(versionId)) {
     // A snapshot may hold a version whose key has lost its rows in `IMPORTED_IDS` since.
     if (slot.row?.importedId === versionId) return slot.row.id;
-    return reader.get(IMPORTED_IDS, groupKey(slot.bucket.id, slot.key) + versionId);
+    return await reader.load(IMPORTED_IDS, groupKey(slot.bucket.id, slot.key) + versionId);
   }
   if (versionId !== NULL_VERSION) {
     return isVersionId(versionId) ? Number.parseInt(versionId, 16) : undefined;
   }
   if (slot.row !== undefined && !slot.row.hasVersionId) return slot.row.id;
-  return slot.bucket.versioning === undefined ? undefined : reader.get(NULL_VERSIONS, slot.rowKey);
+  return slot.bucket.versioning === undefined
+    ? undefined
+    : await reader.load(NULL_VERSIONS, slot.rowKey);
 }
 
-export function versionById(reader: Reader, slot: Slot, id: number): KeyRow | undefined {
+export async function versionById(
+  reader: Reader,
+  slot: Slot,
+  id: number,
+): Promise<KeyRow | undefined> {
   if (slot.row?.id === id) return slot.row;
-  return reader.get(HISTORY, historyKey(slot.bucket.id, slot.key, id));
+  return await reader.load(HISTORY, historyKey(slot.bucket.id, slot.key, id));
 }
 
 /** A version or a delete marker; by default the newest. Only a marker needs a cursor. */
-export function findVersion(
+export async function findVersion(
   reader: Reader,
   slot: Slot,
   versionId?: string,
-): KeyRow | undefined | Promise<KeyRow | undefined> {
+): Promise<KeyRow | undefined> {
   if (versionId === undefined) {
     if (slot.row !== undefined || slot.bucket.versioning === undefined) return slot.row;
     return historyOf(reader, slot, 1).then(([newest]) => newest);
   }
-  const id = idOfVersion(reader, slot, versionId);
-  const row = id === undefined ? undefined : versionById(reader, slot, id);
+  const id = await idOfVersion(reader, slot, versionId);
+  const row = id === undefined ? undefined : await versionById(reader, slot, id);
   return row !== undefined && versionIdOf(row) === versionId ? row : undefined;
 }
 
@@ -71,26 +81,26 @@ export async function historyOf(reader: Reader, slot: Slot, limit: number): Prom
 }
 
 /** Makes a version or a delete marker the newest. It replaces or keeps others as S3 does. */
-export function addVersion(tx: Transaction, slot: Slot, version: NewVersion, timeMs: number) {
+export async function addVersion(tx: Transaction, slot: Slot, version: NewVersion, timeMs: number) {
   const { bucket, row: current } = slot;
   const hasVersionId = bucket.versioning === 'enabled' ? true : undefined;
   const row: KeyRow = { id: nextId(tx), ms: timeMs, ...version, hasVersionId };
-  const replacedId = hasVersionId ? undefined : idOfVersion(tx, slot, NULL_VERSION);
-  const replaced = replacedId === undefined ? undefined : versionById(tx, slot, replacedId);
-  if (replaced !== undefined) destroyVersion(tx, slot, replaced, timeMs);
+  const replacedId = hasVersionId ? undefined : await idOfVersion(tx, slot, NULL_VERSION);
+  const replaced = replacedId === undefined ? undefined : await versionById(tx, slot, replacedId);
+  if (replaced !== undefined) await destroyVersion(tx, slot, replaced, timeMs);
   if (current !== undefined && current.id !== replacedId) {
-    setKeyRow(tx, slot, undefined);
+    await setKeyRow(tx, slot, undefined);
     putInHistory(tx, slot, current);
   }
   if (row.kind === 'marker') putInHistory(tx, slot, row);
-  else attach(tx, slot, row);
+  else await attach(tx, slot, row);
   if (row.importedId) tx.put(IMPORTED_IDS, groupKey(bucket.id, slot.key) + row.importedId, row.id);
   return row;
 }
 
 /** Removes a version or a delete marker permanently. The next one may become current. */
 export async function removeVersion(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number) {
-  destroyVersion(tx, slot, row, timeMs);
+  await destroyVersion(tx, slot, row, timeMs);
   const { bucket, key, rowKey, row: current } = slot;
   if (bucket.versioning === undefined || (current !== undefined && current.id !== row.id)) return;
   if (!row.hasVersionId) tx.put(NULL_VERSIONS, rowKey, row.id);
@@ -100,7 +110,7 @@ export async function removeVersion(tx: Transaction, slot: Slot, row: KeyRow, ti
     if (bucket.hasImportedIds) await dropImportedIds(tx, slot);
   } else if (newest.kind !== 'marker') {
     tx.delete(HISTORY, historyKey(bucket.id, key, newest.id));
-    setKeyRow(tx, slot, newest);
+    await setKeyRow(tx, slot, newest);
   }
 }
 
@@ -111,8 +121,8 @@ async function dropImportedIds(tx: Transaction, { bucket, key }: Slot): Promise<
 }
 
 /** Stores a changed row in the place of the version with its id. */
-export function updateVersion(tx: Transaction, slot: Slot, row: KeyRow): void {
-  if (slot.row?.id === row.id) setKeyRow(tx, slot, row);
+export async function updateVersion(tx: Transaction, slot: Slot, row: KeyRow): Promise<void> {
+  if (slot.row?.id === row.id) await setKeyRow(tx, slot, row);
   else putInHistory(tx, slot, row);
 }
 
@@ -121,16 +131,21 @@ function putInHistory(tx: Transaction, { bucket, key, rowKey }: Slot, row: KeyRo
   if (!row.hasVersionId) tx.put(NULL_VERSIONS, rowKey, row.id);
 }
 
-function destroyVersion(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number): void {
+async function destroyVersion(
+  tx: Transaction,
+  slot: Slot,
+  row: KeyRow,
+  timeMs: number,
+): Promise<void> {
   const isLocked = row.lock !== undefined && protectionOf(row, timeMs, true) !== undefined;
   assertRule(!isLocked, 'O-32', 'a locked version would be removed');
   if (slot.row?.id === row.id) {
-    destroy(tx, slot, row, timeMs);
+    await destroy(tx, slot, row, timeMs);
     return;
   }
   tx.delete(HISTORY, historyKey(slot.bucket.id, slot.key, row.id));
   if (row.kind === 'marker') return;
-  addUsage(tx, slot.bucket, { bytes: -row.size, keys: -1 });
-  dropPlace(tx, epochOf(slot.bucket), row.id);
-  releaseContent(tx, row.data, timeMs);
+  await addUsage(tx, slot.bucket, { bytes: -row.size, keys: -1 });
+  await dropPlace(tx, epochOf(slot.bucket), row.id);
+  await releaseContent(tx, row.data, timeMs);
 }

@@ -52,7 +52,7 @@ export interface LocalBlocks {
    * Undefined if only `read` can serve the range: the block has no checksums, it must be decoded,
    * or its disk is slow.
    */
-  place(range: BlockRange): BlockPlace | undefined | Promise<BlockPlace | undefined>;
+  place(range: BlockRange): BlockPlace | Promise<BlockPlace | undefined>;
   /**
    * The datanode's own, verified read of at most 1 MiB. It alone follows a block that has moved,
    * and marks corruption. The bytes may be lent: see `loanOf`.

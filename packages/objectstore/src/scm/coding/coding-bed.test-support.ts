@@ -1,9 +1,11 @@
 /** A real SCM leader with datanodes that obey at once, and hold only the ids of blocks. */
+
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import type { ShardOf } from '../../model/pieces.js';
 import type { DatanodeCommand, ReplicaReport } from '../../rpc/api/scm-api.js';
 import { Manager } from '../manager.js';
 import { resolveSettings, type ScmSettings } from '../settings.js';
+import { committedRows } from '../state/committed-rows.test-support.js';
 import { CONTAINERS, type ContainerRow, type RowChange } from '../state/rows.js';
 
 export const BLOCK_BYTES = 1_000_000;
@@ -97,7 +99,7 @@ export class CodingBed {
       { cluster, containers: this.#containers, ...none },
       {
         ...{ term: 1, settings: this.#settings, random: nodeRuntime().random, logger: NULL_LOGGER },
-        ...{ nowMs, wallTimeMs: nowMs, readDeletion: () => undefined, count: () => undefined },
+        ...{ nowMs, wallTimeMs: nowMs, database: committedRows(), count: () => undefined },
       },
     );
     return this.manager;

@@ -1,4 +1,5 @@
 /** Each guard of a deletion by itself. `test/mutants/exceptions.ts` relies on some of these. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NULL_LOGGER } from 'kontiki';
@@ -6,6 +7,7 @@ import { SeededRandom } from 'kontiki/testing';
 import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import { Cluster } from '../cluster.js';
 import { DEFAULT_SCM_SETTINGS } from '../settings.js';
+import { committedRows } from '../state/committed-rows.test-support.js';
 import type { ContainerRow } from '../state/rows.js';
 import { obstacleToDeletion } from './deletions.js';
 import { type Holders, holdersOf } from './holders.js';
@@ -34,7 +36,7 @@ function replicasWith(
     },
     {
       ...{ settings: DEFAULT_SCM_SETTINGS, random: new SeededRandom(1), logger: NULL_LOGGER },
-      ...{ wallTimeMs: () => 0, readDeletion: () => undefined, count: () => undefined },
+      ...{ wallTimeMs: () => 0, database: committedRows(), count: () => undefined },
     },
   );
   for (const [n, { isReplicating, isDead = false, ...report }] of reports.entries()) {

@@ -1,10 +1,10 @@
 import { loopSize } from '../../common/loop-size.js';
 import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
-import { readDeletions } from '../state/deletion-log.js';
 import type { NodeState } from '../state/state.js';
 import { type Needs, NO_NEEDS, review } from './container-review.js';
 import { copyCommand } from './copy-plan.js';
+import { DeletionsAhead } from './deletions-ahead.js';
 
 /** Limits of one reply. */
 const MAX_CONTAINERS = 256;
@@ -21,6 +21,7 @@ const AT_REST_COST = 1 / 8;
  */
 export class ReplicationManager {
   readonly #cluster: Cluster;
+  readonly #deletions = new WeakMap<NodeState, DeletionsAhead>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -56,7 +57,9 @@ export class ReplicationManager {
     const cluster = this.#cluster;
     const commands = this.#copiesFor(node);
     let blocksLeft = MAX_DELETED_BLOCKS;
-    for (const id of firstOf(node.work, MAX_CONTAINERS)) {
+    const ahead = this.#deletions.get(node) ?? new DeletionsAhead(cluster);
+    this.#deletions.set(node, ahead);
+    for (const id of new Set([...ahead.loadedIds, ...firstOf(node.work, MAX_CONTAINERS)])) {
       if (blocksLeft <= 0) break;
       node.work.delete(id);
       const { holders, orders, backlog } = review(cluster, id);
@@ -67,7 +70,7 @@ export class ReplicationManager {
       // A write proves that this member still leads, before an excess holder is deleted.
       if (own.length > 0 && container.survivors !== undefined) cluster.update({});
       for (const { id: containerId, applied } of backlog.filter((one) => one.node === node)) {
-        const deletions = readDeletions(cluster, row, applied, blocksLeft);
+        const deletions = ahead.read(row, applied, blocksLeft);
         if (deletions.length === 0) continue;
         for (const { localIds } of deletions) blocksLeft -= localIds.length + 1;
         const isOpenReplica = row.state === 'open' && containerId === row.id;
@@ -75,6 +78,7 @@ export class ReplicationManager {
         commands.push({ kind: 'deleteBlocks', containerId, ...pipeline, deletions });
       }
     }
+    ahead.dropLoaded();
     return commands;
   }
 

@@ -1,10 +1,12 @@
 /** One container on a few nodes at one moment, for the tests of single decisions. */
+
 import assert from 'node:assert/strict';
 import { NULL_LOGGER } from 'kontiki';
 import type { ShardSet } from '../../model/pieces.js';
 import type { PipelineReport, ReplicaReport } from '../../rpc/api/scm-api.js';
 import { Cluster } from '../cluster.js';
 import { DEFAULT_SCM_SETTINGS } from '../settings.js';
+import { committedRows } from '../state/committed-rows.test-support.js';
 import type { ClusterRow, ContainerRow, NodeRow } from '../state/rows.js';
 import type { Holder, NodeState } from '../state/state.js';
 import { type Holders, holdersOf } from './holders.js';
@@ -113,7 +115,7 @@ export function scene(nodes: readonly Member[], setting: Setting = {}): Scene {
     random: { nextUint32: () => 0, bytes: (length) => new Uint8Array(length) },
     logger: NULL_LOGGER,
     wallTimeMs: () => 0,
-    readDeletion: () => undefined,
+    database: committedRows(),
     count: () => undefined,
   });
   for (const [position, member] of nodes.entries()) addNode(cluster, position, member);

@@ -1,6 +1,9 @@
 /** The deleted-block log: for each container, the numbered deletions of its blocks. */
+
 import { loopSize } from '../../common/loop-size.js';
+import { loadMany } from '../../db/load-many.js';
 import type { BlockId } from '../../model/blocks.js';
+import { messageOf } from '../../model/errors.js';
 import type { Cluster } from '../cluster.js';
 import { type ContainerRow, DELETIONS, deletionKey, keptAfterOf } from './rows.js';
 import type { ContainerState } from './state.js';
@@ -8,6 +11,8 @@ import type { ContainerState } from './state.js';
 /** The deletions of one container that are sent or dropped at a time. */
 const MAX_DELETIONS = loopSize(256, 2);
 const MAX_LISTED_BLOCKS = loopSize(10_000, 2);
+/** The containers whose deletions are loaded at a time, to be settled or sent to one node. */
+export const MAX_LOADS = loopSize(32, 2);
 
 export interface Deletion {
   readonly sequence: number;
@@ -30,35 +35,61 @@ export function logDeletions(cluster: Cluster, blocks: readonly BlockId[]): void
   }
 }
 
-/** Committed deletions after `applied`, up to about `maxBlocks`. Those that are gone are empty. */
+/**
+ * Committed deletions after `applied`, up to about `maxBlocks`. Those that are gone are empty. It
+ * is a promise unless all are in memory.
+ */
 export function readDeletions(
   cluster: Cluster,
   row: ContainerRow,
   applied: number,
   maxBlocks: number,
-): Deletion[] {
-  const deletions: Deletion[] = [];
-  const last = Math.min(row.lastDeletion, applied + MAX_DELETIONS);
-  let blocks = 0;
-  for (let sequence = applied + 1; sequence <= last && blocks < maxBlocks; sequence++) {
-    const stored = cluster.options.readDeletion(deletionKey(row.id, sequence));
-    const localIds = stored ?? (sequence <= row.droppedDeletion ? [] : undefined);
-    if (localIds === undefined) break;
-    deletions.push({ sequence, localIds });
-    blocks += localIds.length;
-  }
-  return deletions;
+): Deletion[] | Promise<Deletion[]> {
+  const database = cluster.options.database();
+  const length = Math.min(row.lastDeletion - applied, MAX_DELETIONS);
+  const keys = Array.from({ length }, (_, n) => deletionKey(row.id, applied + 1 + n));
+  const pageOf = (rows: readonly (readonly number[] | undefined)[]): Deletion[] => {
+    const deletions: Deletion[] = [];
+    let blocks = 0;
+    for (const [n, stored] of rows.entries()) {
+      const sequence = applied + 1 + n;
+      const localIds = stored ?? (sequence <= row.droppedDeletion ? [] : undefined);
+      if (localIds === undefined || blocks >= maxBlocks) break;
+      deletions.push({ sequence, localIds });
+      blocks += localIds.length;
+    }
+    return deletions;
+  };
+  const known = keys.map((key) => database.peek(DELETIONS, key));
+  if (known.includes(undefined)) return loadMany(database, DELETIONS, keys).then(pageOf);
+  return pageOf(known.map((one) => one?.row));
+}
+
+/** Calls `use` at once, or after the load. The next tick logs what it changes then. */
+export function whenRead(
+  cluster: Cluster,
+  page: Deletion[] | Promise<Deletion[]>,
+  use: (deletions: Deletion[]) => void,
+): void {
+  if (Array.isArray(page)) use(page);
+  // The database has failed or was closed, which ends this leadership.
+  else page.then(use, (error) => cluster.log('debug', `no deletions: ${messageOf(error)}`));
 }
 
 /** A page of the pending deletions after the one with the number `after`. */
-export function listDeleting(
+export async function listDeleting(
   cluster: Cluster,
   containerId: number,
   after: number,
-): { localIds: number[]; last?: number } {
+): Promise<{ localIds: number[]; last?: number }> {
   const row = cluster.containers.get(containerId)?.row;
   if (row === undefined) return { localIds: [] };
-  const page = readDeletions(cluster, row, Math.max(after, row.droppedDeletion), MAX_LISTED_BLOCKS);
+  const page = await readDeletions(
+    cluster,
+    row,
+    Math.max(after, row.droppedDeletion),
+    MAX_LISTED_BLOCKS,
+  );
   const last = page.at(-1)?.sequence;
   return { localIds: page.flatMap(({ localIds }) => localIds), ...(last && { last }) };
 }
@@ -66,16 +97,22 @@ export function listDeleting(
 /** Notes that some of the deletions up to `last` are done. The container is then reviewed again. */
 export function settleDeletions(cluster: Cluster, container: ContainerState, last: number): void {
   const { row } = container;
-  if (last <= row.droppedDeletion) return;
+  const { settling } = cluster;
+  if (last <= row.droppedDeletion || settling.has(row.id) || settling.size >= MAX_LOADS) return;
   const upTo = { ...row, lastDeletion: last };
-  const deletions = readDeletions(cluster, upTo, row.droppedDeletion, Number.POSITIVE_INFINITY);
-  if (deletions.length === 0) return;
-  const blocks = deletions.reduce((sum, { localIds }) => sum + localIds.length, 0);
-  cluster.options.count('blocksDeleted', blocks);
-  cluster.updateContainer(container, {
-    keptAfter: keptAfterOf(row),
-    droppedDeletion: row.droppedDeletion + deletions.length,
-    pendingBlocks: row.pendingBlocks - blocks,
+  const page = readDeletions(cluster, upTo, row.droppedDeletion, Number.POSITIVE_INFINITY);
+  settling.add(row.id);
+  whenRead(cluster, page, (deletions) => {
+    settling.delete(row.id);
+    const present = cluster.containers.get(row.id);
+    if (deletions.length === 0 || present?.row.droppedDeletion !== row.droppedDeletion) return;
+    const blocks = deletions.reduce((sum, { localIds }) => sum + localIds.length, 0);
+    cluster.options.count('blocksDeleted', blocks);
+    cluster.updateContainer(present, {
+      keptAfter: keptAfterOf(present.row),
+      droppedDeletion: row.droppedDeletion + deletions.length,
+      pendingBlocks: present.row.pendingBlocks - blocks,
+    });
   });
 }
 
@@ -100,9 +137,11 @@ export function skipDeletions(cluster: Cluster, container: ContainerState, appli
   const pending = readDeletions(cluster, row, row.droppedDeletion, Number.POSITIVE_INFINITY);
   const numbers = { lastDeletion: applied, droppedDeletion: applied, pendingBlocks: 0 };
   cluster.updateContainer(container, { keptAfter: keptAfterOf(row), ...numbers });
-  const localIds = pending.flatMap((deletion) => deletion.localIds);
-  logDeletions(
-    cluster,
-    localIds.map((localId) => ({ containerId: row.id, localId })),
-  );
+  whenRead(cluster, pending, (deletions) => {
+    const localIds = deletions.flatMap((deletion) => deletion.localIds);
+    logDeletions(
+      cluster,
+      localIds.map((localId) => ({ containerId: row.id, localId })),
+    );
+  });
 }

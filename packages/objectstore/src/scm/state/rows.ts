@@ -7,7 +7,7 @@ import type { TermIndex } from 'kontiki';
 import { loopSize } from '../../common/loop-size.js';
 import type { ServiceDefinition } from '../../db/definition.js';
 import { numberKey } from '../../db/keys.js';
-import { type Reader, type Table, table } from '../../db/types.js';
+import { type Reader, residentTable, type Table, table } from '../../db/types.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { ShardSet } from '../../model/pieces.js';
@@ -104,8 +104,8 @@ export interface Tombstone {
   readonly commitSequenceId?: number;
 }
 
-export const TERM = table<number>('term');
-export const CLUSTER = table<ClusterRow>('cluster');
+export const TERM = residentTable<number>('term');
+export const CLUSTER = residentTable<ClusterRow>('cluster');
 export const NODES = table<NodeRow>('node');
 export const REMOVED = table<RemovedRow>('removed');
 export const PIPELINES = table<PipelineRow>('pipeline');
@@ -135,6 +135,7 @@ export interface ScmLog {
 export const SCM_DEFINITION: ServiceDefinition<ScmLog, object> = {
   name: 'scm',
   formatVersion: 1,
+  resident: [TERM, CLUSTER],
   commands: {
     update: {
       // Only the leader's own journal calls it.

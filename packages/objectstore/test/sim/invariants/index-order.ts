@@ -16,8 +16,8 @@ import {
   TOMBSTONE,
 } from '#src/datanode/storage/rows.js';
 import type { Batch } from '#src/db/engine/types.js';
-import { APPLIED as SERVICE_APPLIED } from '#src/db/executor.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
+import { APPLIED as SERVICE_APPLIED } from '#src/db/positions.js';
 import type { DatabaseName, Observer, Removal } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Machine } from '../world/machine.js';

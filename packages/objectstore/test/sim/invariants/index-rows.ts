@@ -1,4 +1,5 @@
 /** Reads the rows of a database as they are durable, or as a batch is about to make them. */
+import { recordOf } from '#src/db/engine/simulated-engine.test-support.js';
 import type { Batch } from '#src/db/engine/types.js';
 import { decodeRecord } from '#src/db/records.js';
 import type { Table } from '#src/db/types.js';
@@ -17,7 +18,7 @@ export function durableRow<Row>(
 ): Row | undefined {
   const full = prefix + key;
   const { rows } = machine.databases.get(database) ?? {};
-  return decode(full, batch?.has(full) ? batch.get(full) : rows?.get(full));
+  return decode(full, batch?.has(full) ? batch.get(full) : rows && recordOf(rows, full));
 }
 
 /** The changes of one table in a batch. An undefined row is deleted. */

@@ -1,4 +1,5 @@
-import { isStoreError, messageOf } from '#src/model/errors.js';
+import { DatabaseError } from '#src/db/records.js';
+import { messageOf } from '#src/model/errors.js';
 import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
 import type { PeekedQuery } from '#src/rpc/transport.js';
 import type { Observer } from '../observer.js';
@@ -22,14 +23,21 @@ export function keptLookups(run: Run): Observer {
       try {
         peeked = members.get(machine)?.(request);
       } catch (error) {
-        // This very read may be the first to meet a corrupt row.
-        if (isStoreError(error, 'Corrupt')) return;
         return fail(machine, request, `although ${messageOf(error)}`);
       }
       if (peeked === undefined) return fail(machine, request, 'without a member');
-      const present = JSON.stringify(peeked.result);
-      if (present !== reply) return fail(machine, request, `with ${reply}, and not ${present}`);
-      run.reach('kept lookup checked');
+      Promise.resolve(peeked.result).then(
+        (result) => {
+          const present = JSON.stringify(result);
+          if (present === reply) run.reach('kept lookup checked');
+          else fail(machine, request, `with ${reply}, and not ${present}`);
+        },
+        (error) => {
+          // The database was usable when this read began.
+          if (!(error instanceof DatabaseError))
+            fail(machine, request, `although ${messageOf(error)}`);
+        },
+      );
       answered(peeked.index);
     },
   };

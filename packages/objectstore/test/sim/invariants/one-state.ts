@@ -1,8 +1,8 @@
 /** The members of the OM and of the SCM have the same rows whenever they are at the same entry. */
 import { crc32c } from '@node-rs/crc32';
-import { everyRowOf } from '#src/db/engine/simulated-engine.test-support.js';
+import { everyRowOf, recordOf } from '#src/db/engine/simulated-engine.test-support.js';
 import type { StoredRows } from '#src/db/engine/types.js';
-import { APPLIED } from '#src/db/executor.js';
+import { APPLIED } from '#src/db/positions.js';
 import { decodeRecord } from '#src/db/records.js';
 import { isReplicated, withSortedFields } from '#src/db/state-digest.js';
 import type { Observer } from '../observer.js';
@@ -33,7 +33,8 @@ export function oneState(run: Run): Observer {
       const last = sums.get(owner);
       const whole = (): number => everyRowOf(rows).reduce((all, row) => all + hashOf(...row), 0);
       let sum = last?.rows === rows ? last.sum : whole();
-      for (const [key, record] of batch) sum += hashOf(key, record) - hashOf(key, rows.get(key));
+      for (const [key, record] of batch)
+        sum += hashOf(key, record) - hashOf(key, recordOf(rows, key));
       sums.set(owner, { rows, sum });
       const applied = durableRow(machine, [database, APPLIED], '', batch);
       const [volume, logs] = machine.locate(`${machine.metadata}/${database}/raft`);

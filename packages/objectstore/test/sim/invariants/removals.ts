@@ -1,6 +1,8 @@
 /** Bytes leave a disk only for a committed deletion, or when enough other copies exist. */
+
 import type { SimInode } from 'kontiki/internal/simulator';
 import { BLOCKS, CONTAINERS, keyOf } from '#src/datanode/storage/rows.js';
+import { recordOf } from '#src/db/engine/simulated-engine.test-support.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import type { OmCommands, WrittenData } from '#src/rpc/api/om-api.js';
 import type { HeartbeatReply, ScmApi } from '#src/rpc/api/scm-api.js';
@@ -134,7 +136,7 @@ function replicaWatch() {
     const { process, keys = [] } = latest.get(machine) ?? {};
     if (process === machine.process) return;
     const { rows } = machine.databases.get('datanode') ?? {};
-    for (const key of keys) if (rows && !rows.get(key)) indexed.get(machine)?.delete(key);
+    for (const key of keys) if (rows && !recordOf(rows, key)) indexed.get(machine)?.delete(key);
     latest.delete(machine);
   };
   const isIndexed = ({ machine, file }: Removal, containerId: number, block: Block): boolean => {

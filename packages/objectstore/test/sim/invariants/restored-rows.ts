@@ -4,12 +4,12 @@
  * missed by a client.
  */
 import { inflateRawSync } from 'node:zlib';
-import { everyRowOf } from '#src/db/engine/simulated-engine.test-support.js';
+import { everyRowOf, recordOf } from '#src/db/engine/simulated-engine.test-support.js';
 import type { StoredRow, StoredRows } from '#src/db/engine/types.js';
-import { APPLIED } from '#src/db/executor.js';
 import { FLUSHES } from '#src/db/flushes.js';
 import { FORMAT } from '#src/db/format.js';
 import { LEVEL } from '#src/db/levels.js';
+import { APPLIED } from '#src/db/positions.js';
 import { decodeRecord } from '#src/db/records.js';
 import { withSortedFields } from '#src/db/state-digest.js';
 import { COUNTERS, FROZEN } from '#src/om/state/tables.js';
@@ -77,7 +77,7 @@ export function restoredRows(run: Run): Observer {
   const applied = new Map<string, number>();
   const checkRecovery = (machine: Machine, service: string, rows: StoredRows): void => {
     const needed = applied.get(`${machine.host} ${service}`) ?? -1;
-    const record = rows.get(APPLIED.prefix) ?? '';
+    const record = recordOf(rows, APPLIED.prefix) ?? '';
     const { index } = decodeRecord(APPLIED.prefix, record, 'the simulator') as { index: number };
     if (index >= needed) return;
     const what = `at the entry ${index}, and its member had applied ${needed}`;

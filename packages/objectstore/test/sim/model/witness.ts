@@ -5,17 +5,17 @@
  */
 import type { CommandResult, LoggedCommand } from '#src/db/executor.js';
 import { numberKey } from '#src/db/keys.js';
-import type { Reader } from '#src/db/types.js';
+import type { Reader, Table } from '#src/db/types.js';
 import { S3_VOLUME } from '#src/model/namespace.js';
 import type { InternalCommands } from '#src/om/methods/internal.js';
 import { findBucket } from '#src/om/state/buckets.js';
 import { countersOf } from '#src/om/state/counters.js';
-import { findSlot } from '#src/om/state/entries.js';
 import { type ClockNote, safeTimeOf } from '#src/om/state/locks.js';
 import { RESTORES } from '#src/om/state/snapshot-tables.js';
-import { type KeyRow, UPLOADS } from '#src/om/state/tables.js';
+import { childKey, HISTORY, historyKey, KEYS, type KeyRow, UPLOADS } from '#src/om/state/tables.js';
 import { uploadKey } from '#src/om/state/uploads.js';
-import { versionById, versionIdOf } from '#src/om/state/versions.js';
+import { versionIdOf } from '#src/om/state/versions.js';
+import { durableRow } from '../invariants/index-rows.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { DAY_MS } from '../settings.js';
@@ -40,13 +40,16 @@ type Sweep = Parameters<InternalCommands['applyLifecycle']>[0];
 /** Changes the model as the store has changed its rows, and returns what is wrong with that. */
 type Follow = (change: Change, bucket: Bucket) => string | undefined;
 
+/** It has every row at once, and leaves the member's drives alone. */
+type Peek = Reader & { get<Row>(table: Table<Row>, key: string): Row | undefined };
+
 /** The rows of one bucket, from the moment before an entry is applied. */
 class Rows {
-  readonly #reader: Reader;
+  readonly #reader: Peek;
   readonly #bucket: NonNullable<ReturnType<typeof findBucket>>;
   readonly #lastId: number;
 
-  constructor(reader: Reader, name: string) {
+  constructor(reader: Peek, name: string) {
     this.#reader = reader;
     this.#bucket = findBucket(reader, S3_VOLUME, name)!;
     this.#lastId = countersOf(reader).lastId;
@@ -57,12 +60,18 @@ class Rows {
   }
 
   current(key: string): KeyRow | undefined {
-    return findSlot(this.#reader, this.#bucket, key)?.row;
+    const isTree = this.#bucket.layout === 'directories';
+    let row: KeyRow | undefined;
+    for (const [depth, name] of (isTree ? key.replace(/\/$/, '').split('/') : [key]).entries()) {
+      if (depth > 0 && row?.kind !== 'directory') return undefined;
+      row = this.#reader.get(KEYS, childKey(row?.id ?? this.#bucket.id, name));
+    }
+    return isTree && key.endsWith('/') && row?.kind !== 'directory' ? undefined : row;
   }
 
   version(key: string, id: number): KeyRow | undefined {
-    const slot = findSlot(this.#reader, this.#bucket, key);
-    return slot && versionById(this.#reader, slot, id);
+    const row = this.current(key);
+    return row?.id === id ? row : this.#reader.get(HISTORY, historyKey(this.#bucket.id, key, id));
   }
 
   /** The id of the version or the delete marker that the entry has given this key. */
@@ -126,7 +135,7 @@ export function witness(run: Run): Observer {
   const checker = run.replies;
   /** Each member applies each entry, and a retry may be logged again. Only the first counts. */
   const seen = new Set<string>();
-  const watch = (logged: LoggedCommand, reader: Reader): ((outcome: CommandResult) => void) => {
+  const watch = (logged: LoggedCommand, reader: Peek): ((outcome: CommandResult) => void) => {
     const { method, requestId, timeMs } = logged;
     const args = logged.args as Arguments;
     const modelled = checker.state.get(args.bucket ?? '');
@@ -162,7 +171,9 @@ export function witness(run: Run): Observer {
       const isFollowed = WRITES.has(method) || /^(continueRestore|applyLifecycle)$/.test(method);
       if (service !== 'om' || !isFollowed || seen.has(requestId)) return undefined;
       if (machine.isClone || machine.runsCommand || !checker.isActive) return undefined;
-      return watch(logged, database as unknown as Reader);
+      const get = <Row>(table: Table<Row>, key: string) =>
+        (database.peek(table, key) ?? { row: durableRow(machine, ['om', table], key) }).row;
+      return watch(logged, { get } as Peek);
     },
   };
 }

@@ -88,7 +88,10 @@ export function loggerOf(run: Run, machine: Machine): Logger {
 
 /** The simulated engine, which shows the invariants each batch and the rows that are durable. */
 function engineOf(run: Run, machine: Machine): DatabaseEngine {
-  const engine = simulatedEngine({ compactionBytes: (isCrowded(run.scenario) ? 256 : 16) * 1024 });
+  const engine = simulatedEngine({
+    compactionBytes: (isCrowded(run.scenario) ? 256 : 16) * 1024,
+    readsPerSeek: 4,
+  });
   const watch = (directory: string, rows: StoredRows): StoredRows => {
     run.emit((observer) => observer.onOpen?.(machine, directory, rows));
     const name = DATABASE_PATH.exec(directory)?.[1] as DatabaseName | undefined;
@@ -106,6 +109,7 @@ function engineOf(run: Run, machine: Machine): DatabaseEngine {
   };
   return {
     maxPendingChanges: run.scenario.maxPendingChanges,
+    cacheBytes: run.scenario.isCold ? 0 : undefined,
     create: async (directory, fs) => watch(directory, await engine.create(directory, fs)),
     open: async (directory, fs) => watch(directory, await engine.open(directory, fs)),
   };

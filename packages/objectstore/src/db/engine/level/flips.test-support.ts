@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { nodeFileSystem } from 'kontiki';
 import { isCorrupt } from '../../records.js';
-import { allRows, ROUND_KEYS } from '../conformance.test-support.js';
+import { allRows, ROUND_KEYS, rowOf } from '../conformance.test-support.js';
 import { filesOf, flipped, restore } from '../files.test-support.js';
 import type { StoredRows } from '../types.js';
 import { levelEngine } from './level-engine.js';
@@ -29,7 +29,7 @@ await intact.close();
 
 async function readAll(rows: StoredRows, what: string): Promise<string> {
   const reads = await Promise.allSettled([
-    ...ROUND_KEYS.map(async (key) => assert.equal(rows.get(key), model.get(key), what)),
+    ...ROUND_KEYS.map(async (key) => assert.equal(await rowOf(rows, key), model.get(key), what)),
     allRows(rows).then((found) => assert.deepEqual(found, expected, what)),
   ]);
   await rows.close();

@@ -7,8 +7,8 @@
  * an earlier release has no witness, and gets one when it opens; its own files keep their format.
  */
 import type { VirtualFileSystem } from 'kontiki';
-import { endOfPrefix } from '../../keys.js';
 import { corruption, decodeRecord, encodeRecord, verifyRecord } from '../../records.js';
+import { EVERYTHING, pagerOf, withSnapshot } from '../pages.js';
 import type { DatabaseEngine, StoredRows } from '../types.js';
 import { type Inspection, inspect } from './inspect.js';
 import { inUse, NativeRows } from './native-rows.js';
@@ -141,17 +141,14 @@ async function copyWitnesses(
   rows: StoredRows,
   witness: StoredRows,
 ): Promise<number> {
-  const snapshot = rows.snapshot();
-  try {
-    const cursor = snapshot.scan({ from: '', end: endOfPrefix(''), isBulk: true });
+  return await withSnapshot(rows, async (snapshot) => {
+    const nextPage = pagerOf(snapshot, EVERYTHING);
     for (let count = 0; ; ) {
-      const page = await cursor.next(PAGE_ROWS);
+      const page = await nextPage(PAGE_ROWS);
       if (page.length === 0) return count;
       for (const [key, record] of page) verifyRecord(key, record, directory);
       await witness.write(witnessBatchOf(page));
       count += page.length;
     }
-  } finally {
-    await snapshot.close();
-  }
+  });
 }

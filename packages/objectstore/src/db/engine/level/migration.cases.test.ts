@@ -46,7 +46,7 @@ function setUp(t: TestContext) {
       onFailure: assert.ifError,
     });
     const rows = await database.read((reader) => reader.scan(ROWS).take(1000));
-    for (const [key, row] of rows) assert.deepEqual(database.get(ROWS, key), row);
+    for (const [key, row] of rows) assert.deepEqual(await database.load(ROWS, key), row);
     await database.close();
     return rows;
   };

@@ -3,7 +3,7 @@ import type { VirtualFileSystem } from 'kontiki';
 import { messageOf } from '../../../model/errors.js';
 import type { PinnedFolder, StoreFileSystem } from '../../../rpc/file-system.js';
 import { corruption, DatabaseError, unavailable } from '../../records.js';
-import type { Batch, StoredRows, StoredSnapshot } from '../types.js';
+import type { Batch, StoredPage, StoredRange, StoredRows, StoredSnapshot } from '../types.js';
 
 export interface NativeOptions {
   readonly createIfMissing: boolean;
@@ -34,7 +34,6 @@ export class NativeRows implements StoredRows {
   readonly #directory: string;
   /** LevelDB creates and removes files by path, at any time, on a thread of its own. */
   readonly #pin: PinnedFolder | undefined;
-  #maxKeyLength = 0;
 
   private constructor(
     level: Level,
@@ -70,34 +69,13 @@ export class NativeRows implements StoredRows {
     return rows;
   }
 
-  get(key: string): string | undefined {
-    return this.#get(key, undefined);
-  }
-
   snapshot(): StoredSnapshot {
     const snapshot = this.#level.snapshot();
     const options = { snapshot };
-    const iterators: { close(): Promise<void> }[] = [];
     return {
-      get: (key) => this.#get(key, options),
-      scan: ({ from, end, isBulk = false }) => {
-        const iterator = this.#level.iterator({
-          gte: from,
-          lt: end,
-          snapshot,
-          highWaterMarkBytes: READ_AHEAD_BYTES,
-          ...(isBulk && { fillCache: false }),
-        });
-        iterators.push(iterator);
-        return {
-          next: (count) => iterator.nextv(count).catch(this.#fail),
-          seek: (key) => iterator.seek(key),
-        };
-      },
-      async close() {
-        await Promise.all(iterators.map((iterator) => iterator.close()));
-        await snapshot.close();
-      },
+      getMany: (keys) => this.#level.getMany(keys as string[], options).catch(this.#fail),
+      scan: (range, count) => this.#scan(snapshot, range, count).catch(this.#fail),
+      close: () => snapshot.close(),
     };
   }
 
@@ -117,19 +95,20 @@ export class NativeRows implements StoredRows {
     await this.#pin?.release();
   }
 
-  #get(key: string, options: { snapshot: ReturnType<Level['snapshot']> } | undefined) {
+  /** A new iterator seeks on another thread, whereas `seek` would read on this one. */
+  async #scan(
+    snapshot: ReturnType<Level['snapshot']>,
+    { from, end, isBulk }: StoredRange,
+    count: number,
+  ): Promise<StoredPage> {
+    const limits = { gte: from, lt: end, highWaterMarkBytes: READ_AHEAD_BYTES };
+    const iterator = this.#level.iterator({ ...limits, snapshot, fillCache: isBulk !== true });
     try {
-      if (key.length > this.#maxKeyLength) {
-        // classic-level 3.0.0 enlarges its key buffer only when a key fills it to the last byte,
-        // and otherwise looks up the part that fitted. An ASCII key always enlarges it.
-        this.#maxKeyLength = 2 * key.length;
-        this.#level.getSync(' '.repeat(3 * this.#maxKeyLength));
-      }
-      return options === undefined
-        ? this.#level.getSync(key)
-        : this.#level.getSync<string, string>(key, options);
-    } catch (error) {
-      return this.#fail(error);
+      const rows = await iterator.nextv(count);
+      // A short page has met the end or the limit in bytes.
+      return { rows, isLast: rows.length < count && (await iterator.nextv(1)).length === 0 };
+    } finally {
+      await iterator.close();
     }
   }
 

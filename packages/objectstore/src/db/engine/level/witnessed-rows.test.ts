@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { allRows, rowOf } from '../conformance.test-support.js';
 import type { Batch, StoredRow, StoredRows } from '../types.js';
 import { WitnessedRows, witnessBatchOf } from './witnessed-rows.js';
 
-const EVERYTHING = { from: '', end: '\u0100' };
 const CORRUPT = { reason: 'Corrupt', message: /a row and its witness differ/ };
 
 /** Rows in memory, whose cursors give pages of at most `pageRows`. It counts its open snapshots. */
@@ -11,23 +11,19 @@ function rowsOf(batch: Batch, pageRows: number): StoredRows & { open: number } {
   const rows = new Map(batch);
   return {
     open: 0,
-    get: (key) => rows.get(key),
     async write(changes) {
       for (const [key, record] of changes) rows.set(key, record);
     },
     async close() {},
     snapshot() {
       const frozen = new Map(rows);
-      let left = [...frozen] as StoredRow[];
       this.open++;
       return {
-        get: (key) => frozen.get(key),
-        scan: () => ({
-          next: async (count) => left.splice(0, Math.min(count, pageRows)),
-          seek(first) {
-            left = left.filter(([key]) => key >= first);
-          },
-        }),
+        getMany: async (keys) => keys.map((key) => frozen.get(key)),
+        async scan({ from }) {
+          const left = [...frozen].filter(([key]) => key >= from) as StoredRow[];
+          return { rows: left.slice(0, pageRows), isLast: left.length < pageRows };
+        },
         close: async () => void this.open--,
       };
     },
@@ -44,20 +40,12 @@ function pairOf(rows: string, witnessed: string, [rowPage, witnessPage] = [9, 9]
   return { halves, pair: new WitnessedRows('db', ...halves) };
 }
 
-async function scanned(pair: StoredRows, seekTo?: string): Promise<string> {
-  const cursor = pair.snapshot().scan(EVERYTHING);
-  let records = '';
-  for (let page = await cursor.next(9); page.length > 0; page = await cursor.next(9)) {
-    if (records === '' && seekTo !== undefined) cursor.seek(seekTo);
-    records += page.map(([, record]) => record).join('');
-  }
-  return records;
-}
+const scanned = async (pair: StoredRows) =>
+  (await allRows(pair)).map(([, record]) => record).join('');
 
-test('rows and witnesses stay matched in pages of different sizes, also after a seek', async () => {
+test('rows and witnesses stay matched in pages of different sizes', async () => {
   assert.equal(await scanned(pairOf('abcdef', 'abcdef', [4, 3]).pair), 'abcdef');
   assert.equal(await scanned(pairOf('abcdef', 'abcdef', [1, 3]).pair), 'abcdef');
-  assert.equal(await scanned(pairOf('abcdef', 'abcdef', [1, 3]).pair, 'e'), 'aef');
 });
 
 test('a row that is hidden, revived or altered fails each kind of read', async () => {
@@ -66,20 +54,16 @@ test('a row that is hidden, revived or altered fails each kind of read', async (
     ['ab', 'a'],
     ['aB', 'ab'],
   ] as const) {
-    const { pair } = pairOf(rows, witnessed);
-    assert.throws(() => pair.get('b'), CORRUPT);
-    assert.throws(() => pair.snapshot().get('b'), CORRUPT);
-    await assert.rejects(scanned(pair), CORRUPT);
+    for (const pages of [
+      [9, 9],
+      [1, 9],
+      [9, 1],
+      [1, 1],
+    ] as [number, number][]) {
+      const { pair, halves } = pairOf(rows, witnessed, pages);
+      await assert.rejects(rowOf(pair, 'b'), CORRUPT);
+      await assert.rejects(scanned(pair), CORRUPT);
+      assert.deepEqual([halves[0].open, halves[1].open], [0, 0]);
+    }
   }
-});
-
-test('a snapshot from during a write has the earlier state until it is closed', async () => {
-  const { pair, halves } = pairOf('a', 'a');
-  const writing = pair.write(new Map([['a', 'A']]));
-  const snapshot = pair.snapshot();
-  assert.equal(pair.get('a'), 'a');
-  await writing;
-  assert.deepEqual([pair.get('a'), snapshot.get('a'), halves[0].open], ['A', 'a', 1]);
-  await snapshot.close();
-  assert.deepEqual([halves[0].open, halves[1].open], [0, 0]);
 });

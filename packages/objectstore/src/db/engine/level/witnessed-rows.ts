@@ -6,14 +6,7 @@
  */
 import { crc32c } from '@node-rs/crc32';
 import { corruption } from '../../records.js';
-import type {
-  Batch,
-  StoredCursor,
-  StoredRange,
-  StoredRow,
-  StoredRows,
-  StoredSnapshot,
-} from '../types.js';
+import type { Batch, StoredPage, StoredRows, StoredSnapshot } from '../types.js';
 
 function witnessOf(record: string | undefined): string | undefined {
   return record === undefined ? undefined : crc32c(record).toString(36);
@@ -32,8 +25,6 @@ export class WitnessedRows implements StoredRows {
   readonly #directory: string;
   readonly #rows: StoredRows;
   readonly #witness: StoredRows;
-  /** While a batch is in only one of the two databases, reads use the state before it. */
-  #writing: { readonly batch: Batch; readonly before: SnapshotPair } | undefined;
 
   constructor(directory: string, rows: StoredRows, witness: StoredRows) {
     this.#directory = directory;
@@ -41,25 +32,24 @@ export class WitnessedRows implements StoredRows {
     this.#witness = witness;
   }
 
-  get(key: string): string | undefined {
-    if (this.#writing?.batch.has(key)) return this.#writing.before.get(key);
-    const record = this.#rows.get(key);
-    if (this.#witness.get(key) !== witnessOf(record)) throw disagreement(this.#directory);
-    return record;
-  }
-
   snapshot(): StoredSnapshot {
-    return this.#writing?.before.share() ?? this.#pair();
+    const [rows, witness] = [this.#rows.snapshot(), this.#witness.snapshot()];
+    return {
+      getMany: async (keys) => {
+        const [records, seen] = await Promise.all([rows.getMany(keys), witness.getMany(keys)]);
+        if (records.every((record, n) => seen[n] === witnessOf(record))) return records;
+        throw disagreement(this.#directory);
+      },
+      scan: async (...page) =>
+        this.#agreed(...(await Promise.all([rows.scan(...page), witness.scan(...page)]))),
+      close: async () => void (await Promise.all([rows.close(), witness.close()])),
+    };
   }
 
   /** The rows are durable first, so the witness is never ahead unless they have lost a batch. */
   async write(batch: Batch): Promise<void> {
-    const before = this.#pair();
-    this.#writing = { batch, before };
     await this.#rows.write(batch);
     await this.#witness.write(witnessBatchOf(batch));
-    this.#writing = undefined;
-    await before.close();
   }
 
   async close(): Promise<void> {
@@ -70,81 +60,16 @@ export class WitnessedRows implements StoredRows {
     }
   }
 
-  #pair(): SnapshotPair {
-    return new SnapshotPair(this.#directory, this.#rows.snapshot(), this.#witness.snapshot());
-  }
-}
-
-/** Snapshots of both databases after the same batch. It closes when its last user closes it. */
-class SnapshotPair implements StoredSnapshot {
-  readonly #directory: string;
-  readonly #rows: StoredSnapshot;
-  readonly #witness: StoredSnapshot;
-  #users = 1;
-
-  constructor(directory: string, rows: StoredSnapshot, witness: StoredSnapshot) {
-    this.#directory = directory;
-    this.#rows = rows;
-    this.#witness = witness;
-  }
-
-  share(): this {
-    this.#users++;
-    return this;
-  }
-
-  get(key: string): string | undefined {
-    const record = this.#rows.get(key);
-    if (this.#witness.get(key) !== witnessOf(record)) throw disagreement(this.#directory);
-    return record;
-  }
-
-  scan(range: StoredRange): StoredCursor {
-    return new WitnessedCursor(this.#directory, this.#rows.scan(range), this.#witness.scan(range));
-  }
-
-  async close(): Promise<void> {
-    if (--this.#users === 0) await Promise.all([this.#rows.close(), this.#witness.close()]);
-  }
-}
-
-class WitnessedCursor implements StoredCursor {
-  readonly #directory: string;
-  readonly #rows: StoredCursor;
-  readonly #witness: StoredCursor;
-  /** Witnesses that were read ahead. Being smaller than rows, more of them fit into a page. */
-  #ahead: StoredRow[] = [];
-
-  constructor(directory: string, rows: StoredCursor, witness: StoredCursor) {
-    this.#directory = directory;
-    this.#rows = rows;
-    this.#witness = witness;
-  }
-
-  async next(count: number): Promise<StoredRow[]> {
-    let [rows, witnesses] = await Promise.all([
-      this.#rows.next(count),
-      this.#ahead.length > 0 ? this.#ahead : this.#witness.next(count),
-    ]);
-    if (rows.length === 0 && witnesses.length > 0) throw disagreement(this.#directory);
-    let position = 0;
-    for (const [key, record] of rows) {
-      if (position === witnesses.length) {
-        witnesses = await this.#witness.next(count);
-        position = 0;
-      }
-      const witness = witnesses[position++];
-      if (witness?.[0] !== key || witness[1] !== witnessOf(record)) {
-        throw disagreement(this.#directory);
-      }
-    }
-    this.#ahead = witnesses.slice(position);
-    return rows;
-  }
-
-  seek(key: string): void {
-    this.#ahead = [];
-    this.#rows.seek(key);
-    this.#witness.seek(key);
+  /** The limit in bytes may end one page before the other. */
+  #agreed(page: StoredPage, seen: StoredPage): StoredPage {
+    const endsEarly = (a: StoredPage, b: StoredPage): boolean =>
+      a.isLast && a.rows.length < b.rows.length;
+    const rows = page.rows.slice(0, seen.rows.length);
+    const isSame = rows.every(
+      ([key, record], n) => seen.rows[n]?.[0] === key && seen.rows[n][1] === witnessOf(record),
+    );
+    if (!isSame || endsEarly(page, seen) || endsEarly(seen, page))
+      throw disagreement(this.#directory);
+    return { rows, isLast: page.isLast && seen.isLast };
   }
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualRuntime } from '../../db/manual-runtime.test-support.js';
+import { ManualRuntime } from '../db/manual-runtime.test-support.js';
 import { RecentlyUsed } from './recently-used.js';
 
 /** With a name of four characters, a value takes 1,000 bytes more than it says. */

@@ -58,6 +58,11 @@ export class RecentlyUsed<Value> {
     this.#youngBytes -= ENTRY_BYTES + name.length + this.#bytesOf(young);
   }
 
+  clear(): void {
+    this.#young.clear();
+    this.#age();
+  }
+
   #age(): void {
     this.#old = this.#young;
     this.#young = new Map();
