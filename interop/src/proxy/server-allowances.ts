@@ -53,6 +53,11 @@ export const SERVER_ALLOWANCES: readonly Allowance[] = [
     holds: (java, other) => java === '"gzip"' && other === '"identity"',
   },
   {
+    place: / \/ reply \d+\.applied$/,
+    reason: "a follower's applied index, in a field that Java skips",
+    holds: isAdded,
+  },
+  {
     place: /\.server(Request|Reply)\.identity$/,
     reason: 'the identity of the group, in a field that Java skips',
     holds: isAdded,
