@@ -31,10 +31,11 @@ test('a flush begins a second after the first change, or with 4,096 changes', as
   put(database, 1, 1);
   assert.equal(await after(1), 1);
   await database.flush();
+  // The other timer ages the cache.
   put(database, 0, 4095);
-  assert.deepEqual([await after(0), runtime.scheduled.size], [1, 1]);
+  assert.deepEqual([await after(0), runtime.scheduled.size], [1, 2]);
   put(database, 4095, 1);
-  assert.deepEqual([await after(0), runtime.scheduled.size], [2, 0]);
+  assert.deepEqual([await after(0), runtime.scheduled.size], [2, 1]);
   await database.close();
 });
 

@@ -96,20 +96,23 @@ export class ReadView extends View {
 export class WriteView extends View implements Transaction {
   readonly changes = new Map<string, Change>();
   readonly #scanned: StoredState[] = [];
+  #isClosed = false;
 
   override peek(key: string): Change | undefined {
     return this.changes.get(key) ?? super.peek(key);
   }
 
   put<Row>(table: Table<Row>, key: string, row: Row): void {
+    if (this.#isClosed) throw new Error('a transaction is changed after its end');
     this.changes.set(table.prefix + key, { row });
   }
 
   delete<Row>(table: Table<Row>, key: string): void {
-    this.changes.set(table.prefix + key, { row: undefined });
+    this.put<Row | undefined>(table, key, undefined);
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const stored of this.#scanned) stored.release();
   }
 

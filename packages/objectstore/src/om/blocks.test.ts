@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { View } from '../db/view.js';
+import { WriteView } from '../db/view.js';
 import type { BlockRef } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
 import type { BlockLease } from '../rpc/api/om-api.js';
@@ -124,7 +124,7 @@ test('extending, copying and deleting a key of many blocks are small writes', as
     }
   }
   const isSmall = async (write: () => Promise<unknown>): Promise<void> => {
-    const put = t.mock.method(View.prototype, 'put');
+    const put = t.mock.method(WriteView.prototype, 'put');
     await write();
     put.mock.restore();
     assert.ok(JSON.stringify(put.mock.calls.map((call) => call.arguments)).length < 4000);

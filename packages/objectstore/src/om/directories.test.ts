@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { View } from '../db/view.js';
+import { WriteView } from '../db/view.js';
 import { allBlocks, newBucket, refused, stillOm } from './fixture.test-support.js';
 
 const owner = 'ann';
@@ -90,7 +90,7 @@ test('a recursive delete is a small write, and its contents are freed in steps',
   const bucket = await newBucket(om, 'directories');
   for (let n = 0; n < 60; n++) await bucket.put(`top/${n % 3}/${n}`);
   assert.equal((await bucket.delete('top')).error?.reason, 'DirectoryNotEmpty');
-  const deletes = t.mock.method(View.prototype, 'delete');
+  const deletes = t.mock.method(WriteView.prototype, 'delete');
   await bucket.delete('top', { recursive: true });
   assert.ok(deletes.mock.callCount() < 10);
   assert.deepEqual([await bucket.keys(), await bucket.usage()], [[], [0, 0]]);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { View } from '../db/view.js';
+import { WriteView } from '../db/view.js';
 import { newBucket, refused, START_MS, stillOm, written } from './fixture.test-support.js';
 
 const owner = 'ann';
@@ -126,7 +126,7 @@ test('small keys are written and read without a cursor, in small rows', async (t
   await using om = await stillOm();
   const bucket = await newBucket(om);
   const { leaseId, containerId, firstLocalId } = await om.call('leaseBlocks', { count: 2 });
-  const scan = t.mock.method(View.prototype, 'scan');
+  const scan = t.mock.method(Object.getPrototypeOf(WriteView.prototype), 'scan');
   const attributes = { headers: [['content-type', 'text/plain']], metadata: [], tags: [] } as const;
   for (const localId of [firstLocalId, firstLocalId + 1]) {
     const blocks = [{ containerId, localId, length: 4096, commitSequenceId: 123_456 }];

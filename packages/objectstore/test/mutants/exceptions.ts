@@ -1,8 +1,10 @@
 /** The mutants that drawn seeds do not find, each with the reason. */
+
 import { CODING_EXCEPTIONS } from './coding.js';
 import { DRAFT_EXCEPTIONS } from './drafts.js';
 import type { Mutant } from './mutant.js';
 import { ORPHAN_EXCEPTIONS } from './orphans.js';
+import { READ_EXCEPTIONS } from './rules/reads.js';
 import { REBUILD_EXCEPTIONS } from './rules/rebuild.js';
 import { THREAD_EXCEPTIONS } from './rules/threads.js';
 
@@ -277,6 +279,7 @@ const EXCEPTIONS = [
   ...ORPHAN_EXCEPTIONS,
   ...REBUILD_EXCEPTIONS,
   ...THREAD_EXCEPTIONS,
+  ...READ_EXCEPTIONS,
 ];
 
 /** Throws for an exception that does not name exactly one of all mutants. */

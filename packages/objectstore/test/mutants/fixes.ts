@@ -11,6 +11,7 @@ import { DATANODE_ROWS } from './rules/datanode.js';
 import { MIRROR_ROWS } from './rules/mirror.js';
 import { NODE_ROWS } from './rules/node.js';
 import { OM_ROWS } from './rules/om.js';
+import { READ_ROWS } from './rules/reads.js';
 import { REBUILD_ROWS } from './rules/rebuild.js';
 import { SCM_ROWS } from './rules/scm.js';
 import { THREAD_ROWS } from './rules/threads.js';
@@ -32,6 +33,7 @@ const ROWS: readonly Row[] = [
   ...DRAFT_ROWS,
   ...GUARANTEE_ROWS,
   ...REPLY_ROWS,
+  ...READ_ROWS,
 ];
 
 export function fixMutants(): Mutant[] {

@@ -116,7 +116,7 @@ export const GUARANTEE_ROWS: readonly Row[] = [
     'guarantee, saved rows: a key that returns after a deletion appears in a snapshot',
     'om/state/saved-rows.ts',
     'last < epoch',
-    '(last < epoch && (last === 0 || oldRow() !== undefined))',
+    '(last < epoch && (last === 0 || (await oldRow()) !== undefined))',
   ],
   [
     'guarantee, revisions: only the last change of a bucket outdates a lookup',

@@ -5,8 +5,8 @@ export const REPLY_ROWS: readonly Row[] = [
   [
     'reply: a null version outlasts the write that replaces it',
     'om/state/versions.ts',
-    'hasVersionId ? undefined : idOfVersion(tx, slot, NULL_VERSION)',
-    'hasVersionId || current === undefined ? undefined : idOfVersion(tx, slot, NULL_VERSION)',
+    'hasVersionId ? undefined : await idOfVersion(tx, slot, NULL_VERSION)',
+    'hasVersionId || current === undefined ? undefined : await idOfVersion(tx, slot, NULL_VERSION)',
   ],
   [
     'reply: a noncurrent version stays in the usage',
@@ -23,8 +23,8 @@ export const REPLY_ROWS: readonly Row[] = [
   [
     'reply: a quota refuses its last key',
     'om/state/buckets.ts',
-    'usageOf(reader, id)[unit] <= limit',
-    'usageOf(reader, id)[unit] < limit',
+    '(await usageOf(reader, id))[unit] <= limit',
+    '(await usageOf(reader, id))[unit] < limit',
   ],
   [
     'reply: a delete marker matches an ETag',
@@ -149,8 +149,8 @@ export const REPLY_ROWS: readonly Row[] = [
   [
     'reply: a renamed directory leaves its usage behind',
     'om/state/entries.ts',
-    'addUsage(tx, slot.bucket, weightOf(tx, row), slot.parents)',
-    'addUsage(tx, slot.bucket, weightOf(tx, row))',
+    'addUsage(tx, slot.bucket, await weightOf(tx, row), slot.parents)',
+    'addUsage(tx, slot.bucket, await weightOf(tx, row))',
   ],
   [
     'reply: a default retention replaces the one that a write names',
@@ -161,7 +161,7 @@ export const REPLY_ROWS: readonly Row[] = [
   [
     'reply: a deleted bucket keeps the bytes of its uploads',
     'om/methods/buckets.ts',
-    '-usageOf(tx, bucket.id).bytes',
+    '-(await usageOf(tx, bucket.id)).bytes',
     '0',
   ],
   [

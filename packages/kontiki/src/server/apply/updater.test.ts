@@ -402,7 +402,9 @@ test('a close does not wait for a disk that may recover', async () => {
 test('sequential applies follow each other within the time of one step', async () => {
   const f = new Fixture('wwwww');
   Object.assign(f.machine, { sequentialApplies: true });
-  f.apply = async () => { f.nowMs += 3; };
+  f.apply = async () => {
+    f.nowMs += 3;
+  };
   f.updater.setCommitIndex(4);
   f.updater.step();
   assert.equal(f.updater.calledIndex, 0);

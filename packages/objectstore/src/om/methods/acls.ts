@@ -21,7 +21,7 @@ type Acl = readonly AclEntry[];
 /** An ACL, and how to replace it. */
 interface Place {
   readonly acl: Acl;
-  store(tx: Transaction, acl: Acl): void;
+  store(tx: Transaction, acl: Acl): Promise<void> | void;
 }
 
 const holder = { volume: name, bucket: optionalName, key: optionalName, isPrefix: flag };
@@ -48,7 +48,7 @@ export const aclCommands: SomeCommands<'changeAcl'> = {
       );
       if (acl.length > before.length) checkAclLength(acl);
       const isChanged = JSON.stringify(acl) !== JSON.stringify(before);
-      if (isChanged) store(tx, acl);
+      if (isChanged) await store(tx, acl);
       return { isChanged };
     },
   },

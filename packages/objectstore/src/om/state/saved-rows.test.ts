@@ -96,7 +96,8 @@ test('a saved row goes with the last snapshot that sees it, in bounded steps (O-
 test('the contents of a deleted directory belong to the snapshots from before its deletion', async () => {
   const { rows, ids, bucket, snapshot, keepOnly } = setUp();
   for (let count = 0; count < 3; count++) snapshot();
-  const epoch = async () => (await epochOfGarbage(rows, { bucketId: bucket().id, epoch: ids[1]! })).epoch;
+  const epoch = async () =>
+    (await epochOfGarbage(rows, { bucketId: bucket().id, epoch: ids[1]! })).epoch;
   assert.equal(await epoch(), ids[1]);
   keepOnly(0, 2);
   assert.equal(await epoch(), ids[0]);
@@ -122,7 +123,8 @@ test('the first place of what a snapshot has is saved, and that of a newer key i
 
 test('a change after a snapshot gives each directory above it a place', async () => {
   const { rows, bucket, put, snapshot } = setUp({ layout: 'directories' });
-  const [a = 0, b = 0] = (await makeSlot(rows, bucket(), 'a/b/k', { owner: 'ann', timeMs: 0 })).parents;
+  const [a = 0, b = 0] = (await makeSlot(rows, bucket(), 'a/b/k', { owner: 'ann', timeMs: 0 }))
+    .parents;
   snapshot();
   await put('a/b/k', 'x');
   assert.deepEqual(rows.entries(PLACES), [

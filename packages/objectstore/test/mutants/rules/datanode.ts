@@ -139,7 +139,7 @@ export const DATANODE_ROWS: readonly Row[] = [
   [
     'compaction removes a pack that is in use',
     'datanode/storage/deletion.ts',
-    'index.get(PACKS, key) !== undefined || !wasEmptied',
+    '(await index.load(PACKS, key)) !== undefined || !wasEmptied',
     'false',
   ],
   [

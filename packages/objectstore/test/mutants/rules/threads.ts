@@ -35,9 +35,9 @@ export const THREAD_ROWS: readonly Row[] = [
   ],
   [
     'thread, stamps: an absent row has none',
-    'db/watched-reader.ts',
-    'this.#onRead(table.prefix + key)',
-    '(this.#reader.get(table, key) === undefined ? undefined : this.#onRead(table.prefix + key))',
+    'db/view.ts',
+    'this.#onRead?.(this.#isLatest(key) ? key : undefined)',
+    '(super.peek(key)?.row && this.#onRead?.(this.#isLatest(key) ? key : undefined))',
   ],
   [
     'thread, stamps: a revocation raises none',
@@ -45,12 +45,7 @@ export const THREAD_ROWS: readonly Row[] = [
     'this.#regions.get(tableOf(key))',
     '(/^(access|revision)\\//.test(key) ? undefined : this.#regions.get(tableOf(key)))',
   ],
-  [
-    'thread: a lookup with a scan is kept',
-    'db/watched-reader.ts',
-    'this.#onRead(undefined)',
-    'undefined',
-  ],
+  ['thread: a lookup with a scan is kept', 'db/view.ts', 'this.#onRead?.(undefined)', 'undefined'],
   [
     'thread: a lookup outlasts its database',
     'db/row-stamps.ts',
