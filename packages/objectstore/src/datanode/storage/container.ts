@@ -67,10 +67,12 @@ export class Container extends ContainerState {
     this.#rows.packs.beginResidence('rows');
   }
 
-  /** At a start, before anything uses it. */
+  /** At a start, before anything uses it. A start closes each shard, which then needs no rows. */
   async loadIfOpen(): Promise<void> {
-    if (this.row.state !== 'open') return;
-    await Promise.all([this.#rows.blocks.loadResident(), this.#rows.packs.loadResident()]);
+    for (const rows of Object.values(this.#rows)) {
+      if (this.row.state === 'open' && this.row.shard === undefined) await rows.loadResident();
+      else rows.endResidence();
+    }
   }
 
   get packs(): Packs {

@@ -16,7 +16,7 @@ test('a row that changes during its load is read as it is afterwards', async (t)
   throws(() => rows.get(1), /O-130/);
 });
 
-test('an open shard knows its ids after a start, and a hold outlasts its close', async (t) => {
+test('ids can be kept without their rows, and a hold outlasts the residence', async (t) => {
   const index = await roleFolder(t).open();
   index.write((tx) => new HeldRows(index, ROWS, 1).set(tx, 1, 'piece'));
   const rows = new HeldRows(index, ROWS, 1);
