@@ -74,6 +74,7 @@ const FAILURES: Readonly<Record<string, Failure>> = {
 function drivesOf(machine: Machine): Volume[] {
   const mounted = [...machine.mounts.values()].filter((one) => machine.volumes.includes(one));
   const disks = mounted.filter((one) => one !== machine.home && machine.blockVolumes.includes(one));
+  if (machine.directoryFlag === undefined) return disks;
   const isSpared = machine.copies.length > 1 && !machine.blockVolumes.includes(machine.home);
   return isSpared && mounted.includes(machine.home) ? [machine.home, ...disks] : disks;
 }

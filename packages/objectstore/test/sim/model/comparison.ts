@@ -14,7 +14,7 @@ export function replyOfResponse({ status, headers, body }: HttpResponse, isObjec
   const kept = Object.fromEntries([...headers].filter(([name]) => !UNPREDICTABLE.includes(name)));
   if (isObject && status < 300) return { status: `${status}`, headers: kept, body };
   const text = `${body}`;
-  const [, code] = /^(?:<\?xml.*\n)? *<Error><Code>(\w+)/.exec(text) ?? [];
+  const [, code] = /^(?:<\?xml.*\n)? *(?:<ErrorResponse.*?|<Error>)<Code>(\w+)/.exec(text) ?? [];
   if (code !== undefined) return { status: `${status} ${code}`, headers: kept };
   const plain = text
     .replace(IGNORED, '')
