@@ -47,7 +47,7 @@ function* leavesOf(ts, checker, type, path, above = []) {
 /** What the sources below `root` can store, without levels. */
 export async function storedFieldsOf(root) {
   const source = join(root, PACKAGE, 'src');
-  const declares = new RegExp(`\\btable[<(]|interface (${RECORDS.join('|')})\\b`);
+  const declares = new RegExp(`\\b(table|residentTable)[<(]|interface (${RECORDS.join('|')})\\b`);
   const files = listFiles(root, `${PACKAGE}/src`)
     .filter((path) => path.endsWith('.ts') && !/\.test(-support)?\.ts$/.test(path))
     .map((path) => join(root, path))
@@ -63,7 +63,7 @@ export async function storedFieldsOf(root) {
       }
     };
     const visit = (node) => {
-      if (ts.isCallExpression(node) && node.expression.getText() === 'table') {
+      if (ts.isCallExpression(node) && /^(table|residentTable)$/.test(node.expression.getText())) {
         const [row] = checker.getTypeArguments(checker.getTypeAtLocation(node));
         add(node.arguments[0].text ?? node.arguments[0].getText(), row);
       } else if (ts.isInterfaceDeclaration(node) && RECORDS.includes(node.name.text)) {

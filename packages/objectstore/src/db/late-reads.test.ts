@@ -42,7 +42,7 @@ async function lateDatabase(t, cacheBytes?: number) {
 }
 
 for (const cacheBytes of [0, undefined]) {
-  test(`readers keep their state in any order of reads and flushes, with a cache of ${cacheBytes ?? 'any'} bytes`, async (t) => {
+  test(`readers keep their state among late reads, cache: ${cacheBytes !== 0}`, async (t) => {
     const { bed, late, database } = await lateDatabase(t, cacheBytes);
     const kinds = fc.constantFrom('put', 'put', 'delete', 'flush', 'read', 'load', 'end', 'end');
     const steps = fc.array(fc.tuple(kinds, fc.nat(59)), { minLength: 30, maxLength: 50 });

@@ -40,6 +40,7 @@ test('the position of a copy names no command that is still being applied', asyn
   machine.applyTransactionSerial(context as never);
   const applied = machine.applyTransaction(context as never);
   assert.deepEqual(await copied(), [0, undefined]);
+  assert.equal(machine.state?.appliedIndex, 0);
   finish();
   await applied;
   assert.deepEqual(await copied(), [1, 1]);

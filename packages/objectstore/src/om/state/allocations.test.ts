@@ -76,7 +76,7 @@ test('open keys and leases count towards their limits until they end', async () 
   }
 });
 
-test('a commit claims only the blocks of its own open key, once, and frees the others', async () => {
+test('a commit claims only the blocks of its own open key, once, and frees the rest', async () => {
   const rows = new MemoryRows();
   const data = await opened(rows, 1, 2, 3);
   await opened(rows, 4);

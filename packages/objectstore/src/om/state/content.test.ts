@@ -92,7 +92,7 @@ test('shared content is not dissolved, and released content is not used (O-16)',
   }
 });
 
-test('the block of inline bytes goes into their key, unless that has moved or is shared', async () => {
+test('the block of inline bytes goes into their key, unless it moved or is shared', async () => {
   for (const fate of ['alone', 'shared', 'moved']) {
     const rows = new MemoryRows();
     const id = storeInline(rows, BYTES, 3, 'k') as number;

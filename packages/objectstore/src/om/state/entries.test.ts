@@ -18,7 +18,7 @@ const CREATOR = { owner: 'ann', timeMs: 0 };
 const entryOf = (name: string, rights = 1): AclEntry => ({ type: 'user', name, rights });
 const defaultOf = (name: string): AclEntry => ({ ...entryOf(name), isDefault: true });
 
-test('a path with a slash at its end finds only a directory, and none leads through a file', async () => {
+test('a path with a final slash finds only a directory, and none passes a file', async () => {
   const rows = new MemoryRows();
   const bucket = rows.newBucket({ layout: 'directories' });
   await rows.write(bucket, 'a/k');

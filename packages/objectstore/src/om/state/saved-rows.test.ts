@@ -93,7 +93,7 @@ test('a saved row goes with the last snapshot that sees it, in bounded steps (O-
   );
 });
 
-test('the contents of a deleted directory belong to the snapshots from before its deletion', async () => {
+test('the contents of a deleted directory belong to the earlier snapshots', async () => {
   const { rows, ids, bucket, snapshot, keepOnly } = setUp();
   for (let count = 0; count < 3; count++) snapshot();
   const epoch = async () =>
@@ -105,7 +105,7 @@ test('the contents of a deleted directory belong to the snapshots from before it
   assert.equal(await epoch(), 0);
 });
 
-test('the first place of what a snapshot has is saved, and that of a newer key is not', async () => {
+test('the first place of what a snapshot has is saved, unlike that of a newer key', async () => {
   const { rows, slotOf, put, remove, snapshot, saved } = setUp();
   const move = async (key: string, from: string, to: string) =>
     noteMove(rows, (await slotOf(key)).row!.id, await slotOf(from), await slotOf(to));

@@ -24,7 +24,7 @@ test('only a deletion for an open replica names the pipeline, which may then cre
   assert.deepEqual(scenes.map(pipelineOfDeletion), [['p'], ['none'], ['none']]);
 });
 
-test('deletions that are not in memory go out with the next heartbeat, and settle once', async () => {
+test('deletions that must be loaded go out with the next heartbeat, and settle once', async () => {
   const { view, all } = scene([{}, {}, {}]);
   const row = () => view.containers.get(1)!.row;
   logDeletions(view, [{ containerId: 1, localId: 7 }]);
