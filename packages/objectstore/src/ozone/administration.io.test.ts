@@ -98,7 +98,8 @@ describe("Ozone's commands for administrators", () => {
       (await front.submit('RecoverLease', { RecoverLeaseRequest: { ...NAMES, keyName } })).status;
     assert.equal(await recover('e'), Status.KEY_ALREADY_CLOSED);
     for (const key of ['d/a', 'none']) assert.equal(await recover(key), Status.KEY_NOT_FOUND);
-    for (const key of ['d', '']) assert.equal(await recover(key), Status.NOT_A_FILE);
+    assert.equal(await recover('d'), Status.NOT_A_FILE);
+    assert.equal(await recover(''), Status.INVALID_KEY_NAME);
   });
 
   it('refuse a quota for a link, and name the real bucket', async () => {

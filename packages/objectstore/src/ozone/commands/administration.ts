@@ -82,11 +82,12 @@ export const administrationCommands: Commands = {
     },
   },
   RecoverLease: {
+    statuses: { InvalidName: Status.INVALID_KEY_NAME },
     // The OM does all of the recovery, and the client takes this status as success.
     async run({ RecoverLeaseRequest }, { om }) {
       const request = required(RecoverLeaseRequest, 'RecoverLeaseRequest');
       const { volumeName: volume, bucketName: bucket, keyName: key, force } = request;
-      if (key === '') throw new StoreError('NotAFile', 'a bucket has no lease: name a file');
+      if (key === '') throw new StoreError('InvalidName', 'a bucket has no lease: name a file');
       const name = JSON.stringify(key);
       await om.call('recoverLease', { volume, bucket, key, force }).catch(async (error) => {
         if (!isStoreError(error, 'NoSuchKey')) throw error;
