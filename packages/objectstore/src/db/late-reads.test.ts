@@ -112,3 +112,9 @@ test('loads share bounded reads, and absent and flushed rows need no further one
   await loadMany(database, ROWS, [...keys, 'new']);
   assert.deepEqual(bed.fetches, [32, 32, 6]);
 });
+
+test('a transaction that has ended takes no change, and pins no snapshot', async (t) => {
+  const tx = (await lateDatabase(t)).database.write((one) => one);
+  assert.throws(() => tx.delete(ROWS, 'a'), /after its end/);
+  assert.throws(() => tx.scan(ROWS), /after its end/);
+});

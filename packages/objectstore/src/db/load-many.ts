@@ -11,7 +11,9 @@ export async function readEach<Item, Result>(
 ): Promise<Result[]> {
   const results: Result[] = [];
   for (let at = 0; at < items.length; at += WINDOW) {
-    results.push(...(await Promise.all(items.slice(at, at + WINDOW).map((item) => read(item)))));
+    results.push(
+      ...(await Promise.all(items.slice(at, at + WINDOW).map(async (item) => read(item)))),
+    );
   }
   return results;
 }

@@ -103,7 +103,7 @@ export class WriteView extends View implements Transaction {
   }
 
   put<Row>(table: Table<Row>, key: string, row: Row): void {
-    if (this.#isClosed) throw new Error('a transaction is changed after its end');
+    this.#assertOpen();
     this.changes.set(table.prefix + key, { row });
   }
 
@@ -121,12 +121,17 @@ export class WriteView extends View implements Transaction {
   }
 
   protected pinForScan(from: string, end: string): Moment {
+    this.#assertOpen();
     const { pending, stored } = this.source.pin();
     this.#scanned.push(stored);
     const own = new PendingChanges();
     for (const [key, { row }] of this.changes)
       if (key >= from && key < end) own.set(key, row, 0, 0);
     return { stored, pending: new Overlay([own, ...pending.layers], pending.sequence) };
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw new Error('a transaction is used after its end');
   }
 }
 
