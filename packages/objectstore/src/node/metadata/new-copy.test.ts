@@ -21,7 +21,7 @@ async function withDatabase(t: TestContext) {
     async readCopy(key: string) {
       await rows.close();
       const copy = await storageOf().engine.open(`${bed.place.path}/om/db`, bed.place.fs);
-      const value = copy.get(key);
+      const [value] = await copy.snapshot().getMany([key]);
       await copy.close();
       return value;
     },
@@ -59,4 +59,13 @@ test('a new copy that has missed the last flush of a closed database is refused'
   });
   await rejects(copied, /was not copied to its end/);
   deepEqual(copies.members, members);
+});
+
+test('the latest snapshot is read from a new copy when the old one is gone', async (t) => {
+  const { rows, copies, place, copyWith } = await withDatabase(t);
+  await rows.write(batchOf('key'));
+  const snapshot = rows.snapshot();
+  await copyWith(async () => undefined);
+  for (const old of copies.members) if (old !== place) await copies.retire(old);
+  deepEqual([copies.members.length, await snapshot.getMany(['key'])], [1, ['value']]);
 });
