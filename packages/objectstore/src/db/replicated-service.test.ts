@@ -82,6 +82,15 @@ test('a lone member serves its commands, its queries and the calls of its group'
     await assert.rejects(call('present'), { reason: 'NoSuchKey' });
   });
 
+  await t.test('a retry joins its first attempt while that runs, and no longer', async (t) => {
+    const { mock } = t.mock.method(definition.commands.echo, 'prepare');
+    const send = () => service.handle({ service: 'om', method: 'echo', args: {}, requestId: 'r' });
+    await Promise.all([send(), send()]);
+    assert.equal(mock.callCount(), 1);
+    await send();
+    assert.equal(mock.callCount(), 2);
+  });
+
   await t.test('a command of a later level is refused, as is an unknown one', async () => {
     await assert.rejects(call('echo', { level: RELEASE_LEVEL + 1 }), { message: /this echo/ });
     await assert.rejects(call('future'), { reason: 'NotSupported', message: /(?<!this )future/ });

@@ -59,6 +59,8 @@ export class ReplicatedService<CommandApi, QueryApi> {
   readonly #copies: CopySource;
   readonly #repair: MemberRepair;
   readonly #lead: (leadership: Leadership) => Promise<void>;
+  /** By request id. A retry joins its first attempt, so as not to lengthen a long queue. */
+  #running = new Map<string, Promise<unknown>>();
   #leader: GroupLeader | undefined;
   #leading: Promise<unknown> = Promise.resolve();
   #healthCheck: Timer | undefined;
@@ -151,6 +153,35 @@ export class ReplicatedService<CommandApi, QueryApi> {
     if (command === undefined) return await this.#handleGroupMethod(method, args);
     const parsed = command.parse(args);
     this.#requireLeader();
+    const running = this.#running;
+    const reply =
+      running.get(requestId) ??
+      this.#submit(command, parsed, method, requestId).finally(() => running.delete(requestId));
+    running.set(requestId, reply);
+    return await reply;
+  }
+
+  /** See `RaftMember.barrier`. */
+  barrier(): Promise<void> {
+    return this.#member.barrier();
+  }
+
+  /** The error that sends a caller to the leader. */
+  notLeader(): StoreError {
+    return this.#member.notLeader();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#healthCheck?.cancel();
+    this.#setLeadership(false);
+    await this.#repair.digests.close();
+    await this.#copies.close();
+    await this.raft.close();
+    await this.#leading;
+  }
+
+  async #submit(command: AnyCommand, parsed: unknown, method: string, requestId: string) {
     const loading = prefetch(this.database, command, { requestId, args: parsed });
     if (command.prefetch !== undefined) await loading;
     const leader = this.#requireLeader();
@@ -174,26 +205,6 @@ export class ReplicatedService<CommandApi, QueryApi> {
     const reply = decodeJson(await this.#member.write(message)) as CommandResult;
     if ('error' in reply) throw fromErrorRecord(reply.error);
     return reply.result;
-  }
-
-  /** See `RaftMember.barrier`. */
-  barrier(): Promise<void> {
-    return this.#member.barrier();
-  }
-
-  /** The error that sends a caller to the leader. */
-  notLeader(): StoreError {
-    return this.#member.notLeader();
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#healthCheck?.cancel();
-    this.#setLeadership(false);
-    await this.#repair.digests.close();
-    await this.#copies.close();
-    await this.raft.close();
-    await this.#leading;
   }
 
   async #query(
@@ -286,6 +297,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
 
   #setLeadership(isLeader: boolean): void {
     this.#leader?.end();
+    this.#running = new Map();
     this.#leader = undefined;
     const { division } = this.#member;
     if (!isLeader || this.#isClosed || division === undefined) return;

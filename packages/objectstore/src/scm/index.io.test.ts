@@ -96,7 +96,12 @@ for (const size of [1, 3]) {
     const partial = await client.call('heartbeat', beat({ pipelines, isFullReport: false }));
     assert.ok(partial.term > first.term);
     assert.deepEqual([partial.needsFullReport, partial.commands], [true, []]);
-    const { commands } = await client.call('heartbeat', beat({ pipelines }));
+    let { commands } = await client.call('heartbeat', beat({ pipelines }));
+    // A deletion that is not in memory goes out with the first heartbeat after its load.
+    for (let beats = 0; commands.length === 0 && beats < 1000; beats++) {
+      await new Promise((resolve) => setTimeout(resolve, 10));
+      ({ commands } = await client.call('heartbeat', beat({ pipelines })));
+    }
     assert.ok(commands[0]?.kind === 'deleteBlocks');
     assert.deepEqual(commands[0].deletions[0], { sequence: 1, localIds: [7] });
     const next = await client.call('reserveBlockIds', { count: 1 });
