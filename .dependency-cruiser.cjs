@@ -107,7 +107,10 @@ function separationRules(layers) {
       from: { path: '^(bench|interop|packages)/', pathNot: '^packages/kontiki/' },
       to: {
         path: `^${source}/`,
-        pathNot: `^${source}/((testing|examples|recipes|sqlite|inspect|internal|cli)/)?index\\.ts$`,
+        pathNot: [
+          `^${source}/((testing|examples|recipes|sqlite|inspect|internal|cli)/)?index\\.ts$`,
+          `^${source}/internal/base\\.ts$`,
+        ],
       },
     },
   ];

@@ -27,6 +27,7 @@ const FORBIDDEN = [
 /** The code that chooses or implements the real thing, and that which is not simulated. */
 const EXEMPT = [
   /^(cli|testing|ozone|console|minio)\//,
+  /^common\/release\.ts$/,
   /^node\/(platform|embedded|front-ends\/(monitoring|waiting-probes)|ports|post-json)\.ts$/,
   /^node\/startup\/(folder-looks|mounts|mount-notes)\.ts$/,
   /^node\/gateway\/(machine-threads|thread-main)\.ts$/,
@@ -34,6 +35,7 @@ const EXEMPT = [
   /^rpc\/(devices|file-system|pinned-folder|transport)\.ts$/,
   /^s3\/http\/(server|acceptor)\.ts$/,
   /^db\/(storage|engine\/(?!types).*)\.ts$/,
+  /^db\/host\/(host-main|launcher|launcher-main|machine-hosts|spawn)\.ts$/,
   /^s3\/admin\/argon2\.ts$/,
 ];
 

@@ -1,4 +1,4 @@
-import { opendirSync, readFileSync } from 'node:fs';
+import { opendirSync, readdirSync, readFileSync } from 'node:fs';
 import { readProcessUsage } from 'kontiki/testing';
 import { resetPeakMemory } from '../memory.js';
 import { figure, printTable, quotient } from './markdown.js';
@@ -18,10 +18,37 @@ export interface RoleUsage {
 }
 export type Usage = ReadonlyMap<string, RoleUsage>;
 
+/** The fields after the name. None if the process or the thread has ended. */
+function statAt(path: string): string[] {
+  try {
+    const stat = readFileSync(`${path}/stat`, 'latin1');
+    return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  } catch (error) {
+    if (['ENOENT', 'ESRCH'].includes(`${(error as NodeJS.ErrnoException).code}`)) return [];
+    throw error;
+  }
+}
+
+/** A node with several drives has hosts. The children of this process are measured apart. */
+function withDescendants(root: number): number[] {
+  const pids = root === process.pid ? [] : readdirSync('/proc').map(Number).filter(Boolean);
+  const parents = pids.map((pid) => Number(statAt(`/proc/${pid}`)[1]));
+  const found = [root];
+  for (const parent of found) found.push(...pids.filter((_, n) => parents[n] === parent));
+  return found;
+}
+
+/** The sums of a process and its descendants. Memory that they share counts for each. */
 export function usageOf(pid: number): NonNullable<ReturnType<typeof readProcessUsage>> {
-  const usage = readProcessUsage(pid);
-  if (usage !== undefined) return usage;
-  throw new Error(`cannot read /proc/${pid}: the process has exited, or this is not Linux`);
+  const all = withDescendants(pid).map((one) => readProcessUsage(one));
+  const [own] = all;
+  if (own === undefined) {
+    throw new Error(`cannot read /proc/${pid}: the process has exited, or this is not Linux`);
+  }
+  const sum = (name: 'cpuSeconds' | 'memoryBytes' | 'peakMemoryBytes'): number =>
+    all.reduce((total, one) => total + (one?.[name] ?? 0), 0);
+  const memory = { memoryBytes: sum('memoryBytes'), peakMemoryBytes: sum('peakMemoryBytes') };
+  return { ...own, ...memory, cpuSeconds: sum('cpuSeconds') };
 }
 
 export function addUsage(sum: RoleUsage | undefined, more: RoleUsage): RoleUsage {
@@ -54,18 +81,7 @@ function firstThreadsOf(pid: number, count: number): string[] {
 
 /** Linux counts in hundredths of a second here, on every processor that Node supports. */
 function threadSecondsOf(pid: number, thread: string): number {
-  let stat: string;
-  try {
-    stat = readFileSync(`/proc/${pid}/task/${thread}/stat`, 'latin1');
-  } catch (error) {
-    // A thread of another system may just have ended. Node's first ones never do.
-    if (['ENOENT', 'ESRCH'].includes(`${(error as NodeJS.ErrnoException).code}`)) return 0;
-    throw error;
-  }
-  const [user, system] = stat
-    .slice(stat.lastIndexOf(')') + 2)
-    .split(' ')
-    .slice(11, 13);
+  const [user = 0, system = 0] = statAt(`/proc/${pid}/task/${thread}`).slice(11, 13);
   return (Number(user) + Number(system)) / 100;
 }
 
@@ -81,7 +97,7 @@ export async function metered<T extends object>(
   processes: readonly RoleProcess[],
   action: () => Promise<T>,
 ): Promise<T & { readonly usage: Usage; readonly times: readonly ProcessTime[] }> {
-  for (const { pid } of processes) resetPeakMemory(pid);
+  for (const pid of processes.flatMap((one) => withDescendants(one.pid))) resetPeakMemory(pid);
   const started = processes.map((one) => ({ ...one, before: timeOf(one.pid) }));
   const result = await action();
   const usage = new Map<string, RoleUsage>();

@@ -95,8 +95,15 @@ export class Drive {
   }
 
   /** Closes a file, a lock or a database. On a hung drive that happens when it answers again. */
-  async release(start: () => Promise<unknown>): Promise<void> {
-    await this.#enqueue(start, undefined, true);
+  async release(start: () => Promise<unknown>, options?: OperationOptions<unknown>): Promise<void> {
+    await this.#enqueue(start, options, true);
+  }
+
+  /** Begins the deadlines of the compound operations again. */
+  noteProgress(): void {
+    for (const operation of this.#running) {
+      if (operation.options?.isCompound) operation.startTick = this.#tick;
+    }
   }
 
   /** That of the oldest operation, in ticks. */

@@ -10,7 +10,6 @@
  */
 
 import type { Logger } from 'kontiki';
-import { codeOf } from '../common/files.js';
 import { randomUuid } from '../common/ids.js';
 import { logEvent } from '../common/log-events.js';
 import { within } from '../common/time.js';
@@ -18,6 +17,7 @@ import { isOutOfSpace } from '../drive/errors.js';
 import { messageOf, problemOf, withNextStep } from '../model/errors.js';
 import { assertRule } from '../model/rules.js';
 import type { StoreRuntime } from '../rpc/transport.js';
+import { firstAnswer, isTaken, mostTelling } from './answers.js';
 import { ChangeGate } from './change-gate.js';
 import { assertAnnounced, assertHeld } from './invariants.js';
 import { entryOf, nextGeneration, nextRoster } from './next-roster.js';
@@ -49,13 +49,6 @@ export interface Holder {
 
 /** How long a new roster waits for the places without a copy, which only help a later start. */
 const WITNESS_WAIT_MS = 1000;
-
-/** A name that one copy has and another lacks was lost by the latter, whichever call has failed. */
-const isTaken = (error: unknown): boolean =>
-  codeOf(error) === 'EEXIST' || codeOf(error) === 'ENOTEMPTY';
-
-const rankOf = (error: unknown): number =>
-  isTaken(error) ? 2 : Number(codeOf(error) === 'ENOENT');
 
 const among = (places: readonly Place[]) => (id: string) => places.some((one) => one.id === id);
 
@@ -187,7 +180,7 @@ export class Copies {
       }
     }
     if (errors.size === 0) return;
-    const [error] = [...errors.values()].sort((a, b) => rankOf(b) - rankOf(a));
+    const error = mostTelling(errors.values());
     if (errors.size < this.#members.length && !isTaken(error)) {
       for (const [place, cause] of errors) this.drop(place, cause);
       return;
@@ -203,17 +196,10 @@ export class Copies {
     operation: (place: Place) => Promise<Result>,
     places = this.readable,
   ): Promise<Result> {
-    const failures = new Map<Place, unknown>();
-    for (const place of places) {
-      try {
-        const result = await operation(place);
-        for (const [other, cause] of failures) this.drop(other, cause);
-        return result;
-      } catch (error) {
-        failures.set(place, error);
-      }
-    }
-    throw [...failures.values()].sort((a, b) => rankOf(b) - rankOf(a))[0];
+    const { answer, failures } = await firstAnswer(this.#deps.runtime, places, operation);
+    if (answer === undefined) throw mostTelling(failures.values());
+    for (const [other, cause] of failures) this.drop(other, cause);
+    return answer.result;
   }
 
   /** Takes a copy out of use. False for the last one, which stays. */

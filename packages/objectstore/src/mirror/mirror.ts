@@ -21,12 +21,13 @@
  * - `copies.ts` runs each operation on them, and drops those that fail. `roster.ts` records that.
  * - `quorum.ts` says which drives may record it, and which may start the node.
  * - `first-copies.ts` makes the copies of a new node, and `upkeep.ts` others while it runs.
+ * - `copy-engine.ts` gives the databases of each copy a process of their own.
  * - `ballast.ts` keeps space for the day on which the drives are full.
  */
 import type { Logger } from 'kontiki';
 import { isWithin } from '../common/files.js';
 import type { DatabaseEngine } from '../db/engine/types.js';
-import { type EngineChoice, storageOf } from '../db/storage.js';
+import { storageOf } from '../db/storage.js';
 import { routedFileSystem } from '../drive/file-systems.js';
 import { problemOf } from '../model/errors.js';
 import type { StoreFileSystem } from '../rpc/file-system.js';
@@ -34,7 +35,7 @@ import { Copies } from './copies.js';
 import { divergenceText, type FormerCopy, formerCopiesIn } from './former-copies.js';
 import { MirroredFileSystem } from './mirrored-files.js';
 import { mirroredEngine } from './mirrored-rows.js';
-import type { Place, PlacePlatform } from './place.js';
+import type { Place } from './place.js';
 import { Places, type PlacesOptions } from './places.js';
 import { reconcile } from './reconcile.js';
 import { isOfCopy } from './roster.js';
@@ -44,7 +45,6 @@ import { isMirrored } from './trees.js';
 export interface MirrorOptions
   extends PlacesOptions,
     Pick<SurveyRequest, 'identify' | 'isForced' | 'formerId' | 'needsFolders'> {
-  readonly platform: PlacePlatform & EngineChoice;
   /** Those of an earlier attempt to start. */
   readonly places?: Places;
   /** The last copy, or the quorum, is lost. */

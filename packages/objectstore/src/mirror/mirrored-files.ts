@@ -36,11 +36,11 @@ class MirroredFile implements VirtualFile, Holder {
 
   read(buffer: Uint8Array, position: number): Promise<number> {
     if (this.handles.size === 1) return this.#read((file) => file.read(buffer, position));
-    // A read that has timed out may yet fill its buffer, after the caller has reused that.
+    // A late read may yet fill its buffer, after the caller has reused that.
     return this.#read(async (file) => {
       const own = Buffer.allocUnsafe(buffer.length);
-      return own.copy(buffer, 0, 0, await file.read(own, position));
-    });
+      return own.subarray(0, await file.read(own, position));
+    }).then((bytes) => bytes.copy(buffer));
   }
 
   datasync(): Promise<void> {

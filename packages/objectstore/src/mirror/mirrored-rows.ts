@@ -1,21 +1,25 @@
 /** A database of which each copy of the node's metadata has an instance of its own. */
 
-import { createHash } from 'node:crypto';
 import { Semaphore } from 'kontiki/internal';
 import { loopSize } from '../common/loop-size.js';
 import { allFinished } from '../common/tasks.js';
-import { EVERYTHING, pagerOf, withSnapshot } from '../db/engine/pages.js';
-import type { Batch, DatabaseEngine, StoredRows, StoredSnapshot } from '../db/engine/types.js';
+import { digestPage, EVERYTHING, NEW_DIGEST, pagerOf, withSnapshot } from '../db/engine/pages.js';
+import type {
+  Batch,
+  DatabaseEngine,
+  StoredRows,
+  StoredSnapshot,
+  StoredTable,
+} from '../db/engine/types.js';
 import { type LastFlush, lastFlushOf, withKeyList } from '../db/flushes.js';
 import { createDirectory } from '../rpc/file-system.js';
 import type { Copies, Holder } from './copies.js';
+import { WRITING } from './copy-engine.js';
+import { KeyRanges } from './key-ranges.js';
 import { MirroredSnapshot, noCopyLeft } from './mirrored-snapshot.js';
 import type { Place } from './place.js';
 import { isDatabase } from './trees.js';
 
-/** An engine verifies all its files as it opens, and a write may wait for a compaction. */
-const OPENING = { patience: 1000, isCompound: true, undo: (rows: StoredRows) => rows.close() };
-const WRITING = { patience: 3, isCompound: true };
 const PAGE_ROWS = loopSize(2048, 100);
 
 /** Directories are below `root`, which stands for each copy's own folder. */
@@ -25,7 +29,7 @@ export function mirroredEngine(
   root: string,
 ): DatabaseEngine {
   const open = async (how: 'create' | 'open', directory: string): Promise<StoredRows> => {
-    const rows = new MirroredRows(engine, copies, directory.slice(root.length));
+    const rows = new MirroredRows(copies, directory.slice(root.length));
     await copies
       .gated(() => rows.open(how))
       .catch((error) => {
@@ -43,6 +47,9 @@ export function mirroredEngine(
   };
 }
 
+export const databasesOf = ({ holders }: Copies): MirroredRows[] =>
+  [...holders].filter((holder) => holder instanceof MirroredRows);
+
 /** An instance in a copy that is being made. It gets every write, and is not read. */
 interface Pupil {
   readonly place: Place;
@@ -54,17 +61,16 @@ interface Pupil {
 export class MirroredRows implements StoredRows, Holder {
   /** Of its folder, below the root of a copy. */
   readonly name: string;
-  readonly #engine: DatabaseEngine;
   readonly #copies: Copies;
   readonly #instances = new Map<Place, StoredRows>();
+  readonly #ranges = new KeyRanges();
   /** Writes, the pages of a new copy and closes take turns. */
   readonly #order = new Semaphore(1);
   /** Of the state after the last batch, which a new copy has too. */
   #latest: MirroredSnapshot | undefined;
   #pupil: Pupil | undefined;
 
-  constructor(engine: DatabaseEngine, copies: Copies, name: string) {
-    this.#engine = engine;
+  constructor(copies: Copies, name: string) {
     this.#copies = copies;
     this.name = name;
   }
@@ -73,14 +79,17 @@ export class MirroredRows implements StoredRows, Holder {
     const copies = this.#copies;
     copies.holders.add(this);
     await copies.onEach(async (place) => {
-      this.#instances.set(place, await this.#openIn(place, how));
+      this.#instances.set(place, await place.engine.open(how, this.name));
       if (!copies.members.includes(place)) this.detach(place);
     });
-    if (how === 'open' && this.#instances.size > 1) await this.#catchUp();
+    if (how === 'create' || this.#instances.size < 2) return;
+    await this.#catchUp();
+    await this.spreadReads();
   }
 
   snapshot(): StoredSnapshot {
-    this.#latest = this.#latest?.share() ?? new MirroredSnapshot(this.#copies, this.#instances);
+    this.#latest =
+      this.#latest?.share() ?? new MirroredSnapshot(this.#copies, this.#instances, this.#ranges);
     return this.#latest;
   }
 
@@ -91,13 +100,28 @@ export class MirroredRows implements StoredRows, Holder {
     return this.#order.run(() => copies.gated(() => this.#write(batch), gate));
   }
 
+  /** Those of one copy. */
+  tables(): Promise<StoredTable[]> {
+    return this.#copies.read(async (place) => {
+      const rows = this.#instances.get(place);
+      return rows === undefined ? [] : await place.drive.run(() => rows.tables());
+    });
+  }
+
+  /** Divides the keys among the copies anew. */
+  async spreadReads(): Promise<void> {
+    if (this.#instances.size > 1) this.#ranges.divide(await this.tables(), this.#instances.size);
+  }
+
   close(): Promise<void> {
     const close = async (): Promise<void> => {
       const instances = new Map(this.#instances);
       this.#copies.holders.delete(this);
       this.#instances.clear();
       if (this.#pupil !== undefined) this.#dismiss(this.#pupil);
-      const closes = [...instances].map(([place, rows]) => place.drive.release(() => rows.close()));
+      const closes = [...instances].map(([place, rows]) =>
+        place.drive.release(() => rows.close(), WRITING),
+      );
       const results = await Promise.allSettled(closes);
       const [first] = results;
       if (first?.status === 'rejected' && results.every(({ status }) => status === 'rejected')) {
@@ -110,7 +134,11 @@ export class MirroredRows implements StoredRows, Holder {
   /** Fills an instance in a new copy, page by page between the writes, which it gets too. */
   async copyTo(place: Place, beforePage: () => Promise<void>): Promise<void> {
     await createDirectory(place.fs, place.path + this.name);
-    const pupil: Pupil = { place, rows: await this.#openIn(place, 'create'), isComplete: false };
+    const pupil: Pupil = {
+      place,
+      rows: await place.engine.open('create', this.name),
+      isComplete: false,
+    };
     await this.#order.run(async () => {
       this.#pupil = pupil;
     });
@@ -158,34 +186,29 @@ export class MirroredRows implements StoredRows, Holder {
       [...this.#instances].map(([place, rows]) => ({
         place,
         snapshot: rows.snapshot(),
-        hash: createHash('sha256'),
         isOpen: () => this.#instances.get(place) === rows,
       })),
     );
-    const reads = states.map(async ({ place, snapshot, hash, isOpen }) => {
-      const nextPage = pagerOf(snapshot, EVERYTHING);
-      const next = () => nextPage(PAGE_ROWS);
+    const digests = new Map<Place, string>();
+    const reads = states.map(async ({ place, snapshot, isOpen }) => {
+      let digest = NEW_DIGEST;
       try {
-        while (isOpen()) {
-          const page = await place.drive.run(next).catch((error) => {
-            if (isOpen()) this.#copies.drop(place, error);
-            return [];
+        while (isOpen() && digest.from !== undefined) {
+          const next = () => digestPage(snapshot, digest, PAGE_ROWS);
+          digest = await place.engine.scan(next).catch((error) => {
+            if (isOpen() && !this.#copies.drop(place, error)) throw error;
+            return digest;
           });
-          if (page.length === 0) return;
-          hash.update(page.map(([key, record]) => `${key.length} ${key}${record}\n`).join(''));
           await afterPage();
         }
+        digests.set(place, `${digest.sums}`);
       } finally {
         if (isOpen()) await place.drive.release(() => snapshot.close());
       }
     });
     await allFinished(reads);
-    const whole = states.filter(({ isOpen }) => isOpen());
-    return new Map(whole.map(({ place, hash }) => [place, hash.digest('hex')]));
-  }
-
-  #openIn(place: Place, how: 'create' | 'open'): Promise<StoredRows> {
-    return place.drive.run(() => this.#engine[how](place.path + this.name, place.fs), OPENING);
+    for (const { place, isOpen } of states) if (!isOpen()) digests.delete(place);
+    return digests;
   }
 
   async #write(given: Batch): Promise<void> {
@@ -224,7 +247,7 @@ export class MirroredRows implements StoredRows, Holder {
 
   /** An instance must not be closed during a write. Its copy is dropped, and the log says why. */
   #closeLater(place: Place, rows: StoredRows): void {
-    this.#order.run(() => place.drive.release(() => rows.close())).catch(() => undefined);
+    this.#order.run(() => place.drive.release(() => rows.close(), WRITING)).catch(() => undefined);
   }
 
   /** A crash may have left the last batch in only some copies. The others get it now. */

@@ -1,5 +1,7 @@
+import { allFinished } from '../common/tasks.js';
 import type { StoredPage, StoredRange, StoredRows, StoredSnapshot } from '../db/engine/types.js';
 import type { Copies } from './copies.js';
+import type { KeyRanges } from './key-ranges.js';
 import type { Place } from './place.js';
 
 export const noCopyLeft = (): Error => new Error('no copy of the metadata has this state any more');
@@ -8,12 +10,16 @@ export const noCopyLeft = (): Error => new Error('no copy of the metadata has th
 export class MirroredSnapshot implements StoredSnapshot {
   readonly #copies: Copies;
   readonly #instances: ReadonlyMap<Place, StoredRows>;
+  readonly #ranges: KeyRanges;
   /** By instance, because a place that gets a new copy has lost the snapshots of its old one. */
   readonly #snapshots = new Map<StoredRows | undefined, StoredSnapshot>();
   #users = 1;
+  /** A read that another copy has answered may outlast all users. */
+  readonly #reads = new Map<Promise<unknown>, StoredSnapshot>();
 
   /** `instances` follows the copies that come and go. */
-  constructor(copies: Copies, instances: ReadonlyMap<Place, StoredRows>) {
+  constructor(copies: Copies, instances: ReadonlyMap<Place, StoredRows>, ranges: KeyRanges) {
+    this.#ranges = ranges;
     this.#copies = copies;
     this.#instances = instances;
     for (const rows of instances.values()) this.add(rows);
@@ -31,35 +37,66 @@ export class MirroredSnapshot implements StoredSnapshot {
     return this;
   }
 
-  getMany(keys: readonly string[]): Promise<(string | undefined)[]> {
-    return this.#read((snapshot) => snapshot.getMany(keys));
+  async getMany(keys: readonly string[]): Promise<(string | undefined)[]> {
+    const turns = keys.map((key) => this.#turnOf(key));
+    const reads = [...new Set(turns)].map(async (turn) => {
+      const own = keys.filter((_, n) => turns[n] === turn);
+      const records = await this.#read(turn, ({ drive }, one) => drive.run(() => one.getMany(own)));
+      return [turn, records.values()] as const;
+    });
+    await allFinished(reads);
+    const found = new Map(await Promise.all(reads));
+    return turns.map((turn) => found.get(turn)?.next().value);
   }
 
   scan(range: StoredRange, count: number): Promise<StoredPage> {
-    return this.#read((snapshot) => snapshot.scan(range, count));
+    const turn = this.#turnOf(range.from);
+    return this.#read(turn, ({ engine }, one) => engine.scan(() => one.scan(range, count)));
   }
 
   /** The instance of a dropped copy is closed with its snapshots. */
   async close(): Promise<void> {
     if (--this.#users > 0) return;
-    const closes = [...this.#usable()].map(([{ drive }, one]) => drive.release(() => one.close()));
+    const closes = [...this.#instances.keys()].map((place) => {
+      const snapshot = this.#snapshotIn(place);
+      if (snapshot === undefined) return undefined;
+      const close = () => place.drive.release(() => snapshot.close());
+      const late = [...this.#reads].flatMap(([read, one]) => (one === snapshot ? read : []));
+      if (late.length === 0) return close();
+      const closed = Promise.allSettled(late).then(close);
+      return void closed.catch((error) => this.#copies.drop(place, error));
+    });
     await Promise.all(closes);
   }
 
-  #usable(): Map<Place, StoredSnapshot> {
-    const usable = new Map<Place, StoredSnapshot>();
-    for (const place of this.#copies.readable) {
-      const snapshot = this.#snapshots.get(this.#instances.get(place));
-      if (snapshot !== undefined) usable.set(place, snapshot);
-    }
-    return usable;
+  #snapshotIn(place: Place): StoredSnapshot | undefined {
+    return this.#snapshots.get(this.#instances.get(place));
   }
 
-  #read<Result>(read: (snapshot: StoredSnapshot) => Promise<Result>): Promise<Result> {
-    const usable = this.#usable();
-    if (usable.size === 0) return Promise.reject(noCopyLeft());
-    const readIn = (place: Place) =>
-      place.drive.run(() => read(usable.get(place) as StoredSnapshot));
-    return this.#copies.read(readIn, [...usable.keys()]);
+  /** The number of the copy that is asked first. `--dir` is meant to be the fastest. */
+  #turnOf(key: string): number {
+    const { members } = this.#copies;
+    return members[0]?.isDirectory ? 0 : this.#ranges.rangeOf(key) % members.length;
+  }
+
+  #read<Result>(
+    turn: number,
+    read: (place: Place, snapshot: StoredSnapshot) => Promise<Result>,
+  ): Promise<Result> {
+    const { members } = this.#copies;
+    const isSlow = ({ drive, lateReads }: Place): number =>
+      Number(drive.pace !== 'prompt' || lateReads > 0);
+    const places = [...members.slice(turn), ...members.slice(0, turn)]
+      .filter((place) => this.#snapshotIn(place) !== undefined)
+      .sort((a, b) => isSlow(a) - isSlow(b));
+    if (places.length === 0) return Promise.reject(noCopyLeft());
+    const readIn = (place: Place): Promise<Result> => {
+      const snapshot = this.#snapshotIn(place);
+      if (snapshot === undefined) return Promise.reject(noCopyLeft());
+      const result = read(place, snapshot);
+      this.#reads.set(result, snapshot);
+      return result.finally(() => this.#reads.delete(result));
+    };
+    return this.#copies.read(readIn, places);
   }
 }

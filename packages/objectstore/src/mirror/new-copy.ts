@@ -5,7 +5,7 @@ import { logEvent } from '../common/log-events.js';
 import { assertRule } from '../model/rules.js';
 import type { Copies } from './copies.js';
 import { divergenceText } from './former-copies.js';
-import { MirroredRows } from './mirrored-rows.js';
+import { databasesOf } from './mirrored-rows.js';
 import type { Admission, Place } from './place.js';
 import { hasDiverged, isCovered, type Roster, type Stamp } from './roster.js';
 import { copyTree, treeOf } from './trees.js';
@@ -73,8 +73,6 @@ function checkMounted({ path, mountPoint = path }: Place, { lastDirectory }: Ros
  */
 export async function makeCopy(context: CopyContext, place: Place): Promise<void> {
   const { copies, signal } = context;
-  const databases = (): MirroredRows[] =>
-    [...copies.holders].filter((holder) => holder instanceof MirroredRows);
   const checkSpace = async (): Promise<void> => {
     signal.throwIfAborted();
     const { availableBytes } = await place.fs.space(place.path);
@@ -83,9 +81,9 @@ export async function makeCopy(context: CopyContext, place: Place): Promise<void
   await claim(context, place);
   place.isClean = false;
   try {
-    for (const rows of databases()) await rows.copyTo(place, checkSpace);
+    for (const rows of databasesOf(copies)) await rows.copyTo(place, checkSpace);
     await copies.files.paused(async () => {
-      const open = databases();
+      const open = databasesOf(copies);
       const source = copies.readable[0] as Place;
       const isOpaque = (name: string): boolean => open.some((rows) => rows.name === name);
       const tree = await treeOf(source, { isOpaque });
@@ -104,7 +102,7 @@ export async function makeCopy(context: CopyContext, place: Place): Promise<void
   } catch (error) {
     if (copies.members.includes(place)) throw error;
     for (const holder of copies.holders) holder.detach(place);
-    await Promise.all(databases().map((rows) => rows.settled()));
+    await Promise.all(databasesOf(copies).map((rows) => rows.settled()));
     // Half a copy may have filled the drive. If this fails too, the next claim removes it.
     if (!signal.aborted) await Promise.allSettled([place.clear()]);
     throw error;

@@ -3,6 +3,7 @@ import { type FileLock, NULL_LOGGER } from 'kontiki';
 import { Semaphore, syncAncestors } from 'kontiki/internal';
 import { namesIn, replaceFile, unlessMissing, writeFile } from '../common/files.js';
 import { allFinished } from '../common/tasks.js';
+import { untilNoHost } from '../db/host/host-lock.js';
 import { Drive } from '../drive/drive.js';
 import { FolderPath, type HeldFolder } from '../drive/held-folder.js';
 import { mountPointOf } from '../drive/mount-point.js';
@@ -10,19 +11,19 @@ import { StoreError } from '../model/errors.js';
 import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import { Ballast } from './ballast.js';
+import { CopyEngine, type EngineOptions, type EnginePlatform } from './copy-engine.js';
 import { assertUnclaimed } from './invariants.js';
 import { decodeStamp, encodeStamp, STAMP_FILE, type Stamp } from './roster.js';
 import { isMirrored, type Root, UPDATE_FOLDER } from './trees.js';
 
-export interface PlacePlatform {
+export interface PlacePlatform extends EnginePlatform {
   readonly runtime: StoreRuntime;
   readonly fileSystem: StoreFileSystem;
   readonly processId: number;
 }
 
-export interface PlaceOptions {
+export interface PlaceOptions extends EngineOptions {
   readonly platform: PlacePlatform;
-  readonly timeoutMs: number;
   isIndispensable(place: Place): boolean;
   onHung(place: Place): void;
 }
@@ -59,6 +60,8 @@ export class Place {
   /** It is `--dir`, and not the folder `metadata` of a disk. */
   readonly isDirectory: boolean;
   readonly drive: Drive;
+  readonly timeoutMs: number;
+  readonly engine: CopyEngine;
   readonly ballast: Ballast;
   /** The folder above it, which is its disk unless it is `--dir`. */
   readonly parent: FolderPath;
@@ -72,6 +75,8 @@ export class Place {
   problem: unknown;
   /** This process has removed whatever it had, and has put nothing there since. */
   isClean = false;
+  /** The reads that have taken so long that another copy was asked, and have not ended. */
+  lateReads = 0;
   readonly #platform: PlacePlatform;
   readonly #stampOrder = new Semaphore(1);
   #lock: FileLock | undefined;
@@ -84,6 +89,8 @@ export class Place {
     this.path = path;
     this.isDirectory = isDirectory;
     this.#platform = platform;
+    this.timeoutMs = timeoutMs;
+    this.engine = new CopyEngine(this, options);
     this.ballast = new Ballast(platform.runtime);
     this.drive = new Drive({
       path,
@@ -91,7 +98,11 @@ export class Place {
       timeoutMs,
       maxRunning: platform.fileSystem.fileThreads?.depth,
       isIndispensable: () => options.isIndispensable(this),
-      onPace: () => (this.drive.pace === 'hung' ? options.onHung(this) : undefined),
+      onPace: () => {
+        if (this.drive.pace !== 'hung') return;
+        options.onHung(this);
+        void this.engine.endHost();
+      },
     });
     this.#location = new FolderPath(path, this.drive, platform.fileSystem);
     this.parent = new FolderPath(dirname(path), this.drive, platform.fileSystem);
@@ -168,6 +179,10 @@ export class Place {
       await folder.release();
       throw error;
     }
+    await untilNoHost(this.#platform.runtime, folder, this.timeoutMs).catch(async (error) => {
+      await this.unlock();
+      throw error;
+    });
     this.device = (await fs.deviceOf(path)).drive;
     if (this.isDirectory) this.mountPoint = (await mountPointOf(fs, path)).top;
   }
@@ -181,7 +196,7 @@ export class Place {
     const held = [this.#lock, this.#folder];
     this.#lock = undefined;
     this.#folder = undefined;
-    await allFinished(held.map(async (one) => one?.release()));
+    await allFinished([this.engine.endHost(), ...held.map(async (one) => one?.release())]);
   }
 
   /** The names of the files and folders that make up its copy. */
@@ -193,6 +208,7 @@ export class Place {
   /** Removes a copy that its stamp no longer claims. */
   async clear(): Promise<void> {
     assertUnclaimed(this);
+    await this.engine.endHost();
     const names = await this.contents();
     for (const name of names) {
       // Where operations go by path, a drive with another copy may have been mounted here since.

@@ -44,6 +44,7 @@ export class Places {
   /** Begins an attempt to start. The queues stay, so a hung drive takes no further file thread. */
   async reset(): Promise<void> {
     this.copies = undefined;
+    if (this.#hasSeveralDisks) this.#options.platform.hosts?.prepare();
     for (const place of this.all) [place.stamp, place.problem] = [undefined, undefined];
     await this.#dropDirectoryInDisk();
   }
@@ -58,6 +59,11 @@ export class Places {
 
   async unlock(): Promise<void> {
     await Promise.all(this.all.map((place) => place.unlock()));
+  }
+
+  /** It may get a second copy while it runs. */
+  get #hasSeveralDisks(): boolean {
+    return this.#options.disks.length > 1;
   }
 
   /**
@@ -81,10 +87,12 @@ export class Places {
   }
 
   #add(path: string, isDirectory: boolean): Place {
-    const { platform, timeoutMs, signal } = this.#options;
+    const { platform, timeoutMs, signal, logger } = this.#options;
     const place = new Place(path, isDirectory, {
       platform,
       timeoutMs,
+      logger,
+      needsHost: () => this.#hasSeveralDisks || (this.copies?.wanted ?? 1) > 1,
       isIndispensable: (one) => !signal.aborted && this.copies?.needs(one) === true,
       onHung: (one) => this.copies?.drop(one, one.drive.timeout),
     });

@@ -7,7 +7,7 @@ import { sleep } from '../common/time.js';
 import { Backoff } from '../drive/backoff.js';
 import { messageOf } from '../model/errors.js';
 import type { Mirror } from './mirror.js';
-import { MirroredRows } from './mirrored-rows.js';
+import { databasesOf } from './mirrored-rows.js';
 import { type CopyContext, claim, makeCopy } from './new-copy.js';
 import type { Place } from './place.js';
 import { type Candidate, choosePlaces } from './placement.js';
@@ -38,6 +38,7 @@ export interface UpkeepDependencies extends Pick<CopyContext, 'admissionTo'> {
 
 /** The names of the files in all copies are compared at every so many checks. */
 const CHECKS_PER_COMPARISON = 30;
+const CHECKS_PER_SPREAD = 360;
 const SCRUB_PAUSE_MS = 50;
 
 type Choice = Candidate & { readonly place: Place };
@@ -67,6 +68,7 @@ export class Upkeep {
     tasks.every(CHECKS_PER_COMPARISON * checkMs, 'compare the metadata', () =>
       this.#compare(false),
     );
+    tasks.every(CHECKS_PER_SPREAD * checkMs, 'spread the reads', () => this.#spreadReads());
     tasks.every(scrubIntervalMs, 'verify the metadata', () => this.scrub());
     this.#tasks = tasks;
   }
@@ -86,9 +88,8 @@ export class Upkeep {
   async scrub(): Promise<void> {
     const { copies, runtime, signal } = this.#context;
     await this.#compare(true);
-    const databases = [...copies.holders].filter((one) => one instanceof MirroredRows);
     const disputed: string[] = [];
-    for (const rows of copies.members.length > 1 ? databases : []) {
+    for (const rows of copies.members.length > 1 ? databasesOf(copies) : []) {
       const digests = await rows.digests(() => sleep(runtime, SCRUB_PAUSE_MS, signal));
       if (new Set(digests.values()).size < 2) continue;
       const text = `the copies of the database ${rows.name.slice(1)} have different rows`;
@@ -135,6 +136,10 @@ export class Upkeep {
     const isFree = (place: Place): boolean =>
       copies.stateOf(place) === 'unused' && place !== this.#attempted && place.drive.isIdle;
     await Promise.all(places.all.filter(isFree).map((place) => place.unlock()));
+  }
+
+  async #spreadReads(): Promise<void> {
+    for (const rows of databasesOf(this.#context.copies)) await rows.spreadReads();
   }
 
   async #compare(hasDigests: boolean): Promise<void> {

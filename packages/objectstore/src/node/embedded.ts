@@ -74,7 +74,10 @@ export async function startObjectStore(options: ObjectStoreOptions = {}): Promis
     const all = { ...options, directory, port: ports.port, s3 };
     const prepareDirectory = options.masterKeys === undefined ? generateMasterKey : undefined;
     // Tests start copies of one prepared directory side by side.
-    node = await startNodeOn(machinePlatform(), all, { mayBeCopy: true, prepareDirectory });
+    node = await startNodeOn({ ...machinePlatform(), hosts: undefined }, all, {
+      mayBeCopy: true,
+      prepareDirectory,
+    });
     return { ...accessTo(node), client: node.client, node, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await close();

@@ -1,11 +1,13 @@
 import { lookup } from 'node:dns/promises';
-import { existsSync, readFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
 import { fileThreadCount, fileThreadWarning } from 'kontiki/internal';
 import { FileThreads } from '../common/file-threads.js';
+import { installedRelease } from '../common/release.js';
 import type { ChecksumPlatform } from '../datanode/index.js';
+import { machineHosts } from '../db/host/machine-hosts.js';
+import type { HostPlatform } from '../db/host/protocol.js';
 import type { EngineChoice } from '../db/storage.js';
 import { type HostAndPort, isLoopback } from '../model/address.js';
 import type { PostJson } from '../om/index.js';
@@ -28,6 +30,8 @@ export interface Platform extends EngineChoice {
   readonly s3?: S3Platform;
   /** Without it, or without a result, the gateway stays on the main thread. */
   readonly threads?: () => ThreadPlatform | undefined;
+  /** Without it, all databases run in the node's process. */
+  readonly hosts?: HostPlatform | undefined;
   /** Default: Node's worker threads. */
   readonly checksums?: ChecksumPlatform;
   /** Sends an event to a webhook. */
@@ -68,21 +72,19 @@ function reachPort({ host, port }: HostAndPort, timeoutMs: number): Promise<void
   });
 }
 
-/** An application that bundles this package has no manifest of it. */
-function releaseOf(): string {
-  const manifest = new URL('../../package.json', import.meta.url);
-  if (!existsSync(manifest)) return 'unknown';
-  return (JSON.parse(readFileSync(manifest, 'utf8')) as { version: string }).version;
-}
+/** A node that starts again in its process still runs the release that it has loaded. */
+let release: string | undefined;
 
 export function machinePlatform(): Platform {
+  release ??= installedRelease();
   const fileThreads = new FileThreads(fileThreadCount(), fileThreadWarning());
   const fileSystem = Object.assign(machineFileSystem(), { fileThreads });
   return {
     runtime: nodeRuntime(),
     fileSystem,
     processId: process.pid,
-    release: releaseOf(),
+    release,
+    hosts: machineHosts,
     isOwnHost,
     checkFolders: refuseMinioFolders,
     tryPort,

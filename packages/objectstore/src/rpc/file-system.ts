@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import type { VirtualFileSystem } from 'kontiki';
-import { nonBlockingFileSystem, readDiskSpace } from 'kontiki/internal';
+import { nonBlockingFileSystem, readDiskSpace } from 'kontiki/internal/base';
 import type { FileThreads } from '../common/file-threads.js';
 import { type Device, deviceOf } from './devices.js';
 import { pinFolder } from './pinned-folder.js';

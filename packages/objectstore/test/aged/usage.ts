@@ -1,32 +1,10 @@
 /** What all processes of a node use, and what reaches its drives. */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { read, statOf, withDescendants } from '../drives/processes.js';
 import type { Drive, DriveCounts } from '../drives/shared.js';
 import { sum } from './shape.js';
 
 const MS_PER_TICK = 10;
-
-/** Empty if the process has ended. */
-function read(pid: number, name: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/${name}`, 'latin1');
-  } catch (error) {
-    if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return '';
-    throw error;
-  }
-}
-
-/** The fields after the name. */
-const statOf = (pid: number): number[] =>
-  read(pid, 'stat').split(') ').at(-1)!.split(' ').map(Number);
-
-function withDescendants(root: number): number[] {
-  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger);
-  const parents = pids.map((pid) => statOf(pid)[1]);
-  const found = [root];
-  for (const parent of found) found.push(...pids.filter((_, n) => parents[n] === parent));
-  return found;
-}
 
 /** `cpuMs` includes the children that have ended, and `memoryBytes` leaves out mapped files. */
 export function usageOf(root: number) {

@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '#src/model/errors.js';
 import { readCorpus, readScenario } from './corpus.js';
-import { FAULTS } from './faults/index.js';
+import { FAULTS, PART_FAULTS } from './faults/index.js';
 import { drawScenario, type Kind, type Scenario } from './scenario.js';
 import type { Order } from './seed-process.js';
 import { shrink } from './shrink.js';
@@ -51,7 +51,7 @@ const command = new Command('npm run sim -- --store')
   .addOption(new Option('--scenario <file>', 'the same for a saved scenario').conflicts('seed'))
   .addOption(
     new Option('--fault <name>', 'begins the faults of every seed with this one')
-      .choices(FAULTS.map(({ name }) => name))
+      .choices([...FAULTS, ...PART_FAULTS].map(({ name }) => name))
       .conflicts(['corpus', 'scenario']),
   )
   .addOption(

@@ -4,6 +4,7 @@ import { mix, SeededRandom } from 'kontiki/internal/simulator';
 import type { Redundancy } from '#src/model/redundancy.js';
 import { CODING_FAULTS } from './faults/coding.js';
 import { DRIVE_FAULTS, MIRROR_FAULTS } from './faults/drive-faults.js';
+import { HOST_FAULTS } from './faults/host-faults.js';
 import { FAULTS, FAULTS_WITHOUT_DIRECTORY, START_FAULTS } from './faults/index.js';
 import { THREAD_FAULTS } from './faults/thread-faults.js';
 import { OPERATIONS } from './workload/operations.js';
@@ -49,6 +50,8 @@ export interface Scenario {
   readonly maxPendingChanges?: number;
   /** Databases cache no row, so a prefetch is of no use either. */
   readonly isCold?: boolean;
+  /** Each copy of the metadata has a process of its own. */
+  readonly hasHosts?: boolean;
   /** The file system can write and fsync in one call. */
   readonly writesThrough: boolean;
   /** How many of the objects are too large for a pack. */
@@ -264,6 +267,15 @@ export function threaded(base: Scenario): Scenario {
   return { ...base, gatewayThreads: 2, faults };
 }
 
+/** Its nodes have hosts if they have several drives. Those fail in half of the runs. */
+export function hosted(base: Scenario): Scenario {
+  const random = new SeededRandom(mix(base.seed, 0x4057));
+  const count = base.clients > 0 && base.disks > 1 ? pick(random, [0, 0, 1, 3]) : 0;
+  const ofHosts = plan(random, HOST_FAULTS, count, base.durationMs);
+  const faults = [...base.faults, ...ofHosts].sort((a, b) => a.atMs - b.atMs);
+  return { ...base, hasHosts: true, faults };
+}
+
 /** What the flags of the command ask of every seed. */
 export interface Kind {
   readonly coded?: true;
@@ -279,7 +291,7 @@ export function drawScenario(seed: number, kind: Kind = {}): Scenario {
   const base = isMachine ? drawCoded(seed, MACHINE_SHAPES, 75) : draw(seed);
   const isCrowded = kind.crowded ?? (!coded && !fault && seed % CROWDED_EVERY === 0);
   const busy = isCrowded ? crowded(base) : visited(fault ? withFault(base, fault) : base);
-  return seed % 4 >= 2 ? threaded(busy) : busy;
+  return hosted(seed % 4 >= 2 ? threaded(busy) : busy);
 }
 
 /** The crowded runs that search for mutants. Most need neither a code nor several nodes. */

@@ -1,4 +1,4 @@
-import { closeSync, fsync, open, openSync } from 'node:fs';
+import { close, closeSync, fsync, open, openSync } from 'node:fs';
 import { called } from './called.js';
 import { retryOnExhaustion } from './retry-on-exhaustion.js';
 
@@ -53,6 +53,7 @@ export async function syncNow(path: string, mayHang = false): Promise<void> {
   try {
     await called<void>((done) => fsync(fd, done));
   } finally {
-    closeSync(fd);
+    if (mayHang) await called<void>((done) => close(fd, done));
+    else closeSync(fd);
   }
 }

@@ -2,8 +2,8 @@
  * Ends the process of a node that a hung drive has caught in a way that no deadline can undo, so
  * that its supervisor starts it again from the drives that answer.
  *
- * LevelDB creates its logs under a lock that the main thread takes too. And Node does not exit
- * while one of its file threads is stuck.
+ * In a copy that has no host, LevelDB creates its logs under a lock that the main thread takes too.
+ * And Node does not exit while one of its file threads is stuck.
  */
 import { Worker } from 'node:worker_threads';
 import { isAnyThreadStuck } from 'kontiki/internal';

@@ -1,5 +1,6 @@
+import { crc32, crc32c } from '@node-rs/crc32';
 import { endOfPrefix } from '../keys.js';
-import type { StoredRange, StoredRow, StoredRows, StoredSnapshot } from './types.js';
+import type { Digest, StoredRange, StoredRow, StoredRows, StoredSnapshot } from './types.js';
 
 export const EVERYTHING: StoredRange = { from: '', end: endOfPrefix(''), isBulk: true };
 
@@ -27,4 +28,24 @@ export async function withSnapshot<Result>(
   } finally {
     await snapshot.close();
   }
+}
+
+export const NEW_DIGEST: Digest = { sums: [0, 0], from: '' };
+
+/** Adds the next rows, at most `count`, to a digest that is not at its end. */
+export async function digestPage(
+  snapshot: StoredSnapshot,
+  before: Digest,
+  count: number,
+): Promise<Digest> {
+  if (snapshot.digest !== undefined) return await snapshot.digest(before, count);
+  const { from = '', sums } = before;
+  const { rows, isLast } = await snapshot.scan({ ...EVERYTHING, from }, count);
+  const bytes = Buffer.from(
+    rows.map(([key, record]) => `${key.length} ${key}${record}\n`).join(''),
+  );
+  return {
+    sums: bytes.length === 0 ? sums : [crc32(bytes, sums[0]), crc32c(bytes, sums[1])],
+    from: isLast ? undefined : `${rows.at(-1)?.[0]}\0`,
+  };
 }

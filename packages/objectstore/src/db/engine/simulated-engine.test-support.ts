@@ -141,6 +141,12 @@ class SimulatedRows implements StoredRows {
     });
   }
 
+  /** They stand for the one file, and are so large that the copies share the reads. */
+  async tables() {
+    const name = `rows-${this.#head.generation}`;
+    return ['', 'c', 'k', 'o'].map((firstKey) => ({ name, sizeBytes: 2 ** 26, firstKey }));
+  }
+
   async close(): Promise<void> {
     await this.#lastUse;
   }

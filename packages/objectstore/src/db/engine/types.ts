@@ -20,6 +20,8 @@ export interface DatabaseEngine {
   create(directory: string, fileSystem: VirtualFileSystem): Promise<StoredRows>;
   /** Never creates a database, and changes no file of one that it refuses. */
   open(directory: string, fileSystem: VirtualFileSystem): Promise<StoredRows>;
+  /** A text that changes while the engine makes progress with work that a call may wait for. */
+  activity?(): Promise<string>;
 }
 
 /** An open database. */
@@ -28,14 +30,26 @@ export interface StoredRows {
   snapshot(): StoredSnapshot;
   /** Atomic, and durable when it resolves. One at a time, and none after one has failed. */
   write(batch: Batch): Promise<void>;
+  /** Its tables, of which a compaction may remove any at once. */
+  tables(): Promise<StoredTable[]>;
   /** Not during a write. It also closes the snapshots. */
   close(): Promise<void>;
+}
+
+/** A file of rows that never changes. */
+export interface StoredTable {
+  /** Its path below the database's directory. */
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly firstKey: string;
 }
 
 export interface StoredSnapshot {
   getMany(keys: readonly string[]): Promise<(string | undefined)[]>;
   /** The first rows of a range: at most `count`, and about 1 MiB. */
   scan(range: StoredRange, count: number): Promise<StoredPage>;
+  /** Runs `digestPage` where the rows are. */
+  digest?(before: Digest, count: number): Promise<Digest>;
   /** Not during a read. */
   close(): Promise<void>;
 }
@@ -53,6 +67,13 @@ export interface StoredPage {
   readonly rows: StoredRow[];
   /** No row follows. If it is false, none may follow either. */
   readonly isLast: boolean;
+}
+
+/** Two checksums of all rows before a key, which do not depend on the sizes of pages. */
+export interface Digest {
+  readonly sums: readonly [number, number];
+  /** Undefined at the end. */
+  readonly from?: string | undefined;
 }
 
 /** Where databases are kept. */

@@ -107,6 +107,13 @@ export const SERVICE_FINDINGS = {
     remedy: 'Free space there at once: the node takes no uploads when it is full.',
     guides: ['growing'],
   },
+  MetadataWithoutHost: {
+    severity: 'warning',
+    fields: ['node', 'path'],
+    meaning: 'A copy of the metadata has no process of its own, so its drive can stop the node.',
+    remedy: 'Let the node start processes, or raise its limit on tasks, and restart it.',
+    guides: ['failed-disk'],
+  },
   DirectoryUnused: {
     severity: 'warning',
     fields: ['node', 'path'],

@@ -3,9 +3,9 @@ import { RaftGroupId } from 'kontiki';
 import { loanOf } from 'kontiki/internal';
 import { StoreError } from '../../model/errors.js';
 import { decodeRequest } from '../../proto/datanode-request.js';
+import type { Handlers } from '../../rpc/channel.js';
 import type { Draft } from '../../rpc/datanode/drafts.js';
 import type { DatanodeRole } from '../../rpc/role.js';
-import type { Handlers } from './channel.js';
 import type { DatanodeApi, OpenDraft } from './protocol.js';
 
 export type LocalDatanode = Pick<DatanodeRole, 'reads' | 'writes' | 'drafts'>;

@@ -4,9 +4,9 @@ import { lengthOf } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { encodeRequest } from '../../proto/datanode-request.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
+import type { Channel } from '../../rpc/channel.js';
 import type { Draft } from '../../rpc/datanode/drafts.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
-import type { Channel } from './channel.js';
 import type { DatanodeApi, FileFailure, OpenDraft } from './protocol.js';
 
 export type DatanodeChannel = Pick<Channel<unknown, DatanodeApi>, 'call' | 'notify'>;

@@ -5,13 +5,13 @@
 import { type Logger, MetricRegistries } from 'kontiki';
 import { ClusterClient } from '../../client/cluster-client.js';
 import { StoreError } from '../../model/errors.js';
+import { type Batch, Channel, type Handlers } from '../../rpc/channel.js';
 import { Connections } from '../../rpc/control/connections.js';
 import type { ControlHandler } from '../../rpc/control/control-protocol.js';
 import type { S3Gateway } from '../../s3/index.js';
 import { Tally } from '../../s3/tally.js';
 import { raftPropertiesFor } from '../config/raft-properties.js';
 import { followingMoves } from '../recovery/moves.js';
-import { type Batch, Channel, type Handlers } from './channel.js';
 import { KeptLookups } from './kept-lookups.js';
 import type { InnerPlatform } from './platform.js';
 import type { Certificates, Conditions, MainApi, ThreadApi, ThreadSetup } from './protocol.js';

@@ -14,10 +14,10 @@
 
 import { RecentlyUsed } from '../../common/recently-used.js';
 import { areUnchanged, type SeenStamps } from '../../db/row-stamps.js';
+import type { Channel } from '../../rpc/channel.js';
 import type { ControlRequest } from '../../rpc/control/control-protocol.js';
 import type { PlacedBlock } from '../../rpc/datanode/local-blocks.js';
 import type { StoreRuntime } from '../../rpc/transport.js';
-import type { Channel } from './channel.js';
 import type { MainApi, ThreadApi } from './protocol.js';
 
 const MAX_BYTES = 16 * 1024 * 1024;

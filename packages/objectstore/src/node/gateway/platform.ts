@@ -1,8 +1,9 @@
 /** What gateway threads take from the machine. The simulator replaces all of it. */
+
+import type { Batch, Post } from '../../rpc/channel.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { StoreRuntime } from '../../rpc/transport.js';
 import type { S3Platform } from '../../s3/index.js';
-import type { Batch, Post } from './channel.js';
 
 /** The part of the time since its last call in which the calling thread did not wait. */
 export type BusyMeter = () => number;

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { Runtime } from 'kontiki';
 import { StoreError } from '../../model/errors.js';
-import { Channel, type Handlers } from './channel.js';
+import { Channel, type Handlers } from '../../rpc/channel.js';
 import { DatanodeHost, type LocalDatanode } from './datanode-host.js';
 import type { Load } from './demand.js';
 import type { ThreadHandle, ThreadPlatform } from './platform.js';

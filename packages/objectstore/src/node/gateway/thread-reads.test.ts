@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualRuntime } from '../../db/manual-runtime.test-support.js';
+import { Channel } from '../../rpc/channel.js';
 import type { BlockPlace, StoredRef } from '../../rpc/datanode/local-blocks.js';
-import { Channel } from './channel.js';
 import type { DatanodeApi } from './protocol.js';
 import { KEPT_BLOCK_BYTES, ThreadReads } from './thread-reads.js';
 

@@ -1,5 +1,6 @@
 import type { Runtime } from 'kontiki';
 import { RecentlyUsed } from '../../common/recently-used.js';
+import type { Channel } from '../../rpc/channel.js';
 import type {
   BlockPlace,
   BlockRange,
@@ -7,7 +8,6 @@ import type {
   PlacedBlock,
   StoredRef,
 } from '../../rpc/datanode/local-blocks.js';
-import type { Channel } from './channel.js';
 import type { DatanodeApi, ThreadApi } from './protocol.js';
 
 const NOTE_MS = 100;

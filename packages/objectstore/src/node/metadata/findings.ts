@@ -1,5 +1,6 @@
 /** What a node tells `status` about the copies of its metadata. */
 
+import { describeLackOfHost } from '../../mirror/copy-engine.js';
 import { describeDivergence, type FormerCopy } from '../../mirror/former-copies.js';
 import type { Mirror } from '../../mirror/mirror.js';
 import type { Place } from '../../mirror/place.js';
@@ -48,6 +49,11 @@ export function mirrorFindings(
       'Mount, repair or replace that drive, and the directory is filled again by itself. ' +
       'To do without that drive, start with another --dir or with none';
     findings.push(finding('DirectoryUnused', { node, path: directory.path }, what, next));
+  }
+  for (const { path, engine } of members) {
+    if (engine.problem === undefined) continue;
+    const { what, next } = describeLackOfHost(`${path} on ${node}`, engine.problem);
+    findings.push(finding('MetadataWithoutHost', { node, path }, what, next));
   }
   for (const name of disputed) {
     const paths = members.map(({ path }) => path + name).join(', ');

@@ -8,6 +8,7 @@ import { DISK_FAULTS } from './disk-faults.js';
 import { DRIVE_FAULTS, MIRROR_FAULTS } from './drive-faults.js';
 import type { Fault } from './fault.js';
 import { FOLDER_FAULTS } from './folder-faults.js';
+import { HOST_FAULTS } from './host-faults.js';
 import { INCIDENTS } from './incidents.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { PACK_FAULTS } from './pack-faults.js';
@@ -53,10 +54,13 @@ export const FAULTS_WITHOUT_DIRECTORY: readonly Fault[] = [
   ...DATA_MISTAKES.filter(({ name }) => name === 'wipe'),
 ];
 
+/** They act on a node's threads and hosts, wherever its metadata is. */
+export const PART_FAULTS: readonly Fault[] = [...THREAD_FAULTS, ...HOST_FAULTS];
+
 /** All that a scenario may name. */
 export const ALL_FAULTS: readonly Fault[] = [
   ...FAULTS,
   ...START_FAULTS,
   ...AIMED_FAULTS,
-  ...THREAD_FAULTS,
+  ...PART_FAULTS,
 ];

@@ -2,7 +2,7 @@ import { SeededRandom } from 'kontiki/internal/simulator';
 import { readStatus } from '../operator.js';
 import type { Run } from '../run.js';
 import { type PlannedFault, pick } from '../scenario.js';
-import { ALL_FAULTS, FAULTS_WITHOUT_DIRECTORY, START_FAULTS } from './index.js';
+import { ALL_FAULTS, FAULTS_WITHOUT_DIRECTORY, PART_FAULTS, START_FAULTS } from './index.js';
 
 const DURATIONS_MS = [50, 500, 2000, 4000, 8000];
 const QUIET_WITHIN_MS = 8000;
@@ -33,7 +33,7 @@ export class FaultRunner {
     const run = this.#run;
     const fault = ALL_FAULTS.find(({ name }) => name === planned.name);
     if (fault === undefined) throw new Error(`there is no fault "${planned.name}"`);
-    const fits = [...FAULTS_WITHOUT_DIRECTORY, ...START_FAULTS].includes(fault);
+    const fits = [...FAULTS_WITHOUT_DIRECTORY, ...START_FAULTS, ...PART_FAULTS].includes(fault);
     if (run.scenario.hasOnlyDisks && !fits) return;
     await run.sleep(planned.atMs);
     while (this.isOneAlone) await run.sleep(100);

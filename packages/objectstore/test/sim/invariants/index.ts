@@ -9,6 +9,7 @@ import { awaitedLogs, databases, diskMarks, renames, rowsBeforeFiles } from './f
 import { flushes } from './flushes.js';
 import { compactions, folders } from './folders.js';
 import { foreignDrives } from './foreign-drives.js';
+import { abandonedHosts } from './hosts.js';
 import { backups, freezes, frozenBackups, repairs } from './incidents.js';
 import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
@@ -62,6 +63,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   oneState,
   committedReplies,
   metadataCopies,
+  abandonedHosts,
   reconciledLogs,
   freshLookups,
   keptLookups,

@@ -9,6 +9,7 @@ import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
 import { nodeSettings, transferSettings } from '../settings.js';
 import type { Gateway } from './gateway.js';
+import type { SimHost } from './hosts.js';
 import { loggerOf, platformOf } from './platform.js';
 import type { SimThread } from './threads.js';
 import { Volume } from './volume.js';
@@ -64,6 +65,8 @@ export class Machine {
   /** Those that accept connections. */
   readonly gateways = new Set<Gateway>();
   readonly threads = new Set<SimThread>();
+  /** Also those that have outlived an earlier process. */
+  readonly hosts = new Set<SimHost>();
   /** The starts in a row that have ended in a failure. */
   failures = 0;
   /** With which its process has last ended, unless it has been ready since. */
@@ -233,6 +236,7 @@ export class Machine {
   /** Without `syncWrites` the store promises nothing about a power failure, so this only kills. */
   losePower(): void {
     this.#end(2_000_000);
+    for (const host of [...this.hosts]) host.end();
     if (!this.#run.scenario.syncWrites) return;
     for (const volume of this.volumes) volume.losePower();
   }
@@ -364,6 +368,7 @@ export class Machine {
     if (process === undefined) return;
     process.end();
     for (const thread of [...this.threads]) thread.end(noticedWithinUs);
+    for (const host of [...this.hosts]) host.kill();
     this.#run.world.network.processEnded(process, noticedWithinUs);
     this.process = undefined;
     this.node = undefined;

@@ -15,6 +15,7 @@ import { modelWebhookOf } from '../workload/visitors/events.js';
 import { checksumPlatformOf } from './checksum-threads.js';
 import { mountAll } from './file-system.js';
 import { s3PlatformOf } from './gateway.js';
+import { hostPlatformOf } from './hosts.js';
 import type { Machine } from './machine.js';
 import { withWatchedReads } from './read-port.js';
 import { threadPlatformOf } from './threads.js';
@@ -87,12 +88,13 @@ export function loggerOf(run: Run, machine: Machine): Logger {
 }
 
 /** The simulated engine, which shows the invariants each batch and the rows that are durable. */
-function engineOf(run: Run, machine: Machine): DatabaseEngine {
+function engineOf(run: Run, machine: Machine, process: SimProcess): DatabaseEngine {
   const engine = simulatedEngine({
     compactionBytes: (isCrowded(run.scenario) ? 256 : 16) * 1024,
     readsPerSeek: 4,
   });
   const watch = (directory: string, rows: StoredRows): StoredRows => {
+    if (machine.process !== process) return rows;
     run.emit((observer) => observer.onOpen?.(machine, directory, rows));
     const name = DATABASE_PATH.exec(directory)?.[1] as DatabaseName | undefined;
     if (name === undefined) return rows;
@@ -127,10 +129,14 @@ function commandObserverOf(run: Run, machine: Machine): CommandObserver {
 
 export function platformOf(run: Run, machine: Machine, process: SimProcess): Platform {
   const observeCommand = commandObserverOf(run, machine);
+  const databaseEngine = engineOf(run, machine, process);
   return {
     runtime: { ...nodeRuntimeOf(run, process, machine), observeCommand },
     fileSystem: mountAll(run, machine, process),
-    databaseEngine: engineOf(run, machine),
+    databaseEngine,
+    hosts: run.scenario.hasHosts
+      ? hostPlatformOf(run, machine, process, databaseEngine)
+      : undefined,
     processId: process.number,
     s3: s3PlatformOf(run, machine),
     threads: () =>

@@ -3,9 +3,9 @@
  * be paused or killed between any two of its steps.
  */
 import type { SimProcess } from 'kontiki/internal/simulator';
-import type { Batch } from '#src/node/gateway/channel.js';
 import { GatewayThread } from '#src/node/gateway/gateway-thread.js';
 import type { ThreadEvents, ThreadPlatform } from '#src/node/gateway/platform.js';
+import type { Batch } from '#src/rpc/channel.js';
 import type { StoreFileSystem } from '#src/rpc/file-system.js';
 import type { StoreRuntime } from '#src/rpc/transport.js';
 import type { Run } from '../run.js';

@@ -2,11 +2,14 @@
  * Verifies every file of a closed LevelDB database, and changes none. LevelDB itself must not see a
  * corrupt one: when it opens, it skips what it cannot read and deletes what it then finds unused.
  */
+
 import type { VirtualFileSystem } from 'kontiki';
 import { corruption } from '../../records.js';
 import type { Batch } from '../types.js';
 import { ByteReader, MalformedFile } from './bytes.js';
+import { parseFile } from './files.js';
 import { readLog } from './log-file.js';
+import { logsOf, readManifest } from './manifest.js';
 import { verifyTable } from './table-file.js';
 
 /** LevelDB numbers its changes. A batch has those after `before`, up to and including `last`. */
@@ -28,42 +31,19 @@ export interface Inspection {
   readonly tornLog: string | undefined;
 }
 
-interface Manifest {
-  readonly logNumber: number;
-  readonly sequence: number;
-  /** The size of each table, by its number. */
-  readonly tables: ReadonlyMap<number, number>;
-}
-
-const fileName = (number: number, kind: string): string =>
-  `${`${number}`.padStart(6, '0')}.${kind}`;
-
 export async function inspect(fs: VirtualFileSystem, directory: string): Promise<Inspection> {
-  const names = new Set((await fs.list(directory)).map(({ name }) => name));
-  const parse = async <Content>(name: string, use: (file: Buffer) => Content): Promise<Content> => {
-    try {
-      if (!names.has(name)) throw new MalformedFile('is missing');
-      const bytes = await fs.readFile(`${directory}/${name}`);
-      return use(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
-    } catch (error) {
-      if (!(error instanceof MalformedFile)) throw error;
-      throw corruption(directory, `its file ${name} ${error.message}`);
-    }
-  };
+  const parse = <Content>(name: string, use: (file: Buffer) => Content): Promise<Content> =>
+    parseFile(fs, directory, name, use);
 
-  const manifest = await parse(await parse('CURRENT', manifestNameOf), readManifest);
-  for (const [number, sizeBytes] of manifest.tables) {
-    await parse(fileName(number, 'ldb'), (file) => {
+  const manifest = await readManifest(fs, directory);
+  for (const { name, sizeBytes } of manifest.tables) {
+    await parse(name, (file) => {
       if (file.length === sizeBytes) return verifyTable(file);
       throw new MalformedFile(`has ${file.length} bytes instead of ${sizeBytes}`);
     });
   }
 
-  const laterLogs = [...names]
-    .map((name) => Number(/^(\d+)\.log$/.exec(name)?.[1]))
-    .filter((number) => number > manifest.logNumber)
-    .sort((a, b) => a - b);
-  const logs = [manifest.logNumber, ...laterLogs].map((number) => fileName(number, 'log'));
+  const logs = await logsOf(fs, directory, manifest);
   const batches: LoggedBatch[] = [];
   let tornLog: string | undefined;
   for (const name of logs) {
@@ -81,74 +61,6 @@ export async function inspect(fs: VirtualFileSystem, directory: string): Promise
   }
   const logPaths = logs.map((name) => `${directory}/${name}`);
   return { written, sequence: Math.max(written, manifest.sequence), batches, logPaths, tornLog };
-}
-
-function manifestNameOf(current: Buffer): string {
-  const name = /^(MANIFEST-\d+)\n$/.exec(current.toString('latin1'))?.[1];
-  if (name === undefined) throw new MalformedFile('names no manifest');
-  return name;
-}
-
-const FIELD = {
-  comparator: 1,
-  logNumber: 2,
-  nextFileNumber: 3,
-  sequence: 4,
-  compactionPointer: 5,
-  removedTable: 6,
-  addedTable: 7,
-  previousLogNumber: 9,
-} as const;
-
-/** A manifest that lost its end names a log or a table that has been deleted since. */
-function readManifest(file: Buffer): Manifest {
-  const { records, endsBadly } = readLog(file);
-  if (endsBadly) throw new MalformedFile('fails a checksum');
-  const numbers = new Map<number, number>();
-  const tables = new Map<number, number>();
-  for (const record of records) {
-    // An edit lists its removals first, so a table that moves to another level stays.
-    for (const edit = new ByteReader(record); !edit.isAtEnd; ) readField(edit, numbers, tables);
-  }
-  const logNumber = numbers.get(FIELD.logNumber);
-  const sequence = numbers.get(FIELD.sequence);
-  if (logNumber === undefined || sequence === undefined) throw new MalformedFile('is truncated');
-  return { logNumber, sequence, tables };
-}
-
-function readField(
-  edit: ByteReader,
-  numbers: Map<number, number>,
-  tables: Map<number, number>,
-): void {
-  const field = edit.varint();
-  switch (field) {
-    case FIELD.comparator:
-      edit.bytes();
-      return;
-    case FIELD.logNumber:
-    case FIELD.nextFileNumber:
-    case FIELD.sequence:
-    case FIELD.previousLogNumber:
-      numbers.set(field, edit.varint());
-      return;
-    case FIELD.compactionPointer: // a level and a key
-      edit.varint();
-      edit.bytes();
-      return;
-    case FIELD.removedTable: // a level and a number
-      edit.varint();
-      tables.delete(edit.varint());
-      return;
-    case FIELD.addedTable: // a level, a number, a size, and the first and the last key
-      edit.varint();
-      tables.set(edit.varint(), edit.varint());
-      edit.bytes();
-      edit.bytes();
-      return;
-    default:
-      throw new MalformedFile(`has the unknown field ${field}`);
-  }
 }
 
 /** The number of the first change (8 bytes), their count (4), then the changes. */

@@ -6,10 +6,12 @@
  * sequence numbers differ by a constant, which the witness has in its file `OFFSET`. A database of
  * an earlier release has no witness, and gets one when it opens; its own files keep their format.
  */
+
 import type { VirtualFileSystem } from 'kontiki';
 import { corruption, decodeRecord, encodeRecord, verifyRecord } from '../../records.js';
 import { EVERYTHING, pagerOf, withSnapshot } from '../pages.js';
 import type { DatabaseEngine, StoredRows } from '../types.js';
+import { checkedFiles } from './files.js';
 import { type Inspection, inspect } from './inspect.js';
 import { inUse, NativeRows } from './native-rows.js';
 import { WitnessedRows, witnessBatchOf } from './witnessed-rows.js';
@@ -23,6 +25,8 @@ const PAGE_ROWS = 8192;
 
 /** It works only on the machine's file system, or on one that passes its calls on to that. */
 export const levelEngine: DatabaseEngine = {
+  activity: async () => `${checkedFiles()} ${await NativeRows.activity()}`,
+
   async create(directory, fs) {
     const rows = await NativeRows.open(directory, fs, { ...ROWS, createIfMissing: true });
     return await withWitness(directory, rows, () => buildWitness(fs, directory, rows, 0));

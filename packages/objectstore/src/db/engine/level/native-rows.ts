@@ -1,9 +1,19 @@
 import { ClassicLevel } from 'classic-level';
 import type { VirtualFileSystem } from 'kontiki';
+import { unlessMissing } from '../../../common/files.js';
 import { messageOf } from '../../../model/errors.js';
 import type { PinnedFolder, StoreFileSystem } from '../../../rpc/file-system.js';
 import { corruption, DatabaseError, unavailable } from '../../records.js';
-import type { Batch, StoredPage, StoredRange, StoredRows, StoredSnapshot } from '../types.js';
+import type {
+  Batch,
+  StoredPage,
+  StoredRange,
+  StoredRows,
+  StoredSnapshot,
+  StoredTable,
+} from '../types.js';
+import { fileName, numbersIn } from './files.js';
+import { readManifest } from './manifest.js';
 
 export interface NativeOptions {
   readonly createIfMissing: boolean;
@@ -13,6 +23,12 @@ export interface NativeOptions {
 }
 
 type Level = ClassicLevel<string, string>;
+
+/** One that is gone has no bytes. */
+interface SizedFile {
+  readonly name: string;
+  readonly sizeBytes: number;
+}
 
 const MAX_OPEN_FILES = 256;
 const READ_AHEAD_BYTES = 512 * 1024;
@@ -26,6 +42,9 @@ export function inUse(directory: string): DatabaseError {
     `another process uses the database ${directory}: ${next}`,
   );
 }
+
+/** They share one thread for their compactions. */
+const opened = new Set<NativeRows>();
 
 /** One LevelDB database. It verifies no block that it reads, so its results need a witness. */
 export class NativeRows implements StoredRows {
@@ -66,7 +85,17 @@ export class NativeRows implements StoredRows {
       await pin?.release();
       rows.#fail(error);
     });
+    opened.add(rows);
     return rows;
+  }
+
+  /** The newest table of each database, which is the one that a compaction writes. */
+  static async activity(): Promise<string> {
+    return JSON.stringify(await Promise.all([...opened].map((rows) => rows.#newest('ldb'))));
+  }
+
+  async tables(): Promise<StoredTable[]> {
+    return (await readManifest(this.#fileSystem, this.#directory)).tables;
   }
 
   snapshot(): StoredSnapshot {
@@ -92,7 +121,18 @@ export class NativeRows implements StoredRows {
 
   async close(): Promise<void> {
     await this.#level.close();
+    opened.delete(this);
     await this.#pin?.release();
+  }
+
+  async #newest(kind: 'log' | 'ldb'): Promise<SizedFile> {
+    const numbers = await numbersIn(this.#fileSystem, this.#directory, kind);
+    return await this.#sized(fileName(numbers.at(-1) ?? 0, kind));
+  }
+
+  async #sized(name: string): Promise<SizedFile> {
+    const found = await unlessMissing(this.#fileSystem.stat(`${this.#directory}/${name}`));
+    return { name, sizeBytes: found?.sizeBytes ?? 0 };
   }
 
   /** A new iterator seeks on another thread, whereas `seek` would read on this one. */

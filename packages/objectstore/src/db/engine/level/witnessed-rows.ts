@@ -6,7 +6,7 @@
  */
 import { crc32c } from '@node-rs/crc32';
 import { corruption } from '../../records.js';
-import type { Batch, StoredPage, StoredRows, StoredSnapshot } from '../types.js';
+import type { Batch, StoredPage, StoredRows, StoredSnapshot, StoredTable } from '../types.js';
 
 function witnessOf(record: string | undefined): string | undefined {
   return record === undefined ? undefined : crc32c(record).toString(36);
@@ -50,6 +50,11 @@ export class WitnessedRows implements StoredRows {
   async write(batch: Batch): Promise<void> {
     await this.#rows.write(batch);
     await this.#witness.write(witnessBatchOf(batch));
+  }
+
+  async tables(): Promise<StoredTable[]> {
+    const [own, seen] = await Promise.all([this.#rows.tables(), this.#witness.tables()]);
+    return [...own, ...seen.map((table) => ({ ...table, name: `witness/${table.name}` }))];
   }
 
   async close(): Promise<void> {

@@ -1,7 +1,7 @@
-/** Calls in both directions between two threads. Those of one tick share a message. */
+/** Calls in both directions between two threads or processes. Those of one tick share a message. */
 import type { Timer, Timers } from 'kontiki';
-import { type ErrorRecord, fromErrorRecord, toErrorRecord } from '../../model/errors.js';
-import type { ArgsOf, MethodName, ResultOf } from '../../rpc/control/service.js';
+import { type ErrorRecord, fromErrorRecord, toErrorRecord } from '../model/errors.js';
+import type { ArgsOf, MethodName, ResultOf } from './control/service.js';
 
 /** One message. JSON costs far less than a structured clone of the same values. */
 export interface Batch {
@@ -44,6 +44,8 @@ export interface ChannelOptions<Own> {
   readonly post: Post;
   readonly timers: Pick<Timers, 'defer' | 'schedule'>;
   readonly handlers: Handlers<Own>;
+  /** Default: every failure arrives as a StoreError. */
+  readonly errors?: { encode(error: unknown): ErrorRecord; decode(record: ErrorRecord): Error };
   /** A message could not be sent, or the handler of a notice has failed. */
   onFailure(error: unknown): void;
 }
@@ -63,7 +65,7 @@ export class Channel<Own, Other> {
     this.#options = options;
   }
 
-  /** Rejects with a StoreError. Attached bytes are copied at once. */
+  /** Attached bytes are copied at once. */
   call<Name extends MethodName<Other>>(
     name: Name,
     args: ArgsOf<Other, Name>,
@@ -118,7 +120,7 @@ export class Channel<Own, Other> {
       const pending = this.#pending.get(id);
       this.#pending.delete(id);
       if (kind === RESULT) pending?.resolve(value ?? undefined);
-      else pending?.reject(fromErrorRecord(value as ErrorRecord));
+      else pending?.reject((this.#options.errors?.decode ?? fromErrorRecord)(value as ErrorRecord));
     }
   }
 
@@ -138,7 +140,7 @@ export class Channel<Own, Other> {
       this.#add(id, RESULT, result as Value);
     } catch (error) {
       if (id === NOTICE) return this.#options.onFailure(error);
-      this.#add(id, FAILURE, toErrorRecord(error) as Value);
+      this.#add(id, FAILURE, (this.#options.errors?.encode ?? toErrorRecord)(error) as Value);
     }
     this.#flushSoon();
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { nodeRuntime } from 'kontiki';
-import { StoreError } from '../../model/errors.js';
+import { StoreError } from '../model/errors.js';
 import { type Batch, Channel } from './channel.js';
 
 interface Api {

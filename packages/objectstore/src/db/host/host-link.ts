@@ -1,0 +1,146 @@
+/** A node's end of the channel to one of its hosts. */
+import type { Runtime } from 'kontiki';
+import { loopSize } from '../../common/loop-size.js';
+import { within } from '../../common/time.js';
+import { Channel } from '../../rpc/channel.js';
+import type { Batch, StoredRows, StoredSnapshot, StoredTable } from '../engine/types.js';
+import {
+  type Change,
+  HOST_ERRORS,
+  type HostApi,
+  type HostFolder,
+  type HostHandle,
+  type HostPlatform,
+  type ParentApi,
+} from './protocol.js';
+
+type HostChannel = Channel<ParentApi, HostApi>;
+
+const MESSAGE_CHARACTERS = loopSize(1024 * 1024, 2000);
+/** Node may hang as it starts, if it gets no thread. */
+const GREETING_MS = 30_000;
+
+/** It has the code of a system error, so a node that loses its last host starts again. */
+class HostEnded extends Error {
+  readonly code = 'EPIPE';
+}
+
+export class HostLink {
+  /** It has ended or been killed. */
+  isOver = false;
+  /** Calls fail no earlier, so their drive stays busy while they may take effect (spec: O-80a). */
+  readonly exited: Promise<void>;
+  readonly #runtime: Runtime;
+  readonly #channel: HostChannel;
+  readonly #handle: HostHandle;
+  #databases = 0;
+
+  constructor(hosts: HostPlatform, runtime: Runtime, onProgress: () => void) {
+    let noteExit = (): void => undefined;
+    let failure: unknown;
+    this.exited = new Promise((resolve) => {
+      noteExit = resolve;
+    });
+    this.#runtime = runtime;
+    this.#channel = new Channel<ParentApi, HostApi>({
+      post: ({ text }) => this.#handle.post(text),
+      timers: runtime.timers,
+      handlers: { progress: onProgress },
+      errors: HOST_ERRORS,
+      onFailure: (error) => {
+        failure = error;
+        this.kill();
+      },
+    });
+    this.#handle = hosts.start({
+      onMessage: (text) => this.#channel.receive({ text, attachments: [] }),
+      onExit: (reason) => {
+        this.isOver = true;
+        const text = `the process of its databases has ended (${failure ?? reason})`;
+        this.#channel.close(new HostEnded(text));
+        noteExit();
+      },
+    });
+  }
+
+  /** Rejects unless it runs, and is of this release. The package may have been replaced. */
+  async greet(release: string | undefined): Promise<void> {
+    const reply = await within(this.#runtime, GREETING_MS, this.#channel.call('greet', {}));
+    if (reply === undefined) throw new Error('a new process does not answer');
+    if (reply.release === release) return;
+    throw new Error(`release ${reply.release} was installed while ${release} runs`);
+  }
+
+  attach(folder: HostFolder): Promise<void> {
+    return this.#channel.call('attach', folder);
+  }
+
+  async open(how: 'create' | 'open', directory: string): Promise<StoredRows> {
+    const database = ++this.#databases;
+    await this.#channel.call('open', { database, how, directory });
+    return new HostedRows(this.#channel, database);
+  }
+
+  kill(): void {
+    if (!this.isOver) this.#handle.kill();
+    this.isOver = true;
+  }
+}
+
+class HostedRows implements StoredRows {
+  readonly #channel: HostChannel;
+  readonly #database: number;
+  #snapshots = 0;
+  #closing: Promise<void> | undefined;
+
+  constructor(channel: HostChannel, database: number) {
+    this.#channel = channel;
+    this.#database = database;
+  }
+
+  /** The host takes it before any later call. */
+  snapshot(): StoredSnapshot {
+    const channel = this.#channel;
+    const own = { database: this.#database, snapshot: ++this.#snapshots };
+    this.#notify('snapshot', own);
+    return {
+      getMany: async (keys) =>
+        (await channel.call('getMany', { ...own, keys })).map((record) => record ?? undefined),
+      scan: (range, count) => channel.call('scan', { ...own, range, count }),
+      digest: (before, count) => channel.call('digest', { ...own, before, count }),
+      close: async () => this.#notify('release', own),
+    };
+  }
+
+  write(batch: Batch): Promise<void> {
+    const database = this.#database;
+    let changes: Change[] = [];
+    let size = 0;
+    for (const change of batch) {
+      changes.push(change);
+      size += change[0].length + (change[1]?.length ?? 0);
+      if (size < MESSAGE_CHARACTERS) continue;
+      this.#notify('stage', { database, changes });
+      this.#channel.flush();
+      [changes, size] = [[], 0];
+    }
+    this.#notify('stage', { database, changes });
+    return this.#channel.call('write', { database });
+  }
+
+  tables(): Promise<StoredTable[]> {
+    return this.#channel.call('tables', { database: this.#database });
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#channel.call('close', { database: this.#database }).catch((error) => {
+      // The end of a process closes its files.
+      if (!(error instanceof HostEnded)) throw error;
+    });
+    return this.#closing;
+  }
+
+  readonly #notify: HostChannel['notify'] = (name, args) => {
+    if (this.#closing === undefined) this.#channel.notify(name, args);
+  };
+}
