@@ -27,6 +27,8 @@ export interface DatabaseOptions {
   readonly storage: DatabaseStorage;
   /** Why there must be a database already. Without this, a missing one is created. */
   readonly mustExist?: string | undefined;
+  /** All its files are verified before it opens. */
+  readonly isThorough?: boolean;
   readonly runtime: Runtime;
   /**
    * Awaited before each flush, after its changes are chosen: for files that those changes refer to
@@ -335,5 +337,5 @@ async function openRows(options: DatabaseOptions): Promise<StoredRows> {
   }
   // Also if a process died between a rename and this call.
   await fileSystem.syncDirectory(dirname(directory));
-  return await engine.open(directory, fileSystem);
+  return await engine.open(directory, fileSystem, options.isThorough);
 }

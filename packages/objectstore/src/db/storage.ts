@@ -2,7 +2,7 @@ import { nodeFileSystem, type VirtualFileSystem } from 'kontiki';
 import { levelEngine } from './engine/level/level-engine.js';
 import type { DatabaseEngine, DatabaseStorage } from './engine/types.js';
 
-/** The part of a role's context that chooses the engine. Only the simulator sets it. */
+/** The part of a role's context that chooses the engine. A node sets it to its mirror. */
 export interface EngineChoice {
   readonly databaseEngine?: DatabaseEngine | undefined;
 }

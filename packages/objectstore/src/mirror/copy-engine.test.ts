@@ -22,8 +22,8 @@ async function setUp(hostRelease: string) {
   };
   const common = { path: '/copy', runtime, timeoutMs: 15_000 };
   const drive = new Drive(common);
-  const databaseEngine = { open: async () => 'here' };
-  const platform = { runtime, release: '1', hosts: { start }, databaseEngine };
+  const copyEngine = { open: async () => 'here' };
+  const platform = { runtime, release: '1', hosts: { start }, copyEngine };
   const options = { ...common, platform, logger: loggerInto(state.log), needsHost: () => true };
   const copy = new CopyEngine({ ...common, drive }, options);
   return { runtime, drive, state, copy, rows: await copy.open('open', '/om/db') };

@@ -1,17 +1,22 @@
 /** Runs the databases of one copy: in a host, or else in the node's process (spec: O-132). */
+
 import type { Logger, Runtime } from 'kontiki';
 import { Semaphore } from 'kontiki/internal';
-import type { StoredRows } from '../db/engine/types.js';
+import { levelEngine } from '../db/engine/level/level-engine.js';
+import { type Opening, openAs } from '../db/engine/opening.js';
+import type { InstanceEngine, InstanceRows } from '../db/engine/types.js';
 import { HostLink } from '../db/host/host-link.js';
 import type { HostPlatform } from '../db/host/protocol.js';
-import { type EngineChoice, storageOf } from '../db/storage.js';
 import type { Drive } from '../drive/drive.js';
 import { messageOf } from '../model/errors.js';
 import type { Root } from './trees.js';
 
-export interface EnginePlatform extends EngineChoice {
+export interface EnginePlatform {
+  /** That of each copy. Only the simulator sets it. */
+  readonly copyEngine?: InstanceEngine | undefined;
   readonly runtime: Runtime;
   readonly release?: string | undefined;
+  /** Without it, all databases run in the node's process. */
   readonly hosts?: HostPlatform | undefined;
 }
 
@@ -30,7 +35,7 @@ interface Copy extends Root {
 
 /** It may wait for a compaction, whose progress a host reports. */
 export const WRITING = { patience: 3, isCompound: true };
-const OPENING = { ...WRITING, undo: (rows: StoredRows) => rows.close() };
+const OPENING = { ...WRITING, undo: (rows: InstanceRows) => rows.close() };
 /** In this process, each file that it reads has a deadline of its own. */
 const OPENING_HERE = { ...OPENING, patience: 1000 };
 /** A scan may have to skip millions of deleted rows. */
@@ -52,12 +57,15 @@ export class CopyEngine {
   }
 
   /** `name` is that of its folder, below the root of the copy. */
-  async open(how: 'create' | 'open', name: string): Promise<StoredRows> {
+  async open(how: Opening, name: string): Promise<InstanceRows> {
     const { drive, path, fs } = this.#copy;
     const host = await this.#starts.run(() => this.#hostIfAny());
     if (host !== undefined) return await drive.run(() => host.open(how, path + name), OPENING);
-    const { engine } = storageOf(this.#options.platform);
-    return await drive.run(() => engine[how](path + name, fs), OPENING_HERE);
+    const { copyEngine: engine = levelEngine } = this.#options.platform;
+    return await drive.run(
+      () => openAs({ engine, fileSystem: fs }, how, path + name),
+      OPENING_HERE,
+    );
   }
 
   scan<Result>(read: () => Promise<Result>): Promise<Result> {

@@ -1,3 +1,4 @@
+import { digestsOf } from './verification.js';
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -105,7 +106,7 @@ test('a copy with other rows is dropped, but only in favour of a majority', asyn
   let writes = 0;
   const write = () => bed.rows.write(new Map([[`t/${writes++}`, 'a']]));
   const compare = async () => {
-    const [, digests] = await Promise.all([write(), bed.rows.digests(write)]);
+    const [, digests] = await Promise.all([write(), digestsOf(bed.rows, write)]);
     return [dropOutvoted(copies, '/om/db', digests), copies.members.map(({ path }) => path)];
   };
   const change = ({ path }) => bed.instances.get(`${path}/om/db`).write(new Map([['t/0', 'b']]));

@@ -45,12 +45,12 @@ export async function mirrorIn(folder: string, count: number) {
     instances.set(path, await engine[how](path, real));
     return guarded(instances.get(path), /write/, burn(path));
   };
-  const databaseEngine = { ...engine, create: opening('create'), open: opening('open') };
+  const copyEngine = { ...engine, create: opening('create'), open: opening('open') };
   const runtime = nodeRuntime();
   const common = { runtime, disks, logger: NULL_LOGGER, signal: new AbortController().signal };
   const mirror = await Mirror.open({
     ...common,
-    platform: { runtime, fileSystem: failing(real), processId: process.pid, databaseEngine },
+    platform: { runtime, fileSystem: failing(real), processId: process.pid, copyEngine },
     timeoutMs: 600_000,
     identify: async () => undefined,
     onFailure() {},

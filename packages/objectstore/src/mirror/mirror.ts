@@ -27,7 +27,6 @@
 import type { Logger } from 'kontiki';
 import { isWithin } from '../common/files.js';
 import type { DatabaseEngine } from '../db/engine/types.js';
-import { storageOf } from '../db/storage.js';
 import { routedFileSystem } from '../drive/file-systems.js';
 import { problemOf } from '../model/errors.js';
 import type { StoreFileSystem } from '../rpc/file-system.js';
@@ -88,7 +87,7 @@ export class Mirror {
     this.doubt = found.doubt;
     this.unfinishedId = found.unfinishedId;
     this.fileSystem = routedFileSystem(choose);
-    this.engine = mirroredEngine(storageOf(platform).engine, copies, root);
+    this.engine = mirroredEngine(platform.copyEngine, copies, root);
     this.identify = identify;
     this.hasRecord = async (place) => (await identify(place)) !== undefined;
   }

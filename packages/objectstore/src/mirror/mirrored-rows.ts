@@ -2,16 +2,17 @@
 
 import { Semaphore } from 'kontiki/internal';
 import { loopSize } from '../common/loop-size.js';
-import { allFinished } from '../common/tasks.js';
-import { digestPage, EVERYTHING, NEW_DIGEST, pagerOf, withSnapshot } from '../db/engine/pages.js';
+import type { Opening } from '../db/engine/opening.js';
+import { EVERYTHING, pagerOf, withSnapshot } from '../db/engine/pages.js';
 import type {
   Batch,
   DatabaseEngine,
+  InstanceRows,
   StoredRows,
   StoredSnapshot,
-  StoredTable,
 } from '../db/engine/types.js';
 import { type LastFlush, lastFlushOf, withKeyList } from '../db/flushes.js';
+import { isCorrupt } from '../db/records.js';
 import { createDirectory } from '../rpc/file-system.js';
 import type { Copies, Holder } from './copies.js';
 import { WRITING } from './copy-engine.js';
@@ -24,11 +25,11 @@ const PAGE_ROWS = loopSize(2048, 100);
 
 /** Directories are below `root`, which stands for each copy's own folder. */
 export function mirroredEngine(
-  engine: DatabaseEngine,
+  engine: DatabaseEngine | undefined,
   copies: Copies,
   root: string,
 ): DatabaseEngine {
-  const open = async (how: 'create' | 'open', directory: string): Promise<StoredRows> => {
+  const open = async (how: Opening, directory: string): Promise<StoredRows> => {
     const rows = new MirroredRows(copies, directory.slice(root.length));
     await copies
       .gated(() => rows.open(how))
@@ -40,20 +41,28 @@ export function mirroredEngine(
     return rows;
   };
   return {
-    maxPendingChanges: engine.maxPendingChanges,
-    cacheBytes: engine.cacheBytes,
+    maxPendingChanges: engine?.maxPendingChanges,
+    cacheBytes: engine?.cacheBytes,
     create: (directory) => open('create', directory),
-    open: (directory) => open('open', directory),
+    open: (directory, _, isThorough) => open(isThorough ? 'verify' : 'open', directory),
   };
 }
 
 export const databasesOf = ({ holders }: Copies): MirroredRows[] =>
   [...holders].filter((holder) => holder instanceof MirroredRows);
 
+export interface Instance {
+  readonly place: Place;
+  readonly rows: InstanceRows;
+  isOpen(): boolean;
+  /** Drops its copy after a failure, or throws that if the copy is the last one. */
+  giveUp(error: unknown): undefined;
+}
+
 /** An instance in a copy that is being made. It gets every write, and is not read. */
 interface Pupil {
   readonly place: Place;
-  readonly rows: StoredRows;
+  readonly rows: InstanceRows;
   isComplete: boolean;
   failure?: unknown;
 }
@@ -62,20 +71,22 @@ export class MirroredRows implements StoredRows, Holder {
   /** Of its folder, below the root of a copy. */
   readonly name: string;
   readonly #copies: Copies;
-  readonly #instances = new Map<Place, StoredRows>();
+  readonly #instances = new Map<Place, InstanceRows>();
   readonly #ranges = new KeyRanges();
   /** Writes, the pages of a new copy and closes take turns. */
   readonly #order = new Semaphore(1);
   /** Of the state after the last batch, which a new copy has too. */
   #latest: MirroredSnapshot | undefined;
   #pupil: Pupil | undefined;
+  /** The last copy has a corrupt file. Its role learns of that at its next write. */
+  #corruption: Error | undefined;
 
   constructor(copies: Copies, name: string) {
     this.#copies = copies;
     this.name = name;
   }
 
-  async open(how: 'create' | 'open'): Promise<void> {
+  async open(how: Opening): Promise<void> {
     const copies = this.#copies;
     copies.holders.add(this);
     await copies.onEach(async (place) => {
@@ -100,17 +111,12 @@ export class MirroredRows implements StoredRows, Holder {
     return this.#order.run(() => copies.gated(() => this.#write(batch), gate));
   }
 
-  /** Those of one copy. */
-  tables(): Promise<StoredTable[]> {
-    return this.#copies.read(async (place) => {
-      const rows = this.#instances.get(place);
-      return rows === undefined ? [] : await place.drive.run(() => rows.tables());
-    });
-  }
-
   /** Divides the keys among the copies anew. */
   async spreadReads(): Promise<void> {
-    if (this.#instances.size > 1) this.#ranges.divide(await this.tables(), this.#instances.size);
+    if (this.#instances.size < 2) return;
+    const tablesIn = (place: Place) =>
+      place.drive.run(async () => this.#instances.get(place)?.tables());
+    this.#ranges.divide((await this.#copies.read(tablesIn)) ?? [], this.#instances.size);
   }
 
   close(): Promise<void> {
@@ -180,38 +186,22 @@ export class MirroredRows implements StoredRows, Holder {
     return this.#order.run(async () => undefined);
   }
 
-  /** Reads the same state in every copy, which also makes the engine verify it. */
-  async digests(afterPage: () => Promise<void>): Promise<Map<Place, string>> {
-    const states = await this.#order.run(async () =>
-      [...this.#instances].map(([place, rows]) => ({
-        place,
-        snapshot: rows.snapshot(),
-        isOpen: () => this.#instances.get(place) === rows,
-      })),
-    );
-    const digests = new Map<Place, string>();
-    const reads = states.map(async ({ place, snapshot, isOpen }) => {
-      let digest = NEW_DIGEST;
-      try {
-        while (isOpen() && digest.from !== undefined) {
-          const next = () => digestPage(snapshot, digest, PAGE_ROWS);
-          digest = await place.engine.scan(next).catch((error) => {
-            if (isOpen() && !this.#copies.drop(place, error)) throw error;
-            return digest;
-          });
-          await afterPage();
-        }
-        digests.set(place, `${digest.sums}`);
-      } finally {
-        if (isOpen()) await place.drive.release(() => snapshot.close());
-      }
-    });
-    await allFinished(reads);
-    for (const { place, isOpen } of states) if (!isOpen()) digests.delete(place);
-    return digests;
+  /** Gives `use` the instance in each copy, while all have the same state. */
+  betweenBatches<Result>(use: (instances: Instance[]) => Promise<Result>): Promise<Result> {
+    const describe = ([place, rows]: [Place, InstanceRows]): Instance => {
+      const isOpen = (): boolean => this.#instances.get(place) === rows;
+      const giveUp = (error: unknown): undefined => {
+        if (!isOpen() || this.#copies.drop(place, error)) return;
+        if (isCorrupt(error)) this.#corruption = error;
+        throw error;
+      };
+      return { place, rows, isOpen, giveUp };
+    };
+    return this.#order.run(() => use([...this.#instances].map(describe)));
   }
 
   async #write(given: Batch): Promise<void> {
+    if (this.#corruption !== undefined) throw this.#corruption;
     this.#latest = undefined;
     const isAlone = this.#instances.size === 1 && this.#pupil === undefined;
     const batch = isAlone ? given : withKeyList(given);

@@ -1,4 +1,5 @@
 /** Watches the copies of the metadata while a node runs, and keeps as many as it should have. */
+
 import type { Logger, Runtime } from 'kontiki';
 import { codeOf } from '../common/files.js';
 import { logEvent } from '../common/log-events.js';
@@ -13,6 +14,7 @@ import type { Place } from './place.js';
 import { type Candidate, choosePlaces } from './placement.js';
 import { dropDiffering, dropOutvoted } from './reconcile.js';
 import { placeOfDisk } from './survey.js';
+import { digestsOf, verifyTables } from './verification.js';
 
 /** What the node wants of its mirror. */
 export interface Wish {
@@ -39,7 +41,8 @@ export interface UpkeepDependencies extends Pick<CopyContext, 'admissionTo'> {
 /** The names of the files in all copies are compared at every so many checks. */
 const CHECKS_PER_COMPARISON = 30;
 const CHECKS_PER_SPREAD = 360;
-const SCRUB_PAUSE_MS = 50;
+/** The verification of the tables leaves the drives to a start for so long. */
+const CHECKS_BEFORE_TABLES = 3;
 
 type Choice = Candidate & { readonly place: Place };
 
@@ -84,25 +87,32 @@ export class Upkeep {
     return this.#adjusting;
   }
 
-  /** Reads every copy. Only one is read otherwise, and the others could become corrupt unseen. */
+  /** Reads every copy. The rows that no request reads could become corrupt unseen. */
   async scrub(): Promise<void> {
-    const { copies, runtime, signal } = this.#context;
+    const { copies } = this.#context;
     await this.#compare(true);
     const disputed: string[] = [];
-    for (const rows of copies.members.length > 1 ? databasesOf(copies) : []) {
-      const digests = await rows.digests(() => sleep(runtime, SCRUB_PAUSE_MS, signal));
+    for (const rows of databasesOf(copies)) {
+      const digests = await digestsOf(rows, this.#pause);
       if (new Set(digests.values()).size < 2) continue;
       const text = `the copies of the database ${rows.name.slice(1)} have different rows`;
       this.#deps.logger.log('error', text, logEvent({ code: 'metadata-copies-differ' }));
       if (!dropOutvoted(copies, rows.name, digests)) disputed.push(rows.name);
     }
     this.disputed = disputed;
+    await this.#verifyTables();
   }
 
   async adjustBallast(): Promise<void> {
     const { copies, signal } = this.#context;
     const prompt = copies.voters.filter(({ drive }) => drive.pace === 'prompt');
     await allFinished(prompt.map((place) => place.ballast.adjust(place, signal)));
+  }
+
+  /** Call it once all databases are open. They have not read their tables for that. */
+  verifySoon(): void {
+    const delayMs = CHECKS_BEFORE_TABLES * this.#deps.checkMs;
+    this.#tasks.after(delayMs, 'verify the metadata', () => this.#verifyTables());
   }
 
   requestScrub(): void {
@@ -136,6 +146,13 @@ export class Upkeep {
     const isFree = (place: Place): boolean =>
       copies.stateOf(place) === 'unused' && place !== this.#attempted && place.drive.isIdle;
     await Promise.all(places.all.filter(isFree).map((place) => place.unlock()));
+  }
+
+  readonly #pause = (delayMs: number): Promise<void> =>
+    sleep(this.#deps.runtime, delayMs, this.#closer.signal);
+
+  async #verifyTables(): Promise<void> {
+    for (const rows of databasesOf(this.#context.copies)) await verifyTables(rows, this.#pause);
   }
 
   async #spreadReads(): Promise<void> {

@@ -220,6 +220,7 @@ export class NodeCore {
     if (this.#record.roles.includes('datanode')) {
       this.roles.datanode = resources.add('datanode', await startDatanodeRole(environment));
     }
+    this.#upkeep.verifySoon();
     return environment;
   }
 

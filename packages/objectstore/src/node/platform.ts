@@ -7,8 +7,8 @@ import { FileThreads } from '../common/file-threads.js';
 import { installedRelease } from '../common/release.js';
 import type { ChecksumPlatform } from '../datanode/index.js';
 import { machineHosts } from '../db/host/machine-hosts.js';
-import type { HostPlatform } from '../db/host/protocol.js';
 import type { EngineChoice } from '../db/storage.js';
+import type { EnginePlatform } from '../mirror/copy-engine.js';
 import { type HostAndPort, isLoopback } from '../model/address.js';
 import type { PostJson } from '../om/index.js';
 import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
@@ -20,7 +20,7 @@ import { postJson } from './post-json.js';
 import { refuseMinioFolders } from './startup/minio-check.js';
 
 /** Everything that a node takes from the machine it runs on. The simulator replaces all of it. */
-export interface Platform extends EngineChoice {
+export interface Platform extends EngineChoice, EnginePlatform {
   readonly runtime: StoreRuntime;
   readonly fileSystem: StoreFileSystem;
   readonly processId: number;
@@ -30,8 +30,6 @@ export interface Platform extends EngineChoice {
   readonly s3?: S3Platform;
   /** Without it, or without a result, the gateway stays on the main thread. */
   readonly threads?: () => ThreadPlatform | undefined;
-  /** Without it, all databases run in the node's process. */
-  readonly hosts?: HostPlatform | undefined;
   /** Default: Node's worker threads. */
   readonly checksums?: ChecksumPlatform;
   /** Sends an event to a webhook. */

@@ -147,6 +147,10 @@ class SimulatedRows implements StoredRows {
     return ['', 'c', 'k', 'o'].map((firstKey) => ({ name, sizeBytes: 2 ** 26, firstKey }));
   }
 
+  async verify({ firstKey }): Promise<void> {
+    if (firstKey === '') await this.#exclusively(() => this.#readFiles());
+  }
+
   async close(): Promise<void> {
     await this.#lastUse;
   }

@@ -11,18 +11,23 @@ export type Batch = ReadonlyMap<string, string | undefined>;
  * the contract. Corruption is a `DatabaseError` with the reason `Corrupt`, at `open` or at the read
  * that it would affect.
  */
-export interface DatabaseEngine {
+export interface DatabaseEngine<Rows extends StoredRows = StoredRows> {
   /** Writers wait while more changes than this have yet to reach it. Default: 65,536. */
   readonly maxPendingChanges?: number | undefined;
   /** The memory for a database's recent rows. Default: 16 MiB. */
   readonly cacheBytes?: number | undefined;
   /** Fills an empty directory. Its content is durable when the first write has resolved. */
-  create(directory: string, fileSystem: VirtualFileSystem): Promise<StoredRows>;
-  /** Never creates a database, and changes no file of one that it refuses. */
-  open(directory: string, fileSystem: VirtualFileSystem): Promise<StoredRows>;
+  create(directory: string, fileSystem: VirtualFileSystem): Promise<Rows>;
+  /**
+   * Never creates a database, and changes no file of one that it refuses. Unless it is thorough, it
+   * may leave the tables to `verify`.
+   */
+  open(directory: string, fileSystem: VirtualFileSystem, isThorough?: boolean): Promise<Rows>;
   /** A text that changes while the engine makes progress with work that a call may wait for. */
   activity?(): Promise<string>;
 }
+
+export type InstanceEngine = DatabaseEngine<InstanceRows>;
 
 /** An open database. */
 export interface StoredRows {
@@ -30,10 +35,16 @@ export interface StoredRows {
   snapshot(): StoredSnapshot;
   /** Atomic, and durable when it resolves. One at a time, and none after one has failed. */
   write(batch: Batch): Promise<void>;
-  /** Its tables, of which a compaction may remove any at once. */
-  tables(): Promise<StoredTable[]>;
   /** Not during a write. It also closes the snapshots. */
   close(): Promise<void>;
+}
+
+/** An open database in one folder, as opposed to one that stands for several copies. */
+export interface InstanceRows extends StoredRows {
+  /** Its tables, of which a compaction may remove any at once. */
+  tables(): Promise<StoredTable[]>;
+  /** Reads a table, unless it has been compacted. If it is corrupt, the next `open` fails too. */
+  verify(table: StoredTable): Promise<void>;
 }
 
 /** A file of rows that never changes. */

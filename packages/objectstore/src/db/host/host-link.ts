@@ -1,9 +1,11 @@
 /** A node's end of the channel to one of its hosts. */
+
 import type { Runtime } from 'kontiki';
 import { loopSize } from '../../common/loop-size.js';
 import { within } from '../../common/time.js';
 import { Channel } from '../../rpc/channel.js';
-import type { Batch, StoredRows, StoredSnapshot, StoredTable } from '../engine/types.js';
+import type { Opening } from '../engine/opening.js';
+import type { Batch, InstanceRows, StoredSnapshot, StoredTable } from '../engine/types.js';
 import {
   type Change,
   HOST_ERRORS,
@@ -75,7 +77,7 @@ export class HostLink {
     return this.#channel.call('attach', folder);
   }
 
-  async open(how: 'create' | 'open', directory: string): Promise<StoredRows> {
+  async open(how: Opening, directory: string): Promise<InstanceRows> {
     const database = ++this.#databases;
     await this.#channel.call('open', { database, how, directory });
     return new HostedRows(this.#channel, database);
@@ -87,7 +89,7 @@ export class HostLink {
   }
 }
 
-class HostedRows implements StoredRows {
+class HostedRows implements InstanceRows {
   readonly #channel: HostChannel;
   readonly #database: number;
   #snapshots = 0;
@@ -130,6 +132,10 @@ class HostedRows implements StoredRows {
 
   tables(): Promise<StoredTable[]> {
     return this.#channel.call('tables', { database: this.#database });
+  }
+
+  verify(table: StoredTable): Promise<void> {
+    return this.#channel.call('verify', { database: this.#database, table });
   }
 
   close(): Promise<void> {

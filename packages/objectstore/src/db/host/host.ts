@@ -1,9 +1,11 @@
 /** The program of a host. */
+
 import type { Runtime, Timer } from 'kontiki';
 import { Channel, type Handlers } from '../../rpc/channel.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
+import { openAs } from '../engine/opening.js';
 import { digestPage } from '../engine/pages.js';
-import type { DatabaseEngine, StoredRows, StoredSnapshot } from '../engine/types.js';
+import type { InstanceEngine, InstanceRows, StoredSnapshot } from '../engine/types.js';
 import { takeHostLock } from './host-lock.js';
 import {
   HOST_ERRORS,
@@ -17,7 +19,7 @@ import {
 export interface HostDependencies {
   readonly runtime: Runtime;
   readonly fileSystem: StoreFileSystem;
-  readonly engine: DatabaseEngine;
+  readonly engine: InstanceEngine;
   readonly release: string | undefined;
   post(text: string): void;
   /** Ends the process. */
@@ -25,7 +27,7 @@ export interface HostDependencies {
 }
 
 interface Opened {
-  readonly rows: StoredRows;
+  readonly rows: InstanceRows;
   readonly snapshots: Map<number, StoredSnapshot>;
   staged: Map<string, string | undefined>;
 }
@@ -70,7 +72,8 @@ export class Host {
       greet: () => ({ release }),
       attach: (folder) => this.#attach(folder),
       open: async ({ database, how, directory }) => {
-        const rows = await this.#watch(engine[how](directory, present(this.#fs, 'the folder')));
+        const fileSystem = present(this.#fs, 'the folder');
+        const rows = await this.#watch(openAs({ engine, fileSystem }, how, directory));
         this.#databases.set(database, { rows, snapshots: new Map(), staged: new Map() });
       },
       stage(args) {
@@ -83,6 +86,7 @@ export class Host {
         return this.#watch(rows.write(staged));
       },
       tables: (args) => opened(args).rows.tables(),
+      verify: (args) => opened(args).rows.verify(args.table),
       close: (args) => {
         const { rows } = opened(args);
         this.#databases.delete(args.database);
@@ -116,14 +120,15 @@ export class Host {
   async #watch<Result>(call: Promise<Result>): Promise<Result> {
     const { runtime, engine } = this.#deps;
     let timer: Timer | undefined;
+    const look = async (before: string | undefined): Promise<void> => {
+      // A look that fails shows no progress, and the call then misses its deadline.
+      const now = await engine.activity?.().catch(() => before);
+      if (timer === undefined) return;
+      if (before !== undefined && now !== before) this.#channel.notify('progress', {});
+      lookLater(now);
+    };
     const lookLater = (before?: string): void => {
-      timer = runtime.timers.schedule(this.#lookMs, async () => {
-        // A look that fails shows no progress, and the call then misses its deadline.
-        const now = await engine.activity?.().catch(() => before);
-        if (timer === undefined) return;
-        if (before !== undefined && now !== before) this.#channel.notify('progress', {});
-        lookLater(now);
-      });
+      timer = runtime.timers.schedule(this.#lookMs, () => void look(before));
     };
     lookLater();
     try {

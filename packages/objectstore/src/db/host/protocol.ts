@@ -3,9 +3,11 @@
  * LevelDB has one compaction thread for a process, and takes locks on the caller's thread. So a
  * drive that hangs stops every database in the process, and its main thread too.
  */
+
 import { codeOf } from '../../common/files.js';
 import { type ErrorRecord, isStoreError, StoreError, toErrorRecord } from '../../model/errors.js';
 import type { Empty } from '../../rpc/control/service.js';
+import type { Opening } from '../engine/opening.js';
 import type { Digest, StoredPage, StoredRange, StoredTable } from '../engine/types.js';
 import { DatabaseError } from '../records.js';
 
@@ -52,11 +54,12 @@ export interface HostApi {
   /** Touches no drive. */
   greet(args: Empty): { readonly release: string | undefined };
   attach(args: HostFolder): void;
-  open(args: OfDatabase & { readonly how: 'create' | 'open'; readonly directory: string }): void;
+  open(args: OfDatabase & { readonly how: Opening; readonly directory: string }): void;
   /** Adds to the next batch, which may be too large for one message. */
   stage(args: OfDatabase & { readonly changes: readonly Change[] }): void;
   write(args: OfDatabase): void;
   tables(args: OfDatabase): StoredTable[];
+  verify(args: OfDatabase & { readonly table: StoredTable }): void;
   close(args: OfDatabase): void;
   snapshot(args: OfSnapshot): void;
   getMany(args: OfSnapshot & { readonly keys: readonly string[] }): (string | null | undefined)[];

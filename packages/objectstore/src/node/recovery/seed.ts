@@ -63,6 +63,7 @@ export function openDatabase(
     storage,
     runtime,
     mustExist,
+    isThorough: true,
     onFailure() {},
   });
 }

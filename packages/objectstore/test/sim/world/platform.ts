@@ -129,14 +129,12 @@ function commandObserverOf(run: Run, machine: Machine): CommandObserver {
 
 export function platformOf(run: Run, machine: Machine, process: SimProcess): Platform {
   const observeCommand = commandObserverOf(run, machine);
-  const databaseEngine = engineOf(run, machine, process);
+  const copyEngine = engineOf(run, machine, process);
   return {
     runtime: { ...nodeRuntimeOf(run, process, machine), observeCommand },
     fileSystem: mountAll(run, machine, process),
-    databaseEngine,
-    hosts: run.scenario.hasHosts
-      ? hostPlatformOf(run, machine, process, databaseEngine)
-      : undefined,
+    copyEngine,
+    hosts: run.scenario.hasHosts ? hostPlatformOf(run, machine, process, copyEngine) : undefined,
     processId: process.number,
     s3: s3PlatformOf(run, machine),
     threads: () =>

@@ -1,8 +1,11 @@
 /** The files in the folder of a LevelDB database. */
+
 import type { VirtualFileSystem } from 'kontiki';
 import { codeOf, namesIn, readBuffer } from '../../../common/files.js';
+import { allFinished } from '../../../common/tasks.js';
 import { corruption } from '../../records.js';
 import { MalformedFile } from './bytes.js';
+import { verifyTable } from './table-file.js';
 
 type Kind = 'log' | 'ldb';
 
@@ -36,7 +39,8 @@ export async function checkFile<Result>(
     checkCount++;
     return result;
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') throw corruption(directory, `its file ${name} is missing`);
+    if (codeOf(error) === 'ENOENT')
+      throw corruption(directory, `its file ${name} is missing`, error);
     if (!(error instanceof MalformedFile)) throw error;
     throw corruption(directory, `its file ${name} ${error.message}`);
   }
@@ -49,4 +53,27 @@ export function parseFile<Content>(
   parse: (file: Buffer) => Content,
 ): Promise<Content> {
   return checkFile(directory, name, async (path) => parse(await readBuffer(fs, path)));
+}
+
+export function checkTable(fs: VirtualFileSystem, directory: string, name: string): Promise<void> {
+  return checkFile(directory, name, async (path) => {
+    const file = await fs.open(path, 'r');
+    try {
+      await verifyTable(file, await file.size());
+    } finally {
+      await file.close();
+    }
+  });
+}
+
+const FILES_AT_A_TIME = 8;
+
+/** A large database has thousands of tables. */
+export async function forEachFile<File>(
+  files: readonly File[],
+  use: (file: File) => Promise<void>,
+): Promise<void> {
+  for (let at = 0; at < files.length; at += FILES_AT_A_TIME) {
+    await allFinished(files.slice(at, at + FILES_AT_A_TIME).map(use));
+  }
 }

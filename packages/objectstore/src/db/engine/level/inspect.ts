@@ -1,16 +1,15 @@
 /**
- * Verifies every file of a closed LevelDB database, and changes none. LevelDB itself must not see a
- * corrupt one: when it opens, it skips what it cannot read and deletes what it then finds unused.
+ * Verifies the manifest, logs and tables' sizes of a closed LevelDB database, and changes no
+ * file. When LevelDB opens, it skips what it cannot read and deletes what it then finds unused.
  */
 
 import type { VirtualFileSystem } from 'kontiki';
 import { corruption } from '../../records.js';
-import type { Batch } from '../types.js';
+import type { Batch, StoredTable } from '../types.js';
 import { ByteReader, MalformedFile } from './bytes.js';
-import { parseFile } from './files.js';
+import { checkFile, forEachFile, parseFile } from './files.js';
 import { readLog } from './log-file.js';
 import { logsOf, readManifest } from './manifest.js';
-import { verifyTable } from './table-file.js';
 
 /** LevelDB numbers its changes. A batch has those after `before`, up to and including `last`. */
 export interface LoggedBatch {
@@ -27,27 +26,27 @@ export interface Inspection {
   /** The batches that are not in a table yet, in order and without gaps. */
   readonly batches: readonly LoggedBatch[];
   readonly logPaths: readonly string[];
+  readonly tables: readonly StoredTable[];
   /** A log that ends in wrong bytes, which LevelDB will drop. */
   readonly tornLog: string | undefined;
 }
 
 export async function inspect(fs: VirtualFileSystem, directory: string): Promise<Inspection> {
-  const parse = <Content>(name: string, use: (file: Buffer) => Content): Promise<Content> =>
-    parseFile(fs, directory, name, use);
-
   const manifest = await readManifest(fs, directory);
-  for (const { name, sizeBytes } of manifest.tables) {
-    await parse(name, (file) => {
-      if (file.length === sizeBytes) return verifyTable(file);
-      throw new MalformedFile(`has ${file.length} bytes instead of ${sizeBytes}`);
-    });
-  }
+  const { tables } = manifest;
+  await forEachFile(tables, ({ name, sizeBytes }) =>
+    checkFile(directory, name, async (path) => {
+      const found = (await fs.stat(path)).sizeBytes;
+      if (found !== sizeBytes)
+        throw new MalformedFile(`has ${found} bytes instead of ${sizeBytes}`);
+    }),
+  );
 
   const logs = await logsOf(fs, directory, manifest);
   const batches: LoggedBatch[] = [];
   let tornLog: string | undefined;
   for (const name of logs) {
-    const { records, endsBadly } = await parse(name, readLog);
+    const { records, endsBadly } = await parseFile(fs, directory, name, readLog);
     if (endsBadly) tornLog = name;
     for (const record of records) batches.push(batchOf(record));
   }
@@ -60,7 +59,14 @@ export async function inspect(fs: VirtualFileSystem, directory: string): Promise
     throw corruption(directory, `a batch of writes is missing from ${logs.join(' or ')}`);
   }
   const logPaths = logs.map((name) => `${directory}/${name}`);
-  return { written, sequence: Math.max(written, manifest.sequence), batches, logPaths, tornLog };
+  return {
+    written,
+    sequence: Math.max(written, manifest.sequence),
+    batches,
+    logPaths,
+    tornLog,
+    tables,
+  };
 }
 
 /** The number of the first change (8 bytes), their count (4), then the changes. */

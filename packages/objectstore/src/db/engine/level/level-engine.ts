@@ -1,6 +1,7 @@
 /**
- * The production engine: LevelDB, made to verify what it reads. All files are checked before it
- * opens them (`inspect.ts`), and every read is checked against a witness (`witnessed-rows.ts`).
+ * The production engine: LevelDB, made to verify what it reads. Its logs and manifests are checked
+ * before it opens them (`inspect.ts`), its tables while it serves (spec: O-134), and every read is
+ * checked against a witness (`witnessed-rows.ts`).
  *
  * The witness lies in the folder `witness` of the database. Both get the same changes, so their
  * sequence numbers differ by a constant, which the witness has in its file `OFFSET`. A database of
@@ -10,45 +11,59 @@
 import type { VirtualFileSystem } from 'kontiki';
 import { corruption, decodeRecord, encodeRecord, verifyRecord } from '../../records.js';
 import { EVERYTHING, pagerOf, withSnapshot } from '../pages.js';
-import type { DatabaseEngine, StoredRows } from '../types.js';
-import { checkedFiles } from './files.js';
+import type { InstanceEngine, InstanceRows, StoredTable } from '../types.js';
+import { checkedFiles, checkTable } from './files.js';
 import { type Inspection, inspect } from './inspect.js';
+import { inWitness, LevelRows, SUSPECT } from './level-rows.js';
 import { inUse, NativeRows } from './native-rows.js';
-import { WitnessedRows, witnessBatchOf } from './witnessed-rows.js';
+import { witnessBatchOf } from './witnessed-rows.js';
 
 const MIB = 1024 * 1024;
-const ROWS = { cacheSize: 8 * MIB, writeBufferSize: 4 * MIB, createIfMissing: false };
+const ROWS = {
+  cacheSize: 8 * MIB,
+  writeBufferSize: 4 * MIB,
+  maxFileSize: 32 * MIB,
+  createIfMissing: false,
+};
 /** Checksums do not compress, and LevelDB reads an uncompressed block in place, without a cache. */
 const WITNESS = { ...ROWS, cacheSize: MIB, writeBufferSize: 2 * MIB, compression: false };
 const OFFSET = 'OFFSET';
 const PAGE_ROWS = 8192;
+/** Tables of this size together are verified at once, since that takes no time. */
+const SMALL_BYTES = MIB;
 
 /** It works only on the machine's file system, or on one that passes its calls on to that. */
-export const levelEngine: DatabaseEngine = {
+export const levelEngine: InstanceEngine = {
   activity: async () => `${checkedFiles()} ${await NativeRows.activity()}`,
 
   async create(directory, fs) {
     const rows = await NativeRows.open(directory, fs, { ...ROWS, createIfMissing: true });
-    return await withWitness(directory, rows, () => buildWitness(fs, directory, rows, 0));
+    return await withWitness(rows, () => buildWitness(fs, directory, rows, 0));
   },
 
-  async open(directory, fs) {
-    const { found, witnessed } = await inspectBoth(fs, directory);
+  async open(directory, fs, isThorough = false) {
+    const { found, witnessed, tables } = await inspectBoth(fs, directory);
     const missed = found.batches.filter(({ last }) => last > (witnessed ?? 0));
     // A witness that is far behind was left by an earlier release that ran on this directory.
     const isUsable =
       found.written === found.sequence && witnessed === (missed[0]?.before ?? found.written);
+    const isSuspect = await fs.exists(`${directory}/${SUSPECT}`);
+    const isSmall = tables.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) <= SMALL_BYTES;
+    if (isThorough || isSuspect || isSmall || !isUsable) {
+      for (const { name } of tables) await checkTable(fs, directory, name);
+    }
+    if (isSuspect) await fs.unlink(`${directory}/${SUSPECT}`);
     if (!isUsable || missed.length > 0) await syncLogs(fs, directory, found);
     if (!isUsable) {
       const rows = await NativeRows.open(directory, fs, ROWS);
       const build = () => buildWitness(fs, directory, rows, found.sequence);
-      return await withWitness(directory, rows, build);
+      return await withWitness(rows, build);
     }
     // The witness catches up first, because LevelDB deletes the log with those batches as it opens.
     const witness = await NativeRows.open(`${directory}/witness`, fs, WITNESS);
     try {
       for (const batch of missed) await witness.write(witnessBatchOf(batch.changes()));
-      return new WitnessedRows(directory, await NativeRows.open(directory, fs, ROWS), witness);
+      return new LevelRows(await NativeRows.open(directory, fs, ROWS), witness);
     } catch (error) {
       await witness.close();
       throw error;
@@ -60,7 +75,7 @@ export const levelEngine: DatabaseEngine = {
 async function inspectBoth(
   fs: VirtualFileSystem,
   directory: string,
-): Promise<{ found: Inspection; witnessed: number | undefined }> {
+): Promise<{ found: Inspection; witnessed: number | undefined; tables: StoredTable[] }> {
   // The files of a database that is open would change while they are read.
   if (await fs.exists(`${directory}/LOCK`)) {
     const lock = await fs.tryLock(`${directory}/LOCK`, '');
@@ -78,8 +93,9 @@ async function inspectBoth(
   if (found.tornLog !== undefined && witnessed !== found.written) {
     throw corruption(directory, `its file ${found.tornLog} fails a checksum`);
   }
+  const tables = [...found.tables, ...inWitness(seen?.tables ?? [])];
   // A witness that has counted a failed write is out of step, and is built again.
-  return { found, witnessed: seen?.written === seen?.sequence ? witnessed : undefined };
+  return { found, tables, witnessed: seen?.written === seen?.sequence ? witnessed : undefined };
 }
 
 async function readOffset(fs: VirtualFileSystem, witness: string): Promise<number> {
@@ -98,12 +114,11 @@ async function syncLogs(fs: VirtualFileSystem, directory: string, found: Inspect
 }
 
 async function withWitness(
-  directory: string,
-  rows: StoredRows,
-  openWitness: () => Promise<StoredRows>,
-): Promise<StoredRows> {
+  rows: NativeRows,
+  openWitness: () => Promise<NativeRows>,
+): Promise<InstanceRows> {
   try {
-    return new WitnessedRows(directory, rows, await openWitness());
+    return new LevelRows(rows, await openWitness());
   } catch (error) {
     await rows.close();
     throw error;
@@ -114,9 +129,9 @@ async function withWitness(
 async function buildWitness(
   fs: VirtualFileSystem,
   directory: string,
-  rows: StoredRows,
+  rows: NativeRows,
   sequence: number,
-): Promise<StoredRows> {
+): Promise<NativeRows> {
   const path = `${directory}/witness`;
   const staged = `${path}.new`;
   await fs.removeTree(staged);
@@ -142,8 +157,8 @@ async function buildWitness(
 
 async function copyWitnesses(
   directory: string,
-  rows: StoredRows,
-  witness: StoredRows,
+  rows: NativeRows,
+  witness: NativeRows,
 ): Promise<number> {
   return await withSnapshot(rows, async (snapshot) => {
     const nextPage = pagerOf(snapshot, EVERYTHING);

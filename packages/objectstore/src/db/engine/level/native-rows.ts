@@ -1,17 +1,11 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ClassicLevel } from 'classic-level';
 import type { VirtualFileSystem } from 'kontiki';
 import { unlessMissing } from '../../../common/files.js';
 import { messageOf } from '../../../model/errors.js';
 import type { PinnedFolder, StoreFileSystem } from '../../../rpc/file-system.js';
 import { corruption, DatabaseError, unavailable } from '../../records.js';
-import type {
-  Batch,
-  StoredPage,
-  StoredRange,
-  StoredRows,
-  StoredSnapshot,
-  StoredTable,
-} from '../types.js';
+import type { Batch, StoredPage, StoredRange, StoredSnapshot, StoredTable } from '../types.js';
 import { fileName, numbersIn } from './files.js';
 import { readManifest } from './manifest.js';
 
@@ -19,6 +13,7 @@ export interface NativeOptions {
   readonly createIfMissing: boolean;
   readonly cacheSize: number;
   readonly writeBufferSize: number;
+  readonly maxFileSize: number;
   readonly compression?: boolean;
 }
 
@@ -31,6 +26,7 @@ interface SizedFile {
 }
 
 const MAX_OPEN_FILES = 256;
+const LOG_POLL_MS = 5;
 const READ_AHEAD_BYTES = 512 * 1024;
 /** An index that points beyond the end of its table, or a table that is gone. */
 const LOST_BLOCK = /\.(ldb|sst): (Invalid argument|No such file or directory)$/;
@@ -47,12 +43,14 @@ export function inUse(directory: string): DatabaseError {
 const opened = new Set<NativeRows>();
 
 /** One LevelDB database. It verifies no block that it reads, so its results need a witness. */
-export class NativeRows implements StoredRows {
+export class NativeRows {
   readonly #level: Level;
-  readonly #fileSystem: VirtualFileSystem;
-  readonly #directory: string;
+  readonly fileSystem: VirtualFileSystem;
+  readonly directory: string;
   /** LevelDB creates and removes files by path, at any time, on a thread of its own. */
   readonly #pin: PinnedFolder | undefined;
+  /** The newest log whose name is durable, as it was after the last batch. */
+  #log: SizedFile | undefined;
 
   private constructor(
     level: Level,
@@ -61,8 +59,8 @@ export class NativeRows implements StoredRows {
     pin: PinnedFolder | undefined,
   ) {
     this.#level = level;
-    this.#fileSystem = fileSystem;
-    this.#directory = directory;
+    this.fileSystem = fileSystem;
+    this.directory = directory;
     this.#pin = pin;
   }
 
@@ -95,7 +93,7 @@ export class NativeRows implements StoredRows {
   }
 
   async tables(): Promise<StoredTable[]> {
-    return (await readManifest(this.#fileSystem, this.#directory)).tables;
+    return (await readManifest(this.fileSystem, this.directory)).tables;
   }
 
   snapshot(): StoredSnapshot {
@@ -115,8 +113,26 @@ export class NativeRows implements StoredRows {
       else batch.put(key, record);
     }
     await batch.write({ sync: true }).catch(this.#fail);
-    // LevelDB does not sync the directory entry of a new log file.
-    await this.#fileSystem.syncDirectory(this.#directory);
+    // A batch lies in one log, and LevelDB does not sync the directory entry of a new one.
+    const before = this.#log;
+    this.#log = before && (await this.#sized(before.name));
+    if (before && this.#log && this.#log.sizeBytes > before.sizeBytes) return;
+    this.#log = await this.#newest('log');
+    await this.fileSystem.syncDirectory(this.directory);
+  }
+
+  /** The bytes that its tables have for a range of keys, deleted rows included. */
+  bytesBetween(from: string, end: string): Promise<number> {
+    return this.#level.approximateSize(from, end).catch(this.#fail);
+  }
+
+  /** Resolves when later batches go to a new log. */
+  async beginCompaction(from: string, end: string): Promise<{ readonly done: Promise<void> }> {
+    const { name } = await this.#newest('log');
+    const done = this.#level.compactRange(from, end).catch(this.#fail);
+    const isRunning = () => Promise.race([done, sleep(LOG_POLL_MS, true)]);
+    while ((await isRunning()) && (await this.#newest('log')).name === name);
+    return { done };
   }
 
   async close(): Promise<void> {
@@ -126,12 +142,12 @@ export class NativeRows implements StoredRows {
   }
 
   async #newest(kind: 'log' | 'ldb'): Promise<SizedFile> {
-    const numbers = await numbersIn(this.#fileSystem, this.#directory, kind);
+    const numbers = await numbersIn(this.fileSystem, this.directory, kind);
     return await this.#sized(fileName(numbers.at(-1) ?? 0, kind));
   }
 
   async #sized(name: string): Promise<SizedFile> {
-    const found = await unlessMissing(this.#fileSystem.stat(`${this.#directory}/${name}`));
+    const found = await unlessMissing(this.fileSystem.stat(`${this.directory}/${name}`));
     return { name, sizeBytes: found?.sizeBytes ?? 0 };
   }
 
@@ -153,7 +169,7 @@ export class NativeRows implements StoredRows {
   }
 
   readonly #fail = (error: unknown): never => {
-    const directory = this.#directory;
+    const directory = this.directory;
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
     if (cause instanceof Error)
       cause.message = cause.message.split(this.#level.location).join(directory);

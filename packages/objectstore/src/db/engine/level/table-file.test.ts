@@ -25,9 +25,9 @@ function tableOf(index: number[], isCompressed = false): Buffer {
 const entryOf = (offset: number, size: number): number[] => [0, 1, 2, 107, offset, size];
 
 /** The complaint about a table. */
-function faultOf(table: Buffer): string {
+async function faultOf(table: Buffer): Promise<string> {
   try {
-    verifyTable(table);
+    await verifyTable({ read: async (bytes, at) => table.copy(bytes, 0, at) }, table.length);
     return 'none';
   } catch (error) {
     if (error instanceof MalformedFile) return error.message;
@@ -35,18 +35,18 @@ function faultOf(table: Buffer): string {
   }
 }
 
-test('a table needs its footer, and each block that it names within the file', () => {
+test('a table needs its footer, and each block that it names within the file', async () => {
   const table = tableOf([...entryOf(0, 3), ...RESTARTS]);
-  assert.equal(faultOf(table), 'none');
-  assert.equal(faultOf(table.subarray(0, -1)), 'has no footer');
-  assert.equal(faultOf(table.subarray(-47)), 'has no footer');
-  assert.equal(faultOf(table.subarray(-48)), 'fails the checksum of the block at byte 8');
+  assert.equal(await faultOf(table), 'none');
+  assert.equal(await faultOf(table.subarray(0, -1)), 'has no footer');
+  assert.equal(await faultOf(table.subarray(-47)), 'has no footer');
+  assert.equal(await faultOf(table.subarray(-48)), 'fails the checksum of the block at byte 8');
   const beyond = tableOf([...entryOf(1, table.length - 5), ...RESTARTS]);
-  assert.equal(faultOf(beyond), 'fails the checksum of the block at byte 1');
-  assert.equal(faultOf(table.fill(0, 0, 1)), 'fails the checksum of the block at byte 0');
+  assert.equal(await faultOf(beyond), 'fails the checksum of the block at byte 1');
+  assert.equal(await faultOf(table.fill(0, 0, 1)), 'fails the checksum of the block at byte 0');
 });
 
-test('an index is read through each kind of literal and copy of its compression', () => {
+test('an index is read through each kind of literal and copy of its compression', async () => {
   // The index has 12 good entries, and then one whose offset shows that it was reached intact.
   const entry = entryOf(0, 3);
   const last = [...entryOf(5, 3), ...RESTARTS];
@@ -58,6 +58,6 @@ test('an index is read through each kind of literal and copy of its compression'
     [((6 - 1) << 2) | 3, 6, 0, 0, 0],
     [60 << 2, last.length - 1, ...last],
   ];
-  const fault = faultOf(tableOf(compressed.flat(), true));
+  const fault = await faultOf(tableOf(compressed.flat(), true));
   assert.equal(fault, 'fails the checksum of the block at byte 5');
 });

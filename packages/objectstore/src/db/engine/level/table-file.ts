@@ -1,4 +1,5 @@
 /** Verifies a table of LevelDB: its data blocks, its filter, and the two indexes that list them. */
+import type { VirtualFile } from 'kontiki';
 import { ByteReader, checksumOf, MalformedFile } from './bytes.js';
 
 const FOOTER_BYTES = 48;
@@ -6,12 +7,21 @@ const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 /** The compression type and the checksum. */
 const TRAILER_BYTES = 5;
 
-export function verifyTable(file: Buffer): void {
-  if (file.length < FOOTER_BYTES || !file.subarray(-MAGIC.length).equals(MAGIC)) {
+/** It reads so much at a time, which bounds its memory and its turns on the thread. */
+const WINDOW_BYTES = 1024 * 1024;
+
+type TableFile = Pick<VirtualFile, 'read'>;
+type Handle = readonly [start: number, end: number];
+
+export async function verifyTable(file: TableFile, sizeBytes: number): Promise<void> {
+  const window = new Window(file, sizeBytes);
+  const ending = await window.load([Math.max(0, sizeBytes - FOOTER_BYTES), sizeBytes]);
+  if (ending.length < FOOTER_BYTES || !ending.subarray(-MAGIC.length).equals(MAGIC)) {
     throw new MalformedFile('has no footer');
   }
-  const footer = new ByteReader(file.subarray(-FOOTER_BYTES));
-  for (const index of [verifiedBlock(file, footer), verifiedBlock(file, footer)]) {
+  const footer = new ByteReader(ending);
+  for (const handle of [handleOf(footer), handleOf(footer)]) {
+    const index = verified(handle, window.get(handle) ?? (await window.load(handle)));
     const content = index.subarray(0, -1);
     const block = index.at(-1) === 0 ? content : uncompress(content);
     const restarts = new ByteReader(block.subarray(-4)).integer(4);
@@ -21,19 +31,52 @@ export function verifyTable(file: Buffer): void {
       const keyBytes = entries.varint();
       const handleBytes = entries.varint();
       entries.bytes(keyBytes);
-      verifiedBlock(file, new ByteReader(entries.bytes(handleBytes)));
+      const listed = handleOf(new ByteReader(entries.bytes(handleBytes)));
+      verified(listed, window.get(listed) ?? (await window.load(listed)));
     }
   }
 }
 
-/** The block at the offset and size that `handle` reads, followed by its compression type. */
-function verifiedBlock(file: Buffer, handle: ByteReader): Buffer {
-  const start = handle.varint();
-  const end = start + handle.varint();
-  if (end + TRAILER_BYTES <= file.length) {
-    const block = file.subarray(start, end + 1);
-    if (checksumOf(block) === file.readUInt32LE(end + 1)) return block;
+/** The part of a file that was read last. */
+class Window {
+  readonly #file: TableFile;
+  readonly #sizeBytes: number;
+  #start = 0;
+  #bytes: Buffer = Buffer.alloc(0);
+
+  constructor(file: TableFile, sizeBytes: number) {
+    this.#file = file;
+    this.#sizeBytes = sizeBytes;
   }
+
+  get([start, end]: Handle): Buffer | undefined {
+    const isInside = start >= this.#start && end <= this.#start + this.#bytes.length;
+    return isInside ? this.#bytes.subarray(start - this.#start, end - this.#start) : undefined;
+  }
+
+  /** Empty if the file ends before. */
+  async load(handle: Handle): Promise<Buffer> {
+    const [start, end] = handle;
+    if (end <= this.#sizeBytes) {
+      this.#start = Math.max(0, Math.min(start, this.#sizeBytes - WINDOW_BYTES));
+      const length = Math.max(end - this.#start, Math.min(WINDOW_BYTES, this.#sizeBytes));
+      const bytes = Buffer.allocUnsafe(length);
+      this.#bytes = bytes.subarray(0, await this.#file.read(bytes, this.#start));
+    }
+    return this.get(handle) ?? Buffer.alloc(0);
+  }
+}
+
+/** Where a block lies, with its trailer. */
+function handleOf(input: ByteReader): Handle {
+  const start = input.varint();
+  return [start, start + input.varint() + TRAILER_BYTES];
+}
+
+/** The block, followed by its compression type. */
+function verified([start]: Handle, bytes: Buffer): Buffer {
+  const block = bytes.subarray(0, -4);
+  if (block.length > 0 && checksumOf(block) === bytes.readUInt32LE(block.length)) return block;
   throw new MalformedFile(`fails the checksum of the block at byte ${start}`);
 }
 

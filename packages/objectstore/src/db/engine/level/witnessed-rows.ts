@@ -6,7 +6,9 @@
  */
 import { crc32c } from '@node-rs/crc32';
 import { corruption } from '../../records.js';
-import type { Batch, StoredPage, StoredRows, StoredSnapshot, StoredTable } from '../types.js';
+import type { Batch, StoredPage, StoredRows, StoredSnapshot } from '../types.js';
+
+type Rows = Pick<StoredRows, 'snapshot' | 'write' | 'close'>;
 
 function witnessOf(record: string | undefined): string | undefined {
   return record === undefined ? undefined : crc32c(record).toString(36);
@@ -21,12 +23,12 @@ export function witnessBatchOf(batch: Iterable<readonly [string, string | undefi
 const disagreement = (directory: string): Error =>
   corruption(directory, 'a row and its witness differ');
 
-export class WitnessedRows implements StoredRows {
+export class WitnessedRows implements Rows {
   readonly #directory: string;
-  readonly #rows: StoredRows;
-  readonly #witness: StoredRows;
+  readonly #rows: Rows;
+  readonly #witness: Rows;
 
-  constructor(directory: string, rows: StoredRows, witness: StoredRows) {
+  constructor(directory: string, rows: Rows, witness: Rows) {
     this.#directory = directory;
     this.#rows = rows;
     this.#witness = witness;
@@ -50,11 +52,6 @@ export class WitnessedRows implements StoredRows {
   async write(batch: Batch): Promise<void> {
     await this.#rows.write(batch);
     await this.#witness.write(witnessBatchOf(batch));
-  }
-
-  async tables(): Promise<StoredTable[]> {
-    const [own, seen] = await Promise.all([this.#rows.tables(), this.#witness.tables()]);
-    return [...own, ...seen.map((table) => ({ ...table, name: `witness/${table.name}` }))];
   }
 
   async close(): Promise<void> {
