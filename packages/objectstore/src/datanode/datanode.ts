@@ -13,6 +13,7 @@ import { Semaphore } from 'kontiki/internal';
 import { logEvent } from '../common/log-events.js';
 import { Tasks, Throttle } from '../common/tasks.js';
 import { Database } from '../db/database.js';
+import { levelOf } from '../db/levels.js';
 import { type EngineChoice, storageOf } from '../db/storage.js';
 import { OpenFiles } from '../drive/open-files.js';
 import { PORT_OFFSETS, parseAddress } from '../model/address.js';
@@ -38,6 +39,7 @@ import type { DiskPaths } from './disk/disks.js';
 import type { Environment } from './environment.js';
 import { findingsOf } from './findings.js';
 import { Heartbeats } from './heartbeats.js';
+import { raiseLevel } from './level.js';
 import { DATANODE_METRICS, DISK_GAUGES } from './metrics.js';
 import { limitLargeReads } from './read/large-reads.js';
 import { LocalReads } from './read/local-reads.js';
@@ -247,6 +249,14 @@ export class Datanode implements DatanodeRole {
 
   get partners(): readonly NodeRef[] {
     return this.#pipelines.partners;
+  }
+
+  get level(): number {
+    return levelOf(this.#environment.index);
+  }
+
+  raiseLevel(level: number): void {
+    raiseLevel(this.#environment.index, level);
   }
 
   register(): void {

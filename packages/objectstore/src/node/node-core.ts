@@ -51,7 +51,7 @@ import {
 import { AddressClaims } from './startup/address-claims.js';
 import { checkCluster, checkMove, checkVacated, findCluster } from './startup/bootstrap.js';
 import { storeFirstRecord } from './startup/first-record.js';
-import { watchLevel } from './startup/level-watch.js';
+import { type LevelWatch, watchLevel } from './startup/level-watch.js';
 import { ensureMembership, MustRejoin } from './startup/membership.js';
 import type { NodeDirectory } from './startup/node-file.js';
 import { admitted, type NodeRecord, removedFrom, stateOf } from './startup/node-record.js';
@@ -99,6 +99,7 @@ export class NodeCore {
   /** That of the policy at the start. It counts until shards show one, which may be later. */
   #firstParity: number | undefined;
   #record: NodeRecord;
+  #levels: LevelWatch | undefined;
   #auditor: Auditor | undefined;
   #backups: BackupRounds | undefined;
   #client: ClusterClient | undefined;
@@ -267,6 +268,11 @@ export class NodeCore {
     this.#firstParity = await soleParityOf(context, cluster);
   }
 
+  /** The OM of a new store has a level only after its first command. */
+  async learnLevel(): Promise<void> {
+    await this.#levels?.hurry();
+  }
+
   /** Waits a little for the copies of the metadata, so that no write is taken with too few. */
   async untilMirrored(): Promise<void> {
     const twice = this.#upkeep.adjust().then(() => this.#upkeep.adjust());
@@ -360,9 +366,8 @@ export class NodeCore {
     const { options, resources, runtime, logger } = this.#deps;
     const { om, scm, datanode } = this.roles;
     const shared = { client, runtime, logger };
-    if (om === undefined) {
-      resources.add('level watch', watchLevel({ ...shared, directory: this.#deps.directory }));
-    }
+    const directory = om === undefined ? this.#deps.directory : undefined;
+    this.#levels = resources.add('level watch', watchLevel({ ...shared, directory, datanode }));
     if (scm !== undefined) {
       const auditor = new Auditor({ ...shared, isLeader: () => leads(scm) });
       this.#auditor = resources.add('auditor', auditor);

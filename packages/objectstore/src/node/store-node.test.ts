@@ -4,6 +4,12 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Logger } from 'kontiki';
+import { nodeRuntime } from 'kontiki';
+import { INDEX_FORMAT } from '../datanode/storage/rows.js';
+import { Database } from '../db/database.js';
+import { FORMAT } from '../db/format.js';
+import { levelOf, RELEASE_LEVEL } from '../db/levels.js';
+import { storageOf } from '../db/storage.js';
 import type { NodeOptions } from './config/options.js';
 import { startObjectStore } from './embedded.js';
 import type { StoreNode } from './store-node.js';
@@ -42,6 +48,22 @@ test('a single node keeps its data and its key over restarts, also on another po
   await assert.rejects(cluster.start(0), { reason: 'UnsupportedFormat' });
   await rename(file!, `${file}.away`);
   await assert.rejects(cluster.start(0), /but no node\.json/);
+});
+
+test('the block index of a new store has the level when the node is ready (O-94b)', async () => {
+  await using cluster = await inProcessCluster(1);
+  await cluster.start(0);
+  await cluster.stop(0);
+  const index = await Database.open({
+    directory: join(cluster.directoryOf(0), 'datanode/index'),
+    format: INDEX_FORMAT,
+    storage: storageOf(),
+    runtime: nodeRuntime(),
+    onFailure: assert.fail,
+  });
+  const found = [levelOf(index), index.get(FORMAT, '')?.version];
+  await index.close();
+  assert.deepEqual(found, [RELEASE_LEVEL, RELEASE_LEVEL]);
 });
 
 test('compose is off by default, and each way to set it reaches its own Raft server', async () => {

@@ -224,6 +224,7 @@ async function start(
   const store = new ObjectStore(client, DEFAULT_USER, () => Promise.resolve());
   const setUp = { client, runtime, logger, signal };
   const accessKey = await setUpContent(setUp, store, options);
+  await core.learnLevel();
   const { frontEnds, web } = early ?? (await listen());
   const shortage = platform.fileSystem.fileThreads?.shortage;
   if (shortage !== undefined) logger.log('warn', shortage);

@@ -106,6 +106,9 @@ export interface DatanodeRole extends Role {
     | undefined;
   /** Starts the heartbeats of a datanode that was started with `registersLater`. */
   register(): void;
+  /** The level of the store, as far as the block index has recorded it. */
+  readonly level: number;
+  raiseLevel(level: number): void;
   findings(): Promise<Finding[]>;
   /** The files and folders that it keeps, and that its block index does not account for. */
   unaccounted(): Promise<string[]>;
