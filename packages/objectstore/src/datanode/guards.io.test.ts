@@ -188,7 +188,9 @@ test('a backup of the index has the block that was just written', async () => {
   await cluster.write(pipeline, 1, KIB);
   const founder = { ...node.ref, roles: [] };
   const description = { id: randomUUID(), founders: [founder], om: [], scm: [] };
-  await node.role?.backups.storeIndex({ createdMs: 1, cluster: description, node: founder });
+  await node.role?.backups.storeIndex({
+    header: { createdMs: 1, cluster: description, node: founder },
+  });
   const [name] = readdirSync(`${node.disks[0]}/backups`);
   await using reader = await BackupReader.open(node.lossy.fs, `${node.disks[0]}/backups/${name}`);
   await reader.header();

@@ -24,7 +24,7 @@ export interface BackupHeader {
    * Of a backup of the OM: how many store keys it had at least. Each rotation of the master key
    * adds one. Release 0.2.0 does not write it.
    */
-  readonly keyGeneration?: number;
+  readonly keyGeneration?: number | undefined;
   /** Of the backup of a block index: its node. */
   readonly node?: ClusterDescription['founders'][number];
 }
@@ -52,6 +52,18 @@ const PAGE = v.object({ database, rows: v.array(v.tuple([v.string(), v.string()]
 const END = v.object({ isEnd: v.literal(true) });
 
 const checksumOf = (number: number, body: Buffer): number => crc32c(body, crc32c(`${number}`));
+
+/** Undefined if it is invalid. Throws for another version. */
+export function parseHeader(path: string, content: unknown): BackupHeader | undefined {
+  const version = (content as { formatVersion?: unknown } | null)?.formatVersion;
+  if (typeof version === 'number' && version !== FORMAT_VERSION) {
+    const what = `${path} has format version ${version}`;
+    const next = `This release reads ${FORMAT_VERSION}: use the one that wrote it`;
+    throw new StoreError('UnsupportedFormat', `${what}. ${next}`);
+  }
+  if (!v.is(HEADER, content)) return undefined;
+  return v.parse(HEADER, content) as BackupHeader;
+}
 
 /** The bytes of a backup. Each row is verified on its way. */
 export async function* encodeBackup(
@@ -110,14 +122,9 @@ export class BackupReader implements AsyncDisposable {
       throw new StoreError('UnsupportedFormat', `${what}. ${next}`);
     }
     const content = await this.#frame();
-    const version = (content as { formatVersion?: unknown } | null)?.formatVersion;
-    if (typeof version === 'number' && version !== FORMAT_VERSION) {
-      const what = `${this.#path} has format version ${version}`;
-      const next = `This release reads ${FORMAT_VERSION}: use the one that wrote it`;
-      throw new StoreError('UnsupportedFormat', `${what}. ${next}`);
-    }
-    if (!v.is(HEADER, content)) throw this.#corrupt('its header is invalid');
-    return v.parse(HEADER, content) as BackupHeader;
+    const header = parseHeader(this.#path, content);
+    if (header === undefined) throw this.#corrupt('its header is invalid');
+    return header;
   }
 
   async *pages(): AsyncGenerator<BackupPage, void> {

@@ -240,6 +240,9 @@ export class ReplicatedService<CommandApi, QueryApi> {
         return {};
       case 'continueCopy':
         return await this.#copies.next(parseCopy(args).copyId);
+      case 'flushDatabase':
+        await this.#machine.upToDate().flush();
+        return {};
       case 'getDigest':
         return this.#repair.getDigest(args);
       case 'probeMember':

@@ -209,6 +209,10 @@ export class MirroredFileSystem implements StoreFileSystem {
     return Promise.reject(new Error(`${path} stands for several folders, each with its own pin`));
   }
 
+  link(_from: string, to: string): Promise<never> {
+    return Promise.reject(new Error(`${to} stands for several files, which cannot be one`));
+  }
+
   deviceOf(path: string): Promise<Device> {
     return this.#copies.read((place) => place.fs.deviceOf(this.#in(place, path)));
   }

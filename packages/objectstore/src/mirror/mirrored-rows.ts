@@ -78,6 +78,7 @@ export class MirroredRows implements StoredRows, Holder {
   /** Of the state after the last batch, which a new copy has too. */
   #latest: MirroredSnapshot | undefined;
   #pupil: Pupil | undefined;
+  #revision: { readonly incidental: readonly string[] } | undefined;
   /** The last copy has a corrupt file. Its role learns of that at its next write. */
   #corruption: Error | undefined;
 
@@ -109,6 +110,12 @@ export class MirroredRows implements StoredRows, Holder {
     // A comparison of the copies looks into a folder with any other name.
     const gate = isDatabase(this.name) ? copies.batches : copies.files;
     return this.#order.run(() => copies.gated(() => this.#write(batch), gate));
+  }
+
+  /** The same object until a copy is lost, or a row without one of these prefixes is written. */
+  revision(incidental: readonly string[]): object {
+    this.#revision ??= { incidental };
+    return this.#revision;
   }
 
   /** Divides the keys among the copies anew. */
@@ -177,6 +184,7 @@ export class MirroredRows implements StoredRows, Holder {
   detach(place: Place): void {
     const rows = this.#instances.get(place);
     this.#instances.delete(place);
+    if (rows !== undefined) this.#revision = undefined;
     if (rows !== undefined) this.#closeLater(place, rows);
     if (this.#pupil?.place === place) this.#dismiss(this.#pupil);
   }
@@ -203,6 +211,9 @@ export class MirroredRows implements StoredRows, Holder {
   async #write(given: Batch): Promise<void> {
     if (this.#corruption !== undefined) throw this.#corruption;
     this.#latest = undefined;
+    const isIncidental = (key: string) =>
+      this.#revision?.incidental.some((one) => key.startsWith(one));
+    if (this.#revision && ![...given.keys()].every(isIncidental)) this.#revision = undefined;
     const isAlone = this.#instances.size === 1 && this.#pupil === undefined;
     const batch = isAlone ? given : withKeyList(given);
     const writeTo = (place: Place): Promise<void> => {

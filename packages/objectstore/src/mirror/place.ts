@@ -44,6 +44,9 @@ export const DIVERGED_FILE = 'diverged';
 /** A copy is gathered here before it gets such a name, so that no crash spreads it over two. */
 const UNFINISHED_COPY = 'copy.former-new';
 
+/** Has the copy of a backup while that is read. */
+export const SCRATCH_FOLDER = 'kontiki.scratch';
+
 const ANOTHER_FOLDER = 'another directory is there';
 
 /** Another process has the lock of a place. */
@@ -183,6 +186,7 @@ export class Place {
       await this.unlock();
       throw error;
     });
+    await fs.removeTree(`${path}/${SCRATCH_FOLDER}`);
     this.device = (await fs.deviceOf(path)).drive;
     if (this.isDirectory) this.mountPoint = (await mountPointOf(fs, path)).top;
   }

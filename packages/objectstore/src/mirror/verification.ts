@@ -20,7 +20,7 @@ export async function verifyTables(database: MirroredRows, pause: Pause): Promis
     instances.map(async ({ place: { engine }, rows, isOpen, giveUp }) => {
       for (const table of (await engine.scan(() => rows.tables()).catch(giveUp)) ?? []) {
         if (!isOpen()) return;
-        await engine.scan(() => rows.verify(table)).catch(giveUp);
+        await engine.scan(() => rows.verify(table.name)).catch(giveUp);
         await pause(table.sizeBytes / TABLE_BYTES_PER_MS);
       }
     }),

@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
 import * as v from 'valibot';
-import { metadataBackup } from '../client/admin/backup.js';
 import type { StatusSource } from '../client/status/status.js';
 import { within } from '../common/time.js';
 import { unknownMethod } from '../db/executor.js';
@@ -24,6 +23,7 @@ import type { DatanodeRole } from '../rpc/role.js';
 import { formerFolders, type Inspected, inspect } from './health/inspection.js';
 import { mirrorFindings, reportOf } from './metadata/findings.js';
 import type { Platform } from './platform.js';
+import { storeOwnBackup } from './recovery/own-backups.js';
 
 export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'roles'> {
   readonly upkeep: Pick<Upkeep, 'disputed' | 'target' | 'requestScrub'>;
@@ -58,7 +58,11 @@ const parseContainer = parser<{ containerId: number }>(
 const parseBlocks = parser<{ localIds: number[] }>(v.object({ localIds: v.array(v.number()) }));
 
 const parseBackupOrder = parser<BackupOrder>(
-  v.object({ kind: v.picklist(['metadata', 'index']), isIndexOnly: v.optional(v.boolean()) }),
+  v.object({
+    kind: v.picklist(['metadata', 'index']),
+    isIndexOnly: v.optional(v.boolean()),
+    isOptional: v.optional(v.boolean()),
+  }),
 );
 
 const parseEmptying = parser<DiskOrder>(
@@ -143,19 +147,16 @@ export class NodeService {
     return [...(await formerFolders(mirror.fileSystem, mirror.root)), ...backups];
   }
 
-  async #storeBackup({ kind, isIndexOnly }: BackupOrder): Promise<object> {
-    const { platform, roles, signal } = this.#deps;
+  async #storeBackup(order: BackupOrder): Promise<object> {
+    const { mirror, roles, signal } = this.#deps;
     const { cluster, id, address, roles: own } = this.#deps.describe();
     const client = this.#deps.client();
     const backups = roles.datanode?.backups;
     if (client === undefined || backups === undefined || cluster === undefined) {
       throw new StoreError('Unavailable', `no datanode runs on ${address}`);
     }
-    if (isIndexOnly) backups.forgetMetadataFailure();
-    const createdMs = platform.runtime.clock.wallTimeMs();
-    await (kind === 'metadata'
-      ? backups.storeMetadata(metadataBackup(client, signal))
-      : backups.storeIndex({ createdMs, cluster, node: { id, address, roles: own } }));
+    const node = { id, address, roles: own };
+    await storeOwnBackup({ mirror, client, backups, cluster, node, signal }, order);
     return {};
   }
 

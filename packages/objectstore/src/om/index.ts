@@ -211,3 +211,5 @@ function describeTime(time: ClusterTime, settings: OmSettings): ResultOf<OmClock
   const toleranceMs = settings.clockToleranceMs;
   return { timeMs, toleranceMs, isShared: time.isShared, ...(doubt && { doubt }) };
 }
+
+export { TRUSTED_TIME } from './state/tables.js';

@@ -1,7 +1,9 @@
+import { link } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { VirtualFileSystem } from 'kontiki';
 import { nonBlockingFileSystem, readDiskSpace } from 'kontiki/internal/base';
 import type { FileThreads } from '../common/file-threads.js';
+import { codeOf } from '../common/files.js';
 import { type Device, deviceOf } from './devices.js';
 import { pinFolder } from './pinned-folder.js';
 
@@ -24,6 +26,8 @@ export interface StoreFileSystem extends VirtualFileSystem {
   /** The space of the disk that holds `path`. */
   space(path: string): Promise<DiskSpace>;
   deviceOf(path: string): Promise<Device>;
+  /** Gives a file a second name, which must be new. */
+  link(from: string, to: string): Promise<void>;
   /** Opens the folder that is at `path` now. */
   pin(path: string): Promise<PinnedFolder>;
 }
@@ -44,7 +48,7 @@ export interface PinnedFolder {
 /** The file system of this machine. */
 export function machineFileSystem(): StoreFileSystem {
   const pin = (path: string): Promise<PinnedFolder> => pinFolder(fs, path);
-  const fs = Object.assign(nonBlockingFileSystem(), { space: readDiskSpace, deviceOf, pin });
+  const fs = Object.assign(nonBlockingFileSystem(), { space: readDiskSpace, deviceOf, pin, link });
   return fs;
 }
 
@@ -60,4 +64,29 @@ export async function createDirectory(
   }
   await fs.mkdir(path, { recursive: true, mode });
   for (const made of missing) await fs.syncDirectory(dirname(made));
+}
+
+const NO_LINKS: readonly unknown[] = [
+  'EXDEV',
+  'EPERM',
+  'EACCES',
+  'ENOTSUP',
+  'ENOSYS',
+  'EMLINK',
+  'EINVAL',
+];
+
+/** False if the two paths cannot share a file. */
+export function tryLink(
+  fs: Pick<StoreFileSystem, 'link'>,
+  from: string,
+  to: string,
+): Promise<boolean> {
+  return fs.link(from, to).then(
+    () => true,
+    (error) => {
+      if (!NO_LINKS.includes(codeOf(error))) throw error;
+      return false;
+    },
+  );
 }

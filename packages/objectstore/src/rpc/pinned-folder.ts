@@ -116,6 +116,7 @@ function linkedFileSystem(fs: StoreFileSystem, link: FolderLink): StoreFileSyste
     open: (path, flags) => link.use(path, (native) => fs.open(native, flags)),
     readFile: (path) => link.use(path, (native) => fs.readFile(native)),
     rename: (from, to) => link.use(from, (native) => fs.rename(native, link.translate(to))),
+    link: (from, to) => link.use(from, (native) => fs.link(native, link.translate(to))),
     unlink: (path) => link.use(path, (native) => fs.unlink(native)),
     mkdir: (path, options) => link.use(path, (native) => mkdir(native, options)),
     removeTree: (path) => link.use(path, (native) => fs.removeTree(native)),

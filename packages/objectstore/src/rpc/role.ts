@@ -51,17 +51,48 @@ export interface LatestBackup {
   readonly keyGeneration?: number | undefined;
 }
 
+/** The checkpoint of a database in one copy of the node's metadata. */
+export interface CheckpointSource {
+  /** The names of tables identify them only within it. */
+  readonly instance: object;
+  readonly fs: StoreFileSystem;
+  readonly folder: string;
+  readonly files: readonly { name: string; sizeBytes: number; isTable: boolean }[];
+  /** The disk whose backups may share its tables. The only copy shares them with none. */
+  readonly sharesWith: string | undefined;
+  /** A table may have become corrupt since it was new. Then this rejects, or `check` does. */
+  verify(name: string): Promise<void>;
+  /** Rejects if the folder may have changed. */
+  check(): Promise<void>;
+}
+
+/** A database that this node has itself. */
+export interface OwnDatabase {
+  readonly name: 'om' | 'scm' | 'datanode';
+  /** Flushes all that was acknowledged. The result is the same for as long as nothing changes. */
+  settle(): Promise<object>;
+  /** None if no copy can keep a checkpoint. */
+  checkpoint(): Promise<CheckpointSource[]>;
+}
+
+export interface BackupRequest {
+  readonly header: LatestBackup & {
+    readonly cluster: ClusterDescription;
+    readonly node?: ClusterDescription['founders'][number];
+  };
+  /** In the order in which they are taken. Without them, the backup is written row by row. */
+  readonly own?: readonly OwnDatabase[] | undefined;
+  /** It is left out if nothing has changed since the last one. */
+  readonly isOptional?: boolean | undefined;
+}
+
 /** Keeps backups on the disks of a datanode. */
 export interface BackupStorage {
-  storeMetadata(bytes: AsyncIterable<Uint8Array>): Promise<void>;
-  storeIndex(header: {
-    readonly createdMs: number;
-    readonly cluster: ClusterDescription;
-    readonly node: ClusterDescription['founders'][number];
-  }): Promise<void>;
+  storeMetadata(request: BackupRequest, bytes: AsyncIterable<Uint8Array>): Promise<void>;
+  storeIndex(request: BackupRequest): Promise<void>;
   /** For a node that is no longer asked for the metadata, so that no later success ends it. */
   forgetMetadataFailure(): void;
-  /** The header of the latest backup of the metadata. */
+  /** The latest backup of the metadata, with the last time at which it was found to be current. */
   latest(): Promise<LatestBackup | undefined>;
   /** The paths of the backups from before a restore. */
   former(): Promise<string[]>;

@@ -3,7 +3,7 @@
  */
 import type { LogEvent } from '#src/common/log-events.js';
 import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
-import { FAULTS, START_FAULTS } from './faults/index.js';
+import { FAULTS, PART_FAULTS, START_FAULTS } from './faults/index.js';
 import type { Observer } from './observer.js';
 import type { Run } from './run.js';
 import { OPERATIONS } from './workload/operations.js';
@@ -96,6 +96,7 @@ const OTHERS = [
   'unaccounted path removed',
   'kept folder given up',
   'old backup removed',
+  'checkpoint stored',
   'backup of a former cluster removed',
   'restore interrupted',
   'store restored',
@@ -125,7 +126,7 @@ const OTHERS = [
 ];
 
 export const REACHABLE: readonly string[] = [
-  ...[...FAULTS, ...START_FAULTS].map(({ name }) => `fault: ${name}`),
+  ...[...FAULTS, ...START_FAULTS, ...PART_FAULTS].map(({ name }) => `fault: ${name}`),
   ...OPERATIONS.map(({ name }) => `operation: ${name}`),
   ...S3_OPERATIONS.map((name) => `S3: ${name}`),
   ...COMMANDS.map((kind) => `command: ${kind}`),

@@ -33,6 +33,7 @@ const SCENARIO = v.strictObject(
     ...{ scrubIntervalMs: from(1), digestIntervalMs: from(1), durationMs: from(0) },
     ...{ backupIntervalMs: v.optional(from(1)), maxPendingChanges: v.optional(from(1)) },
     isCold: v.optional(v.boolean()),
+    lacksLinks: v.optional(v.boolean()),
     hasHosts: v.optional(v.boolean()),
     ...{ largePercent: v.pipe(from(0), v.maxValue(100)), clients: from(0) },
     gatewayThreads: v.optional(from(1)),

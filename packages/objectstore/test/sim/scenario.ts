@@ -52,6 +52,8 @@ export interface Scenario {
   readonly isCold?: boolean;
   /** Each copy of the metadata has a process of its own. */
   readonly hasHosts?: boolean;
+  /** The file system has no hard links, so backups are files of rows. */
+  readonly lacksLinks?: boolean;
   /** The file system can write and fsync in one call. */
   readonly writesThrough: boolean;
   /** How many of the objects are too large for a pack. */
@@ -149,6 +151,7 @@ export function drawReplicated(seed: number): Scenario {
     ...(random.chance(20) && { backupIntervalMs: 3000 }),
     ...(random.chance(20) && { maxPendingChanges: pick(random, [4, 30]) }),
     isCold: seed % 3 === 2,
+    lacksLinks: seed % 7 === 3,
   };
 }
 

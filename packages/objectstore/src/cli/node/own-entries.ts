@@ -2,7 +2,8 @@
 import { isMirrored } from '../../mirror/trees.js';
 
 const OF_BOTH = /^(in_use\.lock|s3-spool)$/;
-const OF_DIRECTORY = /^(blocks|host\.lock|kontiki\.ballast|update|copy|mirror\.json(\.\w+)?)$/;
+const OF_DIRECTORY =
+  /^(blocks|host\.lock|kontiki\.(ballast|scratch)|update|copy|mirror\.json(\.\w+)?)$/;
 const OF_DISK =
   /^(metadata|containers|backups|incoming|set-aside|probe|(mark|disk\.json)(\.new)?)$/;
 

@@ -1,5 +1,5 @@
 /** Backups of the metadata of a running cluster. */
-import { type BackupPage, encodeBackup } from '../../db/backup-file.js';
+import { type BackupHeader, type BackupPage, encodeBackup } from '../../db/backup-file.js';
 import type { CopyPage } from '../../db/copy.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { GroupApi } from '../../rpc/api/group-api.js';
@@ -23,6 +23,7 @@ const STORE_TIMEOUT_MS = 6 * 3_600_000;
 /** The datanodes that keep the OM and the SCM, and those that write their index at a time. */
 const METADATA_COPIES = 3;
 const PARALLEL_NODES = 16;
+const SERVICES = ['om', 'scm'] as const;
 
 /**
  * The databases of the OM and the SCM, each as it was at one moment. The SCM's is the later one, so
@@ -33,16 +34,9 @@ export async function* metadataBackup(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array, void> {
   const { connections, clusterId, runtime } = cluster;
-  const call = { clusterId, timeoutMs: CALL_TIMEOUT_MS, signal };
-  const { cluster: description } = await describeNode(
-    connections,
-    await leaderOf(cluster.om, signal),
-    call,
-  );
-  if (description === undefined) throw new StoreError('Unavailable', 'the OM has no cluster yet');
-  const databases = ['om', 'scm'] as const;
+  const header = await metadataHeader(cluster, signal);
   async function* pages(): AsyncGenerator<BackupPage, void> {
-    for (const service of databases) {
+    for (const service of SERVICES) {
       const address = await leaderOf(cluster[service], signal);
       const copyId = Buffer.from(runtime.random.bytes(12)).toString('base64url');
       const send = (method: string): Promise<unknown> => {
@@ -57,15 +51,33 @@ export async function* metadataBackup(
       }
     }
   }
+  yield* encodeBackup(header, pages());
+}
+
+export async function metadataHeader(
+  cluster: StatusSource,
+  signal: AbortSignal | undefined,
+): Promise<BackupHeader> {
+  const { connections, clusterId, runtime } = cluster;
+  const call = { clusterId, timeoutMs: CALL_TIMEOUT_MS, signal };
+  const { cluster: description } = await describeNode(
+    connections,
+    await leaderOf(cluster.om, signal),
+    call,
+  );
+  if (description === undefined) throw new StoreError('Unavailable', 'the OM has no cluster yet');
   const createdMs = runtime.clock.wallTimeMs();
   // It is read before the rows, so that it never claims a rotation that they lack.
   const keyGeneration = await keyGenerationOf(cluster.om, { signal });
   const keys = keyGeneration !== undefined && { keyGeneration };
-  yield* encodeBackup({ createdMs, cluster: description, databases, ...keys }, pages());
+  return { createdMs, cluster: description, databases: SERVICES, ...keys };
 }
 
 /** It has then applied every write that was acknowledged before. */
-async function leaderOf(group: LeaderClient<GroupApi>, signal: AbortSignal | undefined) {
+export async function leaderOf(
+  group: LeaderClient<GroupApi>,
+  signal: AbortSignal | undefined,
+): Promise<string> {
   const { members, leaderId } = await group.call('getMembers', { isFresh: true }, { signal });
   const leader = members.find(({ id }) => id === leaderId);
   if (leader !== undefined) return leader.address;
@@ -79,6 +91,7 @@ async function leaderOf(group: LeaderClient<GroupApi>, signal: AbortSignal | und
 export async function backUpToDisks(
   { om, scm, connections, clusterId }: StatusSource,
   signal: AbortSignal | undefined,
+  isOptional = false,
 ): Promise<DiskBackupReport> {
   const { members } = await om.call('getMembers', {}, { signal });
   const isMember = (id: string): number => Number(members.some((member) => member.id === id));
@@ -100,7 +113,8 @@ export async function backUpToDisks(
     if (kind === 'metadata') asked.add(address);
     try {
       const call = { clusterId, timeoutMs: STORE_TIMEOUT_MS, signal };
-      await storeBackup(connections, { address, kind, isIndexOnly: !asked.has(address) }, call);
+      const order = { address, kind, isIndexOnly: !asked.has(address), isOptional };
+      await storeBackup(connections, order, call);
       done[kind].push(address);
     } catch (error) {
       if (!isStoreError(error)) throw error;

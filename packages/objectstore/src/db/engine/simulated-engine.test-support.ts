@@ -2,14 +2,17 @@
  * The simulator's database engine. It is deterministic, and uses only the file system that it is
  * given. The rows are in memory, and in a file of checksummed batches. The file `head` names that
  * file and its committed size, so a torn batch is ignored and a truncated file is an error. A batch
- * is committed by the fsync of `head`, whose few bytes lie in one sector.
+ * is committed by the fsync of `head`, whose few bytes lie in one sector. A compaction moves all
+ * rows to a table.
  *
  * The files are verified when the database opens, when they are compacted, and at each full scan.
  */
+
 import { fail } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { VirtualFileSystem } from 'kontiki';
 import sortedBtree from 'sorted-btree';
+import { tryLink } from '../../rpc/file-system.js';
 import { corruption } from '../records.js';
 import type {
   Batch,
@@ -28,6 +31,7 @@ const newTree = (): Tree => new Tree(undefined, (a, b) => (a < b ? -1 : a > b ? 
 interface Head {
   readonly generation: number;
   readonly sizeBytes: number;
+  readonly tableBytes: number;
 }
 
 type Change = [key: string, record?: string | null | undefined];
@@ -75,8 +79,7 @@ class SimulatedRows implements StoredRows {
   readonly #readsPerSeek: number;
   #reads = 0;
   #tree = newTree();
-  #head: Head = { generation: 0, sizeBytes: 0 };
-  #compactedBytes = 0;
+  #head: Head = { generation: 0, sizeBytes: 0, tableBytes: 0 };
   #lastUse: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -102,7 +105,8 @@ class SimulatedRows implements StoredRows {
     // A process may have died between the write of the head and its fsync.
     await this.#commit(this.#head);
     for (const { name } of await this.#fs.list(this.#directory)) {
-      if (!name.startsWith('rows-') || name === `rows-${this.#head.generation}`) continue;
+      if (!name.startsWith('rows-') || filesOf(this.#head).some((file) => file.name === name))
+        continue;
       await this.#fs.unlink(`${this.#directory}/${name}`);
     }
   }
@@ -133,22 +137,40 @@ class SimulatedRows implements StoredRows {
       const { generation, sizeBytes } = this.#head;
       const bytes = line(JSON.stringify([...batch]));
       await this.#store(`rows-${generation}`, 'r+', bytes, sizeBytes);
-      await this.#commit({ generation, sizeBytes: sizeBytes + bytes.length });
+      await this.#commit({ ...this.#head, sizeBytes: sizeBytes + bytes.length });
       apply(this.#tree, batch);
-      if (this.#head.sizeBytes > 2 * this.#compactedBytes + this.#compactionBytes) {
+      if (this.#head.sizeBytes > this.#head.tableBytes + this.#compactionBytes) {
         await this.#compact();
       }
     });
   }
 
-  /** They stand for the one file, and are so large that the copies share the reads. */
+  /** They stand for all its files, and are so large that the copies share the reads. */
   async tables() {
-    const name = `rows-${this.#head.generation}`;
-    return ['', 'c', 'k', 'o'].map((firstKey) => ({ name, sizeBytes: 2 ** 26, firstKey }));
+    return ['', 'c', 'k', 'o'].map((name) => ({ name, sizeBytes: 2 ** 26, firstKey: name }));
   }
 
-  async verify({ firstKey }): Promise<void> {
-    if (firstKey === '') await this.#exclusively(() => this.#readFiles());
+  async verify(name: string): Promise<void> {
+    if (name.length !== 1) await this.#exclusively(() => this.#readFiles());
+  }
+
+  checkpoint() {
+    return this.#exclusively(async () => {
+      const [fs, folder] = [this.#fs, `${this.#directory}/checkpoint`];
+      await this.#readFiles();
+      await fs.removeTree(folder);
+      await fs.mkdir(folder, { recursive: false });
+      for (const { name } of filesOf(this.#head)) {
+        if (!(await tryLink(fs, `${this.#directory}/${name}`, `${folder}/${name}`))) return [];
+      }
+      const head = headLine(this.#head);
+      await this.#store('checkpoint/head', 'wx', head, 0);
+      return [...filesOf(this.#head), { name: 'head', sizeBytes: head.length, isTable: false }];
+    });
+  }
+
+  async verifyCheckpoint(): Promise<boolean> {
+    return false;
   }
 
   async close(): Promise<void> {
@@ -175,11 +197,12 @@ class SimulatedRows implements StoredRows {
   async #compact(): Promise<void> {
     const { tree, head } = await this.#readFiles();
     const bytes = line(JSON.stringify(tree.toArray()));
-    await this.#store(`rows-${head.generation + 1}`, 'w', bytes, 0);
+    const [generation, outdated] = [head.generation + 1, filesOf(this.#head)];
+    await this.#store(`rows-${generation}.table`, 'w', bytes, 0);
+    await this.#store(`rows-${generation}`, 'w', Buffer.alloc(0), 0);
     await this.#fs.syncDirectory(this.#directory);
-    await this.#commit({ generation: head.generation + 1, sizeBytes: bytes.length });
-    this.#compactedBytes = bytes.length;
-    await this.#fs.unlink(`${this.#directory}/rows-${head.generation}`);
+    await this.#commit({ generation, sizeBytes: 0, tableBytes: bytes.length });
+    for (const { name } of outdated) await this.#fs.unlink(`${this.#directory}/${name}`);
   }
 
   async #commit(head: Head): Promise<void> {
@@ -200,8 +223,8 @@ class SimulatedRows implements StoredRows {
   async #readFiles(): Promise<{ head: Head; tree: Tree }> {
     const [head] = (await this.#readLines('head', headLine(this.#head).length)) as [Head];
     const tree = newTree();
-    for (const batch of await this.#readLines(`rows-${head.generation}`, head.sizeBytes)) {
-      apply(tree, batch as Change[]);
+    for (const { name, sizeBytes } of filesOf(head)) {
+      for (const batch of await this.#readLines(name, sizeBytes)) apply(tree, batch as Change[]);
     }
     return { head, tree };
   }
@@ -227,6 +250,26 @@ class SimulatedRows implements StoredRows {
     this.#lastUse = result.catch(() => undefined);
     return result;
   }
+}
+
+function filesOf({ generation, sizeBytes, tableBytes }: Head) {
+  const log = { name: `rows-${generation}`, sizeBytes, isTable: false };
+  const table = { name: `${log.name}.table`, sizeBytes: tableBytes, isTable: true };
+  return generation === 0 ? [log] : [table, log];
+}
+
+/** The rows of a closed database, from the text of its files. */
+export function rowsInFiles(textOf: (name: string) => string): StoredRow[] {
+  const linesOf = (name: string) =>
+    textOf(name)
+      .split('\n')
+      .slice(0, -1)
+      .map((one) => JSON.parse(one.slice(CHECKSUM_DIGITS)));
+  const tree = newTree();
+  for (const { name } of filesOf(linesOf('head')[0])) {
+    for (const batch of linesOf(name)) apply(tree, batch);
+  }
+  return tree.toArray();
 }
 
 function apply(tree: Tree, changes: Iterable<Change>): void {

@@ -19,8 +19,8 @@ export interface DatabaseEngine<Rows extends StoredRows = StoredRows> {
   /** Fills an empty directory. Its content is durable when the first write has resolved. */
   create(directory: string, fileSystem: VirtualFileSystem): Promise<Rows>;
   /**
-   * Never creates a database, and changes no file of one that it refuses. Unless it is thorough, it
-   * may leave the tables to `verify`.
+   * Never creates a database, and changes no file of one that it refuses for a file. Unless it is
+   * thorough, it may leave the tables to `verify`.
    */
   open(directory: string, fileSystem: VirtualFileSystem, isThorough?: boolean): Promise<Rows>;
   /** A text that changes while the engine makes progress with work that a call may wait for. */
@@ -44,7 +44,24 @@ export interface InstanceRows extends StoredRows {
   /** Its tables, of which a compaction may remove any at once. */
   tables(): Promise<StoredTable[]>;
   /** Reads a table, unless it has been compacted. If it is corrupt, the next `open` fails too. */
-  verify(table: StoredTable): Promise<void>;
+  verify(name: string): Promise<void>;
+  /**
+   * Names the files that make a database with the present state. They are in its folder
+   * `CHECKPOINT_FOLDER` until the next call. None if it cannot keep them there. Not during a write.
+   */
+  checkpoint(): Promise<CheckpointFile[]>;
+  /** Verifies a part of what has changed since the checkpoint before. False at the end. */
+  verifyCheckpoint(): Promise<boolean>;
+}
+
+export const CHECKPOINT_FOLDER = 'checkpoint';
+
+export interface CheckpointFile {
+  readonly name: string;
+  /** Any later bytes do not belong to the checkpoint. */
+  readonly sizeBytes: number;
+  /** It is durable and never changes, and no other file of its instance gets its name. */
+  readonly isTable: boolean;
 }
 
 /** A file of rows that never changes. */

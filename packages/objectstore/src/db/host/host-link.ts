@@ -5,7 +5,13 @@ import { loopSize } from '../../common/loop-size.js';
 import { within } from '../../common/time.js';
 import { Channel } from '../../rpc/channel.js';
 import type { Opening } from '../engine/opening.js';
-import type { Batch, InstanceRows, StoredSnapshot, StoredTable } from '../engine/types.js';
+import type {
+  Batch,
+  CheckpointFile,
+  InstanceRows,
+  StoredSnapshot,
+  StoredTable,
+} from '../engine/types.js';
 import {
   type Change,
   HOST_ERRORS,
@@ -134,8 +140,16 @@ class HostedRows implements InstanceRows {
     return this.#channel.call('tables', { database: this.#database });
   }
 
-  verify(table: StoredTable): Promise<void> {
-    return this.#channel.call('verify', { database: this.#database, table });
+  verify(name: string): Promise<void> {
+    return this.#channel.call('verify', { database: this.#database, name });
+  }
+
+  checkpoint(): Promise<CheckpointFile[]> {
+    return this.#channel.call('checkpoint', { database: this.#database });
+  }
+
+  verifyCheckpoint(): Promise<boolean> {
+    return this.#channel.call('verifyCheckpoint', { database: this.#database });
   }
 
   close(): Promise<void> {

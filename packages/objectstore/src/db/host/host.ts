@@ -86,7 +86,9 @@ export class Host {
         return this.#watch(rows.write(staged));
       },
       tables: (args) => opened(args).rows.tables(),
-      verify: (args) => opened(args).rows.verify(args.table),
+      verify: (args) => opened(args).rows.verify(args.name),
+      checkpoint: (args) => this.#watch(opened(args).rows.checkpoint()),
+      verifyCheckpoint: (args) => opened(args).rows.verifyCheckpoint(),
       close: (args) => {
         const { rows } = opened(args);
         this.#databases.delete(args.database);

@@ -8,7 +8,13 @@ import { codeOf } from '../../common/files.js';
 import { type ErrorRecord, isStoreError, StoreError, toErrorRecord } from '../../model/errors.js';
 import type { Empty } from '../../rpc/control/service.js';
 import type { Opening } from '../engine/opening.js';
-import type { Digest, StoredPage, StoredRange, StoredTable } from '../engine/types.js';
+import type {
+  CheckpointFile,
+  Digest,
+  StoredPage,
+  StoredRange,
+  StoredTable,
+} from '../engine/types.js';
 import { DatabaseError } from '../records.js';
 
 /** Starts hosts. The simulator replaces it. */
@@ -59,7 +65,9 @@ export interface HostApi {
   stage(args: OfDatabase & { readonly changes: readonly Change[] }): void;
   write(args: OfDatabase): void;
   tables(args: OfDatabase): StoredTable[];
-  verify(args: OfDatabase & { readonly table: StoredTable }): void;
+  verify(args: OfDatabase & { readonly name: string }): void;
+  checkpoint(args: OfDatabase): CheckpointFile[];
+  verifyCheckpoint(args: OfDatabase): boolean;
   close(args: OfDatabase): void;
   snapshot(args: OfSnapshot): void;
   getMany(args: OfSnapshot & { readonly keys: readonly string[] }): (string | null | undefined)[];

@@ -116,7 +116,7 @@ export class BackupRounds {
   async #round(keyGeneration: number | undefined): Promise<void> {
     const { client, runtime, logger, intervalMs, address } = this.#deps;
     const startMs = runtime.clock.nowMs();
-    const { metadata, failures } = await backUpToDisks(client, this.#closer.signal);
+    const { metadata, failures } = await backUpToDisks(client, this.#closer.signal, true);
     const durationMs = runtime.clock.nowMs() - startMs;
     const mostMs = durationMs + MAX_PAUSE_INTERVALS * intervalMs;
     const pauseMs = Math.max(intervalMs, Math.min(PAUSE_RATIO * durationMs, mostMs));

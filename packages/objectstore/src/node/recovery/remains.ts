@@ -50,12 +50,13 @@ export async function findRemains(search: Search): Promise<Remains> {
   const { record, path } = directory;
   const disks = await findDisks(fs, { named, directory: path, record }, warn);
   onProgress('Verifying the backups');
+  const reading = { mirror: directory.mirror, signal: request.signal };
   const where = { disks: disks.paths };
-  const indexBackup = await newestBackup(fs, { ...where, kind: 'index' }, warn);
+  const indexBackup = await newestBackup(reading, { ...where, kind: 'index' }, warn);
   let backup: Source | undefined;
-  if (from !== undefined) backup = await namedBackup(fs, resolve(from));
+  if (from !== undefined) backup = await namedBackup(reading, resolve(from));
   else if (source === 'backup') {
-    backup = await newestBackup(fs, { ...where, kind: 'metadata' }, warn);
+    backup = await newestBackup(reading, { ...where, kind: 'metadata' }, warn);
   }
   const node = identify(search, indexBackup, backup, disks);
   if (backup !== undefined) checkSameStore(backup, node);
@@ -90,7 +91,7 @@ async function chooseIndex(
   const flush = await examineIndex({ platform, path, signal }, disks.owner?.indexId);
   if (flush === undefined) return backup ?? 'empty';
   if (mirror.doubt === undefined || backup === undefined) return 'own';
-  return (await positionIn(platform.fileSystem, backup, 'datanode')) > flush ? backup : 'own';
+  return (await positionIn({ mirror, signal }, backup, 'datanode')) > flush ? backup : 'own';
 }
 
 /** Without a record in its directory or a backup on its disks, it becomes a new node. */

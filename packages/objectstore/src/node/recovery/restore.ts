@@ -199,12 +199,13 @@ class Restore {
   async #foundFromLatest(remains: Remains, members: Members, isAwaiting: boolean): Promise<Change> {
     const { node, backup, addresses, disks, index } = remains;
     const { fileSystem } = this.#platform;
+    const reading = { mirror: this.#directory.mirror, signal: this.#request.signal };
     // Positions in the logs of two clusters say nothing about each other.
     const isOfLog = backup?.cluster.id === node.cluster.id;
     const choose = async (name: ServiceName): Promise<Start | undefined> => {
       const { appliedIndex, log } = members[name];
       if (appliedIndex !== undefined) {
-        const isBehind = isOfLog && (await positionIn(fileSystem, backup, name)) > appliedIndex;
+        const isBehind = isOfLog && (await positionIn(reading, backup, name)) > appliedIndex;
         return [isBehind ? backup : 'own', log];
       }
       const ownLog = log !== undefined && (await fileSystem.exists(log)) ? log : undefined;

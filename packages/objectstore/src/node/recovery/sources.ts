@@ -7,13 +7,7 @@ import {
   listBackups,
   readDiskIdentity,
 } from '../../datanode/index.js';
-import {
-  type BackupHeader,
-  BackupReader,
-  type DatabaseName,
-  pagesOf,
-  verifyBackup,
-} from '../../db/backup-file.js';
+import type { BackupHeader, DatabaseName } from '../../db/backup-file.js';
 import { FLUSHES } from '../../db/flushes.js';
 import { numberOfKey } from '../../db/keys.js';
 import { APPLIED } from '../../db/positions.js';
@@ -22,6 +16,7 @@ import { isStoreError, problemOf, StoreError } from '../../model/errors.js';
 import { type BackupKind, type ClusterDescription, lineageOf } from '../../rpc/api/node-api.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { NodeRecord } from '../startup/node-record.js';
+import { type Reading, verifiedHeader, withPages } from './backup-reading.js';
 
 /** The disks that a node has formatted. */
 export interface StoreDisks {
@@ -38,15 +33,17 @@ export interface Source extends BackupHeader {
 
 /** The newest backup of a kind that is intact. `onSkipped` learns of each newer one that is not. */
 export async function newestBackup(
-  fs: StoreFileSystem,
+  reading: Reading,
   { disks, kind }: { readonly disks: readonly string[]; readonly kind: BackupKind },
   onSkipped: (why: string) => void,
 ): Promise<Source | undefined> {
-  for (const { path } of (await listBackups(fs, disks)).filter((one) => one.kind === kind)) {
+  const all = await listBackups(reading.mirror.fileSystem, disks);
+  for (const { path } of all.filter((one) => one.kind === kind)) {
     try {
-      return { path, ...(await verifyBackup(fs, path)) };
+      return { path, ...(await verifiedHeader(reading, path)) };
     } catch (error) {
-      if (!isStoreError(error)) throw error;
+      // The drive that a checkpoint is opened on has failed, and not the backup.
+      if (!isStoreError(error) || error.reason === 'Unavailable') throw error;
       const isCorrupt = error.reason === 'Corrupt';
       onSkipped(isCorrupt ? `${problemOf(error)}, so it is not used` : error.message);
     }
@@ -54,8 +51,8 @@ export async function newestBackup(
   return undefined;
 }
 
-export async function namedBackup(fs: StoreFileSystem, path: string): Promise<Source> {
-  const header = await verifyBackup(fs, path);
+export async function namedBackup(reading: Reading, path: string): Promise<Source> {
+  const header = await verifiedHeader(reading, path);
   if (header.databases.includes('om') && header.databases.includes('scm'))
     return { path, ...header };
   const next = 'Name one with the OM and the SCM; the block index is found on the disks';
@@ -64,21 +61,20 @@ export async function namedBackup(fs: StoreFileSystem, path: string): Promise<So
 
 /** How far a database in a backup has come: the entry of a log, or the flush of a block index. */
 export async function positionIn(
-  fs: StoreFileSystem,
+  reading: Reading,
   { path }: Source,
   name: DatabaseName,
 ): Promise<number> {
-  await using reader = await BackupReader.open(fs, path);
-  await reader.header();
-  const pages = pagesOf(reader, name);
   const { prefix } = name === 'datanode' ? FLUSHES : APPLIED;
-  for (let page = await pages(); page.length > 0; page = await pages()) {
-    const row = page.find(([key]) => key.startsWith(prefix));
-    if (row === undefined) continue;
-    if (name === 'datanode') return numberOfKey(row[0], prefix.length);
-    return (decodeRecord(...row, path) as { index: number }).index;
-  }
-  return -1;
+  return await withPages(reading, path, name, async (pages) => {
+    for (let page = await pages(); page.length > 0; page = await pages()) {
+      const row = page.find(([key]) => key.startsWith(prefix));
+      if (row === undefined) continue;
+      if (name === 'datanode') return numberOfKey(row[0], prefix.length);
+      return (decodeRecord(...row, path) as { index: number }).index;
+    }
+    return -1;
+  });
 }
 
 interface NamedDisks {

@@ -1,11 +1,12 @@
 /** Builds the folders that take the place of a node's lost or corrupt ones, under other names. */
 import { join } from 'node:path';
 import { INDEX_FORMAT, INDEX_ID, reconcileIndex } from '../../datanode/index.js';
-import { BackupReader, type DatabaseName, pagesOf } from '../../db/backup-file.js';
+import type { DatabaseName } from '../../db/backup-file.js';
 import { createDirectory } from '../../rpc/file-system.js';
 import type { Platform } from '../platform.js';
 import type { ServiceName } from '../startup/membership.js';
 import type { NodeDirectory } from '../startup/node-file.js';
+import { withPages } from './backup-reading.js';
 import { createFrom, openDatabase, type Pages, pagesIn, type Seeded, seed } from './seed.js';
 import type { Source, StoreDisks } from './sources.js';
 
@@ -75,15 +76,14 @@ export class Staging {
     if (origin === 'empty') return await use(async () => []);
     if (origin === 'own') return await pagesIn(platform, join(directory.path, name), name, use);
     const { path } = origin;
-    const { sizeBytes } = await platform.fileSystem.stat(path);
-    await using reader = await BackupReader.open(platform.fileSystem, path);
-    await reader.header();
-    const pages = pagesOf(reader, name);
-    return await use(() => {
-      signal.throwIfAborted();
-      const percent = Math.floor((100 * reader.position) / sizeBytes);
-      onProgress(`Reading the ${name} from ${path}: ${percent} %`);
-      return pages();
-    });
+    let count = 0;
+    return await withPages({ mirror: directory.mirror, signal }, path, name, (pages) =>
+      use(async () => {
+        onProgress(`Reading the ${name} from ${path}: ${count} rows`);
+        const page = await pages();
+        count += page.length;
+        return page;
+      }),
+    );
   }
 }

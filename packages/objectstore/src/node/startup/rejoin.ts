@@ -128,7 +128,11 @@ async function rejoinWithDisks(
     throw refuse('and --roles leaves out the datanode', `${mount}, or leave out --disk`);
   }
   const warn = (text: string): void => logger.log('warn', text);
-  const backup = await newestBackup(fs, { disks: paths, kind: 'index' }, warn);
+  const backup = await newestBackup(
+    { mirror: directory.mirror, signal },
+    { disks: paths, kind: 'index' },
+    warn,
+  );
   const { address, peers, join } = await resolveAddresses(options, backup?.node?.address, platform);
   const { om = [], scm = [] } = backup?.cluster ?? {};
   const seeds = [...new Set([...peers, ...join, ...om, ...scm])].filter((one) => one !== address);

@@ -212,6 +212,8 @@ export interface BackupOrder {
   readonly kind: BackupKind;
   /** Other nodes keep the metadata of this round. */
   readonly isIndexOnly?: boolean | undefined;
+  /** It may be left out if nothing has changed. */
+  readonly isOptional?: boolean | undefined;
 }
 
 /** Resolves when the datanode has the backup on its disks. */

@@ -1,4 +1,5 @@
 /** What an operator does in an incident, or in a move, while the store runs. */
+
 import { PORTS_PER_NODE } from '#src/model/address.js';
 import { frozenSinceMs } from '../invariants/incidents.js';
 import { noteFrozen, repair, unfreeze } from '../operator.js';
@@ -51,11 +52,22 @@ export async function freeze({ run, durationMs, tell }: FaultContext): Promise<v
   freezing.delete(run);
 }
 
-async function backUp({ run, random, tell }: FaultContext): Promise<void> {
+async function losePowerInBackup(context: FaultContext): Promise<void> {
+  const { machine, tell } = context;
+  const step = await atStep(context, machine, /\/(backups|checkpoint)\b/, 250);
+  if (step === undefined) return;
+  tell(`a power failure ends ${machine.host} after ${step.operation} ${step.path}`);
+  await whileDown([machine], (one) => one.losePower(), () => undefined);
+}
+
+async function backUp(context: FaultContext): Promise<void> {
+  const { run, random, tell } = context;
   tell('the operator makes backups');
+  const failure = random.chance(50) && losePowerInBackup(context);
   for (let count = 1 + random.below(5); count > 0 && !run.isHealing; count--) {
     await command(run, ({ store }) => store.admin.backUpToDisks());
   }
+  await failure;
 }
 
 /** One of a node's disks misses more backups than a node keeps (O-30). */

@@ -1,5 +1,7 @@
 /** The rules of a freeze, a repair and the backups (O-28 to O-30). */
+
 import { posix } from 'node:path';
+import { SimFolder } from 'kontiki/internal/simulator';
 import type { BlockId } from '#src/index.js';
 import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
 import type { Observer } from '../observer.js';
@@ -11,6 +13,15 @@ import type { Volume } from '../world/volume.js';
 import { isBeingReconciled } from './reconciled-logs.js';
 
 const BACKUP = /^(\d+)-(metadata|index)-([\da-f]{8})\.backup$/;
+
+/** The path of the backup that is this file, or has it. */
+const backupOf = (path: string): string => path.replace(/(\.backup)\/.*/, '$1');
+
+/** Whether a power failure would keep all that is in a file or a folder. */
+function isWhole(node): boolean {
+  if (!(node instanceof SimFolder)) return node?.isFullyDurable === true;
+  return [...node.entries].every(([name, one]) => node.durable.get(name) === one && isWhole(one));
+}
 
 /** Since when the store is certain to be frozen. Infinite if it is not. */
 export function frozenSinceMs({ frozen, tolerance }: Run): number {
@@ -98,7 +109,8 @@ export function frozenBackups(run: Run): Observer {
     onRemoval({ machine, path }) {
       const { atMs, lastMs = 0 } = named.get(machine) ?? {};
       const sinceMs = frozenSinceMs(run);
-      if (sinceMs >= lastMs || (atMs?.get(posix.basename(path)) ?? Infinity) >= sinceMs) return;
+      if (sinceMs >= lastMs || (atMs?.get(posix.basename(backupOf(path))) ?? Infinity) >= sinceMs)
+        return;
       run.fail('freeze', `the store is frozen, and ${machine.host} removes ${path}`);
     },
   };
@@ -110,15 +122,16 @@ export function backups(run: Run): Observer {
   /** The clusters whose metadata was backed up, by the start of their id. */
   const backedUp = new Set<string | undefined>();
   return {
-    onRename(machine, path, file) {
-      if (!path.endsWith('/backups/unfinished') || file.isFullyDurable) return;
-      run.fail(NAME, `${machine.host} renames ${path} before its content is durable`);
-    },
     onRenamed(machine, from, to) {
       if (!from.endsWith('/backups/unfinished')) return;
       const [, , kind, cluster] = BACKUP.exec(posix.basename(to)) ?? [];
       if (kind === 'metadata') backedUp.add(cluster);
       const [volume, folder] = machine.locate(posix.dirname(to));
+      const stored = volume.tree.find(`${folder}/${posix.basename(to)}`);
+      if (stored instanceof SimFolder) run.reach('checkpoint stored');
+      if (stored !== undefined && !isWhole(stored)) {
+        run.fail(NAME, `${machine.host} renames ${from} before its content is durable`);
+      }
       if (volume.isHarmed || volume.isDurable(folder)) return;
       run.fail(NAME, `${machine.host} stores ${to} in a folder that is not durable`);
     },
@@ -129,7 +142,7 @@ export function backups(run: Run): Observer {
       if (machine.runsCommand && !isScratch && !isBeingReconciled(removal)) {
         run.fail(NAME, `a restore on ${machine.host} removes ${path}`);
       }
-      const [, number, kind, cluster = ''] = BACKUP.exec(posix.basename(path)) ?? [];
+      const [, number, kind, cluster = ''] = BACKUP.exec(posix.basename(backupOf(path))) ?? [];
       const own = machine.node?.clusterId.slice(0, cluster.length);
       if (number === undefined || own === undefined) return;
       if (own !== cluster) {
@@ -138,7 +151,7 @@ export function backups(run: Run): Observer {
         return run.fail(NAME, `${machine.host} removes ${path}, and its cluster has no backup`);
       }
       run.reach('old backup removed');
-      const others = durableBackups(volume, posix.dirname(path), kind);
+      const others = durableBackups(volume, posix.dirname(backupOf(path)), kind);
       if (others.some((other) => other > Number(number))) return;
       run.fail(NAME, `${machine.host} removes ${path}, and ${volume.name} has no later backup`);
     },

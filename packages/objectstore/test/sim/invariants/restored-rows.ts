@@ -4,7 +4,7 @@
  * missed by a client.
  */
 import { inflateRawSync } from 'node:zlib';
-import { everyRowOf, recordOf } from '#src/db/engine/simulated-engine.test-support.js';
+import { everyRowOf, recordOf, rowsInFiles } from '#src/db/engine/simulated-engine.test-support.js';
 import type { StoredRow, StoredRows } from '#src/db/engine/types.js';
 import { FLUSHES } from '#src/db/flushes.js';
 import { FORMAT } from '#src/db/format.js';
@@ -19,7 +19,7 @@ import type { Run } from '../run.js';
 import type { Machine } from '../world/machine.js';
 
 const NAME = 'restored rows';
-const METADATA_BACKUP = /\/backups\/(\d+)-metadata-\w+\.backup$/;
+const METADATA_BACKUP = /\/backups\/(\d+)-metadata-\w+\.backup(\/header)?$/;
 const FRAME_HEADER_BYTES = 8;
 
 /** The rows that a restore sets for the new cluster, and those that count its flushes. */
@@ -35,9 +35,16 @@ const REWRITTEN_FIELDS: readonly (readonly [prefix: string, fields: readonly str
 /** The rows of one database in the machine's newest backup, read without the store's reader. */
 function backedUpRows(machine: Machine, service: string): StoredRow[] {
   const numberOf = (path: string): number => Number(METADATA_BACKUP.exec(path)?.[1] ?? -1);
-  const files = machine.blockVolumes.flatMap(({ tree }) => [...tree.files()]);
+  const files = machine.blockVolumes.flatMap(({ tree }) =>
+    [...tree.files()].map((one) => [...one, tree] as const),
+  );
   const [newest] = files.sort(([a], [b]) => numberOf(b) - numberOf(a));
   if (newest === undefined || numberOf(newest[0]) < 0) return [];
+  const [path, , tree] = newest;
+  if (path.endsWith('/header')) {
+    const fileOf = (name: string) => tree.file(path.replace(/header$/, `${service}/${name}`));
+    return rowsInFiles((name) => Buffer.from(fileOf(name).content).toString());
+  }
   const bytes = Buffer.from(newest[1].content);
   const rows: StoredRow[] = [];
   for (let at = bytes.indexOf('\n') + 1; at < bytes.length; ) {

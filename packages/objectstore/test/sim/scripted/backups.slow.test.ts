@@ -46,11 +46,13 @@ scripted(
     await node.restore();
     await node.start();
     await cluster.unfreeze();
-    // Each backup is first written to a file with this name.
-    node.files.makeFolder(`${folder}/unfinished`);
+    const [{ faults }] = node.machine.locate(folder);
+    faults.add(({ operation, path }) =>
+      operation === 'write' && path.includes('/unfinished') ? 'ENOSPC' : undefined,
+    );
     await assert.rejects(cluster.repair(), /has kept the backups/);
     assert.deepEqual(formerLeft(), former);
-    node.files.remove(`${folder}/unfinished`);
+    faults.clear();
     await cluster.repair();
     assert.deepEqual(formerLeft(), []);
     await cluster.objects.verify();

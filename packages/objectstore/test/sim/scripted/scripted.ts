@@ -38,6 +38,7 @@ const CALM: Omit<Scenario, 'seed' | 'founders'> = {
   syncUs: 5000,
   isCareless: false,
   gatewayThreads: 2,
+  hasHosts: true,
   clients: 0,
   operations: [],
   durationMs: 0,

@@ -123,6 +123,15 @@ function fileSystemOf(run: Run, machine: Machine, view: View): StoreFileSystem {
         const tell = () => run.emit((observer) => observer.onRenamed?.(machine, from, to));
         return fs.rename(path, targetPath).then(tell);
       }),
+    link: (from, to) =>
+      at(to, async (fs, path, volume) => {
+        const [source, sourcePath] = view.locate(from);
+        if (source !== volume || run.scenario.lacksLinks) return refuse('EXDEV', from);
+        await fs.stat(sourcePath);
+        const code = volume.faultOf({ operation: 'create', path });
+        if (code || volume.tree.find(path)) return refuse(code ?? 'EEXIST', to);
+        return volume.tree.put(path, volume.tree.file(sourcePath));
+      }),
     space: (given) =>
       at(given, async (fs, path, volume) => {
         await fs.stat(path);

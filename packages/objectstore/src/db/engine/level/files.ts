@@ -25,8 +25,9 @@ export async function numbersIn(
 
 let checkCount = 0;
 
-/** How many files this process has found intact. */
-export const checkedFiles = (): number => checkCount;
+/** How many files and pages of rows this process has found intact. */
+export const passedChecks = (): number => checkCount;
+export const noteCheck = (): void => void checkCount++;
 
 /** Runs the check of a file. One that is malformed or missing makes the database corrupt. */
 export async function checkFile<Result>(
@@ -36,7 +37,7 @@ export async function checkFile<Result>(
 ): Promise<Result> {
   try {
     const result = await check(`${directory}/${name}`);
-    checkCount++;
+    noteCheck();
     return result;
   } catch (error) {
     if (codeOf(error) === 'ENOENT')

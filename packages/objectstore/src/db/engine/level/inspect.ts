@@ -9,7 +9,7 @@ import type { Batch, StoredTable } from '../types.js';
 import { ByteReader, MalformedFile } from './bytes.js';
 import { checkFile, forEachFile, parseFile } from './files.js';
 import { readLog } from './log-file.js';
-import { logsOf, readManifest } from './manifest.js';
+import { logsOf, type Manifest, readManifest } from './manifest.js';
 
 /** LevelDB numbers its changes. A batch has those after `before`, up to and including `last`. */
 export interface LoggedBatch {
@@ -33,15 +33,22 @@ export interface Inspection {
 
 export async function inspect(fs: VirtualFileSystem, directory: string): Promise<Inspection> {
   const manifest = await readManifest(fs, directory);
-  const { tables } = manifest;
-  await forEachFile(tables, ({ name, sizeBytes }) =>
+  await forEachFile(manifest.tables, ({ name, sizeBytes }) =>
     checkFile(directory, name, async (path) => {
       const found = (await fs.stat(path)).sizeBytes;
       if (found !== sizeBytes)
         throw new MalformedFile(`has ${found} bytes instead of ${sizeBytes}`);
     }),
   );
+  return await inspectLogs(fs, directory, manifest);
+}
 
+export async function inspectLogs(
+  fs: VirtualFileSystem,
+  directory: string,
+  manifest: Manifest,
+): Promise<Inspection> {
+  const { tables } = manifest;
   const logs = await logsOf(fs, directory, manifest);
   const batches: LoggedBatch[] = [];
   let tornLog: string | undefined;

@@ -24,14 +24,14 @@ async function largeDatabase(t) {
 
 test('a start reads no large table, unless it is thorough or has a reason (O-134)', async (t) => {
   const { rows, table, path, directory, open } = await largeDatabase(t);
-  await rows.verify(table);
+  await rows.verify(table.name);
   await rows.close();
   const good = readFileSync(path);
   for (const at of [0, 2 ** 20, good.length - 100]) {
     writeFileSync(path, flipped(good, at));
     await assert.rejects(levelEngine.open(directory, nodeFileSystem(), true), CORRUPT);
     const unaware = await open();
-    await assert.rejects(unaware.verify(table), CORRUPT);
+    await assert.rejects(unaware.verify(table.name), CORRUPT);
     await unaware.close();
     await assert.rejects(open(), CORRUPT);
     writeFileSync(path, good);
@@ -44,9 +44,9 @@ test('a start reads no large table, unless it is thorough or has a reason (O-134
 
 test('a table that is gone is corruption, unless a compaction has removed it', async (t) => {
   const { rows, table, path } = await largeDatabase(t);
-  await rows.verify({ ...table, name: '000001.ldb' });
+  await rows.verify('000001.ldb');
   rmSync(path);
-  await assert.rejects(rows.verify(table), CORRUPT);
+  await assert.rejects(rows.verify(table.name), CORRUPT);
 });
 
 test('scans that end before deleted rows get those compacted (O-135)', async (t) => {

@@ -12,9 +12,10 @@ import type { VirtualFileSystem } from 'kontiki';
 import { corruption, decodeRecord, encodeRecord, verifyRecord } from '../../records.js';
 import { EVERYTHING, pagerOf, withSnapshot } from '../pages.js';
 import type { InstanceEngine, InstanceRows, StoredTable } from '../types.js';
-import { checkedFiles, checkTable } from './files.js';
+import { CHECKPOINT_FOLDER } from '../types.js';
+import { checkTable, noteCheck, passedChecks } from './files.js';
 import { type Inspection, inspect } from './inspect.js';
-import { inWitness, LevelRows, SUSPECT } from './level-rows.js';
+import { inWitness, LevelRows, OFFSET, SUSPECT } from './level-rows.js';
 import { inUse, NativeRows } from './native-rows.js';
 import { witnessBatchOf } from './witnessed-rows.js';
 
@@ -27,14 +28,13 @@ const ROWS = {
 };
 /** Checksums do not compress, and LevelDB reads an uncompressed block in place, without a cache. */
 const WITNESS = { ...ROWS, cacheSize: MIB, writeBufferSize: 2 * MIB, compression: false };
-const OFFSET = 'OFFSET';
 const PAGE_ROWS = 8192;
 /** Tables of this size together are verified at once, since that takes no time. */
 const SMALL_BYTES = MIB;
 
 /** It works only on the machine's file system, or on one that passes its calls on to that. */
 export const levelEngine: InstanceEngine = {
-  activity: async () => `${checkedFiles()} ${await NativeRows.activity()}`,
+  activity: async () => `${passedChecks()} ${await NativeRows.activity()}`,
 
   async create(directory, fs) {
     const rows = await NativeRows.open(directory, fs, { ...ROWS, createIfMissing: true });
@@ -52,24 +52,65 @@ export const levelEngine: InstanceEngine = {
     if (isThorough || isSuspect || isSmall || !isUsable) {
       for (const { name } of tables) await checkTable(fs, directory, name);
     }
-    if (isSuspect) await fs.unlink(`${directory}/${SUSPECT}`);
     if (!isUsable || missed.length > 0) await syncLogs(fs, directory, found);
-    if (!isUsable) {
-      const rows = await NativeRows.open(directory, fs, ROWS);
-      const build = () => buildWitness(fs, directory, rows, found.sequence);
-      return await withWitness(rows, build);
-    }
-    // The witness catches up first, because LevelDB deletes the log with those batches as it opens.
-    const witness = await NativeRows.open(`${directory}/witness`, fs, WITNESS);
-    try {
-      for (const batch of missed) await witness.write(witnessBatchOf(batch.changes()));
-      return new LevelRows(await NativeRows.open(directory, fs, ROWS), witness);
-    } catch (error) {
-      await witness.close();
+    const rows = await (isUsable
+      ? openBoth(fs, directory, missed)
+      : openAlone(fs, directory, found));
+    if (!isSuspect) return rows;
+    await clearSuspicion(fs, directory, rows).catch(async (error) => {
+      await rows.close();
       throw error;
-    }
+    });
+    return rows;
   },
 };
+
+/** The witness catches up first, because LevelDB deletes the log with those batches as it opens. */
+async function openBoth(
+  fs: VirtualFileSystem,
+  directory: string,
+  missed: Inspection['batches'],
+): Promise<InstanceRows> {
+  const witness = await NativeRows.open(`${directory}/witness`, fs, WITNESS);
+  try {
+    for (const batch of missed) await witness.write(witnessBatchOf(batch.changes()));
+    return new LevelRows(await NativeRows.open(directory, fs, ROWS), witness);
+  } catch (error) {
+    await witness.close();
+    throw error;
+  }
+}
+
+async function openAlone(
+  fs: VirtualFileSystem,
+  directory: string,
+  { sequence }: Inspection,
+): Promise<InstanceRows> {
+  // The tables of the new witness take the names of the old ones.
+  await removeLinks(fs, directory);
+  const rows = await NativeRows.open(directory, fs, ROWS);
+  return await withWitness(rows, () => buildWitness(fs, directory, rows, sequence));
+}
+
+/** A compaction may have rewritten a corrupt table, and then only the witness shows the damage. */
+async function clearSuspicion(
+  fs: VirtualFileSystem,
+  directory: string,
+  rows: InstanceRows,
+): Promise<void> {
+  await withSnapshot(rows, async (snapshot) => {
+    const nextPage = pagerOf(snapshot, EVERYTHING);
+    while ((await nextPage(PAGE_ROWS)).length > 0) noteCheck();
+  });
+  await removeLinks(fs, directory);
+  await fs.unlink(`${directory}/${SUSPECT}`);
+}
+
+async function removeLinks(fs: VirtualFileSystem, directory: string): Promise<void> {
+  if (!(await fs.exists(`${directory}/${CHECKPOINT_FOLDER}`))) return;
+  await fs.removeTree(`${directory}/${CHECKPOINT_FOLDER}`);
+  await fs.syncDirectory(directory);
+}
 
 /** `witnessed` is the sequence number of the last change of the rows that the witness has. */
 async function inspectBoth(

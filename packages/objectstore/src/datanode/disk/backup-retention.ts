@@ -1,0 +1,63 @@
+/** Decides which backups a new one replaces. */
+import { isStoreError, messageOf } from '../../model/errors.js';
+import type { ScmClient } from '../../rpc/api/scm-api.js';
+import type { Environment } from '../environment.js';
+import type { StoredBackup } from './backup-names.js';
+
+/** Of each kind a node keeps the latest few backups, each on a few of its disks. */
+const KEPT_BACKUPS = 3;
+const SCM_TIMEOUT_MS = 5000;
+
+interface Dependencies {
+  readonly environment: Environment;
+  readonly scm: ScmClient;
+}
+
+export class BackupRetention {
+  readonly #deps: Dependencies;
+  /**
+   * The latest freeze that this process has met, and the number of its last backup at that time.
+   * After a restart it keeps all that it finds, which errs on the safe side.
+   */
+  #freeze: { readonly id: number; readonly lastNumber: number } | undefined;
+
+  constructor(dependencies: Dependencies) {
+    this.#deps = dependencies;
+  }
+
+  /** Ask once the backup with this number has its name. `earlier` begins with the newest. */
+  async outdated(earlier: readonly StoredBackup[], number: number): Promise<StoredBackup[]> {
+    const kept = [...new Set(earlier.map((one) => one.number))].slice(0, KEPT_BACKUPS - 1);
+    const older = earlier.filter((one) => !kept.includes(one.number));
+    return older.length === 0 ? [] : await this.#withoutFrozen(older, number);
+  }
+
+  /**
+   * A freeze keeps the blocks of deleted keys, which only the backups from before it name. Those
+   * stay until it ends, while later ones are replaced as usual, so that a long freeze does not fill
+   * the disks with them (spec: O-97a). The SCM is asked, since a heartbeat may be out of date.
+   */
+  async #withoutFrozen(backups: StoredBackup[], lastNumber: number): Promise<StoredBackup[]> {
+    const id = await this.#freezeId().catch((error) => {
+      if (!isStoreError(error)) throw error;
+      const text = `no backup is removed, as the store may be frozen: ${messageOf(error)}`;
+      this.#deps.environment.logger.log('info', text);
+      return 'unknown' as const;
+    });
+    if (id === 'unknown') return [];
+    if (id !== this.#freeze?.id) this.#freeze = id === undefined ? undefined : { id, lastNumber };
+    return backups.filter(({ number }) => number > (this.#freeze?.lastNumber ?? 0));
+  }
+
+  async #freezeId(): Promise<number | undefined> {
+    const { scm, environment } = this.#deps;
+    const options = { timeoutMs: SCM_TIMEOUT_MS, signal: environment.signal };
+    try {
+      return (await scm.call('getFreeze', {}, options)).freezeId;
+    } catch (error) {
+      if (!isStoreError(error, 'NotSupported')) throw error;
+      // Release 0.2.0 does not number its freezes.
+      return (await scm.call('getStatus', {}, options)).isFrozen ? 0 : undefined;
+    }
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * A backup as a folder. It has the files of each database in a folder of that name, and two records
+ * with a checksum: `header`, and `files` with the name and the size of each other file.
+ */
+import { dirname } from 'node:path';
+import { crc32c } from '@node-rs/crc32';
+import type { VirtualFileSystem } from 'kontiki';
+import * as v from 'valibot';
+import { contentOf, readBuffer, unlessMissing, writeFile } from '../common/files.js';
+import { type StoreError, withNextStep } from '../model/errors.js';
+import { type BackupHeader, BackupReader, type DatabaseName, parseHeader } from './backup-file.js';
+import type { CheckpointFile } from './engine/types.js';
+import { decodeRecord, encodeRecord, isCorrupt } from './records.js';
+
+/** A file, and the file system that reaches it. */
+export type FileAt = readonly [fs: VirtualFileSystem, path: string];
+
+export type CheckpointFiles = Partial<Record<DatabaseName, readonly CheckpointFile[]>>;
+
+const FILES = v.record(
+  v.string(),
+  v.array(
+    v.object({
+      name: v.pipe(v.string(), v.regex(/^(\w+\/)?\w[\w.-]*$/)),
+      sizeBytes: v.number(),
+      isTable: v.boolean(),
+    }),
+  ),
+);
+
+export const brokenCheckpoint = (path: string, why: string): StoreError =>
+  withNextStep(
+    'Corrupt',
+    `the backup ${path} is corrupt: ${why}`,
+    'Use another copy, or an earlier backup',
+  );
+
+/** The folders that these files need below `root`, parents first. */
+export const foldersOf = (root: string, files: readonly CheckpointFile[]): string[] => [
+  ...new Set([root, ...files.map(({ name }) => dirname(`${root}/${name}`))]),
+];
+
+/** Copies the first bytes of a file, durably, and returns their checksum. */
+export async function copyStart(
+  from: FileAt,
+  to: FileAt,
+  sizeBytes: number,
+  beforePart: (bytes: number) => void,
+): Promise<number> {
+  let [left, crc] = [sizeBytes, 0];
+  await writeFile(...to, async (append) => {
+    for await (const whole of left === 0 ? [] : contentOf(...from)) {
+      const part = whole.subarray(0, left);
+      beforePart(part.length);
+      crc = crc32c(part, crc);
+      await append(part);
+      left -= part.length;
+      if (left === 0) return;
+    }
+  });
+  if (left > 0) throw new Error(`${from[1]} is truncated`);
+  return crc;
+}
+
+export async function checksumOfFile(file: FileAt): Promise<number> {
+  let crc = 0;
+  for await (const part of contentOf(...file)) crc = crc32c(part, crc);
+  return crc;
+}
+
+/** Writes the two records, and reads them back. */
+export async function describeCheckpoint(
+  [fs, path]: FileAt,
+  header: BackupHeader,
+  files: CheckpointFiles,
+): Promise<void> {
+  for (const [name, content] of Object.entries({
+    files,
+    header: { formatVersion: 1, ...header },
+  })) {
+    const bytes = Buffer.from(encodeRecord(name, content));
+    await writeFile(fs, `${path}/${name}`, (append) => append(bytes));
+    await readRecord(fs, path, name);
+  }
+}
+
+export async function isCheckpoint(fs: VirtualFileSystem, path: string): Promise<boolean> {
+  // `BackupReader` explains a path that cannot be read.
+  return (await fs.stat(path).catch(() => undefined))?.isDirectory === true;
+}
+
+/** Of a backup in either form. */
+export async function readBackupHeader(fs: VirtualFileSystem, path: string): Promise<BackupHeader> {
+  if (!(await isCheckpoint(fs, path))) {
+    await using reader = await BackupReader.open(fs, path);
+    return await reader.header();
+  }
+  if (!(await fs.exists(`${path}/header`))) {
+    const what = `cannot read the backup ${path}: it is a directory without the file \`header\``;
+    throw withNextStep('InvalidArgument', what, 'Name one whole backup, such as NAME.backup');
+  }
+  const header = parseHeader(path, await readRecord(fs, path, 'header'));
+  if (header === undefined) throw brokenCheckpoint(path, 'its header is invalid');
+  return header;
+}
+
+export async function readCheckpointFiles(
+  fs: VirtualFileSystem,
+  path: string,
+  name: DatabaseName,
+): Promise<readonly CheckpointFile[]> {
+  const content = await readRecord(fs, path, 'files');
+  const files = v.is(FILES, content) ? content[name] : undefined;
+  if (files === undefined) throw brokenCheckpoint(path, `it lists no valid files of the ${name}`);
+  return files;
+}
+
+async function readRecord(fs: VirtualFileSystem, path: string, name: string): Promise<unknown> {
+  const bytes = await unlessMissing(readBuffer(fs, `${path}/${name}`));
+  if (bytes === undefined) throw brokenCheckpoint(path, `its file \`${name}\` is missing`);
+  try {
+    return decodeRecord(name, bytes.toString(), path);
+  } catch (error) {
+    throw isCorrupt(error)
+      ? brokenCheckpoint(path, `its file \`${name}\` fails its checksum`)
+      : error;
+  }
+}

@@ -1,0 +1,91 @@
+/** Has the datanode back up the databases of its node. */
+import { leaderOf, metadataBackup, metadataHeader } from '../../client/admin/backup.js';
+import type { StatusSource } from '../../client/status/status.js';
+import { backoffMs, sleep } from '../../common/time.js';
+import { RESULTS } from '../../db/executor.js';
+import { FLUSHES } from '../../db/flushes.js';
+import type { Probe } from '../../db/member-probes.js';
+import { APPLIED, PERIOD } from '../../db/positions.js';
+import { takeCheckpoints } from '../../mirror/checkpoints.js';
+import type { Mirror } from '../../mirror/mirror.js';
+import { databasesOf, type MirroredRows } from '../../mirror/mirrored-rows.js';
+import { StoreError } from '../../model/errors.js';
+import { TRUSTED_TIME } from '../../om/index.js';
+import type { BackupOrder, ClusterDescription } from '../../rpc/api/node-api.js';
+import type { BackupStorage, OwnDatabase } from '../../rpc/role.js';
+
+export interface BackupContext {
+  readonly mirror: Mirror;
+  readonly client: StatusSource;
+  readonly backups: BackupStorage;
+  readonly cluster: ClusterDescription;
+  readonly node: ClusterDescription['founders'][number];
+  readonly signal: AbortSignal;
+}
+
+const SERVICES = ['om', 'scm'] as const;
+const TIMEOUT_MS = 30_000;
+/** An idle store changes these rows as it notes the time (spec: O-136b). */
+const INCIDENTAL = [FLUSHES, APPLIED, PERIOD, RESULTS, TRUSTED_TIME].map(({ prefix }) => prefix);
+
+export async function storeOwnBackup(
+  context: BackupContext,
+  { kind, isIndexOnly, isOptional }: BackupOrder,
+): Promise<void> {
+  const { client, backups, cluster, node, signal } = context;
+  if (isIndexOnly) backups.forgetMetadataFailure();
+  if (kind === 'index') {
+    const header = { createdMs: client.runtime.clock.wallTimeMs(), cluster, node };
+    return await backups.storeIndex({
+      header,
+      own: [ownDatabase(context, 'datanode')],
+      isOptional,
+    });
+  }
+  const header = await metadataHeader(client, signal);
+  const isMember = SERVICES.every((name) => node.roles.includes(name));
+  const own = isMember ? SERVICES.map((name) => ownDatabase(context, name)) : undefined;
+  await backups.storeMetadata({ header, own, isOptional }, metadataBackup(client, signal));
+}
+
+function ownDatabase(context: BackupContext, name: OwnDatabase['name']): OwnDatabase {
+  const folder = name === 'datanode' ? '/datanode/index' : `/${name}/db`;
+  const find = (): MirroredRows => {
+    const rows = databasesOf(context.mirror.copies).find((one) => one.name === folder);
+    if (rows !== undefined) return rows;
+    throw new StoreError('Unavailable', `its database ${folder.slice(1)} is being replaced`);
+  };
+  return {
+    name,
+    async settle() {
+      // The datanode flushes its index before any backup.
+      if (name !== 'datanode') await catchUp(context, name);
+      return find().revision(INCIDENTAL);
+    },
+    checkpoint: () => takeCheckpoints(find(), context.signal),
+  };
+}
+
+/** Waits until this node's member has flushed all that the leader has applied (spec: O-136a). */
+async function catchUp(
+  { client, node, signal }: BackupContext,
+  service: 'om' | 'scm',
+): Promise<void> {
+  const { connections, clusterId, runtime } = client;
+  const send = (address: string, method: string): Promise<unknown> => {
+    const request = { clusterId, service, method, requestId: '-', args: {} };
+    return connections.send(address, request, TIMEOUT_MS, signal);
+  };
+  const appliedOn = async (address: string): Promise<number> =>
+    ((await send(address, 'probeMember')) as Probe).appliedIndex;
+  const needed = await appliedOn(await leaderOf(client[service], signal));
+  if (needed < 0) throw new StoreError('Unavailable', 'the leader has stopped: try again');
+  const endMs = runtime.clock.nowMs() + TIMEOUT_MS;
+  for (let attempt = 0; (await appliedOn(node.address)) < needed; attempt++) {
+    if (runtime.clock.nowMs() > endMs) {
+      throw new StoreError('Unavailable', `its ${service.toUpperCase()} is behind the leader`);
+    }
+    await sleep(runtime, backoffMs(attempt), signal);
+  }
+  await send(node.address, 'flushDatabase');
+}

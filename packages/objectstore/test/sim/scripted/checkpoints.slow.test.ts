@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { scripted } from './scripted.js';
+
+const BACKUPS = '/mnt/a/backups';
+const settings = { backupIntervalMs: 2000, clockJumpMs: 15_000 };
+
+scripted(
+  'an idle store writes no backup, and one that changes or loses its backup does (O-136b)',
+  { nodes: 1, options: { om: { settings } } },
+  async (cluster, node) => {
+    const newest = () => node.files.list(BACKUPS).findLast((name) => name.includes('metadata'));
+    const timeOf = async () => (await node.store.admin.status()).backupMs;
+    await node.start();
+    await cluster.objects.fill('key', 2);
+    await cluster.run.sleep(60_000);
+    const [names, timeMs, before] = [node.files.list(BACKUPS), await timeOf(), newest()];
+    await cluster.run.sleep(30_000);
+    assert.deepEqual(node.files.list(BACKUPS), names);
+    assert.ok((await timeOf()) > timeMs + 20_000);
+    await node.store.createBucket('later');
+    await cluster.run.sleep(10_000);
+    assert.notEqual(newest(), before);
+    node.files.remove(BACKUPS);
+    await cluster.run.sleep(10_000);
+    node.loseDirectory();
+    await node.restore();
+    await node.start();
+    await cluster.objects.verify();
+    await assert.rejects(node.store.createBucket('later'), /exists/);
+  },
+);
+
+scripted(
+  'the checkpoint of a follower that is behind has every acknowledged write (O-136a)',
+  { nodes: 3 },
+  async (cluster, ...nodes) => {
+    const peers = nodes.map(({ address }) => address);
+    await Promise.all(nodes.map((node) => node.start({ peers })));
+    await cluster.objects.fill('key', 1);
+    const leads = ({
+      running: {
+        raftServers: { om },
+      },
+    }) => om.findDivision(om.groupIds[0]).isLeaderReady;
+    const [leader, behind] = [nodes.find(leads), nodes.find((node) => !leads(node))];
+    const { machine, files, address } = behind;
+    const slow = machine.home.drawUs.bind(machine.home);
+    machine.home.drawUs = (use) => slow(use) + (use.path.startsWith('/om/raft') ? 1_000_000 : 0);
+    for (const name of ['first', 'second', 'latest']) await leader.store.createBucket(name);
+    assert.ok((await leader.store.admin.backUpToDisks()).metadata.includes(address));
+    const stored = files.find(BACKUPS, /\.backup\/om\/rows/).map((path) => files.read(path));
+    assert.ok(stored.join().includes('latest'));
+  },
+);
