@@ -107,10 +107,7 @@ function separationRules(layers) {
       from: { path: '^(bench|interop|packages)/', pathNot: '^packages/kontiki/' },
       to: {
         path: `^${source}/`,
-        pathNot: [
-          `^${source}/((testing|examples|recipes|sqlite|inspect|internal|cli)/)?index\\.ts$`,
-          `^${source}/internal/base\\.ts$`,
-        ],
+        pathNot: `^${source}/((testing|examples|recipes|sqlite|inspect|internal|cli)/)?index\\.ts$`,
       },
     },
   ];

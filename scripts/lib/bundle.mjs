@@ -10,6 +10,7 @@ import { join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { withFastBindings } from './fast-bindings.mjs';
+import { bundleProgram, PROGRAMS } from './programs.mjs';
 
 /** The bundle, below `dist`. */
 export const BUNDLE = 'library.js';
@@ -18,8 +19,6 @@ const ENTRY = 'index.js';
 const PROTOBUF = '@bufbuild/protobuf';
 /** Marks the target of a dynamic import, which stays outside of the bundle. */
 const LAZY = 'dist:';
-/** Programs of threads that get a bundle of their own, so that they do not load the large one. */
-const PROGRAMS = ['datanode/threads/checksum-main.js'];
 const LAZY_DESCRIPTORS = fileURLToPath(new URL('./lazy-descriptors.mjs', import.meta.url));
 
 const sourceOf = (module) => module.replace(/\.js$/, '.ts');
@@ -102,21 +101,6 @@ function noticesOf(home, inputs) {
     .filter((notice) => notice.includes('Copyright'));
   if (notices.length === 0) return '';
   return `// This file includes parts of ${PROTOBUF}:\n${[...new Set(notices)].join('//\n')}`;
-}
-
-async function bundleProgram(home, module) {
-  const { outputFiles } = await build({
-    absWorkingDir: home,
-    entryPoints: [join('src', sourceOf(module))],
-    bundle: true,
-    packages: 'external',
-    format: 'esm',
-    platform: 'node',
-    target: 'es2022',
-    write: false,
-    logLevel: 'warning',
-  });
-  return outputFiles[0].text;
 }
 
 /**

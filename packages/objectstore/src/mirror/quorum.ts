@@ -43,6 +43,10 @@ function isQuorumOf(roster: Roster, has: Has): boolean {
   return members.some(has) && countDrives(roster, has) >= sizeOf(roster);
 }
 
+/** Whether a quorum is left after any M of its drives have failed. */
+export const survivesParity = (roster: Roster): boolean =>
+  countDrives(roster, () => true) - (roster.wanted - 1) >= sizeOf(roster);
+
 export const isQuorum = (rosters: readonly Roster[], has: Has): boolean =>
   rosters.every((roster) => isQuorumOf(roster, has));
 

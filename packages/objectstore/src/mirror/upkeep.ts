@@ -12,6 +12,7 @@ import { databasesOf } from './mirrored-rows.js';
 import { type CopyContext, claim, makeCopy } from './new-copy.js';
 import type { Place } from './place.js';
 import { type Candidate, choosePlaces } from './placement.js';
+import { survivesParity } from './quorum.js';
 import { dropDiffering, dropOutvoted } from './reconcile.js';
 import { placeOfDisk } from './survey.js';
 import { digestsOf, verifyTables } from './verification.js';
@@ -74,6 +75,17 @@ export class Upkeep {
     tasks.every(CHECKS_PER_SPREAD * checkMs, 'spread the reads', () => this.#spreadReads());
     tasks.every(scrubIntervalMs, 'verify the metadata', () => this.scrub());
     this.#tasks = tasks;
+  }
+
+  /** A place on a working disk that has no vote, while the quorum is short of one. */
+  get missingVoter(): Place | undefined {
+    const { places, copies } = this.#deps.mirror;
+    const { roster } = copies.stamp ?? {};
+    if (roster === undefined || survivesParity(roster)) return undefined;
+    const offered = this.#deps.wish()?.disks.map(({ path }) => places.ofDisk(path));
+    return offered?.find(
+      (place) => !this.#isInDirectory(place) && !roster.places.some(({ id }) => id === place.id),
+    );
   }
 
   /** Makes and removes the copies that are due. */
@@ -200,13 +212,17 @@ export class Upkeep {
       const isMember = copies.members.includes(place);
       if (!isMember && !(await this.#isUsable(place))) return [];
       const { device, isDirectory } = place;
-      // Whatever happens to the directory happens to the default disk in it too.
-      const isDefault = place.path === placeOfDisk(`${directory?.path}/blocks`);
-      if (isDefault && device === directory?.device && !isMember) return [];
+      if (this.#isInDirectory(place) && !isMember) return [];
       const freeBytes = offered.get(place) ?? 0;
       return [{ place, device, isDirectory, isMember, isLeaving: !offered.has(place), freeBytes }];
     });
     return (await Promise.all(choices)).flat();
+  }
+
+  /** Whatever happens to the directory happens to the default disk in it too. */
+  #isInDirectory({ path, device }: Place): boolean {
+    const { directory } = this.#deps.mirror.places;
+    return path === placeOfDisk(`${directory?.path}/blocks`) && device === directory?.device;
   }
 
   async #isUsable(place: Place): Promise<boolean> {

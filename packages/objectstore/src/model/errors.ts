@@ -1,4 +1,4 @@
-import { KontikiError } from 'kontiki/internal/base';
+import { KontikiError } from 'kontiki';
 
 /** Why the store refused or failed a request. Stable across versions. */
 export type Reason =

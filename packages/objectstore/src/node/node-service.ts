@@ -26,7 +26,7 @@ import type { Platform } from './platform.js';
 import { storeOwnBackup } from './recovery/own-backups.js';
 
 export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'roles'> {
-  readonly upkeep: Pick<Upkeep, 'disputed' | 'target' | 'requestScrub'>;
+  readonly upkeep: Pick<Upkeep, 'disputed' | 'missingVoter' | 'target' | 'requestScrub'>;
   readonly platform: Platform;
   readonly zone: string | undefined;
   readonly signal: AbortSignal;

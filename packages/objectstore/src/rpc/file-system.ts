@@ -1,7 +1,7 @@
 import { link } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { VirtualFileSystem } from 'kontiki';
-import { nonBlockingFileSystem, readDiskSpace } from 'kontiki/internal/base';
+import { nonBlockingFileSystem, readDiskSpace } from 'kontiki/internal';
 import type { FileThreads } from '../common/file-threads.js';
 import { codeOf } from '../common/files.js';
 import { type Device, deviceOf } from './devices.js';

@@ -4,6 +4,7 @@ import { CODING_EXCEPTIONS } from './coding.js';
 import { DRAFT_EXCEPTIONS } from './drafts.js';
 import type { Mutant } from './mutant.js';
 import { ORPHAN_EXCEPTIONS } from './orphans.js';
+import { HOST_EXCEPTIONS } from './rules/hosts.js';
 import { READ_EXCEPTIONS } from './rules/reads.js';
 import { REBUILD_EXCEPTIONS } from './rules/rebuild.js';
 import { THREAD_EXCEPTIONS } from './rules/threads.js';
@@ -88,7 +89,7 @@ const SECOND_DEFENCES: readonly Exception[] = [
     test: ['datanode/guards.io.test.ts', 'another origin'],
   },
   {
-    mutant: 'sync datanode/disk/disk-backups.ts #rows:',
+    mutant: 'sync datanode/disk/disk-backups.ts #store:',
     reason: 'A heartbeat flushes the index while the OM and the SCM are backed up before it.',
     test: ['datanode/guards.io.test.ts', 'a backup of the index'],
   },
@@ -276,6 +277,7 @@ const EXCEPTIONS = [
   ...OUT_OF_REACH,
   ...CODING_EXCEPTIONS,
   ...DRAFT_EXCEPTIONS,
+  ...HOST_EXCEPTIONS,
   ...ORPHAN_EXCEPTIONS,
   ...REBUILD_EXCEPTIONS,
   ...THREAD_EXCEPTIONS,

@@ -8,6 +8,7 @@ import { ORPHAN_ROWS } from './orphans.js';
 import { REPLY_ROWS } from './replies.js';
 import { CLIENT_ROWS } from './rules/client.js';
 import { DATANODE_ROWS } from './rules/datanode.js';
+import { HOST_ROWS } from './rules/hosts.js';
 import { MIRROR_ROWS } from './rules/mirror.js';
 import { NODE_ROWS } from './rules/node.js';
 import { OM_ROWS } from './rules/om.js';
@@ -27,6 +28,7 @@ const ROWS: readonly Row[] = [
   ...CLIENT_ROWS,
   ...NODE_ROWS,
   ...THREAD_ROWS,
+  ...HOST_ROWS,
   ...MIRROR_ROWS,
   ...CODING_ROWS,
   ...ORPHAN_ROWS,

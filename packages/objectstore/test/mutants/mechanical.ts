@@ -75,8 +75,9 @@ function* mutantsOf(source: string): Generator<Mutant> {
   };
   for (const node of descendants(file)) {
     const callee = calleeOf(node);
-    // What a gateway thread flushes are messages.
-    const isOfChannel = callee === 'flush' && source.startsWith('node/gateway/');
+    // What a channel flushes are messages.
+    const isOfChannel =
+      callee === 'flush' && /^(node\/gateway\/|db\/host\/|rpc\/channel)/.test(source);
     if (SYNCS.test(callee) && !isOfChannel && !node.getText().startsWith('this.#sync')) {
       const unsynced = node.getText().replace('writeThrough', 'writev');
       yield mutant('sync', node, callee === 'writeThrough' ? unsynced : 'Promise.resolve()');

@@ -115,6 +115,8 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   MetadataDiverged: async (run, fields, machine) =>
     FORMER_COPY.test(posix.basename(fields.path)) && (await moveOut(run, fields, machine)),
   MetadataCopiesLacking: addDisk,
+  DriveOutsideQuorum: wait,
+  MetadataWithoutHost: unexpected,
   DirectoryUnused: replaceDirectory,
   async FormerMetadata(run, { path }, machine) {
     if (run.operator.hasRestored) return 'repair';

@@ -1,7 +1,7 @@
 /** The entry point of a host. */
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { nodeRuntime } from 'kontiki/internal/base';
+import { nodeRuntime } from 'kontiki';
 import { installedRelease } from '../../common/release.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
 import { levelEngine } from '../engine/level/level-engine.js';

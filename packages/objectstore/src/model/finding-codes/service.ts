@@ -114,6 +114,13 @@ export const SERVICE_FINDINGS = {
     remedy: 'Let the node start processes, or raise its limit on tasks, and restart it.',
     guides: ['failed-disk'],
   },
+  DriveOutsideQuorum: {
+    severity: 'warning',
+    fields: ['node', 'path'],
+    meaning: "A drive is new or has returned, and does not count for its node's quorum yet.",
+    remedy: 'Wait a few minutes before you take out another drive, and then check this one.',
+    guides: ['failed-disk'],
+  },
   DirectoryUnused: {
     severity: 'warning',
     fields: ['node', 'path'],

@@ -19,7 +19,7 @@ export function reportOf({ copies }: Mirror): MetadataReport {
 
 export function mirrorFindings(
   { copies, places }: Mirror,
-  { target, disputed }: Pick<Upkeep, 'target' | 'disputed'>,
+  { target, disputed, missingVoter }: Pick<Upkeep, 'missingVoter' | 'target' | 'disputed'>,
   node: string,
 ): NodeFinding[] {
   const { members, wanted } = copies;
@@ -41,6 +41,12 @@ export function mirrorFindings(
     const fields = { node, available, needed: possible, ...(failed && { path: failed.path }) };
     const lacking = finding('MetadataCopiesLacking', fields, what, next);
     findings.push(lacking);
+  } else if (missingVoter !== undefined) {
+    const { path, problem } = missingVoter;
+    const why = problem === undefined ? '' : ` (${problemOf(problem)})`;
+    const what = `${node} does not use ${path} yet${why}, so the loss of a drive may stop it`;
+    const next = 'Wait a few minutes before you take out another drive, and then check this one';
+    findings.push(finding('DriveOutsideQuorum', { node, path }, what, next));
   }
   const { directory } = places;
   if (directory?.problem !== undefined && !members.includes(directory) && target !== directory) {

@@ -73,5 +73,5 @@ test('a copied checkpoint is restored unchanged, and refused if any file is dama
   assert.equal((await restoreNode(machinePlatform(), request)).metadata.keys, 1);
   assert.deepEqual(filesOf(from), good);
   const { client } = await cluster.start(0);
-  assert.equal(`${await client.get('data', 'key')}`, 'text');
+  assert.equal(`${(await client.get('data', 'key')).bytes}`, 'text');
 });

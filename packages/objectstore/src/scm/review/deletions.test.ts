@@ -1,5 +1,5 @@
 import { test } from 'node:test';
-import { deletionBacklog, lastAppliedDeletion } from './deletions.js';
+import { deletionBacklog, lastAppliedDeletion, obstacleToDeletion } from './deletions.js';
 import {
   assertDecisions,
   BARE,
@@ -56,5 +56,17 @@ test('deletions go to the running holders that lack them and can take them', () 
     [['a1@0'], unwritten, { ...open, state: 'closing' }],
     [[], unwritten, { ...open, lastDeletion: 0 }],
     [[], unwritten, { ...open, droppedDeletion: 1 }],
+  ]);
+});
+
+test('a shard that returns while the log of its empty container is removed holds up nothing', () => {
+  const row = { ...CODED, droppedDeletion: 4, lastDeletion: 4, keptAfter: 3 };
+  const empty = at(4, { blockCount: 0, commitSequenceId: 9 });
+  const late = at(0, { commitSequenceId: 9 });
+  assertDecisions(obstacleToDeletion, [
+    [undefined, shards(late, empty, empty), row],
+    ['has-blocks', shards(late, empty, empty), { ...row, keptAfter: 0 }],
+    ['has-blocks', shards({ ...late, commitSequenceId: 10 }, empty, empty), row],
+    ['has-blocks', shards(late, late, empty), row],
   ]);
 });

@@ -1,6 +1,6 @@
 /** Decides who is sent deletions, when they are done, and when a container itself goes. Pure. */
 import { type Holder, majorityOf } from '../state/state.js';
-import { countParts } from './encodings.js';
+import { countParts, suffices } from './encodings.js';
 import { canCatchUp, type Holders, rankOf, type Target } from './holders.js';
 
 /** A replica or a shard that lacks the deletions after `applied`. */
@@ -18,13 +18,24 @@ export function obstacleToDeletion(
   holders: Holders,
 ): 'has-blocks' | 'open' | 'changing' | 'unproven' | 'node-away' | undefined {
   const { view, row, all, intact, writing, copying } = holders;
-  if (all.some(({ report }) => report.blockCount > 0)) return 'has-blocks';
+  if (all.some((one) => one.report.blockCount > 0 && !hasReturnedTooLate(holders, one)))
+    return 'has-blocks';
   if (row.state !== 'closed' || all.some(({ report }) => report.state === 'open')) return 'open';
   if (writing.length + copying.length > 0) return 'changing';
   const isProof = ({ report }: Holder): boolean => !!report.shard || rankOf(row, report) >= 0;
   if (row.needsAudit || !intact.some(isProof)) return 'unproven';
   if (!view.census.isEveryNodeLive) return 'node-away';
   return undefined;
+}
+
+/**
+ * The log of an empty container is removed in steps, and a shard that returns between them can
+ * never catch up. The tombstone covers it, as it would have a moment later (spec: O-11c).
+ */
+function hasReturnedTooLate({ row, intact }: Holders, { report }: Holder): boolean {
+  if (report.shard === undefined || canCatchUp(row, report)) return false;
+  const later = intact.filter((one) => one.report.commitSequenceId >= report.commitSequenceId);
+  return suffices(later, row.layout);
 }
 
 /** The last deletion that is pending no more, since every holder that counts has applied it. */

@@ -10,6 +10,12 @@ export const MIRROR_OCCASIONS: readonly Occasion[] = [
     shape: { ...MIRRORED, disks: 2, redundancy: 'mirror-2', hasOnlyDisks: true },
   },
   {
+    title: /^rule host: /,
+    faults: thrice('host outlives its node'),
+    gapMs: 5000,
+    shape: { ...MIRRORED, hasHosts: true },
+  },
+  {
     title: /^rule foreign drives: /,
     faults: thrice('drives of another store'),
     gapMs: 5000,

@@ -22,8 +22,13 @@ export const RECOVERY_OCCASIONS: readonly Occasion[] = [
     faults: ['repair after a start'],
     shape: { ...THREE, ...BUSY },
   },
+  { title: /writeCheckpoint:/, faults: ['backup'], shape: ONE },
   { title: /^rule a frozen store removes/, faults: ['backups during a freeze'], shape: ONE },
-  { title: /#prune:/, faults: ['backups beside a full disk'], shape: { ...ONE, disks: 2 } },
+  {
+    title: /another disk is pruned/,
+    faults: ['backups beside a full disk'],
+    shape: { ...ONE, disks: 2 },
+  },
   { title: /^rule a start asks only/, faults: ['return to a backup'], firstMs: 0, shape: JOINED },
   {
     title: /^rule fsck names no lost part/,

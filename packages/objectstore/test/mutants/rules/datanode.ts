@@ -4,7 +4,7 @@ import type { Row } from '../fixes.js';
 export const DATANODE_ROWS: readonly Row[] = [
   [
     'a frozen store removes the backups from before',
-    'datanode/disk/disk-backups.ts',
+    'datanode/disk/backup-retention.ts',
     'number > (this.#freeze?.lastNumber ?? 0)',
     'true',
   ],

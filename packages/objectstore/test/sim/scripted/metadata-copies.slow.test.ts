@@ -157,3 +157,23 @@ for (const [disks, redundancy] of [
     assert.ok(node.running === running && node.machine.copies === copies);
   });
 }
+
+scripted(
+  'a clean status after the return of a drive means that another may fail',
+  { nodes: 1, disks: 3, hasOnlyDisks: true, redundancy: 'rs-2-1' },
+  async (cluster, node) => {
+    await node.start();
+    await cluster.objects.fill('key', 2);
+    const [first, , third] = node.machine.disks;
+    const codes = async () => (await node.store.admin.status()).findings.map(({ code }) => code);
+    third.faults.add(({ path }) => (path.startsWith('/metadata') ? 'EIO' : undefined));
+    await cluster.run.sleep(10_000);
+    third.faults.clear();
+    assert.deepEqual(await codes(), ['DriveOutsideQuorum']);
+    while ((await codes()).length > 0) await cluster.run.sleep(100);
+    first.faults.add(() => 'EIO');
+    await cluster.run.sleep(3000);
+    await cluster.objects.fill('later', 2);
+    await cluster.objects.verify();
+  },
+);

@@ -1,6 +1,6 @@
 /** An open database of the production engine: its rows, their witness, and the care of both. */
 
-import { Semaphore } from 'kontiki/internal/base';
+import { Semaphore } from 'kontiki/internal';
 import { codeOf, writeFile } from '../../../common/files.js';
 import type { StoreFileSystem } from '../../../rpc/file-system.js';
 import { isCorrupt } from '../../records.js';

@@ -5,7 +5,7 @@
  * A scan is also slow on a cold drive or a busy machine. So its time only leads to a look at how
  * many bytes of tables it has crossed for the rows that it returned.
  */
-import type { Semaphore } from 'kontiki/internal/base';
+import type { Semaphore } from 'kontiki/internal';
 import { EVERYTHING, withSnapshot } from '../pages.js';
 import type { StoredPage, StoredRange } from '../types.js';
 import type { NativeRows } from './native-rows.js';

@@ -1,0 +1,63 @@
+/** Gives small threads and processes a bundle of their own, so that they load no large one. */
+import { readFileSync } from 'node:fs';
+import { dirname, join, relative, sep } from 'node:path';
+import { build } from 'esbuild';
+
+export const PROGRAMS = [
+  'datanode/threads/checksum-main.js',
+  'db/host/host-main.js',
+  'db/host/launcher-main.js',
+];
+
+/** All that they may use of `kontiki`. */
+const OF_LIBRARY = [
+  'common/errors.ts',
+  'runtime/node-runtime.ts',
+  'runtime/semaphore.ts',
+  'runtime/vfs/disk-space.ts',
+  'runtime/vfs/node-file-system.ts',
+  'runtime/vfs/retry-on-exhaustion.ts',
+];
+
+/** Each module still finds its neighbours, and the library its native dependencies. */
+function withLibrary(entry, library) {
+  const urlOf = (path) =>
+    path.startsWith(library)
+      ? "import.meta.resolve('kontiki')"
+      : `new URL('./${relative(dirname(entry), path).split(sep).join('/')}', import.meta.url).href`;
+  return {
+    name: 'library',
+    setup({ onResolve, onLoad }) {
+      onResolve({ filter: /^kontiki(\/internal)?$/ }, () => ({
+        path: 'all',
+        namespace: 'library',
+      }));
+      onLoad({ filter: /^all$/, namespace: 'library' }, () => ({
+        contents: OF_LIBRARY.map((module) => `export * from './${module}';`).join('\n'),
+        resolveDir: library,
+      }));
+      onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+        contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', urlOf(path)),
+        loader: 'ts',
+      }));
+    },
+  };
+}
+
+/** The text of a program, which is a path below `dist` of the package in `home`. */
+export async function bundleProgram(home, program) {
+  const entry = join(home, 'src', program.replace(/\.js$/, '.ts'));
+  const { outputFiles } = await build({
+    absWorkingDir: home,
+    entryPoints: [entry],
+    bundle: true,
+    packages: 'external',
+    format: 'esm',
+    platform: 'node',
+    target: 'es2022',
+    write: false,
+    logLevel: 'warning',
+    plugins: [withLibrary(entry, join(home, '../kontiki/src'))],
+  });
+  return outputFiles[0].text;
+}
