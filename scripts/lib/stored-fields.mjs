@@ -20,7 +20,7 @@ const HEAD = [
 const RELEASED_LEVELS = { '0.1.0': 1, '0.2.0': 2, '0.3.0': 3 };
 
 /** What is stored outside the tables. */
-const RECORDS = ['NodeRecord', 'BackupHeader'];
+const RECORDS = ['NodeRecord', 'BackupHeader', 'CheckpointFile', 'Stamp'];
 
 /** The leaves of a type, such as `.lock.mode "COMPLIANCE"`. */
 function* leavesOf(ts, checker, type, path, above = []) {
@@ -47,7 +47,9 @@ function* leavesOf(ts, checker, type, path, above = []) {
 /** What the sources below `root` can store, without levels. */
 export async function storedFieldsOf(root) {
   const source = join(root, PACKAGE, 'src');
-  const declares = new RegExp(`\\b(table|residentTable)[<(]|interface (${RECORDS.join('|')})\\b`);
+  const declares = new RegExp(
+    `\\b(table|residentTable)[<(]|(interface|type) (${RECORDS.join('|')})\\b`,
+  );
   const files = listFiles(root, `${PACKAGE}/src`)
     .filter((path) => path.endsWith('.ts') && !/\.test(-support)?\.ts$/.test(path))
     .map((path) => join(root, path))
@@ -66,7 +68,10 @@ export async function storedFieldsOf(root) {
       if (ts.isCallExpression(node) && /^(table|residentTable)$/.test(node.expression.getText())) {
         const [row] = checker.getTypeArguments(checker.getTypeAtLocation(node));
         add(node.arguments[0].text ?? node.arguments[0].getText(), row);
-      } else if (ts.isInterfaceDeclaration(node) && RECORDS.includes(node.name.text)) {
+      } else if (
+        (ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node)) &&
+        RECORDS.includes(node.name.text)
+      ) {
         add(node.name.text, checker.getTypeAtLocation(node));
       }
       ts.forEachChild(node, visit);

@@ -295,7 +295,7 @@ export class DiskBackups implements BackupStorage {
 
   #beforeWrite(disk: Disk, bytes: number): void {
     this.#deps.environment.signal.throwIfAborted();
-    disk.take(bytes);
+    if (bytes > 0) disk.take(bytes);
   }
 }
 

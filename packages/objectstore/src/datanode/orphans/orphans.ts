@@ -17,6 +17,7 @@ import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import type { Disks } from '../disk/disks.js';
 import type { Environment } from '../environment.js';
+import { wasEmptied } from '../start/start-plan.js';
 import type { Container } from '../storage/container.js';
 import { packsAmong } from '../storage/packs.js';
 import { adoptRecords, matchFolder } from './adoption.js';
@@ -34,7 +35,7 @@ import {
 export type Proof =
   /** An operator has confirmed `fsck --repair`, which has made the checks of O-29. */
   | { readonly kind: 'confirmed' }
-  /** The replica that has replaced this folder was just read, and is intact. */
+  /** The replica that has replaced this folder was just found intact, or was emptied. */
   | { readonly kind: 'replaced'; readonly replacement: Replacement };
 
 /** A folder on `disk` whose container was copied or moved to another disk of this node. */
@@ -240,11 +241,13 @@ export class Orphans {
    * since it was made, and its former folder is then a source for its rebuild.
    */
   async removeReplaced(verify: (copy: Container) => Promise<boolean>): Promise<void> {
+    const prove = (copy: Container): Promise<boolean> =>
+      wasEmptied(copy.row) ? Promise.resolve(true) : verify(copy);
     for (const [path, folder] of [...this.#folders]) {
       const replacement = this.#dueReplacement(path);
       if (replacement?.disk.isWritable !== true) continue;
       await replacement.copy.exclusive(async () => {
-        const isIntact = await verify(replacement.copy).catch((error) => {
+        const isIntact = await prove(replacement.copy).catch((error) => {
           // The folder is left to the operator, so that the error does not recur without end.
           folder.replacement = undefined;
           throw error;
@@ -275,7 +278,8 @@ export class Orphans {
       return this.#owners.disks.onWriteError(disk, error);
     }
     this.#folders.delete(path);
-    logger.log('info', `${path} is removed, since its copy ${copy.directory} is intact`);
+    const why = wasEmptied(copy.row) ? 'was deleted' : `${copy.directory} is intact`;
+    logger.log('info', `${path} is removed, since its copy ${why}`);
   }
 
   async #removeConfirmed(path: string): Promise<void> {
@@ -317,6 +321,7 @@ export class Orphans {
     const { replacement } = this.#folders.get(path) ?? {};
     if (replacement === undefined) return undefined;
     const { copy, disk } = replacement;
+    if (wasEmptied(copy.row) && copy.row.replacedDiskId === disk.id) return replacement;
     const isCopy = copy.row.state === 'closed' && copy.row.replacedDiskId === disk.id;
     const isDue = isCopy && copy.isReplica && !copy.isCorrupt && disk.failure === undefined;
     return isDue ? replacement : undefined;

@@ -151,6 +151,7 @@ export class DiskScan {
       case 'adopt if it has blocks':
         orphans.addFolder(path, names);
         return container && (await orphans.adoptFolder(container, disk));
+      case 'remove like its copy':
       case 'keep until the copy is verified':
         return orphans.addFolder(path, names, container && { copy: container, disk });
       case 'keep':

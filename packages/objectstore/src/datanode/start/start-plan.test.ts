@@ -21,6 +21,9 @@ const ROWS = combinations({
   isWrittenOff: [undefined, true],
   replacedDiskId: [undefined, 'this', 'a third'],
   scrubbedAtMs: [0, 5],
+  blockCount: [0, 1],
+  isCorrupt: [undefined, true],
+  preservedPacks: [undefined, 1],
 });
 
 const FOLDERS: FoundFolder[] = combinations({
@@ -39,6 +42,10 @@ const CONDITIONS: Record<string, (found: FoundFolder) => boolean> = {
   F4: ({ row }) => row?.diskId === 'this',
   F5: ({ content }) => content === 'nothing',
   F6: ({ row, content }) => row === undefined && content === 'manifest',
+  F6a: ({ row }) =>
+    row?.state === 'deleted' &&
+    row.replacedDiskId === 'this' &&
+    !(row.blockCount || row.isCorrupt || row.preservedPacks),
   F7: ({ row }) => row === undefined || ['copying', 'deleted'].includes(row.state),
   F8: ({ row }) => row?.isWrittenOff === true,
   F9: ({ home }) => home === 'missing',
@@ -49,7 +56,7 @@ const CONDITIONS: Record<string, (found: FoundFolder) => boolean> = {
 
 const spec = readFileSync(new URL('../../../../../spec/objectstore.md', import.meta.url), 'utf8');
 const actions = new Map(
-  [...spec.matchAll(/^\| ([FR]\d+) \|[^|]*\| ([^|]*) \|/gm)].map(([, line, action]) => [
+  [...spec.matchAll(/^\| ([FR]\d+a?) \|[^|]*\| ([^|]*) \|/gm)].map(([, line, action]) => [
     line,
     action,
   ]),

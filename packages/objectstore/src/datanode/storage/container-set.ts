@@ -11,6 +11,7 @@ import { type DiskPaths, Disks } from '../disk/disks.js';
 import type { Environment } from '../environment.js';
 import { Orphans } from '../orphans/orphans.js';
 import { DiskScan } from '../start/disk-scan.js';
+import { wasEmptied } from '../start/start-plan.js';
 import { Container, type ContainerListener } from './container.js';
 import { ContainerGroups } from './container-groups.js';
 import { CONTAINERS, type ContainerRow, INDEX_FORMAT, PIPELINES } from './rows.js';
@@ -268,9 +269,18 @@ export class ContainerSet {
     await this.clear(container);
     const { pipelineId } = container.row;
     if (pipelineId !== undefined && index.get(PIPELINES, pipelineId) !== undefined) return;
+    this.shards.delete(container);
+    if (this.#explainsFolder(container)) return;
     index.write((tx) => tx.delete(CONTAINERS, numberKey(container.id)));
     this.#containers.delete(container.id);
-    this.shards.delete(container);
+  }
+
+  /** Its row lets the folder go that it has replaced. The next start looks at such a row again. */
+  #explainsFolder({ id, row }: Container): boolean {
+    const { replacedDiskId: diskId } = row;
+    if (diskId === undefined || !wasEmptied(row)) return false;
+    const disk = this.disks.find(diskId);
+    return disk ? this.orphans.disksWith(id).includes(disk) : !this.disks.isReplaced(diskId);
   }
 
   /** Removes the files and the blocks of a container that is no replica any more. */

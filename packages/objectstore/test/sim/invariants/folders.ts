@@ -40,6 +40,7 @@ function unreplacedIn(run: Run, { machine, path, file }: Removal, id: number): B
   return run.ledger.needed.find((block) => {
     const part = partIn(block, id);
     if (part === undefined || !holds(posix.basename(path), file.content, part)) return false;
+    if (rowOf(machine, id)?.state === 'deleted' && block.isCommitted) return true;
     if (!durableRow(machine, ['datanode', BLOCKS], keyOf(id, block.localId))) return false;
     const [home] = findDisk(machine, rowOf(machine, id)?.diskId ?? '') ?? [];
     const copies = copiesOf(block, home === undefined ? [] : [home]);
