@@ -6,14 +6,18 @@
  * callers get `ETIMEDOUT`, and the drive takes nothing new until the last of them has ended: an
  * operation that its caller has given up must not overtake a later one.
  */
+
 import type { Runtime, Timer } from 'kontiki';
 import { MAX_DEPTH } from '../common/file-threads.js';
 import { durationText } from '../model/text.js';
+import type { DriveState } from './drive-state.js';
 
 export interface DriveOptions {
   readonly path: string;
   readonly runtime: Pick<Runtime, 'timers'>;
   readonly timeoutMs: number;
+  /** Shared with the other queues of the same drive. */
+  readonly state?: DriveState | undefined;
   /** The operations at a time. Default: 16. */
   readonly maxRunning?: (() => number) | undefined;
   /** While this holds, operations wait for as long as it takes. */
@@ -68,6 +72,7 @@ export class Drive {
 
   constructor(options: DriveOptions) {
     this.#options = options;
+    options.state?.queues.add(this);
   }
 
   get pace(): Pace {
@@ -76,6 +81,11 @@ export class Drive {
 
   get isIdle(): boolean {
     return this.#running.size === 0;
+  }
+
+  /** Nothing that was given up on its drive could overtake or hold up a new attempt. */
+  get isAtRest(): boolean {
+    return this.isIdle && this.#options.state?.isHung !== true;
   }
 
   /** An operation has missed its deadline, whether or not the drive was given up for that. */
@@ -162,7 +172,10 @@ export class Drive {
     this.#timer = this.isIdle ? undefined : this.#schedule();
     if (this.#pace === 'hung') return;
     const age = this.#age;
-    if (age > TICKS_TO_HUNG && this.#options.isIndispensable?.() !== true) this.#giveUp();
+    const isSlow = ({ startTick }: Operation): boolean => this.#tick - startTick >= TICKS_TO_SLOW;
+    const isStuck =
+      age > TICKS_TO_HUNG || (this.#options.state?.isHung && [...this.#running].some(isSlow));
+    if (isStuck && this.#options.isIndispensable?.() !== true) this.#giveUp();
     else this.#setPace(age >= TICKS_TO_SLOW ? 'slow' : 'prompt');
   }
 

@@ -5,6 +5,7 @@ import { namesIn, replaceFile, unlessMissing, writeFile } from '../common/files.
 import { allFinished } from '../common/tasks.js';
 import { untilNoHost } from '../db/host/host-lock.js';
 import { Drive } from '../drive/drive.js';
+import type { DriveStates } from '../drive/drive-state.js';
 import { FolderPath, type HeldFolder } from '../drive/held-folder.js';
 import { mountPointOf } from '../drive/mount-point.js';
 import { StoreError } from '../model/errors.js';
@@ -24,6 +25,7 @@ export interface PlacePlatform extends EnginePlatform {
 
 export interface PlaceOptions extends EngineOptions {
   readonly platform: PlacePlatform;
+  readonly drives: DriveStates;
   isIndispensable(place: Place): boolean;
   onHung(place: Place): void;
 }
@@ -99,6 +101,7 @@ export class Place {
       path,
       runtime: platform.runtime,
       timeoutMs,
+      state: options.drives.at(isDirectory ? path : dirname(path)),
       maxRunning: platform.fileSystem.fileThreads?.depth,
       isIndispensable: () => options.isIndispensable(this),
       onPace: () => {

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import type { Logger } from 'kontiki';
 import { isWithin } from '../common/files.js';
+import { DriveStates } from '../drive/drive-state.js';
 import type { Copies } from './copies.js';
 import { Place, type PlacePlatform } from './place.js';
 import { placeOfDisk } from './survey.js';
@@ -18,6 +19,7 @@ export interface PlacesOptions {
 
 /** The places of a node, each made when it is first asked for. */
 export class Places {
+  readonly drives = new DriveStates();
   directory: Place | undefined;
   /** Set once the current copies are known. */
   copies: Copies | undefined;
@@ -92,6 +94,7 @@ export class Places {
       platform,
       timeoutMs,
       logger,
+      drives: this.drives,
       needsHost: () => this.#hasSeveralDisks || (this.copies?.wanted ?? 1) > 1,
       isIndispensable: (one) => !signal.aborted && this.copies?.needs(one) === true,
       onHung: (one) => this.copies?.drop(one, one.drive.timeout),

@@ -230,7 +230,7 @@ export class Upkeep {
     const backoff = this.#backoffOf(place);
     if (place.problem !== undefined) backoff.noteFailure(place.problem);
     // Until a dropped copy's last operations have ended, they could change the new one.
-    if (!backoff.isOver || (!place.drive.isIdle && !witnesses.has(place))) return false;
+    if (!backoff.isOver || (!place.drive.isAtRest && !witnesses.has(place))) return false;
     if (place.drive.pace !== 'prompt') return false;
     try {
       if (!witnesses.has(place)) await place.read();

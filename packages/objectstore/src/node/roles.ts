@@ -117,6 +117,7 @@ export async function startDatanodeRole(environment: RoleEnvironment): Promise<D
     disks,
     defaultDisk,
     diskFileSystem: environment.platform.fileSystem,
+    drives: mirror.places.drives,
     checksumPlatform: environment.platform.checksums,
     hasMetadata: (disk) => mirror.copies.members.includes(mirror.places.ofDisk(disk)),
     raisesReplicas,

@@ -1,6 +1,7 @@
 import { isWithin } from '../../common/files.js';
 import { Backoff } from '../../drive/backoff.js';
 import { Drive } from '../../drive/drive.js';
+import type { DriveStates } from '../../drive/drive-state.js';
 import { routedFileSystem } from '../../drive/file-systems.js';
 import { FolderPath, type HeldFolder } from '../../drive/held-folder.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
@@ -18,6 +19,7 @@ export interface DiskQueuesContext
   extends Pick<RoleContext, 'directory' | 'fileSystem' | 'runtime'> {
   /** For the disks, if `fileSystem` is only for the node's directory. */
   readonly diskFileSystem?: StoreFileSystem | undefined;
+  readonly drives?: DriveStates | undefined;
 }
 
 /** Gives each disk a queue of its own, so that one which hangs holds up no other (spec: O-80). */
@@ -50,6 +52,7 @@ export class DiskQueues {
       runtime,
       timeoutMs,
       maxRunning,
+      state: this.#context.drives?.at(path),
       onPace: () => this.onPace(path),
     });
     const location = new FolderPath(path, drive, diskFileSystem);
