@@ -1,9 +1,11 @@
 /** The changes of a whole copy of the metadata, ended by a kill or a power failure at any step. */
+
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { test } from 'node:test';
 import { SimDisk, SimWorld } from 'kontiki/internal/simulator';
 import { replaceFile } from '#src/common/files.js';
+import { DriveStates } from '#src/drive/drive-state.js';
 import { Place } from '#src/mirror/place.js';
 import { finishUpdate, type Root, stageUpdate, treeOf } from '#src/mirror/trees.js';
 import { createDirectory, type StoreFileSystem } from '#src/rpc/file-system.js';
@@ -36,7 +38,7 @@ function machineOf(seed: number) {
     disk.faults.add(count);
     let isDone = false;
     const locked = async (path: string) => {
-      const place = new Place(path, true, { ...options, platform });
+      const place = new Place(path, true, { ...options, platform, drives: new DriveStates() });
       disk.faults.delete(count);
       await place.lock();
       disk.faults.add(count);

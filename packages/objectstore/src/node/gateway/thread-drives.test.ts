@@ -5,6 +5,7 @@ import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { PlacedReads } from '../../client/data/placed-reads.js';
 import { FileThreads } from '../../common/file-threads.js';
 import { DiskQueues } from '../../datanode/disk/disk-queues.js';
+import { DriveStates } from '../../drive/drive-state.js';
 import { Place } from '../../mirror/place.js';
 import type { BlockRange, LocalBlocks } from '../../rpc/datanode/local-blocks.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
@@ -32,6 +33,7 @@ async function hang(poolSize: number, disks: number, threads: number) {
     () => new ThreadDrives({ ...shared, conditions }),
   );
   const metadata = new Place('/0/metadata', false, {
+    drives: new DriveStates(),
     platform: shared,
     timeoutMs: 1,
     isIndispensable: () => false,

@@ -12,7 +12,7 @@ const NOTHING = 'Promise.resolve()';
 const TESTED: readonly (readonly [Row, NamedTest])[] = [
   [
     ['host: progress is ignored', 'mirror/copy-engine.ts', 'drive.noteProgress()', 'undefined'],
-    ['mirror/copy-engine.test.ts', 'a write may wait'],
+    ['mirror/copy-engine.solo.test.ts', 'a write may wait'],
   ],
   [
     ['host: a late failure drops a copy', 'mirror/answers.ts', '!isAnswered', 'true'],
