@@ -133,7 +133,8 @@ export async function discoverCluster(
     throw new StoreError(
       'Unavailable',
       `no object store answers (${failures.map(messageOf).join('; ')}). Check that a node ` +
-        'runs, that this is its cluster address and not its S3 endpoint, and the TLS options',
+        'runs, that this is its cluster address and not its S3 endpoint, and the TLS options. ' +
+        'A node that waits for its drives answers only at /readyz, and names them in its log',
       { cause: failures[0] },
     );
   }

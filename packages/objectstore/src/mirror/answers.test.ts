@@ -11,7 +11,7 @@ function reading(count: number) {
   return { runtime, places, asked, answers: firstAnswer(runtime, places, read) };
 }
 
-test('a late read is repeated on the next copy, and its later failure counts for nothing', async () => {
+test('a late read is repeated on the next copy, and its later failure is ignored', async () => {
   const { runtime, places, asked, answers } = reading(3);
   await runtime.advance(999);
   assert.equal(asked.length, 1);

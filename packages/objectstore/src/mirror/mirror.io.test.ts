@@ -1,4 +1,3 @@
-import { digestsOf } from './verification.js';
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -12,6 +11,7 @@ import {
 import { temporaryFolder } from '../drive/late-mount.test-support.js';
 import { mirrorIn } from './mirror.test-support.js';
 import { dropOutvoted } from './reconcile.js';
+import { digestsOf } from './verification.js';
 
 async function databaseIn(folder: string, how = 'create', count = 3) {
   const bed = await mirrorIn(folder, count);

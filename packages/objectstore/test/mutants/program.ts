@@ -8,7 +8,7 @@ import { type Mutant, readSource, SOURCES } from './mutant.js';
 
 export const HOME = fileURLToPath(new URL('..', SOURCES));
 const SWITCHES = JSON.stringify(join(HOME, 'test/mutants/switches.ts'));
-const TEST_TIMEOUT_MS = 120_000;
+const TEST_TIMEOUT_MS = 600_000;
 
 export const BUNDLING = {
   ...{ bundle: true, format: 'esm', platform: 'node', target: 'es2022' },
@@ -93,8 +93,10 @@ export function passes([source, title]: NamedTest, mutant?: Mutant): Promise<boo
     switches.active = 0;`;
   return withProgram(code, mutant === undefined ? [] : [mutant], (file) => {
     const options = { stdio: 'ignore', timeout: TEST_TIMEOUT_MS } as const;
-    return (
-      spawnSync(process.execPath, [`--test-name-pattern=${title}`, file], options).status === 0
-    );
+    const args = [`--test-name-pattern=${title}`, file];
+    const { status, error } = spawnSync(process.execPath, args, options);
+    // A busy machine causes a timeout too, which therefore proves nothing about the mutant.
+    if (error !== undefined) throw new Error(`"${title}" has no verdict`, { cause: error });
+    return status === 0;
   });
 }

@@ -51,7 +51,7 @@ test('a host of another release is refused, and so is a folder that was replaced
   assert.deepEqual(await fs.list(path), []);
 });
 
-test('a host locks its folder until its end, after which calls fail and a close does not', async () => {
+test('a host locks its folder until its end, after which only a close succeeds', async () => {
   const path = newFolder();
   const host = await hostIn(path);
   await assert.rejects(host.open('open', `${path}/missing`), isCorrupt);

@@ -59,7 +59,7 @@ test('deletions go to the running holders that lack them and can take them', () 
   ]);
 });
 
-test('a shard that returns while the log of its empty container is removed holds up nothing', () => {
+test('a shard that returns while the log of its empty container is removed blocks nothing', () => {
   const row = { ...CODED, droppedDeletion: 4, lastDeletion: 4, keptAfter: 3 };
   const empty = at(4, { blockCount: 0, commitSequenceId: 9 });
   const late = at(0, { commitSequenceId: 9 });

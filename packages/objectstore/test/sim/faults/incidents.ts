@@ -57,7 +57,11 @@ async function losePowerInBackup(context: FaultContext): Promise<void> {
   const step = await atStep(context, machine, /\/(backups|checkpoint)\b/, 250);
   if (step === undefined) return;
   tell(`a power failure ends ${machine.host} after ${step.operation} ${step.path}`);
-  await whileDown([machine], (one) => one.losePower(), () => undefined);
+  await whileDown(
+    [machine],
+    (one) => one.losePower(),
+    () => undefined,
+  );
 }
 
 async function backUp(context: FaultContext): Promise<void> {
