@@ -16,6 +16,7 @@ import { tmpdir } from 'node:os';
 import { type Logger, nodeRuntime, RaftGroupId, RaftProperties, type TlsOptions } from 'kontiki';
 import { loanOf } from 'kontiki/internal';
 import { eventually } from 'kontiki/testing';
+import { RELEASE_LEVEL } from '../db/levels.js';
 import type { BlockRef, NodeRef, Pipeline } from '../model/blocks.js';
 import { type PortRange, reservePorts } from '../node/ports.js';
 import type { DatanodeCommand, Heartbeat, ReplicaReport, ScmClient } from '../rpc/api/scm-api.js';
@@ -72,6 +73,8 @@ export interface TestOptions {
   readonly raft?: Readonly<Record<string, string>>;
   readonly client?: Partial<BlockClientSettings>;
   readonly disks?: number;
+  /** The level that the nodes learn at each start. Default: that of this release. */
+  readonly level?: number;
   readonly checksumPlatform?: (node: TestNode) => ChecksumPlatform;
   readonly tls?: TlsOptions;
   /** Use the machine's file system as it is, with its fsyncs. */
@@ -125,6 +128,7 @@ export class TestNode {
       fileSystem: this.#options.isReal === true ? machineFileSystem() : this.lossy.fs,
       onFailure: (error) => logger.log('error', error.message),
     });
+    this.role.raiseLevel(this.#options.level ?? RELEASE_LEVEL);
     await until('a heartbeat', () => this.role?.isRegistered);
   }
 

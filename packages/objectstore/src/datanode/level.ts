@@ -1,8 +1,8 @@
 /**
  * The block index records the level of the store, so that the datanode knows which formats it may
  * write: ask `levelOf(environment.index)`. The same transaction makes that level the version of the
- * index, which an earlier release refuses (spec: O-94b). A file in a new format must therefore wait
- * for a flush of the index.
+ * index, which an earlier release refuses (spec: O-94b). Rows are flushed in order, but anything
+ * else that relies on a new format must wait for a flush of the index.
  */
 import type { Database } from '../db/database.js';
 import { noteLevel } from '../db/format.js';

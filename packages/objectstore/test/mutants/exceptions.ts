@@ -8,6 +8,7 @@ import { HOST_EXCEPTIONS } from './rules/hosts.js';
 import { READ_EXCEPTIONS } from './rules/reads.js';
 import { REBUILD_EXCEPTIONS } from './rules/rebuild.js';
 import { THREAD_EXCEPTIONS } from './rules/threads.js';
+import { TRAILER_EXCEPTIONS } from './rules/trailers.js';
 
 /** A file below `src/`, and a part of a test's title. */
 export type NamedTest = readonly [source: string, title: string];
@@ -276,6 +277,7 @@ const EXCEPTIONS = [
   ...SECOND_DEFENCES,
   ...OUT_OF_REACH,
   ...CODING_EXCEPTIONS,
+  ...TRAILER_EXCEPTIONS,
   ...DRAFT_EXCEPTIONS,
   ...HOST_EXCEPTIONS,
   ...ORPHAN_EXCEPTIONS,

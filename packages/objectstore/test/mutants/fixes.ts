@@ -16,6 +16,7 @@ import { READ_ROWS } from './rules/reads.js';
 import { REBUILD_ROWS } from './rules/rebuild.js';
 import { SCM_ROWS } from './rules/scm.js';
 import { THREAD_ROWS } from './rules/threads.js';
+import { TRAILER_ROWS } from './rules/trailers.js';
 
 /** `from` is an expression that occurs exactly once in the source. */
 export type Row = readonly [title: string, source: string, from: string, to: string];
@@ -31,6 +32,7 @@ const ROWS: readonly Row[] = [
   ...HOST_ROWS,
   ...MIRROR_ROWS,
   ...CODING_ROWS,
+  ...TRAILER_ROWS,
   ...ORPHAN_ROWS,
   ...DRAFT_ROWS,
   ...GUARANTEE_ROWS,

@@ -73,7 +73,7 @@ export const ORPHAN_ROWS: readonly Row[] = [
   [
     'an earlier folder keeps a file of another history',
     'datanode/orphans/adoption.ts',
-    'await hasChunks(environment, { directory }, ends)',
+    'await isFileOf(environment, directory, block)',
     'true',
   ],
   [

@@ -103,6 +103,7 @@ const OTHERS = [
   'store recovered',
   'former majority returned',
   'block encoded on write',
+  'row that names a trailer',
   'removal covered by shards',
   'event delivered',
   'event repeated',

@@ -28,6 +28,7 @@ const SCENARIO = v.strictObject(
     disks: v.pipe(from(0), v.maxValue(ALL_DISK_PATHS.length)),
     redundancy: v.optional(v.pipe(v.string(), v.transform(parseRedundancy))),
     hasOnlyDisks: v.optional(v.boolean()),
+    upgradeAtMs: v.optional(from(0)),
     ...{ syncWrites: v.boolean(), writesThrough: v.boolean(), isCareless: v.boolean() },
     ...{ containerBlocks: from(1), pipelinesPerNode: from(1), syncUs: from(0) },
     ...{ scrubIntervalMs: from(1), digestIntervalMs: from(1), durationMs: from(0) },

@@ -38,6 +38,8 @@ export interface Scenario {
   readonly hasOnlyDisks?: boolean;
   /** The policy that the cluster gets before the clients start. Default: none. */
   readonly redundancy?: Redundancy;
+  /** Until this time from the first start, datanodes are told the former level. Default: 0. */
+  readonly upgradeAtMs?: number;
   readonly syncWrites: boolean;
   readonly containerBlocks: number;
   readonly pipelinesPerNode: number;
@@ -190,7 +192,8 @@ function drawCoded(seed: number, shapes = CODED_SHAPES, onlyDisksPercent = 40): 
   const count = shape.founders === 1 ? 1 + random.below(3) : 0;
   const ofDrives = plan(random, [...DRIVE_FAULTS, ...MIRROR_FAULTS], count, base.durationMs);
   const faults = [...base.faults, ...changes, ...ofDrives].sort((a, b) => a.atMs - b.atMs);
-  const coded = { ...base, ...shape, largePercent: pick(random, [2, 10, 20]), faults };
+  const upgrade = seed % 7 === 3 && { upgradeAtMs: 3000 };
+  const coded = { ...base, ...shape, ...upgrade, largePercent: pick(random, [2, 10, 20]), faults };
   return (shape.disks ?? 0) >= 2 && random.chance(onlyDisksPercent) ? withOnlyDisks(coded) : coded;
 }
 

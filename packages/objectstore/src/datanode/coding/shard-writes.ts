@@ -15,7 +15,8 @@ import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
-import { createBlock, type PackPosition } from '../storage/rows.js';
+import { type Block, createBlock } from '../storage/rows.js';
+import { indexed, trailerFor } from '../storage/trailers.js';
 
 export class ShardWrites {
   readonly #environment: Environment;
@@ -90,19 +91,21 @@ export class ShardWrites {
   }
 
   async #write(container: Container, request: DatanodeRequest): Promise<void> {
-    const { metrics } = this.#environment;
+    const { index, metrics } = this.#environment;
     const { localId, chunk, data, whole, chunks } = request;
     container.disk?.consume(data?.length ?? 0);
     metrics.written.increment(data?.length ?? 0);
     if (chunk === undefined || data === undefined) {
       await container.ready;
-      this.#commit(container, request, undefined);
+      this.#commit(container, request, pieceOf(request));
     } else if (whole !== undefined && chunks.length === 1 && chunk.length <= SMALL_BLOCK_BYTES) {
       // As a staged record it is fsynced at once, and compaction leaves its pack alone.
       const entry = { term: 0, index: localId };
+      const piece = pieceOf(request);
+      const trailer = trailerFor(index, container, piece);
       try {
-        const record = await container.packs.append({ localId, chunk, data, entry });
-        this.#commit(container, request, record);
+        const record = await container.packs.append({ localId, chunk, data, trailer, entry });
+        this.#commit(container, request, indexed({ ...piece, record }, trailer));
       } finally {
         container.packs.staged.delete(entry.index);
       }
@@ -118,8 +121,11 @@ export class ShardWrites {
     const { localId, chunks } = request;
     const file = container.openBlock(localId);
     if (!chunks.every((one) => file.holds(one))) throw notOpen(request, 'lacks earlier segments');
+    const piece = pieceOf(request);
+    const trailer = trailerFor(this.#environment.index, container, piece);
+    if (trailer !== undefined) await file.writeTrailer(trailer, piece.length);
     await file.sync();
-    this.#commit(container, request, undefined);
+    this.#commit(container, request, indexed(piece, trailer));
     container.openBlocks.delete(localId);
   }
 
@@ -132,10 +138,9 @@ export class ShardWrites {
     }
   }
 
-  #commit(container: Container, request: DatanodeRequest, record: PackPosition | undefined): void {
-    const { localId, chunks, whole } = request;
+  #commit(container: Container, request: DatanodeRequest, block: Block): void {
+    const { localId } = request;
     this.#checkWritable(container, request);
-    const block = { ...createBlock(localId, CODED_COMMIT, chunks, record), whole };
     // Ids grow, so a tombstone with this number covers the blocks so far, and no later ones.
     const commitSequenceId = Math.max(container.row.commitSequenceId, localId);
     this.#environment.index.write((tx) => {
@@ -144,6 +149,10 @@ export class ShardWrites {
     });
     this.#environment.metrics.blockCommits.increment();
   }
+}
+
+function pieceOf({ localId, chunks, whole }: DatanodeRequest): Block {
+  return { ...createBlock(localId, CODED_COMMIT, chunks), whole };
 }
 
 function checkRequest(request: DatanodeRequest, shard: ShardOf, isVerified: boolean): void {

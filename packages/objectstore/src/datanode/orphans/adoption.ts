@@ -1,8 +1,10 @@
 /** Makes orphans the place of blocks that have lost their own. Only `Orphans` calls this. */
+import type { Chunk } from '../../model/checksums.js';
 import type { Environment } from '../environment.js';
 import { hasChunks, slicesOf } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { Block, PackPosition } from '../storage/rows.js';
+import { trailerSliceOf } from '../storage/trailers.js';
 import { findRecords, matchRecords } from './search.js';
 
 /** What a folder has of the blocks of a container. */
@@ -36,15 +38,23 @@ export async function matchFolder(
     const path = `${directory}/${name}`;
     if (pack !== undefined) paths.push(`${directory}/${pack}.pack`);
     if (!names.has(name)) continue;
-    // The file may be of another history, or was still being written. To read all of it would keep
-    // a start waiting for hours, so the scrubber verifies the rest.
-    const chunks = [...slicesOf(block, 0, 1), ...slicesOf(block, block.length - 1)];
-    const ends = { localId: block.localId, record: undefined, chunks };
-    if (pack === undefined && (await hasChunks(environment, { directory }, ends))) paths.push(path);
+    if (pack === undefined && (await isFileOf(environment, directory, block))) paths.push(path);
     else namesakes.push(name);
   }
   files.forgetDirectory(directory);
   return { blocks, records, paths, namesakes, isComplete: paths.length === filled.length };
+}
+
+/**
+ * A file may be of another history, or was still being written. To read all of it would keep a
+ * start waiting for hours, so its trailer or its ends decide, and the scrubber verifies the rest.
+ */
+async function isFileOf(environment: Environment, directory: string, block: Block) {
+  const has = (slices: readonly Chunk[]): Promise<boolean> =>
+    hasChunks(environment, { directory }, { ...block, record: undefined }, slices);
+  const trailer = trailerSliceOf(block);
+  if (trailer !== undefined && (await has([trailer]))) return true;
+  return await has([...slicesOf(block, 0, 1), ...slicesOf(block, block.length - 1)]);
 }
 
 /** Gives each block that cannot be read at its place the record that it has in this pack. */

@@ -7,9 +7,9 @@ import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { matchesChunk } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
 import type { Environment } from '../environment.js';
-import { RECORD_HEADER_BYTES, recordsIn } from '../storage/pack-records.js';
+import { RECORD_HEADER_BYTES, recordsIn, TRAILER_ID } from '../storage/pack-records.js';
 import { packsAmong } from '../storage/packs.js';
-import type { Block, Found, PackPosition } from '../storage/rows.js';
+import { type Block, type Found, type PackPosition, storedBytesOf } from '../storage/rows.js';
 
 /** The rows of one container. */
 export interface Rows {
@@ -21,7 +21,7 @@ export interface Rows {
 export interface Match {
   readonly block: Block;
   readonly record: PackPosition;
-  /** With their header. */
+  /** With their header, and what is in the place of their trailer. */
   readonly bytes: Buffer;
 }
 
@@ -40,7 +40,7 @@ async function readPack(fs: VirtualFileSystem, path: string, pack: number) {
   const bytes = await readBuffer(fs, path);
   const broken: PackPosition[] = [];
   const records = [...recordsIn(bytes, [pack, 0], (at) => broken.push(at))];
-  return { bytes, records, broken };
+  return { bytes, records: records.filter(({ localId }) => localId !== TRAILER_ID), broken };
 }
 
 /** The bytes behind a broken header are tried for each block that has no record. */
@@ -54,8 +54,9 @@ export async function* matchRecords(
     const block = await rows.load(localId);
     const [chunk, more] = typeof block === 'object' ? block.chunks : [];
     if (typeof block !== 'object' || chunk === undefined || more !== undefined) return [];
-    const whole = bytes.subarray(record[1], record[1] + RECORD_HEADER_BYTES + chunk.length);
-    const isMatch = matchesChunk(chunk, whole.subarray(RECORD_HEADER_BYTES));
+    const start = record[1] + RECORD_HEADER_BYTES;
+    const whole = bytes.subarray(record[1], start + storedBytesOf(block));
+    const isMatch = matchesChunk(chunk, bytes.subarray(start, start + chunk.length));
     return isMatch ? [{ block, record, bytes: whole }] : [];
   };
   for (const { localId, position } of records) yield* await match(localId, position);

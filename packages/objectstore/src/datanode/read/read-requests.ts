@@ -1,3 +1,4 @@
+import { loopSize } from '../../common/loop-size.js';
 import { type BlockRef, MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { ChecksumType, type Chunk, chunkOf, digestOf } from '../../model/checksums.js';
 import { isStoreError, messageOf, type Reason, StoreError } from '../../model/errors.js';
@@ -35,12 +36,15 @@ import {
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import type { Block } from '../storage/rows.js';
+import { detailed, isTooCoarse, lacksWriterChecksums } from '../storage/trailer-reads.js';
 import type { Pipelines } from '../write/pipelines.js';
 
 /** The limits of a page of ListBlock: its blocks, their checksums, and what it verifies. */
 const MAX_PAGE_BLOCKS = 1000;
 const MAX_PAGE_CHECKSUM_BYTES = 1024 * 1024;
 const MAX_PAGE_VERIFIED_BYTES = MAX_BLOCK_BYTES / 4;
+/** Each costs a seek or two, and a page that verifies nothing has the timeout of any read. */
+const MAX_PAGE_TRAILERS = loopSize(32, 1);
 /** About the size of a chunk's description without its checksums. */
 const CHUNK_INFO_BYTES = 64;
 /** A reader asks again after so many, and so learns that a disk has become slow or has failed. */
@@ -189,9 +193,12 @@ export class ReadRequests {
     return shardPlace === 0 && this.#containers.decodes(containerId);
   }
 
-  #findStored(request: DatanodeRequest): Promise<{ container: Container; block: Block }> {
+  async #findStored(request: DatanodeRequest): Promise<{ container: Container; block: Block }> {
     const container = this.#container(request);
-    return container.withBlocks([request.localId], () => this.#findLoaded(container, request));
+    const find = () => this.#findLoaded(container, request);
+    const found = await container.withBlocks([request.localId], find);
+    if (!needsTrailer(container, found.block, request)) return found;
+    return { container, block: await detailed(this.#environment, container, found.block) };
   }
 
   #assertCurrent(container: Container, request: DatanodeRequest): void {
@@ -274,14 +281,16 @@ export class ReadRequests {
     const blocks: BlockData[] = [];
     let checksumBytes = 0;
     let verifiedBytes = 0;
+    let trailers = 0;
     // An open descriptor would hide that its file is gone.
     if (request.verify) this.#environment.files.forgetDirectory(container.directory);
-    for await (const block of limit > 0 ? container.blocks(request.localId) : []) {
-      const failure = request.verify && (await verifyBlock(this.#environment, container, block));
-      if (isStoreError(failure, 'NoSuchBlock')) continue;
-      blocks.push(failure ? { ...block, corruption: failure.message } : block);
+    for await (const row of limit > 0 ? container.blocks(request.localId) : []) {
+      const block = await this.#listed(container, row, request.verify);
+      if (block === undefined) continue;
+      blocks.push(block);
+      if (lacksWriterChecksums(container, row) && ++trailers >= MAX_PAGE_TRAILERS) break;
       checksumBytes += [...block.chunks, ...(block.whole?.chunks ?? [])].reduce(addChecksums, 0);
-      if (request.verify) verifiedBytes += block.length;
+      if (request.verify) verifiedBytes += row.length;
       if (blocks.length >= limit || checksumBytes >= MAX_PAGE_CHECKSUM_BYTES) break;
       if (verifiedBytes >= MAX_PAGE_VERIFIED_BYTES) break;
     }
@@ -293,6 +302,30 @@ export class ReadRequests {
     const page = { blocks, isClosed: state === 'closed', commitSequenceId, deletionSequence };
     return { result: Result.SUCCESS, page };
   }
+
+  /** A block as a page has it. Undefined if it was deleted meanwhile. */
+  async #listed(container: Container, row: Block, verify: boolean): Promise<BlockData | undefined> {
+    const environment = this.#environment;
+    let { whole } = row;
+    try {
+      if (lacksWriterChecksums(container, row)) {
+        whole = (await detailed(environment, container, row)).whole;
+      }
+    } catch (error) {
+      if (isStoreError(error, 'NoSuchBlock')) return undefined;
+      throw error;
+    }
+    const failure = verify ? await verifyBlock(environment, container, row) : undefined;
+    if (failure?.reason === 'NoSuchBlock') return undefined;
+    return { ...row, whole, corruption: failure?.message };
+  }
+}
+
+function needsTrailer(container: Container, block: Block, request: DatanodeRequest): boolean {
+  const { command, chunk } = request;
+  if (command === Command.GetBlock) return lacksWriterChecksums(container, block);
+  const { offset, length } = command === Command.ReadChunk && chunk ? chunk : request;
+  return isTooCoarse(container, block, offset, length === 0 ? block.length : offset + length);
 }
 
 /** A piece is never taken for a block, nor for a piece of a block that is cut in another way. */

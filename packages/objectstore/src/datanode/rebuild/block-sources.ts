@@ -18,7 +18,9 @@ import type { FileSearch } from '../orphans/search.js';
 import { trySlice } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
+import { RECORD_HEADER_BYTES, recordBytesOf } from '../storage/pack-records.js';
 import type { Block } from '../storage/rows.js';
+import { verifyTrailer } from '../storage/trailers.js';
 import type { Supply } from './source-lists.js';
 
 export interface RebuildDependencies {
@@ -47,6 +49,9 @@ export interface Part {
 }
 
 type Attempt = () => Promise<Uint8Array | undefined>;
+
+/** Far above any trailer. What follows the bytes of an orphan may claim any length. */
+const MAX_TRAILER_BYTES = 32 * 1024 * 1024;
 
 export class BlockSources {
   readonly #deps: RebuildDependencies;
@@ -90,6 +95,20 @@ export class BlockSources {
     const first = await this.read(wanted, sliceChunk(chunk, offset, middle));
     const second = await this.read(wanted, sliceChunk(chunk, middle, offset + length));
     return { chunk, data: Buffer.concat([first.data, second.data]) };
+  }
+
+  /** The writer's checksums of a block, if they are in the trailer of an orphan of this shard. */
+  async findChecksums({ block }: Supply, pieceBytes: number): Promise<readonly Chunk[]> {
+    for (const place of await this.#orphans.placesOf(block.localId)) {
+      const header = await this.#orphans.readAt(place, pieceBytes, RECORD_HEADER_BYTES);
+      const length = header && recordBytesOf(header);
+      if (length === undefined || length > MAX_TRAILER_BYTES) continue;
+      const bytes = await this.#orphans.readAt(place, pieceBytes, length);
+      const { whole } = (bytes && verifyTrailer(this.#container, block.localId, bytes)) ?? {};
+      const isSame = whole?.length === block.length && whole.digest === block.digest;
+      if (isSame && whole.chunks !== undefined) return whole.chunks;
+    }
+    return [];
   }
 
   /** An attempt resolves to undefined if its source lacks the bytes, and rejects if it is away. */

@@ -13,20 +13,27 @@ import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { keepsChunks, pieceAt, pieceBytesOf } from '../../model/pieces.js';
+import { asBuffer } from '../../proto/wire.js';
 import { hasChunks, slicesOf } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import { type Block, createBlock } from '../storage/rows.js';
+import { withTrailer } from '../storage/trailer-reads.js';
+import { indexed, trailerFor, trailerSliceOf } from '../storage/trailers.js';
 import { BlockSources, type Part, type RebuildDependencies, type Wanted } from './block-sources.js';
 import { pieceParts } from './piece-parts.js';
 import type { Supply } from './source-lists.js';
 
-type Stored = Pick<Block, 'chunks' | 'record'>;
+interface Stored extends Pick<Block, 'chunks' | 'record'> {
+  readonly trailer?: Uint8Array | undefined;
+}
 
 /** What a container must store of one block: all of it, or one piece. */
 interface Content {
   readonly sizeBytes: number;
   readonly isOneChunk: boolean;
   parts(): AsyncGenerator<Part, void>;
+  /** What follows the parts that have these checksums. */
+  trailerOf?(chunks: readonly Chunk[]): Uint8Array | undefined;
   /** The row of the block once it is stored, or without `stored` of one whose bytes are lost. */
   rowOf(stored?: Stored): Block;
 }
@@ -70,9 +77,14 @@ export class Refill {
    * source has it intact. `own` is the container's row, unless that is of another block.
    */
   async copy(supply: Supply, own: Block | undefined): Promise<Block | undefined> {
-    const content = this.#contentOf(supply, own);
+    const { sizeBytes } = this.#contentOf(supply, own);
+    const isDescribed = supply.chunks.length > 0 || sizeBytes === 0;
+    const chunks = isDescribed
+      ? supply.chunks
+      : await this.#sources.findChecksums(supply, sizeBytes);
     // Without the writer's checksums, nothing could verify the bytes.
-    if (supply.chunks.length === 0 && content.sizeBytes > 0) return undefined;
+    if (chunks.length === 0 && sizeBytes > 0) return undefined;
+    const content = this.#contentOf({ ...supply, chunks }, own);
     return await unlessLost(this.#store(supply.block.localId, content));
   }
 
@@ -81,13 +93,25 @@ export class Refill {
     return this.#contentOf(supply, own).rowOf();
   }
 
-  /** Stores the bytes that a row describes again. False if no source has them all. */
+  /**
+   * Stores the bytes that a row describes again. False if no source has them all. A piece of which
+   * only the trailer is lost is stored even so, since readers can use it, and stays corrupt.
+   */
   async restore(own: Block, supply?: Supply): Promise<boolean> {
     const container = this.#container;
+    const { localId } = own;
+    const last = trailerSliceOf(own);
+    const trailer = last && (await unlessLost(this.#sources.read({ localId, own }, last)))?.data;
+    const isWhole = last === undefined || trailer !== undefined;
+    if (!isWhole && container.integrity !== 'unsynced') {
+      if (await hasChunks(this.#deps.environment, container, own, slicesOf(own))) return false;
+    }
+    const { chunks } = trailer === undefined ? own : withTrailer(own, asBuffer(trailer));
     const content: Content = {
       sizeBytes: own.length,
       isOneChunk: own.chunks.length === 1,
-      parts: () => this.#slices({ localId: own.localId, own, supply }, own.chunks),
+      parts: () => this.#slices({ localId, own, supply }, chunks),
+      trailerOf: () => trailer,
       rowOf: (stored) => ({ ...own, record: stored?.record }),
     };
     // Reading comes first, so that a block which is lost needs neither space nor a closed
@@ -101,7 +125,7 @@ export class Refill {
     }
     await this.recordCorruption(own);
     await this.setRow(await this.#store(own.localId, content));
-    return true;
+    return isWhole;
   }
 
   async setRow(block: Block): Promise<void> {
@@ -148,14 +172,19 @@ export class Refill {
       (await this.#sources.read({ localId, supply }, slice)).data;
     // This chunk lacks its checksums, so no bytes can match it.
     const unreadable = { ...chunkOf(0, new Uint8Array(0)), length: sizeBytes };
+    const pieceOf = (chunks: readonly Chunk[], record?: Block['record']): Block => ({
+      ...createBlock(localId, commitSequenceId, chunks, record),
+      whole,
+    });
     return {
       sizeBytes,
       isOneChunk: true,
       parts: () => pieceParts(read, supply, [shard, piece]),
-      rowOf: (stored) => {
-        const { chunks = [unreadable], record } = stored ?? own ?? {};
-        return { ...createBlock(localId, commitSequenceId, chunks, record), whole };
-      },
+      trailerOf: (chunks) => trailerFor(this.#deps.environment.index, { id, row }, pieceOf(chunks)),
+      rowOf: (stored) =>
+        stored === undefined
+          ? { ...pieceOf(own?.chunks ?? [unreadable], own?.record), trailer: own?.trailer }
+          : indexed(pieceOf(stored.chunks, stored.record), stored.trailer),
     };
   }
 
@@ -175,6 +204,7 @@ export class Refill {
     disk.consume(sizeBytes);
     const chunks: Chunk[] = [];
     let copiedBytes = 0;
+    let trailer: Uint8Array | undefined;
     const writeAll = async (write: (part: Part) => Promise<unknown>): Promise<void> => {
       for await (const part of content.parts()) {
         await write(part);
@@ -189,15 +219,20 @@ export class Refill {
     if (content.isOneChunk && sizeBytes <= SMALL_BLOCK_BYTES) {
       let record: Block['record'];
       await writeAll(async ({ chunk, data }) => {
-        record = await packs.append({ localId, chunk, data });
+        trailer = content.trailerOf?.([chunk]);
+        record = await packs.append({ localId, chunk, data, trailer });
       });
       this.copiedBytes += copiedBytes;
-      return content.rowOf({ chunks, record });
+      return content.rowOf({ chunks, record, trailer });
     }
     const { fs, files } = environment;
     const path = container.blockPath(localId);
     try {
-      await writeFile(fs, `${path}.new`, (append) => writeAll(({ data }) => append(data)));
+      await writeFile(fs, `${path}.new`, async (append) => {
+        await writeAll(({ data }) => append(data));
+        trailer = content.trailerOf?.(chunks);
+        if (trailer !== undefined) await append(trailer);
+      });
       await fs.rename(`${path}.new`, path);
     } finally {
       await files.remove(`${path}.new`);
@@ -205,7 +240,7 @@ export class Refill {
     files.forget(path);
     container.syncLater();
     this.copiedBytes += copiedBytes;
-    return content.rowOf({ chunks, record: undefined });
+    return content.rowOf({ chunks, record: undefined, trailer });
   }
 }
 

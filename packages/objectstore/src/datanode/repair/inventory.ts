@@ -8,9 +8,10 @@ import { sleep } from '../../common/time.js';
 import { finding, type NodeFinding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { Environment } from '../environment.js';
-import { placeOf, slicesOf, verifyBlock } from '../storage/block-reader.js';
+import { placeOf, storedSlicesOf, verifyBlock } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
+import { storedBytesOf } from '../storage/rows.js';
 
 /** The pause after a pass is `pauseRatio` times its duration, and at least `minPauseMs`. */
 const WHEN_ASKED = { minPauseMs: 3000, pauseRatio: 20 };
@@ -102,11 +103,11 @@ export class Inventory {
       const [path, offset] = placeOf(container, block);
       const size = packSizes.get(path) ?? (await this.#sizeOf(path));
       if (block.record !== undefined) packSizes.set(path, size);
-      if (size >= offset + block.length) continue;
+      if (size >= offset + storedBytesOf(block)) continue;
       // A deletion or a compaction may explain the size, so the end of the block is read, which
       // marks the container if it fails. An open descriptor would hide that its file is gone.
       environment.files.forgetDirectory(container.directory);
-      const end = slicesOf(block, block.length - 1);
+      const end = storedSlicesOf(block, block.length - 1);
       const failure = await verifyBlock(environment, container, block, end);
       if (failure?.reason === 'Corrupt') return false;
     }

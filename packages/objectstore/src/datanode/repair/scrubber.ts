@@ -5,7 +5,7 @@ import { pacer } from '../../common/time.js';
 import type { Chunk } from '../../model/checksums.js';
 import type { ScrubStatus } from '../../rpc/api/node-api.js';
 import type { Environment } from '../environment.js';
-import { slicesOf, verifyBlock } from '../storage/block-reader.js';
+import { storedSlicesOf, verifyBlock } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { type Block, SCRUB, type ScrubRow } from '../storage/rows.js';
@@ -166,7 +166,7 @@ export class Scrubber {
   async #verify(container: Container, throttle: Throttle, cancelled?: AbortSignal) {
     const environment = this.#environment;
     async function* throttled(block: Block): AsyncGenerator<Chunk, void> {
-      for (const slice of slicesOf(block)) {
+      for (const slice of storedSlicesOf(block)) {
         await throttle.take(slice.length, environment.signal);
         yield slice;
         environment.metrics.scrubbed.increment(slice.length);

@@ -4,6 +4,7 @@
  * stay read and verified, and compares their lists with its own. The same proof lets a replica go
  * for shards, and a shard for replicas or other shards: each of them must have every block.
  */
+
 import { loopSize } from '../../common/loop-size.js';
 import { chunksAgree, lengthOf } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
@@ -13,6 +14,7 @@ import { listPage } from '../../rpc/datanode/reads.js';
 import type { RebuildDependencies } from '../rebuild/block-sources.js';
 import type { Container } from '../storage/container.js';
 import { wholeOf } from '../storage/rows.js';
+import { detailed } from '../storage/trailer-reads.js';
 
 /** The result of one comparison. */
 export interface Proof {
@@ -53,8 +55,11 @@ export async function compareWithSurvivors(
       }
       const to = page.blocks.at(-1)?.localId ?? Number.POSITIVE_INFINITY;
       const listed = new Map(page.blocks.map((block) => [block.localId, block]));
-      for await (const block of container.blocks(localId, to)) {
-        const other = listed.get(block.localId);
+      for await (const row of container.blocks(localId, to)) {
+        const other = listed.get(row.localId);
+        // Digests compare only blocks of the same length.
+        const isLonger = other && row.whole && wholeOf(other).length > row.whole.length;
+        const block = isLonger ? await detailed(environment, container, row) : row;
         if (other === undefined || !covers(other, block)) uncovered.add(block.localId);
       }
       for (const { chunks } of page.blocks) await throttle.take(lengthOf(chunks), signal);

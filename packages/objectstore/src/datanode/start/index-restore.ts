@@ -10,9 +10,10 @@ import { markCoded } from '../../db/format.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table } from '../../db/types.js';
 import { readDiskIdentity } from '../disk/disk-identity.js';
+import { raiseLevel } from '../level.js';
 import { findRecords } from '../orphans/search.js';
 import { heldRowsOf, replaceBlock } from '../storage/block-rows.js';
-import type { Manifest } from '../storage/manifest.js';
+import { type Manifest, TRAILER_VERSION } from '../storage/manifest.js';
 import {
   APPLIED,
   BLOCKS,
@@ -30,6 +31,7 @@ import {
   PIPELINES,
   TOMBSTONE,
 } from '../storage/rows.js';
+import { TRAILER_LEVEL } from '../storage/trailers.js';
 
 export interface IndexRestore {
   readonly index: Database;
@@ -103,9 +105,11 @@ async function clear(index: Database, rows: Table<unknown>, prefix = ''): Promis
 /** Gives the index those rows of a manifest whose bytes are in its folder (spec: O-57). */
 export async function indexManifest(
   restore: Pick<IndexRestore, 'index' | 'fs'>,
-  { id, row, blocks }: Manifest,
+  { formatVersion, id, row, blocks }: Manifest,
   [diskId, directory]: readonly [string, string],
 ): Promise<ContainerRow> {
+  // The index may be a backup from before the upgrade.
+  if (formatVersion === TRAILER_VERSION) raiseLevel(restore.index, TRAILER_LEVEL);
   restore.index.write((tx) => {
     for (const [localId, block] of blocks) tx.put(BLOCKS, keyOf(id, localId), block);
   });

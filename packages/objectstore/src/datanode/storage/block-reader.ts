@@ -6,7 +6,8 @@ import type { Environment } from '../environment.js';
 import type { Container } from './container.js';
 import { readChunkAt } from './open-block.js';
 import { RECORD_HEADER_BYTES } from './pack-records.js';
-import { type Block, createBlock } from './rows.js';
+import { type Block, createBlock, storedBytesOf } from './rows.js';
+import { trailerSliceOf } from './trailers.js';
 
 export const SLICE_BYTES = 1024 * 1024;
 
@@ -25,6 +26,13 @@ export function* slicesOf(
       at = slice.offset + slice.length;
     }
   }
+}
+
+/** The slices of all that a row relies on, from an offset of its block: its trailer comes last. */
+export function* storedSlicesOf(block: Block, start = 0): Generator<Chunk, void> {
+  yield* slicesOf(block, start);
+  const trailer = trailerSliceOf(block);
+  if (trailer !== undefined) yield trailer;
 }
 
 /**
@@ -71,13 +79,14 @@ export function trySlice(
   return readChunkAt(environment, path, offset + slice.offset, slice);
 }
 
-/** Whether the block's file or record has its chunks. This marks nothing. */
+/** Whether a block's file or record has its stored bytes, or these slices. This marks nothing. */
 export async function hasChunks(
   environment: Environment,
   folder: Folder,
-  block: Pick<Block, 'localId' | 'record' | 'chunks'>,
+  block: Block,
+  slices: Iterable<Chunk> = storedSlicesOf(block),
 ): Promise<boolean> {
-  for (const slice of slicesOf(block)) {
+  for (const slice of slices) {
     const data = await trySlice(environment, folder, block, slice);
     if (data === undefined) return false;
     loanOf(data)?.release();
@@ -90,7 +99,7 @@ export async function verifyBlock(
   environment: Environment,
   container: Container,
   block: Block,
-  slices: Iterable<Chunk> | AsyncIterable<Chunk> = slicesOf(block),
+  slices: Iterable<Chunk> | AsyncIterable<Chunk> = storedSlicesOf(block),
 ): Promise<StoreError | undefined> {
   try {
     for await (const slice of slices) {
@@ -133,7 +142,7 @@ export async function readSlice(
     const name = nameOf({ containerId: container.id, localId });
     const current = await container.load(localId);
     const end = slice.offset + slice.length;
-    if (!container.isReplica || typeof current !== 'object' || current.length < end) {
+    if (!container.isReplica || typeof current !== 'object' || storedBytesOf(current) < end) {
       throw new StoreError('NoSuchBlock', `${name} is not here`);
     }
     if (isRetry && `${current.record}` === `${tried.record}`) {

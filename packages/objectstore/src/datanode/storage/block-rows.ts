@@ -3,7 +3,15 @@ import type { Database } from '../../db/database.js';
 import type { Transaction } from '../../db/types.js';
 import { HeldRows } from './held-rows.js';
 import { RECORD_HEADER_BYTES } from './pack-records.js';
-import { BLOCKS, type ContainerRow, type Found, PACKS, TOMBSTONE, toBlockRow } from './rows.js';
+import {
+  BLOCKS,
+  type ContainerRow,
+  type Found,
+  PACKS,
+  storedBytesOf,
+  TOMBSTONE,
+  toBlockRow,
+} from './rows.js';
 
 export type Totals = Pick<ContainerRow, 'usedBytes' | 'blockCount' | 'idSum' | 'wholeBytes'>;
 
@@ -37,7 +45,7 @@ export function replaceBlock(
     if (block.record === undefined) return;
     const [pack] = block.record;
     const [liveBytes, min, max] = packs.get(pack) ?? [0, localId, localId];
-    const left = liveBytes + sign * (RECORD_HEADER_BYTES + block.length);
+    const left = liveBytes + sign * (RECORD_HEADER_BYTES + storedBytesOf(block));
     if (left <= 0) packs.set(tx, pack, undefined);
     else packs.set(tx, pack, [left, Math.min(min, localId), Math.max(max, localId)]);
   };

@@ -2,6 +2,7 @@
 
 import { loopSize } from '../../common/loop-size.js';
 import { allFinished } from '../../common/tasks.js';
+import type { Chunk } from '../../model/checksums.js';
 import { isStoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
 import type { Environment } from '../environment.js';
@@ -9,6 +10,7 @@ import type { Orphans } from '../orphans/orphans.js';
 import { readSlice } from './block-reader.js';
 import type { Container } from './container.js';
 import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
+import { trailerSliceOf } from './trailers.js';
 
 /** A pack is compacted when at most this part of it is live. */
 const LIVE_RATIO = 0.5;
@@ -164,12 +166,18 @@ async function moveBlocks(
     const { localId, chunks } = block;
     const [chunk] = chunks;
     if (chunk === undefined) return;
-    const data = await readSlice(environment, container, block, chunk).catch((error) => {
-      // That has marked the container.
-      if (!isStoreError(error, 'Corrupt')) throw error;
-    });
+    const read = (slice: Chunk): Promise<Buffer | undefined> =>
+      readSlice(environment, container, block, slice).catch((error) => {
+        // That has marked the container.
+        if (isStoreError(error, 'Corrupt')) return undefined;
+        throw error;
+      });
+    const data = await read(chunk);
     if (data === undefined) return;
-    const record = await container.packs.append({ localId, chunk, data });
+    const last = trailerSliceOf(block);
+    const trailer = last && (await read(last));
+    if (last !== undefined && trailer === undefined) return;
+    const record = await container.packs.append({ localId, chunk, data, trailer });
     await container.setBlock({ ...block, record });
   };
   const batch: Block[] = [];

@@ -15,6 +15,8 @@ import type { Container } from './container.js';
 import { type BlockRow, type ContainerRow, MANIFEST, toBlockRow } from './rows.js';
 
 const FORMAT_VERSION = 1;
+/** The version of a manifest with a row that names a trailer. An earlier release adopts none. */
+export const TRAILER_VERSION = 2;
 
 export interface Manifest {
   readonly formatVersion: number;
@@ -32,8 +34,12 @@ export async function writeManifest(
   const lineOf = (value: unknown): Buffer => Buffer.from(`${JSON.stringify(value)}\n`);
   const row = { ...container.row, ...result, state: 'closed', logEnd: undefined } as const;
   const head = { formatVersion: FORMAT_VERSION, id: container.id, row };
-  const lines = [lineOf(head)];
-  for await (const one of container.blocks()) lines.push(lineOf([one.localId, toBlockRow(one)]));
+  const lines: Buffer[] = [];
+  for await (const one of container.blocks()) {
+    lines.push(lineOf([one.localId, toBlockRow(one)]));
+    if (one.trailer !== undefined) head.formatVersion = TRAILER_VERSION;
+  }
+  lines.unshift(lineOf(head));
   lines.push(lineOf(lines.reduce((crc, line) => crc32c(line, crc), 0)));
   await replaceFile(fs, `${container.directory}/${MANIFEST}`, Buffer.concat(lines));
 }
@@ -52,6 +58,7 @@ export async function readManifest(
   }
   const lines = body.toString().trimEnd().split('\n');
   const head = JSON.parse(lines[0] ?? '') as Omit<Manifest, 'blocks'>;
-  if (head.formatVersion !== FORMAT_VERSION || head.id !== id) return undefined;
+  const isKnown = head.formatVersion === FORMAT_VERSION || head.formatVersion === TRAILER_VERSION;
+  if (!isKnown || head.id !== id) return undefined;
   return { ...head, blocks: lines.slice(1).map((line) => JSON.parse(line)) };
 }

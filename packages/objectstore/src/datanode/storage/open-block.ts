@@ -136,6 +136,14 @@ export class OpenBlock {
     );
   }
 
+  /** For a piece whose bytes end at `position`. */
+  writeTrailer(trailer: Uint8Array, position: number): Promise<void> {
+    const { files } = this.#environment;
+    return this.#run(() =>
+      files.use(this.path, 'existing', (file) => file.writev([trailer], position)),
+    );
+  }
+
   /** Creates the file for a data stream. The result is that stream's handle. */
   async openStream(): Promise<RunningChecksums> {
     const stream = new RunningChecksums();

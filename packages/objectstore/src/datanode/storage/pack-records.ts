@@ -4,13 +4,15 @@
  *     0 local id (f64)   8 log index (f64)   16 term (u32)   20 length (u32)
  *     24 CRC-32C of the bytes                28 CRC-32C of the header up to here
  *
- * The log index is 0 for a block that was compacted or copied.
+ * The log index is 0 for a block that was compacted or copied. A record with the local id 0 is no
+ * block, but the trailer of a piece; see `trailers.ts`.
  */
 import { crc32c } from '@node-rs/crc32';
 import type { TermIndex } from 'kontiki';
 import type { PackPosition } from './rows.js';
 
 export const RECORD_HEADER_BYTES = 32;
+export const TRAILER_ID = 0;
 const LENGTH_AT = 20;
 const DATA_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
@@ -62,6 +64,12 @@ export function* recordsIn(
     isSearching = isDoubtful && !isIntact;
     at = isSearching ? at + 1 : end;
   }
+}
+
+/** The length of the record that begins with these bytes. Undefined unless its header is intact. */
+export function recordBytesOf(start: Buffer): number | undefined {
+  if (start.length < RECORD_HEADER_BYTES || !matchesCrc(start)) return undefined;
+  return RECORD_HEADER_BYTES + start.readUInt32BE(LENGTH_AT);
 }
 
 const matchesCrc = (header: Buffer): boolean =>

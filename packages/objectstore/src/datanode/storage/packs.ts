@@ -11,8 +11,8 @@ import type { Environment } from '../environment.js';
 import { headerOf, RECORD_HEADER_BYTES, recordsIn } from './pack-records.js';
 import type { PackPosition } from './rows.js';
 
-/** Two buffers each, and the system call takes 1024. */
-const MAX_BATCH_RECORDS = loopSize(512, 2);
+/** Up to three buffers each, and the system call takes 1024. */
+const MAX_BATCH_RECORDS = loopSize(340, 2);
 
 /** The record of a log entry that is not applied yet. */
 export interface StagedRecord extends TermIndex {
@@ -28,6 +28,8 @@ export interface NewRecord {
   readonly localId: number;
   readonly chunk: Chunk;
   readonly data: Uint8Array;
+  /** A whole record, which follows this one. */
+  readonly trailer?: Uint8Array | undefined;
   readonly entry?: TermIndex;
 }
 
@@ -198,10 +200,11 @@ export class Packs {
     const start = active.sizeBytes;
     const buffers: Uint8Array[] = [];
     const placed = batch.map(({ record }) => {
-      const { localId, entry, data } = record;
+      const { localId, entry, data, trailer } = record;
       const position: PackPosition = [active.pack, active.sizeBytes];
-      active.sizeBytes += RECORD_HEADER_BYTES + data.length;
+      active.sizeBytes += RECORD_HEADER_BYTES + data.length + (trailer?.length ?? 0);
       buffers.push(headerOf(localId, data, entry), data);
+      if (trailer !== undefined) buffers.push(trailer);
       const [term, index] = [(entry?.term ?? 0) >>> 0, entry?.index ?? 0];
       const staged: StagedRecord = { term, index, localId, position, chunk: undefined };
       if (entry !== undefined) this.#stage(staged);

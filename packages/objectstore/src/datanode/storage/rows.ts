@@ -116,11 +116,15 @@ export const CONTAINERS = table<ContainerRow>('c');
 
 type ChunkRow = readonly [length: number, type: ChecksumType, per: number, base64: string];
 
+/** The length and the CRC-32 of the trailer that follows a piece; see `trailers.ts`. */
+export type TrailerRef = readonly [length: number, crc: number];
+
 export type BlockRow = readonly [
   commitSequenceId: number,
   chunks: readonly ChunkRow[],
   record?: PackPosition | null,
   whole?: readonly [length: number, digest: number, chunks: readonly ChunkRow[]],
+  trailer?: TrailerRef,
 ];
 
 /** In place of a deleted block, until its container is closed. */
@@ -139,6 +143,8 @@ export interface Block extends BlockData {
   readonly length: number;
   /** Undefined for a block with a file of its own. */
   readonly record: PackPosition | undefined;
+  /** With one, `chunks` are coarse, and the writer's checksums need not be in `whole`. */
+  readonly trailer?: TrailerRef | undefined;
 }
 
 /** A block, `deleted` while its tombstone exists, or undefined. */
@@ -156,6 +162,9 @@ export function createBlock(
 ): Block {
   return { localId, commitSequenceId, chunks, length: lengthOf(chunks), record };
 }
+
+/** The bytes that a row relies on: those of its block, and its trailer. */
+export const storedBytesOf = ({ length, trailer }: Block): number => length + (trailer?.[0] ?? 0);
 
 /** What a block says of itself, and a piece of its block. */
 export function wholeOf({ whole, chunks }: BlockData): WholeBlock {
@@ -180,20 +189,22 @@ function fromChunkRows(rows: readonly ChunkRow[]): Chunk[] {
   });
 }
 
-export function toBlockRow({ commitSequenceId, chunks, record, whole }: Block): BlockRow {
+export function toBlockRow({ commitSequenceId, chunks, record, whole, trailer }: Block): BlockRow {
   const rows = toChunkRows(chunks);
   if (whole !== undefined) {
     const original = toChunkRows(whole.chunks ?? []);
-    return [commitSequenceId, rows, record ?? null, [whole.length, whole.digest, original]];
+    const wholeRow = [whole.length, whole.digest, original] as const;
+    const row = [commitSequenceId, rows, record ?? null, wholeRow] as const;
+    return trailer === undefined ? row : [...row, trailer];
   }
   return record === undefined ? [commitSequenceId, rows] : [commitSequenceId, rows, record];
 }
 
 export function fromBlockRow(localId: number, row: BlockRow): Block {
-  const [commitSequenceId, rows, record, whole] = row;
+  const [commitSequenceId, rows, record, whole, trailer] = row;
   const block = createBlock(localId, commitSequenceId, fromChunkRows(rows), record ?? undefined);
   if (whole === undefined) return block;
   const [length, digest, original] = whole;
   const chunks = original.length === 0 ? undefined : fromChunkRows(original);
-  return { ...block, whole: { length, digest, chunks } };
+  return { ...block, whole: { length, digest, chunks }, trailer };
 }

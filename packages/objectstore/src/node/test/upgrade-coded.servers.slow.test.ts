@@ -1,8 +1,8 @@
 /** Opens what 0.2.0 has stored, and rebuilds it and sends events with nodes of both releases. */
+
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -18,18 +18,10 @@ import { reservePorts } from '../ports.js';
 import { WAIT_MS } from './cluster.test-support.js';
 import { untilCoded } from './redundancy.test-support.js';
 import { buildRelease, unlessKnown } from './releases.test-support.js';
+import { assertWhole, deleteFiles, fill, QUICK } from './upgrade-coded.test-support.js';
 
 const RELEASE = '6429f55b';
 const skip = unlessKnown(RELEASE);
-const SIZES = [1, 4096, 100_000, 300_000, 3_000_000];
-const QUICK = [
-  'scm.heartbeatMs=100',
-  'scm.closeTimeoutMs=3000',
-  'scm.syncRetryMs=200',
-  'scm.trimDelayMs=300',
-  'scm.containerBytes=2000000',
-  'datanode.diskCheckMs=200',
-].flatMap((setting) => ['--set', setting]);
 
 const folder = mkdtempSync(join(tmpdir(), 'kontiki-upgrade-'));
 let release: Awaited<ReturnType<typeof buildRelease>>;
@@ -37,36 +29,6 @@ before(async () => {
   if (!skip) release = await buildRelease(RELEASE, folder);
 });
 after(() => rmSync(folder, { recursive: true }));
-
-async function fill(store: ObjectStore, bodies: Map<string, Buffer>): Promise<number> {
-  for (const size of SIZES) {
-    const body = randomBytes(size);
-    await store.put('data', `key${bodies.size}`, body);
-    bodies.set(`key${bodies.size}`, body);
-  }
-  return [...bodies.values()].reduce((sum, { length }) => sum + length, 0);
-}
-
-/** Waits until `status` finds nothing and `fsck` has read every piece, and then reads every key. */
-async function assertWhole(store: ObjectStore, bodies: Map<string, Buffer>): Promise<void> {
-  let last: unknown;
-  const isWhole = async () => {
-    last = (await store.admin.status()).findings;
-    if ((last as []).length > 0) return false;
-    last = (await store.admin.fsck()).problems;
-    return (last as []).length === 0;
-  };
-  await eventually(() => `all is whole: ${JSON.stringify(last)}`, isWhole, WAIT_MS);
-  for (const [key, body] of bodies) assert.ok(body.equals(await store.getBytes('data', key)), key);
-}
-
-/** Deletes the files of all blocks on a disk, and leaves their folders. */
-function deleteFiles(disk: string): void {
-  const names = readdirSync(join(disk, 'containers'), { recursive: true, encoding: 'utf8' });
-  const files = names.filter((name) => /\.(block|pack)$/.test(name));
-  assert.notEqual(files.length, 0);
-  for (const name of files) rmSync(join(disk, 'containers', name));
-}
 
 test('a coded node of 0.2.0 opens after a kill, and rebuilds each disk', { skip }, async () => {
   const disks = [0, 1, 2].map((n) => join(folder, `disk${n}`));

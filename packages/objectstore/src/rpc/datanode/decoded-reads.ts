@@ -88,6 +88,7 @@ export class DecodedReads {
       try {
         const { block } = await connect(node).call(request, signal);
         if (block?.whole?.chunks !== undefined) return { ...block, whole: block.whole };
+        failure = new StoreError('Corrupt', `the shard ${id} has lost the checksums of its block`);
       } catch (error) {
         if (!isStoreError(error) || error.reason === 'Closed') throw error;
         if (error.reason === 'Unavailable') suspects?.add(node.id);

@@ -2,6 +2,18 @@
 import { BUSY, CODED, CODED_ONE, type Occasion, thrice } from './occasion.js';
 
 export const CODING_OCCASIONS: readonly Occasion[] = [
+  {
+    title: /^rule trailers: they are/,
+    faults: ['crash'],
+    shape: { ...CODED_ONE, upgradeAtMs: 2000 },
+  },
+  { title: /^rule trailers: a pack/, faults: ['crash'], shape: CODED_ONE },
+  {
+    title: /^rule trailers: /,
+    faults: ['flipped bit in a trailer', 'replaced disk'],
+    gapMs: 4000,
+    shape: { ...CODED, redundancy: 'mirror-2' },
+  },
   { title: /^rule coding: a frozen/, faults: ['freeze at a deletion'], shape: CODED },
   {
     title: /^rule coding: a node takes/,

@@ -1,8 +1,10 @@
 /** The faults that only runs with a code have. */
+
 import { posix } from 'node:path';
 import type { Redundancy } from '#src/model/redundancy.js';
 import { repair, setRedundancy, writeOff } from '../operator.js';
 import { pick } from '../scenario.js';
+import { trailersIn } from '../workload/trailers.js';
 import { DISK_PATHS } from '../world/machine.js';
 import { remount } from './disk-faults.js';
 import { type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
@@ -81,6 +83,20 @@ async function rotNew(context: FaultContext, form: 'shard' | 'replica'): Promise
   }
 }
 
+/** Trailers are too short for a flip at a random position to hit one (O-50d). */
+async function flipInTrailer({ run, random, machine, tell }: FaultContext): Promise<void> {
+  const all = machine.blockVolumes.flatMap((volume) =>
+    volume.blockFiles.flatMap(([path, file]) =>
+      trailersIn(file.content).map((trailer) => ({ volume, path, file, ...trailer })),
+    ),
+  );
+  if (all.length === 0) return;
+  const { volume, path, file, localId, start, end } = pick(random, all);
+  tell(`a bit flips in the trailer of block ${localId} in ${volume.name}${path}`);
+  const flip = () => file.rot(start + random.below(end - start), random.below(8));
+  run.tolerance.harm(machine, [volume], flip, true);
+}
+
 /** The power fails at one step of a build. */
 async function crashInBuild(context: FaultContext): Promise<void> {
   const { random, machine, tell } = context;
@@ -125,6 +141,7 @@ async function isolateBuilder(context: FaultContext): Promise<void> {
 export const CODING_FAULTS: readonly Fault[] = [
   { name: 'redundancy policy', weight: 6, run: changePolicy },
   { name: 'flipped bit in a new shard', weight: 2, run: (context) => rotNew(context, 'shard') },
+  { name: 'flipped bit in a trailer', weight: 3, run: flipInTrailer },
   { name: 'crash in a build', weight: 2, run: crashInBuild },
   { name: 'flipped bit in a new replica', weight: 2, run: rotNewReplicas },
   { name: 'lost sources of a build', weight: 2, run: isolateBuilder },

@@ -52,6 +52,7 @@ export const FAULTS_WITHOUT_DIRECTORY: readonly Fault[] = [
   ...MIRROR_FAULTS,
   ...DISK_FAULTS.filter(({ name }) => OF_DISKS.test(name)),
   ...DATA_MISTAKES.filter(({ name }) => name === 'wipe'),
+  ...CODING_FAULTS.filter(({ name }) => name.endsWith('a trailer')),
 ];
 
 /** They act on a node's threads and hosts, wherever its metadata is. */

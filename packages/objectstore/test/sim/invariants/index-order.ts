@@ -32,8 +32,9 @@ const PIPELINE_LOG = /\/datanode\/raft\/([^/]+)\/current\/(log_|raft-meta$)/;
 function hasDurably(
   volume: Volume,
   directory: string,
-  { localId, record, length }: Block,
+  { localId, record, length: blockBytes, trailer }: Block,
 ): boolean {
+  const length = blockBytes + (trailer?.[0] ?? 0);
   const path = `${directory}/${record === undefined ? `${localId}.block` : `${record[0]}.pack`}`;
   // No node can know that a file was deleted just after its fsync.
   if (volume.deletedPaths.has(path) && volume.tree.find(path) === undefined) return true;

@@ -32,6 +32,7 @@ import { savedRows } from './saved-rows.js';
 import { builds, openShards, spreadShards } from './shards.js';
 import { snapshots } from './snapshots.js';
 import { stopGate } from './stop-gate.js';
+import { trailers } from './trailers.js';
 import { trash } from './trash.js';
 import { trueStatus } from './true-status.js';
 import { writeOffs } from './write-offs.js';
@@ -58,6 +59,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   builds,
   openShards,
   spreadShards,
+  trailers,
   databases,
   flushes,
   oneState,

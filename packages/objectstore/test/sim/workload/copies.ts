@@ -1,4 +1,5 @@
 /** Finds the copies of a block by their bytes on the simulated disks, never by asking a node. */
+
 import { crc32c } from '@node-rs/crc32';
 import { SimFolder, SimInode } from 'kontiki/internal/simulator';
 import { RECORD_HEADER_BYTES } from '#src/datanode/storage/pack-records.js';
@@ -6,6 +7,7 @@ import type { Machine } from '../world/machine.js';
 import type { Volume } from '../world/volume.js';
 import type { Block } from './ledger.js';
 import { pieceIn } from './pieces.js';
+import { hasBrokenTrailer, SMALL_BYTES } from './trailers.js';
 
 export interface Copy {
   readonly volume: Volume;
@@ -14,6 +16,12 @@ export interface Copy {
   readonly isDurable: boolean;
   /** Present if it is a piece. */
   readonly shardId: number | undefined;
+}
+
+/** A block, or a piece of one. */
+export interface Part extends Pick<Block, 'localId' | 'bytes'> {
+  /** It is corrupt if its trailer is (O-50d). */
+  readonly includesTrailer?: boolean;
 }
 
 const LENGTH_AT = 20;
@@ -25,9 +33,13 @@ const bufferOf = (bytes: Uint8Array): Buffer =>
 export function holds(
   name: string,
   content: Uint8Array,
-  { localId, bytes }: Pick<Block, 'localId' | 'bytes'>,
+  { localId, bytes, includesTrailer }: Part,
 ): boolean {
-  if (name === `${localId}.block`) return bytes.equals(content.subarray(0, bytes.length));
+  const endsWell = (start: number): boolean =>
+    !includesTrailer || !hasBrokenTrailer(bufferOf(content), start + bytes.length);
+  if (name === `${localId}.block`) {
+    return bytes.equals(content.subarray(0, bytes.length)) && endsWell(0);
+  }
   if (!name.endsWith('.pack') || content.length < bytes.length) return false;
   const pack = bufferOf(content);
   for (
@@ -35,7 +47,8 @@ export function holds(
     at >= 0;
     at = pack.indexOf(bytes, at + 1)
   ) {
-    if (isHeaderOf(localId, bytes.length, pack.subarray(at - RECORD_HEADER_BYTES, at))) return true;
+    const header = pack.subarray(at - RECORD_HEADER_BYTES, at);
+    if (isHeaderOf(localId, bytes.length, header) && endsWell(at)) return true;
   }
   return false;
 }
@@ -62,11 +75,12 @@ function isHeaderOf(localId: number, length: number, header: Buffer): boolean {
 }
 
 /** What a container, or one of its shards, must hold of a block. Undefined if that is nothing. */
-export function partIn(block: Block, id: number): Pick<Block, 'localId' | 'bytes'> | undefined {
+export function partIn(block: Block, id: number): Part | undefined {
   if (id === block.containerId) return block;
   const shard = block.shards.get(id);
   const bytes = shard && pieceIn(block, id, shard);
-  return bytes?.length ? { localId: block.localId, bytes } : undefined;
+  const includesTrailer = block.bytes.length > SMALL_BYTES;
+  return bytes?.length ? { localId: block.localId, bytes, includesTrailer } : undefined;
 }
 
 /** The intact replicas and pieces. */

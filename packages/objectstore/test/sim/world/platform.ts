@@ -19,6 +19,7 @@ import { hostPlatformOf } from './hosts.js';
 import type { Machine } from './machine.js';
 import { withWatchedReads } from './read-port.js';
 import { threadPlatformOf } from './threads.js';
+import { delayUpgrade } from './upgrade.js';
 
 const DATABASE_PATH = /\/(om|scm|datanode)\/(?:db|index)$/;
 
@@ -29,7 +30,10 @@ export function runtimeOf(run: Run, process: SimProcess, machine?: Machine): Sto
   return {
     ...{ clock, timers, random, transport },
     idRandom: { nextUint32: () => (run.repeatsIds ? 0 : random.nextUint32()) },
-    observeCall: (request, reply) => run.observeCall(machine, request, reply),
+    observeCall(request, reply) {
+      delayUpgrade(run, request, reply);
+      run.observeCall(machine, request, reply);
+    },
   };
 }
 
