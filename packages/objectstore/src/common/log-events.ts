@@ -25,6 +25,7 @@ type StoreLogEvent =
         | 'disk-read-only'
         | 'folder-adopted'
         | 'manifest-adopted'
+        | 'pieces-recovered'
         | 'mark-mismatched'
         | 'member-rejoining'
         | 'metadata-copied'

@@ -351,6 +351,7 @@ export class Datanode implements DatanodeRole {
     await this.#environment.tasks.settled();
     await Promise.all([...this.#containers.values()].map((one) => one.settled()));
     try {
+      if (this.#isOpen) this.#containers.closeShards();
       if (this.#isOpen) await this.#containers.disks.renewMarks();
       await this.#environment.index.close();
     } finally {

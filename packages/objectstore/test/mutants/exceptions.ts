@@ -5,6 +5,7 @@ import { DRAFT_EXCEPTIONS } from './drafts.js';
 import type { Mutant } from './mutant.js';
 import { ORPHAN_EXCEPTIONS } from './orphans.js';
 import { HOST_EXCEPTIONS } from './rules/hosts.js';
+import { PIECE_RECOVERY_EXCEPTIONS } from './rules/piece-recovery.js';
 import { READ_EXCEPTIONS } from './rules/reads.js';
 import { REBUILD_EXCEPTIONS } from './rules/rebuild.js';
 import { THREAD_EXCEPTIONS } from './rules/threads.js';
@@ -278,6 +279,7 @@ const EXCEPTIONS = [
   ...OUT_OF_REACH,
   ...CODING_EXCEPTIONS,
   ...TRAILER_EXCEPTIONS,
+  ...PIECE_RECOVERY_EXCEPTIONS,
   ...DRAFT_EXCEPTIONS,
   ...HOST_EXCEPTIONS,
   ...ORPHAN_EXCEPTIONS,

@@ -12,6 +12,7 @@ import { HOST_ROWS } from './rules/hosts.js';
 import { MIRROR_ROWS } from './rules/mirror.js';
 import { NODE_ROWS } from './rules/node.js';
 import { OM_ROWS } from './rules/om.js';
+import { PIECE_RECOVERY_ROWS } from './rules/piece-recovery.js';
 import { READ_ROWS } from './rules/reads.js';
 import { REBUILD_ROWS } from './rules/rebuild.js';
 import { SCM_ROWS } from './rules/scm.js';
@@ -33,6 +34,7 @@ const ROWS: readonly Row[] = [
   ...MIRROR_ROWS,
   ...CODING_ROWS,
   ...TRAILER_ROWS,
+  ...PIECE_RECOVERY_ROWS,
   ...ORPHAN_ROWS,
   ...DRAFT_ROWS,
   ...GUARANTEE_ROWS,

@@ -32,6 +32,7 @@ const LOGGED: readonly (readonly [name: string, code: LogEvent['code']])[] = [
   ['close forced', 'close-forced'],
   ['container taken from shards that the SCM did not name', 'shard-set-adopted'],
   ['folder adopted by its manifest', 'manifest-adopted'],
+  ['pieces recovered from their trailers', 'pieces-recovered'],
   ['spare folder taken', 'folder-adopted'],
   ['block restored before a repair', 'block-restored'],
   ['disk failed', 'disk-failed'],

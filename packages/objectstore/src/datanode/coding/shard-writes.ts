@@ -1,6 +1,12 @@
-/** Shards that take pieces from writers who encode (spec: O-52). */
+/**
+ * Shards that take pieces from writers who encode (spec: O-52). A piece is acknowledged once a
+ * start would find it: by its row, or by its trailer if the shard's durable row says where to look.
+ * The first piece of a shard puts that into the row, and so waits for a flush of the index.
+ */
+
+import { levelOf } from '../../db/levels.js';
 import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
-import { type Chunk, digestOf, lengthOf, matchesChunk } from '../../model/checksums.js';
+import { type Chunk, chunkOf, digestOf, lengthOf, matchesChunk } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import {
   CODED_COMMIT,
@@ -15,12 +21,18 @@ import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
+import type { NewRecord } from '../storage/packs.js';
 import { type Block, createBlock } from '../storage/rows.js';
-import { indexed, trailerFor } from '../storage/trailers.js';
+import { encodeTrailer, indexed, TRAILER_LEVEL, trailerFor } from '../storage/trailers.js';
+
+const NO_BYTES = new Uint8Array(0);
+const NO_CHUNK = chunkOf(0, NO_BYTES);
 
 export class ShardWrites {
   readonly #environment: Environment;
   readonly #containers: ContainerSet;
+  /** The shards whose `unindexedFrom` is durable. */
+  readonly #recoverable = new WeakSet<Container>();
 
   constructor(environment: Environment, containers: ContainerSet) {
     this.#environment = environment;
@@ -54,7 +66,6 @@ export class ShardWrites {
     const commit = async (): Promise<void> => {
       await adopt();
       await this.#commitFile(container, request);
-      await this.#flush(container, request);
     };
     await this.#track(container, commit());
   }
@@ -91,30 +102,40 @@ export class ShardWrites {
   }
 
   async #write(container: Container, request: DatanodeRequest): Promise<void> {
-    const { index, metrics } = this.#environment;
-    const { localId, chunk, data, whole, chunks } = request;
-    container.disk?.consume(data?.length ?? 0);
-    metrics.written.increment(data?.length ?? 0);
-    if (chunk === undefined || data === undefined) {
-      await container.ready;
-      this.#commit(container, request, pieceOf(request));
-    } else if (whole !== undefined && chunks.length === 1 && chunk.length <= SMALL_BLOCK_BYTES) {
-      // As a staged record it is fsynced at once, and compaction leaves its pack alone.
-      const entry = { term: 0, index: localId };
-      const piece = pieceOf(request);
-      const trailer = trailerFor(index, container, piece);
-      try {
-        const record = await container.packs.append({ localId, chunk, data, trailer, entry });
-        this.#commit(container, request, indexed({ ...piece, record }, trailer));
-      } finally {
-        container.packs.staged.delete(entry.index);
-      }
-    } else {
-      await container.openBlock(localId).write(chunk, data);
-      if (whole === undefined) return;
-      await this.#commitFile(container, request);
+    const { localId, chunk = NO_CHUNK, whole, chunks } = request;
+    const data = (request.chunk && request.data) ?? NO_BYTES;
+    container.disk?.consume(data.length);
+    this.#environment.metrics.written.increment(data.length);
+    if (whole !== undefined && chunks.length <= 1 && data.length <= SMALL_BLOCK_BYTES) {
+      return await this.#commitRecord(container, request, { chunk, data });
     }
-    await this.#flush(container, request);
+    await container.openBlock(localId).write(chunk, data);
+    if (whole !== undefined) await this.#commitFile(container, request);
+  }
+
+  async #commitRecord(
+    container: Container,
+    request: DatanodeRequest,
+    { chunk, data }: Pick<NewRecord, 'chunk' | 'data'>,
+  ): Promise<void> {
+    const { localId } = request;
+    const piece = pieceOf(request);
+    const trailer = this.#trailerOf(container, piece);
+    if (data.length === 0 && trailer === undefined) {
+      await container.ready;
+      this.#commit(container, request, piece);
+      return await this.#acknowledge(container, request, false);
+    }
+    // While the record is staged, compaction leaves its pack alone.
+    const entry = { term: 0, index: localId };
+    try {
+      const record = await container.packs.append({ localId, chunk, data, trailer, entry });
+      const stored = data.length === 0 ? piece : indexed({ ...piece, record }, trailer);
+      this.#commit(container, request, stored, record[0]);
+    } finally {
+      container.packs.staged.delete(entry.index);
+    }
+    await this.#acknowledge(container, request, trailer !== undefined);
   }
 
   async #commitFile(container: Container, request: DatanodeRequest): Promise<void> {
@@ -122,32 +143,45 @@ export class ShardWrites {
     const file = container.openBlock(localId);
     if (!chunks.every((one) => file.holds(one))) throw notOpen(request, 'lacks earlier segments');
     const piece = pieceOf(request);
-    const trailer = trailerFor(this.#environment.index, container, piece);
-    if (trailer !== undefined) await file.writeTrailer(trailer, piece.length);
-    await file.sync();
+    const trailer = this.#trailerOf(container, piece);
+    const endsInTrailer = trailer !== undefined && (await file.writeTrailer(trailer, piece.length));
+    await file.sync(true);
     this.#commit(container, request, indexed(piece, trailer));
     container.openBlocks.delete(localId);
+    await this.#acknowledge(container, request, endsInTrailer);
   }
 
-  async #flush(container: Container, request: DatanodeRequest): Promise<void> {
+  #trailerOf(container: Container, piece: Block): Buffer | undefined {
+    if (this.#recoverable.has(container)) return encodeTrailer(container, piece);
+    return trailerFor(this.#environment.index, container, piece);
+  }
+
+  async #acknowledge(container: Container, request: DatanodeRequest, hasTrailer: boolean) {
     const { index } = this.#environment;
-    // No log could replay the row, so even without `syncWrites` it must not wait in memory.
-    await index.flush();
+    if (hasTrailer && this.#recoverable.has(container)) await index.capacity();
+    else {
+      const isAnnounced = container.row.unindexedFrom !== undefined;
+      await index.flush();
+      if (isAnnounced) this.#recoverable.add(container);
+    }
     if (!container.isReplica || container.row.isUnsynced === true) {
       throw notOpen(request, 'has a failing disk');
     }
   }
 
-  #commit(container: Container, request: DatanodeRequest, block: Block): void {
+  /** Records are committed in the order of their positions, so no later one is before `pack`. */
+  #commit(container: Container, request: DatanodeRequest, block: Block, pack?: number): void {
+    const { index, metrics } = this.#environment;
     const { localId } = request;
     this.#checkWritable(container, request);
     // Ids grow, so a tombstone with this number covers the blocks so far, and no later ones.
     const commitSequenceId = Math.max(container.row.commitSequenceId, localId);
-    this.#environment.index.write((tx) => {
+    const from = pack ?? container.row.unindexedFrom ?? 0;
+    index.write((tx) => {
       container.replace(tx, localId, [undefined, block]);
-      container.recordCommit(tx, commitSequenceId);
+      container.recordPiece(tx, commitSequenceId, levelOf(tx) >= TRAILER_LEVEL ? from : undefined);
     });
-    this.#environment.metrics.blockCommits.increment();
+    metrics.blockCommits.increment();
   }
 }
 

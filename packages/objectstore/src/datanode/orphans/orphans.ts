@@ -212,6 +212,8 @@ export class Orphans {
     const directory = folderOf(disk, container.id);
     const isWanted = (): boolean =>
       container.row.state === 'closed' && !container.isReplica && this.#folders.has(directory);
+    // Only a start takes a shard's own folder whose pieces await their rows (spec: O-52e).
+    if (container.row.unindexedFrom !== undefined && container.row.diskId === disk.id) return;
     // An operator may have moved it away since the start.
     if (!isWanted() || !(await fs.exists(directory))) return;
     if (!(await fs.stat(directory)).isDirectory) return;

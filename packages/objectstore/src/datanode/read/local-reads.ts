@@ -20,7 +20,7 @@ import type { Environment } from '../environment.js';
 import { failureOf } from './read-requests.js';
 import type { ReadServiceDependencies } from './read-service.js';
 
-/** The write of a piece waits for two fsyncs, behind those of other writes. */
+/** The write of a piece may wait for two fsyncs, behind those of other writes. */
 const WRITE_PATIENCE = 3;
 /** ReadChunk takes only the range from its chunk, and verifies by the stored checksums. */
 const UNCHECKED = {

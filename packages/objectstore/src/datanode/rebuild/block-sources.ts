@@ -20,7 +20,7 @@ import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { RECORD_HEADER_BYTES, recordBytesOf } from '../storage/pack-records.js';
 import type { Block } from '../storage/rows.js';
-import { verifyTrailer } from '../storage/trailers.js';
+import { MAX_TRAILER_BYTES, verifyTrailer } from '../storage/trailers.js';
 import type { Supply } from './source-lists.js';
 
 export interface RebuildDependencies {
@@ -49,9 +49,6 @@ export interface Part {
 }
 
 type Attempt = () => Promise<Uint8Array | undefined>;
-
-/** Far above any trailer. What follows the bytes of an orphan may claim any length. */
-const MAX_TRAILER_BYTES = 32 * 1024 * 1024;
 
 export class BlockSources {
   readonly #deps: RebuildDependencies;

@@ -127,7 +127,8 @@ export class Rebuild {
         throw new StoreError('Unavailable', 'no disk works');
       const isForced = order.kind === 'syncContainer' && order.isForced === true;
       const isCovered = preservedPacks === undefined && commitSequenceId <= lists.commitSequenceId;
-      if (state !== 'deleted' && isCovered && !isForced) replacedDiskId = diskId;
+      const isKnown = state !== 'deleted' && container.row.unindexedFrom === undefined;
+      if (isKnown && isCovered && !isForced) replacedDiskId = diskId;
       container.beginCopy();
       await containers.clear(container);
       containers.create(container.id, 'copying', pipelineId, { origin, shard: this.#shard });

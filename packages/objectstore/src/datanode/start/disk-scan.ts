@@ -15,6 +15,7 @@ import type { ContainerSet } from '../storage/container-set.js';
 import { readManifest } from '../storage/manifest.js';
 import { packsAmong } from '../storage/packs.js';
 import { indexManifest } from './index-restore.js';
+import { PieceRecovery } from './piece-recovery.js';
 import { type FoundFolder, judgeFolder, judgeRow } from './start-plan.js';
 
 interface Listing {
@@ -56,7 +57,7 @@ export class DiskScan {
     for (const container of this.#containers.values()) {
       const action = judgeRow(container.row);
       if (action === 'delete') container.delete();
-      if (action === 'close') container.close();
+      if (action === 'close') container.closeAtStart();
     }
   }
 
@@ -138,9 +139,9 @@ export class DiskScan {
       case 'set aside':
         return disk.isReadOnly ? undefined : await orphans.vacate(disk, Number(name));
       case 'use':
-        return container?.place(disk);
+        return container && (await this.#use(container, disk));
       case 'use and verify':
-        return container?.placeUnverified(disk, lastPack);
+        return container && (await this.#use(container, disk, lastPack));
       case 'adopt by manifest': {
         if (manifest === undefined) return;
         const row = await indexManifest(this.#environment, manifest, [disk.id, path]);
@@ -159,6 +160,26 @@ export class DiskScan {
       default:
         action satisfies 'ignore';
     }
+  }
+
+  /** With `lastPack`, the rows may be of another time than the folder. */
+  async #use(container: Container, disk: Disk, lastPack?: number): Promise<void> {
+    const place = (): void =>
+      lastPack === undefined ? container.place(disk) : container.placeUnverified(disk, lastPack);
+    const { unindexedFrom } = container.row;
+    if (unindexedFrom === undefined) return place();
+    const directory = `${disk.containersDirectory}/${container.id}`;
+    const names = await namesIn(this.#environment.fs, directory);
+    if (lastPack !== undefined) {
+      // The disk gets a matching mark even if the search fails.
+      container.markIncompleteRows(lastPack);
+      container.markForVerification();
+    }
+    const fromPack = container.row.preservedPacks === undefined ? unindexedFrom : 0;
+    const folder = { disk, directory, names, fromPack };
+    const recovery = new PieceRecovery(this.#environment, container, folder);
+    if (await recovery.search()) await recovery.finish(place);
+    else if (disk.failure === undefined) this.#containers.orphans.addFolder(directory, names);
   }
 
   #containerOf(name: string): Container | undefined {

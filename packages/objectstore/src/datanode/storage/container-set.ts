@@ -2,6 +2,7 @@ import { codeOf, makeDirectory, namesIn } from '../../common/files.js';
 import { allFinished } from '../../common/tasks.js';
 import { markCoded } from '../../db/format.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
+import { DatabaseError } from '../../db/records.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
@@ -177,6 +178,16 @@ export class ContainerSet {
   unclosed(pipelineId?: string): Container[] {
     const all = [...this.#unclosed];
     return pipelineId === undefined ? all : all.filter(({ row }) => row.pipelineId === pipelineId);
+  }
+
+  /** At a stop, which spares the next start the search for their pieces (spec: O-52d). */
+  closeShards(): void {
+    try {
+      for (const one of this.unclosed()) if (one.row.unindexedFrom !== undefined) one.close();
+    } catch (error) {
+      // The index has reported its failure, and the next start searches after all.
+      if (!(error instanceof DatabaseError)) throw error;
+    }
   }
 
   /** The replicas that must be read soon. */

@@ -150,6 +150,11 @@ export abstract class ContainerState {
     this.update({ commitSequenceId, recoverFrom: from ?? this.#row.recoverFrom }, tx);
   }
 
+  /** The same for a piece. From then on, a start looks for pieces from the pack `from` on. */
+  recordPiece(tx: Transaction, commitSequenceId: number, from: number | undefined): void {
+    this.update({ commitSequenceId, unindexedFrom: from }, tx);
+  }
+
   /** No leader admits a further write to the block (spec: O-63). */
   finalizeBlock(localId: number): void {
     const { finalizedIds = [] } = this.#row;
@@ -158,17 +163,24 @@ export abstract class ContainerState {
 
   /** Its pipeline has stopped. Without `logEnd`, entries of the log may never have been applied. */
   seal(logEnd: TermIndex | undefined): void {
-    this.update({ state: 'sealed', logEnd, ...(logEnd !== undefined && { isUntidy: true }) });
+    const sealed = { state: 'sealed', logEnd, unindexedFrom: undefined } as const;
+    this.update({ ...sealed, ...(logEnd !== undefined && { isUntidy: true }) });
   }
 
+  /** The rows of all its acknowledged pieces must be in the index, or in `tx`. */
   close(tx?: Transaction): void {
-    const ended = { logEnd: undefined, finalizedIds: undefined };
+    const ended = { logEnd: undefined, finalizedIds: undefined, unindexedFrom: undefined };
     this.update({ state: 'closed', isUntidy: true, ...ended }, tx);
+  }
+
+  /** For a shard that an earlier process has left open. Its pieces may still await their rows. */
+  closeAtStart(): void {
+    this.update({ state: 'closed', isUntidy: true, logEnd: undefined });
   }
 
   /** Gives up the rows of a container without a folder, so that a rebuild can start it again. */
   beginCopy(): void {
-    this.update({ state: 'copying' });
+    this.update({ state: 'copying', unindexedFrom: undefined });
   }
 
   finishRebuild({ commitSequenceId, integrity, stamp, replacedDiskId }: RebuildResult): void {
@@ -183,7 +195,7 @@ export abstract class ContainerState {
 
   /** The cleanup removes its files. */
   delete(): void {
-    this.update({ state: 'deleted', isUntidy: true });
+    this.update({ state: 'deleted', isUntidy: true, unindexedFrom: undefined });
   }
 
   /** An open one is sealed, so that its pipeline's log no longer waits for it (spec: O-4). */
@@ -242,6 +254,8 @@ export abstract class ContainerState {
 
   /** Uses the folder on the disk that its row names. That ends a write-off. */
   place(disk: Disk): void {
+    const violation = `the shard ${this.id} would be used before its pieces are recovered`;
+    assertRule(this.#row.unindexedFrom === undefined, 'O-52e', violation);
     if (this.#disk !== undefined) this.#disk.usedBytes -= this.#row.usedBytes;
     disk.usedBytes += this.#row.usedBytes;
     this.#disk = disk;
@@ -255,6 +269,8 @@ export abstract class ContainerState {
     if (disk.id !== this.#row.diskId) {
       this.update({ diskId: disk.id, replacedDiskId: undefined, stamp: undefined });
     }
+    // The folder that has its unindexed pieces is given up, and is an orphan if it returns.
+    if (this.#row.unindexedFrom !== undefined) this.close();
     this.place(disk);
     this.markIncompleteRows(lastPack);
     this.update({ scrubbedAtMs: 0, isUntidy: true });

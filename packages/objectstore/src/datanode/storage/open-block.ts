@@ -136,11 +136,13 @@ export class OpenBlock {
     );
   }
 
-  /** For a piece whose bytes end at `position`. */
-  writeTrailer(trailer: Uint8Array, position: number): Promise<void> {
-    const { files } = this.#environment;
+  /** For a piece whose bytes end at `position`. Resolves to whether the trailer ends the file. */
+  writeTrailer(trailer: Uint8Array, position: number): Promise<boolean> {
     return this.#run(() =>
-      files.use(this.path, 'existing', (file) => file.writev([trailer], position)),
+      this.#environment.files.use(this.path, 'existing', async (file) => {
+        await file.writev([trailer], position);
+        return (await file.size()) === position + trailer.length;
+      }),
     );
   }
 
@@ -253,10 +255,10 @@ export class OpenBlock {
     });
   }
 
-  /** Makes the file and its name durable: now, or without `syncWrites` before the index. */
-  async sync(): Promise<void> {
-    const { files, fs, settings } = this.#environment;
-    if (settings.syncWrites) {
+  /** Makes the file and its name durable: now, or else before the next flush of the index. */
+  async sync(isNow = this.#environment.settings.syncWrites): Promise<void> {
+    const { files, fs } = this.#environment;
+    if (isNow) {
       await Promise.all([
         files.use(this.path, 'existing', (file) => file.datasync()),
         this.#hasDurableName || fs.syncDirectory(this.#owner.directory),

@@ -8,8 +8,8 @@ import { readBuffer, unlessMissing } from '../../common/files.js';
 import { loopSize } from '../../common/loop-size.js';
 import type { Chunk } from '../../model/checksums.js';
 import type { Environment } from '../environment.js';
-import { headerOf, RECORD_HEADER_BYTES, recordsIn } from './pack-records.js';
-import type { PackPosition } from './rows.js';
+import { headerOf, recordsIn } from './pack-records.js';
+import type { ContainerRow, PackPosition } from './rows.js';
 
 /** Up to three buffers each, and the system call takes 1024. */
 const MAX_BATCH_RECORDS = loopSize(340, 2);
@@ -28,7 +28,7 @@ export interface NewRecord {
   readonly localId: number;
   readonly chunk: Chunk;
   readonly data: Uint8Array;
-  /** A whole record, which follows this one. */
+  /** A whole record, which follows this one. An empty piece has only that. */
   readonly trailer?: Uint8Array | undefined;
   readonly entry?: TermIndex;
 }
@@ -37,7 +37,7 @@ export interface NewRecord {
 export interface PackOwner {
   readonly directory: string;
   readonly ready: Promise<void>;
-  readonly row: { readonly recoverFrom?: PackPosition | undefined };
+  readonly row: Pick<ContainerRow, 'recoverFrom' | 'shard' | 'state'>;
   /** Has a file, or with no path the directory, fsynced before the next flush of the index. */
   syncLater(path?: string): void;
   markCorrupt(why: string): void;
@@ -202,16 +202,20 @@ export class Packs {
     const placed = batch.map(({ record }) => {
       const { localId, entry, data, trailer } = record;
       const position: PackPosition = [active.pack, active.sizeBytes];
-      active.sizeBytes += RECORD_HEADER_BYTES + data.length + (trailer?.length ?? 0);
-      buffers.push(headerOf(localId, data, entry), data);
-      if (trailer !== undefined) buffers.push(trailer);
+      const parts = trailer && data.length === 0 ? [] : [headerOf(localId, data, entry), data];
+      if (trailer !== undefined) parts.push(trailer);
+      for (const part of parts) active.sizeBytes += part.length;
+      buffers.push(...parts);
       const [term, index] = [(entry?.term ?? 0) >>> 0, entry?.index ?? 0];
       const staged: StagedRecord = { term, index, localId, position, chunk: undefined };
       if (entry !== undefined) this.#stage(staged);
       return staged;
     });
     const path = this.pathOf(active.pack);
-    const syncsNow = settings.syncWrites && placed.some(({ index }) => index > 0);
+    // A deferred fsync could take the error that belongs to the fsync of a piece (spec: O-52).
+    const { shard, state } = this.#owner.row;
+    const takesPieces = shard !== undefined && state === 'open';
+    const syncsNow = takesPieces || (settings.syncWrites && placed.some(({ index }) => index > 0));
     const written = files.use(path, start === 0 ? 'new' : 'existing', async (file) => {
       if (syncsNow && file.writeThrough !== undefined) return file.writeThrough(buffers, start);
       await file.writev(buffers, start);

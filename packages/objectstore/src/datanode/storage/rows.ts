@@ -90,6 +90,11 @@ export interface ContainerRow {
   readonly isUntidy?: boolean | undefined;
   /** No record of a log entry that is not applied yet comes before this one. */
   readonly recoverFrom?: PackPosition | undefined;
+  /**
+   * Present while a shard may have acknowledged pieces whose rows are not durable: the first pack
+   * that can have one. See `start/piece-recovery.ts`.
+   */
+  readonly unindexedFrom?: number | undefined;
   /** 0 if it must be verified at once. */
   readonly scrubbedAtMs: number;
   /**

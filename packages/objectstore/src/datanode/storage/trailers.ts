@@ -7,13 +7,21 @@
  * The row in the index keeps one CRC for each MiB of the piece, and one of the trailer. So it still
  * verifies every stored byte by itself, and a read of whole slices needs no trailer and no seek to
  * one. A piece and its shard decide each byte of the trailer, so any copy of it fits the row.
+ *
+ * The row of a small block or an empty piece names no trailer. Such a piece has one only to stand
+ * in for its row until that is durable (spec: O-52), and compaction drops it.
  */
 import { crc32, crc32c } from '@node-rs/crc32';
 import * as v from 'valibot';
 import type { Database } from '../../db/database.js';
 import { levelOf } from '../../db/levels.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
-import { ChecksumType, type Chunk, RunningChecksums } from '../../model/checksums.js';
+import {
+  ChecksumType,
+  type Chunk,
+  checksumBytesOf,
+  RunningChecksums,
+} from '../../model/checksums.js';
 import { joinChecksums } from '../../model/joined-checksums.js';
 import { CODED_COMMIT, placeOf } from '../../model/pieces.js';
 import { headerOf, RECORD_HEADER_BYTES, TRAILER_ID } from './pack-records.js';
@@ -21,7 +29,9 @@ import { type Block, type ContainerRow, createBlock, fromBlockRow, toBlockRow } 
 
 export const TRAILER_LEVEL = 4;
 const BYTES_PER_ROW_CHECKSUM = 1024 * 1024;
-const LENGTH_BYTES = 4;
+export const LENGTH_BYTES = 4;
+/** Far above any trailer. Bytes that only look like one may claim any length. */
+export const MAX_TRAILER_BYTES = 32 * 1024 * 1024;
 
 interface Shard {
   readonly id: number;
@@ -83,7 +93,9 @@ export function decodeTrailer(localId: number, trailer: Buffer): Block | undefin
 /** The same for bytes that no row vouches for. They must be just what this shard would write. */
 export function verifyTrailer(shard: Shard, localId: number, bytes: Buffer): Block | undefined {
   const piece = decodeTrailer(localId, bytes);
-  return piece && encodeTrailer(shard, piece).equals(bytes) ? piece : undefined;
+  if (!piece?.chunks.every((one) => one.checksums.length === checksumBytesOf(one)))
+    return undefined;
+  return encodeTrailer(shard, piece).equals(bytes) ? piece : undefined;
 }
 
 /** What the index keeps of a piece that was stored with this trailer, or without one. */

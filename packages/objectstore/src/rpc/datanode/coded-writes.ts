@@ -35,7 +35,7 @@ export interface CodedWrite {
 const SEGMENT_BYTES = 2 * 1024 * 1024;
 
 /**
- * Resolves when all pieces and their rows are durable, and never with fewer. Segments are written
+ * Resolves when all pieces are durable (spec: O-52), and never with fewer. Segments are written
  * while later bytes arrive, but no piece is committed before the source has ended.
  */
 export async function writeCoded(write: CodedWrite): Promise<BlockRef> {

@@ -3,6 +3,14 @@ import { BUSY, CODED, CODED_ONE, type Occasion, thrice } from './occasion.js';
 
 export const CODING_OCCASIONS: readonly Occasion[] = [
   {
+    title: /^rule unindexed pieces: /,
+    faults: thrice('crash after a trailer'),
+    firstMs: 1000,
+    gapMs: 2000,
+    afterMs: 2000,
+    shape: { ...CODED_ONE, ...BUSY, largePercent: 10, containerBlocks: 30 },
+  },
+  {
     title: /^rule trailers: they are/,
     faults: ['crash'],
     shape: { ...CODED_ONE, upgradeAtMs: 2000 },

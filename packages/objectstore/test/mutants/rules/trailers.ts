@@ -12,8 +12,8 @@ const SIMULATED: readonly Row[] = [
   [
     'a pack gets none',
     'storage/packs.ts',
-    'buffers.push(trailer)',
-    'buffers.push(Buffer.alloc(trailer.length))',
+    'parts.push(trailer)',
+    'parts.push(Buffer.alloc(trailer.length))',
   ],
   ['a rebuilt file gets none', 'rebuild/refill.ts', 'append(trailer)', 'undefined'],
   [

@@ -8,7 +8,7 @@ import { trailersIn } from '../workload/trailers.js';
 import { DISK_PATHS } from '../world/machine.js';
 import { remount } from './disk-faults.js';
 import { type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
-import { atCommand, atStep } from './steps.js';
+import { atCall, atCommand, atStep } from './steps.js';
 
 /** The store refuses those that its nodes or disks cannot hold. */
 const POLICIES: readonly Redundancy[] = [
@@ -97,6 +97,32 @@ async function flipInTrailer({ run, random, machine, tell }: FaultContext): Prom
   run.tolerance.harm(machine, [volume], flip, true);
 }
 
+/**
+ * A node ends while pieces lack their rows. Then it may end again in their recovery, or go on
+ * without a disk, which returns after further deletions (O-52d, O-52e).
+ */
+async function crashAfterTrailer(context: FaultContext): Promise<void> {
+  const { run, random, machine, durationMs, tell } = context;
+  const ofShard = /^write\w* .*\/containers\/\d+\/\d+\.(pack|block)$/;
+  const end = (one: Machine) => (random.chance(70) ? one.losePower() : one.kill());
+  if (!(await atStep(context, machine, ofShard, 12))) return;
+  if (random.chance(70)) await atCall(context, 'commitKey', 'answered');
+  const mounted = machine.flags.disks?.filter((one) => machine.mounts.has(one)) ?? [];
+  const away = random.chance(50) ? random.pick(mounted) : undefined;
+  await mishandling([machine], async () => {
+    tell(`${machine.host} ends just after a piece${away ? `, and starts without ${away}` : ''}`);
+    await whileDown([machine], end, () => {
+      if (away === undefined) return;
+      machine.mounts.delete(away);
+      machine.root.tree.remove(away);
+      machine.hasLackedDisk = true;
+    });
+    if (away !== undefined) await run.during(durationMs);
+    else if (!(await atStep(context, machine, ofShard, 3))) return;
+    await whileDown([machine], end, () => away && remount(run, machine));
+  });
+}
+
 /** The power fails at one step of a build. */
 async function crashInBuild(context: FaultContext): Promise<void> {
   const { random, machine, tell } = context;
@@ -142,6 +168,7 @@ export const CODING_FAULTS: readonly Fault[] = [
   { name: 'redundancy policy', weight: 6, run: changePolicy },
   { name: 'flipped bit in a new shard', weight: 2, run: (context) => rotNew(context, 'shard') },
   { name: 'flipped bit in a trailer', weight: 3, run: flipInTrailer },
+  { name: 'crash after a trailer', weight: 5, run: crashAfterTrailer },
   { name: 'crash in a build', weight: 2, run: crashInBuild },
   { name: 'flipped bit in a new replica', weight: 2, run: rotNewReplicas },
   { name: 'lost sources of a build', weight: 2, run: isolateBuilder },

@@ -1,4 +1,5 @@
 /** Whatever a node promises to another is durable when the promise leaves. */
+
 import { posix } from 'node:path';
 import { SimInode } from 'kontiki/internal/simulator';
 import { BLOCKS, CONTAINERS, keyOf, PIPELINES } from '#src/datanode/storage/rows.js';
@@ -15,6 +16,7 @@ import { currentPlaces, stampedPlaces } from '../world/places.js';
 import { BLOCK_DRAFT } from './drafts.js';
 import { changesOf, durableRow, findDisk } from './index-rows.js';
 import { reportsOf } from './reports.js';
+import { filesThatRecover } from './unindexed-pieces.js';
 
 const NAME = 'durable promises';
 const PROGRESS = ['open', 'sealed', 'closed'];
@@ -30,18 +32,19 @@ export function acknowledgedBlocks(run: Run): Observer {
       if (pipeline.layout !== undefined) codedIds.add(containerId);
     }
   };
-  /** No log could replay the row of a piece. */
+  /** Only its trailer can stand in for the row of a piece. */
   const checkRows = (block: Block): void => {
     const ids = codedIds.has(block.containerId) ? [...block.shards] : [];
     const isLacking = ([id, { firstId }]: (typeof ids)[number]): boolean =>
       firstId === block.containerId + 1 &&
       run.nodes.every((one) => one.databases.has('datanode')) &&
-      run.nodes.every((one) => !durableRow(one, ['datanode', BLOCKS], keyOf(id, block.localId)));
+      run.nodes.every((one) => !durableRow(one, ['datanode', BLOCKS], keyOf(id, block.localId))) &&
+      run.nodes.every((one) => filesThatRecover(one, id, block.localId).length === 0);
     const isConverted = ids.some(([, { firstId }]) => firstId !== block.containerId + 1);
     if (!isConverted && ids.some(isLacking)) {
       run.fail(
         NAME,
-        `${describeBlock(block)} was acknowledged before the row of a piece was durable`,
+        `${describeBlock(block)} was acknowledged before a start could find each piece`,
       );
     }
   };

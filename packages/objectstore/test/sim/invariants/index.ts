@@ -35,6 +35,7 @@ import { stopGate } from './stop-gate.js';
 import { trailers } from './trailers.js';
 import { trash } from './trash.js';
 import { trueStatus } from './true-status.js';
+import { unindexedPieces } from './unindexed-pieces.js';
 import { writeOffs } from './write-offs.js';
 
 /** Those that watch a run. What must hold once the faults have ended is in `recovery.ts`. */
@@ -60,6 +61,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   openShards,
   spreadShards,
   trailers,
+  unindexedPieces,
   databases,
   flushes,
   oneState,
