@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { filesOf, flipped, restore } from '../../db/engine/files.test-support.js';
 import { machinePlatform } from '../platform.js';
@@ -73,5 +74,5 @@ test('a copied checkpoint is restored unchanged, and refused if any file is dama
   assert.equal((await restoreNode(machinePlatform(), request)).metadata.keys, 1);
   assert.deepEqual(filesOf(from), good);
   const { client } = await cluster.start(0);
-  assert.equal(`${(await client.get('data', 'key')).bytes}`, 'text');
+  assert.equal(await text(await client.get('data', 'key')), 'text');
 });
