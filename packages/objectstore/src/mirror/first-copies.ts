@@ -3,7 +3,7 @@
  * owner from its first start on, and no node could be started on them if its only copy were lost.
  *
  * 1. Each drive gets a blank stamp. A start that finds no other stamp knows that nothing was
- *    stored, even if it cannot read some drives, and begins again here.
+ *    stored, unless it cannot read most drives, and begins again here.
  * 2. The first roster is announced and stored like any other. The copies are all empty, and so are
  *    equal. A start that finds it goes on from any of them.
  */

@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import {
@@ -11,6 +11,7 @@ import {
 import { temporaryFolder } from '../drive/late-mount.test-support.js';
 import { mirrorIn } from './mirror.test-support.js';
 import { dropOutvoted } from './reconcile.js';
+import { blankStamp, encodeStamp } from './roster.js';
 import { digestsOf } from './verification.js';
 
 async function databaseIn(folder: string, how = 'create', count = 3) {
@@ -126,4 +127,14 @@ test('a start makes the files of all copies equal (O-86)', async () => {
   writeFileSync(paths[1], 'written');
   await (await databaseIn(folder.path, 'open')).rows.close();
   for (const path of paths) equal(readFileSync(path, 'utf8'), 'written');
+});
+
+test('a drive that has missed the founding of its node founds no second one (O-87a)', async () => {
+  using folder = temporaryFolder();
+  mkdirSync(`${folder.path}/0/metadata`, { recursive: true });
+  const stamp = encodeStamp({ ...blankStamp('node'), placeId: 'early' });
+  writeFileSync(`${folder.path}/0/metadata/mirror.json`, stamp);
+  const startWithout = async (...failed) => (await mirrorIn(folder.path, 3, failed)).mirror.close();
+  await rejects(startWithout(1, 2), /cannot use the directory .*EIO/);
+  await startWithout(2);
 });

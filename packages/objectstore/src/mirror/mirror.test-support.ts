@@ -22,10 +22,10 @@ function guarded(object, names, before) {
 }
 
 /** A mirror without a node, with a copy in each of so many folders. It finds those of before. */
-export async function mirrorIn(folder: string, count: number) {
+export async function mirrorIn(folder: string, count: number, failed: number[] = []) {
   const disks = Array.from({ length: count }, (_, n) => `${folder}/${n}`);
   /** By disk: how many more operations succeed. */
-  const fuses = new Map<string, number>();
+  const fuses = new Map(failed.map((n) => [disks[n], 0]));
   const burn = (path: string) => () => {
     const disk = disks.find((one) => path.startsWith(one))!;
     if (fuses.get(disk) === 0) throw Object.assign(new Error('EIO'), { code: 'EIO' });

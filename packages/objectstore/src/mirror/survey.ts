@@ -176,9 +176,12 @@ async function withUnnamed(
 
 /** For a node that has never had a second copy, or that is new. */
 async function withoutRoster(request: SurveyRequest, places: readonly Place[]): Promise<Survey> {
-  const blank = places.find(({ stamp, problem }) => stamp && isBlank(stamp) && !problem);
+  const blanks = places.filter(({ stamp, problem }) => stamp && isBlank(stamp) && !problem);
+  const unreadable = places.filter(({ problem }) => problem !== undefined);
+  // A few drives may have failed just after their stamps, and the others have gone on without them.
+  const blank = blanks.length >= unreadable.length ? blanks[0] : undefined;
   const sole = await soleCopy(request, blank);
-  const unfinishedId = blank?.stamp?.nodeId;
+  const unfinishedId = blanks[0]?.stamp?.nodeId;
   return { members: [sole], stamp: undefined, ...(unfinishedId && { unfinishedId }) };
 }
 
