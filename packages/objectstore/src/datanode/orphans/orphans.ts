@@ -17,7 +17,6 @@ import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import type { Disks } from '../disk/disks.js';
 import type { Environment } from '../environment.js';
-import { wasEmptied } from '../start/start-plan.js';
 import type { Container } from '../storage/container.js';
 import { packsAmong } from '../storage/packs.js';
 import { adoptRecords, matchFolder } from './adoption.js';
@@ -244,7 +243,7 @@ export class Orphans {
    */
   async removeReplaced(verify: (copy: Container) => Promise<boolean>): Promise<void> {
     const prove = (copy: Container): Promise<boolean> =>
-      wasEmptied(copy.row) ? Promise.resolve(true) : verify(copy);
+      copy.row.wasEmptied ? Promise.resolve(true) : verify(copy);
     for (const [path, folder] of [...this.#folders]) {
       const replacement = this.#dueReplacement(path);
       if (replacement?.disk.isWritable !== true) continue;
@@ -280,7 +279,7 @@ export class Orphans {
       return this.#owners.disks.onWriteError(disk, error);
     }
     this.#folders.delete(path);
-    const why = wasEmptied(copy.row) ? 'was deleted' : `${copy.directory} is intact`;
+    const why = copy.row.wasEmptied ? 'was deleted' : `${copy.directory} is intact`;
     logger.log('info', `${path} is removed, since its copy ${why}`);
   }
 
@@ -323,7 +322,7 @@ export class Orphans {
     const { replacement } = this.#folders.get(path) ?? {};
     if (replacement === undefined) return undefined;
     const { copy, disk } = replacement;
-    if (wasEmptied(copy.row) && copy.row.replacedDiskId === disk.id) return replacement;
+    if (copy.row.wasEmptied && copy.row.replacedDiskId === disk.id) return replacement;
     const isCopy = copy.row.state === 'closed' && copy.row.replacedDiskId === disk.id;
     const isDue = isCopy && copy.isReplica && !copy.isCorrupt && disk.failure === undefined;
     return isDue ? replacement : undefined;

@@ -21,9 +21,7 @@ const ROWS = combinations({
   isWrittenOff: [undefined, true],
   replacedDiskId: [undefined, 'this', 'a third'],
   scrubbedAtMs: [0, 5],
-  blockCount: [0, 1],
-  isCorrupt: [undefined, true],
-  preservedPacks: [undefined, 1],
+  wasEmptied: [undefined, true],
 });
 
 const FOLDERS: FoundFolder[] = combinations({
@@ -42,10 +40,7 @@ const CONDITIONS: Record<string, (found: FoundFolder) => boolean> = {
   F4: ({ row }) => row?.diskId === 'this',
   F5: ({ content }) => content === 'nothing',
   F6: ({ row, content }) => row === undefined && content === 'manifest',
-  F6a: ({ row }) =>
-    row?.state === 'deleted' &&
-    row.replacedDiskId === 'this' &&
-    !(row.blockCount || row.isCorrupt || row.preservedPacks),
+  F6a: ({ row }) => row?.wasEmptied === true && row.replacedDiskId === 'this',
   F7: ({ row }) => row === undefined || ['copying', 'deleted'].includes(row.state),
   F8: ({ row }) => row?.isWrittenOff === true,
   F9: ({ home }) => home === 'missing',

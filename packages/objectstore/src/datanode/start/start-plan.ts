@@ -27,15 +27,6 @@ export type FolderAction =
   | 'remove like its copy'
   | 'keep';
 
-/** Each of its blocks was deleted by name, and then the container itself (spec: O-13b). */
-export const wasEmptied = ({
-  state,
-  blockCount,
-  isCorrupt,
-  preservedPacks,
-}: ContainerRow): boolean =>
-  state === 'deleted' && blockCount === 0 && isCorrupt !== true && preservedPacks === undefined;
-
 export function judgeFolder(found: FoundFolder): FolderAction {
   const { diskId, row, home, content } = found;
   if (content === 'file with an id') return 'set aside';
@@ -43,7 +34,7 @@ export function judgeFolder(found: FoundFolder): FolderAction {
   if (row?.diskId === diskId) return found.hasMatchingMark ? 'use' : 'use and verify';
   if (content === 'nothing') return 'ignore';
   if (row === undefined) return content === 'manifest' ? 'adopt by manifest' : 'keep';
-  if (wasEmptied(row) && row.replacedDiskId === diskId) return 'remove like its copy';
+  if (row.wasEmptied && row.replacedDiskId === diskId) return 'remove like its copy';
   if (row.state === 'copying' || row.state === 'deleted') return 'keep';
   if (row.isWrittenOff === true) return 'adopt if it has blocks';
   if (home === 'missing') return 'use and verify';

@@ -12,7 +12,6 @@ import { type DiskPaths, Disks } from '../disk/disks.js';
 import type { Environment } from '../environment.js';
 import { Orphans } from '../orphans/orphans.js';
 import { DiskScan } from '../start/disk-scan.js';
-import { wasEmptied } from '../start/start-plan.js';
 import { Container, type ContainerListener } from './container.js';
 import { ContainerGroups } from './container-groups.js';
 import { CONTAINERS, type ContainerRow, INDEX_FORMAT, PIPELINES } from './rows.js';
@@ -289,7 +288,7 @@ export class ContainerSet {
   /** Its row lets the folder go that it has replaced. The next start looks at such a row again. */
   #explainsFolder({ id, row }: Container): boolean {
     const { replacedDiskId: diskId } = row;
-    if (diskId === undefined || !wasEmptied(row)) return false;
+    if (diskId === undefined || !row.wasEmptied) return false;
     const disk = this.disks.find(diskId);
     return disk ? this.orphans.disksWith(id).includes(disk) : !this.disks.isReplaced(diskId);
   }

@@ -15,6 +15,9 @@ import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import { CONTAINERS, type ContainerRow, originOf, type PackPosition } from './rows.js';
+import { levelOf } from '../../db/levels.js';
+
+const EMPTIED_LEVEL = 4;
 
 /**
  * `absent`: its disk or its folder is missing, and the node waits for it. `written-off`: the node
@@ -180,7 +183,7 @@ export abstract class ContainerState {
 
   /** Gives up the rows of a container without a folder, so that a rebuild can start it again. */
   beginCopy(): void {
-    this.update({ state: 'copying', unindexedFrom: undefined });
+    this.update({ state: 'copying', unindexedFrom: undefined, wasEmptied: undefined });
   }
 
   finishRebuild({ commitSequenceId, integrity, stamp, replacedDiskId }: RebuildResult): void {
@@ -195,7 +198,11 @@ export abstract class ContainerState {
 
   /** The cleanup removes its files. */
   delete(): void {
-    this.update({ state: 'deleted', isUntidy: true, unindexedFrom: undefined });
+    const { state, blockCount, isCorrupt, preservedPacks } = this.#row;
+    const isComplete = state === 'closed' && !isCorrupt && preservedPacks === undefined;
+    const isKnown = levelOf(this.environment.index) >= EMPTIED_LEVEL;
+    const wasEmptied = (isKnown && isComplete && blockCount === 0) || undefined;
+    this.update({ state: 'deleted', isUntidy: true, unindexedFrom: undefined, wasEmptied });
   }
 
   /** An open one is sealed, so that its pipeline's log no longer waits for it (spec: O-4). */

@@ -95,6 +95,8 @@ export interface ContainerRow {
    * that can have one. See `start/piece-recovery.ts`.
    */
   readonly unindexedFrom?: number | undefined;
+  /** Each of its blocks was deleted by name, and then the container itself (spec: O-13b). */
+  readonly wasEmptied?: boolean | undefined;
   /** 0 if it must be verified at once. */
   readonly scrubbedAtMs: number;
   /**
