@@ -37,9 +37,9 @@ export function findingsOf(
     const more = paths.length > NAMED_PATHS ? ` and ${paths.length - NAMED_PATHS} more` : '';
     const what = `${address} keeps data that its block index does not account for`;
     const next =
-      'If its --dir is an old copy, put the current one back. Otherwise, as after a restore or ' +
-      'the return of a disk, run `kontiki-objectstore fsck --repair`, which lists what it would ' +
-      'delete';
+      'If its metadata is an old copy, put the current one back. Otherwise, as after a restore ' +
+      'or the return of a disk, run `kontiki-objectstore fsck --repair`, which lists what it ' +
+      'would delete';
     const named = paths.slice(0, NAMED_PATHS).join(', ');
     const fields = { node: address, path: paths[0], paths: paths.length };
     findings.push(finding('Orphans', fields, `${what}: ${named}${more}`, next));

@@ -104,7 +104,7 @@ export class BackupReader implements AsyncDisposable {
       return new BackupReader(path, await fs.open(path, 'r'));
     } catch (cause) {
       const what = `cannot read the backup ${path}: ${messageOf(cause)}`;
-      throw new StoreError('InvalidArgument', `${what}. Name the file of a backup`, { cause });
+      throw new StoreError('InvalidArgument', `${what}. Name a backup's file or folder`, { cause });
     }
   }
 
@@ -117,7 +117,9 @@ export class BackupReader implements AsyncDisposable {
   async header(): Promise<BackupHeader> {
     const start = await this.#read(MAGIC.length);
     if (!start.equals(MAGIC)) {
-      const next = 'If it was compressed, or copied as text, restore its original bytes';
+      const next =
+        'If it lies in the folder of a backup, name that folder. ' +
+        'If it was compressed, or copied as text, restore its original bytes';
       const what = `${this.#path} is not a backup of the object store`;
       throw new StoreError('UnsupportedFormat', `${what}. ${next}`);
     }

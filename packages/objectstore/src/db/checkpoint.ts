@@ -8,7 +8,13 @@ import type { VirtualFileSystem } from 'kontiki';
 import * as v from 'valibot';
 import { contentOf, readBuffer, unlessMissing, writeFile } from '../common/files.js';
 import { type StoreError, withNextStep } from '../model/errors.js';
-import { type BackupHeader, BackupReader, type DatabaseName, parseHeader } from './backup-file.js';
+import {
+  type BackupHeader,
+  BackupReader,
+  type DatabaseName,
+  parseHeader,
+  verifyBackup,
+} from './backup-file.js';
 import type { CheckpointFile } from './engine/types.js';
 import { decodeRecord, encodeRecord, isCorrupt } from './records.js';
 
@@ -104,6 +110,7 @@ export async function readBackupHeader(fs: VirtualFileSystem, path: string): Pro
   return header;
 }
 
+/** Throws unless each of them is there, with its size. */
 export async function readCheckpointFiles(
   fs: VirtualFileSystem,
   path: string,
@@ -112,7 +119,19 @@ export async function readCheckpointFiles(
   const content = await readRecord(fs, path, 'files');
   const files = v.is(FILES, content) ? content[name] : undefined;
   if (files === undefined) throw brokenCheckpoint(path, `it lists no valid files of the ${name}`);
+  for (const file of files) {
+    const below = `${name}/${file.name}`;
+    if ((await unlessMissing(fs.stat(`${path}/${below}`)))?.sizeBytes === file.sizeBytes) continue;
+    throw brokenCheckpoint(path, `its file ${below} is missing or has another size`);
+  }
   return files;
+}
+
+/** Throws if a backup has lost a file or a part of one. It reads no tables of a checkpoint. */
+export async function checkComplete(fs: VirtualFileSystem, path: string): Promise<void> {
+  if (!(await isCheckpoint(fs, path))) return void (await verifyBackup(fs, path));
+  const { databases } = await readBackupHeader(fs, path);
+  for (const name of databases) await readCheckpointFiles(fs, path, name);
 }
 
 async function readRecord(fs: VirtualFileSystem, path: string, name: string): Promise<unknown> {

@@ -1,6 +1,6 @@
 /** Takes checkpoints in all copies of a database, and opens those of a backup (spec: O-136). */
 import { dirname } from 'node:path';
-import { codeOf, unlessMissing } from '../common/files.js';
+import { codeOf } from '../common/files.js';
 import { allFinished } from '../common/tasks.js';
 import type { DatabaseName } from '../db/backup-file.js';
 import { brokenCheckpoint, copyStart, foldersOf, readCheckpointFiles } from '../db/checkpoint.js';
@@ -93,9 +93,6 @@ async function fill(
     await place.fs.mkdir(one, { recursive: true, mode: 0o700 });
   for (const { name, sizeBytes, isTable } of files) {
     const [from, to] = [`${path}/${database}/${name}`, `${folder}/${name}`];
-    if ((await unlessMissing(fs.stat(from)))?.sizeBytes !== sizeBytes) {
-      throw brokenCheckpoint(path, `its file ${database}/${name} is missing or has another size`);
-    }
     if (isTable && (await tryLink(place.fs, from, to))) continue;
     await copyStart([fs, from], [place.fs, to], sizeBytes, () => signal.throwIfAborted());
   }

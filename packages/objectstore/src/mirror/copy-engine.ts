@@ -115,6 +115,6 @@ export function describeLackOfHost(where: string, problem: string): { what: stri
     what:
       `the metadata in ${where} has no process of its own, so the node may stop if that drive ` +
       `hangs: ${problem}`,
-    next: 'Let the node start processes, or raise its limit on tasks, and restart it',
+    next: 'Restart the node. If this returns, let it start processes, or raise its limit on tasks',
   };
 }

@@ -6,8 +6,10 @@
  * And Node does not exit while one of its file threads is stuck.
  */
 import { Worker } from 'node:worker_threads';
+import type { Logger } from 'kontiki';
 import { isAnyThreadStuck } from 'kontiki/internal';
 import { isAnyDriveHung } from '../../drive/drive.js';
+import { messageOf } from '../../model/errors.js';
 
 const BEAT_MS = 1000;
 /** Beats are counted, and not seconds, so that a pause of the whole process does no harm. */
@@ -33,12 +35,17 @@ try {
 }`;
 
 /** For a node that has a second copy of its metadata to start from. */
-export function watchMainThread(): void {
+export function watchMainThread(logger: Logger): void {
   // A debugger stops the main thread on purpose.
   if (process.execArgv.some((flag) => flag.startsWith('--inspect'))) return;
   const beats = new Int32Array(new SharedArrayBuffer(8));
   setInterval(() => Atomics.add(beats, 0, 1), BEAT_MS).unref();
-  new Worker(WATCHER, { eval: true, workerData: beats, execArgv: [] }).unref();
+  new Worker(WATCHER, { eval: true, workerData: beats, execArgv: [], env: {} })
+    .on('error', (error) => {
+      const what = `the node will not end if its main thread is stuck: ${messageOf(error)}`;
+      logger.log('warn', `${what}. Restart it when that is corrected`);
+    })
+    .unref();
 }
 
 /** Call it when the node is closed. A service manager takes an end by SIGTERM for a clean one. */

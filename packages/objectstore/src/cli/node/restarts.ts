@@ -46,7 +46,7 @@ export async function withRestarts(
       const hasSeveral = state.formerId !== undefined && disks.length > 1;
       if (signal.aborted || !isForLackOfDrives(error, hasSeveral)) throw error;
       if (runtime.clock.nowMs() - startMs > CALM_MS) pauseMs = FIRST_PAUSE_MS;
-      const next = 'It goes on by itself once its drives are mounted, and have space';
+      const next = 'It starts again by itself. If it keeps waiting, mount its drives or free space';
       const text = `the node waits: ${problemOf(error)}. ${next}`;
       logger.log('warn', text);
       await using probes = new WaitingProbes(options, logger);

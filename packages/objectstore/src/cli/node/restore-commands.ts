@@ -27,7 +27,7 @@ export function addRestoreCommands(program: Command): void {
         .action((flags: RestoreFlags) => run(source, flags)),
     );
   add('restore', 'backup', "replace what is lost of a node's metadata, or go back to a backup")
-    .option('--from <file>', 'go back to this backup, even if the metadata is intact')
+    .option('--from <backup>', 'go back to this backup, even if the metadata is intact')
     .option('--join <host:port>', 'a node on which the store may still run; repeatable', repeated);
   add('recover', 'member', 'bring a store that has lost its majority back from one member');
   offlineCommand(

@@ -86,7 +86,7 @@ async function serve(
       } else {
         watchFiles(renew, flags, logger);
         tuneServerProcess();
-        if (options.disks?.length) watchMainThread();
+        if (options.disks?.length) watchMainThread(logger);
         if (flags.json) printJson<'start, server'>(readyLine(node, options));
         else printWelcome(node, options);
       }

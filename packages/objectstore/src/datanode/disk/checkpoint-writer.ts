@@ -34,7 +34,8 @@ export async function writeCheckpoint(
 ): Promise<void> {
   const { fs, folder } = target;
   const listed: CheckpointFiles = {};
-  await fs.mkdir(folder, { recursive: false });
+  // It has the secrets of the access keys, and `cp -r` gives a copy the same mode.
+  await fs.mkdir(folder, { recursive: false, mode: 0o700 });
   for (const [database, source] of sources) {
     const folders = foldersOf(`${folder}/${database}`, source.files);
     for (const one of folders) await fs.mkdir(one, { recursive: false });

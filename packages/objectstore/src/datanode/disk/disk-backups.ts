@@ -8,9 +8,9 @@ import {
   encodeBackup,
   verifyBackup,
 } from '../../db/backup-file.js';
-import { readBackupHeader } from '../../db/checkpoint.js';
+import { checkComplete, readBackupHeader } from '../../db/checkpoint.js';
 import { levelOf } from '../../db/levels.js';
-import { messageOf, StoreError } from '../../model/errors.js';
+import { messageOf, problemOf, StoreError } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
 import { domainsAmong } from '../../rpc/api/drives.js';
 import type { BackupKind } from '../../rpc/api/node-api.js';
@@ -205,7 +205,7 @@ export class DiskBackups implements BackupStorage {
       own.length > 0 &&
       state.every((part, n) => part === last?.state[n]) &&
       targets.every((disk) => backupsOn(disk, earlier)[0]?.path.endsWith(`/${last?.name}`));
-    if (last !== undefined && isCurrent && request.isOptional) {
+    if (last && isCurrent && request.isOptional && (await this.#isComplete(last.name, targets))) {
       last.currentMs = header.createdMs;
       return;
     }
@@ -238,6 +238,17 @@ export class DiskBackups implements BackupStorage {
     await this.#replace(targets, name, fill, () => this.#retention.outdated(earlier, number));
     const comparedMs = last?.comparedMs ?? nowMs;
     this.#last.set(kind, { name, state, instances, comparedMs, currentMs: header.createdMs });
+  }
+
+  async #isComplete(name: string, disks: readonly Disk[]): Promise<boolean> {
+    const { fs, logger } = this.#deps.environment;
+    try {
+      for (const disk of disks) await checkComplete(fs, pathOn(disk, name));
+      return true;
+    } catch (error) {
+      logger.log('warn', `the last backup is written again: ${problemOf(error)}`);
+      return false;
+    }
   }
 
   /** A disk keeps its backups until the new one is durable and verified on it (spec: O-30). */

@@ -111,7 +111,8 @@ export const SERVICE_FINDINGS = {
     severity: 'warning',
     fields: ['node', 'path'],
     meaning: 'A copy of the metadata has no process of its own, so its drive can stop the node.',
-    remedy: 'Let the node start processes, or raise its limit on tasks, and restart it.',
+    remedy:
+      'Restart the node. If this returns, let it start processes, or raise its limit on tasks.',
     guides: ['failed-disk'],
   },
   DriveOutsideQuorum: {
@@ -213,7 +214,7 @@ export const SERVICE_FINDINGS = {
   BackupOverdue: {
     severity: 'warning',
     fields: [],
-    meaning: 'The metadata has no backup on the disks, or the next one is long overdue.',
+    meaning: 'A backup of the metadata has been due for more than an interval.',
     remedy: 'Run `backup`, which says why it fails.',
     guides: ['backups'],
   },

@@ -32,6 +32,7 @@ test('backups share intact tables with each other, and none with the only copy',
   await using cluster = await inProcessCluster(1, UNSCHEDULED);
   const { directory, restart, backUp } = await setUp(cluster);
   const [first, second] = [await backUp(), await backUp()];
+  assert.equal(statSync(first).mode & 0o777, 0o700);
   const [broken, intact] = readdirSync(`${first}/om`).filter((name) => name.endsWith('.ldb'));
   const share = (a, b, name) => statSync(`${a}/${name}`).ino === statSync(`${b}/${name}`).ino;
   assert.ok(share(first, second, `om/${broken}`));

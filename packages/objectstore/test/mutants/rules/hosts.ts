@@ -76,6 +76,15 @@ const TESTED: readonly (readonly [Row, NamedTest])[] = [
     ],
     [SCRIPTED, 'an idle store'],
   ],
+  [
+    [
+      'checkpoint: a lost file is overlooked',
+      'datanode/disk/disk-backups.ts',
+      'checkComplete(fs, pathOn(disk, name))',
+      'undefined',
+    ],
+    [SCRIPTED, 'an idle store'],
+  ],
 ];
 
 export const HOST_ROWS: readonly Row[] = [

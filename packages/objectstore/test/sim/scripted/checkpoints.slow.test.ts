@@ -22,6 +22,10 @@ scripted(
     assert.notEqual(newest(), before);
     node.files.remove(BACKUPS);
     await cluster.run.sleep(10_000);
+    const damaged = newest();
+    node.files.remove(`${BACKUPS}/${damaged}/om`);
+    await cluster.run.sleep(10_000);
+    assert.notEqual(newest(), damaged);
     node.loseDirectory();
     await node.restore();
     await node.start();
