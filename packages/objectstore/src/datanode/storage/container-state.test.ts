@@ -1,0 +1,31 @@
+import { deepEqual, throws } from 'node:assert/strict';
+import { test } from 'node:test';
+import { ContainerState } from './container-state.js';
+
+class Shard extends ContainerState {
+  onChange() {}
+  onPlaced() {}
+}
+
+test('a shard awaits its pieces until it has them or gives up its folder (O-52e)', () => {
+  const environment = { index: { write() {} } };
+  const fromAfter = (state: string, step: (shard: Shard) => void) => {
+    const shard = new Shard(environment as never, 1, { state, unindexedFrom: 7 } as never);
+    step(shard);
+    return shard.row.unindexedFrom;
+  };
+  const waiting = [
+    fromAfter('open', (shard) => shard.closeAtStart()),
+    fromAfter('closed', (shard) => shard.writeOff()),
+  ];
+  deepEqual(waiting, [7, 7]);
+  // A recovery closes its shard, and must not do so with half a copy or a deleted one.
+  const ended = [
+    fromAfter('closed', (shard) => shard.beginCopy()),
+    fromAfter('open', (shard) => shard.delete()),
+    fromAfter('open', (shard) => shard.writeOff()),
+    fromAfter('closed', (shard) => shard.placeUnverified({ id: 'other' } as never, 0)),
+  ];
+  deepEqual(ended, Array(4).fill(undefined));
+  throws(() => fromAfter('closed', (shard) => shard.place({} as never)), /O-52e/);
+});
