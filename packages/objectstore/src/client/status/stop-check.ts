@@ -58,7 +58,7 @@ export async function checkStop(
   };
 }
 
-function groupReasons(
+export function groupReasons(
   name: string,
   group: GroupMembers,
   node: NodeRef | undefined,
@@ -70,9 +70,11 @@ function groupReasons(
       (group.states?.find((state) => state.id === id)?.health ?? 'healthy') === 'healthy' &&
       replies.find((reply) => reply.node.id === id)?.failure === undefined,
   );
-  const leaving = node === undefined ? healthy[0] : healthy.find(({ id }) => id === node.id);
-  if (leaving === undefined || 2 * (healthy.length - 1) > voters.length) return [];
-  const count = `${healthy.length - 1} of its ${voters.length} voters`;
+  // A voter that looks unhealthy may still be the one that makes the quorum.
+  const leaving = [...healthy, ...voters].find(({ id }) => id === (node?.id ?? id));
+  const left = healthy.filter((one) => one !== leaving).length;
+  if (leaving === undefined || 2 * left > voters.length) return [];
+  const count = `${left} of its ${voters.length} voters`;
   return [`without ${leaving.address}, the ${name} would be left with ${count}`];
 }
 

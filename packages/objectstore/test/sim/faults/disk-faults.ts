@@ -130,6 +130,7 @@ function replaceDiskInUse({ run, random, machine, tell }: FaultContext): Promise
   return mishandling([machine], async () => {
     tell(`${volume.name} dies, and is replaced while ${machine.host} runs`);
     volume.faults.add(fault);
+    volume.hasDied = true;
     await run.until(() => isNoticed, 2000);
     await run.during(500);
     if (isNoticed) destroyDrive(run, machine, volume);

@@ -35,6 +35,11 @@ export function nodes(run: Run): Observer {
       ({ pulledAtMs, blockFiles }) =>
         pulledAtMs >= 0 && blockFiles.some(([path]) => path.includes(`/containers/${id}/`)),
     );
+  const ownerOf = (id: number): number => run.ledger.shards.get(id)?.ownerId ?? id;
+  const hasDeadSource = (id: number): boolean =>
+    run.volumes.some(
+      (one) => one.hasDied && one.containerNames.map(Number).map(ownerOf).includes(ownerOf(id)),
+    );
   return {
     onLog(machine, _level, message, error, event) {
       // Metadata without a checksum can make an assertion fail, which is what it is there for.
@@ -54,7 +59,7 @@ export function nodes(run: Run): Observer {
         const id = numberOfKey(key);
         // A copy is as corrupt as its sources.
         if (!row?.isCorrupt || run.tolerance.isInDoubt(id) || run.tolerance.wasHarmed(id)) continue;
-        if (wasPulled(id)) continue;
+        if (wasPulled(id) || hasDeadSource(id)) continue;
         run.fail(
           'safe removals',
           `no fault has touched ${machine.host}, and it calls container ${id} corrupt`,

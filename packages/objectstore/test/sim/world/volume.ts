@@ -24,6 +24,8 @@ export class Volume extends SimDisk {
   hungUntilMs = 0;
   /** When it was last pulled from under a running node. */
   pulledAtMs = Number.NEGATIVE_INFINITY;
+  /** A fault has made all of it unreadable, some time before it destroys its files. */
+  hasDied = false;
   isReadOnly = false;
   /** A fault of the whole drive is in progress. */
   isBroken = false;
