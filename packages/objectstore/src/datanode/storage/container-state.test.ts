@@ -2,13 +2,14 @@ import { deepEqual, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { ContainerState } from './container-state.js';
 
+const environment = { index: { write() {}, get: () => 4 } };
+
 class Shard extends ContainerState {
   onChange() {}
   onPlaced() {}
 }
 
 test('a shard awaits its pieces until it has them or gives up its folder (O-52e)', () => {
-  const environment = { index: { write() {} } };
   const fromAfter = (state: string, step: (shard: Shard) => void) => {
     const shard = new Shard(environment as never, 1, { state, unindexedFrom: 7 } as never);
     step(shard);
@@ -28,4 +29,19 @@ test('a shard awaits its pieces until it has them or gives up its folder (O-52e)
   ];
   deepEqual(ended, Array(4).fill(undefined));
   throws(() => fromAfter('closed', (shard) => shard.place({} as never)), /O-52e/);
+});
+
+test('only a complete replica without blocks is deleted as an emptied one (O-13b)', () => {
+  const flaws = [
+    { blockCount: 1 },
+    { state: 'copying' },
+    { isCorrupt: true },
+    { preservedPacks: 0 },
+  ];
+  const verdicts = [{}, ...flaws].map((flaw) => {
+    const shard = new Shard(environment, 1, { state: 'closed', blockCount: 0, ...flaw });
+    shard.delete();
+    return shard.row.wasEmptied === true;
+  });
+  deepEqual(verdicts, [true, false, false, false, false]);
 });

@@ -9,13 +9,13 @@
 import type { TermIndex } from 'kontiki';
 import { logEvent } from '../../common/log-events.js';
 import { numberKey } from '../../db/keys.js';
+import { levelOf } from '../../db/levels.js';
 import type { Transaction } from '../../db/types.js';
 import { assertRule } from '../../model/rules.js';
 import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import { CONTAINERS, type ContainerRow, originOf, type PackPosition } from './rows.js';
-import { levelOf } from '../../db/levels.js';
 
 const EMPTIED_LEVEL = 4;
 

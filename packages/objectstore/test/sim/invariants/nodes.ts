@@ -25,6 +25,12 @@ export function listeners(run: Run): Observer {
   };
 }
 
+function hasDeadSource({ ledger, volumes }: Run, id: number): boolean {
+  const ownerOf = (one: number): number => ledger.shards.get(one)?.ownerId ?? one;
+  const names = volumes.flatMap((volume) => (volume.hasDied ? volume.containerNames : []));
+  return names.some((name) => ownerOf(Number(name)) === ownerOf(id));
+}
+
 export function nodes(run: Run): Observer {
   const checkError = (who: string, error: unknown): void => {
     if (isProgrammingError(error)) run.fail('assertions', `${who}: ${error.stack}`);
@@ -34,11 +40,6 @@ export function nodes(run: Run): Observer {
     run.volumes.some(
       ({ pulledAtMs, blockFiles }) =>
         pulledAtMs >= 0 && blockFiles.some(([path]) => path.includes(`/containers/${id}/`)),
-    );
-  const ownerOf = (id: number): number => run.ledger.shards.get(id)?.ownerId ?? id;
-  const hasDeadSource = (id: number): boolean =>
-    run.volumes.some(
-      (one) => one.hasDied && one.containerNames.map(Number).map(ownerOf).includes(ownerOf(id)),
     );
   return {
     onLog(machine, _level, message, error, event) {
@@ -59,7 +60,7 @@ export function nodes(run: Run): Observer {
         const id = numberOfKey(key);
         // A copy is as corrupt as its sources.
         if (!row?.isCorrupt || run.tolerance.isInDoubt(id) || run.tolerance.wasHarmed(id)) continue;
-        if (wasPulled(id) || hasDeadSource(id)) continue;
+        if (wasPulled(id) || hasDeadSource(run, id)) continue;
         run.fail(
           'safe removals',
           `no fault has touched ${machine.host}, and it calls container ${id} corrupt`,
