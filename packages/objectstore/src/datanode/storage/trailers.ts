@@ -110,7 +110,7 @@ export function indexed(piece: Block, trailer: Uint8Array | undefined): Block {
   };
 }
 
-/** The trailer as a range beyond the end of its piece, which is read and verified as any other. */
+/** The trailer as a range beyond the end of its piece, which is read and verified like a chunk. */
 export function trailerSliceOf({ length: offset, trailer }: Block): Chunk | undefined {
   if (trailer === undefined) return undefined;
   const [length, crc] = trailer;
