@@ -252,9 +252,11 @@ export class Copies {
     stamp: Omit<Stamp, 'placeId'>,
     members: readonly Place[],
     wanted: number,
+    founders: Roster,
   ): Promise<void> {
     assertRule(this.#stamp === undefined && this.holders.size === 0, 'O-87a', 'it has begun');
     this.#stamp = stamp;
+    this.#binding = [founders];
     this.#setMembers(members);
     return this.store(wanted);
   }

@@ -2,10 +2,10 @@
  * Gives a new node its copies before it stores anything (spec: O-87a). Its disks name it as their
  * owner from its first start on, and no node could be started on them if its only copy were lost.
  *
- * 1. Each drive gets a blank stamp. A start that finds no other stamp knows that nothing was
- *    stored, unless it cannot read most drives, and begins again here.
- * 2. The first roster is announced and stored like any other. The copies are all empty, and so are
- *    equal. A start that finds it goes on from any of them.
+ * 1. Each drive gets a blank stamp. A start that finds only such stamps begins again here, if they
+ *    prove that the drives which it cannot read have not gone on alone.
+ * 2. The first roster is announced to at least half of those drives, and stored like any other. The
+ *    copies are all empty, and so are equal. A start that finds it goes on from any of them.
  */
 import { dirname } from 'node:path';
 import type { Runtime } from 'kontiki';
@@ -14,6 +14,7 @@ import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
 import type { Mirror } from './mirror.js';
 import type { Place } from './place.js';
 import { type Candidate, choosePlaces } from './placement.js';
+import { foundersOf } from './quorum.js';
 import { blankStamp, isBlank } from './roster.js';
 
 export interface FirstCopies {
@@ -33,10 +34,13 @@ export async function makeFirstCopies(mirror: Mirror, request: FirstCopies): Pro
   if (copies.stamp !== undefined || (isSingle && unfinishedId === undefined)) return;
   // A drive that is away may have the first roster of an earlier attempt, with these ids.
   const stamp = blankStamp(unfinishedId ?? request.nodeId);
+  // Such a drive may have a blank stamp too, and so may one whose write fails.
+  const founders = new Set([...named].filter(({ problem }) => unfinishedId && problem));
   const prepare = async (place: Place): Promise<(Candidate & { place: Place })[]> => {
     try {
       if (place !== sole && !(await lockIfUnused(place, request))) return [];
       await place.syncPath();
+      founders.add(place);
       await place.write({ ...stamp, placeId: place.id ?? randomUuid(runtime) });
       const { availableBytes: freeBytes } = await place.fs.space(place.path);
       const { device, isDirectory } = place;
@@ -53,7 +57,8 @@ export async function makeFirstCopies(mirror: Mirror, request: FirstCopies): Pro
   const members = choosePlaces(candidates, wanted).map(({ place }) => place);
   for (const place of members) place.isClean = false;
   for (const { place } of candidates) if (!members.includes(place)) copies.witnesses.add(place);
-  await copies.beginEmpty(stamp, members, wanted);
+  const entries = [...founders].map(({ id, path }) => ({ id: id ?? path, path }));
+  await copies.beginEmpty(stamp, members, wanted, foundersOf(entries));
 }
 
 /** The datanode reports a disk that has other files, and `claim` keeps a folder of the user's. */

@@ -50,6 +50,9 @@ export const survivesParity = (roster: Roster): boolean =>
 export const isQuorum = (rosters: readonly Roster[], has: Has): boolean =>
   rosters.every((roster) => isQuorumOf(roster, has));
 
+const isOnlyQuorum = (rosters: readonly Roster[], has: Has): boolean =>
+  rosters.every((roster) => isQuorumOf(roster, has) && !isQuorumOf(roster, (id) => !has(id)));
+
 export interface Standing {
   /** The latest roster that any of the places has stored. */
   readonly latest: Roster;
@@ -90,10 +93,21 @@ export function standingOf(stamps: readonly Stamp[]): Standing {
     (stamp) => !latest.members.includes(stamp.placeId) || isCurrent(stamp, latest),
   );
   const isHere: Has = (id) => voters.some(({ placeId }) => placeId === id);
-  const isProven = [latest, ...announced].every(
-    (roster) => isQuorumOf(roster, isHere) && !isQuorumOf(roster, (id) => !isHere(id)),
-  );
-  return { latest, announced, isProven, isHere };
+  return { latest, announced, isProven: isOnlyQuorum([latest, ...announced], isHere), isHere };
+}
+
+/** What binds a node's first roster: half of the places that may have a blank stamp (O-87a). */
+export function foundersOf(founders: readonly { id: string; path: string }[]): Roster {
+  const places = founders.map(({ id, path }) => ({ id, path, device: '' }));
+  const members = places.map(({ id }) => id);
+  return { generation: 0, members, wanted: 1, places, quorum: Math.ceil(places.length / 2) };
+}
+
+/** Whether blank stamps prove that so many unreadable places have acknowledged nothing. */
+export function provesUnfinished(blanks: readonly Stamp[], unreadable: number): boolean {
+  const isHere: Has = (id) => blanks.some(({ placeId }) => placeId === id);
+  const announced = blanks.flatMap((stamp) => stamp.announced ?? []);
+  return unreadable === 0 || (blanks.length > unreadable && isOnlyQuorum(announced, isHere));
 }
 
 /** Where the places of these rosters were that do not belong to the set. */

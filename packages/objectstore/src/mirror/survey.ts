@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path';
 import { isStoreError, messageOf, problemOf, StoreError, withNextStep } from '../model/errors.js';
 import { type Place, PlaceInUse } from './place.js';
-import { pathsBeyond, standingOf } from './quorum.js';
+import { pathsBeyond, provesUnfinished, standingOf } from './quorum.js';
 import { historyOf, isBlank, isCurrent, isOfCopy, type Roster, type Stamp } from './roster.js';
 import type { Root } from './trees.js';
 
@@ -178,9 +178,12 @@ async function withUnnamed(
 async function withoutRoster(request: SurveyRequest, places: readonly Place[]): Promise<Survey> {
   const blanks = places.filter(({ stamp, problem }) => stamp && isBlank(stamp) && !problem);
   const unreadable = places.filter(({ problem }) => problem !== undefined);
-  // A few drives may have failed just after their stamps, and the others have gone on without them.
-  const blank = blanks.length >= unreadable.length ? blanks[0] : undefined;
-  const sole = await soleCopy(request, blank);
+  const stamps = blanks.flatMap(({ stamp }) => stamp ?? []);
+  // Drives may have failed just after their stamps, and the others have gone on without them.
+  if (stamps.length > 0 && !provesUnfinished(stamps, unreadable.length)) {
+    throw unusable(unreadable[0] as Place, REPAIR_OR_REPLACE);
+  }
+  const sole = await soleCopy(request, blanks[0]);
   const unfinishedId = blanks[0]?.stamp?.nodeId;
   return { members: [sole], stamp: undefined, ...(unfinishedId && { unfinishedId }) };
 }
@@ -206,12 +209,15 @@ async function soleCopy(
   }
   if (sole !== directory) await lock(sole);
   if (sole.problem === undefined) return sole;
-  const what = `cannot use the directory ${sole.path}: ${messageOf(sole.problem)}`;
-  const next =
-    sole === directory
-      ? 'Name a writable one'
-      : 'Repair that drive. If the node has never been ready, you can leave it out or replace it';
-  throw new StoreError('InvalidConfiguration', `${what}. ${next}`, { cause: sole.problem });
+  throw unusable(sole, sole === directory ? 'Name a writable one' : REPAIR_OR_REPLACE);
+}
+
+const REPAIR_OR_REPLACE =
+  'Repair that drive. If the node has never been ready, you can leave it out or replace it';
+
+function unusable({ path, problem: cause }: Place, next: string): StoreError {
+  const what = `cannot use the directory ${path}: ${messageOf(cause)}`;
+  return new StoreError('InvalidConfiguration', `${what}. ${next}`, { cause });
 }
 
 /** Where a node that has no copy left begins again: in `--dir`, or else on one of its disks. */

@@ -50,6 +50,47 @@ for (const [name, count, lost, options] of CASES) {
   });
 }
 
+/** These drives fail once they have stored so many stamps. */
+function failAfterStamps(bed: Bed, drives: readonly string[], count: number): void {
+  for (const drive of drives) {
+    let left = count;
+    const rename = async (from: string, to: string): Promise<void> => {
+      if (to.endsWith('/mirror.json') && left-- <= 0) {
+        bed.broken.set(drive, DEAD_DRIVE);
+        await DEAD_DRIVE.rename(from, to);
+      }
+      await bed.real.rename(from, to);
+    };
+    bed.broken.set(drive, { ...routedFileSystem(() => bed.real), rename });
+  }
+}
+
+for (const count of [1, 2]) {
+  test(`two of four drives that failed after stamp ${count} found no second store`, async () => {
+    await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-2-2', directory: undefined });
+    failAfterStamps(bed, ['a', 'b'], count);
+    await bed.start();
+    await bed.store.createVolume('acknowledged');
+    await bed.stop();
+
+    bed.broken.clear();
+    for (const drive of ['c', 'd']) bed.broken.set(drive, DEAD_DRIVE);
+    await assert.rejects(bed.start(), /cannot use the directory .*Repair that drive/);
+    bed.broken.clear();
+    await bed.start();
+    await assert.rejects(bed.store.createVolume('acknowledged'), /exists/);
+  });
+}
+
+test('one of four drives does not finish a first start alone', async () => {
+  await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-2-2', directory: undefined });
+  failAfterStamps(bed, ['b', 'c', 'd'], 1);
+  await assert.rejects(bed.start(), /too few drives are left/);
+  bed.broken.clear();
+  await bed.start();
+  await bed.fill();
+});
+
 for (const directory of ['a/meta', 'a/store', 'a/store/meta']) {
   test(`with --dir ${directory}, the copies are on three drives and all disks work`, async () => {
     await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-2-2' });
