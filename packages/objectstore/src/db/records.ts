@@ -4,13 +4,13 @@
  */
 import { crc32c } from '@node-rs/crc32';
 import { messageOf, StoreError } from '../model/errors.js';
+import { hex32 } from './keys.js';
 
 const CRC_DIGITS = 8;
 
 export function encodeRecord(key: string, row: unknown): string {
   const text = JSON.stringify(row);
-  const crc = crc32c(key + text).toString(16);
-  return crc.padStart(CRC_DIGITS, '0') + text;
+  return hex32(crc32c(key + text)) + text;
 }
 
 /** Returns the JSON text. `where` names the database in the error. */

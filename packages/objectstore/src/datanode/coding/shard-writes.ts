@@ -9,7 +9,6 @@ import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf, digestOf, lengthOf, matchesChunk } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import {
-  CODED_COMMIT,
   keepsChunks,
   pieceAt,
   pieceBytesOf,
@@ -22,7 +21,7 @@ import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import type { NewRecord } from '../storage/packs.js';
-import { type Block, createBlock } from '../storage/rows.js';
+import { type Block, createPiece } from '../storage/rows.js';
 import { encodeTrailer, indexed, TRAILER_LEVEL, trailerFor } from '../storage/trailers.js';
 
 const NO_BYTES = new Uint8Array(0);
@@ -186,7 +185,7 @@ export class ShardWrites {
 }
 
 function pieceOf({ localId, chunks, whole }: DatanodeRequest): Block {
-  return { ...createBlock(localId, CODED_COMMIT, chunks), whole };
+  return createPiece(localId, chunks, whole);
 }
 
 function checkRequest(request: DatanodeRequest, shard: ShardOf, isVerified: boolean): void {

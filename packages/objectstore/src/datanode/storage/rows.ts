@@ -4,7 +4,7 @@ import { numberKey } from '../../db/keys.js';
 import { residentTable, table } from '../../db/types.js';
 import type { Pipeline } from '../../model/blocks.js';
 import { type ChecksumType, type Chunk, digestOf, lengthOf } from '../../model/checksums.js';
-import type { ShardOf, WholeBlock } from '../../model/pieces.js';
+import { CODED_COMMIT, type ShardOf, type WholeBlock } from '../../model/pieces.js';
 import type { BlockData } from '../../proto/datanode-types.js';
 import type { ScrubResult } from '../../rpc/api/node-api.js';
 import type { ReplicaState } from '../../rpc/api/scm-api.js';
@@ -170,6 +170,12 @@ export function createBlock(
   return { localId, commitSequenceId, chunks, length: lengthOf(chunks), record };
 }
 
+/** All pieces have one shape. Adding a field to a copy of an object is slow. */
+export function createPiece(localId: number, chunks: readonly Chunk[], whole?: WholeBlock): Block {
+  const [commitSequenceId, length] = [CODED_COMMIT, lengthOf(chunks)];
+  return { localId, commitSequenceId, chunks, length, record: undefined, whole };
+}
+
 /** The bytes that a row relies on: those of its block, and its trailer. */
 export const storedBytesOf = ({ length, trailer }: Block): number => length + (trailer?.[0] ?? 0);
 
@@ -213,5 +219,5 @@ export function fromBlockRow(localId: number, row: BlockRow): Block {
   if (whole === undefined) return block;
   const [length, digest, original] = whole;
   const chunks = original.length === 0 ? undefined : fromChunkRows(original);
-  return { ...block, whole: { length, digest, chunks }, trailer };
+  return { whole: { length, digest, chunks }, trailer, ...block };
 }

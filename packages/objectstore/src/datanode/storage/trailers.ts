@@ -23,9 +23,9 @@ import {
   RunningChecksums,
 } from '../../model/checksums.js';
 import { joinChecksums } from '../../model/joined-checksums.js';
-import { CODED_COMMIT, placeOf } from '../../model/pieces.js';
+import { placeOf } from '../../model/pieces.js';
 import { headerOf, RECORD_HEADER_BYTES, TRAILER_ID } from './pack-records.js';
-import { type Block, type ContainerRow, createBlock, fromBlockRow, toBlockRow } from './rows.js';
+import { type Block, type ContainerRow, createPiece, fromBlockRow, toBlockRow } from './rows.js';
 
 export const TRAILER_LEVEL = 4;
 const BYTES_PER_ROW_CHECKSUM = 1024 * 1024;
@@ -73,7 +73,7 @@ export function trailerFor(index: Database, shard: Shard, block: Block): Buffer 
 export function encodeTrailer(shard: Shard, piece: Block): Buffer {
   const { localId, whole } = piece;
   const chunk = detachableOf(piece);
-  const full = { ...createBlock(localId, CODED_COMMIT, chunk ? [chunk] : piece.chunks), whole };
+  const full = createPiece(localId, chunk ? [chunk] : piece.chunks, whole);
   const text = JSON.stringify(toBlockRow(full));
   const trailer = Buffer.allocUnsafe(RECORD_HEADER_BYTES + text.length + LENGTH_BYTES);
   const content = trailer.subarray(RECORD_HEADER_BYTES);
