@@ -131,10 +131,16 @@ test('a start makes the files of all copies equal (O-86)', async () => {
 
 test('a drive that has missed the founding of its node founds no second one (O-87a)', async () => {
   using folder = temporaryFolder();
-  mkdirSync(`${folder.path}/0/metadata`, { recursive: true });
-  const stamp = encodeStamp({ ...blankStamp('node'), placeId: 'early' });
-  writeFileSync(`${folder.path}/0/metadata/mirror.json`, stamp);
+  const stampBlank = (n: number): void => {
+    mkdirSync(`${folder.path}/${n}/metadata`, { recursive: true });
+    const stamp = encodeStamp({ ...blankStamp('node'), placeId: `early ${n}` });
+    writeFileSync(`${folder.path}/${n}/metadata/mirror.json`, stamp);
+  };
+  stampBlank(0);
   const startWithout = async (...failed) => (await mirrorIn(folder.path, 3, failed)).mirror.close();
   await rejects(startWithout(1, 2), /cannot use the directory .*EIO/);
+  // Those two may have been the only drives that the first start could write to.
+  await rejects(startWithout(2), /cannot use the directory .*EIO/);
+  stampBlank(1);
   await startWithout(2);
 });
