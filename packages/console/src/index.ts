@@ -11,6 +11,7 @@ export type {
   Membership,
   ScrubStatus,
   StoreOperation,
+  TaskStatus,
   WebhookStatus,
 } from './api/operations.js';
 export type {

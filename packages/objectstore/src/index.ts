@@ -81,6 +81,7 @@ export type {
   SnapshotInfo,
   SnapshotSchedule,
 } from './model/snapshots.js';
+export type { TaskName, TaskStatus } from './model/tasks.js';
 export type {
   ConsoleOptions,
   HttpsOptions,

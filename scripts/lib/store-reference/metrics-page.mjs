@@ -15,6 +15,7 @@ const TITLES = {
   om: 'OM',
   scm: 'SCM',
   datanode: 'Datanode',
+  task: 'Background work',
   ozone: 'Ozone',
 };
 

@@ -58,6 +58,18 @@ export interface ScrubStatus {
   } | null;
 }
 
+/** One kind of background work that has run since its node started. */
+export interface TaskStatus {
+  /** The address of the node. */
+  readonly node: string;
+  readonly name: string;
+  /** The parts of the work in progress, or 0, and how many of them are finished. */
+  readonly total: number;
+  readonly done: number;
+  /** When it last finished all its work. */
+  readonly completedMs: number | null;
+}
+
 /** It has no URL, which may hold a credential. */
 export interface WebhookStatus {
   readonly name: string;

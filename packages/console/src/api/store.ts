@@ -4,6 +4,7 @@ import type {
   LossStatus,
   MemberStatus,
   ScrubStatus,
+  TaskStatus,
   WebhookStatus,
 } from './operations.js';
 import type { RetentionMode } from './settings.js';
@@ -136,6 +137,7 @@ export interface StoreStatus {
   /** When the latest backup of the metadata on the disks of a running node was made. */
   readonly backupMs?: number;
   readonly webhooks?: readonly WebhookStatus[];
+  readonly tasks?: readonly TaskStatus[];
 }
 
 /** Bytes a second over all datanodes, so that a write counts with all its replicas or pieces. */

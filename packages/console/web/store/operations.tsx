@@ -42,6 +42,7 @@ export function OperationsPage({ permissions: { changeCluster } }: PageProps) {
             <Summary report={report} />
             <Losses losses={report.losses} />
             {report.storage && <Scrubs nodes={report.storage.nodes} canChange={changeCluster} />}
+            <Tasks report={report} />
             <Webhooks report={report} />
           </>
         )}
@@ -159,6 +160,27 @@ const Scrubs = (props: { nodes: readonly DatanodeStatus[]; canChange: boolean })
         </tr>
       ))}
     </Table>
+  </Card>
+);
+
+const Tasks = ({ report: { tasks = [] } }: { report: StoreReport }) => (
+  <Card title="Background work">
+    {tasks.length === 0 ? (
+      <p class="line">No node has reported any.</p>
+    ) : (
+      <Table head={['Node', 'Task', 'Progress', '@Last completed']}>
+        {tasks.map(({ node, name, total, done, completedMs }) => (
+          <tr key={`${node} ${name}`}>
+            <td class="mono">
+              <Name text={node} />
+            </td>
+            <td class="strong">{capitalized(name.replace('-', ' '))}</td>
+            <td>{total === 0 ? 'Idle' : `${count(done)} of ${count(total)}`}</td>
+            <td class="when">{date(completedMs)}</td>
+          </tr>
+        ))}
+      </Table>
+    )}
   </Card>
 );
 

@@ -56,6 +56,9 @@ export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
     // Either service may be frozen alone, after a freeze that was interrupted.
     ...((isFrozen || (om && storage)) && { isFrozen }),
     ...(backupMs !== undefined && { backupMs }),
+    tasks: (status.nodes ?? []).flatMap(({ address: node, tasks = [] }) =>
+      tasks.map((task) => ({ node, completedMs: null, ...task })),
+    ),
     webhooks: webhooks.map(({ name, backlog, maxBacklog, dropped, oldestMs = null }) => ({
       name,
       backlog,

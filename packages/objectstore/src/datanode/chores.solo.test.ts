@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { nodeRuntime } from 'kontiki';
+import { nodeRuntime, prometheusText } from 'kontiki';
 import { Tasks } from '../common/tasks.js';
 import { Database } from '../db/database.js';
 import { numberKey } from '../db/keys.js';
@@ -57,7 +57,9 @@ async function startWith(t: TestContext, sets: readonly SetPlan[], disks = 3) {
   await addSets(node, sets);
   await node.start();
   timers.mock.restore();
-  await until('the check of the files', async () => (await node.role!.findings()).length === 0);
+  await until('the check of the files', async () =>
+    (await node.role!.findings()).every(({ code }) => code === 'ScrubLate'),
+  );
   const beats = node.heartbeats.length;
   await until('the full report', () => node.heartbeats.length > beats + 2);
   return { node, chores, [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose]() };
@@ -126,11 +128,37 @@ test('bounded searches reach the one shard set that can be spread', async (t) =>
   deepEqual([countOn(node, 0), countOn(node, 1), countOn(node, 2)], [301, 301, 301]);
 });
 
-test('a patrol looks only at the containers that are due, or verified in the future', async (t) => {
+test('a round takes the containers that are half due, or verified in the future', async (t) => {
   const after = (days: number) => ({ disks: [0], scrubbedAtMs: Date.now() + days * 86_400_000 });
-  await using started = await startWith(t, [...spread(20), after(-6), after(-8), after(8)]);
-  equal(await countTouched(started.chores.get('scrub')!), 2);
+  await using started = await startWith(t, [...spread(20), ...[-3, -4, -8, 8].map(after)]);
+  equal(await countTouched(started.chores.get('scrub')!), 3);
   equal(await countTouched(started.chores.get('scrub')!), 0);
+});
+
+test('no round begins before a container is due, and a late one is a finding', async (t) => {
+  for (const [days, codes, count] of [
+    [6, [], 0],
+    [27, [], 1],
+    [29, ['ScrubLate'], 1],
+  ] as const) {
+    const scrubbedAtMs = Date.now() - days * 86_400_000;
+    await using started = await startWith(t, [{ disks: [0], scrubbedAtMs }]);
+    const found = async () => (await started.node.role!.findings()).map(({ code }) => code);
+    deepEqual(await found(), codes);
+    equal(started.node.role!.scrubber.status.verifiedSinceMs, scrubbedAtMs);
+    equal(await countTouched(started.chores.get('scrub')!), count);
+    deepEqual(await found(), []);
+  }
+});
+
+test('the gauges and the state of the scrub are known without a walk', async (t) => {
+  await using started = await startWith(t, spread(300));
+  const read = () => {
+    const text = prometheusText(started.node.role!.raft.metrics.list());
+    ok(/^objectstore_datanode_containers\S* 900$/m.test(text));
+    ok(started.node.role!.scrubber.status.verifiedSinceMs);
+  };
+  ok((await countTouched(read)) <= 256);
 });
 
 test('the parity of the shards is known without a walk over their sets', async (t) => {

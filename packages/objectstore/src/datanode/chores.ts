@@ -1,9 +1,11 @@
 /** The work that a datanode does at intervals, without a command. */
+
 import { within } from '../common/time.js';
 import type { DiskBalancer } from './disk/disk-balancer.js';
 import type { Environment } from './environment.js';
 import type { Inventory } from './repair/inventory.js';
 import type { Scrubber } from './repair/scrubber.js';
+import type { Cleanup } from './storage/cleanup.js';
 import type { ContainerSet } from './storage/container-set.js';
 
 /** The longest pause between two looks for containers to scrub and blocks to forget. */
@@ -16,7 +18,8 @@ const NEARLY_EMPTY = 256;
 export interface Chores {
   readonly containers: ContainerSet;
   readonly inventory: Pick<Inventory, 'patrol'>;
-  readonly scrubber: Pick<Scrubber, 'patrol' | 'resume' | 'verify'>;
+  readonly scrubber: Pick<Scrubber, 'hurry' | 'patrol' | 'resume' | 'verify'>;
+  readonly cleanup: Pick<Cleanup, 'relieve'>;
   readonly balancer: Pick<DiskBalancer, 'run'>;
   /** A disk has become full, or is no longer. */
   onNews(): void;
@@ -50,6 +53,7 @@ export function startChores(environment: Environment, chores: Chores): void {
   });
   const patrolMs = Math.min(PATROL_MS, settings.scrubIntervalMs);
   tasks.every(patrolMs, 'scrub', () => scrubber.patrol(), 0);
+  tasks.every(patrolMs, 'verify new replicas', async () => scrubber.hurry(), 0);
   scrubber.resume();
   tasks.every(patrolMs, 'resume a scrub', async () => scrubber.resume());
   // Without this, a heartbeat could call a disk empty that has orphans.
@@ -70,6 +74,7 @@ export function startChores(environment: Environment, chores: Chores): void {
   });
   const removeReplaced = () => orphans.removeReplaced((copy) => scrubber.verify(copy));
   tasks.every(diskCheckMs, 'remove replaced folders', removeReplaced, 0);
+  tasks.every(diskCheckMs, 'free dead space', async () => chores.cleanup.relieve());
   inventory.patrol();
   tasks.every(PATROL_MS, 'check the files', async () => inventory.patrol());
 }

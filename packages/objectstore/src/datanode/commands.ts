@@ -215,7 +215,8 @@ export class Commands {
     const repair = new Rebuild(this.#deps, order, controller.signal);
     this.#repairs.set(containerId, { repair, controller });
     try {
-      await this.#repairPermits.run(() => repair.run());
+      const task = environment.scheduler.task('rebuild');
+      await task.run(1, () => this.#repairPermits.run(() => repair.run()));
       const text = `container ${containerId} is in sync, after copying ${repair.copiedBytes} bytes`;
       environment.logger.log('info', text, logEvent({ code: 'container-repaired' }));
       onNews();

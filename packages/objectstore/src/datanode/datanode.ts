@@ -1,32 +1,29 @@
 import { setMaxListeners } from 'node:events';
 import {
   isCorruption,
-  type MetricRegistry,
+  type RaftGroupId,
   RaftLogIOException,
-  RaftServer,
+  type RaftServer,
   type RpcServer,
   StorageNotFormattedError,
   type TlsOptions,
-  type VirtualFileSystem,
 } from 'kontiki';
 import { Semaphore } from 'kontiki/internal';
 import { logEvent } from '../common/log-events.js';
-import { Tasks, Throttle } from '../common/tasks.js';
+import { Scheduler } from '../common/scheduler.js';
+import { Tasks } from '../common/tasks.js';
 import { Database } from '../db/database.js';
 import { levelOf } from '../db/levels.js';
 import { type EngineChoice, storageOf } from '../db/storage.js';
 import { OpenFiles } from '../drive/open-files.js';
-import { PORT_OFFSETS, parseAddress } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import { type Finding, finding } from '../model/findings.js';
-import { READ_SERVICE_PATH } from '../proto/datanode-types.js';
 import type { DiskReport, ScmClient } from '../rpc/api/scm-api.js';
 import { DecodedReads } from '../rpc/datanode/decoded-reads.js';
 import { Locations } from '../rpc/datanode/locations.js';
-import { READ_LIMITS, ReadConnections } from '../rpc/datanode/read-connections.js';
+import { ReadConnections } from '../rpc/datanode/read-connections.js';
 import { Suspects } from '../rpc/datanode/suspects.js';
-import { raftPropertiesOf } from '../rpc/raft-settings.js';
 import type { DatanodeRole, RoleContext } from '../rpc/role.js';
 import { startChores } from './chores.js';
 import { ShardWrites } from './coding/shard-writes.js';
@@ -36,25 +33,27 @@ import { DiskBackups } from './disk/disk-backups.js';
 import { DiskBalancer } from './disk/disk-balancer.js';
 import { DiskQueues, type DiskQueuesContext } from './disk/disk-queues.js';
 import type { DiskPaths } from './disk/disks.js';
+import { setEmptying } from './disk/emptying.js';
 import type { Environment } from './environment.js';
 import { findingsOf } from './findings.js';
+import { DATANODE_GAUGES, totalOf } from './gauges.js';
 import { Heartbeats } from './heartbeats.js';
 import { raiseLevel } from './level.js';
-import { DATANODE_METRICS, DISK_GAUGES } from './metrics.js';
+import { DATANODE_METRICS } from './metrics.js';
 import { limitLargeReads } from './read/large-reads.js';
 import { LocalReads } from './read/local-reads.js';
 import { ReadRequests } from './read/read-requests.js';
-import { type ReadServiceDependencies, ReadStream } from './read/read-service.js';
 import type { RebuildDependencies } from './rebuild/block-sources.js';
+import { rebuildReads } from './rebuild/rebuild-reads.js';
 import { restoreBlocks } from './rebuild/restore.js';
 import { Inventory } from './repair/inventory.js';
 import { Scrubber } from './repair/scrubber.js';
-import { type DatanodeSettings, RAFT_DEFAULTS } from './settings.js';
+import { createRaftServer, createReadServer } from './servers.js';
+import type { DatanodeSettings } from './settings.js';
 import { Cleanup } from './storage/cleanup.js';
 import { type ContainerEvents, ContainerSet } from './storage/container-set.js';
 import { INDEX_FORMAT, INDEX_RESIDENT } from './storage/rows.js';
-import { PortThreads, type PortThreadsContext, workerGroupsOf } from './threads/port-threads.js';
-import { withRoutineRefusals } from './write/block-stream.js';
+import { PortThreads, type PortThreadsContext } from './threads/port-threads.js';
 import { BlockDrafts } from './write/drafts.js';
 import { LocalWrites } from './write/local-writes.js';
 import { Pipelines } from './write/pipelines.js';
@@ -86,8 +85,6 @@ const MAX_FETCHES = 4;
 const MAX_LARGE_READS = 16;
 const PEER_TIMEOUT_MS = 5000;
 const AVOID_PEER_MS = 10_000;
-const MAX_CONNECTIONS = 4096;
-const INBOUND_MEMORY_BYTES = 128 * 1024 * 1024;
 
 /** Wires the parts of a datanode together. */
 export class Datanode implements DatanodeRole {
@@ -124,7 +121,7 @@ export class Datanode implements DatanodeRole {
     const { signal } = this.#closer;
     setMaxListeners(0, signal);
     this.#context = context;
-    this.raft = this.#createServer(context.fileSystem, settings);
+    this.raft = createRaftServer(context, settings, this.#machineOf);
     const queues = new DiskQueues(context, settings);
     const fs = queues.fileSystem;
     const registry = this.raft.metrics.acquireSet(DATANODE_METRICS, node.id, { server: node.id });
@@ -133,7 +130,8 @@ export class Datanode implements DatanodeRole {
     this.#threads = new PortThreads(context, settings);
     const { buffers, checksums } = this.#threads;
     const tasks = new Tasks(runtime, logger, signal);
-    const io = { fs, queues, files, buffers, checksums, index };
+    const { scheduler = new Scheduler(runtime) } = context;
+    const io = { fs, queues, files, buffers, checksums, index, scheduler };
     const environment: Environment = { settings, runtime, logger, metrics, tasks, signal, ...io };
     const onNews = (): void => this.#heartbeats.hurry();
     const containers = new ContainerSet(
@@ -147,10 +145,9 @@ export class Datanode implements DatanodeRole {
     const memory: LeaderMemory = { pendingBytes: 0 };
     const fetches = new Semaphore(MAX_FETCHES);
     const pipelines = new Pipelines({ ...shared, memory, fetches }, this.raft);
-    const throttle = new Throttle(runtime, settings.syncBytesPerSecond);
     const connect = (peer: NodeRef) => (peer.id === node.id ? this.reads : connections.to(peer));
     const shardWrites = new ShardWrites(environment, containers);
-    this.#rebuilding = { ...shared, throttle, connect };
+    this.#rebuilding = { ...shared, ...rebuildReads(shared, () => this.reads) };
     const commands = new Commands({ ...this.#rebuilding, pipelines, cleanup, shardWrites, onNews });
     this.#environment = environment;
     this.#containers = containers;
@@ -170,11 +167,12 @@ export class Datanode implements DatanodeRole {
     const coding = { decoded, writes: shardWrites };
     const requests = new ReadRequests(environment, containers, coding, pipelines);
     const service = { requests, metrics, largeReads: limitLargeReads(containers, MAX_LARGE_READS) };
-    this.#readServer = this.#createReadServer(service);
+    this.#readServer = createReadServer(context, this.#threads, service);
     this.reads = new LocalReads(service, { ...node, runtime, signal, timeoutMs: PEER_TIMEOUT_MS });
     this.writes = new LocalWrites(shared, this.raft);
     this.drafts = new BlockDrafts(shared, this.raft, shardWrites);
-    this.#observe(registry, memory);
+    const { scrubber } = this;
+    registry.observe(DATANODE_GAUGES, { runtime, containers, pipelines, scrubber, memory });
   }
 
   static async start(context: DatanodeContext, settings: DatanodeSettings): Promise<Datanode> {
@@ -229,6 +227,10 @@ export class Datanode implements DatanodeRole {
     return this.#heartbeats.isCatchingUp;
   }
 
+  get deadBytes(): number {
+    return totalOf(this.#containers, 'deadBytes');
+  }
+
   get promptDisks(): readonly string[] {
     return this.#containers.disks.working.flatMap(({ path, isPrompt }) => (isPrompt ? path : []));
   }
@@ -267,7 +269,8 @@ export class Datanode implements DatanodeRole {
     const { address } = this.#context.node;
     const findings = findingsOf(this.#containers, address, await this.unaccounted());
     findings.push(...(await this.#inventory.findings(address)));
-    findings.push(...this.backups.findings(address), ...this.#balancer.findings(address));
+    const parts = [this.backups, this.#balancer, this.scrubber];
+    findings.push(...parts.flatMap((part) => part.findings(address)));
     if (!this.#heartbeats.isScmOutdated) return findings;
     const what = `${address} ignores the SCM, which is at an earlier term than it has been`;
     const next = 'If the SCM was restored from a copy on purpose, restart that datanode';
@@ -305,7 +308,7 @@ export class Datanode implements DatanodeRole {
   }
 
   async setDiskEmptying(path: string, isEmptying: boolean): Promise<void> {
-    this.#containers.setEmptying(path, isEmptying);
+    setEmptying(this.#containers, path, isEmptying);
     await this.#environment.index.flush();
     this.#heartbeats.hurry();
   }
@@ -334,9 +337,10 @@ export class Datanode implements DatanodeRole {
       inventory: this.#inventory,
       scrubber: this.scrubber,
       balancer: this.#balancer,
+      cleanup: this.#cleanup,
       onNews: () => this.#heartbeats.hurry(),
     });
-    this.#cleanup.start(this.#inventory.untilChecked());
+    this.#cleanup.start((container) => this.#inventory.examineOnce(container));
     this.#isOpen = true;
     if (this.#context.registersLater !== true) this.register();
   }
@@ -360,6 +364,9 @@ export class Datanode implements DatanodeRole {
     }
   }
 
+  readonly #machineOf = (groupId: RaftGroupId) =>
+    this.#opensGroupsLater ? undefined : this.#pipelines.createMachine(groupId);
+
   #containerEvents(): ContainerEvents {
     return {
       onNews: () => this.#heartbeats.hurry(),
@@ -368,60 +375,5 @@ export class Datanode implements DatanodeRole {
       hasMetadata: (path) => this.#context.hasMetadata?.(path) === true,
       isAtRest: (pipelineId) => this.#pipelines.isAtRest(pipelineId),
     };
-  }
-
-  #createServer(fileSystem: VirtualFileSystem, settings: DatanodeSettings): RaftServer {
-    const { node, directory, bindHost, tls, runtime, logger } = this.#context;
-    const properties = raftPropertiesOf(this.#context, 'datanodeRaft', {
-      ...RAFT_DEFAULTS,
-      ...workerGroupsOf(settings),
-      'raft.server.log.segment.cache.size.max': `${settings.followerCacheBytes}`,
-      'raft.netty.dataStream.host': bindHost,
-      'raft.netty.dataStream.port': `${parseAddress(node.address).port + PORT_OFFSETS.dataStream}`,
-    });
-    if (properties.getRaw('raft.server.storage.dir') === undefined) {
-      properties.set('raft.server.storage.dir', [`${directory}/raft`]);
-    }
-    return RaftServer.create({
-      id: node.id,
-      stateMachineRegistry: (groupId) =>
-        this.#opensGroupsLater ? undefined : this.#pipelines.createMachine(groupId),
-      ...{ properties, runtime, logger: withRoutineRefusals(logger), fileSystem },
-      ...(runtime.transport && { transport: runtime.transport }),
-      ...(tls !== undefined && { tls: { default: tls } }),
-    });
-  }
-
-  #createReadServer(service: ReadServiceDependencies): RpcServer {
-    const { node, bindHost, tls } = this.#context;
-    const server = this.#threads.transport.createServer({
-      host: bindHost,
-      port: parseAddress(node.address).port + PORT_OFFSETS.datanodeRead,
-      tls,
-      limits: READ_LIMITS,
-      connectionsMax: MAX_CONNECTIONS,
-      inboundMemoryBytes: INBOUND_MEMORY_BYTES,
-    });
-    server.addService({
-      streams: { [READ_SERVICE_PATH]: (stream) => new ReadStream(service, stream) },
-    });
-    return server;
-  }
-
-  #observe(registry: MetricRegistry, memory: LeaderMemory): void {
-    const containers = this.#containers;
-    const { disks } = containers;
-    const working = () => disks.working;
-    registry.gauge('containers', () => [...containers.values()].filter((c) => c.isReplica).length);
-    registry.observe(DISK_GAUGES, containers);
-    registry.gauge('pipelines', () => this.#pipelines.size);
-    registry.gauge('failedDisks', () => disks.all.length - working().length);
-    registry.gauge('used', () => working().reduce((sum, disk) => sum + disk.usedBytes, 0));
-    registry.gauge('free', () => working().reduce((sum, disk) => sum + disk.freeBytes, 0));
-    registry.gauge('unverified', () => {
-      const nowMs = this.#context.runtime.clock.wallTimeMs();
-      return Math.max(0, nowMs - (this.scrubber.status.verifiedSinceMs ?? nowMs));
-    });
-    registry.gauge('pending', () => memory.pendingBytes);
   }
 }

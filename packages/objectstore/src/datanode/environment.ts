@@ -1,5 +1,6 @@
 import type { Logger, Runtime } from 'kontiki';
 import type { MessagePool } from 'kontiki/internal';
+import type { Scheduler } from '../common/scheduler.js';
 import type { Tasks } from '../common/tasks.js';
 import type { Database } from '../db/database.js';
 import type { OpenFiles } from '../drive/open-files.js';
@@ -25,6 +26,7 @@ export interface Environment {
   /** The block index. */
   readonly index: Database;
   readonly tasks: Tasks;
+  readonly scheduler: Scheduler;
   /** Aborts when the datanode closes. */
   readonly signal: AbortSignal;
 }

@@ -49,11 +49,11 @@ export function findingsOf(
 
 function absentFindings(containers: ContainerSet, address: string): NodeFinding[] {
   const counts = new Map<string, { count: number; bytes: number }>();
-  for (const { isAbsent, row } of containers.values()) {
+  for (const { row } of containers.missing()) {
     // The SCM deletes an empty shard set instead of rebuilding it, so nothing would end the
     // finding.
     const isEmptyShard = row.shard !== undefined && row.blockCount === 0;
-    if (!isAbsent || (isEmptyShard && containers.disks.isReplaced(row.diskId))) continue;
+    if (isEmptyShard && containers.disks.isReplaced(row.diskId)) continue;
     const { count = 0, bytes = 0 } = counts.get(row.diskId) ?? {};
     counts.set(row.diskId, { count: count + 1, bytes: bytes + row.usedBytes });
   }

@@ -1,5 +1,4 @@
-import { counter, defineMetrics, gauge, type Instruments, type Readers, timer } from 'kontiki';
-import type { DiskState } from '../rpc/api/scm-api.js';
+import { counter, defineMetrics, gauge, type Instruments, timer } from 'kontiki';
 
 export const DATANODE_METRICS = defineMetrics({
   application: 'objectstore',
@@ -27,6 +26,7 @@ export const DATANODE_METRICS = defineMetrics({
       unit: 'bytes',
     }),
     used: gauge('Size of all blocks', { unit: 'bytes' }),
+    dead: gauge('Space that deleted blocks still take in packs', { unit: 'bytes' }),
     free: gauge('Space that blocks may still use', { unit: 'bytes' }),
     unverified: gauge('Age of the oldest verification of a container', { unit: 'milliseconds' }),
     pending: gauge('Leader: size of the unanswered writes of all pipelines', { unit: 'bytes' }),
@@ -34,15 +34,3 @@ export const DATANODE_METRICS = defineMetrics({
 });
 
 export type DatanodeMetrics = Instruments<typeof DATANODE_METRICS.metrics>;
-
-interface DiskSource {
-  readonly disks: { readonly all: readonly { readonly path: string; readonly state: DiskState }[] };
-  values(): Iterable<{ readonly isAbsent: boolean; readonly row: { readonly usedBytes: number } }>;
-}
-
-export const DISK_GAUGES: Readers<DiskSource> = {
-  diskState: ({ disks }) =>
-    disks.all.map(({ path, state }) => ({ labels: { path, state }, value: 1 })),
-  absent: (containers) =>
-    [...containers.values()].reduce((sum, one) => sum + (one.isAbsent ? one.row.usedBytes : 0), 0),
-};

@@ -37,9 +37,9 @@ export interface DatanodeSettings {
   readonly idleBlockMs: number;
   /** How often each container is read and verified. */
   readonly scrubIntervalMs: number;
-  /** The rate of the scrubber. A scrub on demand has that of the copies. */
+  /** A limit on the scrubs of all drives together. One on demand has that of the copies. */
   readonly scrubBytesPerSecond: number;
-  /** The rate of all container copies to this node together, and of emptying a disk. */
+  /** A limit on all container copies to this node together, and on emptying a disk. */
   readonly syncBytesPerSecond: number;
   /** Data moves between disks whose shares of used space differ by more. 100 turns that off. */
   readonly balanceThresholdPercent: number;
@@ -70,8 +70,8 @@ export const DEFAULT_DATANODE_SETTINGS: DatanodeSettings = {
   fetchTimeoutMs: 10_000,
   idleBlockMs: 600_000,
   scrubIntervalMs: 7 * 24 * 3_600_000,
-  scrubBytesPerSecond: 8 * MIB,
-  syncBytesPerSecond: 64 * MIB,
+  scrubBytesPerSecond: Number.POSITIVE_INFINITY,
+  syncBytesPerSecond: Number.POSITIVE_INFINITY,
   balanceThresholdPercent: 10,
   balanceBytesPerSecond: 32 * MIB,
   maxSyncs: 2,

@@ -3,6 +3,7 @@
 import type { Logger, Runtime } from 'kontiki';
 import { codeOf } from '../common/files.js';
 import { logEvent } from '../common/log-events.js';
+import type { Task } from '../common/scheduler.js';
 import { allFinished, Tasks } from '../common/tasks.js';
 import { sleep } from '../common/time.js';
 import { Backoff } from '../drive/backoff.js';
@@ -28,6 +29,7 @@ export interface UpkeepDependencies extends Pick<CopyContext, 'admissionTo'> {
   readonly mirror: Mirror;
   readonly runtime: Runtime;
   readonly logger: Logger;
+  readonly task: Task;
   readonly checkMs: number;
   readonly scrubIntervalMs: number;
   /** Undefined until the datanode runs. */
@@ -104,13 +106,13 @@ export class Upkeep {
     const { copies } = this.#context;
     await this.#compare(true);
     const disputed: string[] = [];
-    for (const rows of databasesOf(copies)) {
+    await this.#deps.task.each(databasesOf(copies), async (rows) => {
       const digests = await digestsOf(rows, this.#pause);
-      if (new Set(digests.values()).size < 2) continue;
+      if (new Set(digests.values()).size < 2) return;
       const text = `the copies of the database ${rows.name.slice(1)} have different rows`;
       this.#deps.logger.log('error', text, logEvent({ code: 'metadata-copies-differ' }));
       if (!dropOutvoted(copies, rows.name, digests)) disputed.push(rows.name);
-    }
+    });
     this.disputed = disputed;
     await this.#verifyTables();
   }
@@ -160,11 +162,14 @@ export class Upkeep {
     await Promise.all(places.all.filter(isFree).map((place) => place.unlock()));
   }
 
-  readonly #pause = (delayMs: number): Promise<void> =>
-    sleep(this.#deps.runtime, delayMs, this.#closer.signal);
+  readonly #pause = async (delayMs: number): Promise<void> => {
+    await sleep(this.#deps.runtime, delayMs, this.#closer.signal);
+    await this.#deps.task.step('routine', this.#closer.signal);
+  };
 
-  async #verifyTables(): Promise<void> {
-    for (const rows of databasesOf(this.#context.copies)) await verifyTables(rows, this.#pause);
+  #verifyTables(): Promise<void> {
+    const databases = databasesOf(this.#context.copies);
+    return this.#deps.task.each(databases, (rows) => verifyTables(rows, this.#pause));
   }
 
   async #spreadReads(): Promise<void> {

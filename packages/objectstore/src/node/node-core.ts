@@ -3,6 +3,7 @@ import type { Logger, MetricRegistries, TlsOptions } from 'kontiki';
 import { ClusterClient } from '../client/cluster-client.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { logEvent } from '../common/log-events.js';
+import { Scheduler } from '../common/scheduler.js';
 import { backoffMs, sleep, within } from '../common/time.js';
 import { RowStamps } from '../db/row-stamps.js';
 import { Upkeep } from '../mirror/upkeep.js';
@@ -27,6 +28,8 @@ import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.j
 import { Auditor } from './health/auditor.js';
 import { observeCluster } from './health/cluster-metrics.js';
 import { membersOf } from './health/inspection.js';
+import { configurationOf, leads } from './health/leadership.js';
+import { observeTasks } from './health/task-health.js';
 import { admissionTo } from './metadata/admission.js';
 import { checkDrivesAnswer } from './metadata/limits.js';
 import { wishOf } from './metadata/wish.js';
@@ -74,19 +77,6 @@ export interface NodeCoreDependencies {
 const MIRROR_WAIT_MS = 5000;
 const SERVICES = ['scm', 'om'] as const;
 
-const leads = ({ raft }: ServiceRole): boolean =>
-  raft.groupIds.some((id) => raft.findDivision(id)?.isLeaderReady === true);
-
-function configurationOf(
-  om: ServiceRole | undefined,
-): Pick<NodeDescription, 'configurationIndex' | 'soleLeaderIndex'> {
-  const [division] = om?.raft.groupIds.map((id) => om.raft.findDivision(id)) ?? [];
-  const { index = -1 } = division?.configuration ?? {};
-  if (division === undefined || index < 0) return {};
-  const isSoleLeader = division.isLeaderReady && membersOf(om, 'om').length === 1;
-  return { configurationIndex: index, ...(isSoleLeader && { soleLeaderIndex: index }) };
-}
-
 /** A node without its front ends: its control port, its cluster, and its three Raft roles. */
 export class NodeCore {
   readonly roles: { om?: ServiceRole; scm?: ServiceRole; datanode?: DatanodeRole } = {};
@@ -95,6 +85,7 @@ export class NodeCore {
   readonly #connections: Connections;
   readonly #startId: string;
   readonly #upkeep: Upkeep;
+  readonly #scheduler: Scheduler;
   readonly #claims: AddressClaims;
   /** That of the policy at the start. It counts until shards show one, which may be later. */
   #firstParity: number | undefined;
@@ -121,7 +112,9 @@ export class NodeCore {
     });
     this.#startId = Buffer.from(runtime.random.bytes(12)).toString('base64url');
     const { diskCheckMs: checkMs, scrubIntervalMs } = datanodeSettingsOf(options);
+    this.#scheduler = new Scheduler(runtime);
     this.#upkeep = new Upkeep({
+      task: this.#scheduler.task('metadata-scrub'),
       mirror: deps.directory.mirror,
       runtime,
       logger,
@@ -142,6 +135,7 @@ export class NodeCore {
     const service = new NodeService({
       mirror: deps.directory.mirror,
       upkeep: this.#upkeep,
+      scheduler: this.#scheduler,
       platform: deps.platform,
       roles: this.roles,
       client: () => this.#client,
@@ -212,6 +206,7 @@ export class NodeCore {
       runtime,
       logger,
       signal,
+      scheduler: this.#scheduler,
       serveEarly: (name, handle) => this.#control.register(name, handle),
       onFailure: this.#deps.onFailure,
     };
@@ -301,6 +296,7 @@ export class NodeCore {
     const { runtime, logger, signal } = this.#deps;
     const leader = () => (this.roles.om && leads(this.roles.om) ? this.#client : undefined);
     observeCluster({ metrics, nodeId: this.#record.id, runtime, logger, signal, leader });
+    observeTasks(metrics, this.#record.id, this.#scheduler, runtime);
   }
 
   updateTls(tls: TlsOptions): void {
@@ -377,7 +373,8 @@ export class NodeCore {
     if (om === undefined || !intervalMs) return;
     const latest = async () => await datanode?.backups.latest();
     const { address } = this.#record;
-    const rounds = { ...shared, address, intervalMs, latest, isLeader: () => leads(om) };
+    const task = this.#scheduler.task('backup');
+    const rounds = { ...shared, task, address, intervalMs, latest, isLeader: () => leads(om) };
     this.#backups = resources.add('backups', new BackupRounds(rounds));
   }
 

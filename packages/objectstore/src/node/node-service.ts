@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import * as v from 'valibot';
 import type { StatusSource } from '../client/status/status.js';
+import type { Scheduler } from '../common/scheduler.js';
 import { within } from '../common/time.js';
 import { unknownMethod } from '../db/executor.js';
 import type { Upkeep } from '../mirror/upkeep.js';
@@ -21,6 +22,7 @@ import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import { parser } from '../rpc/control/parse.js';
 import type { DatanodeRole } from '../rpc/role.js';
 import { formerFolders, type Inspected, inspect } from './health/inspection.js';
+import { taskFindings } from './health/task-health.js';
 import { mirrorFindings, reportOf } from './metadata/findings.js';
 import type { Platform } from './platform.js';
 import { storeOwnBackup } from './recovery/own-backups.js';
@@ -28,6 +30,7 @@ import { storeOwnBackup } from './recovery/own-backups.js';
 export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'roles'> {
   readonly upkeep: Pick<Upkeep, 'disputed' | 'missingVoter' | 'target' | 'requestScrub'>;
   readonly platform: Platform;
+  readonly scheduler: Scheduler;
   readonly zone: string | undefined;
   readonly signal: AbortSignal;
   /** Undefined until the node has found its cluster. */
@@ -111,20 +114,23 @@ export class NodeService {
   }
 
   async #inspect(): Promise<NodeInspection> {
-    const { mirror, upkeep, platform, roles } = this.#deps;
+    const { mirror, upkeep, scheduler, platform, roles } = this.#deps;
     const { id, address } = this.#deps.describe();
     const found = await within(platform.runtime, INSPECT_WAIT_MS, this.#examineDrives(address));
     const { findings = [busyFinding(address)], paths = [], backup } = found ?? {};
     const ofMirror = mirrorFindings(mirror, upkeep, address);
+    const ofTasks = taskFindings(scheduler, address);
+    const { datanode } = roles;
     return {
       id,
       wallTimeMs: platform.runtime.clock.wallTimeMs(),
-      findings: [...findings, ...ofMirror, ...this.#deps.findings()],
+      findings: [...findings, ...ofMirror, ...ofTasks, ...this.#deps.findings()],
+      tasks: scheduler.tasks.map(({ status }) => status),
       unaccounted: paths.slice(0, MAX_UNACCOUNTED),
       metadata: reportOf(mirror),
       ...(backup && { backupMs: backup.createdMs, backupKeyGeneration: backup.keyGeneration ?? 1 }),
       ...(this.#deps.zone !== undefined && { zone: this.#deps.zone }),
-      ...(roles.datanode && { scrub: roles.datanode.scrubber.status }),
+      ...(datanode && { scrub: datanode.scrubber.status, deadBytes: datanode.deadBytes }),
       ...(platform.release && { release: platform.release }),
     };
   }

@@ -3,6 +3,7 @@ import { type Logger, withPrefix } from 'kontiki';
 import { checkDeclarations } from '../client/access/declarations.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { withDefaults } from '../common/options.js';
+import type { Scheduler } from '../common/scheduler.js';
 import {
   type DatanodeSettings,
   DEFAULT_DATANODE_SETTINGS,
@@ -50,6 +51,7 @@ export interface RoleEnvironment {
   readonly platform: Platform;
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
+  readonly scheduler: Scheduler;
   readonly signal: AbortSignal;
   /** Serves the calls of a role whose start has not finished. */
   serveEarly(role: 'om' | 'scm', handle: ControlHandler): void;
@@ -167,6 +169,7 @@ async function contextOf(
     runtime,
     fileSystem,
     databaseEngine,
+    scheduler: environment.scheduler,
     logger: withPrefix(environment.logger, role),
     onFailure,
   };

@@ -47,6 +47,8 @@ export interface OmContext extends ServiceContext {
 }
 
 const UPLOADS = new Set(['openKey', 'leaseBlocks', 'createMultipartUpload']);
+/** The calls for which background work makes way, although they may move no block. */
+const OF_CLIENTS = /^(lookup|listDirectory|listVersions|(get|list|delete)Keys?)$/;
 
 type OmService = ReplicatedService<OmCommands & InternalCommands, OmQueries>;
 
@@ -76,6 +78,8 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     statisticsIfOpen(service),
   );
 
+  let served = 0;
+  context.scheduler?.watchClients('om', () => served);
   const lockedOut = new LockedOutSearch({
     database: () => service.database,
     keyring,
@@ -105,6 +109,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     handle(request) {
       if (WITHOUT_LOG.has(request.method)) return handleWithoutLog(request);
       if (request.method !== 'probeMember') counters.requests.increment();
+      if (OF_CLIENTS.test(request.method)) served++;
       if (UPLOADS.has(request.method) && refusal()) return Promise.reject(refusal());
       if (KEY_READS.has(request.method)) return readKeys(request, service, context.access, files);
       if (request.method === 'recoverLease') return recoverLease(request, service, files);

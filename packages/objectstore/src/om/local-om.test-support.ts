@@ -1,12 +1,13 @@
 /** An OM without Raft or a network, on a fake SCM. */
 
-import { MetricRegistries } from 'kontiki';
+import { MetricRegistries, nodeRuntime } from 'kontiki';
+import { Scheduler } from '../common/scheduler.js';
 import { localService } from '../db/local-service.test-support.js';
 import type { BlockId, Exclusions, Pipeline } from '../model/blocks.js';
 import { StoreError } from '../model/errors.js';
 import type { ScmClient } from '../rpc/api/scm-api.js';
 import { omDefinition } from './definition.js';
-import { sweepLifecycle } from './leader/lifecycle-sweep.js';
+import { LifecycleSweep } from './leader/lifecycle-sweep.js';
 import {
   collectGarbage,
   expireAllocations,
@@ -92,8 +93,10 @@ export async function localOm(
     now,
     doubt: () => undefined,
   };
+  const lifecycle = new LifecycleSweep(work, new Scheduler(nodeRuntime()).task('lifecycle'));
   return {
     ...service,
+    work,
     scm,
     settings,
     now,
@@ -103,7 +106,7 @@ export async function localOm(
     },
     /** Does all the background work that is due. */
     async maintain(): Promise<void> {
-      await sweepLifecycle(work);
+      await lifecycle.run();
       await sweepTrash(work);
       await runSnapshotSchedules(work);
       await continueRestores(work);

@@ -1,4 +1,5 @@
 import type { Logger, RaftProperties, RaftServer, TlsOptions } from 'kontiki';
+import type { Scheduler } from '../common/scheduler.js';
 import type { BlockRef, NodeRef } from '../model/blocks.js';
 import type { Finding } from '../model/findings.js';
 import type { ClusterDescription, ScrubStatus } from './api/node-api.js';
@@ -27,6 +28,8 @@ export interface RoleContext {
   readonly runtime: StoreRuntime;
   readonly fileSystem: StoreFileSystem;
   readonly logger: Logger;
+  /** That of the node. A role that runs alone makes its own. */
+  readonly scheduler?: Scheduler | undefined;
   /** Reports that the role cannot go on. The node then shuts down. */
   onFailure(error: Error): void;
 }
@@ -105,6 +108,8 @@ export interface DatanodeRole extends Role {
     request(): Promise<void>;
     cancel(): Promise<void>;
   };
+  /** The space in its packs that deleted blocks still take. */
+  readonly deadBytes: number;
   /** True while the SCM answers its heartbeats. */
   readonly isRegistered: boolean;
   /** For clients in this process, which need not go through the read port. */

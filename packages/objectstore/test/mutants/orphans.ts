@@ -61,7 +61,7 @@ export const ORPHAN_ROWS: readonly Row[] = [
   [
     'a replaced folder goes for a copy that nobody has read',
     'datanode/repair/scrubber.ts',
-    'this.#scrub(container, this.#urgentThrottle)',
+    'this.#scrub(container, this.#urgent)',
     'Promise.resolve(true)',
   ],
   [

@@ -172,7 +172,7 @@ export const REPLY_ROWS: readonly Row[] = [
   ],
   [
     'reply: a sweep counts delete markers as newer versions',
-    'om/leader/lifecycle-sweep.ts',
+    'om/leader/lifecycle-ranges.ts',
     "row.kind !== 'marker'",
     'true',
   ],

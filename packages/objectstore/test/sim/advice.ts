@@ -191,6 +191,8 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   DiskMoveFailed: wait,
   DiskRebuilding: wait,
   ContainersUnverified: wait,
+  ScrubLate: wait,
+  TaskStalled: wait,
   FilesUnchecked: wait,
   FilesLost: wait,
   FormerFolders: wait,

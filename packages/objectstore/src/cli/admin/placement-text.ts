@@ -1,7 +1,7 @@
 /** The lines of `status` on where the data is, and on how well it is kept. */
 
 import type { LossOutcome } from '../../client/status/losses.js';
-import type { ClusterStatus } from '../../client/status/status.js';
+import type { ClusterStatus, NodeSummary } from '../../client/status/status.js';
 import { counted, sizeText } from '../../model/text.js';
 import type { BalancerStatus, StorageStatus } from '../../rpc/api/scm-api.js';
 import { usesCoding } from './redundancy-text.js';
@@ -13,15 +13,27 @@ export function placementLines({ storage, nodes = [], losses = [] }: ClusterStat
   const busy = running > 0 ? `; ${counted(running, 'node')} scrubbing on demand` : '';
   const isKnown = scrubs.length > 0 && sinceMs > 0;
   const verified = isKnown ? `since ${new Date(sinceMs).toISOString()}` : 'except for some';
+  const deadBytes = nodes.reduce((sum, node) => sum + (node.deadBytes ?? 0), 0);
   const hasSeveral = (storage?.nodes.length ?? 0) > 1;
   return [
     ...(storage?.repairs.length ? [copyLine(storage)] : []),
     ...(scrubs.length > 0 ? [`Scrub: all blocks written or verified ${verified}${busy}`] : []),
+    ...(deadBytes > 0 ? [`Dead space: ${sizeText(deadBytes)} in packs`] : []),
+    ...nodes.flatMap(taskLine),
     ...(storage?.balancer && hasSeveral
       ? [balancerLine(storage.balancer, usesCoding(storage) ? 'container' : 'replica')]
       : []),
     ...(hasSeveral ? losses.map(lossLine) : []),
   ];
+}
+
+function taskLine({ address, tasks = [] }: NodeSummary): string[] {
+  const parts = tasks.map(({ name, done, total, completedMs }) => {
+    if (total > 0) return `${name} at ${done} of ${total}`;
+    if (completedMs === undefined) return `${name} not completed`;
+    return `${name} done ${new Date(completedMs).toISOString()}`;
+  });
+  return parts.length === 0 ? [] : [`Background work of ${address}: ${parts.join('; ')}`];
 }
 
 function copyLine({ repairs, containers }: StorageStatus): string {

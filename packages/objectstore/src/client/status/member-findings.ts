@@ -2,6 +2,7 @@
 
 import type { NodeRef } from '../../model/blocks.js';
 import { type Finding, finding, hasCode } from '../../model/findings.js';
+import type { TaskStatus } from '../../model/tasks.js';
 import { durationText } from '../../model/text.js';
 import { describeDoubt } from '../../rpc/api/clock-doubt.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
@@ -29,6 +30,8 @@ export interface NodeReply {
   readonly backupKeyGeneration?: number;
   readonly zone?: string;
   readonly scrub?: ScrubStatus;
+  readonly deadBytes?: number;
+  readonly tasks?: readonly TaskStatus[];
   readonly metadata?: MetadataReport;
 }
 

@@ -3,6 +3,7 @@ import type { NodeRef } from '../../model/blocks.js';
 import { isStoreError, messageOf, problemOf, textDetailOf } from '../../model/errors.js';
 import type { Finding } from '../../model/findings.js';
 import { finding } from '../../model/findings.js';
+import type { TaskStatus } from '../../model/tasks.js';
 import { counted } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
 import {
@@ -56,6 +57,10 @@ export interface NodeSummary extends NodeRef {
   readonly zone?: string;
   /** Of its datanode. */
   readonly scrub?: ScrubStatus;
+  /** The space that deleted blocks still take in its packs. Absent in 0.3.0 and earlier. */
+  readonly deadBytes?: number;
+  /** Its background work. Absent in 0.3.0 and earlier. */
+  readonly tasks?: readonly TaskStatus[];
   /** Absent if it runs 0.2.0 or earlier, which keeps its metadata in `--dir` alone. */
   readonly metadata?: MetadataReport;
 }
@@ -153,7 +158,8 @@ export async function examineCluster(
 
 function summaryOf(replies: readonly NodeReply[], clock: Clock | undefined) {
   const reached = replies.filter(({ failure }) => failure === undefined);
-  const nodes = reached.map(({ node, release, offsetMs, zone, scrub, metadata }): NodeSummary => {
+  const nodes = reached.map((reply): NodeSummary => {
+    const { node, release, offsetMs, zone, scrub, deadBytes, tasks, metadata } = reply;
     const isKnown = offsetMs !== undefined && clock !== undefined;
     const offset = isKnown && { clockOffsetMs: Math.round(offsetMs - clock.offsetMs) };
     return {
@@ -162,6 +168,8 @@ function summaryOf(replies: readonly NodeReply[], clock: Clock | undefined) {
       ...offset,
       ...(zone && { zone }),
       ...(scrub && { scrub }),
+      ...(deadBytes !== undefined && { deadBytes }),
+      ...(tasks && { tasks }),
       ...(metadata && { metadata }),
     };
   });

@@ -11,7 +11,7 @@
  */
 import { crc32c } from 'kontiki/internal';
 import { contentOf, makeDirectory, writeFile } from '../../common/files.js';
-import type { Throttle } from '../../common/tasks.js';
+import type { Budget } from '../../common/scheduler.js';
 import { StoreError } from '../../model/errors.js';
 import type { Environment } from '../environment.js';
 import type { Orphans } from '../orphans/orphans.js';
@@ -35,7 +35,7 @@ export function isMovable({ isReplica, integrity, row, disk }: Container): boole
 export interface MoveOrder {
   readonly container: Container;
   readonly target: Disk;
-  readonly throttle: Throttle;
+  readonly throttle: Budget;
   readonly orphans: Pick<Orphans, 'rescue' | 'leave'>;
   /** Is asked again before anything is removed. */
   isAllowed(): boolean;
@@ -57,7 +57,7 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
     await makeDirectory(fs, incoming);
     const checksums = await copyFiles(environment, order, incoming);
     if (container.isCorrupt) await compareFiles(environment, checksums);
-    else await verifyCopy(environment, container, incoming);
+    else await verifyCopy(environment, order, incoming);
     await assertMounted(fs, target);
     if (!mayGoOn()) return false;
     container.beginMove(target);
@@ -124,8 +124,10 @@ async function compareFiles({ fs }: Environment, checksums: ReadonlyMap<string, 
 }
 
 /** Reads every block from the copy. If one is bad, the original is read too, which may mark it. */
-async function verifyCopy(environment: Environment, container: Container, directory: string) {
+async function verifyCopy(environment: Environment, order: MoveOrder, directory: string) {
+  const { container, throttle } = order;
   for await (const block of container.blocks()) {
+    await throttle.take(0, environment.signal);
     if (await hasChunks(environment, { directory }, block)) continue;
     const corruption = await verifyBlock(environment, container, block);
     const why = `the copy of block ${block.localId} is corrupt`;

@@ -7,6 +7,7 @@
 
 import { logEvent } from '../../common/log-events.js';
 import { loopSize } from '../../common/loop-size.js';
+import type { Budget, Task } from '../../common/scheduler.js';
 import { Throttle } from '../../common/tasks.js';
 import { isWorthMoving, shareOf, type Usage } from '../../model/balance.js';
 import { messageOf } from '../../model/errors.js';
@@ -14,6 +15,7 @@ import { type Finding, finding } from '../../model/findings.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
+import { Rotation } from '../storage/rotation.js';
 import type { MoveVerdict } from '../storage/shards.js';
 import { isMovable, type MoveOrder, moveContainer } from './container-move.js';
 import type { Disk } from './disk.js';
@@ -32,10 +34,11 @@ export class DiskBalancer {
   readonly #environment: Environment;
   readonly #containers: ContainerSet;
   readonly #isAllowed: () => boolean;
-  readonly #evening: Throttle;
-  readonly #emptying: Throttle;
+  readonly #evening: Budget;
+  readonly #emptying: Budget;
   readonly #failures = new Map<Container, { readonly why: string; readonly atMs: number }>();
-  readonly #cursors = new WeakMap<ReadonlySet<Container>, Iterator<Container, undefined>>();
+  readonly #rotation = new Rotation<Container>();
+  readonly #task: Task;
 
   /** `isAllowed` is false while the store is frozen, or may be. */
   constructor(environment: Environment, containers: ContainerSet, isAllowed: () => boolean) {
@@ -43,8 +46,10 @@ export class DiskBalancer {
     this.#environment = environment;
     this.#containers = containers;
     this.#isAllowed = isAllowed;
-    this.#evening = new Throttle(runtime, settings.balanceBytesPerSecond);
-    this.#emptying = new Throttle(runtime, settings.syncBytesPerSecond);
+    const task = environment.scheduler.task('balance');
+    this.#task = task;
+    this.#evening = task.budget('routine', new Throttle(runtime, settings.balanceBytesPerSecond));
+    this.#emptying = task.budget('repair', new Throttle(runtime, settings.syncBytesPerSecond));
   }
 
   /** Makes the moves that are due. */
@@ -58,7 +63,8 @@ export class DiskBalancer {
     for (let order = this.#next(); order !== undefined; order = this.#next()) {
       const { container, target } = order;
       try {
-        if (!(await container.exclusive(moveContainer.bind(null, environment, order)))) return;
+        const move = moveContainer.bind(null, environment, order);
+        if (!(await this.#task.run(1, () => container.exclusive(move)))) return;
         const text = `container ${container.id} was moved to the disk ${target.path}`;
         logger.log('info', text, logEvent({ code: 'container-moved-to-disk' }));
       } catch (error) {
@@ -99,8 +105,7 @@ export class DiskBalancer {
       const targets = (named.length > 0 ? named : usable).filter((one) => fits(one, 0));
       const held = containers.byDisk.get(source.id);
       if (targets.length === 0) {
-        // An iterator that rests would retain each hash table that its set outgrows.
-        this.#cursors.delete(held);
+        this.#rotation.forget(held);
         continue;
       }
       for (const container of this.#candidates(held, perDisk)) {
@@ -127,15 +132,9 @@ export class DiskBalancer {
     return undefined;
   }
 
-  /** Those of the next `limit` containers of a set that may move. The cursor wraps around. */
+  /** Those of the next `limit` containers of a set that may move. */
   *#candidates(set: ReadonlySet<Container>, limit: number): Generator<Container, void> {
-    for (let left = Math.min(limit, set.size); left > 0; ) {
-      const container = this.#cursors.get(set)?.next().value;
-      if (container === undefined) {
-        this.#cursors.set(set, set.values());
-        continue;
-      }
-      left--;
+    for (const container of this.#rotation.next(set, limit)) {
       if (isMovable(container) && !this.#failures.has(container)) yield container;
     }
   }

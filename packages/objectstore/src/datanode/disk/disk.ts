@@ -46,6 +46,8 @@ export class Disk {
   readonly fs: StoreFileSystem;
   /** The size of its blocks. */
   usedBytes = 0;
+  /** What deleted blocks still take in its packs. */
+  deadBytes = 0;
   isReadOnly = false;
   /** False for one that holds containers and that the node's options leave out. */
   isNamed = true;
@@ -110,6 +112,11 @@ export class Disk {
     const belowCapacity = this.#settings.diskCapacityBytes - this.usedBytes;
     const share = Math.floor((this.#availableBytes - this.#reserveBytes) / this.shares);
     return Math.max(0, Math.min(belowCapacity, share));
+  }
+
+  /** Less than a tenth of the space that blocks may use is free. */
+  get isShortOfSpace(): boolean {
+    return this.isWritable && 9 * this.freeBytes < this.usedBytes + this.deadBytes;
   }
 
   /** Until its containers are closed, a follower may use a part of each reserve. */

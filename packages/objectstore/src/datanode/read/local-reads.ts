@@ -32,6 +32,7 @@ const UNCHECKED = {
 interface LocalReadsOptions extends Pick<Environment, 'runtime' | 'signal'> {
   readonly address: string;
   readonly timeoutMs: number;
+  onRead?(bytes: number): void;
 }
 
 /**
@@ -46,6 +47,11 @@ export class LocalReads implements ReadSource, LocalBlocks {
   constructor(dependencies: ReadServiceDependencies, options: LocalReadsOptions) {
     this.#deps = dependencies;
     this.#options = options;
+  }
+
+  /** The same service, which also tells `onRead` of its bytes. */
+  observed(onRead: (bytes: number) => void): LocalReads {
+    return new LocalReads(this.#deps, { ...this.#options, onRead });
   }
 
   async call(request: DatanodeRequest, signal: AbortSignal | undefined): Promise<DatanodeResponse> {
@@ -100,6 +106,7 @@ export class LocalReads implements ReadSource, LocalBlocks {
 
   noteRead(bytes: number): void {
     this.#deps.metrics.read.increment(bytes);
+    this.#options.onRead?.(bytes);
   }
 
   #place({ block, start, end }: BlockRange): Promise<BlockPlace | undefined> {
@@ -110,7 +117,7 @@ export class LocalReads implements ReadSource, LocalBlocks {
   }
 
   #counted(response: DatanodeResponse): DatanodeResponse {
-    this.#deps.metrics.read.increment(response.data?.length ?? 0);
+    this.noteRead(response.data?.length ?? 0);
     return response;
   }
 

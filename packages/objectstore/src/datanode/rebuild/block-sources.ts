@@ -5,7 +5,7 @@
  * block.
  */
 
-import type { Throttle } from '../../common/tasks.js';
+import type { Budget } from '../../common/scheduler.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { type Chunk, matchesChunk, sliceChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
@@ -27,7 +27,7 @@ export interface RebuildDependencies {
   readonly environment: Environment;
   readonly containers: ContainerSet;
   readonly connections: ReadConnections;
-  readonly throttle: Throttle;
+  readonly throttle: Budget;
   readonly nodeId: string;
   /** Reads this node's own containers without a socket. */
   connect(node: NodeRef): ReadSource;

@@ -1,34 +1,48 @@
 /**
- * Checks that the file of every block exists and is long enough. The scrubber takes a week to read
- * all bytes, and the work of a careless `rm` must be known before the next node is wiped.
+ * Checks that the file of every block exists (spec: O-142). A scrub comes once a week, and the work
+ * of a careless `rm` must be known before the next node is wiped.
+ *
+ * It compares a listing of a container's folder with the sum in its row. Only if they differ does
+ * it read the rows, and ask for the size of each file. It also does so for the first blocks of each
+ * drive in a pass. The first pass takes all containers. Later ones take the next few of each disk,
+ * and all again if they find a loss.
  */
 
+import { basename } from 'node:path';
 import { codeOf } from '../../common/files.js';
 import { sleep } from '../../common/time.js';
 import { finding, type NodeFinding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { Environment } from '../environment.js';
 import { placeOf, storedSlicesOf, verifyBlock } from '../storage/block-reader.js';
+import { fileSumOf } from '../storage/block-rows.js';
+import { onEachDrive } from '../storage/by-drive.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
+import { Rotation } from '../storage/rotation.js';
 import { storedBytesOf } from '../storage/rows.js';
 
 /** The pause after a pass is `pauseRatio` times its duration, and at least `minPauseMs`. */
 const WHEN_ASKED = { minPauseMs: 3000, pauseRatio: 20 };
-const WHEN_IDLE = { minPauseMs: 3_600_000, pauseRatio: 200 };
+const WHEN_IDLE = { minPauseMs: 86_400_000, pauseRatio: 200 };
 /** How long `status` waits for a pass. */
 const WAIT_MS = 1500;
+const SAMPLE_CONTAINERS = 64;
+const SAMPLE_BLOCKS = 1000;
 
 interface Pass {
   readonly endMs: number;
   readonly durationMs: number;
-  /** The containers that it found to lack files. */
-  readonly lacking: readonly number[];
 }
 
 export class Inventory {
   readonly #environment: Environment;
   readonly #containers: ContainerSet;
+  readonly #rotation = new Rotation<Container>();
+  /** Those whose files this process has compared with their rows. */
+  readonly #examined = new WeakSet<Container>();
+  /** The containers that were found to lack files. */
+  readonly #lacking = new Set<Container>();
   #last: Pass | undefined;
   #running: Promise<unknown> | undefined;
 
@@ -42,9 +56,9 @@ export class Inventory {
     this.#startIfDue(WHEN_IDLE);
   }
 
-  /** Resolves when the first pass has ended. */
-  async untilChecked(): Promise<void> {
-    if (this.#last === undefined) await this.#running;
+  /** Compares the files of a container with its rows, unless this process has done so. */
+  async examineOnce(container: Container): Promise<void> {
+    if (!this.#examined.has(container)) await this.#examine(container);
   }
 
   async findings(address: string): Promise<NodeFinding[]> {
@@ -61,9 +75,10 @@ export class Inventory {
       return [{ ...finding('FilesUnchecked', { node: address }, what, next), blocksStop: true }];
     }
     // A container that was repaired or rebuilt since is no longer corrupt, or is gone.
-    const containers = this.#last.lacking.filter(
-      (id) => this.#containers.get(id)?.isCorrupt,
-    ).length;
+    for (const one of this.#lacking) {
+      if (!one.isCorrupt || !one.isReplica) this.#lacking.delete(one);
+    }
+    const containers = this.#lacking.size;
     if (containers === 0) return [];
     const what = `${address} has lost files of ${counted(containers, 'container')}`;
     const next = 'Find out what removed them. They are copied back if another node has them';
@@ -86,32 +101,73 @@ export class Inventory {
   async #run(): Promise<void> {
     const { clock } = this.#environment.runtime;
     const startMs = clock.nowMs();
-    const lacking: number[] = [];
-    for (const container of [...this.#containers.values()]) {
-      if (!container.isReplica || container.isCorrupt) continue;
-      if (!(await this.#isComplete(container))) lacking.push(container.id);
+    const { disks, byDisk } = this.#containers;
+    const sample = disks.working.flatMap(({ id }) => [
+      ...this.#rotation.next(byDisk.get(id), SAMPLE_CONTAINERS),
+    ]);
+    // Other findings tell of what an earlier pass has found.
+    this.#lacking.clear();
+    await this.#check(sample, 'sample');
+    const durationMs = clock.nowMs() - startMs;
+    if (this.#last === undefined || this.#lacking.size > 0) {
+      const sampled = new Set(sample);
+      const others = [...this.#containers.values()].filter((one) => !sampled.has(one));
+      await this.#check(others, 'all');
     }
-    const endMs = clock.nowMs();
-    this.#last = { endMs, durationMs: endMs - startMs, lacking };
+    this.#last = { endMs: clock.nowMs(), durationMs };
   }
 
-  async #isComplete(container: Container): Promise<boolean> {
+  /** `status` waits for a sample, which therefore does not give way to clients. */
+  #check(containers: readonly Container[], kind: 'sample' | 'all'): Promise<void> {
+    const { scheduler, signal } = this.#environment;
+    const task = scheduler.task('inventory');
+    return onEachDrive(containers, (own) => {
+      let blocksLeft = kind === 'sample' ? SAMPLE_BLOCKS : 0;
+      return task.each(own, async (container) => {
+        const { blockCount } = container.row;
+        if (!container.isReplica || container.isCorrupt || blockCount === 0) return;
+        if (kind === 'all') await task.step('routine', signal);
+        if (blockCount <= blocksLeft) blocksLeft -= blockCount;
+        else if (await this.#isListed(container)) return;
+        await this.#examine(container);
+      });
+    });
+  }
+
+  async #isListed({ row: { fileSum }, directory }: Container): Promise<boolean> {
+    if (fileSum === undefined) return false;
+    try {
+      const entries = await this.#environment.fs.list(directory);
+      return fileSumOf(entries.map(({ name }) => name)) === fileSum;
+    } catch (error) {
+      // The look at each file meets it again, and marks the container.
+      if (codeOf(error) === undefined) throw error;
+      return false;
+    }
+  }
+
+  async #examine(container: Container): Promise<void> {
     const environment = this.#environment;
-    const packSizes = new Map<string, number>();
+    const { row } = container;
+    const sizes = new Map<string, number>();
     for await (const block of container.blocks()) {
-      if (!container.isReplica) return true;
+      if (!container.isReplica || container.isCorrupt) return;
+      if (block.record === undefined && block.length === 0) continue;
       const [path, offset] = placeOf(container, block);
-      const size = packSizes.get(path) ?? (await this.#sizeOf(path));
-      if (block.record !== undefined) packSizes.set(path, size);
+      const size = sizes.get(path) ?? (await this.#sizeOf(path));
+      sizes.set(path, size);
       if (size >= offset + storedBytesOf(block)) continue;
       // A deletion or a compaction may explain the size, so the end of the block is read, which
       // marks the container if it fails. An open descriptor would hide that its file is gone.
       environment.files.forgetDirectory(container.directory);
       const end = storedSlicesOf(block, block.length - 1);
       const failure = await verifyBlock(environment, container, block, end);
-      if (failure?.reason === 'Corrupt') return false;
+      if (failure?.reason === 'Corrupt') this.#lacking.add(container);
     }
-    return true;
+    this.#examined.add(container);
+    const fileSum = fileSumOf([...sizes.keys()].map((path) => basename(path)));
+    const isUnchanged = container.isReplica && container.row === row;
+    if (isUnchanged && fileSum !== row.fileSum) container.recordFiles({ fileSum });
   }
 
   /** Zero for a file that is missing, or that its disk cannot describe. */

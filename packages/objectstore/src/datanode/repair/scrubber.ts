@@ -1,49 +1,72 @@
-/** Reads and verifies every block: each container once per interval, and all of them on demand. */
+/**
+ * Reads and verifies every block: in a round once per interval, and on demand (spec: O-141). The
+ * row of each container has the time of its last verification, so a restart loses no position.
+ */
 
+import type { Budget, Task } from '../../common/scheduler.js';
 import { Throttle } from '../../common/tasks.js';
-import { pacer } from '../../common/time.js';
 import type { Chunk } from '../../model/checksums.js';
+import { type Finding, finding } from '../../model/findings.js';
+import { durationText } from '../../model/text.js';
 import type { ScrubStatus } from '../../rpc/api/node-api.js';
 import type { Environment } from '../environment.js';
 import { storedSlicesOf, verifyBlock } from '../storage/block-reader.js';
+import { onEachDrive } from '../storage/by-drive.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { type Block, SCRUB, type ScrubRow } from '../storage/rows.js';
+import { ScrubSchedule } from './scrub-schedule.js';
+
+/** A pass on demand stores its position after so many containers for each disk. */
+const BATCH_PER_DISK = 4;
+
+const bytesOf = (containers: readonly Container[]): number =>
+  containers.reduce((sum, { isReplica, row }) => sum + (isReplica ? row.usedBytes : 0), 0);
 
 export class Scrubber {
   readonly #environment: Environment;
   readonly #containers: ContainerSet;
-  readonly #throttle: Throttle;
-  /** For a pass on demand, and for containers that must be verified at once. */
-  readonly #urgentThrottle: Throttle;
+  readonly #schedule: ScrubSchedule;
+  readonly #task: Task;
+  readonly #limit: Throttle;
+  readonly #onDemand: Budget;
+  /** For containers that must be verified at once. */
+  readonly #urgent: Budget;
   /** Of the pass on demand that runs in this process. */
   #running: AbortController | undefined;
+  #bytes = { doneBytes: 0, totalBytes: 0 };
   #isHurried = false;
 
   constructor(environment: Environment, containers: ContainerSet) {
-    const { runtime, settings } = environment;
+    const { runtime, settings, scheduler } = environment;
+    const limitOfCopies = new Throttle(runtime, settings.syncBytesPerSecond);
     this.#environment = environment;
     this.#containers = containers;
-    this.#throttle = new Throttle(runtime, settings.scrubBytesPerSecond);
-    this.#urgentThrottle = new Throttle(runtime, settings.syncBytesPerSecond);
+    this.#schedule = new ScrubSchedule(environment, containers.byVerification);
+    this.#task = scheduler.task('scrub');
+    this.#limit = new Throttle(runtime, settings.scrubBytesPerSecond);
+    this.#onDemand = this.#task.budget('routine', limitOfCopies);
+    this.#urgent = this.#task.budget('repair', limitOfCopies);
   }
 
   get status(): ScrubStatus {
     const { pass, last } = this.#row;
-    let verifiedSinceMs = this.#environment.runtime.clock.wallTimeMs();
-    const bytes = { doneBytes: 0, totalBytes: 0 };
-    for (const { id, isReplica, row } of this.#containers.values()) {
-      if (!isReplica) continue;
-      verifiedSinceMs = Math.min(verifiedSinceMs, row.scrubbedAtMs);
-      if (pass === undefined || id > pass.lastId) continue;
-      bytes.totalBytes += row.usedBytes;
-      if (id <= pass.doneId) bytes.doneBytes += row.usedBytes;
-    }
+    const isKnown = this.#containers.unverified().length === 0;
     return {
-      ...(verifiedSinceMs > 0 && { verifiedSinceMs: Math.round(verifiedSinceMs) }),
-      ...(pass && { running: { startedMs: pass.startedMs, ...bytes } }),
+      ...(isKnown && { verifiedSinceMs: Math.round(this.#schedule.oldestMs) }),
+      ...(pass && { running: { startedMs: pass.startedMs, ...this.#bytes } }),
       ...(last && { last }),
     };
+  }
+
+  findings(node: string): Finding[] {
+    const ageMs = this.#schedule.lateAgeMs;
+    if (ageMs === undefined) return [];
+    const what = `${node} has blocks that no scrub has verified for ${durationText(ageMs)}`;
+    const next =
+      'Wait while its scrub catches up. If this stays, raise `datanode.scrubBytesPerSecond` if ' +
+      'you have set it, give the drives idle time, or raise `datanode.scrubIntervalMs`';
+    return [finding('ScrubLate', { node }, what, next)];
   }
 
   /** Begins a pass over all containers, unless one is in progress. It outlasts a restart. */
@@ -70,31 +93,29 @@ export class Scrubber {
     if (this.#running !== undefined || this.#row.pass === undefined) return;
     const running = new AbortController();
     this.#running = running;
-    const done = this.#pass(running.signal).finally(() => {
-      if (this.#running === running) this.#running = undefined;
-    });
+    const done = this.#pass(running.signal)
+      .catch((error) => {
+        if (error !== running.signal.reason) throw error;
+      })
+      .finally(() => {
+        if (this.#running === running) this.#running = undefined;
+      });
     this.#environment.tasks.add('scrub on demand', done);
   }
 
   /** Verifies the containers that are due. */
   async patrol(): Promise<void> {
-    const { runtime, settings } = this.#environment;
-    const { byVerification } = this.#containers;
-    // A time far ahead comes from a clock that was wrong.
-    const isDue = (atMs: number): boolean =>
-      Math.abs(runtime.clock.wallTimeMs() - atMs) >= settings.scrubIntervalMs;
-    const times = byVerification.keys().filter((key) => key !== 'unverified');
-    const pause = pacer(runtime);
-    for (const key of ['unverified' as const, ...times.filter(isDue).sort((a, b) => a - b)]) {
-      for (const container of byVerification.get(key)) {
-        await this.#scrub(container, key === 'unverified' ? this.#urgentThrottle : this.#throttle);
-        // The containers of a failed disk are passed over without any I/O.
-        if (!container.isReplica) await pause();
-      }
-    }
+    const schedule = this.#schedule;
+    const task = this.#task;
+    await onEachDrive(await schedule.round(), (own) => {
+      const rate = new Throttle(this.#environment.runtime, schedule.rateFor(bytesOf(own)));
+      const budget = task.budget('routine', rate, this.#limit);
+      // A rebuild or a scrub on demand may have verified it meanwhile.
+      return task.each(own, async (one) => schedule.wants(one) && this.#scrub(one, budget));
+    });
   }
 
-  /** Verifies the replicas that have never been, without waiting for the next patrol. */
+  /** Verifies the replicas that have never been, ahead of other work. */
   hurry(): void {
     if (this.#isHurried) return;
     this.#isHurried = true;
@@ -106,7 +127,7 @@ export class Scrubber {
 
   /** Reads a container now, and resolves to whether it is intact. */
   async verify(container: Container): Promise<boolean> {
-    return (await this.#scrub(container, this.#urgentThrottle)) === true;
+    return (await this.#scrub(container, this.#urgent)) === true;
   }
 
   get #row(): ScrubRow {
@@ -122,52 +143,62 @@ export class Scrubber {
     const containers = this.#containers;
     // A write-off may bring back further ones during a round.
     for (let due = containers.unverified(); due.length > 0; due = containers.unverified()) {
-      for (const container of due) {
-        if (container.integrity === 'unverified') await this.verify(container);
-      }
+      await onEachDrive(due, (own) =>
+        this.#task.each(own, async (one) => one.integrity === 'unverified' && this.verify(one)),
+      );
     }
   }
 
   async #pass(cancelled: AbortSignal): Promise<void> {
-    let { pass } = this.#row;
+    const { pass } = this.#row;
     if (pass === undefined) return;
-    const { doneId, lastId } = pass;
-    const all = [...this.#containers.values()].filter(({ id }) => id > doneId && id <= lastId);
-    for (const container of all.sort((a, b) => a.id - b.id)) {
-      const isIntact = await this.#scrub(container, this.#urgentThrottle, cancelled);
-      if (cancelled.aborted) return;
-      pass = {
-        ...pass,
-        doneId: container.id,
-        corrupt: pass.corrupt + Number(isIntact === false),
-        absent: pass.absent + Number(container.isAbsent),
-      };
-      this.#save({ pass });
-    }
-    const { startedMs, corrupt, absent } = pass;
+    const { startedMs, doneId, lastId } = pass;
+    let { corrupt, absent } = pass;
+    const all = [...this.#containers.values()].filter(({ id }) => id <= lastId);
+    const left = all.filter(({ id }) => id > doneId).sort((a, b) => a.id - b.id);
+    const totalBytes = bytesOf(all);
+    const bytes = { doneBytes: totalBytes - bytesOf(left), totalBytes };
+    const size = BATCH_PER_DISK * Math.max(1, this.#containers.disks.working.length);
+    this.#bytes = bytes;
+    await this.#task.run(left.length, async (advance) => {
+      for (let at = 0; at < left.length; at += size) {
+        const batch = left.slice(at, at + size);
+        await onEachDrive(batch, async (own) => {
+          for (const container of own) {
+            if ((await this.#scrub(container, this.#onDemand, cancelled)) === false) corrupt++;
+            if (container.isAbsent) absent++;
+            bytes.doneBytes = Math.min(totalBytes, bytes.doneBytes + bytesOf([container]));
+            advance();
+          }
+        });
+        cancelled.throwIfAborted();
+        this.#save({ pass: { ...pass, doneId: batch.at(-1)?.id ?? doneId, corrupt, absent } });
+      }
+    });
+    cancelled.throwIfAborted();
     const endedMs = Math.round(this.#environment.runtime.clock.wallTimeMs());
     this.#save({ pass: undefined, last: { startedMs, endedMs, corrupt, absent } });
   }
 
   /** Resolves to whether it is intact, and to undefined if it was not read to its end. */
-  async #scrub(container: Container, throttle: Throttle, cancelled?: AbortSignal) {
+  async #scrub(container: Container, budget: Budget, cancelled?: AbortSignal) {
     const { files } = this.#environment;
     if (!container.isReplica) return undefined;
     if (container.isCorrupt) return false;
     // An open descriptor would hide that its file is gone.
     files.forgetDirectory(container.directory);
-    const isIntact = await this.#verify(container, throttle, cancelled);
+    const isIntact = await this.#verify(container, budget, cancelled);
     if (isIntact !== undefined && container.isReplica) {
       container.markVerified();
     }
     return isIntact;
   }
 
-  async #verify(container: Container, throttle: Throttle, cancelled?: AbortSignal) {
+  async #verify(container: Container, budget: Budget, cancelled?: AbortSignal) {
     const environment = this.#environment;
     async function* throttled(block: Block): AsyncGenerator<Chunk, void> {
       for (const slice of storedSlicesOf(block)) {
-        await throttle.take(slice.length, environment.signal);
+        await budget.take(slice.length, environment.signal);
         yield slice;
         environment.metrics.scrubbed.increment(slice.length);
       }

@@ -9,10 +9,15 @@ const NONE: ReadonlySet<Container> = new Set();
  */
 export class ContainerGroups<Key> {
   readonly #groups = new Map<Key, Set<Container>>();
-  readonly #keyOfRow: (row: ContainerRow) => Key;
+  readonly #keyOfRow: (row: ContainerRow) => Key | undefined;
 
-  constructor(keyOf: (row: ContainerRow) => Key) {
+  constructor(keyOf: (row: ContainerRow) => Key | undefined) {
     this.#keyOfRow = keyOf;
+  }
+
+  /** The number of containers in all groups. */
+  get size(): number {
+    return [...this.#groups.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
   /** The keys that have containers. */

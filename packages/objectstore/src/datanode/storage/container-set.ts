@@ -63,9 +63,10 @@ export class ContainerSet {
     this.#environment = environment;
     this.#events = events;
     const periodMs = Math.ceil(environment.settings.scrubIntervalMs / SCRUB_PERIODS);
-    this.byVerification = new ContainerGroups(({ scrubbedAtMs: atMs }) =>
-      atMs === 0 ? 'unverified' : atMs - (atMs % periodMs),
-    );
+    this.byVerification = new ContainerGroups(({ state, scrubbedAtMs: atMs }) => {
+      if (state === 'copying') return undefined;
+      return atMs === 0 ? 'unverified' : atMs - (atMs % periodMs);
+    });
     this.disks = new Disks(environment, owner, {
       onChange: (disk) => this.#onDiskChange(disk),
       onPace: () => events.onNews(),
@@ -139,32 +140,6 @@ export class ContainerSet {
     return absent.length;
   }
 
-  /** Refuses to begin the emptying of a disk that could not end. */
-  setEmptying(path: string, isEmptying: boolean): void {
-    const disk = this.disks.at(path);
-    const others = this.disks.all.filter(
-      (one) => one !== disk && one.isWritable && !one.isEmptying,
-    );
-    const refuse = (why: string): StoreError => new StoreError('InvalidArgument', why);
-    if (isEmptying && !disk.isEmptying && disk.failure !== undefined) {
-      throw refuse(
-        `${path} has failed, so nothing can be moved from it. \`status\` says what to do`,
-      );
-    }
-    if (isEmptying && others.length === 0) {
-      const next = 'Restart it with another --disk first, or decommission it';
-      throw refuse(`the node would have no working disk besides ${path}. ${next}`);
-    }
-    const lack = isEmptying ? this.shards.lackWithout(disk, others) : undefined;
-    if (lack !== undefined) {
-      const { policy, needed, available } = lack;
-      const what = `${policy} needs ${needed} drives besides ${path}, and there are ${available}`;
-      const next = 'Restart the node with another --disk first, on a drive of its own';
-      throw refuse(`${what}. ${next}`);
-    }
-    this.disks.setEmptying(disk, isEmptying);
-  }
-
   reportOf({ id, path, isEmptying, keepsData, report }: Disk): DiskReport {
     if (!isEmptying) return report;
     const hasMetadata = this.#events.hasMetadata(path);
@@ -187,6 +162,11 @@ export class ContainerSet {
       // The index has reported its failure, and the next start searches after all.
       if (!(error instanceof DatabaseError)) throw error;
     }
+  }
+
+  /** Those whose disk or folder is missing. */
+  missing(): Container[] {
+    return [...this.absent].flatMap((id) => this.get(id) ?? []).filter(({ isAbsent }) => isAbsent);
   }
 
   /** The replicas that must be read soon. */
@@ -363,6 +343,7 @@ export class ContainerSet {
   #onChange(container: Container, before: ContainerRow): void {
     const { row } = container;
     this.changeCount++;
+    if (container.isAbsent) this.absent.add(container.id);
     this.changed.add(container.id);
     if (row.isUntidy === true) this.#events.onCleanupNeeded(container);
     this.#index(container, before);

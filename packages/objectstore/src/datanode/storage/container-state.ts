@@ -15,7 +15,13 @@ import { assertRule } from '../../model/rules.js';
 import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
-import { CONTAINERS, type ContainerRow, originOf, type PackPosition } from './rows.js';
+import {
+  CONTAINERS,
+  type ContainerRow,
+  FILE_TOTALS_LEVEL,
+  originOf,
+  type PackPosition,
+} from './rows.js';
 
 const EMPTIED_LEVEL = 4;
 
@@ -50,6 +56,12 @@ const SUCCESSORS: Record<ContainerRow['state'], readonly ContainerRow['state'][]
   copying: ['closed', 'deleted'],
   deleted: ['copying'],
 };
+
+function account(disk: Disk | undefined, row: ContainerRow, sign: 1 | -1): void {
+  if (disk === undefined) return;
+  disk.usedBytes += sign * row.usedBytes;
+  disk.deadBytes += sign * (row.deadBytes ?? 0);
+}
 
 export abstract class ContainerState {
   readonly id: number;
@@ -243,6 +255,11 @@ export abstract class ContainerState {
     this.update({ scrubbedAtMs: this.environment.runtime.clock.wallTimeMs() });
   }
 
+  /** Stores what a look at its files has found. */
+  recordFiles(totals: Pick<ContainerRow, 'fileSum' | 'deadBytes'>): void {
+    if (levelOf(this.environment.index) >= FILE_TOTALS_LEVEL) this.update(totals);
+  }
+
   markForCleanup(tx?: Transaction): void {
     this.update({ isUntidy: true }, tx);
   }
@@ -263,8 +280,8 @@ export abstract class ContainerState {
   place(disk: Disk): void {
     const violation = `the shard ${this.id} would be used before its pieces are recovered`;
     assertRule(this.#row.unindexedFrom === undefined, 'O-52e', violation);
-    if (this.#disk !== undefined) this.#disk.usedBytes -= this.#row.usedBytes;
-    disk.usedBytes += this.#row.usedBytes;
+    account(this.#disk, this.#row, -1);
+    account(disk, this.#row, 1);
     this.#disk = disk;
     this.#directory = `${disk.containersDirectory}/${this.id}`;
     this.onPlaced();
@@ -313,7 +330,8 @@ export abstract class ContainerState {
     if (tx === undefined) this.environment.index.write((own) => own.put(CONTAINERS, key, row));
     else tx.put(CONTAINERS, key, row);
     this.#row = row;
-    if (this.#disk !== undefined) this.#disk.usedBytes += row.usedBytes - before.usedBytes;
+    account(this.#disk, before, -1);
+    account(this.#disk, row, 1);
     this.onChange(before);
   }
 

@@ -29,18 +29,24 @@ export interface ContainerListener {
 
 const PAGE_ROWS = loopSize(256, 3);
 
+const READY = Promise.resolve();
+
+/** A node may have a million closed containers, which do without these collections. */
+class InFlight {
+  readonly openBlocks = new Map<number, OpenBlock>();
+  readonly proposed = new Map<number, Chunk>();
+  readonly finalizing = new Set<number>();
+  readonly pieceWrites = new Set<Promise<unknown>>();
+}
+
 /** One replica or shard on this node: the rows of its blocks, and the writes in flight. */
 export class Container extends ContainerState {
   /** Resolves when its row and directory are durable. */
-  ready: Promise<void> = Promise.resolve();
-  /** By local id. */
-  readonly openBlocks = new Map<number, OpenBlock>();
-  /** Leader: the small blocks that are logged and not applied, by local id. */
-  readonly proposed = new Map<number, Chunk>();
-  /** Leader: the blocks whose finalization is logged and not applied. */
-  readonly finalizing = new Set<number>();
-  /** Of a shard: the segments of pieces that are being written. */
-  readonly pieceWrites = new Set<Promise<unknown>>();
+  ready: Promise<void> = READY;
+  /**
+   * If deletions are all that has changed since its last cleanup: the packs that they have touched.
+   */
+  shrunkPacks: readonly number[] | undefined;
   /** Its close is logged and not applied, or waits for `pieceWrites`. */
   isClosing = false;
   /** Counts the fsyncs of `syncLater` that have failed, and the packs that vanished in use. */
@@ -48,7 +54,8 @@ export class Container extends ContainerState {
   /** Whether its packs may have records of unapplied log entries that are not staged. */
   needsRecovery = false;
   readonly #listener: ContainerListener;
-  readonly #maintenance = new Semaphore(1);
+  #maintenance: { readonly turns: Semaphore; users: number } | undefined;
+  #inFlight: InFlight | undefined;
   #packs: Packs | undefined;
   readonly #rows: ContainerRows;
 
@@ -75,6 +82,31 @@ export class Container extends ContainerState {
     }
   }
 
+  /** By local id. */
+  get openBlocks(): InFlight['openBlocks'] {
+    return this.#writes.openBlocks;
+  }
+
+  /** Leader: the small blocks that are logged and not applied, by local id. */
+  get proposed(): InFlight['proposed'] {
+    return this.#writes.proposed;
+  }
+
+  /** Leader: the blocks whose finalization is logged and not applied. */
+  get finalizing(): InFlight['finalizing'] {
+    return this.#writes.finalizing;
+  }
+
+  /** Of a shard: the segments of pieces that are being written. */
+  get pieceWrites(): InFlight['pieceWrites'] {
+    return this.#writes.pieceWrites;
+  }
+
+  get #writes(): InFlight {
+    this.#inFlight ??= new InFlight();
+    return this.#inFlight;
+  }
+
   get packs(): Packs {
     this.#packs ??= new Packs(this.environment, this);
     return this.#packs;
@@ -82,9 +114,9 @@ export class Container extends ContainerState {
 
   /** Its disk has been away, so nothing that this process knows of its files still holds. */
   forgetFiles(): void {
-    for (const block of this.openBlocks.values()) block.forget();
-    this.openBlocks.clear();
-    this.ready = Promise.resolve();
+    for (const block of this.#inFlight?.openBlocks.values() ?? []) block.forget();
+    this.#inFlight?.openBlocks.clear();
+    this.ready = READY;
     this.needsRecovery = this.row.shard === undefined;
   }
 
@@ -94,8 +126,17 @@ export class Container extends ContainerState {
   }
 
   /** Runs deletions, compaction and copies one at a time. */
-  exclusive<Result>(task: () => Promise<Result>): Promise<Result> {
-    return this.#maintenance.run(task);
+  async exclusive<Result>(task: () => Promise<Result>): Promise<Result> {
+    this.#maintenance ??= { turns: new Semaphore(1), users: 0 };
+    const maintenance = this.#maintenance;
+    maintenance.users++;
+    try {
+      return await maintenance.turns.run(task);
+    } finally {
+      if (--maintenance.users === 0) this.#maintenance = undefined;
+      const isAtRest = Object.values({ ...this.#inFlight }).every(({ size }) => size === 0);
+      if (isAtRest && this.row.state === 'closed') this.#inFlight = undefined;
+    }
   }
 
   /** Has a file, or with no path the directory, fsynced before the next flush of the index. */
@@ -105,8 +146,9 @@ export class Container extends ContainerState {
 
   /** Resolves when no write to its files is pending. */
   async settled(): Promise<void> {
-    const blocks = [...this.openBlocks.values()].map((block) => block.settled());
-    await Promise.allSettled([this.ready, this.#packs?.settled(), ...blocks, ...this.pieceWrites]);
+    const { openBlocks, pieceWrites = [] } = this.#inFlight ?? {};
+    const blocks = [...(openBlocks?.values() ?? [])].map((block) => block.settled());
+    await Promise.allSettled([this.ready, this.#packs?.settled(), ...blocks, ...pieceWrites]);
   }
 
   openBlock(localId: number): OpenBlock {
@@ -205,16 +247,19 @@ export class Container extends ContainerState {
     }
     if (which === 'tombstones') return;
     this.openBlocks.clear();
-    this.update({ usedBytes: 0, blockCount: 0, idSum: 0, wholeBytes: undefined });
+    const unknown = { wholeBytes: undefined, fileSum: undefined, deadBytes: undefined };
+    this.update({ usedBytes: 0, blockCount: 0, idSum: 0, ...unknown });
   }
 
   protected onChange(before: ContainerRow): void {
+    this.shrunkPacks = undefined;
     if (this.row.state !== 'open')
       for (const rows of Object.values(this.#rows)) rows.endResidence();
     this.#listener.changed(this, before);
   }
 
   protected onPlaced(): void {
+    this.shrunkPacks = undefined;
     this.#packs = undefined;
     this.#listener.placed(this);
   }

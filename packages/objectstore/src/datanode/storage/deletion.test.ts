@@ -15,7 +15,7 @@ async function removedBy(hasRow: boolean, duringFlush: (state: State) => void) {
     metrics: { compactions: { increment() {} } },
   };
   const container = {
-    ...{ id: 1, row: { state: 'closed' }, blocks: () => [] },
+    ...{ id: 1, row: { state: 'closed' }, blocks: () => [], recordFiles() {} },
     packs: { list: () => [1], pathOf: () => '1.pack', retire: () => true, checkActive() {} },
     get disk() {
       return state.disk;

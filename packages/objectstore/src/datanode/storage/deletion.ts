@@ -9,11 +9,10 @@ import type { Environment } from '../environment.js';
 import type { Orphans } from '../orphans/orphans.js';
 import { readSlice } from './block-reader.js';
 import type { Container } from './container.js';
+import { liveRatioOf } from './dead-space.js';
 import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
 import { trailerSliceOf } from './trailers.js';
 
-/** A pack is compacted when at most this part of it is live. */
-const LIVE_RATIO = 0.5;
 /** The blocks that compaction moves at a time. */
 const MOVE_BATCH = loopSize(64, 2);
 const MOVE_BATCH_BYTES = 16 * 1024 * 1024;
@@ -35,16 +34,19 @@ export async function deleteBlocks(
     if (!container.isReplica || sequence !== container.row.deletionSequence + 1) return;
     // A closed container takes no write that a tombstone would have to stop.
     const after = container.row.state === 'closed' ? undefined : 'deleted';
+    const shrunk = container.shrunkPacks && new Set(container.shrunkPacks);
     index.write((tx) => {
       for (const localId of new Set(localIds)) {
         const found = container.find(localId);
         if (found === 'deleted') continue;
         container.replace(tx, localId, [found, after]);
         if (found?.record === undefined) withFiles.push(localId);
+        else shrunk?.add(found.record[0]);
         if (found !== undefined) metrics.blocksDeleted.increment();
       }
       container.recordDeletion(tx, sequence);
     });
+    container.shrunkPacks = shrunk && [...shrunk];
   };
   for (const deletion of deletions) {
     await container.withChangeable(deletion.localIds, [], () => apply(deletion));
@@ -118,17 +120,18 @@ export async function compact(
   orphans: Pick<Orphans, 'rescue' | 'adoptRecords'>,
   container: Container,
 ): Promise<boolean> {
-  const { index, fs, metrics } = environment;
+  const { index, fs, metrics, scheduler, signal } = environment;
   const { packs } = container;
   // A record without a row may be an acknowledged block whose log entry was never applied.
   if (container.hasLostLog) return true;
   // The same holds until the log is opened after a start, which may never happen.
   if (container.row.state === 'open' && container.needsRecovery) return false;
   let isComplete = true;
-  for (const pack of await packs.list()) {
+  const liveRatio = liveRatioOf(container.disk);
+  for (const pack of container.shrunkPacks ?? (await packs.list())) {
     const key = keyOf(container.id, pack);
     const { sizeBytes } = await fs.stat(packs.pathOf(pack));
-    if (((await index.load(PACKS, key))?.[0] ?? 0) > sizeBytes * LIVE_RATIO) continue;
+    if (((await index.load(PACKS, key))?.[0] ?? 0) > sizeBytes * liveRatio) continue;
     if (!packs.retire(pack)) {
       isComplete = false;
       continue;
@@ -152,6 +155,8 @@ export async function compact(
     await orphans.rescue(container, `${pack}.pack`);
     await environment.files.remove(packs.pathOf(pack));
     metrics.compactions.increment();
+    container.recordFiles({ deadBytes: Math.max(0, (container.row.deadBytes ?? 0) - sizeBytes) });
+    if (row !== undefined) await scheduler.task('compaction').step('routine', signal);
   }
   return isComplete;
 }

@@ -69,6 +69,9 @@ export const INDEX_RESIDENT = [
 /** Where a record of a pack file starts. */
 export type PackPosition = readonly [pack: number, offset: number];
 
+/** The level from which a container's row has `fileSum` and `deadBytes`. */
+export const FILE_TOTALS_LEVEL = 4;
+
 export interface ContainerRow {
   /** A `deleted` row stays while its pipeline exists, so that the log cannot revive it. */
   readonly state: ReplicaState | 'copying' | 'deleted';
@@ -80,6 +83,10 @@ export interface ContainerRow {
   readonly blockCount: number;
   /** Absent in a container of the first release. */
   readonly idSum?: number | undefined;
+  /** The same for the files that its rows name; see `fileSumOf`. Absent until it is known. */
+  readonly fileSum?: number | undefined;
+  /** About the bytes in its packs that no row names. It decides no removal. */
+  readonly deadBytes?: number | undefined;
   readonly commitSequenceId: number;
   readonly deletionSequence: number;
   readonly logEnd?: TermIndex | undefined;

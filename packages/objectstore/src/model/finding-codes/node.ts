@@ -157,6 +157,22 @@ export const NODE_FINDINGS = {
     remedy: 'Wait until that is done.',
     guides: ['failed-disk'],
   },
+  ScrubLate: {
+    severity: 'warning',
+    fields: ['node'],
+    meaning:
+      'A datanode has blocks that were not verified for four times `datanode.scrubIntervalMs`, ' +
+      'and for at least a day. It was switched off, or its drives are too busy.',
+    remedy: 'Wait while it catches up. If this stays, give the drives idle time.',
+    guides: ['monitoring'],
+  },
+  TaskStalled: {
+    severity: 'warning',
+    fields: ['node'],
+    meaning: 'Background work of a node has made no progress for an hour.',
+    remedy: 'Read the log of that node, check its drives, and restart it.',
+    guides: ['monitoring'],
+  },
   FilesUnchecked: {
     severity: 'warning',
     fields: ['node'],

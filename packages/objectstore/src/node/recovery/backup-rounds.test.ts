@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { NULL_LOGGER } from 'kontiki';
+import { Scheduler } from '../../common/scheduler.js';
 import { sleep } from '../../common/time.js';
 import { ManualRuntime } from '../../db/manual-runtime.test-support.js';
 import { StoreError } from '../../model/errors.js';
@@ -34,6 +35,7 @@ function setUp(t: TestContext) {
     client: { om: { call }, scm: { call }, connections: { send } } as never,
     runtime,
     logger: NULL_LOGGER,
+    task: new Scheduler(runtime).task('backup'),
     intervalMs: 15 * MINUTE_MS,
     address: node.address,
     isLeader: () => true,

@@ -3,8 +3,9 @@ import type { Logger, Runtime } from 'kontiki';
 import { backUpToDisks } from '../../client/admin/backup.js';
 import { isBeforeRotation, keyGenerationOf } from '../../client/status/backup-findings.js';
 import type { StatusSource } from '../../client/status/status.js';
+import type { Task } from '../../common/scheduler.js';
 import { sleep } from '../../common/time.js';
-import { isStoreError, messageOf } from '../../model/errors.js';
+import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
 import { durationText } from '../../model/text.js';
 import type { LatestBackup } from '../../rpc/role.js';
@@ -13,6 +14,7 @@ export interface BackupRoundsDependencies {
   readonly client: StatusSource;
   readonly runtime: Runtime;
   readonly logger: Logger;
+  readonly task: Task;
   readonly intervalMs: number;
   /** That of this node. */
   readonly address: string;
@@ -103,7 +105,7 @@ export class BackupRounds {
       return;
     }
     this.#due ??= { sinceMs: runtime.clock.nowMs(), hasBackup };
-    await this.#round(keyGeneration);
+    await this.#deps.task.run(1, () => this.#round(keyGeneration));
   }
 
   /** A new leader goes by the backups on its own disks. */
@@ -130,5 +132,6 @@ export class BackupRounds {
     for (const { node, message } of failures) {
       logger.log('info', `${node} has not stored a backup: ${message}`);
     }
+    if (metadata.length === 0) throw new StoreError('Unavailable', 'no datanode has stored it');
   }
 }

@@ -4,7 +4,6 @@ import type { Logger, Runtime } from 'kontiki';
 import { loopSize } from '../../common/loop-size.js';
 import { sleep } from '../../common/time.js';
 import { numberKey } from '../../db/keys.js';
-import { levelOf } from '../../db/levels.js';
 import type { Reader } from '../../db/types.js';
 import { isStoreError } from '../../model/errors.js';
 import type { ClockDoubt } from '../../rpc/api/om-api.js';
@@ -16,7 +15,7 @@ import type { OmSettings } from '../settings.js';
 import { RECEIPT_MS } from '../state/allocations.js';
 import { NEVER_COMMITTED } from '../state/content.js';
 import { countersOf } from '../state/counters.js';
-import { DEADLINES, FREED, FROZEN, TRUSTED_TIME } from '../state/tables.js';
+import { DEADLINES, FREED, FROZEN } from '../state/tables.js';
 
 export interface Maintenance {
   /** Reads this member's database, which has only committed changes. */
@@ -71,16 +70,6 @@ function mayReclaim({ doubt, settings }: Maintenance): boolean {
 
 export function isFrozen(work: Maintenance): boolean {
   return work.read((reader) => reader.get(FROZEN, '')) === true;
-}
-
-/** Keeps the time in the log within a third of what counts as a jump. */
-export async function noteTime(work: Maintenance, level: number): Promise<void> {
-  const timeMs = work.now();
-  const storedMs = work.read((reader) => reader.get(TRUSTED_TIME, '')) ?? 0;
-  const isCurrent = Math.abs(timeMs - storedMs) < work.settings.clockJumpMs / 3;
-  // Gateways and clients learn of a new level from the rows, which only an entry changes.
-  const isDue = !isCurrent || work.read(levelOf) < level;
-  if (isDue && work.doubt() === undefined) await work.om.call('noteTime', { timeMs });
 }
 
 export async function expireAllocations(work: Maintenance): Promise<void> {

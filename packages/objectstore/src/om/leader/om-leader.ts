@@ -1,3 +1,4 @@
+import { Scheduler } from '../../common/scheduler.js';
 import type { Leadership } from '../../db/group-leader.js';
 import type { ReplicatedService, ServiceContext } from '../../db/replicated-service.js';
 import type { NodeRef } from '../../model/blocks.js';
@@ -18,16 +19,16 @@ import { ClusterTime } from './cluster-time.js';
 import { EventDelivery, type PostJson } from './event-delivery.js';
 import { InlineQueue } from './inline-queue.js';
 import { KeyRotation } from './key-rotation.js';
-import { sweepLifecycle } from './lifecycle-sweep.js';
+import { LifecycleSweep } from './lifecycle-sweep.js';
 import {
   collectGarbage,
   expireAllocations,
   type Maintenance,
-  noteTime,
   purgeBlocks,
   repeat,
 } from './maintenance.js';
 import { continueRestores, runSnapshotSchedules } from './snapshot-work.js';
+import { TimeNotes } from './time-notes.js';
 import { sweepTrash, trashPauseMs, trashTimesOf } from './trash-sweep.js';
 
 export interface OmLeaderDependencies {
@@ -102,7 +103,11 @@ export class OmLeader {
     const work = this.#work;
     const { context, leadership } = this.#deps;
     const { maintenanceIntervalMs: intervalMs, lifecycleIntervalMs, dayMs } = work.settings;
-    const watchClock = () => this.#watchClock();
+    const { scheduler = new Scheduler(context.runtime) } = context;
+    const lifecycle = new LifecycleSweep(work, scheduler.task('lifecycle'));
+    const sweepLifecycle = () => lifecycle.run();
+    const notes = new TimeNotes(work);
+    const watchClock = () => this.#watchClock(notes);
     const keepKeysAndWebhooks = async (): Promise<void> => {
       if (leadership.level < 2) return;
       await this.events?.maintain();
@@ -135,7 +140,7 @@ export class OmLeader {
     await this.events?.ended();
   }
 
-  async #watchClock(): Promise<void> {
+  async #watchClock(notes: TimeNotes): Promise<void> {
     const doubt = this.time.doubt();
     if (doubt !== undefined && doubt.kind !== this.#doubtKind) {
       const { what, next } = describeDoubt(doubt);
@@ -143,7 +148,7 @@ export class OmLeader {
     }
     this.#doubtKind = doubt?.kind;
     const { level } = this.#deps.leadership;
-    if (level >= 2) await noteTime(this.#work, level);
+    if (level >= 2) await notes.note(level);
   }
 
   async #masterKeyIdsOf({ id, address }: NodeRef): Promise<readonly string[]> {

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import type { NodeRef } from '../../model/blocks.js';
 import type { NodeFinding } from '../../model/findings.js';
+import type { TaskStatus } from '../../model/tasks.js';
 import type { Connections } from '../control/connections.js';
 import type { DiskReport } from './scm-api.js';
 
@@ -122,6 +123,8 @@ export interface NodeInspection {
   readonly zone?: string;
   /** Of its datanode. */
   readonly scrub?: ScrubStatus;
+  readonly deadBytes?: number;
+  readonly tasks?: readonly TaskStatus[];
   readonly metadata?: MetadataReport;
 }
 

@@ -1,0 +1,20 @@
+import { allFinished } from '../../common/tasks.js';
+import type { Container } from './container.js';
+
+/** Disks that share a drive share its time. Containers without a disk have the empty name. */
+export const driveOf = ({ disk }: Container): string => disk?.device?.drive ?? disk?.id ?? '';
+
+/** Gives `work` the containers of each drive, in their order. The drives work side by side. */
+export function onEachDrive(
+  containers: Iterable<Container>,
+  work: (own: readonly Container[]) => Promise<unknown>,
+): Promise<void> {
+  const byDrive = new Map<string, Container[]>();
+  for (const container of containers) {
+    const drive = driveOf(container);
+    const own = byDrive.get(drive);
+    if (own === undefined) byDrive.set(drive, [container]);
+    else own.push(container);
+  }
+  return allFinished([...byDrive.values()].map(work));
+}

@@ -1,0 +1,27 @@
+/** The bytes in packs that no row names, and when they are worth a compaction (spec: O-143). */
+import type { Disk } from '../disk/disk.js';
+import type { Environment } from '../environment.js';
+import type { Container } from './container.js';
+import { keyOf, PACKS } from './rows.js';
+
+const LIVE_RATIO = 0.5;
+/** Each byte that is freed may then cost nine that are written. */
+const LIVE_RATIO_WHEN_SHORT = 0.9;
+
+/** A pack is compacted when at most this part of it is live. */
+export const liveRatioOf = (disk: Disk | undefined): number =>
+  disk?.isShortOfSpace ? LIVE_RATIO_WHEN_SHORT : LIVE_RATIO;
+
+/** Deletions count what they leave behind. This also finds the rest, such as unused trailers. */
+export async function measureDeadBytes(
+  { fs, index }: Environment,
+  container: Container,
+): Promise<void> {
+  let deadBytes = 0;
+  for (const pack of await container.packs.list()) {
+    const { sizeBytes } = await fs.stat(container.packs.pathOf(pack));
+    const [liveBytes = 0] = (await index.load(PACKS, keyOf(container.id, pack))) ?? [];
+    deadBytes += Math.max(0, sizeBytes - liveBytes);
+  }
+  container.recordFiles({ deadBytes });
+}
