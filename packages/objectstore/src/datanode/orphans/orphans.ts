@@ -335,9 +335,9 @@ export class Orphans {
       const path = `${disk.containersDirectory}/${name}`;
       const isNew = (): boolean => {
         const presence = this.#owners.get(Number(name))?.presence;
-        return !this.#folders.has(path) && (presence === undefined || presence === 'written-off');
+        return (presence === undefined || presence === 'written-off') && !this.#folders.has(path);
       };
-      if (!/^\d+$/.test(name) || !isNew()) continue;
+      if (!isNew() || !/^\d+$/.test(name)) continue;
       const names = await namesIn(fs, path).catch((error) => {
         logger.log('warn', `cannot read ${path}: ${messageOf(error)}`);
         // It may have any pack.
