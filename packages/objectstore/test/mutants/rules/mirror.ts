@@ -13,7 +13,7 @@ export const MIRROR_ROWS: readonly Row[] = [
   [
     'mirror: a node starts although the missing drives may have run alone',
     'mirror/quorum.ts',
-    '!isQuorumOf(roster, (id) => !isHere(id))',
+    '!isQuorumOf(roster, (id) => !has(id))',
     'true',
   ],
   [
