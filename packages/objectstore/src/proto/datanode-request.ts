@@ -66,12 +66,14 @@ const LIST_BLOCK: Body = {
     writer.number(2, request.localId);
     writer.number(3, request.limit);
     if (request.verify) writer.number(1000, 1);
+    if (request.isBrief) writer.number(1001, 1);
   },
   read(reader, request) {
     for (let field = reader.next(); field !== 0; field = reader.next()) {
       if (field === 2) request.localId = reader.number();
       else if (field === 3) request.limit = reader.number();
       else if (field === 1000) request.verify = reader.number() !== 0;
+      else if (field === 1001) request.isBrief = reader.number() !== 0;
     }
   },
 };

@@ -76,6 +76,8 @@ export interface DatanodeRequest {
   /** The blocks of ListBlock, or the bytes in each response to ReadBlock. */
   limit: number;
   verify: boolean;
+  /** ListBlock may leave out the checksums that only trailers have. */
+  isBrief: boolean;
   isUncommitted: boolean;
   /** A read: what `digestOf` must give for the block. */
   digest: number;
@@ -108,6 +110,7 @@ export function createRequest(
     length: 0,
     limit: 0,
     verify: false,
+    isBrief: false,
     isUncommitted: false,
     digest: 0,
     shardPlace: 0,

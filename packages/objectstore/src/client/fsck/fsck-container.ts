@@ -272,10 +272,10 @@ async function storedBlocks(
   { verify = true, signal }: FsckOptions,
 ): Promise<Map<number, StoredBlock>> {
   const stored = new Map<number, StoredBlock>();
-  const limit = verify ? VERIFIED_PAGE : PAGE_SIZE;
+  const options = { limit: verify ? VERIFIED_PAGE : PAGE_SIZE, verify, isBrief: !verify };
   for (let localId = 0; ; ) {
     signal?.throwIfAborted();
-    const page = await blocks.listBlocks(node, { containerId, localId }, { limit, verify });
+    const page = await blocks.listBlocks(node, { containerId, localId }, options);
     const last = page.at(-1);
     if (last === undefined) return stored;
     for (const block of page) stored.set(block.localId, block);

@@ -22,9 +22,9 @@ async function written(lengths: readonly number[], options: TestOptions = {}) {
   return {
     ...{ cluster, node, set, pipeline, blocks },
     pathOf: (index, name = '1.block') => `${node.containerDirectory(set.idOf(index))}/${name}`,
-    list(index, verify) {
+    list(index, verify, isBrief = false) {
       const from = { containerId: set.idOf(index), localId: 0 };
-      return cluster.client.listBlocks(node.ref, from, { limit: 99, verify });
+      return cluster.client.listBlocks(node.ref, from, { limit: 99, verify, isBrief });
     },
     rebuild: (index) => set.build(index, { replicas: [], layouts: [set.located([index])] }),
     untilCorrupt: (index) => until('a report', () => set.reportOf(index)?.isCorrupt),
@@ -54,6 +54,15 @@ test("lists and GetBlock have the writer's checksums, over several pages", async
   const request = createRequest(Command.GetBlock, one.set.idOf(PARITY), 1);
   const { block } = await one.node.role.reads.call(request, undefined);
   deepEqual(block.whole, listed[0].whole);
+});
+
+test('a brief list reads no trailer, unless it is to verify', async () => {
+  await using one = await written([MIB]);
+  one.node.flipBit(one.set.idOf(PARITY), '1.block', MIB / 2 + 50);
+  const [{ whole }] = await one.list(PARITY, false, true);
+  deepEqual([whole.length, whole.digest], [MIB, one.blocks[0].digest]);
+  equal(one.node.metric('corruptions'), 0);
+  ok((await one.list(PARITY, true, true))[0].corruption);
 });
 
 test('a short range is read by the trailer, and a whole piece without it', async () => {

@@ -285,10 +285,12 @@ export class ReadRequests {
     // An open descriptor would hide that its file is gone.
     if (request.verify) this.#environment.files.forgetDirectory(container.directory);
     for await (const row of limit > 0 ? container.blocks(request.localId) : []) {
-      const block = await this.#listed(container, row, request.verify);
+      const isRowEnough = request.isBrief && !request.verify;
+      const block = isRowEnough ? row : await this.#listed(container, row, request.verify);
       if (block === undefined) continue;
       blocks.push(block);
-      if (lacksWriterChecksums(container, row) && ++trailers >= MAX_PAGE_TRAILERS) break;
+      if (!isRowEnough && lacksWriterChecksums(container, row)) trailers++;
+      if (trailers >= MAX_PAGE_TRAILERS) break;
       checksumBytes += [...block.chunks, ...(block.whole?.chunks ?? [])].reduce(addChecksums, 0);
       if (request.verify) verifiedBytes += row.length;
       if (blocks.length >= limit || checksumBytes >= MAX_PAGE_CHECKSUM_BYTES) break;

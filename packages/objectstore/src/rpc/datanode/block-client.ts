@@ -64,7 +64,7 @@ export interface BlockClient {
   listBlocks(
     node: NodeRef,
     from: BlockId,
-    options: { readonly limit: number; readonly verify: boolean },
+    options: { readonly limit: number; readonly verify: boolean; readonly isBrief?: boolean },
   ): Promise<readonly StoredBlock[]>;
 
   /** A node's own word on which shards of a container it has. */

@@ -178,12 +178,12 @@ class DatanodeClient implements BlockClient {
   async listBlocks(
     node: NodeRef,
     from: BlockId,
-    { limit, verify }: { readonly limit: number; readonly verify: boolean },
+    { limit, ...how }: Parameters<BlockClient['listBlocks']>[2],
   ): Promise<readonly StoredBlock[]> {
     const found: StoredBlock[] = [];
     while (found.length < limit) {
       const next = { ...from, localId: (found.at(-1)?.localId ?? from.localId - 1) + 1 };
-      const page = await listPage(this.#reads, node, next, { limit: limit - found.length, verify });
+      const page = await listPage(this.#reads, node, next, { limit: limit - found.length, ...how });
       if (page.blocks.length === 0) break;
       for (const { localId, chunks, corruption, whole } of page.blocks) {
         const more = { ...(corruption !== undefined && { corruption }), ...(whole && { whole }) };

@@ -61,11 +61,17 @@ export async function listPage(
   connections: ReadConnections,
   node: NodeRef,
   from: BlockId,
-  options: { readonly limit: number; readonly verify: boolean; readonly signal?: AbortSignal },
+  options: {
+    readonly limit: number;
+    readonly verify: boolean;
+    readonly isBrief?: boolean;
+    readonly signal?: AbortSignal;
+  },
 ): Promise<BlockPage> {
   const request = createRequest(Command.ListBlock, from.containerId, from.localId);
   request.limit = options.limit;
   request.verify = options.verify;
+  request.isBrief = options.isBrief === true;
   const timeoutMs = options.verify ? LISTING_TIMEOUT_MS : undefined;
   for await (const { page } of connections.to(node).stream(request, options.signal, timeoutMs)) {
     if (page !== undefined) return page;
