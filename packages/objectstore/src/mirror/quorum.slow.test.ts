@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { SeededRandom } from 'kontiki/testing';
 import { Copies } from './copies.js';
-import { standingOf } from './quorum.js';
+import { foundersOf, standingOf } from './quorum.js';
 import { blankStamp, historyOf, isCurrent, isOfCopy } from './roster.js';
 
 /** Its clock stands still, so an abandoned announcement often has the highest generation. */
@@ -49,7 +49,8 @@ class Machine {
     const machine = new Machine({ places });
     const members = machine.places.slice(0, parity + 1);
     machine.#open(members, machine.places.slice(parity + 1));
-    await machine.copies.beginEmpty(blankStamp('node'), members, parity + 1);
+    const founders = foundersOf(machine.places);
+    await machine.copies.beginEmpty(blankStamp('node'), members, parity + 1, founders);
     return machine;
   }
 
