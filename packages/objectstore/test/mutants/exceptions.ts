@@ -101,6 +101,11 @@ const SECOND_DEFENCES: readonly Exception[] = [
     test: ['datanode/guards.io.test.ts', 'the target of its move fails'],
   },
   {
+    mutant: 'guard scm/review/deletions.ts obstacleToDeletion: intact.some(isBehind)',
+    reason: 'It matters only for a log of several steps, which seeds have only with small pages.',
+    test: ['scm/coding/deletion-guards.test.ts', 'a coded container is not empty'],
+  },
+  {
     mutant: 'guard datanode/storage/deletion.ts compact: !wasEmptied',
     reason: 'It matters only during the flush of a compaction, and if no other guard holds.',
     test: ['datanode/storage/deletion.test.ts', 'a pack stays'],

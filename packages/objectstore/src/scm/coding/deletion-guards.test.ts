@@ -46,6 +46,7 @@ test('a coded container is not empty while its shards may not show all blocks (O
   equal(obstacleOf({ needsAudit: true }), 'unproven');
   equal(obstacleOf({ forced: { commitSequenceIds: [1] } }), undefined);
   equal(obstacleOf({}, true), 'unproven');
+  equal(obstacleOf({ lastDeletion: container.row.lastDeletion + 1 }), 'changing');
   cluster.copies.set(shards[0]!.node, shards[0]!.report.containerId, 0);
   equal(obstacleOf({}), 'changing');
 });

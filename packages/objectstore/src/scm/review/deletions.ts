@@ -25,6 +25,10 @@ export function obstacleToDeletion(
   const isProof = ({ report }: Holder): boolean => !!report.shard || rankOf(row, report) >= 0;
   if (row.needsAudit || !intact.some(isProof)) return 'unproven';
   if (!view.census.isEveryNodeLive) return 'node-away';
+  // The log is removed in steps. A shard that it has left behind would be no proof for the next.
+  const isBehind = ({ report }: Holder): boolean =>
+    report.shard !== undefined && report.deletionSequence < row.lastDeletion;
+  if (intact.some(isBehind)) return 'changing';
   return undefined;
 }
 
