@@ -1,7 +1,7 @@
 /** Pieces that were acknowledged before their rows were durable (O-52, O-52d, O-52e). */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, renameSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Database } from '../../db/database.js';
@@ -92,6 +92,23 @@ test('a deleted piece stays deleted, and a torn one gets no row', async (t) => {
   node.flipBit(set.idOf(2), '4.block', 100);
   await node.start();
   deepEqual(one.counts(), [3, 3, 3]);
+});
+
+test('a flipped bit in a trailer costs no piece its row', async (t) => {
+  await using one = await opened(t);
+  const { node, set } = one;
+  await one.crashAfter(() => one.write([300 * KIB, MIB]));
+  for (const index of set.indexes) {
+    const { size } = statSync(`${one.folderOf(index)}/1.pack`);
+    node.flipBit(set.idOf(index), '1.pack', size - 1 - 20 * index);
+    node.flipBit(set.idOf(index), '3.block', MIB / 2 + 21 * index);
+  }
+  await node.start();
+  deepEqual(one.counts(), [3, 3, 3]);
+  await assertReadable(one.cluster, set, one.blocks);
+  await node.role.scrubber.request();
+  await until('the scrub', () => node.role.scrubber.status.last);
+  equal(node.metric('corruptions'), 0);
 });
 
 test('the pieces are written again and fsynced before their rows (O-3c)', async (t) => {

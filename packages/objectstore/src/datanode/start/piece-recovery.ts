@@ -4,7 +4,8 @@
  *
  * 1. The trailers of the files without a row, and of the packs from that one on, are read. A piece
  *    counts if its trailer is this shard's, its bytes match, and it has neither row nor tombstone.
- *    Any other was never acknowledged, was deleted, or has become corrupt and is rebuilt.
+ *    One flipped bit in a short trailer is corrected first. Any other piece was never acknowledged,
+ *    was deleted, or has become corrupt and is rebuilt.
  * 2. Those pieces are written again and fsynced, since the first fsync may have failed (O-3c).
  * 3. One transaction adds the rows, closes the shard, and drops `unindexedFrom`. After a crash
  *    before that, all is repeated.
@@ -24,6 +25,7 @@ import type { Environment } from '../environment.js';
 import { placeOf, slicesOf } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import {
+  correctRecord,
   RECORD_HEADER_BYTES,
   recordBytesOf,
   recordsIn,
@@ -127,6 +129,7 @@ export class PieceRecovery {
     const length = (await read(sizeBytes - LENGTH_BYTES, LENGTH_BYTES)).readUInt32BE();
     if (length > Math.min(sizeBytes, MAX_TRAILER_BYTES)) return;
     const trailer = await read(sizeBytes - length, length);
+    correctRecord(trailer, 0);
     const piece = verifyTrailer(this.#shard, localId, trailer);
     if (piece?.length !== sizeBytes - length) return;
     for (const slice of slicesOf(piece)) {
@@ -141,6 +144,7 @@ export class PieceRecovery {
   async #searchPack(pack: number): Promise<void> {
     const path = `${this.#folder.directory}/${pack}.pack`;
     const bytes = await readBuffer(this.#environment.fs, path);
+    for (let at: number | undefined = 0; at !== undefined; ) at = correctRecord(bytes, at);
     const trailers = [...recordsIn(bytes, [pack, 0])].filter((one) => one.localId === TRAILER_ID);
     const wanted = await this.#withoutRows(trailers.map(({ index }) => index));
     for (const { index: localId, position } of trailers) {

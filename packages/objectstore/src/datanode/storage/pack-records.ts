@@ -13,6 +13,8 @@ import type { PackPosition } from './rows.js';
 
 export const RECORD_HEADER_BYTES = 32;
 export const TRAILER_ID = 0;
+/** The search for a flipped bit takes the square of the length. */
+const MAX_CORRECTED_BYTES = 2048;
 const LENGTH_AT = 20;
 const DATA_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
@@ -79,12 +81,36 @@ const matchesCrc = (header: Buffer): boolean =>
 function corrected(bytes: Buffer, at: number): Buffer | undefined {
   const stored = bytes.subarray(at, at + RECORD_HEADER_BYTES);
   if (matchesCrc(stored)) return stored;
-  for (let bit = 0; bit < 8 * RECORD_HEADER_BYTES; bit++) {
-    const header = Buffer.from(stored);
-    header.writeUInt8(header.readUInt8(bit >> 3) ^ (1 << (bit & 7)), bit >> 3);
-    if (matchesCrc(header)) return header;
+  const header = Buffer.from(stored);
+  return flipUntil(header, () => matchesCrc(header)) ? header : undefined;
+}
+
+/** Flips the one bit that makes the bytes valid. False, and no change, if there is none. */
+function flipUntil(bytes: Buffer, isValid: () => boolean): boolean {
+  const flip = (bit: number): number =>
+    bytes.writeUInt8(bytes.readUInt8(bit >> 3) ^ (1 << (bit & 7)), bit >> 3);
+  for (let bit = 0; bit < 8 * bytes.length; bit++) {
+    flip(bit);
+    if (isValid()) return true;
+    flip(bit);
   }
-  return undefined;
+  return false;
+}
+
+/**
+ * Corrects, in memory, one flipped bit in the header of the record at an offset, and one in its
+ * content if it is a short trailer. Returns where the record ends.
+ */
+export function correctRecord(bytes: Buffer, at: number): number | undefined {
+  const start = at + RECORD_HEADER_BYTES;
+  const header = start <= bytes.length ? corrected(bytes, at) : undefined;
+  if (header === undefined) return undefined;
+  header.copy(bytes, at);
+  const content = bytes.subarray(start, start + header.readUInt32BE(LENGTH_AT));
+  const isValid = (): boolean => crc32c(content) === header.readUInt32BE(DATA_CRC_AT);
+  const isShort = header.readDoubleBE(0) === TRAILER_ID && content.length <= MAX_CORRECTED_BYTES;
+  if (isShort && !isValid()) flipUntil(content, isValid);
+  return start + content.length;
 }
 
 /** Nearly all offsets are ruled out before a checksum is computed. */

@@ -120,7 +120,7 @@ export const DATANODE_ROWS: readonly Row[] = [
   [
     'a flipped bit in a header is not corrected',
     'datanode/storage/pack-records.ts',
-    'bit < 8 * RECORD_HEADER_BYTES',
+    'bit < 8 * bytes.length',
     'false',
   ],
   [
