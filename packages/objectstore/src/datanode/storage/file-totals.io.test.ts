@@ -58,7 +58,7 @@ for (const kind of ['.block', '.pack']) {
   });
 }
 
-test('a deletion examines its own packs, and a disk short of space frees them (O-143)', async (t) => {
+test('a deletion examines its own packs, and a nearly full disk frees them (O-143)', async (t) => {
   await using cluster = await Datanodes.start(1, { settings });
   const node = cluster.node(0);
   const blocks = await fill(t, cluster, Array(40).fill([KIB]));

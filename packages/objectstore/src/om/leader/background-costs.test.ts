@@ -1,11 +1,12 @@
 /** Counts what the leader's background work reads and logs. */
-import { statisticsOf } from '../methods/accounting.js';
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { DAY_MS } from '../../model/lifecycle.js';
 import type { LifecycleRule } from '../../model/namespace.js';
 import { newBucket, stillOm } from '../fixture.test-support.js';
 import type { LocalOm } from '../local-om.test-support.js';
+import { statisticsOf } from '../methods/accounting.js';
 import { TRUSTED_TIME } from '../state/tables.js';
 import { prefixesOf, RunJudge } from './lifecycle-ranges.js';
 import { TimeNotes } from './time-notes.js';
