@@ -16,9 +16,9 @@ export const DISK_OCCASIONS: readonly Occasion[] = [
   },
   {
     title: /^rule a replaced folder goes|^guard .* remove(Replaced)?:/,
-    faults: ['flipped bits in a replacement'],
-    afterMs: 8000,
-    shape: { ...CODED_ONE, redundancy: 'mirror-2', scrubIntervalMs: 600_000 },
+    faults: ['flipped bits in every replacement'],
+    afterMs: 9000,
+    shape: { ...CODED_ONE, redundancy: 'mirror-2', scrubIntervalMs: 600_000, operations: ['put'] },
   },
   { title: /^sync .* formatDisk:/, faults: ['added disk'], shape: ONE },
   {

@@ -7,6 +7,7 @@ import type { Machine } from '../world/machine.js';
 import { fsyncsOf } from './coincidences.js';
 import { failing } from './disk-faults.js';
 import { type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
+import { rotReplacements } from './folder-faults.js';
 import { giveNewAddresses } from './incidents.js';
 import { atWrite } from './pack-faults.js';
 
@@ -92,9 +93,26 @@ async function moveAfterJoins({ run, tell }: FaultContext): Promise<void> {
   if (!(await run.until(isDone, 30_000))) run.fail('recovery', 'a move has not ended in 30 s');
 }
 
+/** Every rebuilt shard rots, long enough before its former disk returns for a check to see it. */
+function rotAllReplacements(context: FaultContext): Promise<void> {
+  const { run, machine, tell } = context;
+  return rotReplacements(context, async () => {
+    for (const volume of machine.blockVolumes) {
+      for (const [path, file] of volume.blockFiles) {
+        const isRebuilt = volume.tree.find(path.replace(/[^/]+$/, 'manifest')) !== undefined;
+        if (!isRebuilt || !/\.(pack|block)$/.test(path) || file.sizeBytes === 0) continue;
+        tell(`a bit flips in the middle of ${volume.name}${path}`);
+        run.tolerance.harm(machine, [volume], () => file.rot(file.sizeBytes >> 1, 0), true);
+      }
+    }
+    await run.during(1200);
+  });
+}
+
 export const AIMED_FAULTS: readonly Fault[] = [
   { name: 'flipped bit in a committed block', weight: 0, run: rotCommittedBlock },
   { name: 'kill at a failed fsync', weight: 0, run: killAtFailedFsync },
   { name: 'lone start after a failed compaction', weight: 0, run: startAloneAfterCompaction },
   { name: 'move just after the joins', weight: 0, run: moveAfterJoins },
+  { name: 'flipped bits in every replacement', weight: 0, run: rotAllReplacements },
 ];

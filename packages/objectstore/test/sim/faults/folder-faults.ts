@@ -102,7 +102,10 @@ async function repairBesideCopies(context: FaultContext): Promise<void> {
 }
 
 /** The copies that have replaced the folders of a disk rot unread, and the disk returns (O-13). */
-async function rotReplacements(context: FaultContext): Promise<void> {
+export async function rotReplacements(
+  context: FaultContext,
+  whileAway?: () => Promise<void>,
+): Promise<void> {
   const { run, random, machine, tell } = context;
   const [path] = DISK_PATHS;
   const hasDisks = DISK_PATHS.every((one) => machine.flags.disks?.includes(one));
@@ -115,6 +118,7 @@ async function rotReplacements(context: FaultContext): Promise<void> {
       machine.root.tree.remove(path);
     });
     await run.during(5000);
+    await whileAway?.();
     await whileDown([machine], anyEnd(random), () => {
       flipBits(context, machine, 4);
       remount(run, machine);
