@@ -216,7 +216,8 @@ export class ReplicatedService<CommandApi, QueryApi> {
     await this.#member.barrier();
     try {
       return await this.database.read((reader) => {
-        observeState?.(reader.get(APPLIED, '')?.index ?? -1);
+        // Through `reader`, the observer would make every write outdate all kept lookups.
+        observeState?.(this.database.get(APPLIED, '')?.index ?? -1);
         return query.run(reader, args);
       }, onRead);
     } catch (error) {

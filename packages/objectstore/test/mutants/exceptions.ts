@@ -111,6 +111,11 @@ const SECOND_DEFENCES: readonly Exception[] = [
     test: ['datanode/storage/deletion.test.ts', 'a pack stays'],
   },
   {
+    mutant: 'rule a log goes for a seal',
+    reason: 'It needs a copy of every absent container of a pipeline to begin within one flush.',
+    test: ['datanode/write/pipelines.test.ts', 'a log stays until a seal'],
+  },
+  {
     mutant: 'rule a restored index is not compared',
     reason: 'Without it the replica is corrupt, and then repairs itself from its own packs.',
     test: ['datanode/start/index-restore.io.test.ts', 'a block has moved since'],

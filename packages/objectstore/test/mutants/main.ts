@@ -102,7 +102,11 @@ async function search(mutants: readonly Mutant[], options: Options): Promise<boo
 
 /** The test that an exception names must pass without its mutant, and fail with it. */
 async function checkException(mutant: Mutant, { reason, test }: Exception): Promise<boolean> {
-  const isFound = test !== undefined && (await passes(test)) && !(await passes(test, mutant));
+  if (test !== undefined && !(await passes(test))) {
+    print(`${test[0]} fails without a mutant: ${mutant.title}`);
+    return false;
+  }
+  const isFound = test !== undefined && !(await passes(test, mutant));
   const verdict = test ? `${isFound ? 'found' : 'NOT FOUND'} by ${test[0]}` : 'changes nothing';
   print(`${verdict}: ${mutant.title}\n  ${reason}`);
   if (isFound) passed.add(mutant.title);

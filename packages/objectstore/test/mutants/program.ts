@@ -48,7 +48,9 @@ export function rewriting(textOf: (source: string) => string): Plugin {
       onLoad({ filter: /\.ts$/ }, ({ path }) => {
         if (!path.startsWith(sources)) return undefined;
         const source = relative(sources, path).replaceAll('\\', '/');
-        return { contents: textOf(source), loader: 'ts' };
+        // The programs of hosts and threads lie beside the built file, and not beside this bundle.
+        const built = JSON.stringify(new URL(`../dist/${source}`, SOURCES).href);
+        return { contents: textOf(source).replaceAll('import.meta.url', built), loader: 'ts' };
       });
     },
   };

@@ -17,22 +17,16 @@ export const GUARANTEE_OCCASIONS: readonly Occasion[] = [
     },
   },
   {
-    title: /^rule thread, (barrier|stamps: a revocation)/,
+    title: /^rule thread, barrier/,
     faults: [],
     isCrowded: true,
     shape: { ...THREE, gatewayThreads: 2 },
   },
   {
     title: /^rule thread, stamps/,
-    faults: [],
+    faults: ['one lookup around changes'],
     afterMs: 1000,
-    shape: {
-      ...ONE,
-      gatewayThreads: 1,
-      largePercent: 0,
-      clients: 4,
-      operations: ['overwrite', 'delete contended', 'get'],
-    },
+    shape: { ...ONE, gatewayThreads: 1, operations: ['get'] },
   },
   {
     title: /^rule guarantee, (durable promises|committed replies|revisions|.* an append)/,

@@ -62,12 +62,6 @@ export const PACK_OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...BUSY, containerBlocks: 30 },
   },
   {
-    title: /^rule a log goes for a seal/,
-    faults: ['late return without a disk'],
-    afterMs: 14_000,
-    shape: { ...THREE, disks: 2 },
-  },
-  {
     title: /#seal: (directory|index\.flush)/,
     faults: ['crash in the close of a pipeline'],
     afterMs: 8000,

@@ -1,5 +1,5 @@
 /** The occasions for the mutants of backups, restores and `fsck --repair`. */
-import { BUSY, JOINED, type Occasion, ONE, THREE, thrice } from './occasion.js';
+import { BUSY, type Occasion, ONE, THREE, thrice } from './occasion.js';
 
 export const RECOVERY_OCCASIONS: readonly Occasion[] = [
   {
@@ -29,7 +29,12 @@ export const RECOVERY_OCCASIONS: readonly Occasion[] = [
     faults: ['backups beside a full disk'],
     shape: { ...ONE, disks: 2 },
   },
-  { title: /^rule a start asks only/, faults: ['return to a backup'], firstMs: 0, shape: JOINED },
+  {
+    title: /^rule a start asks only/,
+    faults: ['return to a new backup'],
+    firstMs: 0,
+    shape: { ...ONE, joiners: 1 },
+  },
   {
     title: /^rule fsck names no lost part/,
     faults: ['return to an old backup'],

@@ -1,10 +1,14 @@
 /** Faults that are certain to hit what a test or a mutant needs. No seed draws them. */
 
 import type { DiskFaults } from 'kontiki/internal/simulator';
+import { S3_VOLUME } from '#src/model/namespace.js';
 import { pick } from '../scenario.js';
+import { command } from '../workload/client.js';
 import { copiesOf, describeBlock, replicasAmong } from '../workload/copies.js';
+import { S3Endpoint } from '../workload/endpoints.js';
 import type { Machine } from '../world/machine.js';
 import { fsyncsOf } from './coincidences.js';
+import { goBack } from './disasters.js';
 import { failing } from './disk-faults.js';
 import { type Fault, type FaultContext, mishandling, whileDown } from './fault.js';
 import { rotReplacements } from './folder-faults.js';
@@ -109,10 +113,40 @@ function rotAllReplacements(context: FaultContext): Promise<void> {
   });
 }
 
+/** A gateway is asked for the same key after each change of a row that its lookup reads (O-115). */
+async function lookUpAroundChanges({ run, machine, tell }: FaultContext): Promise<void> {
+  const name = 'looked-up';
+  const [key, object] = [{ id: name, secret: 'of-one-bucket', user: name }, `${name}/object`];
+  tell(`${object} is read after its upload, its deletion and the revocation of its reader`);
+  await command(run, async (client) => {
+    const { om } = client.cluster;
+    const gateway = new S3Endpoint(run, client, machine, key);
+    await om.call('createAccessKey', { key });
+    for (const change of [
+      () =>
+        om.call('createBucket', { volume: S3_VOLUME, bucket: name, owner: name, layout: 'flat' }),
+      () => gateway.put(object, Buffer.alloc(0)),
+      () => gateway.delete(object),
+      () => om.call('revokeAccessKey', { id: name }),
+    ]) {
+      await change();
+      // The invariant on kept lookups judges what the gateway bases its reply on.
+      await Promise.allSettled([gateway.get(object)]);
+    }
+  });
+}
+
+/** The founder's file does not list the node that has just joined, and that may be restored. */
+function goBackAtOnce(context: FaultContext): Promise<void> {
+  return goBack({ ...context, durationMs: 0, alone: async () => true });
+}
+
 export const AIMED_FAULTS: readonly Fault[] = [
   { name: 'flipped bit in a committed block', weight: 0, run: rotCommittedBlock },
   { name: 'kill at a failed fsync', weight: 0, run: killAtFailedFsync },
   { name: 'lone start after a failed compaction', weight: 0, run: startAloneAfterCompaction },
   { name: 'move just after the joins', weight: 0, run: moveAfterJoins },
   { name: 'flipped bits in every replacement', weight: 0, run: rotAllReplacements },
+  { name: 'one lookup around changes', weight: 0, run: lookUpAroundChanges },
+  { name: 'return to a new backup', weight: 0, run: goBackAtOnce },
 ];

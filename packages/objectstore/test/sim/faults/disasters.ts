@@ -202,7 +202,7 @@ async function freeOneLeak(run: Run, { store, cluster }: Client): Promise<void> 
 }
 
 /** No directory is lost. One node takes the store back to a backup, and the others follow. */
-async function goBack(context: FaultContext, isOld = false): Promise<void> {
+export async function goBack(context: FaultContext, isOld = false): Promise<void> {
   const { run, random, durationMs, tell } = context;
   if (!(await context.alone()) || !run.tolerance.expectsRecovery()) return;
   const [machines, formerId, sinceMs] = [run.nodes, run.clusterId, run.nowMs];
