@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Logger, nodeRuntime } from 'kontiki';
 import { eventually } from 'kontiki/testing';
+import { Scheduler } from '../common/scheduler.js';
 import { StoreError } from '../model/errors.js';
 import { Database } from './database.js';
 import { DigestComparison, verdictOf } from './digest-comparison.js';
@@ -40,6 +41,7 @@ async function startGroup(t: TestContext, size: number, { old = -1, intervalMs =
     };
     const state = { database, appliedIndex: -1 };
     const comparison: DigestComparison = new DigestComparison({
+      task: new Scheduler(runtime).task('digest'),
       nodeId: id,
       intervalMs,
       runtime,
@@ -86,7 +88,7 @@ test('only more than half of all voters can outvote a member', () => {
 
 test('a digest has every replicated row of its moment, and nothing local', async (t) => {
   const [a, b] = (await startGroup(t, 2)).members.map(({ database }) => database);
-  const digest = (database: Database) => digestOf(database, runtime, new AbortController().signal);
+  const digest = (database: Database) => digestOf(database, () => new Promise(setImmediate));
   for (let n = 0; n < 600; n++) {
     a!.write((tx) => tx.put(ROWS, numberKey(n), { x: n, y: { p: 1, q: [2] }, z: undefined }));
     b!.write((tx) => tx.put(ROWS, numberKey(n), { y: { q: [2], p: 1 }, x: n }));

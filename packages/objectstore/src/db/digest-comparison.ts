@@ -6,10 +6,14 @@
  * the same entry everywhere. When no commands arrive, a member takes one at its own position, and
  * the others follow when it asks for theirs, provided that their state is still that one.
  *
+ * A large database leaves intervals out. Its stride is a power of two, so that members with
+ * different strides still meet at the longer one (spec: O-146).
+ *
  * A member gives up its database only if more than half of all voters have one other digest.
  */
 import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime, Timer } from 'kontiki';
+import type { Task } from '../common/scheduler.js';
 import { backoffMs, sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';
 import { isStoreError, messageOf } from '../model/errors.js';
@@ -27,12 +31,17 @@ export interface DigestComparisonDependencies {
   readonly intervalMs: number;
   readonly runtime: Runtime;
   readonly logger: Logger;
+  readonly task: Task;
   /** Undefined while the database is being opened or replaced. */
   state(): { readonly database: Database; readonly appliedIndex: number } | undefined;
   voters(): readonly NodeRef[];
   ask(member: NodeRef, index: number, signal: AbortSignal): Promise<DigestReply>;
 }
 
+/** After each step, so that a digest uses a small part of one core. */
+const PAUSE_MS = 20;
+/** Digests begin at least this many times as far apart as the pauses of one take. */
+const REST_RATIO = 20;
 const KEPT_DIGESTS = 8;
 const MAX_POLL_MS = 5000;
 /** A difference is reported when no majority has decided it for this long. */
@@ -60,7 +69,10 @@ export class DigestComparison {
   #judgedIndex = -1;
   /** The number of the interval of the last command's time. */
   #interval: number | undefined;
-  #isIdle = true;
+  /** One interval in so many has a digest. */
+  #stride = 1;
+  /** Since the last command or digest. */
+  #idleTicks = 1;
   #timer: Timer | undefined;
 
   constructor(dependencies: DigestComparisonDependencies) {
@@ -73,8 +85,8 @@ export class DigestComparison {
     const { runtime, intervalMs } = this.#deps;
     const tick = (): void => {
       const index = this.#deps.state()?.appliedIndex ?? -1;
-      if (this.#isIdle && index >= 0) this.#begin(index);
-      this.#isIdle = true;
+      if (this.#idleTicks >= this.#stride && index >= 0) this.#begin(index);
+      this.#idleTicks++;
       this.start();
     };
     this.#timer = runtime.timers.schedule(intervalMs, tick, true);
@@ -84,8 +96,9 @@ export class DigestComparison {
   beforeCommand(index: number, timeMs: number): void {
     const before = this.#interval;
     this.#interval = Math.floor(timeMs / this.#deps.intervalMs);
-    this.#isIdle = false;
-    if (before !== undefined && before !== this.#interval) this.#begin(index - 1);
+    this.#idleTicks = 0;
+    const roundOf = (interval: number): number => Math.floor(interval / this.#stride);
+    if (before !== undefined && roundOf(before) !== roundOf(this.#interval)) this.#begin(index - 1);
   }
 
   /** This member's digest after the entry with this index. */
@@ -159,11 +172,12 @@ export class DigestComparison {
 
   async #take(database: Database, index: number): Promise<string> {
     this.#isReading = true;
+    this.#idleTicks = 0;
     this.#digests.delete(index);
     this.#digests.set(index, { state: 'pending' });
     for (const old of [...this.#digests.keys()].slice(0, -KEPT_DIGESTS)) this.#digests.delete(old);
     try {
-      const digest = await digestOf(database, this.#deps.runtime, this.#closer.signal);
+      const digest = await this.#deps.task.run(1, () => this.#read(database));
       this.#digests.set(index, { state: 'done', digest });
       return digest;
     } catch (error) {
@@ -172,6 +186,19 @@ export class DigestComparison {
     } finally {
       this.#isReading = false;
     }
+  }
+
+  async #read(database: Database): Promise<string> {
+    const { runtime, task, intervalMs } = this.#deps;
+    const { signal } = this.#closer;
+    let pausedMs = 0;
+    const digest = await digestOf(database, async () => {
+      pausedMs += PAUSE_MS;
+      await sleep(runtime, PAUSE_MS, signal);
+      await task.step('routine', signal);
+    });
+    this.#stride = 2 ** Math.max(0, Math.ceil(Math.log2((REST_RATIO * pausedMs) / intervalMs)));
+    return digest;
   }
 
   /** Adds to `digests`, and returns the members that may still reply. */

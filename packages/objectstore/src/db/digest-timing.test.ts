@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Scheduler } from '../common/scheduler.js';
 import { DigestComparison, type DigestReply } from './digest-comparison.js';
 import { DOWN, nodeOf } from './fake-group.test-support.js';
 import { loggerInto, ManualRuntime } from './manual-runtime.test-support.js';
-import { digestOf, isReplicated } from './state-digest.js';
+import { isReplicated } from './state-digest.js';
 
 const INTERVAL_MS = 60_000;
 const OTHER: DigestReply = { state: 'done', digest: 'another' };
@@ -43,6 +44,7 @@ function memberOf(voters: string, rowCount = 1) {
     asked: [] as number[],
   };
   const comparison = new DigestComparison({
+    task: new Scheduler(runtime).task('digest'),
     nodeId: 'a',
     intervalMs: INTERVAL_MS,
     runtime,
@@ -60,9 +62,10 @@ function memberOf(voters: string, rowCount = 1) {
 
 test('a digest pauses for 20 ms after each 256 rows', async () => {
   const timeFor = async (rowCount: number) => {
-    const runtime = new ManualRuntime();
-    const { signal } = new AbortController();
-    await runtime.finish(digestOf(databaseOf(rowCount) as never, runtime, signal));
+    const { runtime, comparison } = memberOf('ab', rowCount);
+    comparison.reply(5);
+    await runtime.advance(0);
+    while (comparison.reply(5).state === 'pending') await runtime.advance(1);
     return runtime.clock.nowMs();
   };
   assert.deepEqual(await Promise.all([255, 256, 600].map(timeFor)), [0, 20, 40]);
@@ -145,4 +148,23 @@ test('a member that is down is asked for eight digests, and none is judged', asy
   await runtime.advance(5000);
   assert.deepEqual([group.asked, log], [[6, 7, 8, 9, 10, 11, 12, 13], []]);
   await comparison.close();
+});
+
+test('large databases leave intervals out, and still have some in common (O-146)', async () => {
+  const intervalsOf = async (steps: number, isBusy: boolean) => {
+    const { runtime, database, group, comparison } = memberOf('ab', 256 * steps);
+    group.replies['b'] = { state: 'none' };
+    comparison.start();
+    const intervals = [];
+    for (let interval = 0; interval <= 8; interval++) {
+      const { reads } = database;
+      if (isBusy) comparison.beforeCommand(6 + interval, interval * INTERVAL_MS);
+      await runtime.advance(INTERVAL_MS);
+      if (database.reads > reads) intervals.push(interval);
+    }
+    return intervals;
+  };
+  assert.deepEqual(await intervalsOf(300, true), [1, 2, 4, 6, 8]);
+  assert.deepEqual(await intervalsOf(301, true), [1, 4, 8]);
+  assert.deepEqual(await intervalsOf(301, false), [0, 4, 8]);
 });

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { RaftStorage } from 'kontiki';
 import * as v from 'valibot';
+import { Scheduler } from '../common/scheduler.js';
 import { nodeAddressOf } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';
 import type { Connections } from '../rpc/control/connections.js';
@@ -48,7 +49,7 @@ export class MemberRepair {
     context: RepairContext,
     member: Pick<DigestComparisonDependencies, 'state' | 'voters'>,
   ) {
-    const { node, runtime, logger, settings } = context;
+    const { node, runtime, logger, settings, scheduler = new Scheduler(runtime) } = context;
     this.#name = name;
     this.#context = context;
     this.digests = new DigestComparison({
@@ -56,6 +57,7 @@ export class MemberRepair {
       nodeId: node.id,
       runtime,
       logger,
+      task: scheduler.task('digest'),
       intervalMs: settings?.digestIntervalMs ?? DIGEST_INTERVAL_MS,
       ask: ({ id: nodeId, address }, index, signal) =>
         this.#send<DigestReply>(address, 'getDigest', { nodeId, index }, CALL_TIMEOUT_MS, signal),

@@ -1,7 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Runtime } from 'kontiki';
 import { loopSize } from '../common/loop-size.js';
-import { sleep } from '../common/time.js';
 import type { Database } from './database.js';
 import { RESULTS } from './executor.js';
 import { endOfPrefix } from './keys.js';
@@ -15,18 +13,16 @@ const LOCAL_PREFIXES = [APPLIED.prefix, RESULTS.prefix, '_flush/'];
 export const isReplicated = (key: string): boolean =>
   !LOCAL_PREFIXES.some((prefix) => key.startsWith(prefix));
 
-/** A step takes a few milliseconds, so a digest uses a small part of one core. */
+/** A step takes a few milliseconds. */
 const STEP_ROWS = loopSize(256, 30);
-const PAUSE_MS = 20;
 
 /**
- * The SHA-256 of the replicated rows as they are when this is called. It reads them slowly, and
- * thereby also finds corruption in rows that nobody asks for.
+ * The SHA-256 of the replicated rows as they are when this is called. It awaits `pause` between
+ * its steps, and also finds corruption in rows that nobody asks for.
  */
 export function digestOf(
   database: Pick<Database, 'read'>,
-  runtime: Runtime,
-  signal: AbortSignal,
+  pause: () => Promise<void>,
 ): Promise<string> {
   return database.read(async (reader) => {
     const hash = createHash('sha256');
@@ -40,7 +36,7 @@ export function digestOf(
       }
       if (rows.length < STEP_ROWS) return hash.digest('hex');
       if (local !== undefined) cursor.seek(endOfPrefix(local));
-      await sleep(runtime, PAUSE_MS, signal);
+      await pause();
     }
   });
 }

@@ -4,6 +4,7 @@ export type TaskName =
   | 'backup'
   | 'balance'
   | 'compaction'
+  | 'digest'
   | 'inventory'
   | 'lifecycle'
   | 'metadata-scrub'

@@ -47,7 +47,7 @@ export interface ScmSettings {
   readonly idleCloseBytes?: number;
   /** With a single replica, it is closed this long after its first block, whatever its size. */
   readonly unprotectedCloseMs?: number;
-  /** How often the members compare their state. Give all members the same value. */
+  /** How often, at most, the members compare their state. Give all members the same value. */
   readonly digestIntervalMs?: number;
 }
 
