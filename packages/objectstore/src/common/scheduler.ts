@@ -41,7 +41,7 @@ export class Scheduler {
   }
 
   task(name: TaskName): Task {
-    const task = this.#tasks.get(name) ?? new Task(name, this.#runtime, this.#untilWindow);
+    const task = this.#tasks.get(name) ?? new Task(name, this.#runtime, this.untilWindow);
     this.#tasks.set(name, task);
     return task;
   }
@@ -51,7 +51,8 @@ export class Scheduler {
     this.#counters.set(role, count);
   }
 
-  readonly #untilWindow = (priority: Priority, signal: AbortSignal): Promise<void> | undefined => {
+  /** A step of work whose progress another process keeps. */
+  readonly untilWindow = (priority: Priority, signal: AbortSignal): Promise<void> | undefined => {
     const nowMs = this.#runtime.clock.nowMs();
     let served = 0;
     for (const count of this.#counters.values()) served += count();

@@ -13,6 +13,7 @@ import { redundancyLines, usesCoding } from './redundancy-text.js';
 
 interface FsckFlags extends ClientFlags {
   readonly quick?: boolean;
+  readonly resume?: string;
   readonly repair?: boolean;
   readonly yes?: boolean;
   readonly recordLosses?: boolean;
@@ -25,6 +26,7 @@ export function addFsckCommand(program: Command): void {
     'check every copy and piece of every block; exits with 1 on a problem',
   )
     .option('--quick', 'compare the indexes only, without reading the bytes')
+    .option('--resume <file>', 'keep the progress in this file, and go on from it if it exists')
     .option('--repair', 'list the leaked space and the lost keys that --yes would delete')
     .option('--yes', 'with --repair, delete them')
     .option('--record-losses', 'with --repair, give up lost keys that a lock or a snapshot keeps')
@@ -33,6 +35,9 @@ export function addFsckCommand(program: Command): void {
         throw badArgument('--record-losses is a part of --repair: give both');
       }
       if (flags.yes && !flags.repair) throw badArgument('--yes confirms --repair: give both');
+      if (flags.resume !== undefined && flags.repair) {
+        throw badArgument('a repair acts only on what it has just found: leave --resume out');
+      }
       return withStore(flags, async (store, signal) => {
         using progress = new ProgressLine();
         const onProgress = (checked: number, total: number): void => {
@@ -46,7 +51,10 @@ export function addFsckCommand(program: Command): void {
 }
 
 async function check({ admin }: ObjectStore, options: FsckOptions, flags: FsckFlags) {
-  const report = await admin.fsck(options);
+  const { resumeFsck } = await import('./fsck-resume.js');
+  const report = await (flags.resume === undefined
+    ? admin.fsck(options)
+    : resumeFsck(admin.cluster, options, flags.resume));
   if (!report.isHealthy) process.exitCode = ExitCode.FAILURE;
   if (flags.json) return printJson<'fsck'>(report);
   const status = await admin.status({ signal: options.signal });

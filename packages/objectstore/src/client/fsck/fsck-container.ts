@@ -1,5 +1,6 @@
 /** Examines the blocks of one container, for `fsck` and for audits. */
 import { loopSize } from '../../common/loop-size.js';
+import { allFinished } from '../../common/tasks.js';
 import type { BlockId, NodeRef } from '../../model/blocks.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import { sameShardSet } from '../../model/pieces.js';
@@ -49,7 +50,25 @@ export interface Examination {
   readonly recorded: Set<number>;
 }
 
+/** How far a check has come. It has no findings, which could be outdated when it is resumed. */
+export interface FsckPosition {
+  /** The last container that it has examined. */
+  after: number;
+  /** Of those without a finding. */
+  readonly totals: { containers: number; blocks: number; bytes: number; pendingBlocks: number };
+  /** Those with one, which are examined again. */
+  readonly again: Set<number>;
+}
+
+export const firstPosition = (): FsckPosition => ({
+  after: 0,
+  totals: { containers: 0, blocks: 0, bytes: 0, pendingBlocks: 0 },
+  again: new Set(),
+});
+
 export interface StoreScope extends FsckOptions {
+  /** The check begins here, and advances it. */
+  readonly position?: FsckPosition;
   /** The id of a node whose replicas and shards do not count. */
   readonly without?: string;
 }
@@ -150,7 +169,6 @@ async function listHolders(cluster: Cluster, containerId: number, options: Scope
         layout: shard,
         isCorrupt,
       })) ?? [];
-  const listings: Listing[] = [];
   const attempt = async ({ address }: NodeRef, list: () => Promise<unknown>): Promise<void> => {
     try {
       await list();
@@ -167,16 +185,19 @@ async function listHolders(cluster: Cluster, containerId: number, options: Scope
       holders.push(...shards.map(({ id, ...layout }) => ({ node, id, layout })));
     });
   }
-  for (const { isCorrupt, ...holder } of holders) {
+  const listed = holders.map((): Listing[] => []);
+  // Each holder has a drive of its own.
+  const lists = holders.map(async ({ isCorrupt, ...holder }, at) => {
     const { node, id } = holder;
     if (isCorrupt === true && options.verify === false) {
       add('corrupt', 'its node has found a block that it cannot read', { node: node.address });
     }
     await attempt(node, async () =>
-      listings.push({ ...holder, blocks: await storedBlocks(cluster, node, id, options) }),
+      listed[at]?.push({ ...holder, blocks: await storedBlocks(cluster, node, id, options) }),
     );
-  }
-  return { listings, layout: status?.coding?.layout };
+  });
+  await allFinished(lists);
+  return { listings: listed.flat(), layout: status?.coding?.layout };
 }
 
 interface Evidence extends Awaited<ReturnType<typeof listHolders>> {

@@ -1,5 +1,6 @@
 /** Compares the blocks that the OM accounts for with those that the datanodes hold. */
 
+import { allFinished } from '../../common/tasks.js';
 import { sleep } from '../../common/time.js';
 import type { BlockId, NodeRef } from '../../model/blocks.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
@@ -8,7 +9,9 @@ import {
   type Examination,
   examine,
   type FsckOptions,
+  type FsckPosition,
   type FsckProblem,
+  firstPosition,
   type StoreScope,
 } from './fsck-container.js';
 import { type LostKey, lostKeys } from './lost-keys.js';
@@ -42,12 +45,14 @@ export interface FsckReport {
 const MAX_PROBLEMS = 1000;
 const MAX_LOST_KEYS = 100_000;
 const MAX_LEAKED_BLOCKS = 1_000_000;
+/** Without the reads of blocks, a check mostly waits for replies. */
+const QUICK_CONTAINERS_AT_ONCE = 4;
 const REVIEW_POLL_MS = 250;
 const REVIEW_TIMEOUT_MS = 300_000;
 
 /**
  * Examines every container, while the cluster may be in use. Its memory grows with the blocks of
- * one container, and with the lost and leaked blocks of all.
+ * a few containers, and with the lost and leaked blocks of all.
  */
 export async function fsck(cluster: Cluster, options: StoreScope): Promise<FsckReport> {
   const { report, lost, recorded } = await examineStore(cluster, options);
@@ -78,11 +83,11 @@ export async function examineStore(
   cluster: Cluster,
   options: StoreScope,
 ): Promise<StoreExamination> {
-  const { signal, onProgress } = options;
+  const { signal, onProgress, position = firstPosition() } = options;
   const { replicas, containers } = await cluster.scm.call('getStatus', {}, { signal });
   const unknown = await unknownContainers(cluster, signal);
   const counts = { lost: 0, underReplicated: 0, corrupt: 0, leaked: 0, unreachable: 0 };
-  const totals = { containers: 0, blocks: 0, bytes: 0, pendingBlocks: 0 };
+  const totals = { ...position.totals };
   const problems: FsckProblem[] = [];
   const lost = new Map<number, Set<number>>();
   const recorded = new Map<number, Set<number>>();
@@ -94,8 +99,12 @@ export async function examineStore(
     if (first.problems.some(({ kind }) => kind === 'lost')) await logs.untilApplied(containerId);
   };
   const scope = { ...options, unknown, beforeRepeat };
-  for await (const containerId of allContainers(cluster, unknown.keys())) {
-    const found = await examineTwice(cluster, containerId, replicas, scope);
+  const examined = sideBySide(
+    containersFrom(cluster, position, unknown.keys()),
+    options.verify === false ? QUICK_CONTAINERS_AT_ONCE : 1,
+    async (id) => [id, await examineTwice(cluster, id, replicas, scope)] as const,
+  );
+  for await (const [containerId, found] of examined) {
     for (const { kind } of found.problems) counts[kind]++;
     problems.push(...found.problems.slice(0, MAX_PROBLEMS - problems.length));
     const idsOf = (wanted: FsckProblem['kind']): Set<number> =>
@@ -106,16 +115,44 @@ export async function examineStore(
       leaked.push({ containerId, localId });
       leakedBytes += found.lengths.get(localId) ?? 0;
     }
-    totals.containers++;
-    totals.blocks += found.blocks;
-    totals.bytes += found.bytes;
-    totals.pendingBlocks += found.pendingBlocks;
+    addTo(totals, found);
+    advance(position, containerId, found);
     onProgress?.(totals.containers, Math.max(totals.containers, containers.total + unknown.size));
   }
   const schema = 'kontiki.objectstore.fsck/1' as const;
   const isHealthy = problems.length === 0;
   const report = { schema, isHealthy, replicas, ...totals, counts, problems };
   return { report, lost, recorded, leaked, leakedBytes };
+}
+
+function addTo(totals: FsckPosition['totals'], found: Examination): void {
+  totals.containers++;
+  totals.blocks += found.blocks;
+  totals.bytes += found.bytes;
+  totals.pendingBlocks += found.pendingBlocks;
+}
+
+function advance(position: FsckPosition, containerId: number, found: Examination): void {
+  position.after = Math.max(position.after, containerId);
+  position.again.delete(containerId);
+  if (found.problems.length + found.recorded.size > 0) position.again.add(containerId);
+  else addTo(position.totals, found);
+}
+
+/** Yields the results in the order of the ids. No work goes on after a failure. */
+async function* sideBySide<Result>(
+  ids: AsyncIterable<number>,
+  count: number,
+  work: (id: number) => Promise<Result>,
+): AsyncGenerator<Result> {
+  const batch: number[] = [];
+  const finish = async (): Promise<Result[]> => {
+    const running = batch.splice(0).map(work);
+    await allFinished(running);
+    return await Promise.all(running);
+  };
+  for await (const id of ids) if (batch.push(id) === count) yield* await finish();
+  yield* await finish();
 }
 
 /**
@@ -158,15 +195,20 @@ export async function unknownContainers(
   return unknown;
 }
 
-/** Yields the containers that the SCM or the OM knows, and then the `others`. */
-async function* allContainers(cluster: Cluster, others: Iterable<number>): AsyncGenerator<number> {
-  const left = new Set(others);
-  for (let id = await nextContainer(cluster, 0); id !== undefined; ) {
-    left.delete(id);
+/** Yields in order what is left of the containers that the SCM or the OM knows, and of `others`. */
+async function* containersFrom(
+  cluster: Cluster,
+  { after, again }: FsckPosition,
+  others: Iterable<number>,
+): AsyncGenerator<number> {
+  yield* [...again].sort((a, b) => a - b);
+  const left = [...others].filter((id) => id > after).sort((a, b) => b - a);
+  for (let id = after; ; ) {
+    id = Math.min((await nextContainer(cluster, id)) ?? Infinity, left.at(-1) ?? Infinity);
+    if (id === Infinity) return;
+    if (id === left.at(-1)) left.pop();
     yield id;
-    id = await nextContainer(cluster, id);
   }
-  yield* left;
 }
 
 /** The blocks of keys that are in the index of no running replica of a container. */

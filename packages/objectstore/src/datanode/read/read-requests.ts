@@ -43,6 +43,9 @@ import type { Pipelines } from '../write/pipelines.js';
 const MAX_PAGE_BLOCKS = 1000;
 const MAX_PAGE_CHECKSUM_BYTES = 1024 * 1024;
 const MAX_PAGE_VERIFIED_BYTES = MAX_BLOCK_BYTES / 4;
+/** A page of a check that has so much is a step of background work, and gives way to clients. */
+const STEP_BYTES = 1024 * 1024;
+const STEP_BLOCKS = 256;
 /** Each costs a seek or two, and a page that verifies nothing has the timeout of any read. */
 const MAX_PAGE_TRAILERS = loopSize(32, 1);
 /** About the size of a chunk's description without its checksums. */
@@ -295,6 +298,9 @@ export class ReadRequests {
       if (request.verify) verifiedBytes += row.length;
       if (blocks.length >= limit || checksumBytes >= MAX_PAGE_CHECKSUM_BYTES) break;
       if (verifiedBytes >= MAX_PAGE_VERIFIED_BYTES) break;
+    }
+    if (verifiedBytes >= STEP_BYTES || (request.isBrief && blocks.length >= STEP_BLOCKS)) {
+      await this.#environment.scheduler.untilWindow('routine', this.#environment.signal);
     }
     // The rows of a container that is being deleted would look like a short list.
     this.#assertCurrent(container, request);
