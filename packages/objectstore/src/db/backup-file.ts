@@ -172,11 +172,18 @@ export class BackupReader implements AsyncDisposable {
 }
 
 /** Reads a whole backup, and returns its header. */
-export async function verifyBackup(fs: VirtualFileSystem, path: string): Promise<BackupHeader> {
+export async function verifyBackup(
+  fs: VirtualFileSystem,
+  path: string,
+  onPage?: () => void,
+): Promise<BackupHeader> {
   await using reader = await BackupReader.open(fs, path);
   const header = await reader.header();
   const missing = new Set(header.databases);
-  for await (const page of reader.pages()) missing.delete(page.database);
+  for await (const page of reader.pages()) {
+    missing.delete(page.database);
+    onPage?.();
+  }
   if (missing.size === 0) return header;
   throw withNextStep('Corrupt', `the backup ${path} lacks the ${[...missing]}`, 'Use another one');
 }

@@ -52,7 +52,13 @@ import {
   startScmRole,
 } from './roles.js';
 import { AddressClaims } from './startup/address-claims.js';
-import { checkCluster, checkMove, checkVacated, findCluster } from './startup/bootstrap.js';
+import {
+  checkCluster,
+  checkMove,
+  checkVacated,
+  type Founding,
+  findCluster,
+} from './startup/bootstrap.js';
 import { storeFirstRecord } from './startup/first-record.js';
 import { type LevelWatch, watchLevel } from './startup/level-watch.js';
 import { ensureMembership, MustRejoin } from './startup/membership.js';
@@ -71,6 +77,7 @@ export interface NodeCoreDependencies {
   readonly signal: AbortSignal;
   /** Copies of its directory may run beside it, as separate stores. */
   readonly mayBeCopy: boolean;
+  readonly founding: Founding | undefined;
   onFailure(error: Error): void;
 }
 
@@ -315,7 +322,7 @@ export class NodeCore {
     const connections = this.#connections;
     const context = { self, join: addresses.join, connections, runtime, logger, signal };
     const { cluster } = this.#record;
-    if (cluster === undefined) return await findCluster(context);
+    if (cluster === undefined) return await findCluster(context, this.#deps.founding);
     const stored = this.#deps.directory.record;
     if (stored !== undefined && stored.address !== self.address) {
       if (this.#record.moves?.[stored.address] !== undefined) {

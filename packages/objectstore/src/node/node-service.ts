@@ -104,6 +104,8 @@ export class NodeService {
         return await this.#datanode.findKeptFolders(parseBlocks(args).localIds);
       case 'storeBackup':
         return await this.#storeBackup(parseBackupOrder(args));
+      case 'countBackupSteps':
+        return this.#datanode.backups.steps;
       case 'manageDisk':
         return await this.#manageDisk(parseEmptying(args));
       case 'scrub':

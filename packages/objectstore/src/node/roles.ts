@@ -12,6 +12,7 @@ import {
 import { RebuildingRole } from '../db/rebuilding-role.js';
 import type { ServiceContext } from '../db/replicated-service.js';
 import type { RowStamps } from '../db/row-stamps.js';
+import { DAY_MS } from '../model/lifecycle.js';
 import { parseMasterKeys } from '../model/master-keys.js';
 import { DEFAULT_OM_SETTINGS, startOm } from '../om/index.js';
 import { omSettings } from '../om/settings.js';
@@ -81,7 +82,8 @@ export async function startScmRole(environment: RoleEnvironment): Promise<Servic
 
 export async function startOmRole(environment: RoleEnvironment): Promise<ServiceRole> {
   const { options, client } = environment;
-  const settings = withDefaults('om', DEFAULT_OM_SETTINGS, options.om?.settings);
+  const own = environment.cluster.expiresUploads && { abandonedUploadMs: DAY_MS };
+  const settings = withDefaults('om', { ...DEFAULT_OM_SETTINGS, ...own }, options.om?.settings);
   const { postJson } = environment.platform;
   const { mirror, path } = environment.directory;
   const keys = await masterKeysOf(mirror.fileSystem, path, options);

@@ -25,6 +25,7 @@ import { machinePlatform, type Platform } from './platform.js';
 import { followingMoves } from './recovery/moves.js';
 import { Resources } from './resources.js';
 import { checkRoleOptions, datanodeSettingsOf } from './roles.js';
+import type { Founding } from './startup/bootstrap.js';
 import { foundsAlone } from './startup/first-record.js';
 import { recordFor, withStoreAdvice } from './startup/identity.js';
 import { MustRejoin } from './startup/membership.js';
@@ -79,6 +80,7 @@ export async function startNode(given: NodeOptions): Promise<StoreNode> {
 }
 
 interface Embedding {
+  readonly founding?: Founding | undefined;
   /** The id of the node that this process has run on these drives before. */
   readonly formerId?: string | undefined;
   /** Copies of its directory may run beside it, as separate stores. */
@@ -196,7 +198,7 @@ async function start(
   platform: Platform,
   options: NodeOptions,
   life: NodeLife,
-  { mayBeCopy = false, formerId, prepareDirectory }: Embedding,
+  { mayBeCopy = false, formerId, founding, prepareDirectory }: Embedding,
 ): Promise<StoreNode> {
   const { resources, logger } = life;
   const { signal } = life.controller;
@@ -204,7 +206,7 @@ async function start(
   const { directory, addresses, identity, runtime } = prepared;
   const onFailure = (error: Error): void => life.fail(withStoreAdvice(error));
   const deps = { options, addresses, directory, resources, runtime, logger, signal, onFailure };
-  const core = new NodeCore({ ...deps, platform, mayBeCopy }, identity);
+  const core = new NodeCore({ ...deps, platform, mayBeCopy, founding }, identity);
   logger.names = namesOf(identity, core.roles);
   const metrics = new MetricRegistries();
   const monitoringUrl = await monitor(options, addresses.address, life, core, metrics);

@@ -9,7 +9,7 @@ import {
   accessKeyQueries,
   createAccessKeyCommand,
 } from './methods/access-keys.js';
-import { accountingQueries } from './methods/accounting.js';
+import { accountingQueries, statisticsQuery } from './methods/accounting.js';
 import { aclCommands, aclQueries } from './methods/acls.js';
 import { allocationCommands } from './methods/allocation.js';
 import { bucketCommands, bucketQueries } from './methods/buckets.js';
@@ -106,6 +106,7 @@ export function omDefinition(
       ...identityQueries,
       ...policyQueries(runtime),
       ...accountingQueries,
+      ...statisticsQuery(settings),
       ...openFileQueries,
       ...aclQueries,
       ...snapshotQueries,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DAY_MS, expirationOf } from '../model/lifecycle.js';
 import type { LifecycleRule } from '../model/namespace.js';
-import { newBucket, START_MS, stillOm } from './fixture.test-support.js';
+import { newBucket, START_MS, stillOm, written } from './fixture.test-support.js';
 
 const rule = (more: Partial<LifecycleRule>, filter: object = {}): LifecycleRule => ({
   id: 'rule',
@@ -107,4 +107,31 @@ test('an expiry skips what changed since the sweep examined it', async () => {
   assert.equal(await expire(), 0, 'rule removed');
   await om.call('updateBucket', { ...bucket.ref, set: { lifecycle: [due] } });
   assert.equal(await expire(), 1);
+});
+
+test('an upload ends when it has had no part for long, unless a rule names it (O-145)', async () => {
+  await using om = await stillOm({ abandonedUploadMs: 1000, maintenanceStepRows: 2 });
+  const lifecycle = [rule({ abortUploadsAfterDays: 7 }, { prefix: 'ruled' })];
+  for (const settings of [{ lifecycle }, {}]) {
+    const { ref } = await newBucket(om, 'flat', settings);
+    const list = async () => (await om.call('listMultipartUploads', { ...ref, limit: 9 })).items;
+    const keysAfter = async (ms: number) => {
+      om.advance(ms);
+      await om.maintain();
+      return (await list()).map(({ key }) => key).join();
+    };
+    for (const key of ['a', 'b', 'busy', 'c', 'ruled']) {
+      await om.call('createMultipartUpload', { ...ref, key, owner: 'ann' });
+    }
+    assert.equal(await keysAfter(999), 'a,b,busy,c,ruled');
+    const busy = { key: 'busy', uploadId: (await list())[2]!.uploadId };
+    await om.call('commitPart', { ...ref, ...busy, partNumber: 1, data: await written(om, 5) });
+    const ruled = settings.lifecycle ? ['ruled'] : [];
+    assert.equal(await keysAfter(1), ['busy', ...ruled].join());
+    // A sweep may have read the upload just before that part.
+    const sweep = { ...ref, dayMs: DAY_MS, abandonedMs: 1000, versions: [], uploads: [busy] };
+    assert.equal((await om.call('applyLifecycle', sweep)).uploads, 0);
+    assert.equal(await keysAfter(999), ruled.join());
+  }
+  assert.equal((await om.call('getStatistics', {})).usedBytes, 0);
 });

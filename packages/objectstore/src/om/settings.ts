@@ -30,7 +30,7 @@ export interface OmSettings {
   readonly containerCacheMs: number;
   /** How long a call to the SCM may take. */
   readonly scmTimeoutMs: number;
-  /** How often the members compare their state. Give all members the same value. */
+  /** How often, at most, the members compare their state. Give all members the same value. */
   readonly digestIntervalMs?: number;
   /** How often the metadata is backed up to the disks of the datanodes; 0 turns that off. */
   readonly backupIntervalMs?: number;
@@ -44,6 +44,8 @@ export interface OmSettings {
   readonly trashIntervalMs?: number;
   /** How long deleted files gather before they become a checkpoint; 0 means the trash interval. */
   readonly trashCheckpointMs?: number;
+  /** How long a multipart upload stays without a new part; 0 is for ever. See also `server`. */
+  readonly abandonedUploadMs?: number;
 }
 
 export const DEFAULT_OM_SETTINGS: Required<OmSettings> = {
@@ -68,6 +70,7 @@ export const DEFAULT_OM_SETTINGS: Required<OmSettings> = {
   leaseSoftLimitMs: 60_000,
   trashIntervalMs: 0,
   trashCheckpointMs: 0,
+  abandonedUploadMs: 0,
 };
 
 const MAY_BE_ZERO = new Set([
@@ -79,6 +82,7 @@ const MAY_BE_ZERO = new Set([
   'leaseSoftLimitMs',
   'trashIntervalMs',
   'trashCheckpointMs',
+  'abandonedUploadMs',
 ]);
 
 /** Fills in the defaults. Fails with `InvalidConfiguration`. */

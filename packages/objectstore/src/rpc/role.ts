@@ -91,6 +91,8 @@ export interface BackupRequest {
 
 /** Keeps backups on the disks of a datanode. */
 export interface BackupStorage {
+  /** Grows while a backup makes progress. */
+  readonly steps: number;
   storeMetadata(request: BackupRequest, bytes: AsyncIterable<Uint8Array>): Promise<void>;
   storeIndex(request: BackupRequest): Promise<void>;
   /** For a node that is no longer asked for the metadata, so that no later success ends it. */

@@ -15,6 +15,12 @@ export const REPLY_ROWS: readonly Row[] = [
     '{ bytes: 0, keys: -1 }',
   ],
   [
+    'reply: an upload with a new part counts as abandoned',
+    'om/state/upload-expiry.ts',
+    'isRecent(part.info.modifiedMs)',
+    'false',
+  ],
+  [
     'reply: a replaced part stays in the usage',
     'om/methods/multipart.ts',
     'size - (replaced?.info.size ?? 0)',

@@ -6,6 +6,8 @@ export const ACCESS_KEY = { id: 'SIMULATED', secret: 'simulated-secret' };
 /** The length of a day in lifecycle rules. */
 export const DAY_MS = 3000;
 export const LIFECYCLE_INTERVAL_MS = 1500;
+/** Visitors leave uploads for longer, and also return to them. */
+export const ABANDONED_UPLOAD_MS = 5000;
 export const TRASH_INTERVAL_MS = 1500;
 /** The trash is emptied only in the runs that have this operation. */
 export const TRASH_OPERATION = 'move to the trash';
@@ -90,6 +92,7 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     inlineDelayMs: 300,
     maxInlineBytes: 1500,
     ...(scenario.operations.includes(TRASH_OPERATION) && TRASH),
+    ...(scenario.visitors && { abandonedUploadMs: ABANDONED_UPLOAD_MS }),
     backupIntervalMs: scenario.backupIntervalMs ?? 0,
     digestIntervalMs,
   };

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { ExitCode } from 'kontiki/cli';
 import type { ObjectStore } from '../../client/object-store.js';
 import type { ClusterStatus } from '../../client/status/status.js';
-import { counted } from '../../model/text.js';
+import { counted, durationText } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
 import type { DiskReport } from '../../rpc/api/scm-api.js';
 import { integer } from '../arguments.js';
@@ -86,7 +86,10 @@ function printStatus(status: ClusterStatus): void {
     const content = `${counted(om.buckets, 'bucket')}, ${counted(om.keys, 'key')}`;
     printLine(`${content}, ${sizeText(om.usedBytes)}`);
     const uploads = counted(om.multipartUploads, 'unfinished multipart upload');
-    if (om.multipartUploads > 0) printLine(`${uploads}. A lifecycle rule can end abandoned ones.`);
+    const expiry = om.abandonedUploadMs
+      ? `Abandoned ones end after ${durationText(om.abandonedUploadMs)}`
+      : 'To end abandoned ones after a day, start with --set om.abandonedUploadMs=86400000';
+    if (om.multipartUploads > 0) printLine(`${uploads}. ${expiry}`);
   }
   if (storage !== undefined) {
     const { containers, pipelines, replicas, repairs } = storage;

@@ -11,8 +11,10 @@ import { messageOf, notYetUsable } from '../../model/errors.js';
 import { FINISHED_FILE } from '../../model/minio-volume.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import { DEFAULT_HOST, DEFAULT_S3_PORT } from '../../node/front-ends/front-ends.js';
+import { machinePlatform } from '../../node/platform.js';
+import type { Founding } from '../../node/startup/bootstrap.js';
 import { lookAtFolder } from '../../node/startup/folder-looks.js';
-import { startNode } from '../../node/store-node.js';
+import { startNodeOn } from '../../node/store-node.js';
 import { printWarning } from '../output.js';
 import { ImportRun } from './import-run.js';
 
@@ -66,7 +68,7 @@ async function checkDrives(drives: readonly string[], folders: readonly string[]
 export async function importAtStart(
   drives: readonly string[],
   options: NodeOptions,
-  mode: 'on' | 'partial',
+  { mode, founding }: { readonly mode: 'on' | 'partial'; readonly founding: Founding | undefined },
   signal: AbortSignal,
 ): Promise<void> {
   const folders = [options.directory ?? [], options.disks ?? []].flat();
@@ -74,8 +76,7 @@ export async function importAtStart(
   await using _port = await holdS3Port(options);
   using run = new ImportRun('log');
   const checkpoint = (): void => (mode === 'on' ? run.checkWhole(GO_ON) : undefined);
-  // The node starts first, since its monitoring port must answer during a long survey too.
-  await using node = await startNode({
+  const hidden: NodeOptions = {
     ...options,
     s3: { port: 0 },
     console: undefined,
@@ -84,7 +85,9 @@ export async function importAtStart(
     buckets: undefined,
     declarations: { webhooks: options.declarations?.webhooks ?? [] },
     signal,
-  });
+  };
+  // The node starts first, since its monitoring port must answer during a long survey too.
+  await using node = await startNodeOn(machinePlatform(), hidden, { founding });
   tuneServerProcess();
   if (options.accessKey === undefined && node.accessKey?.isNew) {
     const { id, secret } = node.accessKey;

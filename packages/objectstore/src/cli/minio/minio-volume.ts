@@ -9,6 +9,7 @@ import type { Logger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
 import { MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
 import type { NodeOptions } from '../../node/config/options.js';
+import type { Founding } from '../../node/startup/bootstrap.js';
 import { type FolderLook, lookAtFolder } from '../../node/startup/folder-looks.js';
 
 export type ImportMode = 'off' | 'on' | 'partial';
@@ -31,6 +32,7 @@ const isMinios = ({ path, minioDrive }: FolderLook): boolean => minioDrive === r
 export async function settleOnMinioVolume<Options extends NodeOptions>(
   given: Options,
   signal: AbortSignal,
+  founding?: Founding,
 ): Promise<Options> {
   const mode = importModeOf(process.env['KONTIKI_IMPORT_MINIO']);
   const paths = [given.directory ?? [], given.disks ?? []].flat();
@@ -67,7 +69,7 @@ export async function settleOnMinioVolume<Options extends NodeOptions>(
     given.logger?.log('warn', `${what}. If its drive is not mounted, stop now and mount it`);
   }
   const sources = drives.map(({ path }) => path);
-  await importAtStart(sources, options, mode, signal).catch((error) => {
+  await importAtStart(sources, options, { mode, founding }, signal).catch((error) => {
     const text = 'the import is not finished, and goes on at the next start';
     if (signal.aborted) given.logger?.log('warn', text);
     throw error;

@@ -4,13 +4,14 @@ import { resolve } from 'node:path';
 import { badArgument } from 'kontiki/cli';
 import type { Credentials } from '../../client/access/access-keys.js';
 import type { Declarations } from '../../client/access/declarations.js';
+import { parseDuration } from '../arguments.js';
 import { readTextFile } from '../text-files.js';
 
 const WEBHOOK =
   /^MINIO_NOTIFY_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN|QUEUE_DIR|QUEUE_LIMIT)(?:_(.+))?$/;
 const SECRET = /^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|(KMS_)?SECRET_KEY)(_FILE)?$/;
-const OTHER =
-  /^MINIO_(DOMAIN|API_CORS_ALLOW_ORIGIN|DEFAULT_BUCKETS|KMS_AUTO_ENCRYPTION|PROMETHEUS_AUTH_TYPE)$/;
+const OTHER = /^MINIO_(DOMAIN|DEFAULT_BUCKETS|KMS_AUTO_ENCRYPTION|PROMETHEUS_AUTH_TYPE)$/;
+const API = /^MINIO_API_(CORS_ALLOW_ORIGIN|STALE_UPLOADS_EXPIRY)$/;
 
 const DOCKER_SECRETS = '/run/secrets';
 
@@ -52,10 +53,29 @@ export function isAutoEncryptionOn(): boolean {
   throw badArgument(`MINIO_KMS_AUTO_ENCRYPTION must be on or off, and not ${value}`);
 }
 
+/** The list form of a Compose file leaves the quotes in the value. */
+const unquoted = (value: string): string => value.replace(/^(["'])(.*)\1$/, '$2');
+
+/** The settings that MinIO's variables stand for. Its times may have several parts: `1h30m`. */
+export function minioSettings(): [name: string, value: string][] {
+  const name = 'MINIO_API_STALE_UPLOADS_EXPIRY';
+  const text = unquoted(process.env[name]?.trim() ?? '');
+  if (text === '') return [];
+  let expiryMs = 0;
+  for (const part of text === '0' ? [] : text.split(/(?<=[a-z])(?=\d)/)) {
+    const [, count, unit] = /^(\d{1,7}(?:\.\d+)?)([a-z]+)$/.exec(part) ?? [];
+    expiryMs += Number(count) * parseDuration(`1${unit}`);
+  }
+  // With 0 the store keeps its default, because no upload could otherwise finish.
+  if (expiryMs === 0) return [];
+  if (expiryMs >= 1000) return [['om.abandonedUploadMs', `${Math.round(expiryMs)}`]];
+  const shown = JSON.stringify(text.slice(0, 60));
+  throw badArgument(`${name} must be a time from 1s, such as 24h or 1h30m, and not ${shown}`);
+}
+
 export function isPrometheusPublic(): boolean {
   const value = process.env['MINIO_PROMETHEUS_AUTH_TYPE']?.trim() ?? '';
-  // The list form of a Compose file leaves the quotes in the value.
-  const type = value.replace(/^(["'])(.*)\1$/, '$2').toLowerCase();
+  const type = unquoted(value).toLowerCase();
   if (/^(public|jwt|)$/.test(type)) return type === 'public';
   throw badArgument(`MINIO_PROMETHEUS_AUTH_TYPE must be public or jwt, and not ${value}`);
 }
@@ -117,6 +137,7 @@ export function minioDeclarations(): Declarations {
 /** The names of the variables that are set and have no effect. */
 export function ignoredVariables(): string[] {
   return Object.keys(process.env).filter(
-    (name) => name.startsWith('MINIO_') && ![SECRET, OTHER, WEBHOOK].some((one) => one.test(name)),
+    (name) =>
+      name.startsWith('MINIO_') && ![SECRET, OTHER, API, WEBHOOK].some((one) => one.test(name)),
   );
 }

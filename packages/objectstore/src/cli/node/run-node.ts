@@ -47,7 +47,7 @@ export async function runNode(
     await untilMounted({ ...given, signal });
     const buckets = bucketsIn?.(folders, logger) ?? given.buckets;
     // An import reads MinIO's files as the user that the process was started as.
-    const options = await settleOnMinioVolume({ ...given, buckets }, signal);
+    const options = await settleOnMinioVolume({ ...given, buckets }, signal, flags.founding);
     leaveRoot(foldersOf(options.directory, options.disks), logger);
     if (flags.accessLog !== undefined) accessLog = openAccessLog(flags.accessLog, logger);
     const s3 = { ...options.s3, accessLog: accessLog?.write };
@@ -74,7 +74,8 @@ async function serve(
   };
   await withRestarts(options, async (state) => {
     const tls = renewed.cluster ?? options.tls;
-    const node = await startNodeOn(machinePlatform(), { ...options, tls }, state);
+    const embedding = { ...state, founding: flags.founding };
+    const node = await startNodeOn(machinePlatform(), { ...options, tls }, embedding);
     running = node;
     // `stopped` has the failure of the node, and the log has those of closing it.
     const close = (): void => void node.close().catch(() => undefined);

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createCertificateAuthority } from 'kontiki/testing';
+import { ObjectStore } from '../../index.js';
 import { reservePorts } from '../../node/ports.js';
 import { shellIn } from '../../s3/test/clients/programs.test-support.js';
 import { COMMAND_PATH } from '../../testing/node-process.js';
@@ -54,4 +55,32 @@ test('`server` refuses to run without the encryption that a variable asks for', 
   const { status, stderr } = spawnSync(process.execPath, [...args, '--master-key-lost'], { env });
   assert.equal(status, 2);
   assert.match(`${stderr}`, /MINIO_KMS_AUTO_ENCRYPTION needs a master key/);
+});
+
+test('abandoned uploads end by default only in a store that `server` has founded', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'kontiki-server-'));
+  const { port, release } = await reservePorts();
+  t.after(async () => {
+    await release();
+    rmSync(folder, { recursive: true });
+  });
+  const expiryOf = async (words: string, variable = '') => {
+    const { start } = shellIn(folder, { COMMAND_PATH, MINIO_API_STALE_UPLOADS_EXPIRY: variable });
+    const node = start(`node "$COMMAND_PATH" ${words} --port ${port}`);
+    try {
+      await node.until(() => node.output().includes('The object store is ready.'));
+      await using store = await ObjectStore.connect(`127.0.0.1:${port}`);
+      return (await store.admin.status()).om!.abandonedUploadMs;
+    } finally {
+      await node.stop();
+    }
+  };
+  const server = 'server --address 127.0.0.1:0 --console-address 127.0.0.1:0';
+  const start = 'start --s3-port 0 --no-console --dir';
+  assert.equal(await expiryOf(`${server} new`), 86_400_000);
+  assert.equal(await expiryOf(`${start} new`), 86_400_000);
+  assert.equal(await expiryOf(`${server} new --set om.abandonedUploadMs=0`, '1h'), undefined);
+  assert.equal(await expiryOf(`${start} old`), undefined);
+  assert.equal(await expiryOf(`${server} old`), undefined);
+  assert.equal(await expiryOf(`${server} old`, '"1.5h30m"'), 7_200_000);
 });

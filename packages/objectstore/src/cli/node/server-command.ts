@@ -75,6 +75,7 @@ async function serve(patterns: readonly string[], flags: ServerFlags): Promise<v
     ...certificateOf(flags, process.env, logger),
     allowedOrigins: listVariable('MINIO_API_CORS_ALLOW_ORIGIN') ?? ['*'],
     usedVariables: USED_VARIABLES,
+    founding: { expiresUploads: true },
     logLevel: 'warn',
   };
   await runNode(start, undefined, directoryBuckets);

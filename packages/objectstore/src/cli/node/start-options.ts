@@ -10,6 +10,7 @@ import { parseRedundancy } from '../../model/redundancy.js';
 import type { HttpsOptions, NodeOptions, OzoneOptions } from '../../node/config/options.js';
 import { directoryIn } from '../../node/config/ozone-properties.js';
 import { machineMeans } from '../../node/gateway/machine-threads.js';
+import type { Founding } from '../../node/startup/bootstrap.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
 import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
 import { portThreadsFor } from './large-machine.js';
@@ -20,6 +21,7 @@ import {
   listVariable,
   minioDeclarations,
   minioRoot,
+  minioSettings,
   variable,
 } from './minio-environment.js';
 import { s3SettingsFor } from './s3-defaults.js';
@@ -70,6 +72,7 @@ export interface StartFlags extends TlsFiles {
   readonly json?: boolean;
   /** Variables of MinIO that the command has read itself. */
   readonly usedVariables?: readonly string[];
+  readonly founding?: Founding;
 }
 
 /** The capital letter tells `ozone.blockBytes` from a key such as `ozone.replication`. */
@@ -81,6 +84,7 @@ export function nodeOptionsOf(
   logger: Logger,
 ): NodeOptions {
   const entries = [
+    ...minioSettings(),
     ...readConfiguration(flags.conf ?? [], logger),
     ...settingsOfVariable(),
     ...(flags.set ?? []),

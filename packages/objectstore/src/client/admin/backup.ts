@@ -3,10 +3,11 @@ import { type BackupHeader, type BackupPage, encodeBackup } from '../../db/backu
 import type { CopyPage } from '../../db/copy.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { GroupApi } from '../../rpc/api/group-api.js';
-import { type BackupKind, describeNode, storeBackup } from '../../rpc/api/node-api.js';
+import { type BackupKind, describeNode } from '../../rpc/api/node-api.js';
 import type { LeaderClient } from '../../rpc/control/leader-client.js';
 import { keyGenerationOf } from '../status/backup-findings.js';
 import type { StatusSource } from '../status/status.js';
+import { orderBackup } from './backup-order.js';
 
 /** What became of a backup to the datanodes' own disks. */
 export interface DiskBackupReport {
@@ -19,7 +20,6 @@ export interface DiskBackupReport {
 }
 
 const CALL_TIMEOUT_MS = 30_000;
-const STORE_TIMEOUT_MS = 6 * 3_600_000;
 /** The datanodes that keep the OM and the SCM, and those that write their index at a time. */
 const METADATA_COPIES = 3;
 const PARALLEL_NODES = 16;
@@ -89,13 +89,13 @@ export async function leaderOf(
  * that the indexes have every block that the metadata names.
  */
 export async function backUpToDisks(
-  { om, scm, connections, clusterId }: StatusSource,
+  cluster: StatusSource,
   signal: AbortSignal | undefined,
   isOptional = false,
 ): Promise<DiskBackupReport> {
-  const { members } = await om.call('getMembers', {}, { signal });
+  const { members } = await cluster.om.call('getMembers', {}, { signal });
   const isMember = (id: string): number => Number(members.some((member) => member.id === id));
-  const { nodes } = await scm.call('getStatus', {}, { signal });
+  const { nodes } = await cluster.scm.call('getStatus', {}, { signal });
   const addresses = nodes
     .filter(({ health }) => health === 'healthy')
     .sort((a, b) => isMember(b.id) - isMember(a.id))
@@ -112,9 +112,8 @@ export async function backUpToDisks(
   const store = async (address: string, kind: BackupKind): Promise<void> => {
     if (kind === 'metadata') asked.add(address);
     try {
-      const call = { clusterId, timeoutMs: STORE_TIMEOUT_MS, signal };
       const order = { address, kind, isIndexOnly: !asked.has(address), isOptional };
-      await storeBackup(connections, order, call);
+      await orderBackup(cluster, order, signal);
       done[kind].push(address);
     } catch (error) {
       if (!isStoreError(error)) throw error;

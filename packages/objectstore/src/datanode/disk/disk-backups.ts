@@ -90,6 +90,7 @@ const backupsOn = (disk: Disk, backups: readonly StoredBackup[]): StoredBackup[]
 
 /** Keeps backups of the metadata beside the blocks, so that the disks alone can restore a store. */
 export class DiskBackups implements BackupStorage {
+  steps = 0;
   readonly #deps: DiskBackupsDependencies;
   readonly #order = new Semaphore(1);
   readonly #failures = new Map<BackupKind, string>();
@@ -301,11 +302,12 @@ export class DiskBackups implements BackupStorage {
         await append(part);
       }
     });
-    await verifyBackup(fs, path);
+    await verifyBackup(fs, path, () => this.#beforeWrite(disk, 0));
   }
 
   #beforeWrite(disk: Disk, bytes: number): void {
     this.#deps.environment.signal.throwIfAborted();
+    this.steps++;
     if (bytes > 0) disk.take(bytes);
   }
 }

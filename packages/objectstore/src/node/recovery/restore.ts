@@ -239,6 +239,7 @@ class Restore {
       id: randomUuid(this.#platform.runtime),
       formerIds,
       seedIndex: appliedIndex,
+      ...(node.cluster.expiresUploads && { expiresUploads: true }),
       founders: [{ id, address, roles }],
       om: [address],
       scm: [address],

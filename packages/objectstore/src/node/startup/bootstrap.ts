@@ -12,6 +12,9 @@ import {
 import type { Connections } from '../../rpc/control/connections.js';
 import { isSameStore } from '../recovery/succession.js';
 
+/** The choices of a node that founds a store alone. An existing store keeps its own. */
+export type Founding = Pick<ClusterDescription, 'expiresUploads'>;
+
 export interface BootstrapContext {
   readonly self: NodeDescription;
   readonly join: readonly string[];
@@ -28,7 +31,10 @@ const REPORT_EVERY_MS = 10_000;
  * A cluster is formed only when every peer replies and none belongs to one. A node whose directory
  * was wiped therefore joins as a new node, and never starts a second cluster.
  */
-export async function findCluster(context: BootstrapContext): Promise<ClusterDescription> {
+export async function findCluster(
+  context: BootstrapContext,
+  founding?: Founding,
+): Promise<ClusterDescription> {
   const { self, join, runtime, logger, signal } = context;
   let reportedMs = Number.NEGATIVE_INFINITY;
   for (let attempt = 0; ; attempt++) {
@@ -39,7 +45,8 @@ export async function findCluster(context: BootstrapContext): Promise<ClusterDes
     if (existing !== undefined) return existing;
     const restored = nodes.filter(({ succession }) => succession !== undefined);
     failures.push(...restored.map(({ address }) => `${address} is being restored`));
-    if (join.length === 0 && failures.length === 0) return formCluster(self, nodes);
+    if (join.length === 0 && failures.length === 0)
+      return { ...formCluster(self, nodes), ...founding };
     if (runtime.clock.nowMs() - reportedMs > REPORT_EVERY_MS) {
       reportedMs = runtime.clock.nowMs();
       const why = failures.join('; ') || `${join.join(', ')} has not formed one yet`;

@@ -1,14 +1,16 @@
-/** Finds what lifecycle rules have made due, a page at a time, and logs its expiry. */
+/** Finds what lifecycle rules have made due, and abandoned uploads, and logs their expiry. */
 
 import { loopSize } from '../../common/loop-size.js';
 import type { Task } from '../../common/scheduler.js';
 import { numberKey } from '../../db/keys.js';
+import { levelOf } from '../../db/levels.js';
 import type { Reader } from '../../db/types.js';
 import { isStoreError } from '../../model/errors.js';
-import { uploadExpirationOf } from '../../model/lifecycle.js';
-import { type DueVersion, isDue } from '../methods/internal.js';
+import type { DueVersion } from '../methods/internal.js';
+import { countersOf } from '../state/counters.js';
 import { type Named, type VersionPosition, versionSource } from '../state/sources.js';
 import { BUCKETS, type Bucket, type KeyRow, UPLOADS } from '../state/tables.js';
+import { ABANDONED_UPLOADS_LEVEL, judgeUpload } from '../state/upload-expiry.js';
 import type { UploadName } from '../state/uploads.js';
 import { type KeyRange, mustRead, prefixesOf, type Run, RunJudge } from './lifecycle-ranges.js';
 import { isFrozen, type Maintenance } from './maintenance.js';
@@ -37,15 +39,16 @@ export class LifecycleSweep {
 
   async run(): Promise<void> {
     const work = this.#work;
-    const buckets = await bucketsWithRules(work);
+    const mayBeAbandoned =
+      abandonedMsOf(work) !== undefined && work.read(countersOf).multipartUploads > 0;
+    const buckets = await bucketsWhere(work, (bucket) => mayBeAbandoned || hasRules(bucket));
     const ids = new Set(buckets.map(({ id }) => id));
     for (const id of this.#known.keys()) if (!ids.has(id)) this.#known.delete(id);
     await this.#task.each(isHeld(work) ? [] : buckets, async (bucket) => {
       try {
-        await this.#sweepVersions(bucket);
-        if (bucket.lifecycle?.some((rule) => rule.isEnabled && rule.abortUploadsAfterDays)) {
-          await sweepUploads(work, bucket);
-        }
+        if (hasRules(bucket)) await this.#sweepVersions(bucket);
+        const rule = bucket.lifecycle?.find((one) => one.isEnabled && one.abortUploadsAfterDays);
+        if (mayBeAbandoned || rule !== undefined) await this.#sweepUploads(bucket);
       } catch (error) {
         // The bucket was deleted during its sweep, or must wait for its webhook, as `status` says.
         if (!isStoreError(error, 'NoSuchBucket', 'NoSuchVolume', 'LimitExceeded')) throw error;
@@ -93,17 +96,37 @@ export class LifecycleSweep {
       if (page.length < limit) return judge.ranges;
     }
   }
+
+  async #sweepUploads(bucket: Bucket): Promise<void> {
+    const work = this.#work;
+    for (let from = ''; !isHeld(work); ) {
+      const { due, next } = await work.read((reader) => readUploads(reader, work, bucket, from));
+      await expire(work, bucket, [], due);
+      if (next === undefined) return;
+      from = next;
+      await this.#task.step('routine', work.signal);
+    }
+  }
 }
 
 const isHeld = (work: Maintenance): boolean => isFrozen(work) || work.doubt() !== undefined;
 
-async function bucketsWithRules(work: Maintenance): Promise<Bucket[]> {
+const hasRules = ({ lifecycle = [] }: Bucket): boolean => lifecycle.some((rule) => rule.isEnabled);
+
+function abandonedMsOf({ settings, read }: Maintenance): number | undefined {
+  return (read(levelOf) >= ABANDONED_UPLOADS_LEVEL && settings.abandonedUploadMs) || undefined;
+}
+
+async function bucketsWhere(
+  work: Maintenance,
+  isWanted: (bucket: Bucket) => boolean,
+): Promise<Bucket[]> {
   const buckets: Bucket[] = [];
   for (let from = ''; ; ) {
     const page = await work.read((reader) => reader.scan(BUCKETS, { from }).take(BUCKETS_PER_PAGE));
     for (const [rowKey, bucket] of page) {
       from = `${rowKey}\0`;
-      if (bucket.lifecycle?.some((rule) => rule.isEnabled)) buckets.push(bucket);
+      if (isWanted(bucket)) buckets.push(bucket);
     }
     if (page.length < BUCKETS_PER_PAGE) return buckets;
   }
@@ -125,30 +148,38 @@ async function readVersions(
   return page;
 }
 
-async function sweepUploads(work: Maintenance, bucket: Bucket): Promise<void> {
-  const { dayMs, maintenanceStepRows: limit } = work.settings;
-  const prefix = numberKey(bucket.id);
-  for (let from = ''; !work.signal.aborted; ) {
-    const page = await work.read((reader) => reader.scan(UPLOADS, { prefix, from }).take(limit));
-    const due = page
-      .filter(([, { info }]) =>
-        isDue(uploadExpirationOf(bucket.lifecycle, info, dayMs), work.now()),
-      )
-      .map(([, { info }]) => ({ key: info.key, uploadId: info.uploadId }));
-    await expire(work, bucket, [], due);
-    if (page.length < limit) return;
-    from = `${page.at(-1)?.[0]}\0`;
+/** The due uploads among the rows of one step, and where the next step begins. */
+async function readUploads(
+  reader: Reader,
+  work: Maintenance,
+  bucket: Bucket,
+  from: string,
+): Promise<{ due: UploadName[]; next?: string }> {
+  const { dayMs, maintenanceStepRows } = work.settings;
+  const clock = { timeMs: work.now(), dayMs, abandonedMs: abandonedMsOf(work) };
+  const cursor = reader.scan(UPLOADS, { prefix: numberKey(bucket.id), from });
+  const due: UploadName[] = [];
+  let budget = maintenanceStepRows;
+  for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
+    const [rowKey, upload] = entry;
+    if (budget <= 0) return { due, next: rowKey };
+    const { isDue, rows } = await judgeUpload(reader, bucket, upload, clock);
+    if (isDue) due.push({ key: upload.info.key, uploadId: upload.info.uploadId });
+    budget -= rows;
   }
+  return { due };
 }
 
 async function expire(
-  { om, settings: { dayMs }, counters, doubt }: Maintenance,
+  work: Maintenance,
   { volume, name: bucket, id: bucketId }: Bucket,
   versions: readonly DueVersion[],
   uploads: readonly UploadName[],
 ): Promise<void> {
+  const { om, settings, counters, doubt } = work;
   if (versions.length + uploads.length === 0 || doubt() !== undefined) return;
-  const args = { volume, bucket, bucketId, dayMs, versions, uploads };
+  const times = { dayMs: settings.dayMs, abandonedMs: abandonedMsOf(work) };
+  const args = { volume, bucket, bucketId, ...times, versions, uploads };
   const expired = await om.call('applyLifecycle', args);
   counters.lifecycleVersions.increment(expired.versions);
   counters.lifecycleUploads.increment(expired.uploads);

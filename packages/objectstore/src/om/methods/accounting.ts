@@ -7,6 +7,7 @@ import type { BlockId } from '../../model/blocks.js';
 import type { OmQueries, OmStatistics } from '../../rpc/api/om-api.js';
 import { count } from '../../rpc/control/parse.js';
 import type { ResultOf } from '../../rpc/control/service.js';
+import type { OmSettings } from '../settings.js';
 import { unusedBlocks } from '../state/allocations.js';
 import { storeUsageOf } from '../state/buckets.js';
 import { countersOf } from '../state/counters.js';
@@ -18,56 +19,63 @@ import { between, bucketRef, listOf } from './schemas.js';
 
 type ListedBlock = ResultOf<OmQueries, 'listBlocks'>['items'][number];
 
-export const accountingQueries: SomeQueries<
-  'listBlocks' | 'listUsedContainers' | 'listKeyBlocks' | 'getStatistics'
-> = {
-  listBlocks: {
-    parse: fields({
-      containerId: v.optional(count),
-      after: v.optional(v.object({ containerId: count, localId: count })),
-      limit: between(0, MAX_BLOCK_PAGE_ITEMS),
-    }),
-    async run(reader, { containerId, after = { containerId: 0, localId: 0 }, limit }) {
-      const prefix = containerId === undefined ? '' : numberKey(containerId);
-      const from = `${pairKey(after.containerId, after.localId)}\0`;
-      const rows = await reader.scan(BLOCKS, { prefix, from }).take(limit + 1);
-      const leased = await leasedBlocks(reader, containerId, after, limit + 1);
-      const blocks = [...rows.map(([key, row]) => listedBlock(key, row)), ...leased].sort(compare);
-      return { items: blocks.slice(0, limit), isTruncated: blocks.length > limit };
+export const accountingQueries: SomeQueries<'listBlocks' | 'listUsedContainers' | 'listKeyBlocks'> =
+  {
+    listBlocks: {
+      parse: fields({
+        containerId: v.optional(count),
+        after: v.optional(v.object({ containerId: count, localId: count })),
+        limit: between(0, MAX_BLOCK_PAGE_ITEMS),
+      }),
+      async run(reader, { containerId, after = { containerId: 0, localId: 0 }, limit }) {
+        const prefix = containerId === undefined ? '' : numberKey(containerId);
+        const from = `${pairKey(after.containerId, after.localId)}\0`;
+        const rows = await reader.scan(BLOCKS, { prefix, from }).take(limit + 1);
+        const leased = await leasedBlocks(reader, containerId, after, limit + 1);
+        const blocks = [...rows.map(([key, row]) => listedBlock(key, row)), ...leased].sort(
+          compare,
+        );
+        return { items: blocks.slice(0, limit), isTruncated: blocks.length > limit };
+      },
     },
-  },
-  listUsedContainers: {
-    parse: fields({ after: count, limit: between(1, MAX_BLOCK_PAGE_ITEMS) }),
-    async run(reader, { after, limit }) {
-      const cursor = reader.scan(BLOCKS, { from: numberKey(after + 1) });
-      const items: number[] = [];
-      for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
-        const { containerId, state, isLost } = listedBlock(...entry);
-        if (state !== 'used' || isLost) continue;
-        if (items.push(containerId) === limit) return { items, isTruncated: true };
-        cursor.seek(numberKey(containerId + 1));
-      }
-      return { items, isTruncated: false };
+    listUsedContainers: {
+      parse: fields({ after: count, limit: between(1, MAX_BLOCK_PAGE_ITEMS) }),
+      async run(reader, { after, limit }) {
+        const cursor = reader.scan(BLOCKS, { from: numberKey(after + 1) });
+        const items: number[] = [];
+        for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) {
+          const { containerId, state, isLost } = listedBlock(...entry);
+          if (state !== 'used' || isLost) continue;
+          if (items.push(containerId) === limit) return { items, isTruncated: true };
+          cursor.seek(numberKey(containerId + 1));
+        }
+        return { items, isTruncated: false };
+      },
     },
-  },
-  listKeyBlocks: {
-    parse: fields({
-      ...bucketRef,
-      containerIds: v.optional(listOf(count, MAX_BLOCK_PAGE_ITEMS)),
-      after: v.optional(
-        v.object({
-          key: v.string(),
-          id: count,
-          saved: v.optional(v.string()),
-          upload: v.optional(v.string()),
-        }),
-      ),
-      limit: between(1, MAX_BLOCK_PAGE_ITEMS),
-    }),
-    run: listKeyBlocks,
-  },
-  getStatistics: { parse: fields({}), run: statisticsOf },
-};
+    listKeyBlocks: {
+      parse: fields({
+        ...bucketRef,
+        containerIds: v.optional(listOf(count, MAX_BLOCK_PAGE_ITEMS)),
+        after: v.optional(
+          v.object({
+            key: v.string(),
+            id: count,
+            saved: v.optional(v.string()),
+            upload: v.optional(v.string()),
+          }),
+        ),
+        limit: between(1, MAX_BLOCK_PAGE_ITEMS),
+      }),
+      run: listKeyBlocks,
+    },
+  };
+
+export function statisticsQuery({ abandonedUploadMs }: OmSettings): SomeQueries<'getStatistics'> {
+  const expiry = abandonedUploadMs ? { abandonedUploadMs } : {};
+  return {
+    getStatistics: { parse: fields({}), run: (reader) => ({ ...statisticsOf(reader), ...expiry }) },
+  };
+}
 
 export function statisticsOf(reader: Pick<Reader, 'get'>): OmStatistics {
   const { volumes, buckets, openKeys, leases, multipartUploads, freedBlocks, garbage } =

@@ -10,7 +10,6 @@ import {
   markerExpirationOf,
   type Noncurrency,
   noncurrentExpirationOf,
-  uploadExpirationOf,
 } from '../../model/lifecycle.js';
 import type { Pairs } from '../../model/namespace.js';
 import type { BucketRef } from '../../rpc/api/om-api.js';
@@ -38,6 +37,7 @@ import {
   UPLOADS,
   WEBHOOKS,
 } from '../state/tables.js';
+import { ABANDONED_UPLOADS_LEVEL, judgeUpload } from '../state/upload-expiry.js';
 import { type UploadName, uploadKey } from '../state/uploads.js';
 import { historyOf, removeVersion, versionById } from '../state/versions.js';
 import { deleteKey } from './deletion.js';
@@ -72,6 +72,7 @@ export interface InternalCommands extends SyncedFileCommands, InternalSnapshotCo
   applyLifecycle(
     args: BucketRef & {
       dayMs: number;
+      abandonedMs?: number | undefined;
       versions: readonly DueVersion[];
       uploads: readonly UploadName[];
     },
@@ -152,11 +153,12 @@ export const internalCommands: Commands<InternalCommands> = {
     },
   },
   applyLifecycle: {
+    since: ({ abandonedMs }) => (abandonedMs === undefined ? 1 : ABANDONED_UPLOADS_LEVEL),
     parse: trusted,
     prefetch: (reader, args) => prefetchVersions(reader, args, args.versions),
     async apply(tx, args, { timeMs }) {
       const bucket = requireBucket(tx, args);
-      const clock = { timeMs, dayMs: args.dayMs };
+      const clock = { timeMs, dayMs: args.dayMs, abandonedMs: args.abandonedMs };
       const expired = { versions: 0, uploads: 0 };
       if (tx.get(FROZEN, '') === true) return expired;
       for (const version of args.versions) {
@@ -165,7 +167,7 @@ export const internalCommands: Commands<InternalCommands> = {
       for (const name of args.uploads) {
         const upload = await tx.load(UPLOADS, uploadKey(bucket, name));
         if (upload === undefined) continue;
-        if (!isDue(uploadExpirationOf(bucket.lifecycle, upload.info, args.dayMs), timeMs)) continue;
+        if (!(await judgeUpload(tx, bucket, upload, clock)).isDue) continue;
         await abortUpload(tx, bucket, upload);
         expired.uploads++;
       }

@@ -19,6 +19,8 @@ export interface ClusterDescription {
   readonly formerIds?: readonly string[];
   /** The last entry of the former OM's log that this cluster began with. */
   readonly seedIndex?: number;
+  /** `server` has founded the store, so `om.abandonedUploadMs` is a day by default. */
+  readonly expiresUploads?: boolean;
 }
 
 const uuid = v.pipe(v.string(), v.uuid());
@@ -31,6 +33,7 @@ export const CLUSTER_SCHEMA = v.object({
   scm: v.array(v.string()),
   formerIds: v.optional(v.array(uuid)),
   seedIndex: v.optional(v.number()),
+  expiresUploads: v.optional(v.boolean()),
 });
 
 /** The id of a cluster, and those of the clusters that it succeeds. */
@@ -226,6 +229,15 @@ export async function storeBackup(
   options: NodeCall,
 ): Promise<void> {
   await callNode(connections, address, ['storeBackup', order], options);
+}
+
+/** The result changes while the node makes progress with a backup. */
+export async function countBackupSteps(
+  connections: Pick<Connections, 'send'>,
+  address: string,
+  options: NodeCall,
+): Promise<number> {
+  return (await callNode(connections, address, ['countBackupSteps', {}], options)) as number;
 }
 
 /** Without `isEmptying`, nothing changes. */

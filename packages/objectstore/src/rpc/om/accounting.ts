@@ -74,6 +74,8 @@ export interface OmStatistics {
   readonly leases: number;
   /** Those that are unfinished. */
   readonly multipartUploads: number;
+  /** They are aborted after so long without a new part. Absent if they stay. */
+  readonly abandonedUploadMs?: number;
   /** Freed blocks, and deleted directories whose contents are not yet freed. */
   readonly pendingDeletions: number;
   /** No lifecycle rule is applied and no space is freed until `unfreeze`. */

@@ -1,4 +1,5 @@
 /** When lifecycle rules make a version or an upload due (S3-61, S3-62). */
+import { ABANDONED_UPLOAD_MS } from '../settings.js';
 import { type Change, DAY_MS, isLocked } from './change.js';
 import { httpDate } from './formats.js';
 import {
@@ -76,6 +77,12 @@ function dueOfUpload(bucket: Bucket, { key, timeMs }: Upload, dayMs: number): Du
   return earliest(bucket, { key }, ({ uploadDays }) => after(timeMs, uploadDays, dayMs));
 }
 
+/** Without a rule, an upload ends some time after its last part (O-145). */
+function endOfUpload(bucket: Bucket, upload: Upload, dayMs: number): Due {
+  const lastMs = Math.max(upload.timeMs, ...upload.parts.map(({ timeMs }) => timeMs));
+  return dueOfUpload(bucket, upload, dayMs) ?? { atMs: lastMs + ABANDONED_UPLOAD_MS, ruleId: '' };
+}
+
 const hasCome = (due: Due | undefined, nowMs: number): boolean => (due?.atMs ?? Infinity) <= nowMs;
 
 export function expirationHeaders(bucket: Bucket, version: Version): Fields {
@@ -123,7 +130,7 @@ export function expireVersion(
 export function expireUpload(change: Change, bucket: Bucket, uploadId: string, dayMs: number) {
   const upload = bucket.uploads.find((one) => one.uploadId === uploadId);
   bucket.uploads = bucket.uploads.filter((one) => one !== upload);
-  if (upload && hasCome(dueOfUpload(bucket, upload, dayMs), change.entry.timeMs)) return undefined;
+  if (upload && hasCome(endOfUpload(bucket, upload, dayMs), change.entry.timeMs)) return undefined;
   return `the upload ${uploadId} of ${bucket.name} is aborted, although it is not due`;
 }
 
@@ -133,6 +140,6 @@ export function overdueIn(bucket: Bucket, nowMs: number, dayMs: number): string 
     (one) => !isLocked(one, nowMs) && hasCome(dueOfVersion(bucket, one, dayMs), nowMs),
   );
   const { key } =
-    version ?? bucket.uploads.find((one) => hasCome(dueOfUpload(bucket, one, dayMs), nowMs)) ?? {};
+    version ?? bucket.uploads.find((one) => hasCome(endOfUpload(bucket, one, dayMs), nowMs)) ?? {};
   return key && `${version ? 'a version' : 'an upload'} of ${bucket.name}/${key} has not expired`;
 }
