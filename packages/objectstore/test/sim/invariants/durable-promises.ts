@@ -21,6 +21,10 @@ import { filesThatRecover } from './unindexed-pieces.js';
 const NAME = 'durable promises';
 const PROGRESS = ['open', 'sealed', 'closed'];
 
+/** Such a shard takes no piece. A slow client may commit one that its former drive has taken. */
+const isRebuilding = (machine: Machine, id: number): boolean =>
+  durableRow(machine, ['datanode', CONTAINERS], numberKey(id))?.state === 'copying';
+
 /** A client commits a block only after a majority of its pipeline, or every shard, has it. */
 export function acknowledgedBlocks(run: Run): Observer {
   const pipelineSizes = new Map<number, number>();
@@ -37,7 +41,7 @@ export function acknowledgedBlocks(run: Run): Observer {
     const ids = codedIds.has(block.containerId) ? [...block.shards] : [];
     const isLacking = ([id, { firstId }]: (typeof ids)[number]): boolean =>
       firstId === block.containerId + 1 &&
-      run.nodes.every((one) => one.databases.has('datanode')) &&
+      run.nodes.every((one) => one.databases.has('datanode') && !isRebuilding(one, id)) &&
       run.nodes.every((one) => !durableRow(one, ['datanode', BLOCKS], keyOf(id, block.localId))) &&
       run.nodes.every((one) => filesThatRecover(one, id, block.localId).length === 0);
     const isConverted = ids.some(([, { firstId }]) => firstId !== block.containerId + 1);
