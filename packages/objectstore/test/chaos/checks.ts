@@ -100,7 +100,10 @@ export function untilEmpty(bed: TestBed, waiting: Waiting): Promise<void> {
     const { keys, usedBytes, openKeys, leases, multipartUploads, pendingDeletions } = om;
     if (keys + usedBytes + openKeys + leases + multipartUploads + pendingDeletions > 0) return om;
     const { containers, pipelines } = storage;
-    if (storage.pendingDeletions > 0 || containers.total > containers.open) return storage;
+    if (storage.pendingDeletions > 0 || containers.total > containers.open) {
+      const { items } = await bed.store.admin.cluster.scm.call('listContainers', { limit: 20 });
+      return { ...storage, items };
+    }
     for (const node of NODES) {
       const files = bed.dataFiles(node);
       if (files.length > 0) return files;

@@ -15,6 +15,7 @@ import {
   shards,
 } from '../review/scene.test-support.js';
 import { CodedWrites } from './coded-writes.js';
+import { CodingBed } from './coding-bed.test-support.js';
 
 const OPEN = { state: 'open' } as const;
 const openShards = (first: Member = {}) => shards({ ...OPEN, ...first }, OPEN, OPEN);
@@ -74,4 +75,14 @@ test('containers are opened at most twice in the interval of a heartbeat', () =>
     return view.sets.openCoded.size;
   };
   assert.deepEqual([0, 499, 1].map(openAfter), [2, 0, 2]);
+});
+
+test('a container that is closed before any shard was opened leaves no row', () => {
+  const bed = new CodingBed(3, { count: 0 });
+  bed.run();
+  bed.manager.setRedundancy({ policy: 'rs-2-1' });
+  assert.ok(bed.manager.getStatus().containers.total > 0);
+  bed.manager.setRedundancy({ policy: 'replicas' });
+  bed.run();
+  assert.equal(bed.manager.getStatus().containers.total, 0);
 });

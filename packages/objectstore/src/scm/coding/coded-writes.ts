@@ -34,7 +34,7 @@ const shardsOf = (view: ClusterView, { row }: ContainerState): Holder[] =>
 /** A shard that was reported once is never created again: it would lack acknowledged pieces. */
 export function openingOrders(container: ContainerState): Order[] {
   const { id: ownerId, state, layout, pipelineId: origin } = container.row;
-  const unopened = state === 'open' ? container.coding?.unopened : undefined;
+  const unopened = state === 'closed' ? undefined : container.coding?.unopened;
   if (layout === undefined || unopened === undefined) return [];
   const shard = { ...layout, ownerId };
   return [...unopened].map(([containerId, node]) => ({

@@ -21,6 +21,9 @@ export function nextState(present: Holders): ContainerRow['state'] {
   if (row.state === 'closed' || closedAmong(all).length > 0) return 'closed';
   const isKnown = !view.census.unreported.some(isHealthy);
   if (row.state === 'closing') {
+    // Only a shard can show that it is empty, so without one its row would stay for ever (O-11).
+    const isOpening = (container.coding?.unopened?.size ?? 0) > 0;
+    if (isOpening && view.nowMs - container.sinceMs <= view.settings.staleAfterMs) return 'closing';
     // Without a holder the container is missing, and must not keep its pipeline from closing.
     return all.length === 0 && (row.layout ? isKnown : isFinal(present)) ? 'closed' : 'closing';
   }
