@@ -59,8 +59,11 @@ export const pieceAt = (code: Code, localId: number, shardIndex: number): number
 export const keepsChunks = ({ k }: Code, piece: number): boolean => piece === 0 || piece >= k;
 
 /** 0 to `k + m - 1`: the numbers of the pieces, or the indexes of the shards. */
-export const indexesOf = (code: Code): number[] =>
-  Array.from({ length: widthOf(code) }, (_, index) => index);
+export function indexesOf(code: Code): number[] {
+  const indexes: number[] = [];
+  while (indexes.length < widthOf(code)) indexes.push(indexes.length);
+  return indexes;
+}
 
 export const shardIdsOf = (layout: ShardSet): number[] =>
   indexesOf(layout).map((index) => layout.firstId + index);

@@ -331,6 +331,8 @@ export class Manager implements Omit<ScmApi, 'listDeleting'> {
       maintainPipelines(cluster);
     }
     openContainers(cluster);
+    // Otherwise the next tick would ask for a second review of all containers.
+    if (cluster.reviews.isAllDue && !cluster.census.awaitsReports) this.#converter.noteShape();
     this.#replication.review(reviews);
     openContainers(this.cluster);
     return {};

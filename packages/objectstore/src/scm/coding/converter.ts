@@ -25,7 +25,7 @@ export class Converter {
     const { settings, row, census } = cluster;
     const { unconverted, converting } = cluster.sets;
     this.#closeIdle();
-    this.#noteShape();
+    this.noteShape();
     this.#reserve();
     if (row.isFrozen === true || census.unreported.length > 0) return;
     let looked = 0;
@@ -73,7 +73,7 @@ export class Converter {
   }
 
   /** A new node, zone or disk may be a better place for a shard of a container at rest. */
-  #noteShape(): void {
+  noteShape(): void {
     const { sets, census, reviews } = this.#cluster;
     if (sets.coded.size === 0) return;
     const disks = census.eligible.reduce((sum, node) => sum + countDomains(node), 0);

@@ -10,6 +10,8 @@ const ascending = (ids: Iterable<number>): number[] => [...ids].sort((a, b) => a
 const drawId = (random: SeededRandom): number =>
   random.pick([1, 2 ** 32, 2 ** 47])! + (random.nextUint32() % 600);
 
+const SHARD = { shard: { ownerId: 2 ** 47, firstId: 9, k: 4, m: 2 }, wholeBytes: 0 };
+
 function drawReport(random: SeededRandom): ReplicaReport {
   return {
     containerId: drawId(random),
@@ -20,6 +22,7 @@ function drawReport(random: SeededRandom): ReplicaReport {
     deletionSequence: random.pick([0, 7])!,
     ...random.pick([{}, { origin: 'a', idSum: 0 }, { origin: 'b', idSum: 2 ** 32 - 1 }]),
     ...random.pick([{}, { diskId: 'x' }, { isCorrupt: true }]),
+    ...random.pick([{}, {}, {}, {}, { stamp: 0 }, SHARD, { ...SHARD, stamp: 2 ** 32 - 1 }]),
   };
 }
 
@@ -36,7 +39,11 @@ test('the index returns what was reported, by node and by container', () => {
       if (step % 4 === 0) list.delete(report.containerId);
     }
     if (step % 4 === 0) continue;
-    lists[node]!.set(report);
+    const isNews = lists[node]!.set(report);
+    if (!isNews) assert.deepEqual(report, expected[node]!.get(report.containerId));
+    if (step % 7 === 0) {
+      assert.ok(lists[node]!.set({ ...report, stamp: 1 }) && lists[node]!.set(report));
+    }
     expected[node]!.set(report.containerId, report);
   }
   for (const [node, list] of lists.entries()) {
@@ -53,7 +60,7 @@ test('the index returns what was reported, by node and by container', () => {
 
 test('packed replicas come back as they were, and bad numbers are refused', () => {
   const random = new SeededRandom(2);
-  const reports = Array.from({ length: 200 }, () => drawReport(random));
+  const reports = Array.from({ length: 400 }, () => drawReport(random));
   const { packed, others } = packReplicas(reports);
   const rest = reports.filter((report) => !others.includes(report));
   assert.ok(rest.length > 50);

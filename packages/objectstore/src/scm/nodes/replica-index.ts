@@ -1,6 +1,7 @@
 /** The reported replicas, by container and by node. */
 import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import { Names } from '../state/names.js';
+import { hasExtras, ReplicaExtras, type ReportDraft } from './replica-extras.js';
 import {
   BLOCK_COUNT,
   COMMIT_SEQUENCE_ID,
@@ -19,7 +20,10 @@ const IS_CONFIRMED = 1;
 const HAS_ID_SUM = 2;
 /** The report does not fit into a record, and is kept as an object. */
 const IS_OBJECT = 4;
-const DISK_SHIFT = 3;
+/** It has the fields of a shard, or a stamp. */
+const HAS_EXTRAS = 8;
+const IS_SHARD = 16;
+const DISK_SHIFT = 5;
 
 const MAX_WORD = 2 ** 32 - 1;
 
@@ -27,7 +31,6 @@ const MAX_WORD = 2 ** 32 - 1;
 export function isOrdinary(report: ReplicaReport): boolean {
   const { state, isCorrupt, logEnd, blockCount, deletionSequence, idSum = 0 } = report;
   const isPlain = state === 'closed' && isCorrupt !== true && logEnd === undefined;
-  if (report.shard !== undefined || report.stamp !== undefined) return false;
   return isPlain && Math.max(blockCount, deletionSequence, idSum) <= MAX_WORD;
 }
 
@@ -74,7 +77,7 @@ export class ReplicaIndex<Node> {
       const tags = records.word(at, TAGS);
       if ((tags & HAS_ID_SUM) !== 0) idSum ??= records.word(at, ID_SUM);
       const isEqual =
-        (tags & IS_OBJECT) === 0 &&
+        (tags & (IS_OBJECT | HAS_EXTRAS)) === 0 &&
         ((tags & HAS_ID_SUM) === 0 || records.word(at, ID_SUM) === idSum) &&
         records.word(at, DELETION_SEQUENCE) === deletionSequence &&
         records.word(at, BLOCK_COUNT) === blockCount &&
@@ -98,6 +101,7 @@ export class NodeReplicas<Node> {
   #free: number[] = [];
   /** The reports that are not ordinary, by record. */
   readonly #objects = new Map<number, ReplicaReport>();
+  readonly #extras = new ReplicaExtras();
   #usedCount = 0;
 
   constructor(records: ReplicaRecords<NodeReplicas<Node>>, origins: Names, nodeOf: () => Node) {
@@ -138,10 +142,13 @@ export class NodeReplicas<Node> {
     const tags =
       (this.#disks.numberOf(report.diskId) << DISK_SHIFT) |
       (isObject ? IS_OBJECT : 0) |
+      (hasExtras(report) ? HAS_EXTRAS : 0) |
+      (report.shard === undefined ? 0 : IS_SHARD) |
       (report.idSum === undefined ? 0 : HAS_ID_SUM) |
       IS_CONFIRMED;
     records.setWord(at, TAGS, tags);
     const changes =
+      Number(hasExtras(report) && this.#extras.set(at, report)) +
       Number(records.setFloat(at, USED_BYTES, report.usedBytes)) +
       Number(records.setFloat(at, COMMIT_SEQUENCE_ID, report.commitSequenceId)) +
       Number(records.setWord(at, BLOCK_COUNT, Math.min(MAX_WORD, report.blockCount))) +
@@ -164,6 +171,7 @@ export class NodeReplicas<Node> {
     this.#each((record) => this.#records.unlink(record));
     for (const page of this.#pages) this.#records.releasePage(page);
     this.#objects.clear();
+    this.#extras.clear();
     this.#pages = [];
     this.#free = [];
     this.#usedCount = 0;
@@ -183,6 +191,11 @@ export class NodeReplicas<Node> {
   /** Those that are open or sealed. */
   unclosed(): ReplicaReport[] {
     return [...this.#objects.values()].filter(({ state }) => state !== 'closed');
+  }
+
+  /** Those that are no shards. */
+  idsOfReplicas(): number[] {
+    return this.#idsWhere((record) => (this.#records.word(record, TAGS) & IS_SHARD) === 0);
   }
 
   idsFrom(origin: string): number[] {
@@ -210,7 +223,7 @@ export class NodeReplicas<Node> {
     const records = this.#records;
     const tags = records.word(record, TAGS);
     if ((tags & IS_OBJECT) !== 0) return this.#objects.get(record) as ReplicaReport;
-    const report: { -readonly [Field in keyof ReplicaReport]: ReplicaReport[Field] } = {
+    const report: ReportDraft = {
       containerId: records.float(record, CONTAINER_ID),
       state: 'closed',
       usedBytes: records.float(record, USED_BYTES),
@@ -223,6 +236,7 @@ export class NodeReplicas<Node> {
     if (origin !== undefined) report.origin = origin;
     if ((tags & HAS_ID_SUM) !== 0) report.idSum = records.word(record, ID_SUM);
     if (diskId !== undefined) report.diskId = diskId;
+    if ((tags & HAS_EXTRAS) !== 0) this.#extras.fill(record, report);
     return report;
   }
 

@@ -70,10 +70,11 @@ export class ReplicaReports {
     for (const report of reports) {
       const id = report.containerId;
       const { shard } = report;
-      const origin = containers.originOf(ownerIdOf(report));
+      const ownerId = ownerIdOf(report);
+      const origin = containers.originOf(ownerId);
       highestId = Math.max(highestId, shard ? shard.firstId + widthOf(shard) - 1 : id);
       const isOther =
-        isForeign(report, origin ?? cluster.tombstones.get(ownerIdOf(report))?.origin) ||
+        isForeign(report, origin ?? cluster.tombstones.get(ownerId)?.origin) ||
         (shard === undefined
           ? cluster.shards.ownerOf(id) !== undefined
           : containers.has(id) || !cluster.shards.add(shard.ownerId, id));
@@ -87,8 +88,8 @@ export class ReplicaReports {
       }
       if (origin === undefined) node.unknown.add(id);
       const isNews = node.replicas.set(report);
-      const canWait = reviews.isAllDue && containers.isClosed(id) && isOrdinary(report);
-      if (isNews && !canWait) reviews.changed.add(id);
+      const canWait = reviews.isAllDue && containers.isClosed(ownerId) && isOrdinary(report);
+      if (isNews && !canWait) reviews.changed.add(ownerId);
     }
     // The id of a container that the SCM does not know must not be given to another.
     if (highestId >= cluster.row.nextContainerId) {

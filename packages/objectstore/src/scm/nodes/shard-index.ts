@@ -1,7 +1,7 @@
 /** Which container each shard belongs to. The reports of shards are in the replica index. */
 export class ShardIndex {
   readonly #owners = new Map<number, number>();
-  readonly #shards = new Map<number, Set<number>>();
+  readonly #shards = new Map<number, readonly number[]>();
 
   ownerOf(shardId: number): number | undefined {
     return this.#owners.get(shardId);
@@ -18,16 +18,18 @@ export class ShardIndex {
 
   /** False if the id is that of another container's shard, as it can be after a restore. */
   add(ownerId: number, shardId: number): boolean {
-    if ((this.#owners.get(shardId) ?? ownerId) !== ownerId) return false;
+    const known = this.#owners.get(shardId);
+    if (known !== undefined) return known === ownerId;
     this.#owners.set(shardId, ownerId);
-    this.#shards.set(ownerId, (this.#shards.get(ownerId) ?? new Set<number>()).add(shardId));
+    this.#shards.set(ownerId, (this.#shards.get(ownerId) ?? []).concat(shardId));
     return true;
   }
 
   delete(shardId: number): void {
     const ownerId = this.#owners.get(shardId) ?? 0;
-    const ids = this.#shards.get(ownerId);
+    const ids = this.#shards.get(ownerId)?.filter((id) => id !== shardId) ?? [];
     this.#owners.delete(shardId);
-    if (ids?.delete(shardId) && ids.size === 0) this.#shards.delete(ownerId);
+    if (ids.length === 0) this.#shards.delete(ownerId);
+    else this.#shards.set(ownerId, ids);
   }
 }

@@ -127,6 +127,7 @@ export function placeShards(
   }
   // A node that has yet to report may hold any shard.
   if (view.census.unreported.length > 0) return { targets, isWaiting: true };
+  if (homeless.length === 0) return { targets, isWaiting };
   chooseShards(view, spread, intact);
   const bytes = shardBytesOf(holders.all, set) + view.settings.minFreeBytes;
   for (const id of homeless) {

@@ -129,13 +129,13 @@ function needsOf(cluster: Cluster, container: ContainerState, holders: Holders):
   ];
   const copies = finalization ? [] : planCopies(holders, cluster.row.isFrozen === true);
   const needs = { holders, orders, backlog: deletionBacklog(holders), copies };
-  cluster.setHealth(container, conditionOf(holders));
   if (row.layout !== undefined) {
     const repairs = copies.filter(({ urgency }) => urgency < MOVE_URGENCY);
     const builders = [...repairs, ...holders.copying].map(nodeOf);
     codingOf(container).condition = codedConditionOf(holders, row.layout, builders);
-    auditIfDoubtful(cluster, container, needs);
   }
+  cluster.setHealth(container, conditionOf(holders));
+  if (row.layout !== undefined) auditIfDoubtful(cluster, container, needs);
   if (dependsOnTime(cluster, holders)) cluster.reviews.waiting.add(row.id);
   else if (row.layout && isAtRest(holders, needs)) cluster.reviews.unsettled.delete(row.id);
   return needs;

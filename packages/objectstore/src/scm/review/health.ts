@@ -120,22 +120,30 @@ export function codedConditionOf(
   const running = soundOf(holders).filter(({ node }) => isLive(node));
   const shards = [...new Map(running.map((one) => [one.report.containerId, one])).values()];
   const margin = hasNoBlocks(holders) ? Number.POSITIVE_INFINITY : shards.length - set.k;
-  const survived = (groups: Map<unknown, Holder[]>): number => {
+  const survived = (groups: readonly Holder[][]): number => {
     if (margin < 0 || !Number.isFinite(margin)) return Math.max(-1, margin);
-    const largestFirst = [...groups.values()].map(({ length }) => length).sort((a, b) => b - a);
-    return largestFirst.filter((_, n) => sumOf(largestFirst.slice(0, n + 1)) <= margin).length;
+    const largestFirst = groups.map(({ length }) => length).sort((a, b) => b - a);
+    let lost = 0;
+    for (const [count, length] of largestFirst.entries()) {
+      lost += length;
+      if (lost > margin) return count;
+    }
+    return groups.length;
   };
   const needed = <Key>(groups: Map<Key | undefined, Holder[]>): Key[] =>
     [...groups].flatMap(([key, { length }]) => (key !== undefined && length > margin ? [key] : []));
   const byNode = groupBy(shards, nodeOf);
-  const byDisk = groupBy(shards, ({ node, report }) => `${node.row.id} ${report.diskId}`);
-  const byDrive = groupBy(shards, ({ node, report }) => {
+  const onNodes = [...byNode.values()];
+  const dividedBy = (keyOf: (one: Holder) => string | undefined): Holder[][] =>
+    onNodes.flatMap((own) => [...groupBy(own, keyOf).values()]);
+  const onDrives = dividedBy(({ node, report }) => {
     const disk = node.disks.find(({ id }) => id === report.diskId);
-    return `${node.row.id} ${disk ? driveOf(disk) : report.diskId}`;
+    return disk ? driveOf(disk) : report.diskId;
   });
+  const nodes = survived(onNodes);
   return {
-    survives: { nodes: survived(byNode), disks: survived(byDrive) },
-    isCrowded: survived(byNode) === 0 && survived(byDisk) > 0,
+    survives: { nodes, disks: survived(onDrives) },
+    isCrowded: nodes === 0 && survived(dividedBy(({ report }) => report.diskId)) > 0,
     spreadsOver: byNode.size === 1 && Number.isFinite(margin) ? spreadsOver(shards) : Infinity,
     neededNodes: needed(byNode),
     neededZones: needed(groupBy(shards, ({ node }) => node.row.zone)),
@@ -147,9 +155,11 @@ export function codedConditionOf(
 
 /** The fewest drives on which none would need as many of a node's shards as one has now. */
 function spreadsOver(shards: readonly Holder[]): number {
-  const byDomain = groupBy(shards, ({ node: { disks }, report }) => {
+  const disks = shards[0]?.node.disks ?? [];
+  const domainOf = domainsAmong(disks);
+  const byDomain = groupBy(shards, ({ report }) => {
     const disk = disks.find(({ id }) => id === report.diskId);
-    return disk ? domainsAmong(disks)(disk) : report.containerId;
+    return disk ? domainOf(disk) : report.containerId;
   });
   const most = Math.max(...[...byDomain.values()].map(({ length }) => length));
   return Math.ceil(shards.length / (most - 1));

@@ -51,11 +51,11 @@ const withOwnId = (view: ClusterView, id: number): Holder[] =>
 export function reportedOf(view: ClusterView, containerId: number): Holder[] {
   const replicas = withOwnId(view, containerId);
   if (!view.shards.has(containerId)) return replicas;
-  const shards = [...view.shards.idsOf(containerId)]
-    .sort((a, b) => a - b)
-    .flatMap((id) => withOwnId(view, id))
-    .filter(({ report }) => report.shard?.ownerId === containerId);
-  return replicas.concat(shards);
+  const shards: Holder[] = [];
+  for (const id of [...view.shards.idsOf(containerId)].sort((a, b) => a - b)) {
+    shards.push(...withOwnId(view, id));
+  }
+  return replicas.concat(shards.filter(({ report }) => report.shard?.ownerId === containerId));
 }
 
 /** The id of a container, and those of its shards. */

@@ -1,7 +1,7 @@
 import { loopSize } from '../../common/loop-size.js';
 import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
-import type { NodeState } from '../state/state.js';
+import { MAX_REPLICAS, type NodeState } from '../state/state.js';
 import { type Needs, NO_NEEDS, review } from './container-review.js';
 import { copyCommand } from './copy-plan.js';
 import { DeletionsAhead } from './deletions-ahead.js';
@@ -13,6 +13,10 @@ const MAX_DELETED_BLOCKS = 20_000;
 const MAX_CHANGES = loopSize(5000, 8);
 /** The cost of a container at rest, as a share of a full review. */
 const AT_REST_COST = 1 / 8;
+
+/** A container with many shards costs as much as several replicated ones. */
+const costOf = (needs: Needs): number =>
+  needs === NO_NEEDS ? AT_REST_COST : Math.max(1, (needs.holders?.all.length ?? 0) / MAX_REPLICAS);
 
 /**
  * Reviews containers when something about them changes, a bounded number at a time. A review only
@@ -40,7 +44,6 @@ export class ReplicationManager {
   review(limit: number): void {
     const cluster = this.#cluster;
     const { reviews } = cluster;
-    const costOf = (needs: Needs): number => (needs === NO_NEEDS ? AT_REST_COST : 1);
     for (let cost = 0; cost < limit && cluster.changeCount < MAX_CHANGES; ) {
       const id = reviews.next();
       if (id === undefined) break;

@@ -108,10 +108,12 @@ export class Reviews {
 
   /** A large cluster may take long to report. Only a node that never finishes is not waited for. */
   #expectsReports(): boolean {
-    const { census, nowMs, settings } = this.#view;
+    const { census, nodes, nowMs, settings } = this.#view;
     const count = census.unreported.length;
     if (count < this.#progress.count) this.#progress = { count, atMs: nowMs };
-    return census.awaitsReports && nowMs - this.#progress.atMs < settings.deadAfterMs;
+    // A single node starts its SCM first, and may take a while to open many containers.
+    const isAwaited = census.awaitsReports || (nodes.size === 1 && count === 1);
+    return isAwaited && nowMs - this.#progress.atMs < settings.deadAfterMs;
   }
 
   #nextPass(): { kind: 'all' | 'unsettled' | 'node'; ids: Iterator<number> } | undefined {
@@ -131,6 +133,19 @@ export class Reviews {
     const [node] = this.#nodes;
     if (node !== undefined) this.#nodes.delete(node);
     const ids = node?.replicas.keys() ?? this.#removed.pop();
-    return ids === undefined ? undefined : { kind: 'node', ids: ids.values() };
+    return ids === undefined ? undefined : { kind: 'node', ids: this.#ownersOf(ids) };
+  }
+
+  /** A node may have all shards of a container, which needs one review. */
+  *#ownersOf(ids: readonly number[]): Generator<number, void> {
+    const owners = new Set<number>();
+    for (const id of ids) {
+      const ownerId = this.#view.shards.ownerOf(id);
+      if (ownerId === undefined) yield id;
+      else if (!owners.has(ownerId)) {
+        owners.add(ownerId);
+        yield ownerId;
+      }
+    }
   }
 }

@@ -1,6 +1,7 @@
 /** The containers that are special in some way, so that no question needs a walk over all. */
 import { isMisplaced, soleZoneOf } from '../placement/zones.js';
 import type { Condition } from '../review/health.js';
+import { CodedGroups } from './coded-groups.js';
 import { NOBODY } from './container-table.js';
 import { IdMap } from './id-map.js';
 import type { ClusterView, ContainerState, NodeState } from './state.js';
@@ -20,6 +21,8 @@ export class ContainerSets {
   /** Those whose present encoding is a shard set, and those of them that are open. */
   readonly coded = new Set<ContainerState>();
   readonly openCoded = new Set<ContainerState>();
+  /** The coded ones that were reviewed, and are not missing. */
+  readonly codedGroups = new CodedGroups();
   /** The closed ones with another encoding than their policy's, and those that have a plan. */
   readonly unconverted = new Set<number>();
   readonly converting = new Set<ContainerState>();
@@ -40,7 +43,7 @@ export class ContainerSets {
     include(this.coded, container, layout !== undefined);
     include(this.openCoded, container, layout !== undefined && state === 'open');
     include(this.converting, container, plan !== undefined);
-    this.#noteSuspicion(container);
+    this.#noteCondition(container);
   }
 
   setHealth(container: ContainerState, { health, holders, isCorrupt }: Condition): void {
@@ -50,7 +53,7 @@ export class ContainerSets {
     container.holders = health === 'underReplicated' ? holders : NOBODY;
     container.isCorrupt = isCorrupt;
     include(this.lacking, container, health === 'underReplicated');
-    this.#noteSuspicion(container);
+    this.#noteCondition(container);
     this.#noteZones(container, holders);
   }
 
@@ -58,14 +61,17 @@ export class ContainerSets {
     for (const set of [this.lacking, this.suspects, this.coded, this.converting]) {
       set.delete(container);
     }
+    this.codedGroups.set(container, undefined);
     this.unconverted.delete(container.row.id);
     this.#noteZones(container, NOBODY);
     this.totals[container.health]--;
   }
 
-  #noteSuspicion(container: ContainerState): void {
+  #noteCondition(container: ContainerState): void {
     const { row, health } = container;
     include(this.suspects, container, row.needsAudit === true || health === 'missing');
+    const isCounted = row.layout !== undefined && health !== 'missing';
+    this.codedGroups.set(container, isCounted ? container.coding?.condition : undefined);
   }
 
   #noteZones(container: ContainerState, holders: readonly NodeState[]): void {

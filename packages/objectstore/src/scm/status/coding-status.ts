@@ -16,16 +16,21 @@ import { usedToCode } from '../coding/converter.js';
 import { countDomains, domainOf, lackOf, writeCodeOf } from '../coding/domains.js';
 import { isMissed } from '../review/audits.js';
 import { plannedSetOf } from '../review/encodings.js';
+import { type CodedGroup, groupOf } from '../state/coded-groups.js';
 import type { ContainerRow } from '../state/rows.js';
-import type { CodedCondition } from '../state/state.js';
 
-/** Those of the coded containers, apart from missing ones that no key needs. */
-export function* codedConditions({ sets }: Cluster): Generator<CodedCondition> {
-  for (const container of sets.coded) {
-    const condition = container.coding?.condition;
-    if (condition && (container.health !== 'missing' || isMissed(container))) yield condition;
+/** The coded containers, apart from missing ones that no key needs. */
+export function codedGroups({ sets }: Cluster): Readonly<CodedGroup>[] {
+  const groups = [...sets.codedGroups.values()];
+  for (const container of sets.suspects) {
+    const condition = container.health === 'missing' && container.coding?.condition;
+    if (condition && isMissed(container)) groups.push(groupOf(condition));
   }
+  return groups;
 }
+
+export const containersIn = (groups: readonly Readonly<CodedGroup>[]): number =>
+  groups.reduce((sum, { containers }) => sum + containers, 0);
 
 /** The replicated containers that may have data. */
 function countReplicated(cluster: Cluster): number {
@@ -50,10 +55,10 @@ export function redundancyStatusOf(cluster: Cluster, fewestReplicas?: number): R
   const margin = isAllCoded ? Number.POSITIVE_INFINITY : (fewestReplicas ?? 0) - 1;
   const least = { nodes: margin, disks: margin };
   const totals = { codedContainers: 0, codedBytes: 0, storedBytes: 0 };
-  for (const { survives, wholeBytes, storedBytes } of codedConditions(cluster)) {
+  for (const { survives, used, wholeBytes, storedBytes } of codedGroups(cluster)) {
     least.nodes = Math.min(least.nodes, survives.nodes);
     least.disks = Math.min(least.disks, survives.disks);
-    totals.codedContainers += Number(wholeBytes > 0);
+    totals.codedContainers += used;
     totals.codedBytes += wholeBytes;
     totals.storedBytes += storedBytes;
   }
@@ -135,14 +140,15 @@ function crowdingFindings(cluster: Cluster): Finding[] {
   const { census, replicas, settings } = cluster;
   const [only] = census.inServiceCount === 1 ? census.eligible : [];
   const drives = only === undefined ? 0 : countDomains(only, settings.minFreeBytes);
-  const crowded = [...codedConditions(cluster)].filter(({ isCrowded, spreadsOver }) =>
+  const crowded = codedGroups(cluster).filter(({ isCrowded, spreadsOver }) =>
     replicas > 1 ? isCrowded : spreadsOver <= drives,
   );
-  if (crowded.length === 0) return [];
+  const containers = containersIn(crowded);
+  if (containers === 0) return [];
   const [place, cure] = replicas > 1 ? ['node', 'add a node'] : ['drive', 'free space'];
-  const what = `One ${place} has too many shards of ${counted(crowded.length, 'container')}`;
+  const what = `One ${place} has too many shards of ${counted(containers, 'container')}`;
   const next = `Wait while they are moved. If the number stays, ${cure}`;
-  return [finding('ShardsCrowded', { containers: crowded.length }, what, next)];
+  return [finding('ShardsCrowded', { containers }, what, next)];
 }
 
 function hasUncoded(cluster: Cluster): boolean {

@@ -40,6 +40,7 @@ test('a node catches up while it lacks a part that it should hold', () => {
       [true, [{}, {}, {}, UNREPORTED]],
       [true, shards(CORRUPT), CODED],
       [false, shards({}, CORRUPT), CODED],
+      [false, [shard(0, { ...CORRUPT, more: [shard(1), shard(2)] })], CODED],
       [true, [replacement, ...shards(CORRUPT)], CODED],
       [false, [{ ...replacement, node: { knowsShards: false } }, ...shards(DEAD)], CODED],
     ],

@@ -5,7 +5,7 @@ import type { Cluster } from '../cluster.js';
 import { eligibleNodes } from '../pipelines/pipeline-placement.js';
 import { isMissed } from '../review/audits.js';
 import { isFull, isInService, majorityOf, type NodeState } from '../state/state.js';
-import { codedConditions } from './coding-status.js';
+import { codedGroups, containersIn } from './coding-status.js';
 
 /**
  * Whether a node lacks data that it should hold. In a cluster with more nodes than replicas, that
@@ -21,6 +21,8 @@ export function isCatchingUp(cluster: Cluster, node: NodeState): boolean {
   const needsAll = isReplacement || cluster.census.inServiceCount <= cluster.replicas;
   for (const { row, holders, coding } of cluster.sets.lacking) {
     if (row.layout !== undefined) {
+      // A rebuild takes hours, in which no other node could take the requests of a single one.
+      if (cluster.nodes.size === 1) continue;
       const { builders = [] } = coding?.condition ?? {};
       if (isReplacement ? builders.length > 0 : builders.includes(node)) return true;
       continue;
@@ -45,7 +47,7 @@ export function reasonsToKeep(cluster: Cluster, nodes: readonly NodeState[]): st
     if (holders.length !== needed) continue;
     for (const node of holders) needing.set(node, (needing.get(node) ?? 0) + 1);
   }
-  const coded = [...codedConditions(cluster)].filter(({ survives }) => survives.nodes < 1);
+  const coded = codedGroups(cluster).filter(({ survives }) => survives.nodes < 1);
   const missing = [...cluster.sets.suspects].filter(isMissed).length;
   const eligible = eligibleNodes(cluster);
   return nodes.flatMap((node) => {
@@ -53,7 +55,7 @@ export function reasonsToKeep(cluster: Cluster, nodes: readonly NodeState[]): st
     const reasons: string[] = [];
     let endangered = shortAlready + (needing.get(node) ?? 0);
     if (replicas === 1) endangered = Math.max(endangered, countReplicated(cluster, node));
-    const undecodable = coded.filter(({ neededNodes }) => neededNodes.includes(node)).length;
+    const undecodable = containersIn(coded.filter(({ neededNodes }) => neededNodes.includes(node)));
     if (undecodable > 0) {
       reasons.push(
         `without ${address}, ${counted(undecodable, 'container')} would have too few shards`,
@@ -74,7 +76,10 @@ export function reasonsToKeep(cluster: Cluster, nodes: readonly NodeState[]): st
 /** Its replicas that have blocks, apart from those whose container is coded by now. */
 function countReplicated({ sets, containers }: Cluster, { replicas }: NodeState): number {
   if (sets.coded.size === 0) return replicas.usedCount;
-  const isReplicated = ({ shard, blockCount, containerId }: ReplicaReport): boolean =>
-    !shard && blockCount > 0 && containers.get(containerId)?.row.layout === undefined;
-  return [...replicas.values()].filter(isReplicated).length;
+  const isReplicated = ({ blockCount, containerId }: ReplicaReport): boolean =>
+    blockCount > 0 && containers.get(containerId)?.row.layout === undefined;
+  return replicas
+    .idsOfReplicas()
+    .flatMap((id) => replicas.get(id) ?? [])
+    .filter(isReplicated).length;
 }

@@ -17,7 +17,7 @@ import {
   type NodeState,
   refOf,
 } from '../state/state.js';
-import { codedConditions, describeCoding, redundancyStatusOf } from './coding-status.js';
+import { codedGroups, describeCoding, redundancyStatusOf } from './coding-status.js';
 import { findingsOf, pendingAudits } from './findings.js';
 
 export function healthOfNode(node: NodeState): NodeStatus['health'] {
@@ -101,8 +101,8 @@ function redundancyOf(cluster: Cluster): Pick<StorageStatus, 'fewestReplicas' | 
   if (cluster.sets.coded.size > 0) {
     fewestReplicas = (redundancyStatusOf(cluster, fewestReplicas).survives?.nodes ?? -1) + 1;
   }
-  for (const { neededZones } of codedConditions(cluster)) {
-    for (const zone of neededZones) confined.set(zone, (confined.get(zone) ?? 0) + 1);
+  for (const { neededZones, containers } of codedGroups(cluster)) {
+    for (const zone of neededZones) confined.set(zone, (confined.get(zone) ?? 0) + containers);
   }
   const names = new Set([...cluster.nodes.values()].flatMap(({ row }) => row.zone ?? []));
   const zones = [...names]
