@@ -1,6 +1,6 @@
 /** Runs the chores of a real datanode by hand, and counts how often they look at a container. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { mkdirSync, readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { nodeRuntime, prometheusText } from 'kontiki';
 import { Tasks } from '../common/tasks.js';
@@ -172,4 +172,15 @@ test('the parity of the shards is known without a walk over their sets', async (
     deepEqual(parity, { most: 1, own: 1 });
   }
   equal(steps[1], steps[0]);
+});
+
+test('`status` lists no large disk, and a search finds a folder that was put there', async (t) => {
+  await using started = await startWith(t, spread(300));
+  const { role, disks } = started.node;
+  const folder = `${disks[0]}/containers/9999`;
+  mkdirSync(folder);
+  writeFileSync(`${folder}/1.block`, 'bytes');
+  equal(await countTouched(() => role!.unaccounted()), 0);
+  await role!.searchDisks();
+  deepEqual(await role!.unaccounted(), [folder]);
 });

@@ -12,8 +12,6 @@ import type { ContainerSet } from './storage/container-set.js';
 const PATROL_MS = 60_000;
 /** While containers change, the disks get a new mark at every so many checks. */
 const CHECKS_PER_MARK = 5;
-/** A disk that is being emptied is searched for orphans once it has at most so many containers. */
-const NEARLY_EMPTY = 256;
 
 export interface Chores {
   readonly containers: ContainerSet;
@@ -58,9 +56,7 @@ export function startChores(environment: Environment, chores: Chores): void {
   tasks.every(patrolMs, 'resume a scrub', async () => scrubber.resume());
   // Without this, a heartbeat could call a disk empty that has orphans.
   const review = async (): Promise<void> => {
-    const emptying = disks.working.filter(({ isEmptying }) => isEmptying);
-    if (emptying.length === 0) return;
-    await orphans.list(emptying.filter(({ id }) => containers.byDisk.get(id).size <= NEARLY_EMPTY));
+    if (disks.working.some(({ isEmptying }) => isEmptying)) await orphans.list();
   };
   tasks.every(diskCheckMs, 'examine a disk that is being emptied', review, 0);
   tasks.every(diskCheckMs, 'even out the disks', () => balancer.run());

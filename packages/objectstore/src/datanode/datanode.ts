@@ -282,6 +282,10 @@ export class Datanode implements DatanodeRole {
     return [...onDisks, ...(await this.#pipelines.orphanLogs())];
   }
 
+  async searchDisks(): Promise<void> {
+    await this.#containers.orphans.list('all disks');
+  }
+
   async removeUnaccounted(path: string): Promise<void> {
     if (!(await this.unaccounted()).includes(path)) return;
     await this.#containers.orphans.remove(path, { kind: 'confirmed' });
@@ -353,7 +357,7 @@ export class Datanode implements DatanodeRole {
     await Promise.all([this.raft.close(), this.#readServer.close(0)]);
     await Promise.all([this.#threads.close(), this.#connections.close()]);
     await this.#environment.tasks.settled();
-    await Promise.all([...this.#containers.values()].map((one) => one.settled()));
+    for (const container of this.#containers.values()) await container.settled();
     try {
       if (this.#isOpen) this.#containers.closeShards();
       if (this.#isOpen) await this.#containers.disks.renewMarks();

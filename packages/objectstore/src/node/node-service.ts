@@ -95,6 +95,9 @@ export class NodeService {
         return await this.#inspect();
       case 'writeOffDisk':
         return await this.#writeOffDisk(resolve(parsePath(args).path));
+      case 'searchDisks':
+        await this.#deps.roles.datanode?.searchDisks();
+        return {};
       case 'removeUnaccounted':
         return await this.#removeUnaccounted(parsePath(args).path);
       case 'restoreBlocks':

@@ -150,6 +150,8 @@ export interface DatanodeRole extends Role {
   findings(): Promise<Finding[]>;
   /** The files and folders that it keeps, and that its block index does not account for. */
   unaccounted(): Promise<string[]>;
+  /** Lets `unaccounted` know of the folders that were put on a large disk since its start. */
+  searchDisks(): Promise<void>;
   /** Removes one of those. */
   removeUnaccounted(path: string): Promise<void>;
   /** Restores those unreadable blocks of a container that these files and folders have. */

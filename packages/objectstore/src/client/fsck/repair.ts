@@ -2,7 +2,7 @@
 import { loopSize } from '../../common/loop-size.js';
 import type { BlockId, NodeRef } from '../../model/blocks.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import { removeUnaccounted, restoreBlocks } from '../../rpc/api/node-api.js';
+import { removeUnaccounted, restoreBlocks, searchDisks } from '../../rpc/api/node-api.js';
 import { backUpToDisks } from '../admin/backup.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { requireCurrentOm } from '../keys/protection.js';
@@ -53,7 +53,7 @@ const IDS_PER_CALL = loopSize(1000, 2);
 export async function repair(cluster: Cluster, asked: RepairOptions): Promise<RepairReport> {
   const { signal } = asked;
   if (asked.recordsLosses) await requireCurrentOm(cluster.om, 'recording a loss', 3);
-  let paths = await checkAllPresent(cluster, signal);
+  let paths = await searchAll(cluster, signal);
   // Only a read shows that a block needs the copy which such a path has.
   const verify = paths.some(mayHaveBlocks) || asked.verify;
   const options = { signal, onProgress: asked.onProgress, verify };
@@ -157,7 +157,7 @@ async function provenLost(
   const lost = new Map<number, Set<number>>();
   if (suspects.size === 0) return lost;
   const { signal } = options;
-  const paths = await checkAllPresent(cluster, signal);
+  const paths = await searchAll(cluster, signal);
   const { nodes } = await cluster.scm.call('getStatus', {}, { signal });
   const logs = new OpenLogs(cluster, signal);
   for (const [containerId, localIds] of suspects) {
@@ -194,6 +194,21 @@ function leaderless(containerId: number): StoreError {
 
 function* batchesOf<Item>(items: readonly Item[]): Generator<Item[]> {
   for (let at = 0; at < items.length; at += IDS_PER_CALL) yield items.slice(at, at + IDS_PER_CALL);
+}
+
+/** `checkAllPresent`, with the folders that an operator has put back on a large disk. */
+async function searchAll(cluster: Cluster, signal: AbortSignal | undefined): Promise<NodePath[]> {
+  // The search would wait long for a node that is away.
+  await checkAllPresent(cluster, signal);
+  const { nodes } = await cluster.scm.call('getStatus', {}, { signal });
+  const call = { clusterId: cluster.clusterId, timeoutMs: NODE_TIMEOUT_MS, signal };
+  for (const { address } of nodes) {
+    await searchDisks(cluster.connections, address, call).catch((error) => {
+      // Release 0.3.0 searches whenever it is inspected.
+      if (!isStoreError(error, 'NotSupported')) throw error;
+    });
+  }
+  return await checkAllPresent(cluster, signal);
 }
 
 /**

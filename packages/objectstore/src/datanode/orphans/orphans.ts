@@ -13,6 +13,7 @@
 import { dirname } from 'node:path';
 import { namesIn, unlessMissing } from '../../common/files.js';
 import { logEvent } from '../../common/log-events.js';
+import { loopSize } from '../../common/loop-size.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import type { Disks } from '../disk/disks.js';
@@ -52,9 +53,13 @@ interface Folder {
 /** What orphans are told apart from. */
 export interface Owners {
   readonly disks: Disks;
+  readonly byDisk: { get(diskId: string): ReadonlySet<Container> };
   get(id: number): Container | undefined;
   values(): Iterable<Container>;
 }
+
+/** A disk with more is searched for new folders only at a start, at its return and by a repair. */
+const FEW_CONTAINERS = loopSize(256, 8);
 
 const folderOf = (disk: Disk, id: number): string => `${disk.containersDirectory}/${id}`;
 
@@ -100,14 +105,12 @@ export class Orphans {
     return this.#owners.disks.working.filter((disk) => this.#folders.has(folderOf(disk, id)));
   }
 
-  /**
-   * Looks at the disks, updates their `keepsData`, and returns the folders that hold orphans. New
-   * folders are found only on the `searched` disks, which costs a listing of all their containers.
-   */
-  async list(searched = this.#owners.disks.working): Promise<string[]> {
+  /** Looks at the disks, updates their `keepsData`, and returns the folders that hold orphans. */
+  async list(searched: 'small disks' | 'all disks' = 'small disks'): Promise<string[]> {
     const paths: string[] = [];
     for (const disk of this.#owners.disks.working) {
-      if (searched.includes(disk)) await this.#addNewFolders(disk);
+      const isSmall = this.#owners.byDisk.get(disk.id).size <= FEW_CONTAINERS;
+      if (isSmall || searched === 'all disks') await this.#addNewFolders(disk);
       if (await hasSetAside(this.#environment, disk)) paths.push(setAsideDirectoryOf(disk));
     }
     for (const path of [...this.#folders.keys()]) {

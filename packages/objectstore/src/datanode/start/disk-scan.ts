@@ -5,6 +5,7 @@
 import type { DirectoryEntry } from 'kontiki';
 import { namesIn } from '../../common/files.js';
 import { logEvent } from '../../common/log-events.js';
+import { pacer } from '../../common/time.js';
 import { StoreError } from '../../model/errors.js';
 import { incomingDirectoryOf } from '../disk/container-move.js';
 import type { Disk } from '../disk/disk.js';
@@ -69,7 +70,9 @@ export class DiskScan {
   async rescan(disk: Disk): Promise<void> {
     this.#containers.orphans.forget(disk);
     const listing = await this.#list(disk);
+    const pause = pacer(this.#environment.runtime);
     for (const entry of [...listing.named, ...listing.others]) {
+      await pause();
       const visit = async (): Promise<void> => {
         const container = this.#containerOf(entry.name);
         const isAway = container?.row.diskId === disk.id && container.disk === undefined;
@@ -108,8 +111,10 @@ export class DiskScan {
   async #listFolders(disk: Disk, isMatching: boolean): Promise<Listing> {
     const entries = await this.#environment.fs.list(disk.containersDirectory);
     const isNamed = ({ name }: DirectoryEntry) => this.#containerOf(name)?.row.diskId === disk.id;
-    const others = entries.filter((entry) => !isNamed(entry));
-    return { disk, hasMatchingMark: isMatching, named: entries.filter(isNamed), others };
+    const named: DirectoryEntry[] = [];
+    const others: DirectoryEntry[] = [];
+    for (const entry of entries) (isNamed(entry) ? named : others).push(entry);
+    return { disk, hasMatchingMark: isMatching, named, others };
   }
 
   async #visit(

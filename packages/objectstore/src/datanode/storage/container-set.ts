@@ -1,7 +1,7 @@
 import { codeOf, makeDirectory, namesIn } from '../../common/files.js';
 import { allFinished } from '../../common/tasks.js';
 import { markCoded } from '../../db/format.js';
-import { numberKey, numberOfKey } from '../../db/keys.js';
+import { numberKey } from '../../db/keys.js';
 import { DatabaseError } from '../../db/records.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
@@ -11,6 +11,7 @@ import type { DiskOwner } from '../disk/disk-opener.js';
 import { type DiskPaths, Disks } from '../disk/disks.js';
 import type { Environment } from '../environment.js';
 import { Orphans } from '../orphans/orphans.js';
+import { readContainerRows } from '../start/container-rows.js';
 import { DiskScan } from '../start/disk-scan.js';
 import { Container, type ContainerListener } from './container.js';
 import { ContainerGroups } from './container-groups.js';
@@ -65,7 +66,7 @@ export class ContainerSet {
     const periodMs = Math.ceil(environment.settings.scrubIntervalMs / SCRUB_PERIODS);
     this.byVerification = new ContainerGroups(({ state, scrubbedAtMs: atMs }) => {
       if (state === 'copying') return undefined;
-      return atMs === 0 ? 'unverified' : atMs - (atMs % periodMs);
+      return atMs === 0 ? 'unverified' : Math.floor(atMs / periodMs) * periodMs;
     });
     this.disks = new Disks(environment, owner, {
       onChange: (disk) => this.#onDiskChange(disk),
@@ -102,12 +103,13 @@ export class ContainerSet {
   }
 
   async open(paths: DiskPaths): Promise<void> {
-    const rows = await this.#environment.index.all(CONTAINERS);
-    for (const [key, row] of rows) {
-      this.add(numberOfKey(key), row).needsRecovery = row.shard === undefined;
-    }
+    const diskIds = new Set<string>();
+    await readContainerRows(this.#environment.index, (id, row) => {
+      this.add(id, row).needsRecovery = row.shard === undefined;
+      diskIds.add(row.diskId);
+    });
     await allFinished(this.unclosed().map((container) => container.loadIfOpen()));
-    await this.disks.open(paths, new Set(rows.map(([, { diskId }]) => diskId)));
+    await this.disks.open(paths, diskIds);
     await new DiskScan(this.#environment, this).run();
     for (const container of this.#containers.values()) {
       if (container.disk === undefined) this.#onUnavailable(container);

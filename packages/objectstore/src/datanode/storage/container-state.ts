@@ -68,7 +68,6 @@ export abstract class ContainerState {
   protected readonly environment: Environment;
   #row: ContainerRow;
   #disk: Disk | undefined;
-  #directory = '';
 
   constructor(environment: Environment, id: number, row: ContainerRow) {
     this.environment = environment;
@@ -86,7 +85,7 @@ export abstract class ContainerState {
   }
 
   get directory(): string {
-    return this.#directory;
+    return this.#disk === undefined ? '' : `${this.#disk.containersDirectory}/${this.id}`;
   }
 
   get presence(): Presence {
@@ -283,7 +282,6 @@ export abstract class ContainerState {
     account(this.#disk, this.#row, -1);
     account(disk, this.#row, 1);
     this.#disk = disk;
-    this.#directory = `${disk.containersDirectory}/${this.id}`;
     this.onPlaced();
     if (this.#row.isWrittenOff === true) this.update({ isWrittenOff: undefined });
   }

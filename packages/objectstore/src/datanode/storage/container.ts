@@ -57,7 +57,8 @@ export class Container extends ContainerState {
   #maintenance: { readonly turns: Semaphore; users: number } | undefined;
   #inFlight: InFlight | undefined;
   #packs: Packs | undefined;
-  readonly #rows: ContainerRows;
+  /** Present while it is open, and while a step holds some of its rows. */
+  #held: { readonly rows: ContainerRows; users: number } | undefined;
 
   constructor(
     environment: Environment,
@@ -67,8 +68,8 @@ export class Container extends ContainerState {
   ) {
     super(environment, id, row);
     this.#listener = listener;
-    this.#rows = heldRowsOf(environment.index, id);
     if (row.state !== 'open') return;
+    this.#held = { rows: this.#rows, users: 0 };
     // A piece never grows, so its write asks only whether its id is taken.
     this.#rows.blocks.beginResidence(row.shard === undefined ? 'rows' : 'ids');
     this.#rows.packs.beginResidence('rows');
@@ -105,6 +106,11 @@ export class Container extends ContainerState {
   get #writes(): InFlight {
     this.#inFlight ??= new InFlight();
     return this.#inFlight;
+  }
+
+  /** Not to be kept across a wait, except within `withBlocks`. */
+  get #rows(): ContainerRows {
+    return this.#held?.rows ?? heldRowsOf(this.environment.index, this.id);
   }
 
   get packs(): Packs {
@@ -146,6 +152,7 @@ export class Container extends ContainerState {
 
   /** Resolves when no write to its files is pending. */
   async settled(): Promise<void> {
+    if (this.ready === READY && (this.#inFlight ?? this.#packs) === undefined) return;
     const { openBlocks, pieceWrites = [] } = this.#inFlight ?? {};
     const blocks = [...(openBlocks?.values() ?? [])].map((block) => block.settled());
     await Promise.allSettled([this.ready, this.#packs?.settled(), ...blocks, ...pieceWrites]);
@@ -175,8 +182,18 @@ export class Container extends ContainerState {
   }
 
   /** Runs `body` when `find` has these blocks. */
-  withBlocks<Result>(localIds: readonly number[], body: () => Result): Promise<Awaited<Result>> {
-    return this.#rows.blocks.hold(localIds, body);
+  async withBlocks<Result>(
+    localIds: readonly number[],
+    body: () => Result,
+  ): Promise<Awaited<Result>> {
+    this.#held ??= { rows: this.#rows, users: 0 };
+    const held = this.#held;
+    held.users++;
+    try {
+      return await held.rows.blocks.hold(localIds, body);
+    } finally {
+      if (--held.users === 0 && this.row.state !== 'open') this.#held = undefined;
+    }
   }
 
   /**
@@ -188,8 +205,8 @@ export class Container extends ContainerState {
     added: readonly (PackPosition | undefined)[],
     body: () => Result,
   ): Promise<Awaited<Result>> {
-    const { blocks, packs } = this.#rows;
-    return blocks.hold(localIds, () => {
+    return this.withBlocks(localIds, () => {
+      const { blocks, packs } = this.#rows;
       const records = [...localIds.map((id) => (blocks.get(id) || undefined)?.[2]), ...added];
       return packs.hold([...new Set(records.flatMap((record) => record?.[0] ?? []))], body);
     });
@@ -235,9 +252,9 @@ export class Container extends ContainerState {
     const prefix = numberKey(this.id);
     const tables: Table<unknown>[] = which === 'all' ? [BLOCKS, PACKS] : [BLOCKS];
     for (const rows of tables) {
-      const held = rows === BLOCKS ? this.#rows.blocks : this.#rows.packs;
       for await (const page of index.pages(rows, { prefix }, PAGE_ROWS)) {
         signal.throwIfAborted();
+        const held = rows === BLOCKS ? this.#rows.blocks : this.#rows.packs;
         const doomed = page.filter(([, row]) => which === 'all' || row === TOMBSTONE);
         index.write((tx) => {
           for (const [key] of doomed) held.set(tx, numberOfKey(key, prefix.length), undefined);
@@ -253,8 +270,10 @@ export class Container extends ContainerState {
 
   protected onChange(before: ContainerRow): void {
     this.shrunkPacks = undefined;
-    if (this.row.state !== 'open')
-      for (const rows of Object.values(this.#rows)) rows.endResidence();
+    if (this.row.state !== 'open' && this.#held !== undefined) {
+      for (const rows of Object.values(this.#held.rows)) rows.endResidence();
+      if (this.#held.users === 0) this.#held = undefined;
+    }
     this.#listener.changed(this, before);
   }
 

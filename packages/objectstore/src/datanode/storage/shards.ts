@@ -22,7 +22,7 @@ function namerOf(disks: readonly Disk[]): DomainOf {
 }
 
 export class Shards {
-  readonly #byOwner = new Map<number, Set<Container>>();
+  readonly #byOwner = new Map<number, readonly Container[]>();
   /** By the first id and the parity of each shard set: how many of its shards are here. */
   readonly #counts = new Map<string, number>();
   /** By parity: the number of shard sets, and of those that could not do without this node. */
@@ -38,17 +38,19 @@ export class Shards {
   add(container: Container): void {
     const { shard } = container.row;
     if (shard === undefined) return;
-    const shards = this.#byOwner.get(shard.ownerId) ?? new Set();
-    if (!shards.has(container)) this.#count(shard, 1);
-    this.#byOwner.set(shard.ownerId, shards.add(container));
+    const shards = this.allOf(shard.ownerId);
+    if (shards.includes(container)) return;
+    this.#count(shard, 1);
+    this.#byOwner.set(shard.ownerId, shards.concat(container));
   }
 
   delete(container: Container): void {
     const { shard } = container.row;
     const shards = shard && this.#byOwner.get(shard.ownerId);
-    if (shard === undefined || shards?.delete(container) !== true) return;
+    if (shard === undefined || shards?.includes(container) !== true) return;
     this.#count(shard, -1);
-    if (shards.size === 0) this.#byOwner.delete(shard.ownerId);
+    if (shards.length === 1) this.#byOwner.delete(shard.ownerId);
+    else this.#byOwner.set(shard.ownerId, shards.toSpliced(shards.indexOf(container), 1));
     this.#crowded.delete(container);
   }
 
@@ -56,6 +58,7 @@ export class Shards {
   notePlacement({ row: { shard } }: Container): void {
     const placed = shard === undefined ? [] : this.#inSet(shard);
     const drives = placed.map(({ disk }) => byDrive(disk as Disk));
+    if (this.#crowded.size === 0 && new Set(drives).size === drives.length) return;
     for (const one of placed) {
       const drive = byDrive(one.disk as Disk);
       if (drives.indexOf(drive) === drives.lastIndexOf(drive)) this.#crowded.delete(one);
@@ -69,8 +72,8 @@ export class Shards {
   }
 
   /** Also those that are absent, written off or being built. */
-  allOf(ownerId: number): Container[] {
-    return [...(this.#byOwner.get(ownerId) ?? [])];
+  allOf(ownerId: number): readonly Container[] {
+    return this.#byOwner.get(ownerId) ?? [];
   }
 
   /** The most parity of any shard, and of a shard set that could not do without this node. */

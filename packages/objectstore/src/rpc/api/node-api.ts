@@ -177,6 +177,15 @@ export async function inspectNode(
   return (await callNode(connections, address, ['inspect', {}], options)) as NodeInspection;
 }
 
+/** Has a node look for folders that an operator has put back. It lists all its containers. */
+export async function searchDisks(
+  connections: Pick<Connections, 'send'>,
+  address: string,
+  options: NodeCall,
+): Promise<void> {
+  await callNode(connections, address, ['searchDisks', {}], options);
+}
+
 /** Returns the number of containers that the node no longer waits for. */
 export async function writeOffDisk(
   connections: Pick<Connections, 'send'>,
