@@ -2,7 +2,7 @@ import type { Logger, Runtime } from 'kontiki';
 import { unlessAborted } from 'kontiki/internal';
 import type { ClusterClient } from '../../client/cluster-client.js';
 import { countLostBlocks } from '../../client/fsck/fsck.js';
-import { PAGE_SIZE } from '../../client/pages.js';
+import { loopSize } from '../../common/loop-size.js';
 import { sleep } from '../../common/time.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
@@ -18,6 +18,8 @@ export interface AuditorDependencies {
 
 const POLL_MS = 250;
 const RECOUNT_MS = 10_000;
+/** Each costs a seek in a large store, and audits wait meanwhile. */
+const CONTAINERS_PER_POLL = loopSize(100, 4);
 
 /**
  * Compares the OM's blocks with the datanodes' wherever the SCM has doubts
@@ -30,6 +32,8 @@ export class Auditor {
   readonly #closer = new AbortController();
   readonly #running: Promise<void>;
   #unknown: { readonly count: number; readonly atMs: number } | undefined;
+  /** How far the count of unknown containers has come. */
+  #counting = { after: 0, count: 0 };
 
   constructor(dependencies: AuditorDependencies) {
     this.#deps = dependencies;
@@ -83,7 +87,7 @@ export class Auditor {
       known === undefined ||
       (known.count > 0 && runtime.clock.nowMs() - known.atMs > RECOUNT_MS)
     ) {
-      this.#unknown = { count: await this.#countUnknown(), atMs: runtime.clock.nowMs() };
+      await this.#countMoreUnknown();
     }
   }
 
@@ -100,17 +104,16 @@ export class Auditor {
     }
   }
 
-  async #countUnknown(): Promise<number> {
+  async #countMoreUnknown(): Promise<void> {
     const { om, scm } = this.#deps.client;
     const call = { signal: this.#closer.signal };
-    let count = 0;
-    for (let after = 0; ; ) {
-      const used = await om.call('listUsedContainers', { after, limit: PAGE_SIZE }, call);
-      const unknown = await scm.call('findUnknown', { containerIds: used.items }, call);
-      // Its last key may have been deleted since it was listed.
-      for (const id of unknown.containerIds) if (await this.#isUsed(id)) count++;
-      if (!used.isTruncated) return count;
-      after = used.items.at(-1) ?? after;
-    }
+    let { after, count } = this.#counting;
+    const used = await om.call('listUsedContainers', { after, limit: CONTAINERS_PER_POLL }, call);
+    const unknown = await scm.call('findUnknown', { containerIds: used.items }, call);
+    // Its last key may have been deleted since it was listed.
+    for (const id of unknown.containerIds) if (await this.#isUsed(id)) count++;
+    after = used.items.at(-1) ?? after;
+    this.#counting = used.isTruncated ? { after, count } : { after: 0, count: 0 };
+    if (!used.isTruncated) this.#unknown = { count, atMs: this.#deps.runtime.clock.nowMs() };
   }
 }

@@ -13,7 +13,8 @@ export function listUnknown(
 ): ResultOf<ScmRecovery, 'listUnknown'> {
   const node = cluster.nodes.get(nodeId);
   if (node === undefined) throw new StoreError('NoSuchNode', `no datanode has the id ${nodeId}`);
-  const unknown = [...node.replicas.values()].filter(
+  const reports = [...node.unknown].flatMap((id) => node.replicas.get(id) ?? []);
+  const unknown = reports.filter(
     (report) =>
       !cluster.containers.has(ownerIdOf(report)) &&
       !isDeletable(cluster.tombstones.get(ownerIdOf(report)), report),
