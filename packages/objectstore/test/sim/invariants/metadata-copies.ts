@@ -51,7 +51,9 @@ export function metadataCopies(run: Run): Observer {
       if (after === undefined) return;
       const isJoining = isOfCopy(after) && before !== undefined && !isOfCopy(before);
       const files = isJoining ? [...volume.tree.files(volume.tree.folder(path), path)] : [];
+      // The links of a checkpoint are on their way into a backup, and no start reads them.
       const isOwn = (name: string) =>
+        !name.includes('/checkpoint/') &&
         /^\/(node\.json|om\/|scm\/|datanode\/)/.test(name.slice(path.length));
       const [unsynced] = files.find(([name]) => isOwn(name) && !volume.isDurable(name)) ?? [];
       if (unsynced !== undefined) {
