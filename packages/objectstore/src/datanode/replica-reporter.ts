@@ -50,7 +50,7 @@ export class ReplicaReporter {
   take(): ReplicaNews {
     const { containers, changed } = this.#reported;
     const pageSize = this.#pageSize;
-    if (changed.size > MAX_CHANGED_PAGES * pageSize) this.#isFullReportDue = true;
+    this.#isFullReportDue ||= this.#hasTooManyChanges();
     const isWhole = containers.size <= pageSize || this.#takesPages === false;
     this.#sent = [];
     // No leader knows this process yet, so the reply will say when and how to report.
@@ -91,6 +91,13 @@ export class ReplicaReporter {
   onFailure(): void {
     for (const id of this.#sent) this.#reported.changed.add(id);
     this.#sent = [];
+  }
+
+  /** Writes wait during a full report. The replicas of a failed disk need none, only their ids. */
+  #hasTooManyChanges(): boolean {
+    const { changed } = this.#reported;
+    let left = MAX_CHANGED_PAGES * this.#pageSize;
+    return changed.size > left && [...changed].some((id) => !this.#isRemoved(id) && --left < 0);
   }
 
   #newsOf(ids: readonly number[]): ReplicaNews {

@@ -75,7 +75,10 @@ export class Upkeep {
       this.#compare(false),
     );
     tasks.every(CHECKS_PER_SPREAD * checkMs, 'spread the reads', () => this.#spreadReads());
-    tasks.every(scrubIntervalMs, 'verify the metadata', () => this.scrub());
+    // It goes by the calendar, or a node that is restarted every few days would never get to it.
+    const leftMs = scrubIntervalMs - (Math.floor(runtime.clock.wallTimeMs()) % scrubIntervalMs);
+    const firstMs = Math.max(leftMs, Math.min(scrubIntervalMs, CHECKS_PER_COMPARISON * checkMs));
+    tasks.every(scrubIntervalMs, 'verify the metadata', () => this.scrub(), firstMs);
     this.#tasks = tasks;
   }
 

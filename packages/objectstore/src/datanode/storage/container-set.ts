@@ -168,7 +168,7 @@ export class ContainerSet {
 
   /** Those whose disk or folder is missing. */
   missing(): Container[] {
-    return [...this.absent].flatMap((id) => this.get(id) ?? []).filter(({ isAbsent }) => isAbsent);
+    return [...this.absent].map((id) => this.get(id)).filter((one): one is Container => !!one?.isAbsent);
   }
 
   /** The replicas that must be read soon. */

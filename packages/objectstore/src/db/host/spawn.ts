@@ -28,6 +28,8 @@ export function spawnProgram(
     ...inherited,
     ...('pnp' in process.versions && { NODE_OPTIONS }),
     UV_THREADPOOL_SIZE: `${channel === 'ipc' ? 1 : FILE_THREADS}`,
+    // Otherwise glibc keeps what LevelDB has freed, in an arena for each thread.
+    MALLOC_ARENA_MAX: '2',
     ELECTRON_RUN_AS_NODE: '1',
   };
   const stdio: StdioOptions = ['ignore', 'ignore', 'pipe', channel];

@@ -11,12 +11,14 @@ const MAX_CONTAINERS = 256;
 const MAX_DELETED_BLOCKS = 20_000;
 /** Reviews pause when this many rows wait to be logged. */
 const MAX_CHANGES = loopSize(5000, 8);
+/** Keeps the repeated reviews of a long rebuild to a few percent of the time. */
+const REST_MS_PER_REVIEW = 10;
 /** The cost of a container at rest, as a share of a full review. */
 const AT_REST_COST = 1 / 8;
 
 /** A container with many shards costs as much as several replicated ones. */
 const costOf = (needs: Needs): number =>
-  needs === NO_NEEDS ? AT_REST_COST : Math.max(1, (needs.holders?.all.length ?? 0) / MAX_REPLICAS);
+  needs === NO_NEEDS ? AT_REST_COST : 1 + Math.max(0, (needs.holders?.all.length ?? 0) - MAX_REPLICAS);
 
 /**
  * Reviews containers when something about them changes, a bounded number at a time. A review only
@@ -36,7 +38,8 @@ export class ReplicationManager {
     const { reviews, nowMs, settings, sets } = this.#cluster;
     if (reviews.changed.size === 0) reviews.noteWaiting();
     // Free space may have appeared for a copy.
-    const isDue = reviews.isCurrent && nowMs - reviews.unsettledAtMs > settings.staleAfterMs;
+    const restMs = Math.max(settings.staleAfterMs, REST_MS_PER_REVIEW * reviews.unsettled.size);
+    const isDue = reviews.isCurrent && nowMs - reviews.unsettledAtMs > restMs;
     if (isDue && sets.totals.underReplicated > 0) reviews.noteUnsettled();
   }
 

@@ -13,6 +13,8 @@ import { codedGroups, containersIn } from './coding-status.js';
  * data is gone waits until the cluster has made up for all of that, wherever the copies go.
  */
 export function isCatchingUp(cluster: Cluster, node: NodeState): boolean {
+  // A rebuild takes hours, in which no other node could take the requests of a single one.
+  if (cluster.nodes.size === 1) return false;
   const { isReplacement = false } = node.row;
   const hasItsDisks = node.disks.every(({ failure }) => failure === undefined);
   const takesNoData = !isInService(node) || (isFull(cluster, node) && hasItsDisks);
@@ -21,8 +23,6 @@ export function isCatchingUp(cluster: Cluster, node: NodeState): boolean {
   const needsAll = isReplacement || cluster.census.inServiceCount <= cluster.replicas;
   for (const { row, holders, coding } of cluster.sets.lacking) {
     if (row.layout !== undefined) {
-      // A rebuild takes hours, in which no other node could take the requests of a single one.
-      if (cluster.nodes.size === 1) continue;
       const { builders = [] } = coding?.condition ?? {};
       if (isReplacement ? builders.length > 0 : builders.includes(node)) return true;
       continue;

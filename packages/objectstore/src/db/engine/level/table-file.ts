@@ -23,7 +23,7 @@ export async function verifyTable(file: TableFile, sizeBytes: number): Promise<v
   for (const handle of [handleOf(footer), handleOf(footer)]) {
     const index = verified(handle, window.get(handle) ?? (await window.load(handle)));
     const content = index.subarray(0, -1);
-    const block = index.at(-1) === 0 ? content : uncompress(content);
+    const block = index.at(-1) === 0 ? Buffer.from(content) : uncompress(content);
     const restarts = new ByteReader(block.subarray(-4)).integer(4);
     const entries = new ByteReader(block.subarray(0, -4 * (restarts + 1)));
     while (!entries.isAtEnd) {
@@ -37,11 +37,12 @@ export async function verifyTable(file: TableFile, sizeBytes: number): Promise<v
   }
 }
 
-/** The part of a file that was read last. */
+/** The part of a file that was read last. Each load overwrites the bytes that it gave before. */
 class Window {
   readonly #file: TableFile;
   readonly #sizeBytes: number;
   #start = 0;
+  #memory = Buffer.alloc(0);
   #bytes: Buffer = Buffer.alloc(0);
 
   constructor(file: TableFile, sizeBytes: number) {
@@ -60,7 +61,8 @@ class Window {
     if (end <= this.#sizeBytes) {
       this.#start = Math.max(0, Math.min(start, this.#sizeBytes - WINDOW_BYTES));
       const length = Math.max(end - this.#start, Math.min(WINDOW_BYTES, this.#sizeBytes));
-      const bytes = Buffer.allocUnsafe(length);
+      if (length > this.#memory.length) this.#memory = Buffer.allocUnsafe(length);
+      const bytes = this.#memory.subarray(0, length);
       this.#bytes = bytes.subarray(0, await this.#file.read(bytes, this.#start));
     }
     return this.get(handle) ?? Buffer.alloc(0);
