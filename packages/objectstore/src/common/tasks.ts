@@ -86,6 +86,23 @@ export class Tasks {
   }
 }
 
+/** Works on `count` items at a time. After a failure it begins no more, and waits for the rest. */
+export function inParallel<Item>(
+  items: readonly Item[],
+  count: number,
+  work: (item: Item) => Promise<unknown>,
+): Promise<void> {
+  let next = 0;
+  const run = async (): Promise<void> => {
+    try {
+      while (next < items.length) await work(items[next++] as Item);
+    } finally {
+      next = items.length;
+    }
+  };
+  return allFinished(Array.from({ length: count }, run));
+}
+
 /** Like `Promise.all`, but it rejects only when all have settled. */
 export async function allFinished(tasks: readonly Promise<unknown>[]): Promise<void> {
   for (const outcome of await Promise.allSettled(tasks)) {

@@ -45,7 +45,8 @@ const MAX_PAGE_CHECKSUM_BYTES = 1024 * 1024;
 const MAX_PAGE_VERIFIED_BYTES = MAX_BLOCK_BYTES / 4;
 /** A page of a check that has so much is a step of background work, and gives way to clients. */
 const STEP_BYTES = 1024 * 1024;
-const STEP_BLOCKS = 256;
+/** More than in a page of a rebuild, which makes its own steps. */
+const STEP_BLOCKS = 300;
 /** Each costs a seek or two, and a page that verifies nothing has the timeout of any read. */
 const MAX_PAGE_TRAILERS = loopSize(32, 1);
 /** About the size of a chunk's description without its checksums. */

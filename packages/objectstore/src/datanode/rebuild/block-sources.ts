@@ -5,14 +5,12 @@
  * block.
  */
 
-import type { Budget } from '../../common/scheduler.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { type Chunk, matchesChunk, sliceChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import type { LocatedShardSet } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
 import { gather, type PieceAccess, readCoded } from '../../rpc/datanode/coded-reads.js';
-import type { ReadConnections, ReadSource } from '../../rpc/datanode/read-connections.js';
 import type { Environment } from '../environment.js';
 import type { FileSearch } from '../orphans/search.js';
 import { trySlice } from '../storage/block-reader.js';
@@ -22,15 +20,11 @@ import { RECORD_HEADER_BYTES, recordBytesOf } from '../storage/pack-records.js';
 import type { Block } from '../storage/rows.js';
 import { MAX_TRAILER_BYTES, verifyTrailer } from '../storage/trailers.js';
 import type { Supply } from './source-lists.js';
+import type { SourceAccess } from './source-rows.js';
 
-export interface RebuildDependencies {
+export interface RebuildDependencies extends SourceAccess {
   readonly environment: Environment;
   readonly containers: ContainerSet;
-  readonly connections: ReadConnections;
-  readonly throttle: Budget;
-  readonly nodeId: string;
-  /** Reads this node's own containers without a socket. */
-  connect(node: NodeRef): ReadSource;
 }
 
 /** What is known of the places of one block. */

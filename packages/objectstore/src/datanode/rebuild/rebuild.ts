@@ -12,9 +12,8 @@
  * a replica before keeps its state and its mark of corruption, with some blocks added.
  */
 
-import { Semaphore } from 'kontiki/internal';
 import { makeDirectory } from '../../common/files.js';
-import { allFinished } from '../../common/tasks.js';
+import { inParallel } from '../../common/tasks.js';
 import { StoreError } from '../../model/errors.js';
 import { type ShardOf, sameShardSet } from '../../model/pieces.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
@@ -149,21 +148,11 @@ export class Rebuild {
     const latest = Math.max(container.row.deletionSequence, lists.deletionSequence);
     // No deletion that the sources have applied names a block that an empty container will get.
     if (container.row.blockCount === 0) container.resumeDeletionsAfter(latest);
-    const permits = new Semaphore(PARALLEL_BLOCKS[this.#shard ? 'shard' : 'replica']);
-    let hasFailed = false;
-    const fillOne = async (supply: Supply): Promise<void> => {
-      if (hasFailed) return;
-      await this.#fillBlock(work, supply).catch((error) => {
-        hasFailed = true;
-        throw error;
-      });
-    };
+    const count = PARALLEL_BLOCKS[this.#shard ? 'shard' : 'replica'];
     for (let from = 0; Number.isFinite(from); ) {
       const window = await lists.window(from);
       if (terms.verifies) await this.#reviewUnlisted(work, from, window);
-      await allFinished(
-        [...window.supplies.values()].map((one) => permits.run(() => fillOne(one))),
-      );
+      await inParallel([...window.supplies.values()], count, (one) => this.#fillBlock(work, one));
       await this.#deps.environment.index.capacity();
       from = window.to + 1;
     }

@@ -1,22 +1,16 @@
 /** Lists the blocks of a rebuild's sources side by side, and says which of them can be read. */
+
 import { loopSize } from '../../common/loop-size.js';
+import { inParallel } from '../../common/tasks.js';
 import type { BlockRef, NodeRef } from '../../model/blocks.js';
 import type { Chunk } from '../../model/checksums.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { isDecodable, type LocatedShardSet } from '../../model/pieces.js';
-import type { BlockData, BlockPage } from '../../proto/datanode-types.js';
+import type { BlockPage } from '../../proto/datanode-types.js';
 import type { Sources } from '../../rpc/api/coding-api.js';
-import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
-import { listPage } from '../../rpc/datanode/reads.js';
 import { wholeOf } from '../storage/rows.js';
+import { addChecksums, listRows, type Row, type Source, type SourceAccess } from './source-rows.js';
 import type { RebuildOrder } from './terms.js';
-
-/** A replica, or the shard `id` of a shard set. */
-interface Source {
-  readonly node: NodeRef;
-  readonly id: number;
-  readonly set: LocatedShardSet | undefined;
-}
 
 /** A block that the sources list, and can supply unless it is lost or its bytes are corrupt. */
 export interface Supply {
@@ -36,7 +30,7 @@ export interface Window {
 }
 
 interface ListsOptions {
-  readonly connections: ReadConnections;
+  readonly deps: SourceAccess;
   readonly ownerId: number;
   /** Of the shard set that is being built. Its shards must agree on the version of each block. */
   readonly firstId?: number | undefined;
@@ -46,8 +40,7 @@ interface ListsOptions {
 }
 
 const PAGE_BLOCKS = loopSize(256, 2);
-
-type Row = readonly [Source, BlockData];
+const PARALLEL_TRAILERS = 4;
 
 export class SourceLists {
   /**
@@ -76,21 +69,17 @@ export class SourceLists {
     this.commitSequenceId = Math.max(...[...heads.values()].map((one) => one.commitSequenceId));
   }
 
-  static open(
-    { connections, nodeId }: { readonly connections: ReadConnections; readonly nodeId: string },
-    order: RebuildOrder,
-    signal: AbortSignal,
-  ): Promise<SourceLists> {
+  static open(deps: SourceAccess, order: RebuildOrder, signal: AbortSignal): Promise<SourceLists> {
     if (order.kind === 'syncContainer') {
       const suppliers = { replicas: order.sources, layouts: order.layouts ?? [] };
-      const options = { connections, ownerId: order.containerId, suppliers, signal };
+      const options = { deps, ownerId: order.containerId, suppliers, signal };
       return SourceLists.#ofFirst(options, order.sources);
     }
     const { containerId, shard, sources } = order;
     const ownerId = shard?.ownerId ?? containerId;
-    const isRemote = (node: NodeRef): number => Number(node.id !== nodeId);
+    const isRemote = (node: NodeRef): number => Number(node.id !== deps.nodeId);
     const replicas = sources.replicas.toSorted((a, b) => isRemote(a) - isRemote(b));
-    const options = { connections, ownerId, firstId: shard?.firstId, signal };
+    const options = { deps, ownerId, firstId: shard?.firstId, signal };
     return SourceLists.#ofAll(options, { ...sources, replicas });
   }
 
@@ -155,6 +144,10 @@ export class SourceLists {
         rowsById.set(block.localId, rows);
       }
     }
+    const { deps, signal } = this.#options;
+    await inParallel([...rowsById], PARALLEL_TRAILERS, async ([localId, rows]) => {
+      rowsById.set(localId, await addChecksums(deps, rows, signal));
+    });
     const supplies = new Map<number, Supply>();
     for (const [localId, rows] of [...rowsById].sort(([a], [b]) => a - b)) {
       const supply = this.#supplyOf(rows);
@@ -238,10 +231,9 @@ function sourcesAmong(rows: readonly Row[]): Sources {
   return { replicas, layouts };
 }
 
-async function list(options: ListsOptions, { node, id }: Source, localId: number, limit: number) {
-  const { connections, suppliers, signal } = options;
-  const from = { containerId: id, localId };
-  const page = await listPage(connections, node, from, { limit, verify: false, signal });
+async function list(options: ListsOptions, source: Source, localId: number, limit: number) {
+  const { deps, suppliers, signal } = options;
+  const page = await listRows(deps, source, { localId, limit, isBrief: true }, signal);
   if (page.isClosed || suppliers === undefined) return page;
-  throw new StoreError('Unavailable', `the replica at ${node.address} is not closed`);
+  throw new StoreError('Unavailable', `the replica at ${source.node.address} is not closed`);
 }
