@@ -75,3 +75,9 @@ export interface ContainerLocation {
    */
   readonly coded?: { readonly wholeCount: number; readonly layouts: readonly LocatedShardSet[] };
 }
+
+/** A term of `idSum`. Ids are consecutive, so their plain sums would often be equal. */
+export function idHashOf(localId: number): number {
+  const mixed = Math.imul((localId >>> 0) ^ Math.floor(localId / 2 ** 32), 0x9e3779b1);
+  return Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b) >>> 0;
+}

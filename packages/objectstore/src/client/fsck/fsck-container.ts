@@ -5,12 +5,12 @@ import type { BlockId, NodeRef } from '../../model/blocks.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import { sameShardSet } from '../../model/pieces.js';
 import { widthOf } from '../../model/redundancy.js';
-import type { OmQueries } from '../../rpc/api/om-api.js';
 import type { ContainerStatus } from '../../rpc/api/scm-api.js';
 import type { StoredBlock } from '../../rpc/datanode/block-client.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { itemsOf, PAGE_SIZE } from '../pages.js';
 import { disagreementOf, type Listing, piecesIn } from './fsck-shards.js';
+import { type Accounted, bytesIfAllAgree, FEW_BLOCKS } from './fsck-sums.js';
 
 export interface FsckOptions {
   /** Reads every replica of every block, and verifies its checksums. Default: true. */
@@ -37,7 +37,6 @@ export interface FsckProblem {
 }
 
 export type Cluster = Pick<ClusterClient, 'om' | 'scm' | 'blocks' | 'runtime'>;
-type Accounted = ReturnType<OmQueries['listBlocks']>['items'][number];
 
 export interface Examination {
   blocks: number;
@@ -71,6 +70,8 @@ export interface StoreScope extends FsckOptions {
   readonly position?: FsckPosition;
   /** The id of a node whose replicas and shards do not count. */
   readonly without?: string;
+  /** Totals that the nodes have reported may stand for listings. Not where anything is decided. */
+  readonly trustsTotals?: boolean;
 }
 
 interface Scope extends StoreScope {
@@ -110,6 +111,11 @@ export async function examine(
     found.problems.push({ kind, containerId, ...more, detail });
   };
   const before = await accountedBlocks(cluster, containerId);
+  if (options.trustsTotals && before.size > FEW_BLOCKS) {
+    const status = await containerStatus(cluster, containerId);
+    const bytes = status && bytesIfAllAgree([...before.values()], status, wanted);
+    if (bytes !== undefined) return { ...found, blocks: before.size, bytes };
+  }
   const { listings, layout } = await listHolders(cluster, containerId, options, add);
   const after = await accountedBlocks(cluster, containerId);
   const isDeleting = await pendingDeletions(cluster, containerId, options.signal);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeRuntime } from 'kontiki';
+import { idHashOf } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import { fsck } from './fsck.js';
 
@@ -117,4 +118,47 @@ test('a block that is only in the log of a restarted pipeline does not count as 
 test('the wait for the leader of a pipeline ends', async () => {
   const { counts } = await fsck(storeWithUnappliedLog(Number.POSITIVE_INFINITY), {});
   assert.equal(counts.lost, 1);
+});
+
+test('only a quick check of a container with the right totals lists no replica (O-149)', async () => {
+  const blocks = Array.from({ length: 200 }, (_, n) => ({
+    localId: n + 1,
+    length: 5,
+    state: 'used',
+  }));
+  const idSum = blocks.reduce((sum, { localId }) => (sum + idHashOf(localId)) >>> 0, 0);
+  const node = { id: 'a', address: '127.0.0.1:1' };
+  const sound = { node, isAlive: true, state: 'closed', blockCount: 200, usedBytes: 1000, idSum };
+  const isListed = async (second: object | undefined, options: object = { verify: false }) => {
+    const replicas = second ? [sound, { ...sound, ...second }] : [sound];
+    const replies = {
+      getStatus: () => ({ replicas: 2, containers: { total: 1 }, nodes: [] }),
+      listContainers: ({ after }) => ({
+        items: after === 0 ? [{ containerId: 1, state: 'closed', replicas }] : [],
+      }),
+      listBlocks: ({ containerId }) => ({ items: containerId === 1 ? blocks : [] }),
+    };
+    const call = async (method, args) => replies[method](args);
+    let hasListed = false;
+    const listBlocks = async (_node, { localId }) => {
+      hasListed = true;
+      return localId === 0 ? blocks : [];
+    };
+    const report = await fsck({ om: { call }, scm: { call }, blocks: { listBlocks }, runtime: nodeRuntime() }, options);
+    assert.deepEqual([report.blocks, report.bytes], [200, 1000]);
+    return hasListed;
+  };
+  assert.equal(await isListed({}), false);
+  assert.ok((await isListed({}, {})) && (await isListed({}, { verify: false, without: 'b' })));
+  const wrong = {
+    isAlive: false,
+    state: 'sealed',
+    isCorrupt: true,
+    blockCount: 201,
+    usedBytes: 999,
+  };
+  for (const [name, value] of Object.entries({ ...wrong, idSum: undefined })) {
+    assert.ok(await isListed({ [name]: value }), name);
+  }
+  assert.ok(await isListed(undefined));
 });

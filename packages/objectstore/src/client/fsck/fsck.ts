@@ -55,7 +55,8 @@ const REVIEW_TIMEOUT_MS = 300_000;
  * a few containers, and with the lost and leaked blocks of all.
  */
 export async function fsck(cluster: Cluster, options: StoreScope): Promise<FsckReport> {
-  const { report, lost, recorded } = await examineStore(cluster, options);
+  const trustsTotals = options.verify === false && options.without === undefined;
+  const { report, lost, recorded } = await examineStore(cluster, { ...options, trustsTotals });
   const keys = { lostKeyCount: 0, lostKeys: [] as LostKey[] };
   for await (const [key] of lost.size === 0 ? [] : lostKeys(cluster.om, lost, options.signal)) {
     if (keys.lostKeyCount++ < MAX_LOST_KEYS) keys.lostKeys.push(key);

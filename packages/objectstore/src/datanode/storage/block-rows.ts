@@ -3,6 +3,7 @@
 import type { Database } from '../../db/database.js';
 import { levelOf } from '../../db/levels.js';
 import type { Transaction } from '../../db/types.js';
+import { idHashOf } from '../../model/blocks.js';
 import { HeldRows } from './held-rows.js';
 import { RECORD_HEADER_BYTES } from './pack-records.js';
 import {
@@ -28,20 +29,14 @@ export function heldRowsOf(index: Database, id: number) {
 
 export type ContainerRows = ReturnType<typeof heldRowsOf>;
 
-/** Ids are consecutive, so their plain sums would often be equal. */
-function hashOf(localId: number): number {
-  const mixed = Math.imul((localId >>> 0) ^ Math.floor(localId / 2 ** 32), 0x9e3779b1);
-  return Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b) >>> 0;
-}
-
-const hashOfPack = (pack: number): number => hashOf(hashOf(pack) + 1);
+const hashOfPack = (pack: number): number => idHashOf(idHashOf(pack) + 1);
 
 /** A sum over the packs and the files of blocks among these names. */
 export function fileSumOf(names: Iterable<string>): number {
   let sum = 0;
   for (const name of names) {
     if (!OWN_FILE.test(name)) continue;
-    sum = (sum + (name.endsWith('.pack') ? hashOfPack : hashOf)(Number.parseInt(name, 10))) >>> 0;
+    sum = (sum + (name.endsWith('.pack') ? hashOfPack : idHashOf)(Number.parseInt(name, 10))) >>> 0;
   }
   return sum;
 }
@@ -64,9 +59,9 @@ export function replaceBlock(
     if (typeof block !== 'object') return;
     usedBytes += sign * block.length;
     blockCount += sign;
-    if (idSum !== undefined) idSum = (idSum + sign * hashOf(localId)) >>> 0;
+    if (idSum !== undefined) idSum = (idSum + sign * idHashOf(localId)) >>> 0;
     if (row.shard !== undefined) wholeBytes = (wholeBytes ?? 0) + sign * (block.whole?.length ?? 0);
-    if (block.record === undefined && block.length > 0) countFile(sign * hashOf(localId));
+    if (block.record === undefined && block.length > 0) countFile(sign * idHashOf(localId));
     if (block.record === undefined) return;
     const [pack] = block.record;
     const [liveBytes, min, max] = packs.get(pack) ?? [0, localId, localId];
