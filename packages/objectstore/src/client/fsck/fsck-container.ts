@@ -9,6 +9,7 @@ import type { ContainerStatus } from '../../rpc/api/scm-api.js';
 import type { StoredBlock } from '../../rpc/datanode/block-client.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { itemsOf, PAGE_SIZE } from '../pages.js';
+import { mayBeReadable } from './fsck-reads.js';
 import { disagreementOf, type Listing, piecesIn } from './fsck-shards.js';
 import { type Accounted, bytesIfAllAgree, FEW_BLOCKS } from './fsck-sums.js';
 
@@ -228,7 +229,11 @@ async function judgeBlock(
     else if (own === undefined && stored >= length) intact++;
   }
   const coded = piecesIn(listings, localId, length);
-  const isLost = intact === 0 && coded.every(({ whole }) => whole === undefined);
+  const block = { ...id, length, commitSequenceId: 0 };
+  const isLost =
+    intact === 0 &&
+    coded.every(({ whole }) => whole === undefined) &&
+    !(await mayBeReadable(blocks, block, listings, options.signal));
   const present = coded.find((one) => sameShardSet(one.layout, layout));
   const [count, needed] = layout ? [present?.count ?? 0, widthOf(layout)] : [intact, wanted];
   if (isLost || count < needed) {

@@ -38,13 +38,19 @@ const SLICE_BYTES = 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 /** The intact pieces of a block of at least `length` bytes, in each shard set that is listed. */
-export function piecesIn(listings: readonly Listing[], localId: number, length: number): Pieces[] {
+export function piecesIn(
+  listings: readonly Listing[],
+  localId: number,
+  length: number,
+  more?: 'also corrupt ones',
+): Pieces[] {
   const all = listings.flatMap(({ layout }) => layout ?? []);
   const layouts = all.filter((one, n) => all.findIndex((other) => sameShardSet(one, other)) === n);
   return layouts.map((layout) => {
     const rows = listings.flatMap(({ node, id, blocks, layout: own }) => {
       const { whole, corruption } = blocks.get(localId) ?? {};
-      const isIntact = whole !== undefined && corruption === undefined && whole.length >= length;
+      const counts = corruption === undefined || more !== undefined;
+      const isIntact = whole !== undefined && counts && whole.length >= length;
       return sameShardSet(own, layout) && isIntact ? [{ node, id, whole }] : [];
     });
     const whole = rows.find((row) => row.whole.chunks !== undefined)?.whole ?? rows[0]?.whole;

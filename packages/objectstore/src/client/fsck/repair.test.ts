@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { cp, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { test } from 'node:test';
@@ -88,3 +89,23 @@ for (const root of ['containers', 'set-aside']) {
     assert.deepEqual([lostKeys.map(({ key }) => key).sort(), paths.length], [['key0', 'key1'], 1]);
   });
 }
+
+test('a key is lost only once it cannot be read from its corrupt pieces (O-29a)', async (t) => {
+  await using cluster = await inProcessCluster(1, { scm: { settings: { heartbeatMs: 100 } } });
+  const disks = ['a', 'b', 'c'].map((name) => `${cluster.directoryOf(0)}-${name}`);
+  const { client } = await cluster.start(0, { disks, redundancy: 'rs-2-1', buckets: ['own'] });
+  t.mock.method(Rebuild.prototype, 'run', () => Promise.reject(new Error('it must wait')));
+  const bytes = randomBytes(4 << 20);
+  await client.put('own', 'key', bytes);
+  const files = (await Promise.all(disks.map(blockFilesIn))).flat();
+  const lostAfterDamage = async (offsetIn: (content: Buffer) => number) => {
+    for (const file of files) {
+      const content = await readFile(file);
+      await writeFile(file, content.fill(0, offsetIn(content), offsetIn(content) + 20));
+    }
+    return (await client.admin.repair({ confirm: () => false })).lostKeys.length;
+  };
+  assert.equal(await lostAfterDamage(({ length }) => length - 20), 0);
+  assert.ok(bytes.equals(await client.getBytes('own', 'key')));
+  assert.equal(await lostAfterDamage(() => 1 << 20), 1);
+});

@@ -138,6 +138,18 @@ test("an orphan's trailer has the checksums that the other pieces have lost", as
   await assertReadable(cluster, set, blocks);
 });
 
+test('checksums that no trailer has any more are computed from the pieces', async () => {
+  await using one = await written([3 * MIB]);
+  const { cluster, node, set, blocks, pathOf } = one;
+  const containerId = set.idOf(FIRST);
+  await set.close();
+  await node.command({ kind: 'deleteContainer', containerId }, () => !set.reportOf(FIRST));
+  truncateSync(pathOf(PARITY), 1.5 * MIB);
+  for (const index of [FIRST, PARITY]) await one.rebuild(index);
+  for (const index of set.indexes) equal((await one.list(index, true))[0].corruption, undefined);
+  await assertReadable(cluster, set, blocks);
+});
+
 test('a piece is restored from an orphan, and stays corrupt without its trailer', async () => {
   await using one = await written([MIB]);
   const { cluster, node, set, blocks, pathOf } = one;

@@ -6,14 +6,14 @@
  */
 
 import type { NodeRef } from '../../model/blocks.js';
-import { type Chunk, matchesChunk, sliceChunk } from '../../model/checksums.js';
+import { type Chunk, chunkOf, digestOf, matchesChunk, sliceChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import type { LocatedShardSet } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
 import { gather, type PieceAccess, readCoded } from '../../rpc/datanode/coded-reads.js';
 import type { Environment } from '../environment.js';
 import type { FileSearch } from '../orphans/search.js';
-import { trySlice } from '../storage/block-reader.js';
+import { SLICE_BYTES, trySlice } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { RECORD_HEADER_BYTES, recordBytesOf } from '../storage/pack-records.js';
@@ -88,8 +88,12 @@ export class BlockSources {
     return { chunk, data: Buffer.concat([first.data, second.data]) };
   }
 
-  /** The writer's checksums of a block, if they are in the trailer of an orphan of this shard. */
-  async findChecksums({ block }: Supply, pieceBytes: number): Promise<readonly Chunk[]> {
+  /**
+   * The writer's checksums of a block whose pieces have lost them: from the trailer of an orphan of
+   * this shard, or from the block's bytes. Its digest proves either. Empty if neither has them.
+   */
+  async findChecksums(supply: Supply, pieceBytes: number): Promise<readonly Chunk[]> {
+    const { block } = supply;
     for (const place of await this.#orphans.placesOf(block.localId)) {
       const header = await this.#orphans.readAt(place, pieceBytes, RECORD_HEADER_BYTES);
       const length = header && recordBytesOf(header);
@@ -99,7 +103,23 @@ export class BlockSources {
       const isSame = whole?.length === block.length && whole.digest === block.digest;
       if (isSame && whole.chunks !== undefined) return whole.chunks;
     }
+    for (const set of supply.sources.layouts) {
+      const chunks = await this.#computeChecksums(set, supply);
+      if (chunks !== undefined && digestOf(chunks) === block.digest) return chunks;
+    }
     return [];
+  }
+
+  async #computeChecksums(set: LocatedShardSet, supply: Supply): Promise<Chunk[] | undefined> {
+    const chunks: Chunk[] = [];
+    for (let offset = 0; offset < supply.block.length; offset += SLICE_BYTES) {
+      const length = Math.min(SLICE_BYTES, supply.block.length - offset);
+      const data = await this.#decode(set, supply, { offset, length });
+      if (data === undefined) return undefined;
+      chunks.push(chunkOf(offset, data));
+      await this.#deps.throttle.take(length, this.#signal);
+    }
+    return chunks;
   }
 
   /** An attempt resolves to undefined if its source lacks the bytes, and rejects if it is away. */
@@ -144,7 +164,7 @@ export class BlockSources {
   async #decode(
     set: LocatedShardSet,
     { block }: Supply,
-    chunk: Chunk,
+    chunk: Pick<Chunk, 'offset' | 'length'>,
     readOrphan?: PieceAccess['readOrphan'],
   ) {
     const access: PieceAccess = {
