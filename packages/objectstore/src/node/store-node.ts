@@ -227,12 +227,12 @@ async function start(
   const setUp = { client, runtime, logger, signal };
   const accessKey = await setUpContent(setUp, store, options);
   await core.learnLevel();
+  await core.untilMirrored();
   const { frontEnds, web } = early ?? (await listen());
   const shortage = platform.fileSystem.fileThreads?.shortage;
   if (shortage !== undefined) logger.log('warn', shortage);
   // The one node that is left of a larger store serves reads while it waits for others.
   if (cluster.formerIds === undefined || cluster.om.length > 1) await untilWritable(setUp);
-  await core.untilMirrored();
   signal.throwIfAborted();
   life.isReady = true;
   return {

@@ -67,7 +67,10 @@ export function hasRequest(
 function hasDurably(machine: Machine, service: string, requestId: string): boolean {
   // A node that has started before its directory was mounted lives in the mount point.
   const [volume, path] = machine.locate(HOME);
-  const places = stampedPlaces(machine).length > 0 ? currentPlaces(machine) : [{ volume, path }];
+  // A restore leaves one copy without a stamp, which is on a disk if the node has no directory.
+  const unstamped = machine.disks.map((disk) => ({ volume: disk, path: '/metadata' }));
+  const isStamped = stampedPlaces(machine).length > 0;
+  const places = isStamped ? currentPlaces(machine) : [{ volume, path }, ...unstamped];
   return places.some((place) => hasRequest(place, service, requestId));
 }
 
