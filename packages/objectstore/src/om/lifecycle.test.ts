@@ -109,7 +109,7 @@ test('an expiry skips what changed since the sweep examined it', async () => {
   assert.equal(await expire(), 1);
 });
 
-test('an upload ends when it has had no part for long, unless a rule names it (O-145)', async () => {
+test('an upload ends long after its last part, unless a rule names it (O-145)', async () => {
   await using om = await stillOm({ abandonedUploadMs: 1000, maintenanceStepRows: 2 });
   const lifecycle = [rule({ abortUploadsAfterDays: 7 }, { prefix: 'ruled' })];
   for (const settings of [{ lifecycle }, {}]) {

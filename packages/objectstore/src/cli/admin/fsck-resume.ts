@@ -16,7 +16,7 @@ import { readTextFile } from '../text-files.js';
 
 const SCHEMA = 'kontiki.objectstore.fsck-position/1';
 const SAVE_EVERY_MS = 10_000;
-/** With more containers to examine again, the file would be too large to read. It stays as it is. */
+/** With more containers to examine again, the file would be too large. It stays as it is. */
 const MAX_AGAIN = 50_000;
 
 const FILE = v.strictObject({

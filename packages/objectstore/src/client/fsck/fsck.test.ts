@@ -120,7 +120,7 @@ test('the wait for the leader of a pipeline ends', async () => {
   assert.equal(counts.lost, 1);
 });
 
-test('only a quick check of a container with the right totals lists no replica (O-149)', async () => {
+test('only a quick check with the right totals lists no replica (O-149)', async () => {
   const blocks = Array.from({ length: 200 }, (_, n) => ({
     localId: n + 1,
     length: 5,
@@ -144,7 +144,10 @@ test('only a quick check of a container with the right totals lists no replica (
       hasListed = true;
       return localId === 0 ? blocks : [];
     };
-    const report = await fsck({ om: { call }, scm: { call }, blocks: { listBlocks }, runtime: nodeRuntime() }, options);
+    const report = await fsck(
+      { om: { call }, scm: { call }, blocks: { listBlocks }, runtime: nodeRuntime() },
+      options,
+    );
     assert.deepEqual([report.blocks, report.bytes], [200, 1000]);
     return hasListed;
   };

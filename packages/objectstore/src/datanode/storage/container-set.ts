@@ -168,7 +168,9 @@ export class ContainerSet {
 
   /** Those whose disk or folder is missing. */
   missing(): Container[] {
-    return [...this.absent].map((id) => this.get(id)).filter((one): one is Container => !!one?.isAbsent);
+    return [...this.absent]
+      .map((id) => this.get(id))
+      .filter((one): one is Container => !!one?.isAbsent);
   }
 
   /** The replicas that must be read soon. */

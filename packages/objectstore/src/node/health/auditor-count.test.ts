@@ -5,7 +5,7 @@ import { ManualRuntime } from '../../db/manual-runtime.test-support.js';
 import { StoreError } from '../../model/errors.js';
 import { Auditor } from './auditor.js';
 
-test('unknown containers are counted between audits, although calls fail now and then', async () => {
+test('unknown containers are counted between audits, although some calls fail', async () => {
   const runtime = new ManualRuntime();
   const used = Array.from({ length: 3050 }, (_, n) => n + 1);
   let pages = 0;

@@ -1,4 +1,4 @@
-/** The fields of shards, beside `replica-records.ts`. Pages of plain replicas pay nothing for them. */
+/** The fields of shards, beside `replica-records.ts`. Pages of plain replicas do without them. */
 import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import { PAGE_RECORDS } from './replica-records.js';
 

@@ -18,7 +18,9 @@ const AT_REST_COST = 1 / 8;
 
 /** A container with many shards costs as much as several replicated ones. */
 const costOf = (needs: Needs): number =>
-  needs === NO_NEEDS ? AT_REST_COST : 1 + Math.max(0, (needs.holders?.all.length ?? 0) - MAX_REPLICAS);
+  needs === NO_NEEDS
+    ? AT_REST_COST
+    : 1 + Math.max(0, (needs.holders?.all.length ?? 0) - MAX_REPLICAS);
 
 /**
  * Reviews containers when something about them changes, a bounded number at a time. A review only
