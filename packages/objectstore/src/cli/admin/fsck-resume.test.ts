@@ -51,6 +51,8 @@ test('the file of another check, or any other file, is refused and kept', async 
   await assert.rejects(resumeFsck(cluster, {}, path), /began with --quick/);
   await assert.rejects(resumeFsck({ ...cluster, clusterId: 'two' }, {}, path), /another store/);
   await assert.rejects(resumeFsck(cluster, {}, folder), /is not a file of/);
+  await assert.rejects(resumeFsck(cluster, {}, '--quick'), /needs the name of a file/);
+  await assert.rejects(resumeFsck(cluster, {}, `${path}/below`), /in a writable folder/);
   for (const text of [readFileSync(path, 'utf8').slice(0, -9), '{}', 'notes']) {
     writeFileSync(path, text);
     await assert.rejects(resumeFsck(cluster, {}, path), /is not a file of/);

@@ -1,6 +1,6 @@
 /** `fsck --resume FILE`: a check that keeps its position in a file (spec: O-148). */
 import { randomUUID } from 'node:crypto';
-import { renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { badArgument, CliError, ExitCode, lineOf } from 'kontiki/cli';
 import * as v from 'valibot';
 import { type FsckOptions, type FsckReport, fsck } from '../../client/fsck/fsck.js';
@@ -33,7 +33,8 @@ type Check = Omit<v.InferOutput<typeof FILE>, 'again'> & FsckPosition;
 
 /** An empty file, such as one of `mktemp`, begins a check too. */
 function readCheck(path: string, fresh: Check): Check {
-  const stats = statSync(path, { throwIfNoEntry: false });
+  if (path.startsWith('-')) throw badArgument(`--resume needs the name of a file before ${path}`);
+  const stats = existsSync(path) ? statSync(path) : undefined;
   if (stats === undefined || (stats.isFile() && stats.size === 0)) return fresh;
   const text = stats.isFile() ? readTextFile('--resume', path) : '';
   const { success, output } = v.safeParse(v.pipe(v.string(), v.parseJson(), FILE), text);
@@ -58,7 +59,7 @@ function saveCheck(path: string, check: Check): void {
     writeFileSync(draft, text, { flag: 'wx', flush: true });
     renameSync(draft, path);
   } catch (cause) {
-    rmSync(draft, { force: true });
+    if (existsSync(draft)) rmSync(draft);
     const what = `cannot write the file of --resume: ${lineOf(cause)}`;
     throw new CliError(`${what}. Name one in a writable folder`, ExitCode.FAILURE, { cause });
   }
