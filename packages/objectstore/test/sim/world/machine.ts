@@ -301,9 +301,22 @@ export class Machine {
     return volume;
   }
 
+  /** Stands for `untilMounted`, which comes before a start and reads the real system's mounts. */
+  get #awaitsMounts(): boolean {
+    const paths = this.directoryFlag === undefined && this.starts > 0 ? this.blockPaths : [];
+    const hasStore = paths.some(
+      (one) => this.has(`${one}/disk.json`) || this.has(`${one}/metadata`),
+    );
+    return !hasStore && paths.some((path) => this.locate(path)[0] === this.root);
+  }
+
   #start(): void {
     if (this.#holds > 0 || this.process !== undefined) return;
     const run = this.#run;
+    if (this.#awaitsMounts) {
+      run.spawn(run.sleep(500).then(() => this.#start()));
+      return;
+    }
     const process = run.world.startProcess(this.host);
     if (this.keepsWrongClock) process.wallShiftMs = this.wallShiftMs;
     this.process = process;
