@@ -233,7 +233,9 @@ async function judgeBlock(
   const isLost =
     intact === 0 &&
     coded.every(({ whole }) => whole === undefined) &&
-    !(await mayBeReadable(blocks, block, listings, options.signal));
+    // A node is not given up for corrupt parts that merely may be readable.
+    (options.without !== undefined ||
+      !(await mayBeReadable(blocks, block, listings, options.signal)));
   const present = coded.find((one) => sameShardSet(one.layout, layout));
   const [count, needed] = layout ? [present?.count ?? 0, widthOf(layout)] : [intact, wanted];
   if (isLost || count < needed) {

@@ -22,7 +22,8 @@ function setUp(t: TestContext) {
   };
   const node = { id: 'a', address: 'a:1', health: 'healthy' };
   const call = async () => ({ members: [node], nodes: [node], masterKeyId: 'k', ...store });
-  const send = async (_address: string, { args }: { args: { kind: string } }) => {
+  const send = async (_address: string, { method, args }) => {
+    if (method === 'countBackupSteps') return runtime.clock.nowMs();
     if (store.isFailing) throw new StoreError('Unavailable', 'no disk works');
     if (args.kind !== 'metadata') return;
     const { stallMinutes, generation } = store;
@@ -32,7 +33,7 @@ function setUp(t: TestContext) {
     store.minutes.push(runtime.clock.nowMs() / MINUTE_MS);
   };
   const rounds = new BackupRounds({
-    client: { om: { call }, scm: { call }, connections: { send } } as never,
+    client: { om: { call }, scm: { call }, connections: { send }, runtime } as never,
     runtime,
     logger: NULL_LOGGER,
     task: new Scheduler(runtime).task('backup'),
@@ -50,7 +51,7 @@ function setUp(t: TestContext) {
   return { store, pass };
 }
 
-test('a round that stalls is reported, and costs an hour at most (O-97b)', async (t) => {
+test('a round that crawls is reported, and costs an hour at most (O-97b)', async (t) => {
   const { store, pass } = setUp(t);
   assert.deepEqual(await pass(2), []);
   store.stallMinutes = 60;
