@@ -50,6 +50,10 @@ export class RebuildingRole implements ServiceRole {
     return this.#current().raft;
   }
 
+  get policy(): ServiceRole['policy'] {
+    return this.#current().policy;
+  }
+
   readonly handle: ControlHandler = (request) => {
     if (this.#rebuild === undefined) {
       // Another member can answer what this one failed to read.

@@ -115,6 +115,10 @@ export class ReplicatedService<CommandApi, QueryApi> {
     return this.#machine.database;
   }
 
+  get databaseIfOpen(): Database | undefined {
+    return this.#machine.state?.database;
+  }
+
   /** The members, as this one knows them. */
   get members(): readonly NodeRef[] {
     return this.#member.members;
@@ -143,6 +147,10 @@ export class ReplicatedService<CommandApi, QueryApi> {
     const { name: service } = this.#definition;
     const reply = this.handle({ service, method, args, requestId: this.#randomId() });
     return reply as Promise<ResultOf<CommandApi & QueryApi, Name>>;
+  }
+
+  isCommand(method: string): boolean {
+    return findMethod(this.#definition.commands, method) !== undefined;
   }
 
   /** Serves the definition's methods and those of `GroupApi`. */

@@ -1,7 +1,7 @@
 /** Describes the places that are in use as a roster. */
 import type { Runtime } from 'kontiki';
 import type { Place } from './place.js';
-import type { Roster, Stamp } from './roster.js';
+import { isBlank, type Roster, type Stamp } from './roster.js';
 
 export function entryOf(
   { device, path, isDirectory }: Place,
@@ -30,10 +30,12 @@ export function nextRoster(
   const { path, mountPoint } = voters.find(({ isDirectory }) => isDirectory) ?? {};
   const lastDirectory = path && mountPoint ? { path, mountPoint } : roster.lastDirectory;
   const known = [...history, ...announced.map((one) => one.generation)];
+  const hasRisen = !isBlank({ roster }) && (wanted > roster.wanted || roster.isGrowing === true);
   return {
     generation: nextGeneration(runtime, Math.max(0, ...known)),
     members: members.map(({ id }) => id as string),
     wanted,
+    ...(hasRisen && members.length < wanted && { isGrowing: true }),
     places: voters.map((one) => entryOf(one, one.id as string)),
     ...(lastDirectory && { lastDirectory }),
   };

@@ -30,6 +30,8 @@ const ROSTER = v.object({
   members: v.array(v.string()),
   /** How many copies the node should have. */
   wanted: v.number(),
+  /** It has never had as many since that number rose, so no failure explains the lack. */
+  isGrowing: v.optional(v.boolean()),
   /** How many drives may replace it. Release 0.3.0 leaves it out. */
   quorum: v.optional(v.number()),
   /** Every place that stores rosters. */
@@ -92,7 +94,7 @@ export function blankStamp(nodeId: string): Omit<Stamp, 'placeId'> {
   return { nodeId, roster: { generation: 0, members: [], wanted: 1, places: [] }, history: [] };
 }
 
-export const isBlank = ({ roster }: Stamp): boolean => roster.members.length === 0;
+export const isBlank = ({ roster }: Pick<Stamp, 'roster'>): boolean => roster.members.length === 0;
 
 /** Whether a place had a whole copy when it stored this stamp. */
 export const isOfCopy = ({ placeId, roster }: Stamp): boolean => roster.members.includes(placeId);

@@ -59,6 +59,8 @@ export class Upkeep {
   readonly #closer = new AbortController();
   readonly #tasks: Tasks;
   readonly #backoffs = new Map<Place, Backoff>();
+  /** Writes do not wait for a second attempt on these. */
+  readonly #failedOnce = new Set<Place>();
   #adjusting: Promise<void> | undefined;
   #attempted: Place | undefined;
 
@@ -93,6 +95,20 @@ export class Upkeep {
     );
   }
 
+  /** Whether it lacks copies that it never had, and that working drives can take (spec: O-87e). */
+  get isGrowing(): boolean {
+    const { stamp, members } = this.#context.copies;
+    const wish = this.#deps.wish();
+    if (wish === undefined || members.length >= wish.copies) return false;
+    if (stamp && !stamp.roster.isGrowing && stamp.roster.wanted >= wish.copies) return false;
+    const hasFailed = (place: Place): boolean =>
+      place.problem !== undefined ||
+      this.#failedOnce.has(place) ||
+      (place.drive.pace !== 'prompt' && place !== this.target);
+    const working = this.#choices(wish).filter((one) => one.isMember || !hasFailed(one.place));
+    return choosePlaces(working, wish.copies).length > members.length;
+  }
+
   /** Makes and removes the copies that are due. */
   adjust(): Promise<void> {
     if (this.#adjusting === undefined) {
@@ -102,6 +118,10 @@ export class Upkeep {
       this.#tasks.add('copy the metadata', Promise.allSettled([this.#adjusting]));
     }
     return this.#adjusting;
+  }
+
+  adjustSoon(): void {
+    if (this.#adjusting === undefined) this.#tasks.add('copy the metadata', this.adjust());
   }
 
   /** Reads every copy. The rows that no request reads could become corrupt unseen. */
@@ -210,21 +230,28 @@ export class Upkeep {
     await this.#enlist(candidates.map(({ place }) => place));
   }
 
-  /** The places that have a copy, and those that could take one now. */
-  async #candidates({ disks }: Wish): Promise<Choice[]> {
+  /** The places that have a copy, and those that are offered for one. */
+  #choices({ disks }: Wish): Choice[] {
     const { places, copies } = this.#deps.mirror;
     const { directory } = places;
     const offered = new Map(disks.map(({ path, freeBytes }) => [places.ofDisk(path), freeBytes]));
     if (directory !== undefined) offered.set(directory, 0);
-    const choices = [...new Set([...copies.members, ...offered.keys()])].map(async (place) => {
+    return [...new Set([...copies.members, ...offered.keys()])].flatMap((place) => {
       const isMember = copies.members.includes(place);
-      if (!isMember && !(await this.#isUsable(place))) return [];
       const { device, isDirectory } = place;
       if (this.#isInDirectory(place) && !isMember) return [];
       const freeBytes = offered.get(place) ?? 0;
-      return [{ place, device, isDirectory, isMember, isLeaving: !offered.has(place), freeBytes }];
+      return { place, device, isDirectory, isMember, isLeaving: !offered.has(place), freeBytes };
     });
-    return (await Promise.all(choices)).flat();
+  }
+
+  /** Those that have a copy or could take one now. Looking at a place also finds its device. */
+  async #candidates(wish: Wish): Promise<Choice[]> {
+    const looks = this.#choices(wish).map(async ({ place, isMember }) =>
+      isMember || (await this.#isUsable(place)) ? place : undefined,
+    );
+    const usable = await Promise.all(looks);
+    return this.#choices(wish).filter(({ place }) => usable.includes(place));
   }
 
   /** Whatever happens to the directory happens to the default disk in it too. */
@@ -252,6 +279,7 @@ export class Upkeep {
   async #fill(place: Place): Promise<void> {
     await makeCopy(this.#context, place);
     if (!this.#context.copies.members.includes(place)) return;
+    this.#failedOnce.delete(place);
     const text = `${place.path} has a copy of the metadata`;
     this.#deps.logger.log('info', text, logEvent({ code: 'metadata-copied' }));
   }
@@ -275,6 +303,7 @@ export class Upkeep {
     this.#attempted = place;
     await task().catch((error) => {
       signal.throwIfAborted();
+      this.#failedOnce.add(place);
       place.problem = error;
       logger.log('warn', `${place.path} cannot be used for the metadata: ${messageOf(error)}`);
     });

@@ -4,9 +4,8 @@ import { ClusterClient } from '../client/cluster-client.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { logEvent } from '../common/log-events.js';
 import { Scheduler } from '../common/scheduler.js';
-import { backoffMs, sleep, within } from '../common/time.js';
+import { backoffMs, sleep } from '../common/time.js';
 import { RowStamps } from '../db/row-stamps.js';
-import { Upkeep } from '../mirror/upkeep.js';
 import { parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import { DEFAULT_OM_SETTINGS } from '../om/index.js';
@@ -15,12 +14,7 @@ import { Connections } from '../rpc/control/connections.js';
 import { ControlServer } from '../rpc/control/control-server.js';
 import type { DatanodeRole, Role, ServiceRole } from '../rpc/role.js';
 import type { StoreRuntime } from '../rpc/transport.js';
-import {
-  defaultPolicyOf,
-  mirrorOfReplicas,
-  setFirstPolicy,
-  soleParityOf,
-} from './config/first-policy.js';
+import { defaultPolicyOf, mirrorOfReplicas, setFirstPolicy } from './config/first-policy.js';
 import { checkMasterKey } from './config/master-keys.js';
 import type { NodeOptions } from './config/options.js';
 import type { Addresses } from './config/own-address.js';
@@ -30,9 +24,8 @@ import { observeCluster } from './health/cluster-metrics.js';
 import { membersOf } from './health/inspection.js';
 import { configurationOf, leads } from './health/leadership.js';
 import { observeTasks } from './health/task-health.js';
-import { admissionTo } from './metadata/admission.js';
 import { checkDrivesAnswer } from './metadata/limits.js';
-import { wishOf } from './metadata/wish.js';
+import { Protection } from './metadata/protection.js';
 import { NodeService } from './node-service.js';
 import type { Platform } from './platform.js';
 import { BackupRounds } from './recovery/backup-rounds.js';
@@ -44,13 +37,7 @@ import {
   watchSuccession,
 } from './recovery/succession.js';
 import type { Resources } from './resources.js';
-import {
-  datanodeSettingsOf,
-  type RoleEnvironment,
-  startDatanodeRole,
-  startOmRole,
-  startScmRole,
-} from './roles.js';
+import { type RoleEnvironment, startDatanodeRole, startOmRole, startScmRole } from './roles.js';
 import { AddressClaims } from './startup/address-claims.js';
 import {
   checkCluster,
@@ -81,7 +68,6 @@ export interface NodeCoreDependencies {
   onFailure(error: Error): void;
 }
 
-const MIRROR_WAIT_MS = 5000;
 const SERVICES = ['scm', 'om'] as const;
 
 /** A node without its front ends: its control port, its cluster, and its three Raft roles. */
@@ -91,11 +77,9 @@ export class NodeCore {
   readonly #control: ControlServer;
   readonly #connections: Connections;
   readonly #startId: string;
-  readonly #upkeep: Upkeep;
+  readonly #protection: Protection;
   readonly #scheduler: Scheduler;
   readonly #claims: AddressClaims;
-  /** That of the policy at the start. It counts until shards show one, which may be later. */
-  #firstParity: number | undefined;
   #record: NodeRecord;
   #levels: LevelWatch | undefined;
   #auditor: Auditor | undefined;
@@ -118,30 +102,14 @@ export class NodeCore {
         service === 'node' ? [] : afterMoves(this.#record, this.#record.cluster?.[service] ?? []),
     });
     this.#startId = Buffer.from(runtime.random.bytes(12)).toString('base64url');
-    const { diskCheckMs: checkMs, scrubIntervalMs } = datanodeSettingsOf(options);
-    this.#scheduler = new Scheduler(runtime);
-    this.#upkeep = new Upkeep({
-      task: this.#scheduler.task('metadata-scrub'),
-      mirror: deps.directory.mirror,
-      runtime,
-      logger,
-      checkMs,
-      scrubIntervalMs,
-      wish: () => {
-        if (this.roles.datanode?.parity !== undefined) this.#firstParity = undefined;
-        return wishOf(this.roles, deps.directory.mirror, this.#firstParity);
-      },
-      admissionTo: (place) =>
-        admissionTo(place, deps.directory.mirror, {
-          nodeIds: () => [this.#record.id, this.#record.diskOwnerId ?? []].flat(),
-          ownsDisk: (id) => this.roles.datanode?.ownsDisk(id) === true,
-        }),
-      beforeSecondCopy: () => deps.directory.raiseFormat().then(() => this.#record.id),
-    });
-    deps.resources.add('watch of the metadata', this.#upkeep);
+    const scheduler = new Scheduler(runtime);
+    this.#scheduler = scheduler;
+    const { roles } = this;
+    this.#protection = new Protection({ ...deps, roles, scheduler, record: () => this.#record });
+    deps.resources.add('watch of the metadata', this.#protection.upkeep);
     const service = new NodeService({
       mirror: deps.directory.mirror,
-      upkeep: this.#upkeep,
+      upkeep: this.#protection.upkeep,
       scheduler: this.#scheduler,
       platform: deps.platform,
       roles: this.roles,
@@ -214,6 +182,7 @@ export class NodeCore {
       logger,
       signal,
       scheduler: this.#scheduler,
+      refusalOfWrites: () => this.#protection.refusal(),
       serveEarly: (name, handle) => this.#control.register(name, handle),
       onFailure: this.#deps.onFailure,
     };
@@ -223,7 +192,7 @@ export class NodeCore {
     if (this.#record.roles.includes('datanode')) {
       this.roles.datanode = resources.add('datanode', await startDatanodeRole(environment));
     }
-    this.#upkeep.verifySoon();
+    this.#protection.upkeep.verifySoon();
     return environment;
   }
 
@@ -267,20 +236,12 @@ export class NodeCore {
     const isDefault = policy === undefined;
     const wish = policy ?? defaultPolicyOf(options, cluster, this.#deps.directory.mirror);
     if (wish) await setFirstPolicy(context, cluster, { policy: wish, isFirstStart, isDefault });
-    this.#firstParity = await soleParityOf(context, cluster);
+    await this.#protection.untilMirrored();
   }
 
   /** The OM of a new store has a level only after its first command. */
   async learnLevel(): Promise<void> {
     await this.#levels?.hurry();
-  }
-
-  /** Waits a little for the copies of the metadata, so that no write is taken with too few. */
-  async untilMirrored(): Promise<void> {
-    const twice = this.#upkeep.adjust().then(() => this.#upkeep.adjust());
-    // The next check tries again, and logs a failure.
-    const ballast = () => Promise.allSettled([this.#upkeep.adjustBallast()]);
-    await within(this.#deps.runtime, MIRROR_WAIT_MS, twice.then(ballast));
   }
 
   get running(): readonly (readonly [name: RaftRoleName, role: Role])[] {

@@ -54,6 +54,7 @@ export interface RoleEnvironment {
   readonly logger: Logger;
   readonly scheduler: Scheduler;
   readonly signal: AbortSignal;
+  refusalOfWrites(): Error | undefined;
   /** Serves the calls of a role whose start has not finished. */
   serveEarly(role: 'om' | 'scm', handle: ControlHandler): void;
   onFailure(error: Error): void;
@@ -97,6 +98,7 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
       access: client,
       settings,
       postJson,
+      refusalOfWrites: environment.refusalOfWrites,
       // In a larger group another member takes over when this one stops.
       refusalOfUploads(raft) {
         const refusal = refusalOfUploads(mirror);

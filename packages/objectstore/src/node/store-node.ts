@@ -227,7 +227,6 @@ async function start(
   const setUp = { client, runtime, logger, signal };
   const accessKey = await setUpContent(setUp, store, options);
   await core.learnLevel();
-  await core.untilMirrored();
   const { frontEnds, web } = early ?? (await listen());
   const shortage = platform.fileSystem.fileThreads?.shortage;
   if (shortage !== undefined) logger.log('warn', shortage);

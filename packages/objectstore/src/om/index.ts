@@ -42,6 +42,8 @@ export interface OmContext extends ServiceContext {
   readonly postJson?: PostJson | undefined;
   /** Reaches the datanodes. Without it, this member takes no inline bytes and recovers no lease. */
   readonly access?: BlockAccess | undefined;
+  /** Why this member takes no command of a client now. */
+  refusalOfWrites?(): Error | undefined;
   /** Why this member begins no upload now. Those that have begun may still commit. */
   refusalOfUploads?(raft: ServiceRole['raft']): Error | undefined;
 }
@@ -110,6 +112,8 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
       if (WITHOUT_LOG.has(request.method)) return handleWithoutLog(request);
       if (request.method !== 'probeMember') counters.requests.increment();
       if (OF_CLIENTS.test(request.method)) served++;
+      const held = service.isCommand(request.method) && context.refusalOfWrites?.();
+      if (held) return Promise.reject(held);
       if (UPLOADS.has(request.method) && refusal()) return Promise.reject(refusal());
       if (KEY_READS.has(request.method)) return readKeys(request, service, context.access, files);
       if (request.method === 'recoverLease') return recoverLease(request, service, files);

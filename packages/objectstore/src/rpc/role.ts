@@ -2,6 +2,7 @@ import type { Logger, RaftProperties, RaftServer, TlsOptions } from 'kontiki';
 import type { Scheduler } from '../common/scheduler.js';
 import type { BlockRef, NodeRef } from '../model/blocks.js';
 import type { Finding } from '../model/findings.js';
+import type { Redundancy } from '../model/redundancy.js';
 import type { ClusterDescription, ScrubStatus } from './api/node-api.js';
 import type { DiskReport } from './api/scm-api.js';
 import type { ControlHandler } from './control/control-protocol.js';
@@ -45,6 +46,8 @@ export interface Role {
 
 /** A running member of the OM or the SCM. */
 export interface ServiceRole extends Role {
+  /** Of the SCM: the store's policy, as far as this member has applied the log. */
+  readonly policy?: Redundancy | undefined;
   readonly handle: ControlHandler;
 }
 

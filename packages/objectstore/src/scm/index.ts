@@ -1,10 +1,12 @@
 /** The storage container manager (SCM): datanodes, pipelines, containers and block deletion. */
+
 import type { Instruments, MetricRegistry, RaftServer, TlsOptions } from 'kontiki';
 import { backoffMs, sleep } from '../common/time.js';
 import { findMethod, unknownMethod } from '../db/executor.js';
 import type { Leadership } from '../db/group-leader.js';
 import { ReplicatedService, type ServiceContext } from '../db/replicated-service.js';
 import { isStoreError } from '../model/errors.js';
+import type { Redundancy } from '../model/redundancy.js';
 import type { ScmApi } from '../rpc/api/scm-api.js';
 import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import type { ServiceRole } from '../rpc/role.js';
@@ -14,6 +16,7 @@ import { SCM_GAUGES, SCM_METRICS } from './metrics.js';
 import { resolveSettings, type ScmSettings } from './settings.js';
 import { Journal } from './state/journal.js';
 import {
+  CLUSTER,
   loadContainers,
   loadRows,
   SCM_DEFINITION,
@@ -52,6 +55,8 @@ class Scm implements ServiceRole {
   readonly #registry: MetricRegistry;
   readonly #counters: Instruments<typeof SCM_METRICS.metrics>;
   #leader: Leader | undefined;
+  /** It counts while the database is being replaced. */
+  #policy: Redundancy | undefined;
   /** Settles when the latest leadership has loaded its state. */
   #loading: Promise<unknown> | undefined;
 
@@ -68,15 +73,18 @@ class Scm implements ServiceRole {
     return this.#service.raft;
   }
 
+  get policy(): Redundancy | undefined {
+    this.#policy = this.#service.databaseIfOpen?.get(CLUSTER, '')?.policy ?? this.#policy;
+    return this.#policy;
+  }
+
   start(): Promise<void> {
     return this.#service.start();
   }
 
   readonly handle = async (request: ControlRequest): Promise<unknown> => {
     const { method } = request;
-    if (findMethod(SCM_DEFINITION.commands, method) !== undefined) {
-      throw unknownMethod('scm', method);
-    }
+    if (this.#service.isCommand(method)) throw unknownMethod('scm', method);
     const parse = findMethod<(args: unknown) => never>(PARSERS, method);
     if (parse === undefined) return await this.#service.handle(request);
     if (this.#current() === undefined) await this.#loading;

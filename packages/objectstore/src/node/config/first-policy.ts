@@ -117,15 +117,3 @@ export async function setFirstPolicy(
   const what = `the redundancy policy stays ${inForce.policy}, because a start never changes it`;
   logger.log('warn', `${what}. To change it, run \`kontiki-objectstore redundancy ${policy}\``);
 }
-
-/** The parity of the policy in force, if one node alone has the OM's metadata, and otherwise 0. */
-export async function soleParityOf(
-  context: SetUpContext,
-  cluster: ClusterDescription,
-): Promise<number> {
-  if (cluster.om.length > 1) return 0;
-  const { redundancy } = await untilAvailable(context, (call) =>
-    context.client.scm.call('getStatus', {}, call),
-  );
-  return codeOf(redundancy?.policy)?.m ?? 0;
-}

@@ -22,6 +22,7 @@ import { listeners, nodes } from './nodes.js';
 import { oneState } from './one-state.js';
 import { orders } from './orders.js';
 import { setAsideFiles } from './orphans.js';
+import { protectedWrites } from './protected-writes.js';
 import { eventQueues, retentions, revisions } from './protections.js';
 import { reportedCorruption, servedBytes } from './reads.js';
 import { reconciledLogs } from './reconciled-logs.js';
@@ -67,6 +68,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   oneState,
   committedReplies,
   metadataCopies,
+  protectedWrites,
   abandonedHosts,
   reconciledLogs,
   freshLookups,

@@ -64,14 +64,15 @@ export function hasRequest(
   return false;
 }
 
-function hasDurably(machine: Machine, service: string, requestId: string): boolean {
+/** The current copies of a machine that would have the request after a power failure. */
+export function durablePlacesOf(machine: Machine, service: string, requestId: string) {
   // A node that has started before its directory was mounted lives in the mount point.
   const [volume, path] = machine.locate(HOME);
   // A restore leaves one copy without a stamp, which is on a disk if the node has no directory.
   const unstamped = machine.disks.map((disk) => ({ volume: disk, path: '/metadata' }));
   const isStamped = stampedPlaces(machine).length > 0;
   const places = isStamped ? currentPlaces(machine) : [{ volume, path }, ...unstamped];
-  return places.some((place) => hasRequest(place, service, requestId));
+  return places.filter((place) => hasRequest(place, service, requestId));
 }
 
 /** The reply to a write leaves only when its entry is durable on a majority of the voters. */
@@ -97,7 +98,9 @@ export function committedReplies(run: Run): Observer {
       const check = (): void => {
         const needed = (Math.min(votersAtStart, voters.get(group) ?? 1) >> 1) + 1;
         const { length } = run.machines.filter(
-          (one) => run.tolerance.wasHarmed(one, startedMs) || hasDurably(one, service, requestId),
+          (one) =>
+            run.tolerance.wasHarmed(one, startedMs) ||
+            durablePlacesOf(one, service, requestId).length > 0,
         );
         if (length >= needed || mayBeUndone()) return;
         const what = `its entry is durable on ${length} members, and needs ${needed}`;
