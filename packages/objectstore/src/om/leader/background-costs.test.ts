@@ -1,14 +1,17 @@
 /** Counts what the leader's background work reads and logs. */
 
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { nodeRuntime } from 'kontiki';
+import { Scheduler } from '../../common/scheduler.js';
 import { DAY_MS } from '../../model/lifecycle.js';
 import type { LifecycleRule } from '../../model/namespace.js';
 import { newBucket, stillOm } from '../fixture.test-support.js';
 import type { LocalOm } from '../local-om.test-support.js';
 import { statisticsOf } from '../methods/accounting.js';
-import { TRUSTED_TIME } from '../state/tables.js';
-import { prefixesOf, RunJudge } from './lifecycle-ranges.js';
+import { SWEPT, TRUSTED_TIME } from '../state/tables.js';
+import { outlineOf, prefixesOf, RunJudge } from './lifecycle-ranges.js';
+import { LifecycleSweep } from './lifecycle-sweep.js';
 import { TimeNotes } from './time-notes.js';
 
 const HOUR_MS = 3_600_000;
@@ -69,6 +72,42 @@ for (const layout of ['flat', 'directories'] as const) {
     equal(count(), 0);
   });
 }
+
+test('a new leader goes on where the sweep was, and its notes go with the rules', async (t) => {
+  await using om = await stillOm({ maintenanceStepRows: 6 });
+  const bucket = await newBucket(om, 'flat', { lifecycle: [after(6)] });
+  for (let n = 0; n < 1500; n++) await bucket.put(nameOf(n));
+  const { mock } = t.mock.method(RunJudge.prototype, 'take');
+  const readByNewLeader = async (): Promise<number> => {
+    await new LifecycleSweep(om.work, new Scheduler(nodeRuntime()).task('lifecycle')).run();
+    const count = mock.calls.reduce((sum, call) => sum + call.arguments[0].length, 0);
+    mock.resetCalls();
+    return count;
+  };
+  mock.mockImplementationOnce(() => {
+    throw new Error('the leadership ends');
+  }, 220);
+  await rejects(readByNewLeader(), /ends/);
+  mock.resetCalls();
+  deepEqual([await readByNewLeader(), await readByNewLeader()], [500, 0]);
+  om.advance(8 * DAY_MS);
+  equal(await readByNewLeader(), 1500);
+  equal(statisticsOf(om.database).keys, 0);
+  await om.call('updateBucket', { ...bucket.ref, set: { lifecycle: [after(1, 'other')] } });
+  await readByNewLeader();
+  deepEqual(await om.database.all(SWEPT), []);
+});
+
+test('an outline is short, and has no range read later', () => {
+  const rangeOf = (n: number) => ({ after: nameOf(n), readMs: n % 3, dueMs: 10 + ((n * n) % 97) });
+  const ranges = Array.from({ length: 5000 }, (_, n) => rangeOf(n));
+  const outline = outlineOf(ranges);
+  ok(outline.length > 128 && outline.length <= 256);
+  for (const range of ranges) {
+    const { dueMs, readMs } = outline.findLast((one) => one.after! <= range.after)!;
+    ok(dueMs <= range.dueMs && readMs >= range.readMs);
+  }
+});
 
 test('an idle leader logs the time twice a day, and a busy one every five minutes', async () => {
   await using om = await stillOm();

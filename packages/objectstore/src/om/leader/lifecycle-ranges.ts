@@ -10,18 +10,11 @@ import { textKey, textOfKey } from '../../db/keys.js';
 import type { LifecycleRule } from '../../model/namespace.js';
 import { type DueVersion, expirationOfVersion } from '../methods/internal.js';
 import type { Named, VersionPosition } from '../state/sources.js';
-import type { Bucket, KeyRow } from '../state/tables.js';
-
-/** It ends where the next begins. All versions of a key are in one range. */
-export interface KeyRange {
-  /** The last name before it, as bytes. */
-  readonly after: string | undefined;
-  readonly readMs: number;
-  dueMs: number;
-}
+import type { Bucket, KeyRange, KeyRow } from '../state/tables.js';
 
 /** The least number of versions in a range that is not the last of its run. */
 const RANGE_ROWS = 1000;
+const OUTLINE_RANGES = 256;
 /** A rename, an import or a restore brings old versions, which wait for at most so long. */
 const MAX_UNREAD_DAYS = 7;
 
@@ -54,6 +47,20 @@ export function prefixesOf(rules: readonly LifecycleRule[]): Map<string, number>
 /** One that was read in the future was read by a wrong clock. */
 export const mustRead = ({ readMs, dueMs }: KeyRange, nowMs: number): boolean =>
   nowMs >= dueMs || nowMs < readMs;
+
+/** Few ranges, which have no key read later than these would. */
+export function outlineOf(ranges: readonly KeyRange[]): KeyRange[] {
+  const starts = [...ranges.keys()].filter((n) => ranges[n]?.dueMs !== ranges[n - 1]?.dueMs);
+  const step = Math.ceil(starts.length / OUTLINE_RANGES);
+  const kept = starts.filter((_, n) => n % step === 0);
+  return kept.map((start, n) =>
+    ranges.slice(start, kept[n + 1]).reduce((a, b) => ({
+      after: a.after,
+      readMs: Math.max(a.readMs, b.readMs),
+      dueMs: Math.min(a.dueMs, b.dueMs),
+    })),
+  );
+}
 
 /** Ranges that follow each other, within one prefix of a bucket. */
 export interface Run {

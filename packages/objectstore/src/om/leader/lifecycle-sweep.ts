@@ -9,19 +9,16 @@ import { isStoreError } from '../../model/errors.js';
 import type { DueVersion } from '../methods/internal.js';
 import { countersOf } from '../state/counters.js';
 import { type Named, type VersionPosition, versionSource } from '../state/sources.js';
-import { BUCKETS, type Bucket, type KeyRow, UPLOADS } from '../state/tables.js';
+import { BUCKETS, type Bucket, type KeyRange, type KeyRow, UPLOADS } from '../state/tables.js';
 import { ABANDONED_UPLOADS_LEVEL, judgeUpload } from '../state/upload-expiry.js';
 import type { UploadName } from '../state/uploads.js';
-import { type KeyRange, mustRead, prefixesOf, type Run, RunJudge } from './lifecycle-ranges.js';
+import { mustRead, prefixesOf, type Run, RunJudge } from './lifecycle-ranges.js';
 import { isFrozen, type Maintenance } from './maintenance.js';
+import { SweptRanges } from './swept-ranges.js';
 
 const BUCKETS_PER_PAGE = loopSize(100, 2);
-
-/** The ranges of each prefix, for as long as the bucket has these rules. */
-interface Known {
-  readonly rules: string;
-  readonly ranges: Map<string, KeyRange[]>;
-}
+/** A long run stores its position after so many pages. */
+const PAGES_PER_NOTE = 200;
 
 const UNREAD: KeyRange = { after: undefined, readMs: 0, dueMs: 0 };
 
@@ -29,12 +26,12 @@ const UNREAD: KeyRange = { after: undefined, readMs: 0, dueMs: 0 };
 export class LifecycleSweep {
   readonly #work: Maintenance;
   readonly #task: Task;
-  /** By the id of the bucket. */
-  readonly #known = new Map<number, Known>();
+  readonly #swept: SweptRanges;
 
   constructor(work: Maintenance, task: Task) {
     this.#work = work;
     this.#task = task;
+    this.#swept = new SweptRanges(work);
   }
 
   async run(): Promise<void> {
@@ -42,11 +39,12 @@ export class LifecycleSweep {
     const mayBeAbandoned =
       abandonedMsOf(work) !== undefined && work.read(countersOf).multipartUploads > 0;
     const buckets = await bucketsWhere(work, (bucket) => mayBeAbandoned || hasRules(bucket));
-    const ids = new Set(buckets.map(({ id }) => id));
-    for (const id of this.#known.keys()) if (!ids.has(id)) this.#known.delete(id);
+    await this.#swept.keepOnly(buckets);
     await this.#task.each(isHeld(work) ? [] : buckets, async (bucket) => {
       try {
-        if (hasRules(bucket)) await this.#sweepVersions(bucket);
+        for (const [prefix, quietDays] of prefixesOf(bucket.lifecycle ?? [])) {
+          await this.#sweepPrefix(bucket, prefix, quietDays);
+        }
         const rule = bucket.lifecycle?.find((one) => one.isEnabled && one.abortUploadsAfterDays);
         if (mayBeAbandoned || rule !== undefined) await this.#sweepUploads(bucket);
       } catch (error) {
@@ -56,44 +54,41 @@ export class LifecycleSweep {
     });
   }
 
-  async #sweepVersions(bucket: Bucket): Promise<void> {
-    const rules = JSON.stringify(bucket.lifecycle);
-    const before = this.#known.get(bucket.id);
-    const known: Known = before?.rules === rules ? before : { rules, ranges: new Map() };
-    this.#known.set(bucket.id, known);
-    for (const [prefix, quietDays] of prefixesOf(bucket.lifecycle ?? [])) {
-      const ranges = known.ranges.get(prefix) ?? [UNREAD];
-      const nowMs = this.#work.now();
-      const parts: KeyRange[][] = [];
-      let first: KeyRange | undefined;
-      for (const range of [...ranges, undefined]) {
-        if (range !== undefined && mustRead(range, nowMs)) {
-          first ??= range;
-          continue;
-        }
-        const run = first && { bucket, prefix, quietDays, after: first.after, last: range?.after };
-        if (run !== undefined) parts.push(await this.#sweepRun(run));
-        if (range !== undefined) parts.push([range]);
-        first = undefined;
-      }
-      const found = parts.flat();
-      // A small prefix is read at each sweep.
-      known.ranges.set(prefix, found.length > 1 ? found : [UNREAD]);
+  async #sweepPrefix(bucket: Bucket, prefix: string, quietDays: number): Promise<void> {
+    const ranges = [...(this.#swept.get(bucket, prefix) ?? [UNREAD])];
+    const nowMs = this.#work.now();
+    const isDue = (n: number): boolean => n in ranges && mustRead(ranges[n] as KeyRange, nowMs);
+    let hasRead = false;
+    for (let at = 0; at < ranges.length && !isHeld(this.#work); at++) {
+      let end = at;
+      while (isDue(end)) end++;
+      if (end === at) continue;
+      const bounds = { after: ranges[at]?.after, last: ranges[end]?.after };
+      const found = await this.#sweepRun({ bucket, prefix, quietDays, ...bounds });
+      const isCut = found.at(-1)?.dueMs === UNREAD.dueMs;
+      ranges.splice(at, end - at, ...found);
+      at += found.length - (isCut ? 2 : 1);
+      hasRead = true;
+      if (isCut) await this.#swept.set(bucket, prefix, ranges);
     }
+    if (hasRead) await this.#swept.set(bucket, prefix, ranges);
   }
 
-  /** Expires what is due, and returns the ranges that replace the run. */
+  /** Expires what is due, and returns the ranges that replace the run. The last may be unread. */
   async #sweepRun(run: Run): Promise<KeyRange[]> {
     const work = this.#work;
     const { dayMs, maintenanceStepRows: limit } = work.settings;
     const judge = new RunJudge(run, dayMs, work.now());
-    for (;;) {
-      if (isHeld(work)) return [{ ...UNREAD, after: run.after }];
+    const { ranges } = judge;
+    for (let pages = 0; ; pages++) {
+      if (isHeld(work) || (pages >= PAGES_PER_NOTE && ranges.length > 1)) {
+        return ranges.with(-1, { ...UNREAD, after: ranges.at(-1)?.after });
+      }
       work.signal.throwIfAborted();
       const page = await work.read((reader) => readVersions(reader, run, judge.position, limit));
       await expire(work, run.bucket, judge.take(page, work.now(), page.length < limit), []);
-      if (judge.ranges.length > 1 || run.after) await this.#task.step('routine', work.signal);
-      if (page.length < limit) return judge.ranges;
+      if (ranges.length > 1 || run.after) await this.#task.step('routine', work.signal);
+      if (page.length < limit) return ranges;
     }
   }
 

@@ -33,6 +33,9 @@ import {
   type KeyRow,
   pairKey,
   type StoreKeyRow,
+  SWEPT,
+  SWEPT_LEVEL,
+  type SweptRow,
   TRUSTED_TIME,
   UPLOADS,
   WEBHOOKS,
@@ -60,6 +63,8 @@ export interface InternalCommands extends SyncedFileCommands, InternalSnapshotCo
   collectGarbage(args: { budget: number }): Empty;
   /** Stores a trusted time, by which a later leader can tell that its clock has jumped. */
   noteTime(args: { timeMs: number }): Empty;
+  /** Stores or removes what a lifecycle sweep knows of a prefix. */
+  noteSweep(args: { rowKey: string; row?: SweptRow | undefined }): Empty;
   /** Removes rows of `FREED` whose blocks the SCM has accepted. */
   forgetBlocks(args: { rowKeys: readonly string[] }): Empty;
   /** Does nothing unless `keys` are one more than the stored ones, so that a repeat loses none. */
@@ -105,6 +110,15 @@ export const internalCommands: Commands<InternalCommands> = {
     parse: trusted,
     apply(tx, { timeMs }) {
       tx.put(TRUSTED_TIME, '', timeMs);
+      return {};
+    },
+  },
+  noteSweep: {
+    since: SWEPT_LEVEL,
+    parse: trusted,
+    apply(tx, { rowKey, row }) {
+      if (row === undefined) tx.delete(SWEPT, rowKey);
+      else tx.put(SWEPT, rowKey, row);
       return {};
     },
   },

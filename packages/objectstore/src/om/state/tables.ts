@@ -358,3 +358,21 @@ export function nameInGroup(rowKey: string): string {
 export function historyKey(bucketId: number, key: string, id: number): string {
   return groupKey(bucketId, key) + numberKey(Number.MAX_SAFE_INTEGER - id);
 }
+
+/** It ends where the next begins. All versions of a key are in one range. */
+export interface KeyRange {
+  /** The last name before it, as bytes. */
+  readonly after: string | undefined;
+  readonly readMs: number;
+  dueMs: number;
+}
+
+export interface SweptRow {
+  /** The hash of the bucket's lifecycle rules. */
+  readonly rules: string;
+  readonly ranges: readonly KeyRange[];
+}
+
+export const SWEPT_LEVEL = 4;
+/** By the id of a bucket and a prefix of its lifecycle rules. */
+export const SWEPT = table<SweptRow>('swept');
