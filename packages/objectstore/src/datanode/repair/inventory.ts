@@ -45,6 +45,7 @@ export class Inventory {
   readonly #lacking = new Set<Container>();
   #last: Pass | undefined;
   #running: Promise<unknown> | undefined;
+  #isCheckingAll = false;
 
   constructor(environment: Environment, containers: ContainerSet) {
     this.#environment = environment;
@@ -106,31 +107,39 @@ export class Inventory {
       ...this.#rotation.next(byDisk.get(id), SAMPLE_CONTAINERS),
     ]);
     // Other findings tell of what an earlier pass has found.
-    this.#lacking.clear();
-    await this.#check(sample, 'sample');
-    const durationMs = clock.nowMs() - startMs;
-    if (this.#last === undefined || this.#lacking.size > 0) {
-      const sampled = new Set(sample);
-      const others = [...this.#containers.values()].filter((one) => !sampled.has(one));
-      await this.#check(others, 'all');
-    }
-    this.#last = { endMs: clock.nowMs(), durationMs };
+    if (!this.#isCheckingAll) this.#lacking.clear();
+    await onEachDrive(sample, (own) => this.#check(own));
+    const isAllDue = this.#last === undefined || this.#lacking.size > 0;
+    this.#last = { endMs: clock.nowMs(), durationMs: clock.nowMs() - startMs };
+    if (!isAllDue || this.#isCheckingAll) return;
+    this.#environment.tasks.add('check the files of the blocks', this.#checkAll(new Set(sample)));
   }
 
-  /** `status` waits for a sample, which therefore does not give way to clients. */
-  #check(containers: readonly Container[], kind: 'sample' | 'all'): Promise<void> {
+  /** That takes minutes on a large node, so nothing waits for it. */
+  async #checkAll(sampled: ReadonlySet<Container>): Promise<void> {
+    const { disks, byDisk } = this.#containers;
+    const ofDrive = (own: readonly { id: string }[]): Container[] =>
+      ([] as Container[]).concat(...own.map(({ id }) => [...byDisk.get(id)]));
+    const working = disks.working.map((disk) => ({ id: disk.id, disk }));
+    this.#isCheckingAll = true;
+    await onEachDrive(working, (own) => this.#check(ofDrive(own), sampled)).finally(() => {
+      this.#isCheckingAll = false;
+    });
+  }
+
+  /** Without `sampled` they are the sample, which `status` waits for. It gives way to no client. */
+  #check(containers: readonly Container[], sampled?: ReadonlySet<Container>): Promise<void> {
     const { scheduler, signal } = this.#environment;
     const task = scheduler.task('inventory');
-    return onEachDrive(containers, (own) => {
-      let blocksLeft = kind === 'sample' ? SAMPLE_BLOCKS : 0;
-      return task.each(own, async (container) => {
-        const { blockCount } = container.row;
-        if (!container.isReplica || container.isCorrupt || blockCount === 0) return;
-        if (kind === 'all') await task.step('routine', signal);
-        if (blockCount <= blocksLeft) blocksLeft -= blockCount;
-        else if (await this.#isListed(container)) return;
-        await this.#examine(container);
-      });
+    let blocksLeft = sampled === undefined ? SAMPLE_BLOCKS : 0;
+    return task.each(containers, async (container) => {
+      const { blockCount } = container.row;
+      if (!container.isReplica || container.isCorrupt || blockCount === 0) return;
+      if (sampled?.has(container)) return;
+      if (sampled !== undefined) await task.step('routine', signal);
+      if (blockCount <= blocksLeft) blocksLeft -= blockCount;
+      else if (await this.#isListed(container)) return;
+      await this.#examine(container);
     });
   }
 

@@ -1,15 +1,17 @@
 import { allFinished } from '../../common/tasks.js';
 import type { Container } from './container.js';
 
+type Placed = Pick<Container, 'disk'>;
+
 /** Disks that share a drive share its time. Containers without a disk have the empty name. */
-export const driveOf = ({ disk }: Container): string => disk?.device?.drive ?? disk?.id ?? '';
+export const driveOf = ({ disk }: Placed): string => disk?.device?.drive ?? disk?.id ?? '';
 
 /** Gives `work` the containers of each drive, in their order. The drives work side by side. */
-export function onEachDrive(
-  containers: Iterable<Container>,
-  work: (own: readonly Container[]) => Promise<unknown>,
+export function onEachDrive<One extends Placed>(
+  containers: Iterable<One>,
+  work: (own: readonly One[]) => Promise<unknown>,
 ): Promise<void> {
-  const byDrive = new Map<string, Container[]>();
+  const byDrive = new Map<string, One[]>();
   for (const container of containers) {
     const drive = driveOf(container);
     const own = byDrive.get(drive);
