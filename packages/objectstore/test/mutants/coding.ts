@@ -42,7 +42,7 @@ export const CODING_ROWS: readonly Row[] = [
   [
     'coding: a build stores data as parity',
     'datanode/rebuild/piece-parts.ts',
-    'encode(code, inputs, piece)',
+    'encode(code, inputs, piece, buffers)',
     'inputs[0]',
   ],
   [

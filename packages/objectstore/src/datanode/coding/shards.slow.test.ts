@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { appendFileSync, cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { MessagePool } from 'kontiki/internal';
 import { GrowingBlock } from '../../client/data/growing-block.js';
 import type { BlockRef, Pipeline } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
@@ -10,6 +11,7 @@ import { shardIndexOf } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
 import { gather, readCoded } from '../../rpc/datanode/coded-reads.js';
 import { matchesWriter } from '../../rpc/datanode/decoded-reads.js';
+import { overwriteReturnedBuffers } from '../../rpc/loans.test-support.js';
 import { Datanodes, KIB, MIB, until } from '../datanodes.test-support.js';
 import {
   assertReadable,
@@ -156,6 +158,18 @@ test('a replica becomes shards, is retired, and is built again from two of them'
   } as const;
   await first.command(build, () => first.replicas.has(1));
   await cluster.assertStored(blocks, [first]);
+});
+
+test('a build gives back the buffers that it was lent, and none too early', async (t) => {
+  await using cluster = await Datanodes.start(1);
+  const { blocks, layout, sources } = await replicated(cluster);
+  const returned = overwriteReturnedBuffers(t);
+  const { mock } = t.mock.method(MessagePool.prototype, 'lend');
+  for (const index of [0, 1]) await layout.build(index, sources);
+  await layout.build(2, { replicas: [], layouts: [layout.located([2])] });
+  ok(mock.callCount() > 10);
+  ok(returned.count >= mock.callCount(), `${returned.count} of ${mock.callCount()} came back`);
+  await assertReadable(cluster, layout, blocks);
 });
 
 test('a shard is durable before its manifest names its blocks', async () => {

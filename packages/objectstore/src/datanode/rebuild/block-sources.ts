@@ -5,6 +5,7 @@
  * block.
  */
 
+import { loanOf } from 'kontiki/internal';
 import type { NodeRef } from '../../model/blocks.js';
 import { type Chunk, chunkOf, digestOf, matchesChunk, sliceChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
@@ -117,6 +118,7 @@ export class BlockSources {
       const data = await this.#decode(set, supply, { offset, length });
       if (data === undefined) return undefined;
       chunks.push(chunkOf(offset, data));
+      loanOf(data)?.release();
       await this.#deps.throttle.take(length, this.#signal);
     }
     return chunks;
@@ -170,12 +172,13 @@ export class BlockSources {
     const access: PieceAccess = {
       connect: this.#deps.connect,
       suspects: this.#suspects,
+      buffers: this.#deps.environment.buffers,
       signal: this.#signal,
       ...(readOrphan && { readOrphan }),
     };
     const range = { start: chunk.offset, end: chunk.offset + chunk.length };
     try {
-      return await gather(readCoded(access, set, block, range), chunk.length);
+      return await gather(readCoded(access, set, block, range), chunk.length, access.buffers);
     } catch (error) {
       const isLacking = isStoreError(error, 'Corrupt', 'NoSuchBlock', 'Unavailable');
       if (isLacking && error.details['isUnreachable'] !== true) return undefined;

@@ -1,9 +1,11 @@
 /** Computes the piece of one block that a shard must store, from ranges of the whole block. */
+import { loanOf } from 'kontiki/internal';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { computePieces } from '../../model/codec/reed-solomon.js';
 import { cellBytesOf, pieceBytesOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
 import { assertRule } from '../../model/rules.js';
+import { bufferOf, type PieceAccess } from '../../rpc/datanode/coded-reads.js';
 import { readRange, SLICE_BYTES } from '../storage/block-reader.js';
 import type { Part } from './block-sources.js';
 import type { Supply } from './source-lists.js';
@@ -18,6 +20,7 @@ export async function* pieceParts(
   read: (slice: Chunk) => Promise<Uint8Array>,
   supply: Supply,
   [code, piece]: readonly [Code, number],
+  buffers: PieceAccess['buffers'],
 ): AsyncGenerator<Part, void> {
   const { length } = supply.block;
   const cell = cellBytesOf(code, length);
@@ -33,19 +36,29 @@ export async function* pieceParts(
     if (isCopy) data = await readData(code.k === 1 ? 0 : piece);
     else {
       const inputs = await Promise.all(Array.from({ length: code.k }, (_, n) => readData(n)));
-      data = encode(code, inputs, piece);
+      data = encode(code, inputs, piece, buffers);
     }
     yield { chunk: chunkOf(offset, data), data };
   }
 }
 
-/** The replicas are deleted on the strength of this parity, so it must give the data back. */
-function encode(code: Code, inputs: readonly Uint8Array[], piece: number): Uint8Array {
+/**
+ * The replicas are deleted on the strength of this parity, so it must give the data back. The
+ * inputs are released.
+ */
+function encode(
+  code: Code,
+  inputs: readonly Uint8Array[],
+  piece: number,
+  buffers: PieceAccess['buffers'],
+): Uint8Array {
   const [first = NO_BYTES] = inputs;
   const known = new Map(inputs.entries());
-  const [parity = NO_BYTES] = computePieces(code, known, [piece], first.length);
+  const [parity, again] = [bufferOf(first.length, buffers), bufferOf(first.length, buffers)];
+  computePieces(code, known, [piece], first.length, [parity]);
   known.delete(0);
-  const [again = NO_BYTES] = computePieces(code, known.set(piece, parity), [0], first.length);
+  computePieces(code, known.set(piece, parity), [0], first.length, [again]);
   assertRule(Buffer.compare(first, again) === 0, 'O-54a', 'a parity piece would not decode');
+  for (const bytes of [...inputs, again]) loanOf(bytes)?.release();
   return parity;
 }

@@ -179,7 +179,7 @@ export class Refill {
     return {
       sizeBytes,
       isOneChunk: true,
-      parts: () => pieceParts(read, supply, [shard, piece]),
+      parts: () => pieceParts(read, supply, [shard, piece], this.#deps.environment.buffers),
       trailerOf: (chunks) => trailerFor(this.#deps.environment.index, { id, row }, pieceOf(chunks)),
       rowOf: (stored) =>
         stored === undefined

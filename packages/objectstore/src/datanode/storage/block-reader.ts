@@ -124,7 +124,10 @@ export async function readRange(
   for (const slice of slicesOf(block, start, end, size)) {
     parts.push((await read(slice)).subarray(Math.max(0, start - slice.offset), end - slice.offset));
   }
-  return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
+  if (parts.length === 1) return parts[0] as Uint8Array;
+  const joined = Buffer.concat(parts);
+  for (const part of parts) loanOf(part)?.release();
+  return joined;
 }
 
 /** Reads and verifies a slice. Throws `NoSuchBlock`, or `Corrupt` and marks the container so. */

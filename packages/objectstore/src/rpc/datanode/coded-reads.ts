@@ -3,7 +3,7 @@
  * piece that has it. For a piece that fails, the same range of `k` others is read and decoded.
  */
 import { loanOf, type MessagePool } from 'kontiki/internal';
-import type { BlockRef, NodeRef } from '../../model/blocks.js';
+import { type BlockRef, type NodeRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { computePieces } from '../../model/codec/reed-solomon.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import {
@@ -37,7 +37,7 @@ export interface PieceAccess {
    * reader must do that.
    */
   readOrphan?(shardId: number, range: Range): Promise<Uint8Array | undefined>;
-  /** Lends the buffers of whole decoded slices. */
+  /** Lends the buffers of large decoded slices. */
   readonly buffers?: Pick<MessagePool, 'lend'> | undefined;
 }
 
@@ -84,12 +84,17 @@ export function* codedRoute(
 const isOtherLength = (error: unknown): error is StoreError =>
   isStoreError(error) && error.details['wholeLength'] !== undefined;
 
+/** A large one is lent. V8 would otherwise mark its whole heap for every few of them. */
+export const bufferOf = (length: number, buffers: PieceAccess['buffers']): Uint8Array =>
+  (length > SMALL_BLOCK_BYTES && buffers?.lend(length)) || Buffer.allocUnsafeSlow(length);
+
 /** Joins a range, and releases the lent buffers that it came in. */
 export async function gather(
   parts: AsyncIterable<Uint8Array>,
   length: number,
+  buffers?: PieceAccess['buffers'],
 ): Promise<Uint8Array> {
-  let joined: Buffer | undefined;
+  let joined: Uint8Array | undefined;
   let end = 0;
   let only: Uint8Array = NO_BYTES;
   for await (const part of parts) {
@@ -97,7 +102,7 @@ export async function gather(
       only = part;
       continue;
     }
-    joined ??= Buffer.allocUnsafeSlow(length);
+    joined ??= bufferOf(length, buffers);
     joined.set(part, end);
     end += part.length;
     loanOf(part)?.release();
@@ -133,7 +138,11 @@ export class CodedBlock {
     let failure = new StoreError('Unavailable', `no running node has piece ${piece}`);
     for (const node of this.#holdersOf(piece)) {
       try {
-        return await gather(this.#from(node, piece, range), range.end - start);
+        return await gather(
+          this.#from(node, piece, range),
+          range.end - start,
+          this.#access.buffers,
+        );
       } catch (error) {
         failure = this.#noted(node, error);
       }
@@ -206,8 +215,8 @@ export class CodedBlock {
     if (own !== undefined) return own;
     if (known.size < layout.k) throw this.#undecodable(failures);
     const length = range.end - range.start;
-    const lent = length === SLICE_BYTES ? this.#access.buffers?.lend(length) : undefined;
-    const [decoded] = computePieces(layout, known, [wanted], length, lent && [lent]);
+    const into = [bufferOf(length, this.#access.buffers)];
+    const [decoded] = computePieces(layout, known, [wanted], length, into);
     for (const bytes of known.values()) loanOf(bytes)?.release();
     return decoded as Uint8Array;
   }
