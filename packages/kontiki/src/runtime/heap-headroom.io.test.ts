@@ -22,7 +22,8 @@ test('a small heap may grow by the headroom, a large one is left to V8', () => {
   assert.equal(growthPercent(16 * MEGABYTE), 300);
   assert.equal(growthPercent(40 * MEGABYTE), 100);
   assert.equal(growthPercent(100 * MEGABYTE), 40);
-  assert.equal(growthPercent(300 * MEGABYTE), 0);
+  assert.equal(growthPercent(300 * MEGABYTE), 40);
+  assert.equal(growthPercent(600 * MEGABYTE), 0);
 });
 
 test('this version of V8 takes the flag for headroom, which is reset at the end', async () => {

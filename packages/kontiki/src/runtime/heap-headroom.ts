@@ -9,7 +9,7 @@ const PERCENT_STEP = 100;
  * V8 would let a heap of thousands of connections grow to four times its live size. Beyond this
  * size a collection takes too long to force more of them.
  */
-const MEDIUM_HEAP_BYTES = 256 * 1024 * 1024;
+const MEDIUM_HEAP_BYTES = 512 * 1024 * 1024;
 const MEDIUM_HEAP_PERCENT = 40;
 
 /**
@@ -24,7 +24,7 @@ export function growthPercent(usedBytes: number): number {
 
 /**
  * Lets the heap of this process grow by about 48 MB between two full collections; heaps above
- * 256 MB are left to V8. V8 schedules the next collection from the heap size, which is small here,
+ * 512 MB are left to V8. V8 schedules the next collection from the heap size, which is small here,
  * but also counts buffer bytes: with 1 MiB messages it would mark the whole heap every eight
  * messages.
  * Changes process-wide flags, so it is for programs, not for libraries. Returns a function that

@@ -54,8 +54,9 @@ function absentFindings(containers: ContainerSet, address: string): NodeFinding[
     // finding.
     const isEmptyShard = row.shard !== undefined && row.blockCount === 0;
     if (isEmptyShard && containers.disks.isReplaced(row.diskId)) continue;
-    const { count = 0, bytes = 0 } = counts.get(row.diskId) ?? {};
-    counts.set(row.diskId, { count: count + 1, bytes: bytes + row.usedBytes });
+    const totals = counts.get(row.diskId) ?? { count: 0, bytes: 0 };
+    if (totals.count++ === 0) counts.set(row.diskId, totals);
+    totals.bytes += row.usedBytes;
   }
   return [...counts].map(([diskId, { count, bytes }]) => {
     const { path, failure } = containers.disks.describe(diskId);

@@ -50,28 +50,32 @@ export class ReplicaReporter {
   take(): ReplicaNews {
     const { containers, changed } = this.#reported;
     const pageSize = this.#pageSize;
-    this.#isFullReportDue ||= this.#hasTooManyChanges();
     const isWhole = containers.size <= pageSize || this.#takesPages === false;
     this.#sent = [];
     // No leader knows this process yet, so the reply will say when and how to report.
-    if (!isWhole && this.#takesPages === undefined) return this.#newsOf([]);
+    if (!isWhole && this.#takesPages === undefined) return this.#newsOf([], []);
     this.#sent = [...changed];
     changed.clear();
+    const [removed, present]: [number[], number[]] = [[], []];
+    for (const id of this.#sent) (this.#isRemoved(id) ? removed : present).push(id);
+    // Writes wait during a full report. The replicas of a failed disk need none, only their ids.
+    this.#isFullReportDue ||= present.length > MAX_CHANGED_PAGES * pageSize;
     if (this.#isFullReportDue) {
       this.#paged = undefined;
       this.#takesPages ??= false;
-      if (isWhole) return { ...this.#newsOf([...containers.keys()]), isFullReport: true };
-      this.#sent = this.#sent.filter((id) => this.#isRemoved(id));
+      if (isWhole) return { ...this.#newsOf([...containers.keys()], removed), isFullReport: true };
+      this.#sent = removed;
+      present.length = 0;
       this.#isFullReportDue = false;
       this.#lastReportId++;
       this.#paged = { ids: [...containers.keys()], index: 0 };
     }
-    if (this.#paged === undefined) return this.#newsOf(this.#sent);
+    if (this.#paged === undefined) return this.#newsOf(present, removed);
     const { ids, index } = this.#paged;
     const end = (index + 1) * pageSize;
     const page = { reportId: this.#lastReportId, index, isLast: end >= ids.length };
-    const named = new Set([...ids.slice(end - pageSize, end), ...this.#sent]);
-    const news = this.#newsOf([...named]);
+    const named = new Set([...ids.slice(end - pageSize, end), ...present]);
+    const news = this.#newsOf([...named], removed);
     const { packed, others } = packReplicas(news.replicas);
     return { ...news, replicas: others, packed, page };
   }
@@ -93,19 +97,12 @@ export class ReplicaReporter {
     this.#sent = [];
   }
 
-  /** Writes wait during a full report. The replicas of a failed disk need none, only their ids. */
-  #hasTooManyChanges(): boolean {
-    const { changed } = this.#reported;
-    let left = MAX_CHANGED_PAGES * this.#pageSize;
-    return changed.size > left && [...changed].some((id) => !this.#isRemoved(id) && --left < 0);
-  }
-
-  #newsOf(ids: readonly number[]): ReplicaNews {
+  #newsOf(ids: readonly number[], removedContainerIds: number[]): ReplicaNews {
     const { containers } = this.#reported;
     return {
       replicas: ids.flatMap((id) => containers.get(id)?.report ?? []),
       isFullReport: false,
-      removedContainerIds: this.#sent.filter((id) => this.#isRemoved(id)),
+      removedContainerIds,
     };
   }
 

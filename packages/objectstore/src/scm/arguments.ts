@@ -83,6 +83,11 @@ const replica = v.object({
 const areNames = (names: unknown): boolean =>
   Array.isArray(names) && names.every((name) => typeof name === 'string' && name.length <= 1024);
 
+/** A failed drive brings tens of thousands at once. */
+const areContainerIds = (ids: unknown): boolean =>
+  Array.isArray(ids) &&
+  ids.every((id) => Number.isInteger(id) && id >= 1 && id <= MAX_CONTAINER_ID);
+
 const heartbeat = v.object({
   node: v.object({ id: uuid, address }),
   level: v.optional(count),
@@ -104,7 +109,7 @@ const heartbeat = v.object({
   packed: v.optional(v.object({ names: v.custom(areNames), numbers: v.custom(Array.isArray) })),
   isFullReport: v.boolean(),
   page: v.optional(v.object({ reportId: count, index: count, isLast: v.boolean() })),
-  removedContainerIds: v.array(containerId),
+  removedContainerIds: v.custom(areContainerIds),
   absent: v.optional(
     list(
       v.pick(replica, ['containerId', 'origin', 'shard', 'blockCount', 'commitSequenceId']),

@@ -5,7 +5,7 @@ import { numberOfKey } from '../../db/keys.js';
 import { type ShardOf, sameShardSet } from '../../model/pieces.js';
 import { CONTAINERS, type ContainerRow } from '../storage/rows.js';
 
-const PAGE_ROWS = loopSize(4096, 5);
+const PAGE_ROWS = loopSize(1024, 5);
 
 export async function readContainerRows(
   index: Database,

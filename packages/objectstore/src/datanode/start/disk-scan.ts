@@ -5,6 +5,7 @@
 import type { DirectoryEntry } from 'kontiki';
 import { namesIn } from '../../common/files.js';
 import { logEvent } from '../../common/log-events.js';
+import { allFinished } from '../../common/tasks.js';
 import { pacer } from '../../common/time.js';
 import { StoreError } from '../../model/errors.js';
 import { incomingDirectoryOf } from '../disk/container-move.js';
@@ -34,26 +35,34 @@ const idOf = (name: string): number | undefined =>
 export class DiskScan {
   readonly #environment: Environment;
   readonly #containers: ContainerSet;
+  readonly #pause: ReturnType<typeof pacer>;
 
   constructor(environment: Environment, containers: ContainerSet) {
     this.#environment = environment;
     this.#containers = containers;
+    this.#pause = pacer(environment.runtime);
   }
 
   /** The folders that rows name come first, because the fate of the others depends on them. */
   async run(): Promise<void> {
-    const listings: Listing[] = [];
-    for (const disk of this.#containers.disks.working) {
-      await this.#on(disk, async () => {
-        const listing = await this.#list(disk);
-        for (const entry of listing.named) await this.#visit(listing, entry);
-        listings.push(listing);
-      });
-    }
-    for (const listing of listings) {
-      await this.#on(listing.disk, async () => {
-        for (const entry of listing.others) await this.#visit(listing, entry);
-      });
+    const { working } = this.#containers.disks;
+    const listings = new Map<Disk, Listing>();
+    const list = async (disk: Disk) => void listings.set(disk, await this.#list(disk));
+    await allFinished(working.map((disk) => this.#on(disk, () => list(disk))));
+    for (const kind of ['named', 'others'] as const) {
+      for (const disk of working) {
+        const listing = listings.get(disk);
+        if (listing === undefined) continue;
+        // A disk whose first round fails gets no second.
+        listings.delete(disk);
+        await this.#on(disk, async () => {
+          for (const entry of listing[kind]) {
+            await this.#pause();
+            await this.#visit(listing, entry);
+          }
+          listings.set(disk, listing);
+        });
+      }
     }
     for (const container of this.#containers.values()) {
       const action = judgeRow(container.row);
@@ -70,9 +79,8 @@ export class DiskScan {
   async rescan(disk: Disk): Promise<void> {
     this.#containers.orphans.forget(disk);
     const listing = await this.#list(disk);
-    const pause = pacer(this.#environment.runtime);
     for (const entry of [...listing.named, ...listing.others]) {
-      await pause();
+      await this.#pause();
       const visit = async (): Promise<void> => {
         const container = this.#containerOf(entry.name);
         const isAway = container?.row.diskId === disk.id && container.disk === undefined;
@@ -113,7 +121,10 @@ export class DiskScan {
     const isNamed = ({ name }: DirectoryEntry) => this.#containerOf(name)?.row.diskId === disk.id;
     const named: DirectoryEntry[] = [];
     const others: DirectoryEntry[] = [];
-    for (const entry of entries) (isNamed(entry) ? named : others).push(entry);
+    for (const entry of entries) {
+      await this.#pause();
+      (isNamed(entry) ? named : others).push(entry);
+    }
     return { disk, hasMatchingMark: isMatching, named, others };
   }
 

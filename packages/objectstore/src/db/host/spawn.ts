@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 /** Reads of the rows and of their witness leave some for the writes. */
 const FILE_THREADS = 12;
-const FLAGS = ['--v8-pool-size=1', '--max-semi-space-size=4'];
+const FLAGS = ['--v8-pool-size=1', '--max-semi-space-size=2', '--heap-growing-percent=50'];
 const MAX_REASON_LENGTH = 300;
 
 export const CHANNEL_FD = 3;
@@ -30,6 +30,8 @@ export function spawnProgram(
     UV_THREADPOOL_SIZE: `${channel === 'ipc' ? 1 : FILE_THREADS}`,
     // Otherwise glibc keeps what LevelDB has freed, in an arena for each thread.
     MALLOC_ARENA_MAX: '2',
+    // It would also raise this limit, and then keep the buffers of large pages and tables.
+    MALLOC_MMAP_THRESHOLD_: '262144',
     ELECTRON_RUN_AS_NODE: '1',
   };
   const stdio: StdioOptions = ['ignore', 'ignore', 'pipe', channel];
