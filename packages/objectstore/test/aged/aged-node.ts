@@ -16,7 +16,7 @@ export async function until(what: string, isDone: () => Promise<boolean>): Promi
   for (const startMs = Date.now(); !(await isDone()); ) {
     const waitedMs = Date.now() - startMs;
     if (waitedMs > WAIT_MS) throw new Error(`waited two hours for ${what}`);
-    await sleep(200 + waitedMs / 5);
+    await sleep(Math.min(5000, 200 + waitedMs / 5));
   }
 }
 
@@ -33,11 +33,14 @@ export class AgedNode implements AsyncDisposable {
     this.drives = drives;
   }
 
-  static async on(drives: readonly Drive[]): Promise<AgedNode> {
-    const disks = drives.map(({ folder }) => folder);
+  static async on(
+    drives: readonly Drive[],
+    disks = drives.map(({ folder }) => folder),
+  ): Promise<AgedNode> {
     process.env['KONTIKI_PROBE_ASKER'] = String(process.pid);
     // With --import, Node would start its four file threads before the command can ask for more.
-    return new AgedNode(await Machine.on(disks, { nodeFlags: [`--require=${PROBE}`] }), drives);
+    const options = { nodeFlags: [`--require=${PROBE}`], hasConsole: true };
+    return new AgedNode(await Machine.on(disks, options), drives);
   }
 
   get usage() {
@@ -49,16 +52,20 @@ export class AgedNode implements AsyncDisposable {
     await this.machine[how]();
   }
 
-  /** Starts it with empty caches. Returns the cost until it is ready, and from then on. */
-  async restart(how: 'stop' | 'kill', setting = '') {
-    await this.end(how);
+  emptyCaches(): void {
     for (const drive of this.drives) {
       drive.unmount();
       drive.mount();
     }
+  }
+
+  /** Returns the cost until it is ready, and from then on. */
+  async restart(how: 'stop' | 'kill', setting = '', caches: 'empty' | 'kept' = 'empty') {
+    await this.end(how);
+    if (caches === 'empty') this.emptyCaches();
     const flags = setting === '' ? [] : settingFlags(setting);
     const ready = await driveCostOf(this.drives, () => this.machine.start(flags));
-    const settled = await this.costOf(() => this.untilClean());
+    const settled = await this.costWithPauseOf(() => this.untilAtRest());
     this.#settledWith = setting;
     return { ready, settled };
   }
@@ -66,7 +73,7 @@ export class AgedNode implements AsyncDisposable {
   /** Has it run with a clean `status`, and with no backup due. */
   async run(setting = ''): Promise<void> {
     if (setting !== NO_TIMED_BACKUP) await this.ensureBackup();
-    if (this.#settledWith !== setting) await this.restart('stop', setting);
+    if (this.#settledWith !== setting) await this.restart('stop', setting, 'kept');
   }
 
   async ensureBackup(): Promise<void> {
@@ -76,11 +83,17 @@ export class AgedNode implements AsyncDisposable {
   async backUp() {
     await this.run(NO_TIMED_BACKUP);
     await using store = await this.machine.connect();
-    return await this.costOf(async () => {
+    return await this.costWithPauseOf(async () => {
       const [failure] = (await store.admin.backUpToDisks()).failures;
       if (failure !== undefined) throw new Error(`the backup failed: ${failure.message}`);
       this.#hasBackup = true;
     });
+  }
+
+  /** Also waits for the tasks that follow a start. */
+  async untilAtRest(): Promise<void> {
+    await this.untilClean();
+    await until('the end of all tasks', async () => (await this.machine.metric('task_left')) === 0);
   }
 
   async untilClean(): Promise<void> {

@@ -1,4 +1,5 @@
 /** `npm run bench -- aged`; see `bench/README.md`. It exits with 1 if a row has failed. */
+
 import { statSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { resolve } from 'node:path';
@@ -9,13 +10,16 @@ import { print, runCommand, testCommand, wholeNumber } from '../chaos/shared.js'
 import { BUCKET } from '../drives/machine.js';
 import { type Drive, DriveBed } from '../drives/shared.js';
 import { AgedNode } from './aged-node.js';
+import { measureCluster } from './cluster.js';
 import { generateStore } from './generate.js';
+import { getsBesideTasks } from './gets.js';
 import { putsOfKontiki, putsOfMinio } from './puts.js';
 import { ROWS } from './rows.js';
 import { objectsIn, type Shape, shapeOf, sum } from './shape.js';
 import { type Figures, tableOf } from './table.js';
 
-const NAMES = [...Object.keys(ROWS), 'puts'];
+const DEFAULT_NAMES = [...Object.keys(ROWS), 'puts'];
+const NAMES = [...DEFAULT_NAMES, 'gets', 'cluster'];
 const OBJECTS_PER_CONTAINER = 50;
 const FACTOR = 10;
 /** Each of the ten prefixes of the smaller store needs a container. */
@@ -46,10 +50,14 @@ const describe = (shape: Shape): string =>
 /** A failure costs only its own figures. */
 async function attempt(what: string, measure: () => Promise<Figures>): Promise<Figures> {
   console.error(`${Math.round(process.uptime())} s: ${what}`);
-  return await measure().catch((error) => {
+  const figures = await measure().catch((error) => {
     failures.push(`${what}: ${messageOf(error)}`);
+    console.error(`  failed: ${messageOf(error)}`);
     return {};
   });
+  // A large run takes long, and may be ended early.
+  if (what in ROWS) console.error(`  ${JSON.stringify(figures)}`);
+  return figures;
 }
 
 async function onDrives(what: string, measure: (drives: Drive[]) => Promise<Figures>) {
@@ -77,6 +85,12 @@ async function printPuts(): Promise<void> {
   print('\nOn the model of hard drives. Rates follow from the busy time of the busiest drive.\n');
   print(tableOf(['MinIO', 'Kontiki'], other ?? {}, own));
   if (!minio) print('\nFor MinIO, give --minio, or let `npm run bench -- s3` install it.');
+}
+
+async function printGets(drives: Drive[]): Promise<Figures> {
+  const [alone, together] = await getsBesideTasks(drives, options.seconds);
+  print(`\nOn the model of hard drives.\n\n${tableOf(['alone', 'together'], alone, together)}`);
+  return together;
 }
 
 function checkOptions(shape: Shape, names: readonly string[]): void {
@@ -111,15 +125,21 @@ runCommand('aged', async () => {
     print(`kontiki-objectstore start ${disks.join(' ')}`);
     return true;
   }
-  const names: string[] = options.rows?.split(',') ?? NAMES;
+  const names: string[] = options.rows?.split(',') ?? DEFAULT_NAMES;
   checkOptions(large, names);
   const machine = `${availableParallelism()} cores, Node ${process.version}`;
   print(`${drives} drives with ${policyForDrives(drives)}, ${machine}.`);
-  if (names.some((name) => name !== 'puts')) {
-    const small = { ...large, containers: Math.round(containers / FACTOR) };
-    const [few, many] = [await measureStore(small, names), await measureStore(large, names)];
-    print(`\n${tableOf([small, large].map(describe), few, many)}`);
+  const small = { ...large, containers: Math.round(containers / FACTOR) };
+  const compare = async (measure: (shape: Shape) => Promise<Figures>): Promise<void> =>
+    print(`\n${tableOf([small, large].map(describe), await measure(small), await measure(large))}`);
+  if (names.some((name) => name in ROWS)) await compare((shape) => measureStore(shape, names));
+  if (names.includes('cluster')) {
+    print('\nThree nodes with one folder each. A cost is that of the node with the highest.');
+    await compare((shape) =>
+      attempt(describe(shape), () => measureCluster(options.directory, shape, options.seconds)),
+    );
   }
+  if (names.includes('gets')) await onDrives('gets', printGets);
   if (names.includes('puts')) await printPuts();
   for (const failure of failures) print(`\nFailed: ${failure}`);
   return failures.length === 0;

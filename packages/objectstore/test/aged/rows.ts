@@ -10,7 +10,7 @@ import {
   PutBucketLifecycleConfigurationCommand,
 } from '@aws-sdk/client-s3';
 import { DAY_MS } from '#src/model/lifecycle.js';
-import { BUCKET, settingFlags } from '../drives/machine.js';
+import { BUCKET, CREDENTIALS, settingFlags } from '../drives/machine.js';
 import { type AgedNode, NO_TIMED_BACKUP, until } from './aged-node.js';
 import { lonePut } from './puts.js';
 import { inParallel, namesIn, objectsIn, type Shape, sum } from './shape.js';
@@ -18,7 +18,8 @@ import { copiesOf, setVerifiedAt } from './stored-rows.js';
 import type { Figures } from './table.js';
 
 const MIB = 2 ** 20;
-const LISTINGS = 40;
+const CALLS = 40;
+const MAX_MARKERS = 100_000;
 const DELETES_PER_REQUEST = 1000;
 const FREQUENT_SWEEPS = 'om.lifecycleIntervalMs=3000';
 
@@ -27,6 +28,12 @@ interface Subject {
   readonly shape: Shape;
   /** How long a state that lasts is watched. */
   readonly seconds: number;
+}
+
+/** The first calls only warm the node up. */
+async function meanCpuMs(node: AgedNode, call: () => Promise<unknown>): Promise<number> {
+  await inParallel(CALLS, 1, call);
+  return (await node.costOf(() => inParallel(CALLS, 1, call))).cpuMs / CALLS;
 }
 
 async function metadata({ node }: Subject): Promise<Figures> {
@@ -47,17 +54,19 @@ async function start({ node }: Subject): Promise<Figures> {
     'a start after a clean stop: read, MB': ready.readBytes / 1e6,
     'a start after a clean stop: until ready, s': ready.seconds,
     'a start after a clean stop: the busiest hard drive, s': ready.busyMs / 1000,
-    'from then until `status` is clean: main thread, s': settled.mainMs / 1000,
-    'from then until `status` is clean: seeks': settled.seeks,
+    'from then until its tasks have ended: main thread, s': settled.mainMs / 1000,
+    'from then until its tasks have ended: the busiest hard drive, s': settled.busyMs / 1000,
+    'from then until its tasks have ended: the longest pause, ms': settled.pauseMs,
   };
 }
 
 async function backup({ node }: Subject): Promise<Figures> {
-  const { writtenBytes, mainMs, cpuMs } = await node.backUp();
+  const { writtenBytes, mainMs, cpuMs, pauseMs } = await node.backUp();
   return {
     'one round of backups: written, MB': writtenBytes / 1e6,
     'one round of backups: main thread, s': mainMs / 1000,
     'one round of backups: CPU, s': cpuMs / 1000,
+    'one round of backups: the longest pause, ms': pauseMs,
   };
 }
 
@@ -90,18 +99,55 @@ async function memory({ node }: Subject): Promise<Figures> {
   };
 }
 
-async function fsck({ node, shape }: Subject): Promise<Figures> {
+async function status({ node }: Subject): Promise<Figures> {
+  await node.run();
+  await using store = await node.machine.connect();
+  const call = async (path: string, request: RequestInit) => {
+    const reply = await fetch(`${node.machine.consoleUrl}/api/${path}`, request);
+    assert.equal(reply.status, 200);
+    return (await reply.json()) as { session?: string };
+  };
+  const body = JSON.stringify({ id: CREDENTIALS.accessKeyId, secret: CREDENTIALS.secretAccessKey });
+  const json = { 'content-type': 'application/json' };
+  const { session } = await call('session', { method: 'POST', headers: json, body });
+  const page = (path: string) => () =>
+    call(path, { headers: { authorization: `Bearer ${session}` } });
+  return {
+    '`status`: CPU, ms': await meanCpuMs(node, () => store.admin.status()),
+    "the console's overview: CPU, ms": await meanCpuMs(node, page('store/status')),
+    "the console's page of a bucket: CPU, ms": await meanCpuMs(
+      node,
+      page(`store/objects?bucket=${BUCKET}`),
+    ),
+  };
+}
+
+/** Its cost is linear, so a large store is checked only in part. */
+async function fsck({ node, shape, seconds }: Subject): Promise<Figures> {
   await node.run();
   await using store = await node.machine.connect();
   const before = process.cpuUsage();
-  const { cpuMs } = await node.costOf(async () => {
-    const { blocks, problems } = await store.admin.fsck({ verify: false });
-    assert.deepEqual({ blocks, problems }, { blocks: objectsIn(shape), problems: [] });
+  const [enough, endMs] = [new AbortController(), Date.now() + 3000 * seconds];
+  let checked = 0;
+  const onProgress = (containers: number): void => {
+    checked = containers * shape.sizes.length;
+    if (Date.now() > endMs) enough.abort();
+  };
+  const { cpuMs, pauseMs } = await node.costWithPauseOf(async () => {
+    const { signal } = enough;
+    const report = await store.admin.fsck({ verify: false, signal, onProgress }).catch((error) => {
+      if (!signal.aborted) throw error;
+    });
+    if (report === undefined) return;
+    assert.deepEqual([report.blocks, report.problems], [objectsIn(shape), []]);
+    checked = report.blocks;
   });
   const { user, system } = process.cpuUsage(before);
   return {
-    '`fsck` without reading blocks: CPU of the node, s': cpuMs / 1000,
-    '`fsck` without reading blocks: CPU of the client, s': (user + system) / 1e6,
+    '`fsck` without reading blocks, for each object: CPU of the node, ms': cpuMs / checked,
+    '`fsck` without reading blocks, for each object: CPU of the client, ms':
+      (user + system) / 1000 / checked,
+    '`fsck` without reading blocks: the longest pause, ms': pauseMs,
   };
 }
 
@@ -110,19 +156,18 @@ async function trickle({ node, seconds }: Subject): Promise<Figures> {
   return await lonePut(node.machine.s3, node.drives, seconds);
 }
 
-/** Hides the first half of the objects behind delete markers. */
+/** Hides the first half of the objects, within a limit, behind delete markers. */
 async function markers({ node, shape }: Subject): Promise<Figures> {
   await node.run();
   const { s3 } = node.machine;
   await using store = await node.machine.connect();
   await store.updateBucket(BUCKET, { set: { versioning: 'enabled' } });
   const list = () => s3.send(new ListObjectsV2Command({ Bucket: BUCKET, MaxKeys: 10 }));
-  const listingMs = async (): Promise<number> => {
-    await inParallel(LISTINGS, 1, list);
-    return (await node.costOf(() => inParallel(LISTINGS, 1, list))).cpuMs / LISTINGS;
-  };
-  const freshMs = await listingMs();
-  const keys = namesIn(shape).flatMap((Key) => (Key < '5' ? { Key } : []));
+  const freshMs = await meanCpuMs(node, list);
+  const keys = namesIn(shape)
+    .sort()
+    .slice(0, Math.min(MAX_MARKERS, objectsIn(shape) / 2))
+    .map((Key) => ({ Key }));
   const added = await node.costOf(async () => {
     for (let at = 0; at < keys.length; at += DELETES_PER_REQUEST) {
       const Delete = { Quiet: true, Objects: keys.slice(at, at + DELETES_PER_REQUEST) };
@@ -132,7 +177,7 @@ async function markers({ node, shape }: Subject): Promise<Figures> {
   });
   return {
     'a listing of ten keys: CPU, ms': freshMs,
-    'the same behind delete markers for half of the objects, ms': await listingMs(),
+    'the same behind the delete markers, ms': await meanCpuMs(node, list),
     'adding a delete marker: CPU, ms': added.cpuMs / keys.length,
     'adding a delete marker: written, kB': added.writtenBytes / keys.length / 1000,
   };
@@ -162,6 +207,7 @@ async function sweep({ node, shape }: Subject): Promise<Figures> {
 /** Watches a counter of bytes once it rises. Its rate counts until it has last risen. */
 async function progressOf({ node, seconds }: Subject, metric: string) {
   const read = () => node.machine.metric(metric);
+  await node.ask('begin-pauses');
   await until(`a rise of ${metric}`, async () => (await read()) > 0);
   let [mebibytes, rate] = [0, Number.NaN];
   const { seeks } = await node.costOf(async () => {
@@ -172,7 +218,8 @@ async function progressOf({ node, seconds }: Subject, metric: string) {
       if (now > mebibytes) [mebibytes, rate] = [now, (1000 * now) / (performance.now() - startMs)];
     }
   });
-  return { rate, seeksPerGibibyte: (1024 * seeks) / mebibytes };
+  const pauseMs = await node.ask('longest-pause');
+  return { rate, pauseMs, seeksPerGibibyte: (1024 * seeks) / mebibytes };
 }
 
 async function rebuild(subject: Subject): Promise<Figures> {
@@ -183,10 +230,14 @@ async function rebuild(subject: Subject): Promise<Figures> {
   drive.pull();
   drive.format();
   drive.mount();
-  const { rate, seeksPerGibibyte } = await progressOf(subject, 'datanode_copied_bytes_total');
+  const { rate, pauseMs, seeksPerGibibyte } = await progressOf(
+    subject,
+    'datanode_copied_bytes_total',
+  );
   return {
     'rebuilding a drive, MiB/s': rate,
     'rebuilding a drive: seeks for each GiB': seeksPerGibibyte,
+    'losing and rebuilding a drive: the longest pause, ms': pauseMs,
   };
 }
 
@@ -195,13 +246,13 @@ async function scrub(subject: Subject): Promise<Figures> {
   await node.end('stop');
   await setVerifiedAt(node.machine.disks, Date.now() - 90 * DAY_MS);
   await node.machine.start(settingFlags(NO_TIMED_BACKUP));
-  const { rate } = await progressOf(subject, 'datanode_scrubbed_bytes_total');
+  const { rate, pauseMs } = await progressOf(subject, 'datanode_scrubbed_bytes_total');
   await node.end('stop');
   await setVerifiedAt(node.machine.disks, Date.now());
-  return { 'a scrub that is overdue, MiB/s': rate };
+  return { 'a scrub that is overdue, MiB/s': rate, 'a scrub: the longest pause, ms': pauseMs };
 }
 
 export const ROWS = {
-  ...{ metadata, start, backup, crash, idle, memory, fsck },
+  ...{ metadata, start, backup, crash, idle, memory, status, fsck },
   ...{ trickle, markers, scrub, sweep, rebuild },
 };

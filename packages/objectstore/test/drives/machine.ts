@@ -8,7 +8,7 @@ import { COMMAND_PATH } from '#src/testing/index.js';
 
 export const BUCKET = 'data';
 export const CREDENTIALS = { accessKeyId: 'test-key', secretAccessKey: 'test-secret-test-secret' };
-const [METRICS_OFFSET, S3_OFFSET] = [6, 7];
+const [METRICS_OFFSET, S3_OFFSET, CONSOLE_OFFSET] = [6, 7, 8];
 const KEPT_LINES = 100;
 const SILENCE_MS = 120_000;
 
@@ -25,6 +25,7 @@ export const settingFlags = (...settings: string[]): string[] =>
 
 export interface MachineOptions {
   readonly nodeFlags?: readonly string[];
+  readonly hasConsole?: boolean;
   /** Whether the store gets the access key that `s3` uses. True by default. */
   readonly hasTestKey?: boolean;
 }
@@ -51,6 +52,14 @@ export class Machine implements AsyncDisposable {
     return new Machine(disks, await reservePorts(), options);
   }
 
+  get address(): string {
+    return `127.0.0.1:${this.#ports.port}`;
+  }
+
+  get consoleUrl(): string {
+    return `http://127.0.0.1:${this.#ports.port + CONSOLE_OFFSET}`;
+  }
+
   get child(): ChildProcess {
     return this.assertRunning().child;
   }
@@ -64,10 +73,11 @@ export class Machine implements AsyncDisposable {
   }
 
   async start(flags: readonly string[] = [], env: NodeJS.ProcessEnv = {}): Promise<void> {
-    const { nodeFlags = [], hasTestKey = true } = this.#options;
+    const { nodeFlags = [], hasTestKey = true, hasConsole } = this.#options;
     const { port } = this.#ports;
     const args = [
-      ...[...nodeFlags, COMMAND_PATH, 'start', '--json', '--no-console', '--port', `${port}`],
+      ...[...nodeFlags, COMMAND_PATH, 'start', '--json', '--port', `${port}`],
+      ...(hasConsole ? ['--console-port', `${port + CONSOLE_OFFSET}`] : ['--no-console']),
       ...['--s3-port', `${port + S3_OFFSET}`, '--bucket', BUCKET],
       ...[...this.disks.flatMap((disk) => ['--disk', disk]), ...flags],
     ];
@@ -91,7 +101,7 @@ export class Machine implements AsyncDisposable {
   }
 
   connect(): Promise<ObjectStore> {
-    return ObjectStore.connect(`127.0.0.1:${this.#ports.port}`, { connectTimeoutMs: 60_000 });
+    return ObjectStore.connect(this.address, { connectTimeoutMs: 60_000 });
   }
 
   /** The status and the text of the reply, or undefined while the port is closed. */
