@@ -29,14 +29,14 @@ function countPaths(pattern) {
 
 /** An estimate from the command line. The node warns if its pool turns out to be too small. */
 function countDrives(args, env) {
-  const isServer = args[0] === 'server' || args[0] === 'minio';
+  const takesDrives = ['server', 'minio', 'import-minio'].includes(args[0]);
   const patterns = args.filter((word, n) => {
     const before = args[n - 1] ?? '-';
     if (before === '--disk' || word.startsWith('--disk=')) return true;
     const isValue = before.startsWith('-') && !FLAG_WITHOUT_VALUE.test(before);
-    return isServer && !isValue && !word.startsWith('-') && word !== 'server';
+    return takesDrives && !isValue && !word.startsWith('-') && word !== 'server';
   });
-  if (isServer && patterns.length === 0) {
+  if (takesDrives && patterns.length === 0) {
     // They may be in a file of variables.
     if (!env.MINIO_VOLUMES) return Number.POSITIVE_INFINITY;
     patterns.push(...env.MINIO_VOLUMES.trim().split(/\s+/));

@@ -35,7 +35,7 @@ export interface InventoryOptions {
 }
 
 export async function openStoppedMinio(drives: readonly string[], report: Report): Promise<Source> {
-  const processId = findRunningMinio(drives);
+  const processId = await findRunningMinio(drives);
   if (processId === undefined) return await openDrives(drives, report);
   const problem = `MinIO still runs on these drives, as the process ${processId}`;
   throw withNextStep('PreconditionFailed', problem, 'Stop it, and repeat the import');
@@ -48,17 +48,17 @@ export async function takeInventory(
   const { report, secrets, signal } = options;
   const source = await openStoppedMinio(drives, report);
   const buckets: FoundBucket[] = [];
-  for (const { name, createdMs } of source.buckets(report)) {
+  for (const { name, createdMs } of await source.buckets(report)) {
     if (name.startsWith('.') || name === 'lost+found') continue;
     if (isBucketName(name)) {
       buckets.push(await findBucket(source, name, Math.floor(Math.max(0, createdMs)), options));
-    } else if (hasKeys(source, name)) {
+    } else if (await hasKeys(source, name)) {
       const text = `no bucket of this store can have this name. ${COPY_IT} into another`;
       report({ kind: 'left-out', subject: `the bucket ${name}`, text });
     }
   }
   checkEnoughDrives(source, buckets);
-  if (drives.some((path) => hasUploads(path))) {
+  if ((await Promise.all(drives.map(hasUploads))).includes(true)) {
     const text = 'they are not imported, so their clients must start them again';
     report({ kind: 'note', subject: 'unfinished multipart uploads', text });
   }
@@ -86,15 +86,15 @@ async function findBucket(
   return { ...survey, name, createdMs, settings };
 }
 
-function hasKeys(source: Source, folder: string): boolean {
-  for (const key of source.keys(folder, () => undefined)) if (key !== undefined) return true;
+async function hasKeys(source: Source, folder: string): Promise<boolean> {
+  for await (const key of source.keys(folder, () => undefined)) if (key !== undefined) return true;
   return false;
 }
 
-function hasUploads(drive: string): boolean {
+async function hasUploads(drive: string): Promise<boolean> {
   const folder = `${drive}/${MINIO_FOLDER}/multipart`;
-  for (const { name } of entriesOf(folder)) {
-    for (const _ of entriesOf(`${folder}/${name}`)) return true;
+  for await (const { name } of entriesOf(folder)) {
+    for await (const _ of entriesOf(`${folder}/${name}`)) return true;
   }
   return false;
 }

@@ -33,3 +33,9 @@ export function orUnreadable<Result>(read: () => Result): Result | StoreError {
     throw error;
   }
 }
+
+/** The same for a promise: pass it to `catch`. */
+export function asUnreadable(error: unknown): StoreError {
+  if (isUnreadable(error)) return error;
+  throw error;
+}

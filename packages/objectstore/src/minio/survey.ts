@@ -1,14 +1,10 @@
 /** Reads the metadata of a bucket's keys, to count them and to name those that cannot be read. */
 import { hash } from 'node:crypto';
-import { setImmediate } from 'node:timers/promises';
 import { NULL_VERSION } from '../model/namespace.js';
 import { metadataText } from './drives/quorum.js';
 import { type Source, type SourceKey, type SourceVersion, UNKNOWN_ID } from './drives/source.js';
 import { describeVersion } from './object-fields.js';
 import { orUnreadable, type Remark, type Report } from './report.js';
-
-/** The longest time for which the walk keeps other work of this process waiting. */
-const BUSY_MS = 10;
 
 export interface Amounts {
   /** Versions that are no delete markers. */
@@ -47,12 +43,7 @@ export async function* keysOf(
   report: Report,
   signal: AbortSignal,
 ): AsyncGenerator<SourceKey> {
-  let pausedMs = performance.now();
-  for (const key of source.keys(folder, report)) {
-    if (performance.now() - pausedMs > BUSY_MS) {
-      await setImmediate();
-      pausedMs = performance.now();
-    }
+  for await (const key of source.keys(folder, report)) {
     signal.throwIfAborted();
     if (key !== undefined) yield key;
   }

@@ -17,14 +17,16 @@ import type { Remark } from '../report.js';
 import { readFixture } from '../test/fixture.test-support.js';
 import { drivesFor, inventoryOf, leftOutIn } from '../test/importing.test-support.js';
 import { ageDrive, toXlJson } from '../test/older-formats.test-support.js';
+import { entriesOfAll } from './files.js';
 import { openDrives } from './open.js';
+import { deviceOf } from './running.js';
 import { unpack } from './values.js';
 
 /** The MD5 of each version of a bucket, or why it has none, by the name of MinIO's reply. */
 async function contentsOf(drives: readonly string[], bucket: string, remarks: Remark[] = []) {
   const report = (remark: Remark): void => void remarks.push(remark);
   const contents: Record<string, string> = {};
-  for (const entry of (await openDrives(drives, report)).keys(bucket, report)) {
+  for await (const entry of (await openDrives(drives, report)).keys(bucket, report)) {
     for (const version of entry?.versions ?? []) {
       const md5 = createHash('md5');
       const read = async (): Promise<string> => {
@@ -177,10 +179,10 @@ test('the file system mode gives its files, and names what is no file', async (t
   assert.deepEqual([objects, bytes, settings], [3, 12, { quota: { bytes: 1000 } }]);
   const leftOut = ['old/broken', 'old/link', 'old/resized', 'the bucket Not_Valid'];
   assert.deepEqual(leftOutIn(remarks), leftOut);
-  const metadataOf = (key: string) =>
-    Object.fromEntries(inventory.source.versions(`old/${key}`)[0]!.metadata);
-  assert.equal(metadataOf('a/parts')['x-amz-meta-colour'], 'red');
-  assert.equal(metadataOf('page.html')['content-type'], 'text/html');
+  const metadataOf = async (key: string) =>
+    Object.fromEntries((await inventory.source.versions(`old/${key}`))[0]!.metadata);
+  assert.equal((await metadataOf('a/parts'))['x-amz-meta-colour'], 'red');
+  assert.equal((await metadataOf('page.html'))['content-type'], 'text/html');
   const contents = await contentsOf([root], 'old');
   assert.equal(contents['get old/a/parts null'], 'e80b5017098950fc58aad83c8c14978e');
   assert.equal(contents['get old/folder/ null'], 'd41d8cd98f00b204e9800998ecf8427e');
@@ -189,4 +191,24 @@ test('the file system mode gives its files, and names what is no file', async (t
 test('nested arrays cannot take the memory', () => {
   const bomb = Buffer.alloc(300_000, Buffer.of(0xdc, 0x27, 0x10));
   assert.throws(() => unpack(bomb, 10_000).next(), /its arrays are too long/);
+});
+
+test('long folders on several drives give each name once', async (t) => {
+  const folders = drivesFor(t, /none/).map((drive) => join(drive, 'long'));
+  for (const [at, folder] of folders.entries()) {
+    for (let n = 0; n < 256; n++) mkdirSync(join(folder, `${100 * at + n}`), { recursive: true });
+  }
+  for (const maxSeenNames of [10, 300, 1000]) {
+    const names = [];
+    for await (const { name } of entriesOfAll(folders, maxSeenNames)) names.push(name);
+    assert.deepEqual([names.length, new Set(names).size], [556, 556]);
+  }
+});
+
+test("the device of another MinIO's drive is known without asking the drive", () => {
+  const mounts = '1 0 8:1 / / rw\n3 2 8:3 / /mnt/a\\040b rw\n2 1 8:2 / /mnt rw\n';
+  assert.deepEqual(
+    ['/data', '/mnt', '/mnt/a bc', '/mnt/a b/c'].map((path) => deviceOf(path, mounts)),
+    [undefined, '8:2', '8:2', '8:3'],
+  );
 });

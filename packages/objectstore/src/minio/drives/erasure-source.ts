@@ -3,12 +3,27 @@
  * with an `xl.meta` on each drive of one erasure set. Its versions can lie in several pools.
  */
 import { counted } from '../../model/text.js';
-import { orUnreadable, type Report } from '../report.js';
-import { entriesOf, entriesOfAll, oddityOf, readSmallFile, statsOf } from './files.js';
+import { asUnreadable, type Report } from '../report.js';
+import {
+  entriesOf,
+  entriesOfAll,
+  findSmallFile,
+  foldersIn,
+  oddityOf,
+  type SmallFile,
+  statsOf,
+} from './files.js';
 import type { Hashes } from './hashes.js';
 import { type Copy, judgeVersions, type Verdict } from './quorum.js';
 import { type Holder, isMislabelled, isProvedByShards, readPart } from './shards.js';
-import { type Source, type SourceKey, type SourceVersion, unknownVersion } from './source.js';
+import {
+  type Source,
+  type SourceBucket,
+  type SourceKey,
+  type SourceVersion,
+  unknownVersion,
+} from './source.js';
+import { type Listing, type Visit, walkTree } from './tree-walk.js';
 import { type DriveVersion, MAX_META_BYTES, parseXlJson, parseXlMeta } from './xl-meta.js';
 
 export interface Drive {
@@ -29,6 +44,12 @@ export interface ErasureSet {
 const DIRECTORY_SUFFIX = /__XLDIR__$/;
 const OWN_FILE = /^(xl\.meta(\.bkp)?|xl\.json|part\.\d+)$/;
 const DATA_FOLDER = /^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|legacy)$/;
+/** Of the metadata of one key on all drives. Keys with more are read one at a time. */
+const LARGE_KEY_BYTES = 4 * 1024 * 1024;
+
+type MetaFile = SmallFile & { readonly isJson: boolean };
+/** The metadata files of one key, before they are read. */
+type MetaFiles = ReadonlyMap<Drive, MetaFile | Error | undefined>;
 
 /** What the drives have at one path. */
 interface Found {
@@ -36,7 +57,7 @@ interface Found {
   readonly remnants: Extract<Verdict, { why: string }>[];
   readonly dataFolders: Set<string>;
   hasMetadata: boolean;
-  heldBytes: number;
+  readonly heldBytes: number;
 }
 
 export class ErasureSource implements Source {
@@ -61,82 +82,116 @@ export class ErasureSource implements Source {
       all === 1 ? '1 drive' : `${drives} in ${counted(sets.length, 'erasure set')}`;
   }
 
-  buckets(report: Report): { name: string; createdMs: number }[] {
-    const names = [...entriesOfAll(this.#roots)]
-      .filter((entry) => entry.isDirectory() || entry.isSymbolicLink())
-      .map(({ name }) => name);
-    return [...new Set(names)].sort().flatMap((name) => {
-      const statsOn = ({ path }: Drive) => statsOf(`${path}/${name}`) ?? [];
+  async buckets(report: Report): Promise<SourceBucket[]> {
+    const buckets: SourceBucket[] = [];
+    for (const name of await foldersIn(this.#roots)) {
+      const stats = await this.#onEachDrive(({ path }) => statsOf(`${path}/${name}`));
       const exists = this.#sets.some(({ drives }) => {
         const voters = drives.filter((one) => !one.isHealing).length;
-        return 2 * drives.flatMap(statsOn).length >= Math.max(1, voters);
+        return 2 * drives.filter((one) => stats.get(one)).length >= Math.max(1, voters);
       });
-      const times = this.#sets.flatMap(({ drives }) => drives.flatMap(statsOn));
-      if (exists) return { name, createdMs: Math.min(...times.map(({ mtimeMs }) => mtimeMs)) };
-      if (name.startsWith('.') || name === 'lost+found') return [];
-      const text = 'too few drives have this folder, so it is no bucket at MinIO either';
-      report({ kind: 'note', subject: name, text });
-      return [];
-    });
+      if (exists) {
+        const times = [...stats.values()].flatMap((one) => one?.mtimeMs ?? []);
+        buckets.push({ name, createdMs: Math.min(...times) });
+      } else if (!name.startsWith('.') && name !== 'lost+found') {
+        const text = 'too few drives have this folder, so it is no bucket at MinIO either';
+        report({ kind: 'note', subject: name, text });
+      }
+    }
+    return buckets;
   }
 
-  keys(folder: string, report: Report): Iterable<SourceKey | undefined> {
-    return this.#walk(folder, folder, undefined, report);
+  keys(folder: string, report: Report): AsyncIterable<SourceKey | undefined> {
+    return walkTree(this.#list(folder, folder, undefined, report));
   }
 
-  versions(path: string): readonly SourceVersion[] {
-    return this.#find(path).versions;
+  async versions(path: string): Promise<readonly SourceVersion[]> {
+    return (await this.#find(path, await this.#locate(path))).versions;
   }
 
-  /** A key's folder can hold further keys, as with `a` and `a/b`. */
-  *#walk(
+  async #onEachDrive<Result>(read: (drive: Drive) => Promise<Result>): Promise<Map<Drive, Result>> {
+    const drives = this.#sets.flatMap((set) => set.drives);
+    return new Map(await Promise.all(drives.map(async (one) => [one, await read(one)] as const)));
+  }
+
+  /**
+   * A key's folder can hold further keys, as with `a` and `a/b`. `dataFolders` is undefined in a
+   * folder that has no metadata.
+   */
+  async *#list(
     top: string,
     path: string,
-    found: Found | undefined,
+    dataFolders: ReadonlySet<string> | undefined,
     report: Report,
-  ): Generator<SourceKey | undefined> {
+  ): Listing<SourceKey> {
     const folders = this.#roots.map((root) => `${root}/${path}`);
-    for (const entry of entriesOfAll(folders)) {
+    for await (const entry of entriesOfAll(folders)) {
       const { name } = entry;
       const subject = `${path}/${name}`;
-      const oddity = oddityOf(entry, folders);
+      const oddity = await oddityOf(entry, folders);
       if (oddity !== undefined) {
         report({ kind: 'left-out', subject, text: oddity });
       } else if (!entry.isDirectory()) {
         if (OWN_FILE.test(name) && path !== top) continue;
         const text = 'MinIO has not written this file, and does not serve it. Store it with `put`';
         report({ kind: 'note', subject, text });
-      } else if (!found?.dataFolders.has(name)) {
-        const child = this.#find(subject);
-        if (!child.hasMetadata && !found?.hasMetadata && this.#hasParts(subject, name)) {
-          const text = 'it has data and no xl.meta, so MinIO does not serve it either';
-          report({ kind: 'note', subject: path, text });
-        }
-        yield keyOf(top, subject, child, report);
-        yield* this.#walk(top, subject, child, report);
+      } else if (!dataFolders?.has(name)) {
+        const mayBeData = dataFolders === undefined && DATA_FOLDER.test(name);
+        yield () => this.#visit(top, subject, mayBeData, report);
       }
     }
   }
 
-  #hasParts(path: string, name: string): boolean {
-    const isPart = (root: string): boolean => {
-      for (const entry of entriesOf(`${root}/${path}`)) {
+  async #visit(
+    top: string,
+    path: string,
+    mayBeData: boolean,
+    report: Report,
+  ): ReturnType<Visit<SourceKey>> {
+    const files = await this.#locate(path);
+    const read = async () => {
+      const found = await this.#find(path, files);
+      if (mayBeData && !found.hasMetadata && (await this.#hasParts(path))) {
+        const text = 'it has data and no xl.meta, so MinIO does not serve it either';
+        report({ kind: 'note', subject: path.slice(0, path.lastIndexOf('/')), text });
+      }
+      const dataFolders = found.hasMetadata ? found.dataFolders : undefined;
+      const children = this.#list(top, path, dataFolders, report);
+      return { item: keyOf(top, path, found, report), children };
+    };
+    return sizeOf(files) > LARGE_KEY_BYTES ? read : await read();
+  }
+
+  async #hasParts(path: string): Promise<boolean> {
+    const isPart = async (root: string): Promise<boolean> => {
+      for await (const entry of entriesOf(`${root}/${path}`)) {
         return entry.isFile() && entry.name.startsWith('part.');
       }
       return false;
     };
-    return DATA_FOLDER.test(name) && this.#roots.some(isPart);
+    return (await Promise.all(this.#roots.map(isPart))).includes(true);
   }
 
-  #find(path: string): Found {
+  #locate(path: string): Promise<MetaFiles> {
+    return this.#onEachDrive((drive) => findMetaFile(`${drive.path}/${path}`).catch(asUnreadable));
+  }
+
+  async #find(path: string, files: MetaFiles): Promise<Found> {
+    const contents = await this.#onEachDrive(async (drive) => {
+      const file = files.get(drive);
+      if (file === undefined || file instanceof Error) return file;
+      const parse = (bytes: Buffer) =>
+        file.isJson ? parseXlJson(bytes) : parseXlMeta(bytes, this.#hashes);
+      return await file.read().then(parse).catch(asUnreadable);
+    });
     const found: Found = {
       versions: [],
       remnants: [],
       dataFolders: new Set(),
       hasMetadata: false,
-      heldBytes: 0,
+      heldBytes: sizeOf(files),
     };
-    for (const set of this.#sets) this.#findIn(set, path, found);
+    for (const set of this.#sets) this.#findIn(set, path, contents, found);
     // While MinIO moves a version to another pool, both have it.
     const byId = new Map<string, SourceVersion>();
     for (const version of found.versions.reverse().sort(byAge)) {
@@ -148,14 +203,19 @@ export class ErasureSource implements Source {
     return { ...found, versions: [...byId.values()] };
   }
 
-  #findIn({ size, drives }: ErasureSet, path: string, found: Found): void {
+  #findIn(
+    { size, drives }: ErasureSet,
+    path: string,
+    contents: ReadonlyMap<Drive, DriveVersion[] | Error | undefined>,
+    found: Found,
+  ): void {
     const copies: Copy[] = [];
     const failures: string[] = [];
     let unknown = size - drives.length;
     for (const drive of drives) {
       const { position } = drive;
       const folder = `${drive.path}/${path}`;
-      const versions = orUnreadable(() => this.#read(folder, found));
+      const versions = contents.get(drive);
       if (versions instanceof Error) failures.push(`${folder}: ${versions.message}`);
       else for (const version of versions ?? []) copies.push({ folder, position, version });
       if (versions instanceof Error || drive.isHealing) unknown++;
@@ -173,17 +233,11 @@ export class ErasureSource implements Source {
     }
   }
 
-  #read(folder: string, found: Found): DriveVersion[] | undefined {
-    const file = readSmallFile(`${folder}/xl.meta`, MAX_META_BYTES);
-    found.heldBytes += file?.length ?? 0;
-    if (file !== undefined) return parseXlMeta(file, this.#hashes);
-    const json = readSmallFile(`${folder}/xl.json`, MAX_META_BYTES);
-    return json && parseXlJson(json);
-  }
-
   #versionOf(verdict: Verdict): SourceVersion {
     const { versionId, modifiedNs, isMarker, size, metadata, parts } = verdict.version;
     const copies = verdict.kind === 'exists' ? verdict.copies : [];
+    const hashes = this.#hashes;
+    const holders = async () => (await Promise.all(copies.map(holderOf))).flat();
     return {
       versionId,
       modifiedNs,
@@ -197,11 +251,24 @@ export class ErasureSource implements Source {
         ({ position, version: { erasure } }) =>
           erasure !== undefined && isMislabelled({ position, erasure }),
       ),
-      isProvedByDrives: (signal) =>
-        isProvedByShards(copies.flatMap(holderOf), parts, this.#hashes, signal),
-      read: (part) => readPart(copies.flatMap(holderOf), part, this.#hashes),
+      isProvedByDrives: async (signal) => isProvedByShards(await holders(), parts, hashes, signal),
+      async *read(part) {
+        yield* readPart(await holders(), part, hashes);
+      },
     };
   }
+}
+
+async function findMetaFile(folder: string): Promise<MetaFile | undefined> {
+  const meta = await findSmallFile(`${folder}/xl.meta`, MAX_META_BYTES);
+  const file = meta ?? (await findSmallFile(`${folder}/xl.json`, MAX_META_BYTES));
+  return file && { size: file.size, read: file.read, isJson: meta === undefined };
+}
+
+function sizeOf(files: MetaFiles): number {
+  let bytes = 0;
+  for (const file of files.values()) if (!(file instanceof Error)) bytes += file?.size ?? 0;
+  return bytes;
 }
 
 function keyOf(top: string, path: string, found: Found, report: Report): SourceKey | undefined {
@@ -215,12 +282,12 @@ function keyOf(top: string, path: string, found: Found, report: Report): SourceK
   return versions.length === 0 ? undefined : { key, versions, heldBytes };
 }
 
-function holderOf({ folder, position, version }: Copy): Holder[] {
+async function holderOf({ folder, position, version }: Copy): Promise<Holder[]> {
   const { erasure, inline, metadata, parts } = version;
   if (erasure?.distribution[position] === undefined) return [];
   if (erasure.fileSums !== undefined) {
     // The parts of an `xl.json` move into this folder when the key gets another version.
-    const hasMoved = statsOf(`${folder}/legacy/part.${parts[0]?.number}`)?.isFile();
+    const hasMoved = (await statsOf(`${folder}/legacy/part.${parts[0]?.number}`))?.isFile();
     return [
       { folder, position, erasure: { ...erasure, dataFolder: hasMoved ? 'legacy' : '' }, inline },
     ];
@@ -230,7 +297,7 @@ function holderOf({ folder, position, version }: Copy): Holder[] {
     inline !== undefined &&
     !metadata.has('x-minio-internal-inline-data') &&
     erasure.dataFolder !== '' &&
-    statsOf(`${folder}/${erasure.dataFolder}`) !== undefined;
+    (await statsOf(`${folder}/${erasure.dataFolder}`)) !== undefined;
   return [{ folder, position, erasure, inline: isInFile ? undefined : inline }];
 }
 

@@ -2,20 +2,23 @@
  * MinIO's file system mode, which a single drive had until 2022. An object is a plain file, and its
  * metadata is in `.minio.sys/buckets/BUCKET/KEY/fs.json` unless the file was put there directly.
  */
-import { createReadStream, lstatSync } from 'node:fs';
+import { createReadStream } from 'node:fs';
+import { lstat } from 'node:fs/promises';
 import { extname } from 'node:path';
 import mime from 'mime';
 import { MINIO_FOLDER } from '../../model/minio-volume.js';
 import { NULL_VERSION } from '../../model/namespace.js';
-import { orUnreadable, type Report, unreadable } from '../report.js';
-import { entriesOf, failureOf, oddityOf, readSmallFile, statsOf } from './files.js';
+import { asUnreadable, type Report, unreadable } from '../report.js';
+import { entriesOf, failureOf, foldersIn, oddityOf, readSmallFile, statsOf } from './files.js';
 import {
   type Source,
+  type SourceBucket,
   type SourceKey,
   type SourcePart,
   type SourceVersion,
   unknownVersion,
 } from './source.js';
+import { type Listing, walkTree } from './tree-walk.js';
 import { fieldsOf, listOf, metadataOf, parseJson } from './values.js';
 import { partOf } from './xl-meta.js';
 
@@ -37,53 +40,52 @@ export class FolderSource implements Source {
     this.#root = root;
   }
 
-  buckets(): { name: string; createdMs: number }[] {
-    return [...entriesOf(this.#root)]
-      .filter((entry) => entry.isDirectory() || entry.isSymbolicLink())
-      .map(({ name }) => name)
-      .sort()
-      .map((name) => ({ name, createdMs: statsOf(`${this.#root}/${name}`)?.mtimeMs ?? 0 }));
+  async buckets(): Promise<SourceBucket[]> {
+    const describe = async (name: string) => {
+      return { name, createdMs: (await statsOf(`${this.#root}/${name}`))?.mtimeMs ?? 0 };
+    };
+    return await Promise.all((await foldersIn([this.#root])).map(describe));
   }
 
-  keys(folder: string, report: Report): Iterable<SourceKey | undefined> {
-    return this.#walk(folder, folder, report);
+  keys(folder: string, report: Report): AsyncIterable<SourceKey | undefined> {
+    return walkTree(this.#list(folder, folder, report));
   }
 
-  versions(path: string): readonly SourceVersion[] {
-    const version = orUnreadable(() => this.#describe(path));
+  async versions(path: string): Promise<readonly SourceVersion[]> {
+    const version = await this.#describe(path).catch(asUnreadable);
     if (version instanceof Error) return [unknownVersion(version.message)];
     return version === undefined ? [] : [version];
   }
 
-  *#walk(top: string, path: string, report: Report): Generator<SourceKey | undefined> {
-    const keyAt = (subject: string): SourceKey | undefined => {
-      const versions = this.versions(subject);
+  async *#list(top: string, path: string, report: Report): Listing<SourceKey> {
+    const keyAt = (subject: string) => async () => {
+      const versions = await this.versions(subject);
       const key = subject.slice(top.length + 1);
-      return versions.length === 0 ? undefined : { key, versions, heldBytes: 0 };
+      return versions.length === 0 ? {} : { item: { key, versions, heldBytes: 0 } };
     };
     const folder = `${this.#root}/${path}`;
     let isEmpty = true;
-    for (const entry of entriesOf(folder)) {
+    for await (const entry of entriesOf(folder)) {
       isEmpty = false;
       const subject = `${path}/${entry.name}`;
-      const oddity = oddityOf(entry, [folder]);
+      const oddity = await oddityOf(entry, [folder]);
       if (oddity !== undefined) report({ kind: 'left-out', subject, text: oddity });
-      else if (entry.isDirectory()) yield* this.#walk(top, subject, report);
-      else yield keyAt(subject);
+      else if (!entry.isDirectory()) yield keyAt(subject);
+      else yield async () => ({ children: this.#list(top, subject, report) });
     }
     // An empty folder is how this mode stores a key that ends with a slash.
-    yield isEmpty && path !== top ? keyAt(`${path}/`) : undefined;
+    if (isEmpty && path !== top) yield keyAt(`${path}/`);
   }
 
-  #describe(path: string): SourceVersion | undefined {
+  async #describe(path: string): Promise<SourceVersion | undefined> {
     const file = `${this.#root}/${path}`;
-    if (statsOf(file) === undefined) return undefined;
-    const stats = lstatSync(file, { bigint: true });
+    if ((await statsOf(file)) === undefined) return undefined;
+    const stats = await lstat(file, { bigint: true });
     const isFolder = path.endsWith('/');
     if (!isFolder && stats.isDirectory()) return undefined;
     if (!isFolder && !stats.isFile()) throw unreadable('it is no regular file');
     const size = isFolder ? 0 : Number(stats.size);
-    const stored = isFolder ? undefined : this.#readJson(path);
+    const stored = isFolder ? undefined : await this.#readJson(path);
     const metadata = stored?.metadata ?? new Map<string, string>();
     if (!metadata.get('etag')) {
       metadata.set('etag', isFolder ? EMPTY_MD5 : metadata.get('md5sum') || NO_ETAG);
@@ -109,14 +111,12 @@ export class FolderSource implements Source {
     };
   }
 
-  #readJson(path: string): { metadata: Map<string, string>; parts: SourcePart[] } | undefined {
+  async #readJson(path: string): Promise<ReturnType<typeof parseFsJson> | undefined> {
     const file = `${this.#root}/${MINIO_FOLDER}/buckets/${path}/fs.json`;
-    const parsed = orUnreadable(() => {
-      const bytes = readSmallFile(file, MAX_JSON_BYTES);
+    const parsed = await readSmallFile(file, MAX_JSON_BYTES)
       // MinIO creates the file empty, to lock it.
-      if (bytes === undefined || bytes.length === 0) return undefined;
-      return parseFsJson(bytes);
-    });
+      .then((bytes) => (bytes?.length ? parseFsJson(bytes) : undefined))
+      .catch(asUnreadable);
     if (parsed instanceof Error) throw unreadable(`${file}: ${parsed.message}`);
     return parsed;
   }

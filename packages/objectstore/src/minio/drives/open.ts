@@ -1,9 +1,9 @@
 /** Finds out from `format.json` on each drive what the drives are, and whether enough are there. */
-import { realpathSync, statSync } from 'node:fs';
+import { realpath } from 'node:fs/promises';
 import * as v from 'valibot';
 import { messageOf, type StoreError, withNextStep } from '../../model/errors.js';
 import { MINIO_FOLDER } from '../../model/minio-volume.js';
-import { isUnreadable, orUnreadable, type Report, unreadable } from '../report.js';
+import { asUnreadable, isUnreadable, type Report, unreadable } from '../report.js';
 import { type Drive, type ErasureSet, ErasureSource } from './erasure-source.js';
 import { readSmallFile, statsOf } from './files.js';
 import { FolderSource } from './folder-source.js';
@@ -36,7 +36,7 @@ const FORMAT = v.variant('format', [
 ]);
 
 type Format = v.InferOutput<typeof FORMAT>;
-type Formatted = { readonly path: string; readonly format: Format };
+type Formatted = { readonly path: string; readonly format: Format; readonly isHealing: boolean };
 
 const refusal = (problem: string, next: string): StoreError =>
   withNextStep('InvalidArgument', problem, next);
@@ -56,14 +56,11 @@ export function parseFormat(bytes: Buffer): Format {
 export async function openDrives(paths: readonly string[], report: Report): Promise<Source> {
   const drives: Formatted[] = [];
   const unusable: [path: string, why: string][] = [];
-  for (const given of new Set(paths.map(realPathOf))) {
-    const format = orUnreadable(() => {
-      const bytes = readSmallFile(`${given}/${MINIO_FOLDER}/format.json`, MAX_FORMAT_BYTES);
-      if (bytes === undefined) throw unreadable('there is none');
-      return parseFormat(bytes);
-    });
-    if (!(format instanceof Error)) drives.push({ path: given, format });
-    else unusable.push([given, `${MINIO_FOLDER}/format.json is unreadable: ${format.message}`]);
+  const real = [...new Set(await Promise.all(paths.map(realPathOf)))];
+  const read = async (path: string) => [path, await readDrive(path).catch(asUnreadable)] as const;
+  for (const [path, drive] of await Promise.all(real.map(read))) {
+    if (!(drive instanceof Error)) drives.push(drive);
+    else unusable.push([path, `${MINIO_FOLDER}/format.json is unreadable: ${drive.message}`]);
   }
   const [first] = drives;
   if (first === undefined) {
@@ -89,25 +86,25 @@ export async function openDrives(paths: readonly string[], report: Report): Prom
 
 const isOfFolders = ({ format }: Format): boolean => format === 'fs';
 
-function realPathOf(path: string): string {
-  try {
-    return statSync(path).isDirectory() ? realpathSync(path) : path;
-  } catch {
-    // Reading its `format.json` meets the same failure, and reports it.
-    return path;
-  }
+/** Reading its `format.json` meets the same failure, and reports it. */
+const realPathOf = (path: string): Promise<string> => realpath(path).catch(() => path);
+
+async function readDrive(path: string): Promise<Formatted> {
+  const bytes = await readSmallFile(`${path}/${MINIO_FOLDER}/format.json`, MAX_FORMAT_BYTES);
+  if (bytes === undefined) throw unreadable('there is none');
+  const healing = await statsOf(`${path}/${MINIO_FOLDER}/buckets/.healing.bin`);
+  return { path, format: parseFormat(bytes), isHealing: healing !== undefined };
 }
 
 function poolsOf(drives: readonly Formatted[]): ErasureSet[][] {
   const byId = new Map<string, Drive>();
   const layouts = new Map<string, { path: string; sets: string[][] }>();
-  for (const { path, format } of drives) {
+  for (const { path, format, isHealing } of drives) {
     if (format.format === 'fs') continue;
     const twin = byId.get(format.xl.this);
     if (twin !== undefined) {
       throw refusal(`${twin.path} and ${path} are copies of one drive`, 'Leave out the older');
     }
-    const isHealing = statsOf(`${path}/${MINIO_FOLDER}/buckets/.healing.bin`) !== undefined;
     const position = Math.max(...format.xl.sets.map((ids) => ids.indexOf(format.xl.this)));
     byId.set(format.xl.this, { path, position, isHealing });
     layouts.set(JSON.stringify(format.xl.sets), { path, sets: format.xl.sets });

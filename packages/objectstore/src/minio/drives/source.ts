@@ -43,6 +43,11 @@ export interface SourceKey {
   readonly heldBytes: number;
 }
 
+export interface SourceBucket {
+  readonly name: string;
+  readonly createdMs: number;
+}
+
 export interface Source {
   /** MinIO's id of the deployment. */
   readonly id: string;
@@ -52,14 +57,14 @@ export interface Source {
   readonly driveCount: number;
   readonly missingDrives: number;
   /** The folders that MinIO takes for buckets, sorted, with the times of the folders. */
-  buckets(report: Report): { name: string; createdMs: number }[];
+  buckets(report: Report): Promise<SourceBucket[]>;
   /**
    * The keys below a folder of the drives, in any order. For each folder that is no key it yields
-   * `undefined`, so that the caller can let other work run.
+   * `undefined`, so that the caller can stop at any time.
    */
-  keys(folder: string, report: Report): Iterable<SourceKey | undefined>;
+  keys(folder: string, report: Report): AsyncIterable<SourceKey | undefined>;
   /** The versions of the key at this path, oldest first. */
-  versions(path: string): readonly SourceVersion[];
+  versions(path: string): Promise<readonly SourceVersion[]>;
 }
 
 export const UNKNOWN_ID = 'unknown';
@@ -83,7 +88,7 @@ export function unknownVersion(problem: string): SourceVersion {
 
 /** Reads one of MinIO's own files, by its path below `.minio.sys`. Undefined if there is none. */
 export async function readSystemFile(source: Source, path: string): Promise<Buffer | undefined> {
-  const version = source.versions(`${MINIO_FOLDER}/${path}`).at(-1);
+  const version = (await source.versions(`${MINIO_FOLDER}/${path}`)).at(-1);
   if (version?.problem !== undefined) throw unreadable(version.problem);
   if (version === undefined || version.isMarker) return undefined;
   if (version.size > MAX_SYSTEM_FILE_BYTES) {
