@@ -64,6 +64,9 @@ const SETTINGS: readonly (readonly [what: string, field: string, file: string, r
   ['replication', 'ReplicationConfigXML', 'replication.xml', replicationOf],
 ];
 
+/** The other fields of `.metadata.bin`. Its targets have no effect without replication. */
+const OTHER_FIELD = /^(Name|Created|LockEnabled|BucketTargetsConfig\w+|\w+UpdatedAt)$/;
+
 export async function readBucket(
   source: Source,
   bucket: string,
@@ -98,6 +101,12 @@ export async function readBucket(
       return bytes?.length ? await read(bytes, reading) : {};
     });
     settings = { ...settings, ...some };
+  }
+  for (const [field, value] of Object.entries(stored ?? {})) {
+    const isKnown = OTHER_FIELD.test(field) || SETTINGS.some(([, one]) => one === field);
+    if (isKnown || !value || (value instanceof Uint8Array && value.length === 0)) continue;
+    const text = `this release does not know it. ${SET_IT}`;
+    report({ kind: 'left-out', subject: `the setting ${field} of ${bucket}`, text });
   }
   const createdMs = millisecondsOf(anyTimeOf(stored?.['Created']) ?? 0n);
   return { createdMs: createdMs > 0 && createdMs < 8.64e15 ? createdMs : undefined, settings };
@@ -194,11 +203,26 @@ async function notificationsOf(bytes: Buffer, reading: Reading): Promise<BucketS
       if (unknown.length > 0) reading.note(`this store has no events ${unknown.join(', ')}`);
       const events = given.Event.filter(isEventPattern);
       const id = given.Id || `rule-${at + 1}`;
-      return { id, webhook, events, ...filterOf(given.Filter), target: ['Queue', arn] };
+      return {
+        id,
+        webhook,
+        events,
+        ...plainFilter(filterOf(given.Filter)),
+        target: ['Queue', arn],
+      };
     });
     if (rule?.events.length) notifications.push(rule);
   }
   return notifications.length === 0 ? {} : { notifications };
+}
+
+/** MinIO joins prefix and suffix with a star, and reads the whole as a pattern. */
+function plainFilter(given: ReturnType<typeof filterOf>): ReturnType<typeof filterOf> {
+  const prefix = given.prefix?.replace(/\*$/, '');
+  const suffix = given.suffix?.replace(/^\*/, '');
+  const pattern = [prefix, suffix].find((one) => /[*?]/.test(one ?? ''));
+  if (pattern === undefined) return compact({ prefix, suffix });
+  throw unreadable(`its filter ${pattern} has a wildcard, which this store would take as text`);
 }
 
 async function encryptionOf(bytes: Buffer): Promise<BucketSettings> {

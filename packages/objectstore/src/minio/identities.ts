@@ -1,5 +1,5 @@
 /**
- * Reads MinIO's users, groups, policies, service accounts and webhooks. A user is left out if
+ * Reads MinIO's users, groups, policies and service accounts. A user is left out if
  * anything is unreadable that could have denied it something.
  */
 import { BUILT_IN_POLICIES } from '../model/access/identities.js';
@@ -16,8 +16,10 @@ import {
   listOf,
   millisecondsOf,
   parseJson,
+  textOf,
 } from './drives/values.js';
 import { isUnreadable, type Report, unreadable } from './report.js';
+import type { ServerSettings } from './server-settings.js';
 import { keysOf } from './survey.js';
 import { type MinioSecrets, readSystemJson } from './system-files.js';
 
@@ -47,13 +49,19 @@ export interface Identities {
 }
 
 const IAM = 'config/iam';
-const FILE = /^(policies|groups|users|service-accounts)\/(.+)\/(?:policy|members|identity)\.json$/s;
+const FILE =
+  /^iam\/(policies|groups|users|service-accounts)\/(.+)\/(?:policy|members|identity)\.json$/s;
+/** The other files below `config` that are read elsewhere, or that say nothing about the present. */
+const OTHER_FILE =
+  /^(config\.json|history\/|iam\/(format\.json$|policydb\/(users|groups|service-accounts)\/))/;
+const OF_SESSIONS = /^iam\/(sts|policydb\/sts-users)\//;
 /** Of each kind. The store has no more access keys. */
 const MAX_NAMES = 10_000;
 
 export class IdentityReader {
   readonly #source: Source;
   readonly #secrets: MinioSecrets;
+  readonly #server: ServerSettings;
   readonly #report: Report;
   readonly #policies = new Map<string, string>();
   readonly #brokenPolicies = new Set<string>();
@@ -62,7 +70,9 @@ export class IdentityReader {
   /** Why no user's rights are known. */
   #doubt: string | undefined;
 
-  constructor(source: Source, secrets: MinioSecrets, report: Report) {
+  constructor(source: Source, secrets: MinioSecrets, server: ServerSettings, report: Report) {
+    this.#server = server;
+    this.#doubt = server.doubt;
     this.#source = source;
     this.#secrets = secrets;
     this.#report = report;
@@ -83,7 +93,6 @@ export class IdentityReader {
       }
       return items;
     };
-    const webhooks = await this.#attempt("MinIO's settings", () => this.#webhooks());
     await all('policies', 'policy', (name) => this.#policy(name));
     const groups = await all('groups', 'group', (name) => this.#group(name));
     const users = await all('users', 'user', (name) => this.#user(name));
@@ -91,7 +100,16 @@ export class IdentityReader {
     const accounts = await all('service-accounts', 'service account', (name) =>
       this.#account(name, missing ?? []),
     );
-    return { policies: this.#policies, groups, users, accounts, webhooks: webhooks ?? [] };
+    const { webhooks } = this.#server;
+    const usable = accounts.filter((account) => !this.#isOfDisabledRoot(account, users));
+    return { policies: this.#policies, groups, users, accounts: usable, webhooks };
+  }
+
+  #isOfDisabledRoot({ id, parentId }: Identities['accounts'][number], users: readonly MinioUser[]) {
+    if (this.#server.rootAccess === 'on' || users.some((one) => one.id === parentId)) return false;
+    const text = `it is not imported, because root_access is off and it belongs to ${parentId}`;
+    this.#report({ kind: 'note', subject: `the service account ${id}`, text });
+    return true;
   }
 
   async #names(signal: AbortSignal): Promise<Map<string, string[]>> {
@@ -100,13 +118,25 @@ export class IdentityReader {
       if (remark.kind === 'left-out') this.#doubt = `${remark.subject} is unreadable`;
       if (!remark.subject.includes('/sts')) this.#report(remark);
     };
-    for await (const { key } of keysOf(this.#source, `${MINIO_FOLDER}/${IAM}`, report, signal)) {
+    let hasSessions = false;
+    for await (const { key } of keysOf(this.#source, `${MINIO_FOLDER}/config`, report, signal)) {
       const [, folder, name] = FILE.exec(key) ?? [];
-      if (folder === undefined || name === undefined) continue;
+      if (folder === undefined || name === undefined) {
+        if (OF_SESSIONS.test(key)) hasSessions = true;
+        else if (!OTHER_FILE.test(key)) {
+          const text = 'this store has nothing in the place of these settings';
+          this.#report({ kind: 'note', subject: `${MINIO_FOLDER}/config/${key}`, text });
+        }
+        continue;
+      }
       const list = names.get(folder) ?? [];
       names.set(folder, list);
       if (list.length < MAX_NAMES) list.push(name);
       else report({ kind: 'left-out', subject: key, text: `at most ${MAX_NAMES} are imported` });
+    }
+    if (hasSessions) {
+      const text = 'they are not imported, nor are the rights of users of LDAP or OpenID';
+      this.#report({ kind: 'note', subject: 'temporary credentials', text });
     }
     return names;
   }
@@ -123,27 +153,6 @@ export class IdentityReader {
 
   async #json(path: string): Promise<Fields> {
     return (await readSystemJson(this.#source, path, this.#secrets)) ?? {};
-  }
-
-  /** The settings are lists of keys and values, by subsystem and target. */
-  async #webhooks(): Promise<Webhook[]> {
-    const settings = await this.#json('config/config.json');
-    const targetsOf = (subsystem: string) =>
-      Object.entries(fieldsOf(settings[subsystem] ?? {}, subsystem)).flatMap(([name, list]) => {
-        const pairs = listOf(list, subsystem).map((one) => fieldsOf(one, subsystem));
-        const values = new Map(pairs.map(({ key, value }) => [key, textOf(value)]));
-        return values.get('enable') === 'off' ? [] : [{ name, values }];
-      });
-    if (
-      ['policy_plugin', 'policy_opa'].flatMap(targetsOf).some(({ values }) => values.get('url'))
-    ) {
-      this.#doubt = 'a plugin decided about its rights';
-    }
-    return targetsOf('notify_webhook').flatMap(({ name, values }) => {
-      const url = values.get('endpoint');
-      const token = values.get('auth_token');
-      return url ? [{ name, url, ...(token && { token }) }] : [];
-    });
   }
 
   async #policy(name: string): Promise<void> {
@@ -207,12 +216,17 @@ export class IdentityReader {
     const { key, ...fields } = await this.#credentials('service-accounts', id);
     const parentId = textOf(fields['parentUser']);
     if (missingUsers.includes(parentId)) throw unreadable(`its user ${parentId} was left out`);
+    const { doubt } = this.#server;
+    if (doubt !== undefined) throw unreadable(`${doubt}. Add it with \`mc admin\``);
     // Its own policy is a claim of its token.
     const [, payload = ''] = textOf(fields['sessionToken']).split('.');
     const claims = fieldsOf(parseJson(Buffer.from(payload, 'base64url')), 'its token');
-    const limitPolicy = Buffer.from(textOf(claims['sessionPolicy']), 'base64').toString();
+    const own = Buffer.from(textOf(claims['sessionPolicy']), 'base64').toString();
+    if (own === '' && claims['sa-policy'] !== 'inherited-policy') {
+      throw unreadable('its policy is missing');
+    }
+    const limitPolicy = own === '' || isBlank(own) ? '' : own;
     if (limitPolicy !== '') parseMinioPolicy(limitPolicy);
-    else if (claims['sa-policy'] !== 'inherited-policy') throw unreadable('its policy is missing');
     const expiresNs = anyTimeOf(fields['expiration'] ?? 0);
     if (expiresNs === undefined) throw unreadable('its expiry is invalid');
     return {
@@ -226,7 +240,8 @@ export class IdentityReader {
   }
 }
 
-function textOf(value: unknown): string {
-  if (value === undefined || value === null || typeof value === 'string') return value ?? '';
-  throw unreadable('it has a field that is not text');
+/** MinIO's console stores this for a key that has its user's rights. */
+function isBlank(policy: string): boolean {
+  const members = Object.values(fieldsOf(parseJson(Buffer.from(policy)), 'its policy'));
+  return members.every((value) => value === '' || value === null);
 }

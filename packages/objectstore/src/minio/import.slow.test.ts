@@ -195,3 +195,11 @@ test('shards that are intact and on the wrong drives fail the check of the ETag'
   assert.deepEqual((await runImport(store, drives)).leftOut, ['plain/grown']);
   assert.equal(await store.client.head('plain', 'grown'), undefined);
 });
+
+test('an imported bucket ignores the public ACL of an upload, as it did (O-100g)', async (t) => {
+  await using store = await newStore();
+  await runImport(store, drivesFor(t, /nothing/));
+  const s3 = clientOf(store.endpoint);
+  await s3.putObject({ Bucket: 'nothing', Key: 'a', Body: 'a', ACL: 'public-read' });
+  assert.equal((await fetch(`${store.endpoint}/nothing/a`, { method: 'HEAD' })).status, 403);
+});

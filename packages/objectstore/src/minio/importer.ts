@@ -6,6 +6,7 @@
  * 3. `importIdentities` creates the users.
  * 4. `publish` makes each bucket appear whole, and records that it is never to be imported again.
  */
+import { findStoredKey } from '../client/access/replaced-keys.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { requireCurrentOm } from '../client/keys/protection.js';
 import { DEFAULT_USER } from '../client/object-store.js';
@@ -33,6 +34,14 @@ const LEVEL = 3;
 const PROVED = ' proved';
 /** A guess of what the metadata of a version takes, with its logs and backups. */
 const BYTES_PER_VERSION = 1024;
+
+/** MinIO ignores the ACL of an upload, so applications send `public-read` to private buckets. */
+const IGNORE_PUBLIC_ACLS = {
+  blockPublicAcls: false,
+  ignorePublicAcls: true,
+  blockPublicPolicy: false,
+  restrictPublicBuckets: false,
+};
 
 export interface ImportOptions {
   readonly report: Report;
@@ -148,6 +157,11 @@ export class Importer {
       if (createdMs > ((await this.#recordOf(name))?.finishedMs ?? -1)) own.push(name);
     }
     await new IdentityImport(this.#identityContext, identities, own).run(signal);
+    const root = this.#inventory.refusedRoot;
+    if (root !== undefined && (await findStoredKey(om, root.id))?.secret === root.secret) {
+      const text = `the store accepts the key ${root.id}. Revoke it if MinIO has refused it`;
+      this.#options.report({ kind: 'left-out', subject: 'the setting api root_access', text });
+    }
   }
 
   async publish(): Promise<void> {
@@ -229,6 +243,7 @@ export class Importer {
   async #acceptedSettings(ref: ImportRef, wanted: BucketSettings): Promise<BucketSettings> {
     const { versioning, objectLock, notifications = [], isEncrypted, encryptionRule } = wanted;
     let settings: BucketSettings = {
+      publicAccessBlock: IGNORE_PUBLIC_ACLS,
       ...(versioning && { versioning }),
       ...(objectLock && { objectLock: {} }),
     };

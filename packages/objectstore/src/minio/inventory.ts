@@ -4,33 +4,29 @@
 import { withNextStep } from '../model/errors.js';
 import { MINIO_FOLDER } from '../model/minio-volume.js';
 import type { BucketSettings } from '../model/namespace.js';
-import { isBucketName } from '../s3/http/request.js';
-import { readBucket } from './bucket-settings.js';
+import {
+  type Configuration,
+  type ConfiguredBucket,
+  type ReadingOptions,
+  readConfiguration,
+} from './configuration.js';
 import { entriesOf } from './drives/files.js';
 import { openDrives } from './drives/open.js';
 import { findRunningMinio } from './drives/running.js';
 import type { Source } from './drives/source.js';
-import { type Identities, IdentityReader } from './identities.js';
-import { COPY_IT, type Report } from './report.js';
+import type { Report } from './report.js';
 import { type BucketSurvey, surveyBucket } from './survey.js';
-import type { MinioSecrets } from './system-files.js';
 
-export interface FoundBucket extends BucketSurvey {
-  readonly name: string;
-  readonly createdMs: number;
-  readonly settings: BucketSettings;
-}
+export type FoundBucket = ConfiguredBucket & BucketSurvey;
 
-export interface Inventory {
+export interface Inventory extends Configuration {
   readonly source: Source;
   readonly buckets: readonly FoundBucket[];
-  readonly identities: Identities;
 }
 
-export interface InventoryOptions {
-  readonly secrets: MinioSecrets;
-  readonly report: Report;
-  readonly signal: AbortSignal;
+export interface InventoryOptions extends ReadingOptions {
+  /** May throw, before the long survey of the objects begins. */
+  onConfiguration?: ((configuration: Configuration) => void) | undefined;
   onKey(): void;
 }
 
@@ -45,34 +41,25 @@ export async function takeInventory(
   drives: readonly string[],
   options: InventoryOptions,
 ): Promise<Inventory> {
-  const { report, secrets, signal } = options;
+  const { report } = options;
   const source = await openStoppedMinio(drives, report);
+  const configuration = await readConfiguration(source, options);
+  options.onConfiguration?.(configuration);
   const buckets: FoundBucket[] = [];
-  for (const { name, createdMs } of await source.buckets(report)) {
-    if (name.startsWith('.') || name === 'lost+found') continue;
-    if (isBucketName(name)) {
-      buckets.push(await findBucket(source, name, Math.floor(Math.max(0, createdMs)), options));
-    } else if (await hasKeys(source, name)) {
-      const text = `no bucket of this store can have this name. ${COPY_IT} into another`;
-      report({ kind: 'left-out', subject: `the bucket ${name}`, text });
-    }
-  }
+  for (const one of configuration.buckets) buckets.push(await findBucket(source, one, options));
   checkEnoughDrives(source, buckets);
   if ((await Promise.all(drives.map(hasUploads))).includes(true)) {
     const text = 'they are not imported, so their clients must start them again';
     report({ kind: 'note', subject: 'unfinished multipart uploads', text });
   }
-  const identities = await new IdentityReader(source, secrets, report).read(signal);
-  return { source, buckets, identities };
+  return { ...configuration, source, buckets };
 }
 
 async function findBucket(
   source: Source,
-  name: string,
-  folderMs: number,
+  { name, createdMs, settings: stored }: ConfiguredBucket,
   options: InventoryOptions,
 ): Promise<FoundBucket> {
-  const { createdMs = folderMs, settings: stored } = await readBucket(source, name, options.report);
   const survey = await surveyBucket(source, name, options);
   // The versions count more than settings that were lost: no lock may end with those.
   const objectLock = stored.objectLock ?? (survey.hasLocks ? {} : undefined);
@@ -84,11 +71,6 @@ async function findBucket(
     ...(objectLock && { objectLock }),
   };
   return { ...survey, name, createdMs, settings };
-}
-
-async function hasKeys(source: Source, folder: string): Promise<boolean> {
-  for await (const key of source.keys(folder, () => undefined)) if (key !== undefined) return true;
-  return false;
 }
 
 async function hasUploads(drive: string): Promise<boolean> {

@@ -33,8 +33,13 @@ export interface Described {
 const INTERNAL = 'x-minio-internal-';
 const USER = 'x-amz-meta-';
 /** What is read elsewhere, or says how MinIO has handled the object. */
-const CONSUMED =
-  /^(etag$|md5sum$|x-minio-internal-|x-amz-(tagging|object-lock-|restore|replication-status))/;
+const CONSUMED = [
+  /^(etag$|md5sum$|x-amz-(tagging|restore|replication-status))/,
+  /^x-amz-object-lock-(mode|legal-hold|retain-until-date)$/,
+  /^x-minio-internal-(actual-(object-)?size|crc|inline-data|healing|data-mov|erasure-upgraded)$/,
+  /^x-minio-internal-(replica|transition|tier-|purgestatus$|.*timestamp$)/,
+  /^x-minio-multipart-checksum/,
+];
 /** The bits of MinIO's kind of checksum. */
 const ALGORITHM_BITS: readonly (readonly [ChecksumAlgorithm, number])[] = [
   ['SHA256', 2],
@@ -62,7 +67,7 @@ export function describeVersion(key: string, version: SourceVersion): Described 
       if (value !== '' && (name !== STORAGE_CLASS || value !== 'STANDARD')) {
         headers.push([name, value]);
       }
-    } else if (!CONSUMED.test(name) && value !== '') dropped.push(name);
+    } else if (!CONSUMED.some((one) => one.test(name)) && value !== '') dropped.push(name);
   }
   const tags = tagsOf(metadata.get('x-amz-tagging') ?? '');
   if ([headers, own, tags].some((pairs) => pairs.flat().join('').length > MAX_PAIRS_CHARACTERS)) {

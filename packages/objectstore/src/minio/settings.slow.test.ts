@@ -1,30 +1,17 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
+import { encode } from '@msgpack/msgpack';
 import { PayloadCipher } from '../s3/admin/payload-cipher.js';
 import { policyFromMinio } from './bucket-policy.js';
 import { ROOT } from './test/content.test-support.js';
-import { drivesFor, inventoryOf, leftOutIn } from './test/importing.test-support.js';
-
-/** A MinIO in the file system mode, which has these files below `.minio.sys`. */
-function minioWith(t: TestContext, files: Record<string, object | string>): string[] {
-  const root = mkdtempSync(join(tmpdir(), 'kontiki-minio-'));
-  t.after(() => rmSync(root, { recursive: true }));
-  const format = { version: '1', format: 'fs', fs: { version: '2' } };
-  mkdirSync(join(root, 'photos'));
-  for (const [name, content] of Object.entries({ ...files, 'format.json': format })) {
-    const path = join(root, '.minio.sys', name);
-    mkdirSync(join(path, '..'), { recursive: true });
-    writeFileSync(
-      path,
-      typeof content === 'string' || content instanceof Buffer ? content : JSON.stringify(content),
-    );
-  }
-  return [root];
-}
+import {
+  drivesFor,
+  inventoryOf,
+  leftOutIn,
+  minioWith,
+  storedSettings,
+} from './test/importing.test-support.js';
 
 const user = (name: string, policy: string) => ({
   [`config/iam/users/${name}/identity.json`]: { credentials: { secretKey: 's', status: 'on' } },
@@ -122,4 +109,90 @@ test("a bucket's policy gives no user a right, and its Deny covers what it did",
     { ...allow, Condition },
     { ...allow, Effect: 'Deny', Action: ['s3:DeleteObject', 's3:DeleteObjectVersion'], Condition },
   ]);
+});
+
+function account(id: string, parentUser: string, policy: string) {
+  const claims = { sessionPolicy: btoa(policy), 'sa-policy': 'embedded-policy' };
+  const sessionToken = `.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.`;
+  const credentials = { secretKey: 's', parentUser, sessionToken };
+  return { [`config/iam/service-accounts/${id}/identity.json`]: { credentials } };
+}
+
+const BLANK = '{"Version":"","Statement":null}';
+
+test("only a blank document gives a service account its user's rights", async (t) => {
+  const empty = '{"Version":"2012-10-17","Statement":null}';
+  const files = { ...account('blank', ROOT.id, BLANK), ...account('empty', ROOT.id, empty) };
+  const { accounts } = (await inventoryOf(minioWith(t, files))).inventory.identities;
+  assert.deepEqual(
+    accounts.map(({ limitPolicy }) => limitPolicy),
+    ['', empty],
+  );
+});
+
+test('no key is imported that a setting or a variable may have limited (O-100g)', async (t) => {
+  const keys = {
+    ...user('ann', 'readwrite'),
+    ...account('anns', 'ann', BLANK),
+    ...account('roots', ROOT.id, BLANK),
+  };
+  const idsWith = async (files: object, variables = {}) => {
+    const { inventory } = await inventoryOf(minioWith(t, { ...keys, ...files }), [], variables);
+    const { users, accounts } = inventory.identities;
+    return [...users, ...accounts].map(({ id }) => id).join();
+  };
+  const noRoot = storedSettings({ api: { root_access: 'off' } });
+  assert.equal(await idsWith(noRoot), 'ann,anns');
+  assert.equal(await idsWith({}, { MINIO_API_ROOT_ACCESS: 'off' }), 'ann,anns');
+  assert.equal(await idsWith(noRoot, { MINIO_API_ROOT_ACCESS: 'on' }), 'ann,anns,roots');
+  assert.equal(await idsWith(storedSettings({ policy_plugin: { url: 'plugin' } })), '');
+  assert.equal(await idsWith({}, { MINIO_POLICY_PLUGIN_URL: 'plugin' }), '');
+  assert.equal(await idsWith({ 'config/config.json': '{' }), '');
+});
+
+test('each stored setting that is neither kept nor harmless is named (O-100g)', async (t) => {
+  assert.deepEqual((await inventoryOf(drivesFor(t, /locked|history/))).remarks, []);
+  const fields = { NewConfigXML: Buffer.from('<New/>'), UnsetConfigXML: Buffer.alloc(0) };
+  const { remarks } = await inventoryOf(
+    minioWith(t, {
+      ...storedSettings({
+        api: { stale_uploads_expiry: '1h', requests_max: '9', future_limit: '1' },
+        audit_webhook: { enable: 'on', auth_token: 'top-secret' },
+        notify_redis: { enable: 'off', address: 'queue' },
+        scanner: { speed: 'slow' },
+      }),
+      'config/tier-config.bin': 'tiers',
+      'buckets/photos/.metadata.bin': Buffer.concat([Buffer.of(1, 0, 1, 0), encode(fields)]),
+    }),
+  );
+  assert.deepEqual(
+    remarks.map(({ kind, subject }) => `${kind} ${subject}`),
+    [
+      'left-out the setting NewConfigXML of photos',
+      'note the setting api stale_uploads_expiry',
+      'left-out the setting api',
+      'left-out the setting audit_webhook',
+      'note .minio.sys/config/tier-config.bin',
+    ],
+  );
+  assert.doesNotMatch(JSON.stringify(remarks), /top-secret/);
+});
+
+test('a filter of events loses a needless wildcard, and is named for any other', async (t) => {
+  const queues = ['prefix in/*', 'suffix *.jpg', 'prefix a/*/b'].map((text) => {
+    const [name, value] = text.split(' ');
+    return `<QueueConfiguration><Event>s3:ObjectCreated:*</Event>
+      <Filter><S3Key><FilterRule><Name>${name}</Name><Value>${value}</Value></FilterRule></S3Key>
+      </Filter><Queue>arn:minio:sqs::1:webhook</Queue></QueueConfiguration>`;
+  });
+  const xml = `<NotificationConfiguration>${queues.join('')}</NotificationConfiguration>`;
+  const { inventory, remarks } = await inventoryOf(
+    minioWith(t, { 'buckets/photos/notification.xml': xml }),
+  );
+  const { notifications = [] } = inventory.buckets[0]!.settings;
+  assert.deepEqual(
+    notifications.map(({ prefix, suffix }) => prefix ?? suffix),
+    ['in/', '.jpg'],
+  );
+  assert.match(remarks[0]!.text, /^its filter a\/\*\/b has a wildcard/);
 });

@@ -1,14 +1,13 @@
 /** The import at a node's first start. It runs on a node of its own, which no client can reach. */
 import { once } from 'node:events';
-import { open, rename, writeFile } from 'node:fs/promises';
 import { createServer, type RequestListener } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
-import { join } from 'node:path';
 import { badArgument, tuneServerProcess } from 'kontiki/cli';
+import { readConfiguration } from '../../minio/configuration.js';
 import { openStoppedMinio } from '../../minio/inventory.js';
+import { digestOf } from '../../minio/state-digest.js';
 import { formatAddress } from '../../model/address.js';
 import { messageOf, notYetUsable } from '../../model/errors.js';
-import { FINISHED_FILE } from '../../model/minio-volume.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import { DEFAULT_HOST, DEFAULT_S3_PORT } from '../../node/front-ends/front-ends.js';
 import { machinePlatform } from '../../node/platform.js';
@@ -16,7 +15,10 @@ import type { Founding } from '../../node/startup/bootstrap.js';
 import { lookAtFolder } from '../../node/startup/folder-looks.js';
 import { startNodeOn } from '../../node/store-node.js';
 import { printWarning } from '../output.js';
+import { checkAccessAtStart } from './access-checks.js';
+import { minioTimesOf, writeFinished } from './finished-file.js';
 import { ImportRun } from './import-run.js';
+import { readingOptions } from './reading-options.js';
 
 const GO_ON =
   'See the lines that begin with "left out". To serve all the rest, set ' +
@@ -34,7 +36,7 @@ export const answerWhileImporting: RequestListener = (request, response) => {
     response.writeHead(503, { 'content-type': 'application/xml', 'retry-after': '10' }).end(BUSY);
 };
 
-async function holdS3Port({ s3 = {} }: NodeOptions): Promise<AsyncDisposable> {
+export async function holdS3Port({ s3 = {} }: NodeOptions): Promise<AsyncDisposable> {
   const { host = DEFAULT_HOST, port = DEFAULT_S3_PORT, tls } = s3;
   const server = tls
     ? createSecureServer(tls, answerWhileImporting)
@@ -52,30 +54,40 @@ async function holdS3Port({ s3 = {} }: NodeOptions): Promise<AsyncDisposable> {
   };
 }
 
+const foldersOf = ({ directory, disks }: NodeOptions): string[] =>
+  [directory ?? [], disks ?? []].flat();
+
 /**
- * A node's first start fixes its layout and its redundancy. If one began on too few drives, the
- * corrected command would find a store that does not fit them.
+ * Runs before anything is written. A node's first start fixes its layout, its redundancy and its
+ * first key, so the corrected command would otherwise find a store that does not fit it.
  */
-async function checkDrives(drives: readonly string[], folders: readonly string[]): Promise<void> {
-  // The survey opens the drives again, and prints the remarks then.
-  const { driveCount } = await openStoppedMinio(drives, () => undefined);
-  if (folders.length >= driveCount) return;
-  const what = `MinIO had ${driveCount} drives, and the command names ${folders.length}`;
-  const next = 'Name all of them, with an empty folder in the place of one that is lost';
-  throw badArgument(`${what}, so the store would have less redundancy. ${next}`);
+export async function checkFirstStart(
+  drives: readonly string[],
+  options: NodeOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  // The survey reads all this again, and prints the remarks then.
+  const reading = readingOptions(() => undefined, signal);
+  const source = await openStoppedMinio(drives, reading.report);
+  const { length } = foldersOf(options);
+  if (length < source.driveCount) {
+    const what = `MinIO had ${source.driveCount} drives, and the command names ${length}`;
+    const next = 'Name all of them, with an empty folder in the place of one that is lost';
+    throw badArgument(`${what}, so the store would have less redundancy. ${next}`);
+  }
+  checkAccessAtStart(await readConfiguration(source, reading), options, reading.variables);
 }
 
 export async function importAtStart(
   drives: readonly string[],
   options: NodeOptions,
-  { mode, founding }: { readonly mode: 'on' | 'partial'; readonly founding: Founding | undefined },
+  { isPartial, founding }: { readonly isPartial: boolean; readonly founding: Founding | undefined },
   signal: AbortSignal,
 ): Promise<void> {
-  const folders = [options.directory ?? [], options.disks ?? []].flat();
-  await checkDrives(drives, folders);
+  const minioTimesMs = minioTimesOf(await Promise.all(drives.map(lookAtFolder)));
   await using _port = await holdS3Port(options);
   using run = new ImportRun('log');
-  const checkpoint = (): void => (mode === 'on' ? run.checkWhole(GO_ON) : undefined);
+  const checkpoint = (): void => (isPartial ? undefined : run.checkWhole(GO_ON));
   const hidden: NodeOptions = {
     ...options,
     s3: { port: 0 },
@@ -99,20 +111,14 @@ export async function importAtStart(
   const inventory = await run.survey(drives, either);
   const how = { signal: either, isFirstStart: true };
   await run.bring(node.client.admin.cluster, inventory, how, checkpoint);
-  for (const folder of folders) {
+  const finished = {
+    source: inventory.source.id,
+    finished: new Date().toISOString(),
+    state: digestOf(inventory),
+    minioTimesMs,
+  };
+  for (const folder of foldersOf(options)) {
     // A file on a drive that the node has not formatted would keep it from doing so.
-    if ((await lookAtFolder(folder)).isNodes) {
-      await markFinished(folder, inventory.source.id);
-    }
+    if ((await lookAtFolder(folder)).isNodes) await writeFinished(folder, finished);
   }
-}
-
-async function markFinished(folder: string, source: string): Promise<void> {
-  const path = join(folder, FINISHED_FILE);
-  const text = `${JSON.stringify({ source, finished: new Date().toISOString() })}\n`;
-  await writeFile(`${path}.new`, text, { flush: true });
-  await rename(`${path}.new`, path);
-  if (process.platform === 'win32') return;
-  await using directory = await open(folder);
-  await directory.sync();
 }

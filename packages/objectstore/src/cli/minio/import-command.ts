@@ -10,6 +10,7 @@ interface ImportFlags extends ClientFlags {
   readonly dryRun?: boolean;
   readonly again?: readonly string[];
   readonly shareBuckets?: boolean;
+  readonly proxiesChecked?: boolean;
   readonly discard?: boolean;
 }
 
@@ -18,6 +19,7 @@ export function addImportCommand(program: Command): void {
     .option('--dry-run', 'only show what the drives hold; needs no store')
     .option('--again <buckets>', 'import these once more, after you have deleted them', list)
     .option('--share-buckets', "let MinIO's users get rights to the buckets that the store has")
+    .option('--proxies-checked', 'confirm that the gateways trust their proxies, or have none')
     .option('--discard', 'remove what unfinished imports have copied')
     .action((patterns: string[], flags: ImportFlags) =>
       flags.discard ? discard(patterns, flags) : run(expandDrives(patterns), flags),
@@ -34,7 +36,9 @@ async function run(drives: readonly string[], flags: ImportFlags): Promise<void>
     await importRun.survey(drives, controller.signal).finally(stopListening);
   } else {
     await withStore(flags, async ({ admin }, signal) => {
-      const inventory = await importRun.survey(drives, signal);
+      const { refuseUncheckedProxies } = await import('./access-checks.js');
+      const onConfiguration = flags.proxiesChecked ? undefined : refuseUncheckedProxies;
+      const inventory = await importRun.survey(drives, signal, { onConfiguration });
       const options = { signal, again: flags.again, sharesBuckets: flags.shareBuckets };
       await importRun.bring(admin.cluster, inventory, options);
     });

@@ -2,22 +2,18 @@
 import { CliError } from 'kontiki/cli';
 import type { ClusterClient } from '../../client/cluster-client.js';
 import { checkSpace, Importer, type ImportOptions } from '../../minio/importer.js';
-import { type Inventory, takeInventory } from '../../minio/inventory.js';
+import { type Inventory, type InventoryOptions, takeInventory } from '../../minio/inventory.js';
 import type { Remark } from '../../minio/report.js';
 import type { Amounts } from '../../minio/survey.js';
-import { parseMasterKeys } from '../../model/master-keys.js';
 import { NULL_VERSION } from '../../model/namespace.js';
 import { counted, sizeText } from '../../model/text.js';
 import type { JsonOutputs } from '../json-outputs.js';
-import { minioRoot, variable } from '../node/minio-environment.js';
 import { ProgressLine, printJson, printLine, printWarning } from '../output.js';
-import { masterKeysIn } from '../text-files.js';
+import { proxyProblem } from './access-checks.js';
+import { readingOptions } from './reading-options.js';
 
 /** With `log`, everything goes to standard error, because standard output is the node's. */
 export type Style = 'text' | 'json' | 'log';
-
-/** MinIO's, if it was given none. */
-const DEFAULT_ROOT = { id: 'minioadmin', secret: 'minioadmin' };
 
 function sumOf(all: readonly Readonly<Amounts>[]): Amounts {
   const total = (name: keyof Amounts): number => all.reduce((sum, one) => sum + one[name], 0);
@@ -38,16 +34,19 @@ export class ImportRun implements Disposable {
     this.#style = style;
   }
 
-  async survey(drives: readonly string[], signal: AbortSignal): Promise<Inventory> {
-    const key = variable('MINIO_KMS_SECRET_KEY');
-    const masterKeys = parseMasterKeys(key ? masterKeysIn('MINIO_KMS_SECRET_KEY', key) : []);
+  async survey(
+    drives: readonly string[],
+    signal: AbortSignal,
+    more: Pick<InventoryOptions, 'onConfiguration'> = {},
+  ): Promise<Inventory> {
     let keys = 0;
     const inventory = await takeInventory(drives, {
-      secrets: { root: minioRoot() ?? DEFAULT_ROOT, masterKeys },
-      report: (remark) => this.#report(remark),
-      signal,
+      ...readingOptions((remark) => this.#report(remark), signal),
+      ...more,
       onKey: () => this.#progress.show(`reading MinIO's metadata: ${counted(++keys, 'key')}`),
     });
+    const text = proxyProblem(inventory);
+    if (text !== undefined) this.#report({ kind: 'note', subject: '--trusted-proxies', text });
     const { source, buckets, identities } = inventory;
     const counts = {
       users: identities.users.length,

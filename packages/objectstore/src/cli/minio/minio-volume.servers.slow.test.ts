@@ -1,14 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
@@ -97,20 +89,6 @@ test('`server` imports once, and serves a part only if it is told to (O-100d)', 
   for (const drive of drives) rmSync(join(drive, '.minio.sys'), { recursive: true, force: true });
   assert.deepEqual(await keysAfter({ KONTIKI_IMPORT_MINIO: 'on' }), ['ended', 'kept']);
   await assert.rejects(sh(`node "$COMMAND_PATH" restore --disk 'd{1...4}'`), /d1\/.kontiki: name/);
-});
-
-test("a start after MinIO has run again warns, and advises keeping the store's data", async (t) => {
-  const [drive = ''] = drivesFor(t, /nothing/);
-  const finished = join(drive, '.kontiki/minio-import.json');
-  mkdirSync(dirname(finished));
-  writeFileSync(finished, '{}');
-  utimesSync(finished, 1000, 1000);
-  mkdirSync(join(drive, '.minio.sys/tmp'), { recursive: true });
-  const warnings: string[] = [];
-  const logger = createConsoleLogger({ level: 'warn' });
-  logger.log = (_, message) => void warnings.push(message);
-  await settleOnMinioVolume({ directory: drive, logger }, t.signal);
-  assert.match(warnings.join('\n'), /^MinIO seems .* move .kontiki off each drive, and keep it/);
 });
 
 test('a store that is found under another path asks for no --disk', async (t) => {

@@ -11,14 +11,17 @@ import { MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import type { Founding } from '../../node/startup/bootstrap.js';
 import { type FolderLook, lookAtFolder } from '../../node/startup/folder-looks.js';
+import { hasMinioRun, readFinished } from './finished-file.js';
 
-export type ImportMode = 'off' | 'on' | 'partial';
+/** The last two answer the refusal of an outdated import, and otherwise mean `on`. */
+export type ImportMode = 'off' | 'on' | 'partial' | `afresh-${string}` | `keep-${string}`;
 
 export function importModeOf(text = ''): ImportMode {
   const value = text.trim().toLowerCase();
   if (/^(on|true|yes|1)$/.test(value)) return 'on';
   if (/^(off|false|no|0|)$/.test(value)) return 'off';
   if (value === 'partial') return value;
+  if (/^(afresh|keep)-[0-9a-f]{8}$/.test(value)) return value as ImportMode;
   const shown = JSON.stringify(text.slice(0, 40));
   throw badArgument(`KONTIKI_IMPORT_MINIO must be on, partial or off, and not ${shown}`);
 }
@@ -53,23 +56,31 @@ export async function settleOnMinioVolume<Options extends NodeOptions>(
     directory: given.directory && placeOf(given.directory),
     disks: given.disks?.map(placeOf),
   };
-  const importedMs = free.find((one) => one.importedMs !== undefined)?.importedMs;
-  if (importedMs !== undefined) {
-    const used = free.find(({ minioMs = 0 }) => minioMs > importedMs);
-    if (used !== undefined) given.logger?.log('warn', minioHasRun(used.path));
-    return options;
+  const drives = free.some(isMinios) ? free.filter(isMinios) : free;
+  const sources = drives.map(({ path }) => path);
+  let aside: string | undefined;
+  if (free.some(({ importedMs }) => importedMs !== undefined)) {
+    const finished = await readFinished(free, given.logger);
+    if (!hasMinioRun(free, finished)) return options;
+    const { judgeImport } = await import('./outdated-import.js');
+    aside = await judgeImport({ looks: free, drives: sources, finished, mode }, options, signal);
+    if (aside === undefined) return options;
   }
   const isOfOtherStore =
     free.length < looks.length || !!given.peers?.length || !!given.join?.length;
   if (mode === 'off' || isOfOtherStore) throw refusal(taken, isOfOtherStore);
-  const { importAtStart } = await import('./first-start.js');
-  const drives = free.some(isMinios) ? free.filter(isMinios) : free;
+  const { checkFirstStart, importAtStart } = await import('./first-start.js');
   for (const { path } of free.filter((one) => !drives.includes(one) && !one.hasStoreFolder)) {
     const what = `${path} has none of MinIO's data, and is used as a new drive`;
     given.logger?.log('warn', `${what}. If its drive is not mounted, stop now and mount it`);
   }
-  const sources = drives.map(({ path }) => path);
-  await importAtStart(sources, options, { mode, founding }, signal).catch((error) => {
+  await checkFirstStart(sources, options, signal);
+  if (aside !== undefined) {
+    await (await import('./set-aside.js')).setStoreAside(free, aside);
+    given.logger?.log('warn', `the former store is now in ${aside} on each drive`);
+  }
+  const how = { isPartial: mode === 'partial', founding };
+  await importAtStart(sources, options, how, signal).catch((error) => {
     const text = 'the import is not finished, and goes on at the next start';
     if (signal.aborted) given.logger?.log('warn', text);
     throw error;
@@ -101,11 +112,4 @@ function refusal({ path, hasStoreFolder }: FolderLook, isOfOtherStore: boolean):
   const state = hasStoreFolder ? ', and an import of it that is not finished' : '';
   const next = "Set KONTIKI_IMPORT_MINIO=on to import it, which leaves MinIO's files as they are";
   return badArgument(`${what}${state}. ${next}. Or ${command}`);
-}
-
-function minioHasRun(path: string): string {
-  const what = `MinIO seems to have run on ${path} after the import, and its changes are not here`;
-  const copy = 'Start it on another port, and copy them with `mc`';
-  const anew = `to import anew, move ${STORE_FOLDER} off each drive`;
-  return `${what}. ${copy}. Or, ${anew}, and keep it: only it has this store's changes`;
 }

@@ -123,7 +123,7 @@ export function nodeOptionsOf(
       host: flags.s3Host,
       port: flags.s3Port,
       domains: flags.s3Domain ?? listVariable('MINIO_DOMAIN'),
-      trustedProxies: flags.trustedProxies,
+      trustedProxies: flags.trustedProxies?.filter((one) => one !== 'none'),
       allowedOrigins: flags.allowedOrigins ?? listVariable('MINIO_API_CORS_ALLOW_ORIGIN'),
       allowAnonymousWrites: flags.allowAnonymousWrites,
       autoEncrypt: autoEncryptOf(flags, masterKeys),

@@ -126,3 +126,9 @@ export function metadataOf(...maps: readonly unknown[]): Map<string, string> {
   }
   return metadata;
 }
+
+/** Nothing counts as empty. */
+export function textOf(value: unknown): string {
+  if (value === undefined || value === null || typeof value === 'string') return value ?? '';
+  throw unreadable('it has a field that is not text');
+}
