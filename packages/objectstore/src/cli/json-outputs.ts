@@ -80,6 +80,18 @@ interface ImportSurvey {
   readonly webhooks: number;
 }
 
+interface ImportComparison {
+  readonly buckets: readonly string[];
+  /** This and the next three count the versions and delete markers on MinIO's drives. */
+  readonly equal: number;
+  readonly repaired: number;
+  /** A client has deleted or replaced them since the import. */
+  readonly superseded: number;
+  readonly failed: number;
+  /** How many items could not be verified. With any, the command exits with 1. */
+  readonly leftOut: number;
+}
+
 interface ImportResult extends Amounts {
   readonly buckets: number;
   /** How many items could not be imported. With any, the command exits with 1. */
@@ -268,13 +280,16 @@ export interface JsonOutputs {
   'declare-lost': LostDrives & Confirmed;
   /**
    * The lines `found`, `space` and `imported`, in this order, and among them a line for each
-   * remark. `--dry-run` ends after `found`.
+   * remark. `--dry-run` ends after `found`. `--verify` prints the remarks, and then `verified`.
    */
   'import-minio':
     | { readonly found: ImportSurvey }
     | { readonly space: Space }
     | { readonly imported: ImportResult }
+    | { readonly verified: ImportComparison }
     | Remark;
+  /** The buckets and settings about which `status` has warned. */
+  'import-minio --accept': { readonly accepted: readonly string[] };
   /** The buckets of unfinished imports that were removed. */
   'import-minio --discard': { readonly discarded: readonly string[] };
 }

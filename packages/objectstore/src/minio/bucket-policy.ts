@@ -8,6 +8,7 @@ import { parseNewPolicy } from '../model/access/new-policies.js';
 import { matches, widened } from '../model/access/patterns.js';
 import { ARN, parsePolicy, resourcesFor, type Statement } from '../model/access/policy.js';
 import { type Fields, fieldsOf, parseJson } from './drives/values.js';
+import { withoutIdleActions } from './idle-actions.js';
 import { unreadable } from './report.js';
 
 const ANONYMOUS = { 'aws:PrincipalType': ['Anonymous'] };
@@ -17,7 +18,8 @@ export function policyFromMinio(bytes: Buffer, bucket: string): string | undefin
   const document = fieldsOf(parseJson(bytes), 'the policy');
   const given = [document['Statement'] ?? []].flat().map((one) => fieldsOf(one, 'a statement'));
   // A statement about named users had no effect, and would have one here.
-  const inForce = given.filter(({ Principal }) => JSON.stringify(Principal)?.includes('"*"'));
+  const ofAnyone = given.filter(({ Principal }) => JSON.stringify(Principal)?.includes('"*"'));
+  const inForce = withoutIdleActions(ofAnyone, 'bucket');
   if (!inForce.some(({ Effect }) => Effect === 'Allow')) return undefined;
   const textOf = (Statement: readonly Fields[]): string =>
     JSON.stringify({ ...document, Version: '2012-10-17', Statement });

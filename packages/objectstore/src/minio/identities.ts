@@ -18,6 +18,7 @@ import {
   parseJson,
   textOf,
 } from './drives/values.js';
+import { withoutIdleActions } from './idle-actions.js';
 import { isUnreadable, type Report, unreadable } from './report.js';
 import type { ServerSettings } from './server-settings.js';
 import { keysOf } from './survey.js';
@@ -159,9 +160,20 @@ export class IdentityReader {
     this.#brokenPolicies.add(name);
     const stored = await this.#json(`${IAM}/policies/${name}/policy.json`);
     const text = JSON.stringify(stored['Policy'] ?? stored);
-    parseMinioPolicy(text);
-    this.#policies.set(name, text);
+    this.#policies.set(name, this.#checked(`the policy ${name}`, text));
     this.#brokenPolicies.delete(name);
+  }
+
+  /** A policy's text as the store gets it. Throws if the store cannot read it. */
+  #checked(subject: string, policy: string): string {
+    parseMinioPolicy(policy);
+    const document = fieldsOf(JSON.parse(policy), 'the policy');
+    const given = [document['Statement'] ?? []].flat();
+    const Statement = withoutIdleActions(given, 'key');
+    if (given.every((one, at) => one === Statement[at])) return policy;
+    const text = 'it comes without the actions for versions that allowed nothing at MinIO';
+    this.#report({ kind: 'note', subject, text });
+    return JSON.stringify({ ...document, Statement });
   }
 
   /** MinIO passes over the name of a policy that does not exist. */
@@ -209,6 +221,11 @@ export class IdentityReader {
       if (group === undefined) throw unreadable(`its group ${name} was left out`);
       return group;
     });
+    const disabled = groups.find(({ isDisabled }) => isDisabled);
+    if (disabled !== undefined) {
+      const text = `it can do nothing while its group ${disabled.name} is disabled`;
+      this.#report({ kind: 'note', subject: `the user ${id}`, text });
+    }
     return { ...key, groups, policyNames: await this.#attached(`users/${id}`) };
   }
 
@@ -225,8 +242,7 @@ export class IdentityReader {
     if (own === '' && claims['sa-policy'] !== 'inherited-policy') {
       throw unreadable('its policy is missing');
     }
-    const limitPolicy = own === '' || isBlank(own) ? '' : own;
-    if (limitPolicy !== '') parseMinioPolicy(limitPolicy);
+    const limitPolicy = own === '' || isBlank(own) ? '' : this.#checked(`the policy of ${id}`, own);
     const expiresNs = anyTimeOf(fields['expiration'] ?? 0);
     if (expiresNs === undefined) throw unreadable('its expiry is invalid');
     return {

@@ -3,13 +3,21 @@ import assert from 'node:assert/strict';
 import { copyFileSync, readdirSync, rmSync, statfsSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { applyDeclarations } from '../client/access/apply-declarations.js';
 import { startObjectStore } from '../node/embedded.js';
 import type { Identities } from './identities.js';
 import { discardUnfinished, Importer } from './importer.js';
 import { clientOf, objectRepliesOf, ROOT, settingRepliesOf } from './test/content.test-support.js';
 import { assertSameReplies } from './test/differences.test-support.js';
 import { readFixture } from './test/fixture.test-support.js';
-import { drivesFor, inventoryOf, leftOutIn, runImport } from './test/importing.test-support.js';
+import {
+  drivesFor,
+  importWarnings,
+  inventoryOf,
+  leftOutIn,
+  runImport,
+  runVerify,
+} from './test/importing.test-support.js';
 
 const webhooks = [{ name: 'hook', url: 'http://127.0.0.1:9/events' }];
 const newStore = () => startObjectStore({ accessKey: ROOT, declarations: { webhooks } });
@@ -202,4 +210,27 @@ test('an imported bucket ignores the public ACL of an upload, as it did (O-100g)
   const s3 = clientOf(store.endpoint);
   await s3.putObject({ Bucket: 'nothing', Key: 'a', Body: 'a', ACL: 'public-read' });
   assert.equal((await fetch(`${store.endpoint}/nothing/a`, { method: 'HEAD' })).status, 403);
+});
+
+test('buckets move one at a time, and the others keep their names meanwhile', async (t) => {
+  const drives = drivesFor(t, /locked|history/);
+  await using store = await newStore();
+  const { client } = store;
+  await assert.rejects(runImport(store, drives, { only: ['lokced'] }), /no bucket "lokced"/);
+  const first = await runImport(store, drives, { only: ['locked'] });
+  assert.deepEqual([first.leftOut, first.space.neededBytes], [[], 46 + 5 * 1024]);
+  await assert.rejects(client.createBucket('history'), /is being imported/);
+  assert.deepEqual(
+    await applyDeclarations(client.admin.cluster.om, { buckets: [{ name: 'history' }] }),
+    [],
+  );
+  assert.deepEqual((await runVerify(store, drives)).leftOut, ['the bucket history']);
+  assert.deepEqual((await runVerify(store, drives, { only: ['locked'] })).leftOut, []);
+  assert.deepEqual(await importWarnings(store), ['ImportUnfinished']);
+  for (const drive of drives) rmSync(join(drive, 'locked'), { recursive: true });
+  assert.deepEqual((await runImport(store, drives, { only: ['history'] })).leftOut, []);
+  assert.deepEqual(
+    (await client.listBuckets()).map(({ name }) => name),
+    ['history', 'locked'],
+  );
 });

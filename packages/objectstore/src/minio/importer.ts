@@ -17,8 +17,14 @@ import { codeOf } from '../model/redundancy.js';
 import { sizeText } from '../model/text.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { StorageStatus } from '../rpc/api/scm-api.js';
-import type { ImportRecord, ImportRef, UnfinishedImport } from '../rpc/om/imports.js';
+import {
+  type ImportRecord,
+  type ImportRef,
+  isBucketOf,
+  type UnfinishedImport,
+} from '../rpc/om/imports.js';
 import { BucketCopy, type Copied, type CopyContext, discardImport } from './bucket-copy.js';
+import type { ConfiguredBucket } from './configuration.js';
 import {
   type IdentityContext,
   IdentityImport,
@@ -26,12 +32,14 @@ import {
   withdrawIdentities,
 } from './identity-import.js';
 import type { FoundBucket, Inventory } from './inventory.js';
-import { COPY_IT, type Report } from './report.js';
-import { type Amounts, keysOf, remarkOn } from './survey.js';
+import { isItemized, PROVED, requireRecords, Tally } from './records.js';
+import type { Report } from './report.js';
+import type { Amounts } from './survey.js';
 
 const LEVEL = 3;
-/** Ends the fingerprint of an import that proves its bytes, which release 0.3.0 did not. */
-const PROVED = ' proved';
+/** The fingerprint of an import that only reserves the name of a bucket. */
+const DEFERRED = 'deferred';
+const VERIFY_IT = 'Run `import-minio --verify --repair`';
 /** A guess of what the metadata of a version takes, with its logs and backups. */
 const BYTES_PER_VERSION = 1024;
 
@@ -64,6 +72,7 @@ interface Job {
   readonly found: FoundBucket;
   readonly ref: ImportRef;
   readonly settings: BucketSettings;
+  readonly settingsTally: Tally;
   readonly isResumed: boolean;
   readonly usedBytes: number;
   copied?: Copied;
@@ -88,20 +97,23 @@ export async function discardUnfinished(
 }
 
 export class Importer {
-  readonly #cluster: Pick<ClusterClient, 'om' | 'scm' | 'data'>;
+  readonly #cluster: Pick<ClusterClient, 'om' | 'scm' | 'data' | 'runtime'>;
   readonly #inventory: Inventory;
   readonly #options: ImportOptions;
   readonly #jobs: Job[] = [];
+  /** Of all that belongs to none of the jobs. */
+  readonly #tally: Tally;
   #isAfresh = false;
 
   constructor(
-    cluster: Pick<ClusterClient, 'om' | 'scm' | 'data'>,
+    cluster: Pick<ClusterClient, 'om' | 'scm' | 'data' | 'runtime'>,
     inventory: Inventory,
     options: ImportOptions,
   ) {
     this.#cluster = cluster;
     this.#inventory = inventory;
     this.#options = options;
+    this.#tally = new Tally(options.report, inventory.review);
   }
 
   /** The buckets that this run brings. */
@@ -111,17 +123,10 @@ export class Importer {
 
   async prepare(): Promise<Space> {
     const { om, scm } = this.#cluster;
-    const { source, buckets, identities } = this.#inventory;
-    const { report, signal } = this.#options;
-    const prints = new Map(buckets.map((one) => [one.name, fingerprintOf(one)]));
-    const isStale = (one: UnfinishedImport): boolean =>
-      one.source === source.id && prints.get(one.bucket) !== one.fingerprint;
-    for (const bucket of await discardUnfinished(om, isStale)) {
-      const text = prints.has(bucket)
-        ? 'its import begins again, since it has changed at MinIO or an earlier release began it'
-        : 'MinIO no longer has it, so its unfinished import is discarded';
-      report({ kind: 'note', subject: `the bucket ${bucket}`, text });
-    }
+    const { buckets, deferred, identities } = this.#inventory;
+    const { signal } = this.#options;
+    await requireRecords(om);
+    await this.#discardStale();
     this.#isAfresh = await this.#hasNeverServed();
     if (this.#isAfresh) await withdrawIdentities(this.#identityContext);
     await importWebhooks(this.#identityContext, identities.webhooks);
@@ -129,6 +134,7 @@ export class Importer {
       signal.throwIfAborted();
       await this.#begin(found);
     }
+    for (const one of deferred) await this.#reserve(one);
     const left = this.#jobs.reduce((sum, { found, usedBytes }) => {
       const bytes = found.bytes + (found.objects + found.markers) * BYTES_PER_VERSION;
       return sum + (usedBytes > 0 ? Math.max(0, found.bytes - usedBytes) : bytes);
@@ -137,8 +143,14 @@ export class Importer {
   }
 
   async copy(onProgress: (amounts: Partial<Amounts>) => void): Promise<void> {
-    const { source } = this.#inventory;
-    const context: CopyContext = { ...this.#options, source, target: this.#cluster, onProgress };
+    const { source, masterKeys } = this.#inventory;
+    const context: CopyContext = {
+      ...this.#options,
+      source,
+      masterKeys,
+      target: this.#cluster,
+      onProgress,
+    };
     for (const job of this.#jobs) {
       job.copied = await new BucketCopy(context, job.ref, job.isResumed).run(job.found.fingerprint);
     }
@@ -152,28 +164,75 @@ export class Importer {
       om.call('listBuckets', { volume: S3_VOLUME, after: last?.name ?? '', limit: PAGE_SIZE }),
     );
     const own: string[] = [];
-    for (const { name, createdMs } of sharesBuckets ? [] : all) {
-      // A bucket that was created after the import is another one with the same name.
-      if (createdMs > ((await this.#recordOf(name))?.finishedMs ?? -1)) own.push(name);
+    for (const bucket of sharesBuckets ? [] : all) {
+      const record = await this.#recordOf(bucket.name);
+      if (record === undefined || !isBucketOf(record, bucket)) own.push(bucket.name);
     }
     await new IdentityImport(this.#identityContext, identities, own).run(signal);
     const root = this.#inventory.refusedRoot;
     if (root !== undefined && (await findStoredKey(om, root.id))?.secret === root.secret) {
       const text = `the store accepts the key ${root.id}. Revoke it if MinIO has refused it`;
-      this.#options.report({ kind: 'left-out', subject: 'the setting api root_access', text });
+      this.#tally.report({ kind: 'left-out', subject: 'the setting api root_access', text });
     }
   }
 
   async publish(): Promise<void> {
-    for (const { ref, settings, copied } of this.#jobs) {
+    const { om } = this.#cluster;
+    const record = (subject: string, { review }: Tally) =>
+      om.call('reviewImport', { source: this.#inventory.source.id, subject, review });
+    await record("MinIO's configuration", this.#tally);
+    for (const { ref, settings, settingsTally, copied } of this.#jobs) {
       if (copied === undefined) throw new StoreError('Internal', `${ref.bucket} was not copied`);
-      await this.#cluster.om.call('finishImport', { ...ref, settings, ...copied });
+      await record(`the settings of ${ref.bucket}`, settingsTally);
+      await om.call('finishImport', { ...ref, settings, ...copied });
     }
+  }
+
+  async #discardStale(): Promise<void> {
+    const { source, buckets, deferred } = this.#inventory;
+    const prints = new Map(buckets.map((one) => [one.name, fingerprintOf(one)]));
+    const isStale = (one: UnfinishedImport): boolean =>
+      one.source === source.id &&
+      prints.get(one.bucket) !== one.fingerprint &&
+      !deferred.some(({ name }) => name === one.bucket);
+    const { om } = this.#cluster;
+    await discardUnfinished(om, (one) => isStale(one) && one.fingerprint === DEFERRED);
+    for (const bucket of await discardUnfinished(om, isStale)) {
+      const text = prints.has(bucket)
+        ? 'its import begins again, since it has changed at MinIO or an earlier release began it'
+        : 'MinIO no longer has it, so its unfinished import is discarded';
+      this.#options.report({ kind: 'note', subject: `the bucket ${bucket}`, text });
+    }
+  }
+
+  /** An application that misses its bucket would create it, and keep the import from bringing it. */
+  async #reserve({ name: bucket, createdMs }: ConfiguredBucket): Promise<void> {
+    if ((await this.#recordOf(bucket)) !== undefined) return;
+    const text = 'it was not chosen, and waits for a later `import-minio`';
+    this.#options.report({ kind: 'note', subject: `the bucket ${bucket}`, text });
+    const args = { source: this.#inventory.source.id, fingerprint: DEFERRED, bucket, createdMs };
+    try {
+      await this.#cluster.om.call('beginImport', {
+        ...args,
+        owner: DEFAULT_USER,
+        hasVersions: false,
+      });
+    } catch (error) {
+      if (!isStoreError(error, 'BucketExists', 'InvalidName')) throw error;
+      // Without an owner, it is an unfinished import that has the name.
+      if (isTaken(error) || error.reason === 'InvalidName') this.#reportName(bucket, error);
+    }
+  }
+
+  #reportName(bucket: string, error: StoreError): void {
+    const next = 'Delete that and repeat the import, or start MinIO and use `mc mirror`';
+    const text = isTaken(error) ? `the store has a bucket with this name. ${next}` : error.message;
+    this.#tally.report({ kind: 'left-out', subject: `the bucket ${bucket}`, text });
   }
 
   get #identityContext(): IdentityContext {
     const { om } = this.#cluster;
-    const { report } = this.#options;
+    const { report } = this.#tally;
     return { om, source: this.#inventory.source.id, report, isAfresh: this.#isAfresh };
   }
 
@@ -182,7 +241,7 @@ export class Importer {
    */
   async #hasNeverServed(): Promise<boolean> {
     if (!this.#options.isFirstStart) return false;
-    for (const { name } of this.#inventory.buckets) {
+    for (const { name } of [...this.#inventory.buckets, ...this.#inventory.deferred]) {
       if ((await this.#recordOf(name)) !== undefined) return false;
     }
     const args = { volume: S3_VOLUME, after: '', limit: 1 };
@@ -201,7 +260,6 @@ export class Importer {
     const record = await this.#recordOf(bucket);
     if (record !== undefined && !isAgain) {
       reportFinished(found, record, report);
-      if (!record.fingerprint?.endsWith(PROVED)) await this.#reportMisread(bucket);
       return;
     }
     try {
@@ -215,32 +273,28 @@ export class Importer {
         isAgain,
       });
       const ref = { volume: S3_VOLUME, bucket, bucketId };
-      const accepted = await this.#acceptedSettings(ref, settings);
-      this.#jobs.push({ found, ref, settings: accepted, isResumed: !isNew, usedBytes });
+      const settingsTally = new Tally(report);
+      const accepted = await this.#acceptedSettings(ref, settings, settingsTally.report);
+      this.#jobs.push({
+        found,
+        ref,
+        settings: accepted,
+        settingsTally,
+        isResumed: !isNew,
+        usedBytes,
+      });
     } catch (error) {
       if (!isStoreError(error, 'BucketExists', 'InvalidName')) throw error;
-      const isTaken = error.details['owner'] !== undefined;
-      const next = 'Delete that and repeat the import, or start MinIO and use `mc mirror`';
-      const text = isTaken ? `the store has a bucket with this name. ${next}` : error.message;
-      report({ kind: 'left-out', subject: `the bucket ${bucket}`, text });
-    }
-  }
-
-  /** Names the versions whose shards release 0.3.0 took in the order of their labels. */
-  async #reportMisread(bucket: string): Promise<void> {
-    const { source } = this.#inventory;
-    const { report, signal } = this.#options;
-    const problem = 'release 0.3.0 may have left it out or stored wrong bytes';
-    const text = `${problem}. ${COPY_IT}, unless you have replaced or deleted it here since`;
-    for await (const { key, versions } of keysOf(source, bucket, () => undefined, signal)) {
-      for (const version of versions.filter((one) => one.hasMislabelledShards && one.size > 0)) {
-        report({ kind: 'left-out', ...remarkOn(bucket, key, version), text });
-      }
+      this.#reportName(bucket, error);
     }
   }
 
   /** Tries them one by one, so that a refusal costs only the setting that it is about. */
-  async #acceptedSettings(ref: ImportRef, wanted: BucketSettings): Promise<BucketSettings> {
+  async #acceptedSettings(
+    ref: ImportRef,
+    wanted: BucketSettings,
+    report: Report,
+  ): Promise<BucketSettings> {
     const { versioning, objectLock, notifications = [], isEncrypted, encryptionRule } = wanted;
     let settings: BucketSettings = {
       publicAccessBlock: IGNORE_PUBLIC_ACLS,
@@ -257,7 +311,7 @@ export class Importer {
       } catch (error) {
         if (!isStoreError(error, 'InvalidArgument', 'NotSupported')) throw error;
         const subject = `the ${what} of ${ref.bucket}`;
-        this.#options.report({ kind: 'left-out', subject, text: error.message });
+        report({ kind: 'left-out', subject, text: error.message });
       }
     };
     if (objectLock?.defaultRetention) await attempt('default retention', { objectLock });
@@ -278,6 +332,8 @@ export class Importer {
   }
 }
 
+const isTaken = (error: StoreError): boolean => error.details['owner'] !== undefined;
+
 /** Whether a bucket has versions is fixed when its import begins. */
 function fingerprintOf({ fingerprint, settings }: FoundBucket): string {
   return `${fingerprint} ${settings.versioning === undefined ? 'plain' : 'versions'}${PROVED}`;
@@ -291,8 +347,14 @@ function reportFinished(found: FoundBucket, record: ImportRecord, report: Report
     const text = 'it has changed at MinIO since then. Start MinIO, and catch up with `mc mirror`';
     report({ kind: 'left-out', subject: `the later changes of ${found.name}`, text });
   }
-  const { count = 0, names = [] } = record.lost ?? {};
-  const text = `that import could not read or prove its bytes. ${COPY_IT}, or use a backup`;
+  const { review } = record;
+  if (review !== undefined && review.state !== 'incomplete') return;
+  if (review === undefined && !isItemized(record)) {
+    const text = `release 0.3.0 may have left out objects or stored wrong bytes. ${VERIFY_IT}`;
+    report({ kind: 'left-out', subject, text });
+  }
+  const { count = 0, names = [] } = (review ?? record).lost ?? {};
+  const text = `that import could not read or prove it. ${VERIFY_IT}`;
   for (const name of names) report({ kind: 'left-out', subject: name, text });
   if (count > names.length) {
     report({ kind: 'left-out', subject: `${count - names.length} more of ${found.name}`, text });
@@ -311,6 +373,8 @@ function spaceFor(bytes: number, { nodes, replicas, redundancy }: StorageStatus)
 export function checkSpace({ neededBytes, freeBytes }: Space): void {
   if (neededBytes <= freeBytes) return;
   const sizes = `${sizeText(neededBytes)}, and the store has ${sizeText(freeBytes)} free`;
-  const next = 'Enlarge the volume, or import into a store on other drives';
+  const next =
+    'Enlarge the volume, or move some buckets at a time with --buckets, ' +
+    'and at a first start with KONTIKI_IMPORT_MINIO_BUCKETS';
   throw withNextStep('ClusterFull', `the import needs ${sizes}`, next);
 }

@@ -2,8 +2,10 @@
  * The first step of an import: what MinIO's drives hold. It needs no store, and changes nothing.
  */
 import { withNextStep } from '../model/errors.js';
+import type { MasterKey } from '../model/master-keys.js';
 import { MINIO_FOLDER } from '../model/minio-volume.js';
 import type { BucketSettings } from '../model/namespace.js';
+import type { ImportReview } from '../rpc/om/imports.js';
 import {
   type Configuration,
   type ConfiguredBucket,
@@ -14,6 +16,7 @@ import { entriesOf } from './drives/files.js';
 import { openDrives } from './drives/open.js';
 import { findRunningMinio } from './drives/running.js';
 import type { Source } from './drives/source.js';
+import { Tally } from './records.js';
 import type { Report } from './report.js';
 import { type BucketSurvey, surveyBucket } from './survey.js';
 
@@ -21,10 +24,17 @@ export type FoundBucket = ConfiguredBucket & BucketSurvey;
 
 export interface Inventory extends Configuration {
   readonly source: Source;
+  readonly masterKeys: readonly MasterKey[];
   readonly buckets: readonly FoundBucket[];
+  /** The buckets that were not chosen. Their objects were not read. */
+  readonly deferred: readonly ConfiguredBucket[];
+  /** Of all that is no object. */
+  readonly review: ImportReview;
 }
 
 export interface InventoryOptions extends ReadingOptions {
+  /** Default: all buckets. */
+  readonly only?: readonly string[] | undefined;
   /** May throw, before the long survey of the objects begins. */
   onConfiguration?: ((configuration: Configuration) => void) | undefined;
   onKey(): void;
@@ -41,18 +51,32 @@ export async function takeInventory(
   drives: readonly string[],
   options: InventoryOptions,
 ): Promise<Inventory> {
-  const { report } = options;
+  const tally = new Tally(options.report);
+  const { report } = tally;
   const source = await openStoppedMinio(drives, report);
-  const configuration = await readConfiguration(source, options);
+  const configuration = await readConfiguration(source, { ...options, report });
   options.onConfiguration?.(configuration);
   const buckets: FoundBucket[] = [];
-  for (const one of configuration.buckets) buckets.push(await findBucket(source, one, options));
+  const chosen = chooseBuckets(configuration.buckets, options.only);
+  for (const one of chosen) buckets.push(await findBucket(source, one, options));
   checkEnoughDrives(source, buckets);
   if ((await Promise.all(drives.map(hasUploads))).includes(true)) {
     const text = 'they are not imported, so their clients must start them again';
     report({ kind: 'note', subject: 'unfinished multipart uploads', text });
   }
-  return { ...configuration, source, buckets };
+  const deferred = configuration.buckets.filter((one) => !chosen.includes(one));
+  const { masterKeys } = options.secrets;
+  return { ...configuration, source, masterKeys, buckets, deferred, review: tally.review };
+}
+
+export function chooseBuckets<Bucket extends { readonly name: string }>(
+  all: readonly Bucket[],
+  only: readonly string[] | undefined,
+): Bucket[] {
+  const unknown = only?.find((name) => !all.some((one) => one.name === name));
+  if (unknown === undefined) return all.filter(({ name }) => only?.includes(name) ?? true);
+  const problem = `MinIO's drives have no bucket ${JSON.stringify(unknown)}`;
+  throw withNextStep('InvalidArgument', problem, '`import-minio --dry-run` lists their buckets');
 }
 
 async function findBucket(

@@ -1,4 +1,6 @@
 /** Turns MinIO's metadata of a version into ours. */
+
+import type { MasterKey } from '../model/master-keys.js';
 import { CHECKSUM_BYTES } from '../model/multipart-checksums.js';
 import {
   type ChecksumAlgorithm,
@@ -11,6 +13,7 @@ import {
 import { MAX_KEY_BYTES, MAX_PAIRS_CHARACTERS } from '../om/state/limits.js';
 import { parsePairs } from '../s3/http/encoding.js';
 import { STORED_HEADERS } from '../s3/operations/object-headers.js';
+import { type ObjectName, plainVersion } from './decode/plain-version.js';
 import type { SourceVersion } from './drives/source.js';
 import { millisecondsOf, timeOf } from './drives/values.js';
 import { COPY_IT, unreadable } from './report.js';
@@ -23,6 +26,8 @@ export interface ObjectFields {
 }
 
 export interface Described {
+  /** As MinIO serves it: decrypted and decompressed. */
+  readonly version: SourceVersion;
   readonly fields: ObjectFields;
   /** One for each part, or none. */
   readonly partChecksums: readonly ObjectChecksum[];
@@ -53,10 +58,15 @@ const HAS_PARTS = 128;
 const IS_FULL_OBJECT = 512;
 
 /** Throws `unreadable` if the version cannot be imported as it is. */
-export function describeVersion(key: string, version: SourceVersion): Described {
-  const obstacle = obstacleOf(key, version);
+export function describeVersion(
+  name: ObjectName,
+  stored: SourceVersion,
+  masterKeys: readonly MasterKey[],
+): Described {
+  const version = plainVersion(name, stored, masterKeys);
+  const obstacle = obstacleOf(name.key, version);
   if (obstacle !== undefined) throw unreadable(obstacle);
-  if (version.isMarker) return { fields: {}, partChecksums: [], dropped: [] };
+  if (version.isMarker) return { version, fields: {}, partChecksums: [], dropped: [] };
   const { metadata } = version;
   const headers: [string, string][] = [];
   const own: [string, string][] = [];
@@ -83,7 +93,7 @@ export function describeVersion(key: string, version: SourceVersion): Described 
   const [checksum, ...partChecksums] = sums ?? [];
   const attributes = { headers, metadata: own, tags };
   const fields = { attributes, ...(etag && { etag }), ...(lock && { lock }) };
-  return { fields: { ...fields, ...(checksum && { checksum }) }, partChecksums, dropped };
+  return { version, fields: { ...fields, ...(checksum && { checksum }) }, partChecksums, dropped };
 }
 
 function obstacleOf(key: string, version: SourceVersion): string | undefined {
@@ -94,13 +104,6 @@ function obstacleOf(key: string, version: SourceVersion): string | undefined {
     return `its key has more than ${MAX_KEY_BYTES} bytes. ${COPY_IT} under another name`;
   }
   if (version.isMarker) return undefined;
-  const has = (prefix: string): boolean =>
-    [...metadata.keys()].some((name) => name.startsWith(INTERNAL + prefix));
-  if (has('server-side-encryption') || has('encrypted')) {
-    const isOfClient = metadata.has(`${INTERNAL}server-side-encryption-sealed-key`);
-    return `it is encrypted. ${COPY_IT}${isOfClient ? ' and its key in --enc-c' : ''}`;
-  }
-  if (has('compression')) return `it is compressed. ${COPY_IT}`;
   if (metadata.get(`${INTERNAL}transition-status`) === 'complete') {
     return `it was moved to a tier. ${COPY_IT}`;
   }

@@ -121,13 +121,13 @@ test('an import that release 0.3.0 has begun keeps nothing of its copy', async (
   assert.equal((await store.client.head('plain', 'parts'))?.size, 5 * 1024 * 1024 + 1001);
 });
 
-test('a repeated import names what release 0.3.0 has misread, and changes nothing', async (t) => {
+test('a repeated import asks to verify what release 0.3.0 has brought, and changes nothing', async (t) => {
   const drives = drivesFor(t, /plain/);
   change(drives, ['labels']);
   await using store = await startObjectStore({ accessKey: ROOT });
   const finish = await beginUnproved(store, drives);
   await finish();
-  assert.deepEqual((await runImport(store, drives)).leftOut, IN_FILES);
+  assert.deepEqual((await runImport(store, drives)).leftOut, ['the bucket plain']);
   assert.equal((await store.client.head('plain', 'parts'))?.size, 5);
 });
 

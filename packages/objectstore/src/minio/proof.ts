@@ -14,15 +14,16 @@ import type { ObjectFields } from './object-fields.js';
 import { COPY_IT, unreadable } from './report.js';
 
 /** MinIO's random ETags are UUIDs of version 4 or end with a count, so this is surely an MD5. */
-const CERTAIN_MD5 = /^(?!.{12}4.{3}[89ab])[0-9a-f]{32}$/;
+export const CERTAIN_MD5 = /^(?!.{12}4.{3}[89ab])[0-9a-f]{32}$/;
 
 /** Throws `unreadable` without a proof. `computedEtag` is that of the bytes that were read. */
 export async function proveBytes(
   version: SourceVersion,
-  { etag = '', checksum }: ObjectFields,
+  { etag: shownEtag = '', checksum }: ObjectFields,
   computedEtag: string,
   signal: AbortSignal,
 ): Promise<void> {
+  const etag = version.plainEtag ?? shownEtag;
   if (etag === computedEtag) return;
   const next = version.hasChecksums
     ? 'Restore it from a backup'

@@ -196,3 +196,24 @@ test('a filter of events loses a needless wildcard, and is named for any other',
   );
   assert.match(remarks[0]!.text, /^its filter a\/\*\/b has a wildcard/);
 });
+
+test('an action for versions that allowed nothing at MinIO allows nothing here', async (t) => {
+  const policyOf = (...actions: string[][]) => {
+    const rest = { Effect: 'Allow', Principal: '*', Resource: 'arn:aws:s3:::photos/*' };
+    return { Version: '2012-10-17', Statement: actions.map((Action) => ({ ...rest, Action })) };
+  };
+  const both = ['s3:DeleteObject', 's3:DeleteObjectVersion'];
+  const { inventory, remarks } = await inventoryOf(
+    minioWith(t, {
+      'buckets/photos/policy.json': policyOf(['s3:GetObjectVersion']),
+      'config/iam/policies/named/policy.json': policyOf(both, ['s3:GetObject', both[1]!]),
+      'config/iam/policies/wild/policy.json': policyOf(['s3:DeleteObjectV*']),
+    }),
+  );
+  assert.equal(inventory.buckets[0]!.settings.policy, undefined);
+  assert.deepEqual(
+    JSON.parse(inventory.identities.policies.get('named')!),
+    policyOf(both, ['s3:GetObject']),
+  );
+  assert.deepEqual(leftOutIn(remarks), ['the policy wild']);
+});

@@ -5,6 +5,7 @@ import { metadataText } from './drives/quorum.js';
 import { type Source, type SourceKey, type SourceVersion, UNKNOWN_ID } from './drives/source.js';
 import { describeVersion } from './object-fields.js';
 import { orUnreadable, type Remark, type Report } from './report.js';
+import type { MinioSecrets } from './system-files.js';
 
 export interface Amounts {
   /** Versions that are no delete markers. */
@@ -60,16 +61,18 @@ export function remarkOn(
 export async function surveyBucket(
   source: Source,
   bucket: string,
-  context: { report: Report; signal: AbortSignal; onKey(): void },
+  context: { report: Report; secrets: MinioSecrets; signal: AbortSignal; onKey(): void },
 ): Promise<BucketSurvey> {
-  const { report, signal } = context;
+  const { report, secrets, signal } = context;
   const fingerprint = new Fingerprint();
   const found = { objects: 0, markers: 0, bytes: 0, lost: 0, hasVersions: false, hasLocks: false };
   for await (const entry of keysOf(source, bucket, report, signal)) {
     fingerprint.add(entry);
     for (const version of entry.versions) {
       const about = remarkOn(bucket, entry.key, version);
-      const described = orUnreadable(() => describeVersion(entry.key, version));
+      const described = orUnreadable(() =>
+        describeVersion({ bucket, key: entry.key }, version, secrets.masterKeys),
+      );
       const hasId = about.versionId !== undefined && about.versionId !== NULL_VERSION;
       found.hasVersions ||= hasId || version.isMarker || entry.versions.length > 1;
       if (described instanceof Error) {
@@ -78,7 +81,7 @@ export async function surveyBucket(
         continue;
       }
       found[version.isMarker ? 'markers' : 'objects']++;
-      found.bytes += version.size;
+      found.bytes += described.version.size;
       found.hasLocks ||= described.fields.lock !== undefined;
       if (described.dropped.length > 0) {
         const text = `it comes without its metadata ${described.dropped.join(', ')}`;

@@ -2,11 +2,11 @@
  * MinIO's files of users and settings. With a key service they are encrypted with its key. Releases
  * before 2021 encrypted them with the root credentials.
  */
-import { createDecipheriv, createHmac } from 'node:crypto';
 import type { Credentials } from '../client/access/access-keys.js';
 import type { MasterKey } from '../model/master-keys.js';
 import { MINIO_FOLDER } from '../model/minio-volume.js';
 import { decryptPayload, openSegments } from '../s3/admin/payload-cipher.js';
+import { base64Of, openDataKey } from './decode/data-keys.js';
 import { readSystemFile, type Source } from './drives/source.js';
 import { type Fields, fieldsOf, parseJson } from './drives/values.js';
 import { unreadable } from './report.js';
@@ -16,7 +16,6 @@ export interface MinioSecrets {
   readonly masterKeys: readonly MasterKey[];
 }
 
-const TAG_BYTES = 16;
 const SALT_BYTES = 32;
 const NONCE_BYTES = 8;
 
@@ -52,42 +51,9 @@ function openWithMasterKey(bytes: Buffer, path: string, keys: readonly MasterKey
   const suite = header['algorithm'] === 'AES-256-GCM' ? 0 : 1;
   const head = Buffer.concat([Buffer.of(suite), base64Of(header['nonce'])]);
   if (head.length !== 1 + NONCE_BYTES) throw unreadable('its nonce is invalid');
-  const { iv, nonce, sealed } = sealedKeyOf(base64Of(header['kmskey']));
-  const context = Buffer.from(JSON.stringify({ [MINIO_FOLDER]: `${MINIO_FOLDER}/${path}` }));
-  for (const master of keys) {
-    const sealingKey = createHmac('sha256', master.bytes).update(iv).digest();
-    const key = openKey(sealingKey, nonce, context, sealed);
-    const plain = key && openSegments(head, key, bytes.subarray(start));
-    if (plain !== undefined) return plain;
-  }
-  const next = 'Set MINIO_KMS_SECRET_KEY as MinIO had it, and repeat';
-  throw unreadable(`it is encrypted with a key of MinIO's key service. ${next}`);
-}
-
-const base64Of = (value: unknown): Buffer =>
-  Buffer.from(typeof value === 'string' ? value : '', 'base64');
-
-/** Releases before 2024 wrote JSON. */
-function sealedKeyOf(bytes: Buffer): { iv: Buffer; nonce: Buffer; sealed: Buffer } {
-  if (!bytes.toString('latin1').startsWith('{"aead"')) {
-    const iv = bytes.subarray(-28, -12);
-    return { iv, nonce: bytes.subarray(-12), sealed: bytes.subarray(0, -28) };
-  }
-  const { iv, nonce, bytes: sealed } = fieldsOf(parseJson(bytes), 'its key');
-  return { iv: base64Of(iv), nonce: base64Of(nonce), sealed: base64Of(sealed) };
-}
-
-/** Undefined if the master key is another. */
-function openKey(sealingKey: Buffer, nonce: Buffer, context: Buffer, sealed: Buffer) {
-  if (sealed.length !== 32 + TAG_BYTES || nonce.length !== 12) return undefined;
-  const decipher = createDecipheriv('aes-256-gcm', sealingKey, nonce);
-  decipher.setAAD(context).setAuthTag(sealed.subarray(-TAG_BYTES));
-  const key = decipher.update(sealed.subarray(0, -TAG_BYTES));
-  try {
-    decipher.final();
-    return key;
-  } catch {
-    // The tag does not fit, which is the result.
-    return undefined;
-  }
+  const context = { [MINIO_FOLDER]: `${MINIO_FOLDER}/${path}` };
+  const key = openDataKey(base64Of(header['kmskey']), context, keys);
+  const plain = openSegments(head, key, bytes.subarray(start));
+  if (plain === undefined) throw unreadable('its encrypted bytes fail their authentication');
+  return plain;
 }

@@ -17,6 +17,8 @@ import { deletionCommand } from './methods/deletion.js';
 import { directoryCommands, directoryQueries } from './methods/directories.js';
 import { eventCommands, eventQueries } from './methods/events.js';
 import { groupCommands, identityQueries, policyCommands } from './methods/identities.js';
+import { importRepairCommands } from './methods/import-repairs.js';
+import { importReviewCommands, importReviewQueries } from './methods/import-reviews.js';
 import { importCommands, importQueries } from './methods/imports.js';
 import { inlineCommands } from './methods/inline.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
@@ -86,7 +88,9 @@ export function omDefinition(
       ...recoveryCommands,
       ...propertyCommands,
       ...linkCommands,
-      ...importCommands,
+      ...importCommands(keyring),
+      ...importReviewCommands,
+      ...importRepairCommands(keyring),
       ...aclCommands,
       ...syncCommands(settings),
       ...snapshotCommands,
@@ -100,6 +104,7 @@ export function omDefinition(
       ...eventQueries,
       ...listingQueries,
       ...importQueries,
+      ...importReviewQueries,
       ...directoryQueries,
       ...multipartQueries,
       ...accessKeyQueries,

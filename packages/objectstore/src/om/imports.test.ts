@@ -123,3 +123,48 @@ test('a discarded import frees its blocks and its name, although it has locks', 
   assert.equal(await used(), 0);
   await om.call('createBucket', { ...NAME, owner: 'bob', layout: 'flat' });
 });
+
+test('a repair replaces only bytes that it has seen, and no locked ones (O-100j)', async () => {
+  const { om, ref, add, finish, used } = await importing();
+  await add(uuid(1), 1000, { lock: { hasLegalHold: true } });
+  await add(uuid(2), 2000, { lock: { retention: { mode: 'COMPLIANCE', untilMs: 2 * START_MS } } });
+  await add(uuid(3), 3000);
+  await finish(3);
+  const replace = async (versionId: string, more: object = {}, size = 10) => {
+    const version = { ...ref, key: 'k', versionId };
+    const { objectId: ifObjectId } = await om.call('getKey', { ...version, withBlocks: false });
+    const content = { kind: 'data', data: await written(om, size) } as const;
+    await om.call('replaceImportedBytes', {
+      ...version,
+      source: 'minio',
+      ifObjectId,
+      content,
+      ...more,
+    });
+  };
+  for (const n of [1, 2]) await refused(replace(uuid(n)), 'PreconditionFailed');
+  for (const more of [{ ifObjectId: 1 }, { source: 'other' }]) {
+    await refused(replace(uuid(3), more), 'PreconditionFailed');
+  }
+  await refused(replace(uuid(3), {}, 11), 'PreconditionFailed');
+  await replace(uuid(3));
+  assert.equal(await used(), 3);
+});
+
+test('a version is restored once, and only into the history that was seen (O-100j)', async () => {
+  const { om, ref, add, finish, versions, remove, used } = await importing();
+  await add(uuid(2), 2000);
+  await finish(1);
+  const restore = async (history = [{ versionId: uuid(2), modifiedMs: 2000 }]) => {
+    const content = { kind: 'data', data: await written(om, 10) } as const;
+    const version = { ...ref, key: 'k', versionId: uuid(1), modifiedMs: 1000, content };
+    await om.call('restoreImportedVersion', { ...version, source: 'minio', history, newer: 1 });
+  };
+  await refused(restore([]), 'PreconditionFailed');
+  await restore();
+  assert.deepEqual(await versions(), [uuid(2), uuid(1)]);
+  await remove(uuid(1));
+  await refused(restore(), 'PreconditionFailed');
+  await remove(uuid(2));
+  assert.deepEqual([await versions(), await used()], [[], 0]);
+});

@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path';
 import type { Finding } from '#src/index.js';
+import { acceptImports } from '#src/minio/records.js';
 import { FORMER_COPY } from '#src/mirror/place.js';
 import { isStoreError } from '#src/model/errors.js';
 import type { FieldsOf, FindingCode } from '#src/model/findings.js';
@@ -228,6 +229,11 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
     });
     return true;
   },
+  async ImportUnverified(run) {
+    await command(run, ({ cluster }) => acceptImports(cluster.om));
+    return true;
+  },
+  ImportIncomplete: unexpected,
   NodeOutdated: unexpected,
   MasterKeyMissing: unexpected,
   FormerMasterKeyNeeded: unexpected,

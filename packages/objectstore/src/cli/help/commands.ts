@@ -48,7 +48,7 @@ const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   start: ['', '--dir /var/lib/store --bucket photos'],
   server: ['./data', "'/data{1...4}' --console-address :9001"],
   demo: ['', '--coded --console'],
-  'import-minio': ['/mnt/minio --dry-run', "'/mnt/minio{1...4}'"],
+  'import-minio': ['/mnt/minio --dry-run', "'/mnt/minio{1...4}'", '/mnt/minio --verify'],
   mb: ['photos', 'archive --redundancy rs-2-1'],
   rb: ['photos'],
   ls: ['', 'photos/2026/ --recursive'],

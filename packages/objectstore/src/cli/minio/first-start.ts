@@ -4,7 +4,7 @@ import { createServer, type RequestListener } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import { badArgument, tuneServerProcess } from 'kontiki/cli';
 import { readConfiguration } from '../../minio/configuration.js';
-import { openStoppedMinio } from '../../minio/inventory.js';
+import { chooseBuckets, openStoppedMinio } from '../../minio/inventory.js';
 import { digestOf } from '../../minio/state-digest.js';
 import { formatAddress } from '../../model/address.js';
 import { messageOf, notYetUsable } from '../../model/errors.js';
@@ -14,6 +14,7 @@ import { machinePlatform } from '../../node/platform.js';
 import type { Founding } from '../../node/startup/bootstrap.js';
 import { lookAtFolder } from '../../node/startup/folder-looks.js';
 import { startNodeOn } from '../../node/store-node.js';
+import { listVariable } from '../node/minio-environment.js';
 import { printWarning } from '../output.js';
 import { checkAccessAtStart } from './access-checks.js';
 import { minioTimesOf, writeFinished } from './finished-file.js';
@@ -54,6 +55,8 @@ export async function holdS3Port({ s3 = {} }: NodeOptions): Promise<AsyncDisposa
   };
 }
 
+const chosenBuckets = (): string[] | undefined => listVariable('KONTIKI_IMPORT_MINIO_BUCKETS');
+
 const foldersOf = ({ directory, disks }: NodeOptions): string[] =>
   [directory ?? [], disks ?? []].flat();
 
@@ -75,7 +78,9 @@ export async function checkFirstStart(
     const next = 'Name all of them, with an empty folder in the place of one that is lost';
     throw badArgument(`${what}, so the store would have less redundancy. ${next}`);
   }
-  checkAccessAtStart(await readConfiguration(source, reading), options, reading.variables);
+  const configuration = await readConfiguration(source, reading);
+  chooseBuckets(configuration.buckets, chosenBuckets());
+  checkAccessAtStart(configuration, options, reading.variables);
 }
 
 export async function importAtStart(
@@ -108,7 +113,7 @@ export async function importAtStart(
   const failed = new AbortController();
   void node.stopped.then((failure) => failed.abort(failure));
   const either = AbortSignal.any([signal, failed.signal]);
-  const inventory = await run.survey(drives, either);
+  const inventory = await run.survey(drives, either, { only: chosenBuckets() });
   const how = { signal: either, isFirstStart: true };
   await run.bring(node.client.admin.cluster, inventory, how, checkpoint);
   const finished = {

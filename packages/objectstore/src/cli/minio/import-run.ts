@@ -5,6 +5,7 @@ import { checkSpace, Importer, type ImportOptions } from '../../minio/importer.j
 import { type Inventory, type InventoryOptions, takeInventory } from '../../minio/inventory.js';
 import type { Remark } from '../../minio/report.js';
 import type { Amounts } from '../../minio/survey.js';
+import { type VerifyOptions, verifyImport } from '../../minio/verify/verify.js';
 import { NULL_VERSION } from '../../model/namespace.js';
 import { counted, sizeText } from '../../model/text.js';
 import type { JsonOutputs } from '../json-outputs.js';
@@ -37,7 +38,7 @@ export class ImportRun implements Disposable {
   async survey(
     drives: readonly string[],
     signal: AbortSignal,
-    more: Pick<InventoryOptions, 'onConfiguration'> = {},
+    more: Pick<InventoryOptions, 'onConfiguration' | 'only'> = {},
   ): Promise<Inventory> {
     let keys = 0;
     const inventory = await takeInventory(drives, {
@@ -105,6 +106,35 @@ export class ImportRun implements Disposable {
     this.#print({ imported: { buckets, ...done, leftOut: this.#leftOut } }, [
       `Imported ${counted(buckets, 'bucket')}: ${amountsText(done)}.`,
     ]);
+  }
+
+  /** Throws unless the store has all objects of the drives, or has superseded them. */
+  async verify(
+    cluster: ClusterClient,
+    drives: readonly string[],
+    options: Pick<VerifyOptions, 'signal' | 'only' | 'isRepair'>,
+  ): Promise<void> {
+    const counts = { equal: 0, repaired: 0, superseded: 0, failed: 0 };
+    let all = 0;
+    const buckets = await verifyImport(cluster, drives, {
+      ...readingOptions((remark) => this.#report(remark), options.signal),
+      ...options,
+      onOutcome: (outcome) => {
+        counts[outcome]++;
+        this.#progress.show(`comparing: ${counted(++all, 'version')}`);
+      },
+    });
+    const { equal, repaired, superseded, failed } = counts;
+    const leftOut = this.#leftOut;
+    const scope = options.only === undefined ? "MinIO's buckets" : buckets.join(', ');
+    this.#print({ verified: { buckets, ...counts, leftOut } }, [
+      `Compared ${counted(all, 'version')} in ${counted(buckets.length, 'bucket')}: ${equal} equal, ` +
+        `${repaired} repaired, ${superseded} deleted or replaced since, ${failed} failed.`,
+      ...(leftOut === 0 ? [`The objects of ${scope} are verified.`] : []),
+    ]);
+    if (leftOut === 0) return;
+    const next = 'Keep its files, and see the lines that begin with "left out"';
+    throw new CliError(`${counted(leftOut, 'item')} of MinIO's cannot be verified. ${next}`);
   }
 
   /** Throws if anything was left out. */

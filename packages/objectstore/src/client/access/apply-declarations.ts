@@ -159,6 +159,8 @@ async function applyBucket(
     } catch (error) {
       // A link that leads nowhere is not found, and keeps its name.
       if (!isStoreError(error, 'BucketExists') || error.details['isLink'] === true) throw error;
+      // Without an owner, an unfinished import has the name. `status` shows that.
+      if (error.details['owner'] === undefined) return false;
       return await applyBucket(om, declared, given);
     }
   }

@@ -15,11 +15,12 @@ import {
 } from './files.js';
 import type { Hashes } from './hashes.js';
 import { type Copy, judgeVersions, type Verdict } from './quorum.js';
-import { type Holder, isMislabelled, isProvedByShards, readPart } from './shards.js';
+import { asLabelled, type Holder, isMislabelled, isProvedByShards, readPart } from './shards.js';
 import {
   type Source,
   type SourceBucket,
   type SourceKey,
+  type SourcePart,
   type SourceVersion,
   unknownVersion,
 } from './source.js';
@@ -238,6 +239,12 @@ export class ErasureSource implements Source {
     const copies = verdict.kind === 'exists' ? verdict.copies : [];
     const hashes = this.#hashes;
     const holders = async () => (await Promise.all(copies.map(holderOf))).flat();
+    const hasWrongLabel = copies.some(
+      ({ position, version: { erasure } }) => erasure && isMislabelled({ position, erasure }),
+    );
+    async function* readByLabels(part: SourcePart): AsyncGenerator<Uint8Array> {
+      yield* readPart((await holders()).map(asLabelled), part, hashes);
+    }
     return {
       versionId,
       modifiedNs,
@@ -247,10 +254,7 @@ export class ErasureSource implements Source {
       parts,
       problem: verdict.kind === 'exists' ? undefined : verdict.why,
       hasChecksums: true,
-      hasMislabelledShards: copies.some(
-        ({ position, version: { erasure } }) =>
-          erasure !== undefined && isMislabelled({ position, erasure }),
-      ),
+      readByLabels: hasWrongLabel ? readByLabels : undefined,
       isProvedByDrives: async (signal) => isProvedByShards(await holders(), parts, hashes, signal),
       async *read(part) {
         yield* readPart(await holders(), part, hashes);

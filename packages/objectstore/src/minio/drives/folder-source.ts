@@ -130,8 +130,8 @@ export function parseFsJson(bytes: Buffer): { metadata: Map<string, string>; par
   return {
     metadata: metadataOf(meta),
     parts: listOf(parts, 'parts').map((part) => {
-      const { number, size } = fieldsOf(part, 'a part');
-      return partOf(number, size);
+      const { number, size, actualSize } = fieldsOf(part, 'a part');
+      return partOf(number, size, actualSize);
     }),
   };
 }

@@ -31,6 +31,11 @@ const shardOf = ({ position, erasure }: Placement) => erasure.distribution[posit
 
 export const isMislabelled = (one: Placement): boolean => one.erasure.claimedShard !== shardOf(one);
 
+/** Moves a drive to the position whose shard it claims to have. */
+export function asLabelled(holder: Holder): Holder {
+  return { ...holder, position: holder.erasure.distribution.indexOf(holder.erasure.claimedShard) };
+}
+
 export async function* readPart(
   holders: readonly Holder[],
   part: SourcePart,

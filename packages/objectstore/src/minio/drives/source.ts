@@ -1,5 +1,6 @@
 /** What the drives of a MinIO hold, in either of its formats. */
 import { MINIO_FOLDER } from '../../model/minio-volume.js';
+import type { KmsEncryption } from '../../model/namespace.js';
 import { type Report, unreadable } from '../report.js';
 
 /** Of a file of settings, such as a policy. */
@@ -8,6 +9,8 @@ const MAX_SYSTEM_FILE_BYTES = 16 * 1024 * 1024;
 export interface SourcePart {
   readonly number: number;
   readonly size: number;
+  /** Before MinIO compressed it. */
+  readonly plainSize?: number;
 }
 
 /** What a drive says about one version of a key. */
@@ -27,8 +30,12 @@ export interface SourceVersion extends VersionFacts {
   readonly problem?: string | undefined;
   /** Whether `read` verifies the bytes. */
   readonly hasChecksums: boolean;
-  /** Whether a drive names another shard than the one that it has. */
-  readonly hasMislabelledShards?: boolean;
+  /** The ETag of the plain bytes, if MinIO has sealed it. Clients may see another. */
+  readonly plainEtag?: string | undefined;
+  /** Present if `read` decrypts. */
+  readonly encryption?: { readonly kms?: KmsEncryption };
+  /** Present if a drive names another shard than it has. It reads as release 0.3.0 did. */
+  readonly readByLabels?: SourceVersion['read'] | undefined;
   /** Whether the drives prove, without the ETag, that `read` yields what MinIO has stored. */
   isProvedByDrives?(signal: AbortSignal): Promise<boolean>;
   /** Yields exactly the bytes of a part, or throws. */

@@ -149,8 +149,9 @@ function objectOf(object: Fields): DriveVersion {
     throw unreadable('it has an erasure code or a checksum that this release does not know');
   }
   const sizes = listOf(object['PartSizes'], 'PartSizes');
+  const plainSizes = listOf(object['PartASizes'], 'PartASizes');
   const parts = listOf(object['PartNums'], 'PartNums').map((number, at) =>
-    partOf(number, sizes[at]),
+    partOf(number, sizes[at], plainSizes[at]),
   );
   const code = [
     object['EcM'],
@@ -191,6 +192,7 @@ function legacyObjectOf(object: Fields, dataFolder: string): DriveVersion {
     partOf(
       fieldOf(part, 'number') ?? fieldOf(part, 'n'),
       fieldOf(part, 'size') ?? fieldOf(part, 's'),
+      fieldOf(part, 'actualSize') ?? fieldOf(part, 'as'),
     ),
   );
   const code = [
@@ -224,10 +226,12 @@ function fileSumOf(value: unknown): [number, FileSum][] {
   return [[integerOf(number, 'the part of a checksum'), { algorithm, value: sum }]];
 }
 
-export function partOf(number: unknown, size: unknown): SourcePart {
+export function partOf(number: unknown, size: unknown, plainSize: unknown): SourcePart {
+  const isKnown = typeof plainSize === 'number' || typeof plainSize === 'bigint';
   return {
     number: integerOf(number, 'the number of a part', 1, MAX_PARTS),
     size: integerOf(size, 'the size of a part'),
+    ...(isKnown && { plainSize: Number(plainSize) }),
   };
 }
 

@@ -200,7 +200,7 @@ export const FILL_SETTINGS = `
 /** Every store has its own. The fields that are left are compared. */
 const OWN_FIELDS = ['$metadata', 'Owner', 'Body', 'Expires', 'TransitionDefaultMinimumObjectSize'];
 
-async function replyOf(call: Promise<object>): Promise<unknown> {
+export async function replyOf(call: Promise<object>): Promise<unknown> {
   try {
     const reply = (await call) as { Body?: { transformToByteArray(): Promise<Uint8Array> } };
     const md5 = reply.Body && hash('md5', await reply.Body.transformToByteArray());
@@ -265,11 +265,13 @@ export async function objectRepliesOf(endpoint: string, versionsPerPage = 1): Pr
   return replies;
 }
 
-/** The replies about the settings of the buckets, and who may do what. */
-export async function settingRepliesOf(endpoint: string): Promise<Replies> {
+export async function bucketRepliesOf(
+  endpoint: string,
+  buckets: readonly string[],
+): Promise<Replies> {
   const s3 = clientOf(endpoint);
   const replies: Replies = {};
-  for (const Bucket of ['plain', 'history', 'locked', 'nothing']) {
+  for (const Bucket of buckets) {
     const calls = {
       versioning: s3.getBucketVersioning({ Bucket }),
       lifecycle: s3.getBucketLifecycleConfiguration({ Bucket }),
@@ -283,6 +285,14 @@ export async function settingRepliesOf(endpoint: string): Promise<Replies> {
     });
     await Promise.all(all);
   }
+  s3.destroy();
+  return replies;
+}
+
+/** The replies about the settings of the buckets, and who may do what. */
+export async function settingRepliesOf(endpoint: string): Promise<Replies> {
+  const s3 = clientOf(endpoint);
+  const replies = await bucketRepliesOf(endpoint, ['plain', 'history', 'locked', 'nothing']);
   const { Policy = '' } = await s3.getBucketPolicy({ Bucket: 'locked' });
   replies['policy locked'] = JSON.parse(Policy, (_, one) =>
     Array.isArray(one) ? one.sort() : one,

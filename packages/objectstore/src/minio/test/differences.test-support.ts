@@ -19,10 +19,23 @@ function plain(request: string, reply: unknown): unknown {
   });
 }
 
+/** Each field that differs, with its path, our value and MinIO's. */
+function fieldDifferences(path: string, ours: unknown, minios: unknown): string[] {
+  if (isDeepStrictEqual(ours, minios)) return [];
+  if (!(ours instanceof Object && minios instanceof Object)) {
+    return [`${path}: ${JSON.stringify(ours)}, ${JSON.stringify(minios)}`];
+  }
+  return Object.keys({ ...ours, ...minios }).flatMap((name) =>
+    fieldDifferences(`${path} ${name}`, (ours as Replies)[name], (minios as Replies)[name]),
+  );
+}
+
+export const differencesOf = (ours: Replies, minios: Replies): string[] =>
+  Object.keys({ ...minios, ...ours }).flatMap((name) =>
+    fieldDifferences(name, plain(name, ours[name]), plain(name, minios[name])),
+  );
+
 export function assertSameReplies(ours: Replies, minios: Replies): void {
-  const requests = [...new Set([...Object.keys(minios), ...Object.keys(ours)])];
-  const differences = requests
-    .filter((name) => !isDeepStrictEqual(plain(name, ours[name]), plain(name, minios[name])))
-    .map((name) => [name, ...[ours, minios].map((one) => JSON.stringify(one[name]))].join('\n  '));
+  const differences = differencesOf(ours, minios);
   assert.ok(differences.length === 0, `ours, and then MinIO's:\n${differences.join('\n')}`);
 }

@@ -3,6 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { encode } from '@msgpack/msgpack';
+import { expandBlock } from '../decode/s2.js';
 import { parseFsJson } from '../drives/folder-source.js';
 import { parseBinFile, parseFormat } from '../drives/open.js';
 import { judgeVersions } from '../drives/quorum.js';
@@ -31,7 +32,9 @@ function useVersions(versions: readonly DriveVersion[]): void {
     assert.ok(k >= 1 && k + m <= 16 && shard < k + m);
     assert.match(dataFolder, /^([0-9a-f-]{36}|legacy|)$/);
     const read = (): never => assert.fail('a description reads no data');
-    orUnreadable(() => describeVersion('key', { ...version, hasChecksums: true, read }));
+    orUnreadable(() =>
+      describeVersion({ bucket: 'b', key: 'k' }, { ...version, hasChecksums: true, read }, []),
+    );
   }
 }
 
@@ -55,6 +58,7 @@ export const MINIO_TARGETS = [
     metas.slice(0, 1).map((one) => Buffer.from(xlJsonOf(one, { algorithm: 'sha256', hash: '00' }))),
     (input) => useVersions(parseXlJson(input)),
   ),
+  target('minio-s2-block', [Buffer.from('1604616201021500050602000063', 'hex')], expandBlock),
   target(
     'minio-other-files',
     [

@@ -9,6 +9,7 @@ import { Importer, type ImportOptions } from '../importer.js';
 import { takeInventory } from '../inventory.js';
 import type { Remark } from '../report.js';
 import type { Amounts } from '../survey.js';
+import { type VerifyOptions, verifyImport } from '../verify/verify.js';
 import { KMS_KEY, ROOT } from './content.test-support.js';
 import { unpackFixture } from './fixture.test-support.js';
 
@@ -19,23 +20,51 @@ export function drivesFor(t: TestContext, buckets?: RegExp): string[] {
   return drives;
 }
 
-export async function inventoryOf(drives: readonly string[], keys = [KMS_KEY], variables = {}) {
+function reading(keys: readonly string[], variables = {}) {
   const remarks: Remark[] = [];
   const report = (remark: Remark): void => void remarks.push(remark);
   const secrets = { root: ROOT, masterKeys: parseMasterKeys(keys) };
-  const options = { secrets, variables, report, signal: new AbortController().signal, onKey() {} };
-  return { inventory: await takeInventory(drives, options), remarks, report };
+  return { secrets, variables, remarks, report, signal: new AbortController().signal, onKey() {} };
+}
+
+export async function inventoryOf(drives: readonly string[], keys = [KMS_KEY], variables = {}) {
+  const options = reading(keys, variables);
+  return { ...options, inventory: await takeInventory(drives, options) };
+}
+
+export async function runVerify(
+  store: EmbeddedStore,
+  drives: readonly string[],
+  more: Partial<VerifyOptions> = {},
+) {
+  const { remarks, ...options } = reading([KMS_KEY]);
+  const counts = { equal: 0, repaired: 0, superseded: 0, failed: 0 };
+  const onOutcome = (outcome: keyof typeof counts): void => void counts[outcome]++;
+  await verifyImport(store.client.admin.cluster, drives, { ...options, onOutcome, ...more });
+  return { ...counts, remarks, leftOut: leftOutIn(remarks) };
+}
+
+export async function importWarnings(store: EmbeddedStore): Promise<string[]> {
+  const { findings } = await store.client.admin.status();
+  return findings
+    .map(({ code }) => code)
+    .filter((code) => code.startsWith('Import'))
+    .sort();
 }
 
 export const leftOutIn = (remarks: readonly Remark[]): string[] =>
   remarks.flatMap(({ kind, subject }) => (kind === 'left-out' ? [subject] : [])).sort();
 
 interface Options extends Partial<Omit<ImportOptions, 'report'>> {
+  readonly only?: readonly string[];
+  readonly masterKeys?: readonly string[];
   onProgress?(amounts: Partial<Amounts>): void;
 }
 
 export async function runImport(store: EmbeddedStore, drives: string[], options: Options = {}) {
-  const { inventory, remarks, report } = await inventoryOf(drives);
+  const { remarks, ...given } = reading(options.masterKeys ?? [KMS_KEY]);
+  const { report } = given;
+  const inventory = await takeInventory(drives, { ...given, only: options.only });
   const { signal = new AbortController().signal, onProgress = () => undefined } = options;
   const { cluster } = store.client.admin;
   const importer = new Importer(cluster, inventory, { ...options, report, signal });
@@ -43,7 +72,7 @@ export async function runImport(store: EmbeddedStore, drives: string[], options:
   await importer.copy(onProgress);
   await importer.importIdentities();
   await importer.publish();
-  return { remarks, leftOut: leftOutIn(remarks), space };
+  return { inventory, remarks, leftOut: leftOutIn(remarks), space };
 }
 
 /** A MinIO in the file system mode, which has these files below `.minio.sys`. */

@@ -12,7 +12,6 @@ import { startObjectStore } from '../../node/embedded.js';
 import { reservePorts } from '../../node/ports.js';
 import { isServing, shellIn, type Variables } from '../../s3/test/clients/programs.test-support.js';
 import { COMMAND_PATH } from '../../testing/node-process.js';
-import { COPY_IT } from '../report.js';
 import {
   bytesOf,
   clientOf,
@@ -79,11 +78,12 @@ async function fill(): Promise<void> {
 }
 
 /** Runs `import-minio` against a new store. */
-async function imported(drives: string) {
+async function imported(drives: string, env: Variables = {}) {
   const store = await startObjectStore({ accessKey: ROOT });
   const command = `node "$COMMAND_PATH" import-minio ${drives} --node ${store.node.address}`;
-  const output = await sh(`set +e; ${command} 2>&1; echo "status $?"`);
-  return Object.assign(store, { output });
+  const run = (flags: string, variables: Variables = {}) =>
+    sh(`set +e; ${command} ${flags} 2>&1; echo "status $?"`, variables);
+  return Object.assign(store, { output: await run('', env), run });
 }
 
 test('`server` takes over four drives, and MinIO can return to them', async () => {
@@ -114,6 +114,8 @@ test('`server` takes over four drives, and MinIO can return to them', async () =
   );
   assert.deepEqual(Object.fromEntries(others), files);
   assert.deepEqual(await withMinio(drives, WEBHOOK, replies), expected);
+  // MinIO has changed nothing, so the import is not outdated.
+  await serving(server, WEBHOOK, async () => undefined);
 });
 
 test('pools and sets are read in any order, in older formats, with drives missing', async () => {
@@ -174,24 +176,32 @@ test('objects with random ETags are proved by their parity, and named without it
   assert.equal(await other.client.head('plain', 'a-parts'), undefined);
 });
 
-test('what is encrypted or compressed is named after a copy onto itself too', async () => {
-  await withMinio("'coded/d{1...4}'", { MINIO_COMPRESSION_ENABLE: 'on' }, async () => {
-    const s3 = clientOf(URL);
-    const Bucket = 'coded';
-    await s3.createBucket({ Bucket });
-    for (const one of [{ Key: 'a.txt' }, { Key: 'b', ServerSideEncryption: 'AES256' }] as const) {
-      await s3.putObject({ Bucket, ...one, Body: bytesOf(700_001, one.Key) });
-      const CopySource = `${Bucket}/${one.Key}`;
-      await s3.copyObject({ Bucket, ...one, CopySource, MetadataDirective: 'REPLACE' });
-    }
-    s3.destroy();
-  });
+test('what is encrypted or compressed is read after a copy onto itself too', async () => {
+  const expected = await withMinio(
+    "'coded/d{1...4}'",
+    { MINIO_COMPRESSION_ENABLE: 'on' },
+    async () => {
+      const s3 = clientOf(URL);
+      const Bucket = 'coded';
+      await s3.createBucket({ Bucket });
+      for (const one of [{ Key: 'a.txt' }, { Key: 'b', ServerSideEncryption: 'AES256' }] as const) {
+        await s3.putObject({ Bucket, ...one, Body: bytesOf(700_001, one.Key) });
+        const CopySource = `${Bucket}/${one.Key}`;
+        await s3.copyObject({
+          Bucket,
+          ...one,
+          CopySource,
+          MetadataDirective: 'REPLACE',
+          ContentType: 'a/b',
+        });
+      }
+      s3.destroy();
+      return await objectRepliesOf(URL);
+    },
+  );
   await using store = await imported("'coded/d{1...4}'");
-  assert.deepEqual(store.output.match(/^(left out|status).*/gm)?.sort(), [
-    `left out: coded/a.txt: it is compressed. ${COPY_IT}`,
-    `left out: coded/b: it is encrypted. ${COPY_IT}`,
-    'status 1',
-  ]);
+  assert.match(store.output, /status 0/);
+  assertSameReplies(await objectRepliesOf(store.endpoint), expected);
 });
 
 test('five of twelve drives may be missing with EC:5', async () => {
@@ -212,7 +222,7 @@ test('five of twelve drives may be missing with EC:5', async () => {
   for (const key of keys) assert.ok(Body.equals(await buffer(await store.client.get('wide', key))));
 });
 
-test('one drive is read, and what is encrypted or compressed is named', async () => {
+test('one drive is read, and a repair brings what has lacked its key', async () => {
   mkdirSync(join(folder, 'one'));
   await withMinio('one', { MINIO_COMPRESSION_ENABLE: 'on' }, () =>
     sh(`seq 100000 >numbers; cp numbers numbers.txt; echo new >new
@@ -220,18 +230,18 @@ test('one drive is read, and what is encrypted or compressed is named', async ()
       for key in fine nest nest/inner sealed; do mc cp numbers old/mixed/$key; done
       mc cp --enc-s3 old/mixed new old/mixed/sealed`),
   );
-  await using store = await imported('one');
-  const lines = store.output.replace(/ \(version .*?\)/g, '').match(/^(left out|status).*/gm);
-  assert.deepEqual(lines?.sort(), [
-    `left out: mixed/numbers.txt: it is compressed. ${COPY_IT}`,
-    `left out: mixed/sealed: it is encrypted. ${COPY_IT}`,
-    'status 1',
-  ]);
+  await using store = await imported('one', { MINIO_KMS_SECRET_KEY: '' });
+  assert.match(store.output, /left out: mixed.sealed .*Set MINIO_KMS_SECRET_KEY.*status 1/s);
   const s3 = clientOf(store.endpoint);
   const { Versions = [] } = await s3.listObjectVersions({ Bucket: 'mixed' });
-  s3.destroy();
   assert.deepEqual(
     Versions.map(({ Key, IsLatest, Size }) => `${Key} ${IsLatest} ${Size}`),
-    ['fine true 588895', 'nest true 588895', 'nest/inner true 588895', 'sealed false 588895'],
+    ['fine true', 'nest true', 'nest/inner true', 'numbers.txt true', 'sealed false'].map(
+      (one) => `${one} 588895`,
+    ),
   );
+  assert.match(await store.run('--verify'), /5 equal, 0 repaired.* 1 failed.*status 1/s);
+  assert.match(await store.run('--verify --repair'), /5 equal, 1 repaired.*status 0/s);
+  const body = await store.client.get('mixed', 'sealed');
+  assert.deepEqual([`${await buffer(body)}`, body.info.encryption], ['new\n', 'store']);
 });

@@ -241,6 +241,20 @@ export const SERVICE_FINDINGS = {
     remedy: 'Let it end, repeat `import-minio`, or run `import-minio --discard`.',
     guides: ['import-minio'],
   },
+  ImportUnverified: {
+    severity: 'warning',
+    fields: ['bucket'],
+    meaning: "An imported bucket was not compared with MinIO's drives, whose files must stay.",
+    remedy: 'Run `import-minio --verify`. If the drives are gone, run `import-minio --accept`.',
+    guides: ['import-minio'],
+  },
+  ImportIncomplete: {
+    severity: 'warning',
+    fields: [],
+    meaning: "Some of MinIO's objects, settings or users were left out, or differ in the store.",
+    remedy: 'Run `import-minio --verify --repair`. To do without the rest, run it with `--accept`.',
+    guides: ['import-minio'],
+  },
   WebhookBehind: {
     severity: 'warning',
     fields: ['webhook', 'events'],

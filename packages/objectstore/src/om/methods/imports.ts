@@ -9,34 +9,38 @@ import { loopSize } from '../../common/loop-size.js';
 import { numberKey, textKey, textOfKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
-import { isImportedVersionId, NULL_VERSION, S3_VOLUME } from '../../model/namespace.js';
+import { NULL_VERSION, S3_VOLUME } from '../../model/namespace.js';
 import { count } from '../../rpc/control/parse.js';
-import type { ImportedContent } from '../../rpc/om/imports.js';
-import { commitData, discardData } from '../state/allocations.js';
 import { usageOf } from '../state/buckets.js';
-import { dissolveContent, storeContent } from '../state/content.js';
+import { concealCipher } from '../state/ciphers.js';
 import { addCount } from '../state/counters.js';
-import { makeSlot, type Slot } from '../state/entries.js';
-import { requireImport } from '../state/imports.js';
-import { storedChecksum } from '../state/key-rows.js';
-import { MAX_BLOCKS_PER_KEY, MAX_PARTS, quoted } from '../state/limits.js';
+import { makeSlot } from '../state/entries.js';
+import { gapKey, recordKey, requireImport } from '../state/imports.js';
+import type { Keyring } from '../state/keyring.js';
+import { quoted } from '../state/limits.js';
 import { versionSource } from '../state/sources.js';
 import {
   BUCKETS,
   type Bucket,
   childKey,
+  IMPORT_GAPS,
   IMPORT_RECORDS,
   IMPORTS,
   type KeyRow,
-  PARTS,
-  type StoredBlock,
   UPLOADS,
 } from '../state/tables.js';
-import { removeUpload, requireUpload } from '../state/uploads.js';
 import { addVersion, findVersion, removeVersion } from '../state/versions.js';
-import { compact } from './attributes.js';
 import { checkSettings, type PreparedSettings, prepareSettings } from './bucket-settings.js';
 import { admitBucket } from './buckets.js';
+import {
+  discardContent,
+  importedVersion,
+  importRef,
+  lostVersions,
+  REPAIR_LEVEL,
+  source,
+  takeVersion,
+} from './imported-versions.js';
 import {
   fields,
   type PreparedCommand,
@@ -52,10 +56,6 @@ const LEVEL = 3;
 const VERSIONS_PER_STEP = loopSize(500, 2);
 /** An importer has far fewer at a time, and each of its starts aborts those that are left. */
 const MAX_OPEN_UPLOADS = 10_000;
-
-const source = schema.text(128);
-const importRef = { volume: v.literal(S3_VOLUME), bucket: name, bucketId: count };
-const recordKey = (source: string, subject: string): string => textKey(`${source}\0${subject}`);
 
 const beginImport: PreparedCommand<'beginImport', undefined> = {
   since: LEVEL,
@@ -97,34 +97,15 @@ const beginImport: PreparedCommand<'beginImport', undefined> = {
 };
 
 const importVersion: PreparedCommand<'importVersion', undefined> = {
-  since: LEVEL,
-  parse: fields({
-    ...importRef,
-    key: name,
-    versionId: v.optional(
-      v.pipe(
-        v.string(),
-        v.check((id) => id === NULL_VERSION || isImportedVersionId(id), 'expected a UUID or null'),
-      ),
-    ),
-    modifiedMs: schema.instant,
-    content: v.variant('kind', [
-      v.object({ kind: v.literal('marker') }),
-      v.object({ kind: v.literal('data'), data: schema.writtenData }),
-      v.object({ kind: v.literal('parts'), uploadId: name }),
-    ]),
-    etag: v.optional(schema.etag),
-    checksum: schema.checksum,
-    attributes: schema.attributes,
-    lock: schema.protection.lock,
-  }),
+  since: ({ cipher }) => (cipher === undefined ? LEVEL : REPAIR_LEVEL),
+  parse: fields(importedVersion),
   async apply(tx, args, { timeMs, level }) {
-    const { key, versionId, modifiedMs, content, etag, lock } = args;
+    const { key, versionId, modifiedMs, content } = args;
     const { bucket } = requireImport(tx, args);
     const { owner } = bucket;
     const slot = await makeSlot(tx, bucket, key, { owner, timeMs });
     if (versionId !== undefined && (await findVersion(tx, slot, versionId)) !== undefined) {
-      if (content.kind === 'data') await discardData(tx, content.data);
+      await discardContent(tx, args);
       return {};
     }
     const isNull = versionId === NULL_VERSION;
@@ -136,57 +117,16 @@ const importVersion: PreparedCommand<'importVersion', undefined> = {
       const message = `${quoted(key)} has a later version already: run one import at a time`;
       throw new StoreError('PreconditionFailed', message);
     }
-    const stored = await takeContent(tx, slot, content, { timeMs, level });
-    const version = {
-      owner,
-      ...stored,
-      etag,
-      sum: storedChecksum(args.checksum),
-      attrs: compact(args.attributes),
-      lock,
-      importedId: isNull ? undefined : versionId,
-    };
+    const version = await takeVersion(tx, slot, args, { timeMs, level });
+    // An earlier attempt may have left it out.
+    const gap = gapKey(bucket.id, key, versionId ?? '');
+    if (await tx.load(IMPORT_GAPS, gap)) tx.delete(IMPORT_GAPS, gap);
     const target = isNull ? bucket : { ...bucket, versioning: 'enabled' as const };
     await addVersion(tx, { ...slot, bucket: target }, version, modifiedMs);
     return {};
   },
-  async onRefusal(tx, { content }) {
-    if (content.kind === 'data') await discardData(tx, content.data);
-  },
+  onRefusal: discardContent,
 };
-
-async function takeContent(
-  tx: Transaction,
-  { bucket, key }: Slot,
-  content: ImportedContent,
-  context: { readonly timeMs: number; readonly level: number },
-): Promise<Pick<KeyRow, 'size' | 'data' | 'kind'>> {
-  if (content.kind === 'marker') return { size: 0, kind: 'marker' };
-  if (content.kind === 'data') {
-    const { data } = content;
-    const taken: Pick<KeyRow, 'data'>[] = [];
-    // The receipt must not name the blocks: a repeated call would give them a second holder.
-    await commitData(tx, { ...context, data, target: [bucket.id, key] }, async (claim) =>
-      taken.push({ data: await claim() }),
-    );
-    if (taken.length > 0) return { size: data.size, ...taken[0] };
-    throw new StoreError('InvalidArgument', 'the blocks are committed already: write them again');
-  }
-  const upload = await requireUpload(tx, bucket, { key, uploadId: content.uploadId });
-  const rows = await tx.scan(PARTS, { prefix: numberKey(upload.id) }).take(MAX_PARTS);
-  const blocks: StoredBlock[] = [];
-  for (const [rowKey, part] of rows) {
-    tx.delete(PARTS, rowKey);
-    for (const block of await dissolveContent(tx, part.data)) blocks.push(block);
-  }
-  if (blocks.length > MAX_BLOCKS_PER_KEY) {
-    const what = `a key can have ${MAX_BLOCKS_PER_KEY} blocks`;
-    throw new StoreError('LimitExceeded', `${what}: split the data over several keys`);
-  }
-  await removeUpload(tx, bucket, upload);
-  const parts = rows.map(([, { info }]) => info);
-  return { size: upload.bytes, data: storeContent(tx, blocks, parts) };
-}
 
 const discardImport: PreparedCommand<'discardImport', undefined> = {
   since: LEVEL,
@@ -221,11 +161,11 @@ const finishImport: PreparedCommand<'finishImport', PreparedSettings> = {
     ...importRef,
     settings: v.omit(schema.bucketSettings, ['snapshotSchedule']),
     objects: count,
-    lost: v.optional(v.object({ count, names: schema.listOf(name, 100) })),
+    lost: v.optional(lostVersions),
     isCheck: flag,
   }),
   prepare: ({ bucket, settings }) => prepareSettings(bucket, settings),
-  async apply(tx, args, { timeMs, prepared }) {
+  async apply(tx, args, { timeMs, level, prepared }) {
     const { settings, objects, lost } = args;
     const { source, fingerprint, bucket: hidden } = requireImport(tx, args);
     const bucket = { ...hidden, ...settings };
@@ -239,7 +179,8 @@ const finishImport: PreparedCommand<'finishImport', PreparedSettings> = {
     await abortUploads(tx, bucket);
     tx.delete(IMPORTS, textKey(bucket.name));
     tx.put(BUCKETS, childKey(bucket.volumeId, bucket.name), bucket);
-    const record = { finishedMs: timeMs, fingerprint, ...(lost && { lost }) };
+    const id = level >= REPAIR_LEVEL && { bucketId: bucket.id };
+    const record = { finishedMs: timeMs, fingerprint, ...(lost && { lost }), ...id };
     tx.put(IMPORT_RECORDS, recordKey(source, bucket.name), record);
     return {};
   },
@@ -250,11 +191,13 @@ async function abortUploads(tx: Transaction, bucket: Bucket): Promise<void> {
   for (const [, upload] of uploads) await abortUpload(tx, bucket, upload);
 }
 
-export const importCommands: SomeCommands<
+export const importCommands = (
+  keyring: Keyring,
+): SomeCommands<
   'beginImport' | 'importVersion' | 'discardImport' | 'finishImport' | 'recordImport'
-> = {
+> => ({
   beginImport,
-  importVersion,
+  importVersion: { ...importVersion, conceal: concealCipher(keyring) },
   discardImport,
   finishImport,
   recordImport: {
@@ -266,7 +209,7 @@ export const importCommands: SomeCommands<
       return {};
     },
   },
-};
+});
 
 export const importQueries: SomeQueries<'listImports' | 'getImportRecord'> = {
   listImports: {

@@ -9,7 +9,13 @@ import { S3_VOLUME } from '../../model/namespace.js';
 import type { BucketRef } from '../../rpc/api/om-api.js';
 import { requireBucket } from './buckets.js';
 import { quoted } from './limits.js';
-import { type Bucket, IMPORTS, type ImportRow } from './tables.js';
+import { type Bucket, groupKey, IMPORTS, type ImportRow } from './tables.js';
+
+export const recordKey = (source: string, subject: string): string =>
+  textKey(`${source}\0${subject}`);
+
+export const gapKey = (bucketId: number, key: string, versionId: string): string =>
+  groupKey(bucketId, key) + textKey(versionId);
 
 function findImport(reader: Reader, { bucket, bucketId }: BucketRef): ImportRow | undefined {
   const row = bucketId === undefined ? undefined : reader.get(IMPORTS, textKey(bucket));

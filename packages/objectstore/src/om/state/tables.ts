@@ -23,7 +23,7 @@ import type {
 } from '../../model/namespace.js';
 import type { WriteIntent } from '../../rpc/api/om-api.js';
 import type { Cipher, Webhook } from '../../rpc/api/protection-api.js';
-import type { ImportRecord } from '../../rpc/om/imports.js';
+import type { ImportGap, ImportRecord } from '../../rpc/om/imports.js';
 
 export const FORMAT_VERSION = 1;
 
@@ -269,6 +269,8 @@ export const IMPORTED_IDS = table<number>('alias');
 export const IMPORTS = residentTable<ImportRow>('import');
 /** By the id of the other store, a NUL and the subject. */
 export const IMPORT_RECORDS = table<ImportRecord>('imported');
+/** By `groupKey` and version id, from level 4 on. Like the records, they outlive their bucket. */
+export const IMPORT_GAPS = table<ImportGap>('gap');
 /** By `groupKey` and upload id. */
 export const UPLOADS = table<UploadRow>('upload');
 /** By the id of the upload and the part number. */

@@ -98,6 +98,35 @@ export async function addVersion(tx: Transaction, slot: Slot, version: NewVersio
   return row;
 }
 
+/**
+ * Adds an imported version below `newer`, which are the key's newest rows in their order. The ids
+ * order a history, so those rows get new ones.
+ */
+export async function insertVersion(
+  tx: Transaction,
+  slot: Slot,
+  version: NewVersion & Pick<KeyRow, 'ms'>,
+  newer: readonly KeyRow[],
+): Promise<void> {
+  const { bucket, key } = slot;
+  const numbered = (row: Omit<KeyRow, 'id'>): KeyRow => {
+    const id = nextId(tx);
+    if (row.importedId) tx.put(IMPORTED_IDS, groupKey(bucket.id, key) + row.importedId, id);
+    return { ...row, id };
+  };
+  const hasVersionId = version.importedId === undefined ? undefined : true;
+  putInHistory(tx, slot, numbered({ ...version, hasVersionId }));
+  if (version.kind !== 'marker') await addUsage(tx, bucket, { bytes: version.size, keys: 1 });
+  for (const row of newer.toReversed()) {
+    if (row.id === slot.row?.id) {
+      await setKeyRow(tx, slot, numbered(row));
+    } else {
+      tx.delete(HISTORY, historyKey(bucket.id, key, row.id));
+      putInHistory(tx, slot, numbered(row));
+    }
+  }
+}
+
 /** Removes a version or a delete marker permanently. The next one may become current. */
 export async function removeVersion(tx: Transaction, slot: Slot, row: KeyRow, timeMs: number) {
   await destroyVersion(tx, slot, row, timeMs);

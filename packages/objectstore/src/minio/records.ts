@@ -1,0 +1,57 @@
+/** What the store remembers of an import, and what `status` reads (spec: O-100i). */
+import { requireCurrentOm } from '../client/keys/protection.js';
+import { PAGE_SIZE } from '../client/pages.js';
+import type { OmClient } from '../rpc/api/om-api.js';
+import type { ImportRecord, ImportReview } from '../rpc/om/imports.js';
+import type { Report } from './report.js';
+
+const LEVEL = 4;
+const MAX_NAME_CHARACTERS = 200;
+
+/** Ends the fingerprint of an import that proves its bytes, which release 0.3.0 did not. */
+export const PROVED = ' proved';
+
+/** Whether the import has proved each version, or else has recorded a gap. */
+export const isItemized = ({ fingerprint = '', bucketId }: ImportRecord): boolean =>
+  fingerprint.endsWith(PROVED) && bucketId !== undefined;
+
+export const requireRecords = (om: OmClient): Promise<void> =>
+  requireCurrentOm(om, 'an import', LEVEL);
+
+/** Passes remarks on, and counts what is left out. */
+export class Tally {
+  readonly report: Report;
+  #review: ImportReview;
+
+  constructor(report: Report, earlier: ImportReview = { state: 'complete' }) {
+    this.#review = earlier;
+    this.report = (remark) => {
+      report(remark);
+      if (remark.kind !== 'left-out') return;
+      const first = {
+        count: 0,
+        names: [[...remark.subject].slice(0, MAX_NAME_CHARACTERS).join('')],
+      };
+      const { count, names } = this.#review.state === 'incomplete' ? this.#review.lost : first;
+      this.#review = { state: 'incomplete', lost: { count: count + 1, names } };
+    };
+  }
+
+  get review(): ImportReview {
+    return this.#review;
+  }
+}
+
+/** Ends the warnings about finished imports, and resolves to their subjects. */
+export async function acceptImports(om: OmClient): Promise<string[]> {
+  await requireRecords(om);
+  const subjects: string[] = [];
+  for (;;) {
+    const { items, isTruncated } = await om.call('listOpenImports', { limit: PAGE_SIZE });
+    for (const { source, subject } of items) {
+      await om.call('reviewImport', { source, subject, review: { state: 'accepted' } });
+      subjects.push(subject);
+    }
+    if (!isTruncated) return subjects;
+  }
+}

@@ -1,0 +1,76 @@
+/** Compares a store with the drives that it has imported, and records the result (spec: O-100i). */
+import { S3_VOLUME } from '../../model/namespace.js';
+import { CURRENT } from '../../rpc/api/om-api.js';
+import { isBucketOf } from '../../rpc/om/imports.js';
+import { importableBuckets, type ReadingOptions, readConfiguration } from '../configuration.js';
+import type { Source } from '../drives/source.js';
+import { chooseBuckets, openStoppedMinio } from '../inventory.js';
+import { forEachKey } from '../key-tasks.js';
+import { requireRecords, Tally } from '../records.js';
+import type { Report } from '../report.js';
+import { keysOf } from '../survey.js';
+import type { Target } from '../version-writer.js';
+import { KeyCheck, type Outcome } from './key-check.js';
+import { Repairs } from './repairs.js';
+
+export interface VerifyOptions extends ReadingOptions {
+  /** Default: all buckets. */
+  readonly only?: readonly string[] | undefined;
+  readonly isRepair?: boolean | undefined;
+  onOutcome(outcome: Outcome): void;
+}
+
+/** Resolves to the buckets that it has looked at. Each difference is reported as left out. */
+export async function verifyImport(
+  target: Target,
+  drives: readonly string[],
+  options: VerifyOptions,
+): Promise<string[]> {
+  const { report, only } = options;
+  await requireRecords(target.om);
+  // If a pool may be missing, no bucket is verified.
+  const ofDrives = new Tally(report);
+  const source = await openStoppedMinio(drives, ofDrives.report);
+  // Settings and users are changed here at will, so they are named and not compared.
+  const asNote: Report = (remark) => report({ ...remark, kind: 'note' });
+  const { buckets } = await readConfiguration(source, { ...options, report: asNote });
+  if (only === undefined) {
+    await importableBuckets(source, (remark) => remark.kind === 'left-out' && report(remark));
+  }
+  const names = chooseBuckets(buckets, only).map(({ name }) => name);
+  for (const name of names) {
+    await verifyBucket(target, source, name, new Tally(report, ofDrives.review), options);
+  }
+  return names;
+}
+
+async function verifyBucket(
+  target: Target,
+  source: Source,
+  name: string,
+  tally: Tally,
+  { secrets, signal, isRepair, onOutcome }: VerifyOptions,
+): Promise<void> {
+  const { om } = target;
+  const { report } = tally;
+  const fail = (text: string) => report({ kind: 'left-out', subject: `the bucket ${name}`, text });
+  const about = { source: source.id, subject: name };
+  const { record } = await om.call('getImportRecord', about, { signal });
+  if (record === undefined) return fail('it was not imported. Run `import-minio` without --verify');
+  const bucketName = { volume: S3_VOLUME, bucket: name };
+  const { bucket } = await om.call('lookup', { ...bucketName, ...CURRENT }, { signal });
+  if (bucket === undefined || !isBucketOf(record, bucket)) {
+    return fail('it was deleted here. Import it with --again, or verify the others with --buckets');
+  }
+  const ref = { ...bucketName, bucketId: bucket.id };
+  const repairs = isRepair ? new Repairs(target, source.id, bucket, signal) : undefined;
+  const { masterKeys } = secrets;
+  const context = { target, ref, record, masterKeys, repairs, report, signal, onOutcome };
+  const keys = keysOf(source, name, report, signal);
+  const fingerprint = await forEachKey(keys, (entry) => new KeyCheck(context, entry).run());
+  if (!record.fingerprint?.startsWith(`${fingerprint} `)) {
+    const what = 'it has changed at MinIO since the import, or other drives can be read than then';
+    fail(`${what}. A version that is noted as deleted may never have been imported`);
+  }
+  await om.call('reviewImport', { ...about, review: tally.review }, { signal });
+}
