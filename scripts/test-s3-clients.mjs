@@ -17,7 +17,7 @@ import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import '../test/big-machine.cjs';
 import { REPOSITORY } from './lib/files.mjs';
-import { AWS_CLI, fail, install, MC, MINIO } from './lib/installed-clients.mjs';
+import { AWS_CLI, fail, install, MC, MINIO, OLDEST_MINIO } from './lib/installed-clients.mjs';
 import { passedList } from './lib/passed-list.mjs';
 
 const PYTHON = { pip: ['boto3==1.45.8', 'botocore==1.45.8', 'awscli==1.46.3'] };
@@ -60,6 +60,11 @@ const CLIENTS = {
     ...MC,
     helpers: [{ conda: ['minio-server=2025.01.20.14.49.07'] }],
     test: '../../../minio/test/real-minio',
+  },
+  'minio-histories': {
+    ...MC,
+    helpers: [MINIO, OLDEST_MINIO],
+    test: '../../../minio/test/histories/histories',
   },
 };
 const TESTS = join(REPOSITORY, 'packages/objectstore/dist/s3/test/clients');

@@ -8,6 +8,7 @@ import { basename, join } from 'node:path';
 export const AWS_CLI = { conda: ['awscli=2.36.47'] };
 export const MC = { conda: ['minio-client=2025.08.13.08.35.41'] };
 export const MINIO = { conda: ['minio-server=2025.01.20.14.49.07'] };
+export const OLDEST_MINIO = { conda: ['minio-server=2023.08.23.10.07.06'] };
 
 export const CACHE =
   process.env.KONTIKI_CLIENT_CACHE ??
