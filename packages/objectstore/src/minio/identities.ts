@@ -52,7 +52,7 @@ export interface Identities {
 const IAM = 'config/iam';
 const FILE =
   /^iam\/(policies|groups|users|service-accounts)\/(.+)\/(?:policy|members|identity)\.json$/s;
-/** The other files below `config` that are read elsewhere, or that say nothing about the present. */
+/** The other files below `config` that are read elsewhere, or that are about the past. */
 const OTHER_FILE =
   /^(config\.json|history\/|iam\/(format\.json$|policydb\/(users|groups|service-accounts)\/))/;
 const OF_SESSIONS = /^iam\/(sts|policydb\/sts-users)\//;

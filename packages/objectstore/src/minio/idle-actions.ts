@@ -28,7 +28,7 @@ export function withoutIdleActions(statements: unknown, of: 'key' | 'bucket'): F
       .filter((one) => actions.has(one) && !actions.has(one.replace('Version', '') as Action))
       .map((one) => `s3:${one}`);
   };
-  return [statements ?? []].flat().flatMap((given) => {
+  return [statements ?? []].flat().flatMap<Fields>((given) => {
     const statement = fieldsOf(given, 'a statement');
     const idle = idleIn(statement);
     if (idle.length === 0) return statement;

@@ -205,7 +205,7 @@ export class Importer {
     }
   }
 
-  /** An application that misses its bucket would create it, and keep the import from bringing it. */
+  /** An application that misses its bucket would create it, and so block its import. */
   async #reserve({ name: bucket, createdMs }: ConfiguredBucket): Promise<void> {
     if ((await this.#recordOf(bucket)) !== undefined) return;
     const text = 'it was not chosen, and waits for a later `import-minio`';

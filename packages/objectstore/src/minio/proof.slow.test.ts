@@ -121,7 +121,7 @@ test('an import that release 0.3.0 has begun keeps nothing of its copy', async (
   assert.equal((await store.client.head('plain', 'parts'))?.size, 5 * 1024 * 1024 + 1001);
 });
 
-test('a repeated import asks to verify what release 0.3.0 has brought, and changes nothing', async (t) => {
+test('a repeated import asks to verify the work of 0.3.0, and changes nothing', async (t) => {
   const drives = drivesFor(t, /plain/);
   change(drives, ['labels']);
   await using store = await startObjectStore({ accessKey: ROOT });

@@ -128,8 +128,9 @@ export class ImportRun implements Disposable {
     const leftOut = this.#leftOut;
     const scope = options.only === undefined ? "MinIO's buckets" : buckets.join(', ');
     this.#print({ verified: { buckets, ...counts, leftOut } }, [
-      `Compared ${counted(all, 'version')} in ${counted(buckets.length, 'bucket')}: ${equal} equal, ` +
-        `${repaired} repaired, ${superseded} deleted or replaced since, ${failed} failed.`,
+      `Compared ${counted(all, 'version')} in ${counted(buckets.length, 'bucket')}: ` +
+        `${equal} equal, ${repaired} repaired, ` +
+        `${superseded} deleted or replaced since, ${failed} failed.`,
       ...(leftOut === 0 ? [`The objects of ${scope} are verified.`] : []),
     ]);
     if (leftOut === 0) return;

@@ -1,7 +1,7 @@
 /**
  * Drives a real MinIO through a random history, imports its drives, and lets that MinIO judge the
- * store. `KONTIKI_TEST_HISTORIES` names the seeds, such as `7` or `1-200`. A seed fixes the release,
- * the drives and the requests, but not when MinIO heals a drive.
+ * store. `KONTIKI_TEST_HISTORIES` names the seeds, such as `7` or `1-200`. A seed fixes the
+ * release, the drives and the requests, but not when MinIO heals a drive.
  */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
@@ -95,6 +95,7 @@ const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(seeds) ?? [];
 assert.ok(Number(first) <= Number(last), 'KONTIKI_TEST_HISTORIES: write a seed, or FIRST-LAST');
 for (let seed = Number(first); seed <= Number(last); seed++) {
   const driveCount = DRIVE_COUNTS[(seed >> 1) % DRIVE_COUNTS.length]!;
-  const title = `history ${seed}: the ${seed % 2 ? 'oldest' : 'newest'} MinIO, drives: ${driveCount}`;
+  const release = seed % 2 ? 'oldest' : 'newest';
+  const title = `history ${seed}: the ${release} MinIO, drives: ${driveCount}`;
   test(title, (t) => tryHistory(t, seed, PROGRAMS[seed % 2]!, driveCount));
 }
