@@ -216,7 +216,7 @@ function findDenial(request: Question): Decision | undefined {
     sources.unshift(["the bucket's policy", parsePolicy(bucket.policy, realNameOf(bucket))]);
   }
   for (const [name, policy] of sources) {
-    for (const one of deniedAs(request)) {
+    for (const one of deniedAs(request, policy)) {
       const found = findStatement(policy, true, { ...request, action: one });
       if (found) return denied(`The statement ${found.name} of ${name} denies s3:${one}.`);
     }
@@ -225,12 +225,17 @@ function findDenial(request: Question): Decision | undefined {
 }
 
 /** The actions whose denial refuses a request, because it is another way to do the same. */
-function deniedAs({ action, bucket }: AccessRequest): Action[] {
+function deniedAs({ action, bucket }: AccessRequest, policy: Policy): Action[] {
   if (bucket === undefined) return [action];
   if (action === 'ListenNotification') return [action, 'ListenBucketNotification'];
   // In a bucket that never had versions, `?versionId=null` only spells the object differently.
   const plain = bucket.versioning ? action : action.replace('ObjectVersion', 'Object');
-  return plain === action ? [action] : [action, plain as Action];
+  const actions = plain === action ? [action] : [action, plain as Action];
+  // At MinIO only a bucket's policy publishes an object, and its Deny may name the bucket alone.
+  const isOfMinio = policy[0]?.bucketResources !== undefined;
+  return isOfMinio && /^PutObject(Version)?Acl$/.test(action)
+    ? [...actions, 'PutBucketPolicy']
+    : actions;
 }
 
 /** The limits of an access key also bind an administrator. */
@@ -328,7 +333,7 @@ function whyNotFor(statement: Statement, question: Question): string | undefined
     return (originals.length > 0 ? originals : [question]).map(obstacleOf).find(Boolean);
   }
   const forms = [...originals, question].flatMap((one) =>
-    deniedAs(one).map((action) => ({ ...one, action })),
+    deniedAs(one, [statement]).map((action) => ({ ...one, action })),
   );
   const why = nearest(forms.map(obstacleOf));
   const isExempt = why === undefined && statement.principal !== undefined && mayRepair(question);

@@ -19,7 +19,7 @@ import {
 import { parseMinioPolicy } from './minio-policy.js';
 import { parsePolicy, type Statement } from './policy.js';
 import { shown } from './policy-errors.js';
-import { ownershipOf } from './rights.js';
+import { decideCarriedTags, mayOmitGrants, ownershipOf } from './rights.js';
 import { parseGrantee, policySpellings } from './spellings.js';
 
 export interface AccessExplanation {
@@ -145,7 +145,9 @@ function findRefusal(request: AccessRequest): string | undefined {
     return "The bucket's public access block (BlockPublicAcls) forbids public ACLs.";
   }
   for (const further of furtherRequestsOf(request)) {
-    const { isAllowed, reason }: Decision = decideAccess(further);
+    if (further.action === 'PutObjectAcl' && mayOmitGrants(request, grants)) continue;
+    const decide = further.action === 'PutObjectTagging' ? decideCarriedTags : decideAccess;
+    const { isAllowed, reason }: Decision = decide(further);
     if (!isAllowed) return `Such an upload also needs s3:${further.action}. ${reason}`;
   }
   return undefined;

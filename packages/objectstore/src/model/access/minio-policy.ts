@@ -45,6 +45,8 @@ const COVERED_IF_ALLOWED: Covered = [
 /** At MinIO only its policy can open a bucket, so denying that shuts every way. */
 const COVERED_IF_DENIED: Covered = [
   ['PutBucketPolicy', 'PutBucketAcl'],
+  ['PutBucketPolicy', 'PutObjectAcl'],
+  ['PutBucketPolicy', 'PutObjectVersionAcl'],
   ['PutBucketPolicy', 'PutBucketPublicAccessBlock'],
 ];
 

@@ -59,3 +59,11 @@ export function hasOnlyPolicies({ policy, needsPolicy, isAdmin }: Principal): bo
 export function reachesOtherUsers({ isAdmin, policy, attached }: Principal): boolean {
   return isAdmin === true || (policy ?? attached) !== undefined;
 }
+
+/** Whether all its rights come from policies that are read as at MinIO (S3-71e). */
+export function followsMinio(principal: Principal | undefined): boolean {
+  if (principal === undefined) return false;
+  const { policy, sessionPolicy, needsPolicy, isAdmin, limitPolicy } = principal;
+  if ((policy ?? sessionPolicy) !== undefined) return false;
+  return isAdmin ? limitPolicy !== undefined : needsPolicy === true;
+}

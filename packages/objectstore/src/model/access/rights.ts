@@ -1,4 +1,6 @@
 /** Questions that take several decisions. */
+
+import type { Grant } from '../namespace.js';
 import { aclOf, findGrant, fullControlOf, isPublicGrant, type WithAcl } from './acl.js';
 import { ACTIONS } from './actions.js';
 import {
@@ -6,6 +8,7 @@ import {
   type AccessTarget,
   type Decision,
   decideAccess,
+  decideDenial,
   type Principal,
   s3NameOf,
   withPrefix,
@@ -13,7 +16,7 @@ import {
 import { parseMinioPolicy } from './minio-policy.js';
 import { matches, type Pattern } from './patterns.js';
 import { parsePolicy, resourcesFor, type Statement } from './policy.js';
-import { hasAnyPolicy, hasOnlyPolicies } from './principal.js';
+import { followsMinio, hasAnyPolicy, hasOnlyPolicies } from './principal.js';
 
 /** Whoever may list a key may also learn that it is missing. Others are told nothing. */
 export function decideRead(request: AccessRequest): Decision {
@@ -28,6 +31,24 @@ export function decideRead(request: AccessRequest): Decision {
   if (listing.isAllowed || !decision.isAllowed) return listing.isAllowed ? listing : decision;
   // A signed reader would take a refusal for a fault of its key, so it is told, as at MinIO.
   return request.principal === undefined ? listing : decision;
+}
+
+/** For the tags of an upload or a copy, which at MinIO need no Allow of their own (S3-71e). */
+export function decideCarriedTags(request: AccessRequest): Decision {
+  if (!followsMinio(request.principal)) return decideAccess(request);
+  return decideDenial(request) ?? { isAllowed: true, reason: 'No policy denies it.' };
+}
+
+/**
+ * Whether an upload that may not make these grants to others is stored without them, as at MinIO.
+ * Its bucket would ignore them anyway (S3-71e).
+ */
+export function mayOmitGrants(
+  { principal, bucket }: Pick<AccessRequest, 'principal' | 'bucket'>,
+  grants: readonly Grant[],
+): boolean {
+  const areIgnored = bucket?.publicAccessBlock?.ignorePublicAcls === true;
+  return areIgnored && followsMinio(principal) && grants.every(isPublicGrant);
 }
 
 export interface Ownership {

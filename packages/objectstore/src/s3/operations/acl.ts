@@ -11,10 +11,10 @@ import {
   type WithAcl,
 } from '../../model/access/acl.js';
 import { type Action, forVersion } from '../../model/access/actions.js';
-import { ownershipOf } from '../../model/access/rights.js';
+import { mayOmitGrants, ownershipOf } from '../../model/access/rights.js';
 import { parseGrantee } from '../../model/access/spellings.js';
 import type { BucketInfo, Grant, KeyAttributes, Permission } from '../../model/namespace.js';
-import { authorize, authorizeEarly, type Subject } from '../access.js';
+import { authorize, authorizeEarly, may, type Subject } from '../access.js';
 import { readBody } from '../body/transfer.js';
 import { type BucketCall, type Call, refOf, requireCurrent } from '../call.js';
 import { compact } from '../compact.js';
@@ -137,9 +137,14 @@ export async function aclOfNewObject(call: BucketCall, headers: Headers, subject
   const { bucket, accessKey } = call;
   const { owner, object, isGuest } = ownershipOf(bucket, accessKey, headers.get('x-amz-acl'));
   const grants = grantsOfHeaders(headers, owner, bucket.owner) ?? [fullControlOf(owner)];
-  if (grants.some((grant) => grant.user !== owner && grant.user !== bucket.owner)) {
+  const toOthers = grants.filter(({ user }) => user !== owner && user !== bucket.owner);
+  if (toOthers.length > 0) {
     if (bucket.objectOwnership === 'BucketOwnerEnforced') throw aclsDisabled();
     checkPublic(bucket, grants);
+    const isOptional = mayOmitGrants({ principal: accessKey, bucket }, toOthers);
+    if (isOptional && !may(call, 'PutObjectAcl', { ...subject, object })) {
+      return { owner, object, acl: await toStored(call, owner, [fullControlOf(owner)], isGuest) };
+    }
     authorize(call, 'PutObjectAcl', { ...subject, object });
   }
   return { owner, object, acl: await toStored(call, owner, grants, isGuest) };

@@ -1,6 +1,7 @@
 /** CopyObject, which shares the blocks of its source where it can, and UploadPartCopy. */
 import { forVersion } from '../../model/access/actions.js';
 import { s3NameOf } from '../../model/access/decide.js';
+import { decideCarriedTags } from '../../model/access/rights.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { multipartChecksum, supportsType } from '../../model/multipart-checksums.js';
 import { type BucketInfo, NULL_VERSION, S3_VOLUME, STORAGE_CLASS } from '../../model/namespace.js';
@@ -10,8 +11,8 @@ import {
   authorize,
   authorizeEarly,
   authorizeRead,
-  may,
   obeyDenial,
+  requestOf,
   type Subject,
 } from '../access.js';
 import { checksumValueXml, checksumXml, requestedAlgorithm } from '../body/checksums.js';
@@ -211,7 +212,8 @@ async function copyOnce(call: BucketCall): Promise<Reply> {
   if (
     !hasTags &&
     object.tags?.length &&
-    !may(call, forVersion('GetObjectTagging', versionId), source.subject)
+    !decideCarriedTags(requestOf(call, forVersion('GetObjectTagging', versionId), source.subject))
+      .isAllowed
   ) {
     const message = "The source's tags are not public. Set x-amz-tagging-directive to REPLACE.";
     throw new S3Error('AccessDenied', message);

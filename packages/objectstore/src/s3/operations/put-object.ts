@@ -1,7 +1,8 @@
+import { followsMinio } from '../../model/access/principal.js';
 import { MAX_INLINE_BYTES } from '../../model/inline.js';
 import type { KeyAttributes, ObjectLock, Pairs } from '../../model/namespace.js';
 import type { Conditions, Written } from '../../rpc/api/om-api.js';
-import { authorize, type Subject } from '../access.js';
+import { authorize, obeyDenial, type Subject } from '../access.js';
 import { checksumHeaders, requestedAlgorithm, requestedType } from '../body/checksums.js';
 import type { Payload } from '../body/payload.js';
 import { store, uploadPayload } from '../body/transfer.js';
@@ -39,7 +40,10 @@ export async function describeNewObject(
 ): Promise<NewObject> {
   const subject: Subject = { key, headers, tags, values, object: undefined };
   const { owner, acl, object } = await aclOfNewObject(call, headers, subject);
-  if (tags.length > 0) authorize(call, 'PutObjectTagging', { ...subject, object });
+  if (tags.length > 0) {
+    const check = followsMinio(call.accessKey) ? obeyDenial : authorize;
+    check(call, 'PutObjectTagging', { ...subject, object });
+  }
   const attributes = { ...metadataOf(headers), tags, ...acl };
   const lock = lockOfHeaders(call, headers, subject);
   return { key, owner, attributes, lock, encryption: await cipherOfWrite(call, headers, dataKey) };

@@ -12,7 +12,7 @@ import { decryptPayload, PayloadCipher } from '../admin/payload-cipher.js';
 import { ADMIN_ROUTES } from '../admin/routes.js';
 import { createSession } from '../auth/sessions.js';
 import { HttpClient, outcome } from './http-client.test-support.js';
-import { startTestStore } from './store.test-support.js';
+import { startTestStore, x } from './store.test-support.js';
 
 const store = await startTestStore();
 after(() => store.close());
@@ -264,4 +264,68 @@ test('a bucket named minio gets the requests of S3, and not those of the admin A
   await root.put('/minio/admin/v3/groups', 'mine');
   assert.equal((await root.get('/minio/admin/v3/groups')).text, 'mine');
   assert.equal((await root.send('GET', '/minio/admin/v3/groups', { region: '' })).text, '[]');
+});
+
+const PUBLIC = { headers: { 'x-amz-acl': 'public-read' } };
+
+test("whoever is denied a bucket's policy publishes none of its objects (S3-71d)", async () => {
+  const b = await store.bucket();
+  await store.alice.put(`${b}/k`);
+  const all = statement('Allow', 's3:*');
+  const denial = (resource: string) => [all, statement('Deny', 's3:PutBucketPolicy', resource)];
+  for (const [expected, statements] of [
+    ['403 AccessDenied', denial('*')],
+    ['403 AccessDenied', denial(b.slice(1))],
+    ['403 AccessDenied', [{ ...all, Action: undefined, NotAction: 's3:PutBucketPolicy' }]],
+    [200, denial('another')],
+  ] as const) {
+    const user = await userWith('publisher', ...statements);
+    for (const target of ['k?acl', 'k?acl&versionId=null', 'new']) {
+      await user.expect(expected, `PUT ${b}/${target}`, PUBLIC);
+    }
+    await user.put(`${b}/new`);
+  }
+});
+
+test('a user uploads and copies tags unless that is denied (S3-71e)', async () => {
+  const b = await store.bucket();
+  const allowed = statement('Allow', 's3:*Object');
+  const question = { accessKeyId: 'tagger', action: 's3:PutObject', bucket: b.slice(1), key: 'k' };
+  const context = { 's3:RequestObjectTag/a': 'b' };
+  const rightsWith = async (...more: object[]) => {
+    const user = await userWith('tagger', allowed, ...more);
+    return [
+      (await admin.explain({ ...question, context })).isAllowed,
+      (await user.send('PUT', `${b}/k`, { headers: { 'x-amz-tagging': 'a=b' } })).status,
+      (await user.send('PUT', `${b}/copy`, { headers: { 'x-amz-copy-source': `${b}/k` } })).status,
+      (await user.send('GET', `${b}/k?tagging`)).status,
+    ];
+  };
+  assert.deepEqual(await rightsWith(), [true, 200, 200, 403]);
+  assert.deepEqual(await rightsWith(statement('Deny', 's3:GetObjectTagging')), [
+    true,
+    200,
+    403,
+    403,
+  ]);
+  assert.deepEqual(await rightsWith(statement('Deny', 's3:PutObjectTagging')), [
+    false,
+    403,
+    403,
+    403,
+  ]);
+});
+
+test('a public ACL that the bucket ignores needs no right, and is not stored (S3-71e)', async () => {
+  const b = await store.bucket();
+  const user = await userWith('habitual', statement('Allow', 's3:PutObject'));
+  await user.expect('403 AccessDenied', `PUT ${b}/k`, PUBLIC);
+  const block = x('PublicAccessBlockConfiguration', x('IgnorePublicAcls', true));
+  await store.alice.put(`${b}?publicAccessBlock`, block);
+  await user.expect(200, `PUT ${b}/k`, PUBLIC);
+  await user.expect('403 AccessDenied', `PUT ${b}/k`, {
+    headers: { 'x-amz-grant-read': 'id=bob' },
+  });
+  await store.alice.expect(204, `DELETE ${b}?publicAccessBlock`);
+  await store.anonymous.expect('403 AccessDenied', `GET ${b}/k`);
 });
