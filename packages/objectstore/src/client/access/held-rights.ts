@@ -4,6 +4,7 @@
  */
 import type { Runtime } from 'kontiki';
 import { type AccessRequest, type Decision, decideAccess } from '../../model/access/decide.js';
+import { whyUnusable } from '../../model/access/identities.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { type AccessKey, S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient } from '../../rpc/api/om-api.js';
@@ -19,7 +20,7 @@ type KeyName = Pick<AccessKey, 'id' | 'serial'>;
  * it was. Throws `NoSuchAccessKey` if the caller's key has been revoked or replaced.
  */
 export async function decideAgain(
-  om: OmClient,
+  { om, runtime }: { readonly om: OmClient; readonly runtime: Runtime },
   caller: KeyName | undefined,
   request: AccessRequest,
   options: { readonly timeoutMs?: number } = {},
@@ -39,11 +40,13 @@ export async function decideAgain(
     throw new StoreError('NoSuchAccessKey', message, { details: { isCaller: true } });
   }
   const isSameBucket = found.bucket && (bucket?.id ?? found.bucket.id) === found.bucket.id;
+  const why = found.accessKey && whyUnusable(found.accessKey, runtime.clock.wallTimeMs());
+  const ended = why && { suspension: `This access key ${why}. Use another.` };
   return decideAccess({
     ...request,
     // Named policies and groups change while the key stays the same.
     ...(found.accessKey && {
-      principal: { ...found.accessKey, sessionPolicy: request.principal?.sessionPolicy },
+      principal: { ...found.accessKey, ...ended, sessionPolicy: request.principal?.sessionPolicy },
     }),
     ...(isSameBucket && { bucket: found.bucket }),
     ...(found.key && found.key.objectId === object?.objectId && { object: found.key }),
@@ -86,10 +89,10 @@ export class HeldRights {
   }
 
   async #check(caller: KeyName | undefined): Promise<void> {
-    const { om, runtime } = this.#store;
+    const { runtime } = this.#store;
     for (const request of this.#requests) {
       const options = { timeoutMs: LOOKUP_TIMEOUT_MS };
-      const decision = await decideAgain(om, caller, request, options).catch((error) => {
+      const decision = await decideAgain(this.#store, caller, request, options).catch((error) => {
         // A transfer outlasts an election. The next interval asks again.
         if (!isStoreError(error, 'Unavailable')) throw error;
       });

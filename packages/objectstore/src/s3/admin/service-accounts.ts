@@ -4,14 +4,13 @@ import { allAccessKeys, generateCredentials } from '../../client/access/access-k
 import { BUILT_IN_POLICIES } from '../../model/access/identities.js';
 import { shown } from '../../model/access/policy-errors.js';
 import { parsePolicyJson } from '../../model/access/policy-json.js';
-import { isUnlimited } from '../../model/access/rights.js';
 import { type AccessKey, S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type KeyChanges } from '../../rpc/api/om-api.js';
 import { enforce } from '../access.js';
-import { S3Error } from '../errors.js';
 import { parseIsoDate } from '../http/encoding.js';
 import { NO_CONTENT, type Reply } from '../http/reply.js';
 import { type AdminCall, optionalText, parseBody, timeText } from './admin-call.js';
+import { protectAdministrator } from './administrators.js';
 import { AdminError } from './errors.js';
 import { logReading } from './policies.js';
 import { checkedId, checkedSecret } from './users.js';
@@ -75,13 +74,6 @@ function expiryOf(text: string, nowMs: number): number {
 /** The user that a call is about if it names none. */
 const ownUserOf = ({ key }: AdminCall): string => key.parentId ?? key.id;
 
-/** Whoever may manage other users' accounts must not become an administrator by that. */
-function protectAdministrator({ key }: AdminCall, parent: Partial<AccessKey> | undefined): void {
-  if (!parent?.isAdmin || (key.isAdmin && isUnlimited(key))) return;
-  const message = "Only an administrator's key without limits may do that for an administrator.";
-  throw new S3Error('AccessDenied', message);
-}
-
 export async function addAccount(call: AdminCall): Promise<Reply> {
   const body = await call.readSecretText();
   const given = parseBody(body, NEW_ACCOUNT);
@@ -93,7 +85,7 @@ export async function addAccount(call: AdminCall): Promise<Reply> {
     const what = `${parentId} is itself a service account: name ${parent.parentId}`;
     throw new AdminError('AccountNotAllowed', what);
   }
-  protectAdministrator(call, parent);
+  await protectAdministrator(call, parent);
   const taken = await call.findKey(id);
   if (taken !== undefined) {
     const what = 'the service account access key already taken: choose another, or edit it';
@@ -139,7 +131,7 @@ async function requireAccount(call: AdminCall) {
 
 export async function changeAccount(call: AdminCall): Promise<Reply> {
   const { id, parentId, secret: former } = await requireAccount(call);
-  protectAdministrator(call, await call.findKey(parentId));
+  await protectAdministrator(call, await call.findKey(parentId));
   const body = await call.readSecretText();
   const given = parseBody(body, CHANGES);
   const { newName: name, newDescription: description, newStatus: status } = given;

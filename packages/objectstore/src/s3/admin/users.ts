@@ -15,6 +15,7 @@ import {
   parseBody,
   timeText,
 } from './admin-call.js';
+import { protectAdministrator } from './administrators.js';
 import { AdminError } from './errors.js';
 
 const NEW_USER = v.object({ secretKey: optionalText, status: optionalText });
@@ -68,6 +69,7 @@ export async function addUser(call: AdminCall): Promise<Reply> {
     const what = known.isAdmin ? "an administrator's key" : 'a service account';
     throw new AdminError('ReservedKey', `${id} is ${what}: choose another name`);
   }
+  await protectAdministrator(call, known);
   const { secretKey, status } = parseBody(await call.readSecretText(), NEW_USER);
   // As at MinIO, only these two words enable a user.
   const isDisabled = status !== 'enabled' && status !== 'on';

@@ -11,7 +11,7 @@ import { S3Error } from '../errors.js';
  */
 export function eventGuard(listener: Call) {
   const { services, accessKey, bucket } = listener;
-  const { om, runtime, settings } = services;
+  const { runtime, settings } = services;
   let checkedMs = runtime.clock.nowMs();
   return async (batch: readonly BucketEvent[]): Promise<BucketEvent[]> => {
     const events = batch.filter(({ volume }) => volume === S3_VOLUME);
@@ -23,12 +23,12 @@ export function eventGuard(listener: Call) {
       throw new S3Error('ExpiredToken', 'These temporary credentials have expired. Get new ones.');
     }
     const action = bucket === undefined ? 'ListenNotification' : 'ListenBucketNotification';
-    enforce(await decideAgain(om, accessKey, requestOf(call, action)));
+    enforce(await decideAgain(services, accessKey, requestOf(call, action)));
     if (bucket !== undefined) return events;
     const shown = new Set<string>();
     for (const [name, owner] of new Map(events.map((one) => [one.bucket, one.bucketOwner]))) {
       const request = requestOf(call, action, { bucket: { name, owner } });
-      if ((await decideAgain(om, accessKey, request)).isAllowed) shown.add(name);
+      if ((await decideAgain(services, accessKey, request)).isAllowed) shown.add(name);
     }
     return events.filter((event) => shown.has(event.bucket));
   };

@@ -157,7 +157,10 @@ test('a changed policy stops small uploads at once, and transfers in flight', as
   await writer.expect('403 AccessDenied', `PUT ${b}/c`, { body: 'x' });
   // The same secret has left the key as it was, so this does not throw.
   const request = { principal: accessKey, action: 'GetObject', bucket, key: 'a' } as const;
-  assert.equal((await decideAgain(om, accessKey, request)).isAllowed, false);
+  assert.equal(
+    (await decideAgain({ om, runtime: nodeRuntime() }, accessKey, request)).isAllowed,
+    false,
+  );
 });
 
 test('a service account keeps its limits until a request removes them (S3-91)', async () => {
@@ -328,4 +331,52 @@ test('a public ACL that the bucket ignores needs no right, and is not stored (S3
   });
   await store.alice.expect(204, `DELETE ${b}?publicAccessBlock`);
   await store.anonymous.expect('403 AccessDenied', `GET ${b}/k`);
+});
+
+test('a listener and an upload end when their service account expires (S3-67a)', async () => {
+  const b = await store.bucket();
+  await using gateway = await store.gateway({ settings: { recheckMs: 1 } });
+  await om.call('createManagedKey', { id: 'guest', secret: SECRET, parentId: 'boss' });
+  const guest = new HttpClient(gateway.port, clientOf('guest').credentials);
+  using listener = await guest.begin('GET', `${b}?events=s3:ObjectCreated:*`);
+  using upload = await guest.begin('PUT', `${b}/k`, {
+    body: 'x',
+    headers: { expect: '100-continue' },
+  });
+  await listener.until(/200 OK/);
+  await upload.until(/100 Continue/);
+  await om.call('changeManagedKey', { id: 'guest', expiresMs: 1 });
+  await store.alice.put(`${b}/afterwards`);
+  await assert.rejects(listener.until(/afterwards/));
+  upload.socket.write('x');
+  await upload.until(/HTTP\/1.1 403/);
+});
+
+test('nobody gets a secret of a user who may administer more (S3-93)', async () => {
+  const desk = await userWith(
+    'desk',
+    statement('Allow', 'admin:*ServiceAccount'),
+    statement('Allow', 'admin:CreateUser'),
+  );
+  for (const id of ['plain', 'chief', 'member']) await userWith(id, statement('Allow', 's3:*'));
+  await userWith('custom', statement('Allow', 'admin:CreatePolicy'));
+  const attachment = { mode: 'set', policyNames: ['consoleAdmin'] } as const;
+  await om.call('changeGroup', { name: 'chiefs', add: ['member'], isDisabled: true });
+  await om.call('attachPolicies', { ...attachment, to: 'group', name: 'chiefs' });
+  await om.call('attachPolicies', { ...attachment, to: 'user', name: 'chief' });
+  for (const id of ['plain', 'chief', 'member', 'custom']) {
+    await om.call('createManagedKey', { id: `of-${id}`, secret: SECRET, parentId: id });
+    const results = [
+      await call(desk, 'PUT add-service-account', { targetUser: id }),
+      await call(desk, `POST update-service-account?accessKey=of-${id}`, {
+        newSecretKey: 'new-secret',
+      }),
+      await call(desk, `PUT add-user?accessKey=${id}`, { secretKey: 'new-secret' }),
+    ];
+    assert.deepEqual(
+      results,
+      id === 'plain' ? ['200', '204', '200'] : Array(3).fill('403 AccessDenied'),
+      id,
+    );
+  }
 });
