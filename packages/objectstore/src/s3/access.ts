@@ -114,7 +114,7 @@ export function enforce({ isAllowed, reason }: Decision): void {
 
 const OF_UPLOAD = new RegExp(
   `^x-amz-(${[
-    'acl|grant-.*|storage-class|tagging|object-lock-.*',
+    'acl|grant-.*|storage-class|tagging|object-lock-.*|website-redirect-location',
     'server-side-encryption(-customer-algorithm|-aws-kms-key-id)?',
   ].join('|')})$`,
 );

@@ -30,6 +30,7 @@ import { corsHeaders } from './operations/cors.js';
 import { isMinioPath, minioPathOf } from './operations/minio.js';
 import { selectionOf } from './operations/ranges.js';
 import { isStsRequest, serveSts, stsErrorReply } from './operations/sts.js';
+import { plainRequest } from './plain-request.js';
 import { type Found, RecentLookups, recentNameOf } from './recent-lookups.js';
 import { type Route, routeOf } from './routes.js';
 import { accessLogLine, recordOf, type Trace } from './telemetry.js';
@@ -120,6 +121,7 @@ export class Handler {
         credentials = request.method === 'OPTIONS' ? undefined : readCredentials(request);
         if (credentials && credentials.headers !== headers)
           request = { ...request, headers: credentials.headers };
+        request = plainRequest(request);
         route = special ? ADMIN : routeOf(request);
       }
     } catch (error) {

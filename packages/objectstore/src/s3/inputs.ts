@@ -31,7 +31,7 @@ const CUSTOMER_KEY = customerKey('x-amz-');
 const STORE_KEY = `x-amz-server-side-encryption x-amz-server-side-encryption-aws-kms-key-id
   x-amz-server-side-encryption-context x-amz-server-side-encryption-bucket-key-enabled`;
 const ATTRIBUTES = `${HABITUAL} x-amz-tagging ${GRANTS} ${CUSTOMER_KEY} ${STORE_KEY}
-  x-amz-object-lock-mode
+  x-amz-website-redirect-location x-amz-object-lock-mode
   x-amz-object-lock-retain-until-date x-amz-object-lock-legal-hold`;
 const CHECKSUMS = 'x-amz-checksum-* x-amz-trailer';
 const WRITE_CONDITIONS = 'if-match if-none-match if-unmodified-since';

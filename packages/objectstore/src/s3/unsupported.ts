@@ -8,13 +8,7 @@ export const UNSUPPORTED_SUBRESOURCES: readonly string[] = `abac analytics annot
   session torrent`.split(/\s+/);
 
 const UNSUPPORTED_HEADER = new RegExp(
-  `^x-amz-(${[
-    'website-redirect-location',
-    'write-offset-bytes',
-    'rename-source',
-    'if-match-',
-    'mfa$',
-  ].join('|')})`,
+  `^x-amz-(${['write-offset-bytes', 'rename-source', 'if-match-', 'mfa$'].join('|')})`,
 );
 
 /** Their objects can be read at once, so to store them like any other deceives nobody. */

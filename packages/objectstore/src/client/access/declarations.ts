@@ -70,13 +70,19 @@ const mappingOf = (entries: v.ObjectEntries, example: string) =>
     expected === 'Object' ? `be a mapping, such as ${example}` : '',
   );
 const RETENTION = '{ mode: GOVERNANCE, days: 30 }';
-const retention = mappingOf(
-  {
-    mode: v.picklist(['GOVERNANCE', 'COMPLIANCE']),
-    days: whole,
-    years: whole,
-  },
-  RETENTION,
+const retention = v.pipe(
+  mappingOf(
+    {
+      mode: v.picklist(['GOVERNANCE', 'COMPLIANCE']),
+      days: whole,
+      years: whole,
+    },
+    RETENTION,
+  ),
+  v.check(
+    ({ days, years }) => (days === undefined) !== (years === undefined),
+    `have either days or years, as in ${RETENTION}`,
+  ),
 );
 
 const SHAPE = {

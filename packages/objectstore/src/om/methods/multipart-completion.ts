@@ -61,7 +61,11 @@ export function completionCommand({
     async apply(tx, args, { timeMs, prepared, level }) {
       const bucket = requireBucket(tx, args);
       const upload = await tx.load(UPLOADS, uploadKey(bucket, args));
-      if (upload === undefined) return await earlierResult(tx, bucket, args);
+      if (upload === undefined) {
+        const earlier = await earlierResult(tx, bucket, args);
+        if (level >= 4) checkRepeated(earlier, args);
+        return earlier;
+      }
       const stored = await tx.scan(PARTS, { prefix: numberKey(upload.id) }).take(MAX_PARTS);
       const chosen = chooseParts(args.parts, new Map(stored.map(([, row]) => byNumber(row))));
       const parts = chosen.map(({ info }) => info);
@@ -109,6 +113,23 @@ async function earlierResult(reader: Reader, bucket: Bucket, args: Completion): 
   if (row === undefined || !isSame) throw noSuchUpload(args);
   return writtenOf(row);
 }
+
+/** A repetition confirms nothing about the object that is not true of it. */
+function checkRepeated({ size, checksum }: Written, args: Completion): void {
+  if ((args.size ?? size) !== size) {
+    const message = `the completed object has ${size} bytes, not ${args.size}: upload it again`;
+    throw new StoreError('InvalidArgument', message);
+  }
+  const { checksum: expected } = args;
+  if (expected === undefined) return;
+  if (checksum?.algorithm === expected.algorithm && hasValue(checksum, expected.value)) return;
+  const message = `the completed object lacks the given ${expected.algorithm}: upload it again`;
+  throw new StoreError('ChecksumMismatch', message);
+}
+
+/** A client may leave out the count of parts that ends a composite checksum. */
+const hasValue = ({ value }: ObjectChecksum, given: string): boolean =>
+  given === value || given === value.split('-')[0];
 
 function isPart({ partNumber, etag, checksum }: NamedPart, part: PartInfo | undefined): boolean {
   if (part?.partNumber !== partNumber) return false;
@@ -173,7 +194,7 @@ function checkedChecksum(
   if (checksum === undefined) {
     throw new StoreError('InvalidPart', `a part has no ${algorithm} checksum: upload it with one`);
   }
-  if ([checksum.value, checksum.value.split('-')[0]].includes(expected.value)) return checksum;
+  if (hasValue(checksum, expected.value)) return checksum;
   const message = `the parts have the ${algorithm} checksum ${checksum.value}, not the given one`;
   throw new StoreError('ChecksumMismatch', `${message}: check the list of parts`);
 }

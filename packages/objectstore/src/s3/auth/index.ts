@@ -14,7 +14,8 @@ const EMPTY_CHECKSUMS = new Set([
 ]);
 
 /** The parameters of a presigned URL that stand for headers. */
-const URL_HEADER = /^(x-amz-|content-(type|md5|disposition|encoding|language)$|cache-control$)/i;
+const URL_HEADER =
+  /^(x-amz-|content-(type|md5|disposition|encoding|language)$|(cache-control|if-(none-)?match)$)/i;
 
 export function isEmptyChecksum(header: string, value: string): boolean {
   return header.startsWith('x-amz-checksum-') && EMPTY_CHECKSUMS.has(value);

@@ -1,6 +1,6 @@
 import { createHmac, hash } from 'node:crypto';
 import { S3Error } from '../errors.js';
-import { parseHttpDate, uriDecode, uriEncode } from '../http/encoding.js';
+import { parseHttpDate, toHeaderBytes, uriDecode, uriEncode } from '../http/encoding.js';
 import type { Headers, S3Request } from '../http/request.js';
 import {
   type ChunkVerifier,
@@ -95,9 +95,9 @@ export function headerCredentialsV4(
     if (timeMs === undefined) throw missingDate();
     time = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '');
   }
-  const payloadHash = stsHash ?? headers.get('x-amz-content-sha256');
+  const payloadHash = stsHash ?? headers.get('x-amz-content-sha256') ?? hashOfNoBody(headers);
   if (payloadHash === undefined) {
-    throw new S3Error('InvalidRequest', 'A signed request needs the header x-amz-content-sha256.');
+    throw new S3Error('InvalidRequest', 'A signed body needs the header x-amz-content-sha256.');
   }
   const { accessKeyId, scope } = credential;
   return {
@@ -113,6 +113,12 @@ export function headerCredentialsV4(
       return verifyRequest(request, signed, secret);
     },
   };
+}
+
+/** Undefined if the request has a body, which a signature over this hash would not cover. */
+function hashOfNoBody(headers: Headers): string | undefined {
+  const hasBody = headers.has('transfer-encoding') || Number(headers.get('content-length')) > 0;
+  return hasBody ? undefined : EMPTY_SHA256;
 }
 
 export function queryCredentialsV4(request: S3Request, headers: Headers): RequestCredentials {
@@ -162,7 +168,7 @@ function verifyRequest(request: S3Request, signed: Signed, secret: string): Chun
   const { method, rawPath, headers } = request;
   const { time, scope, signedHeaders, signature } = signed;
   const names = signedHeaders.split(';');
-  checkSignedHeaders(headers, names);
+  checkSignedHeaders(request, names);
   let tail = '\n';
   for (const name of names) {
     // A proxy answers Expect itself and drops it. The header has only this one value.
@@ -196,11 +202,18 @@ function verifyRequest(request: S3Request, signed: Signed, secret: string): Chun
   });
 }
 
-function checkSignedHeaders(headers: Headers, names: readonly string[]): void {
+/** Whether a header only repeats a parameter of a presigned URL, which the signature covers. */
+function repeatsUrl({ headers, query }: S3Request, header: string): boolean {
+  const isSame = ([name, text]: [string, string]): boolean =>
+    name.toLowerCase() === header && toHeaderBytes(text) === headers.get(header);
+  return query.has('X-Amz-Signature') && [...query].some(isSame);
+}
+
+function checkSignedHeaders(request: S3Request, names: readonly string[]): void {
   const unsigned = names.includes('host') ? [] : ['host'];
-  for (const name of headers.keys()) {
+  for (const name of request.headers.keys()) {
     if (name.startsWith('x-amz-') && name !== 'x-amz-content-sha256' && !names.includes(name)) {
-      unsigned.push(name);
+      if (!repeatsUrl(request, name)) unsigned.push(name);
     }
   }
   if (unsigned.length === 0) return;

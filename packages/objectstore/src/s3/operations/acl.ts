@@ -86,7 +86,7 @@ function grantOfXml({ Grantee, Permission }: ValueOf<typeof GRANT>): Grant {
 async function parseAcl(body: Buffer): Promise<{ owner: string | undefined; grants: Grant[] }> {
   try {
     const { Owner, AccessControlList } = await parseXml(body, ACCESS_CONTROL_POLICY);
-    return { owner: Owner?.ID, grants: AccessControlList?.Grant.map(grantOfXml) ?? [] };
+    return { owner: Owner?.ID, grants: AccessControlList.Grant.map(grantOfXml) };
   } catch (error) {
     if (!(error instanceof S3Error) || error.code !== 'MalformedXML') throw error;
     throw new S3Error('MalformedACLError', error.message);
@@ -243,7 +243,7 @@ export function getObjectAcl(call: BucketCall): Reply {
 export async function putObjectAcl(call: BucketCall): Promise<Reply> {
   const { key, query } = call.request;
   const action = forVersion('PutObjectAcl', query.get('versionId'));
-  const acl = await requestedAcl(call, action, () => objectOf(call));
+  const acl = await requestedAcl(call, action, () => objectOf(call, 'refused'));
   const object = objectOf(call);
   const version = { key, versionId: versionIdOf(query), ifObjectId: object.objectId };
   const { versionId } = await call.services.om.call(

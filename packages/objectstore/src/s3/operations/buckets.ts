@@ -26,13 +26,11 @@ import { element, escapeXml, leaf, root, userXml } from '../xml/write.js';
 import { aclOfNewBucket } from './acl.js';
 import { decodeToken, encodeToken } from './listing.js';
 import { ownershipOfHeader } from './ownership.js';
+import { DEFAULT_REGION, regionHeaders, regionOf } from './region.js';
 import { MAX_BUCKET_TAGS, tagsOf } from './tagging.js';
 
-const DEFAULT_REGION = 'us-east-1';
 const LOCK_HEADER = 'x-amz-bucket-object-lock-enabled';
 const MAX_LISTED_BUCKETS = 10_000;
-
-const regionOf = (bucket: BucketInfo): string => bucket.location ?? DEFAULT_REGION;
 
 export async function listBuckets(call: Call): Promise<Reply> {
   authorize(call, 'ListAllMyBuckets');
@@ -190,7 +188,7 @@ export async function deleteBucket(call: BucketCall): Promise<Reply> {
 }
 
 export function headBucket({ bucket }: BucketCall): Reply {
-  return { headers: ['x-amz-bucket-region', regionOf(bucket)] };
+  return { headers: regionHeaders(bucket) };
 }
 
 export function getBucketLocation(call: BucketCall): Reply {

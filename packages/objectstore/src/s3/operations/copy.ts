@@ -26,7 +26,7 @@ import { etagXml, leaf, root } from '../xml/write.js';
 import { checkCopyConditions, writeConditions } from './conditions.js';
 import { encryptsByDefault, openCipher, SOURCE_SSE, SSE } from './encryption.js';
 import { writePart } from './multipart.js';
-import { missingObject, writtenHeaders } from './object-headers.js';
+import { missingObject, REDIRECT, versionHeaders, writtenHeaders } from './object-headers.js';
 import { argumentsOf, describeNewObject, type NewObject, writeObject } from './put-object.js';
 import { selectionOfRange } from './ranges.js';
 import { calculateChecksum, type StoredContent, withBytes, withHeartbeat } from './stored-bytes.js';
@@ -36,6 +36,8 @@ export const COPY_SOURCE = 'x-amz-copy-source';
 const RANGE = 'x-amz-copy-source-range';
 /** How often a copy starts again because its source has changed meanwhile. */
 const MAX_ATTEMPTS = 10;
+/** The stored headers that a copy takes from its request, and never from its source. */
+const NOT_INHERITED: readonly string[] = [STORAGE_CLASS, REDIRECT];
 
 interface Source {
   readonly bucket: BucketInfo;
@@ -70,6 +72,20 @@ export function parseCopySource(text: string) {
   return { bucket, key, versionId: versionIdOf(new Map(pairs)) };
 }
 
+/** The source may be a whole URL. One with another host may name an object of another store. */
+function sourcePathOf({ headers, isVirtualHost, bucket }: BucketCall['request']): string {
+  const text = headers.get(COPY_SOURCE) ?? '';
+  const [, host, path = ''] = /^https?:\/\/([^/]*)(.*)$/is.exec(text) ?? [];
+  if (host === undefined) return text;
+  if (host.toLowerCase() !== headers.get('host')?.toLowerCase()) {
+    throw invalidArgument(
+      COPY_SOURCE,
+      'The source has another host than the request. Write BUCKET/KEY.',
+    );
+  }
+  return isVirtualHost ? `${bucket}${path}` : path;
+}
+
 /** `BUCKET/KEY` of the object itself, whichever link or snapshot leads to it. */
 function pathOf(bucket: BucketInfo | undefined, named: { bucket: string; key: string }): string {
   if (bucket === undefined) return `${named.bucket}/${named.key}`;
@@ -91,7 +107,7 @@ function tagsOfCopy({ operation, request }: BucketCall, source: FoundKey | undef
 async function findSource(call: BucketCall, wanted: ReadOptions): Promise<Source> {
   const { request, services } = call;
   authorizeEarly(call, 'PutObject');
-  const text = request.headers.get(COPY_SOURCE) ?? '';
+  const text = sourcePathOf(request);
   const find = async (named: ReturnType<typeof parseCopySource>) => {
     const args = compact({ volume: S3_VOLUME, ...named, ...wanted, ...CURRENT });
     return [named, await services.om.call('lookup', args)] as const;
@@ -199,7 +215,7 @@ async function copyOnce(call: BucketCall): Promise<Reply> {
   const { object, versionId } = source;
   const isItself = source.bucket.id === call.bucket.id && source.key === key && !versionId;
   const changesMore = [
-    STORAGE_CLASS,
+    ...NOT_INHERITED,
     SSE,
     `${SSE}-customer-key`,
     `${SOURCE_SSE}-customer-key`,
@@ -234,16 +250,16 @@ async function copyOnce(call: BucketCall): Promise<Reply> {
     headers: [
       ...sourceHeaders(source),
       ...writtenHeaders(call.bucket, key, written, target.attributes),
+      ...(written.versionId === NULL_VERSION ? versionHeaders(call.bucket, NULL_VERSION) : []),
       ...(target.encryption?.headers ?? []),
     ],
     xml: root('CopyObjectResult', modified, etagXml(written.etag), checksumXml(written.checksum)),
   };
 }
 
-/** The storage class is the one thing among the stored headers that a copy does not inherit. */
 function withMetadataOf({ headers = [], metadata = [] }: FoundKey, target: NewObject): NewObject {
-  const own = target.attributes.headers?.filter(([name]) => name === STORAGE_CLASS) ?? [];
-  const kept = headers.filter(([name]) => name !== STORAGE_CLASS);
+  const own = target.attributes.headers?.filter(([name]) => NOT_INHERITED.includes(name)) ?? [];
+  const kept = headers.filter(([name]) => !NOT_INHERITED.includes(name));
   return { ...target, attributes: { ...target.attributes, headers: [...kept, ...own], metadata } };
 }
 

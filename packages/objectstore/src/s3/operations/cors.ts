@@ -107,13 +107,15 @@ export function corsHeaders(rules: readonly CorsRule[], request: S3Request): str
 
 /** Decides only the status: the headers are those of every response. */
 export function preflight({ request, bucket, services: { defaultCors } }: Call): Reply {
-  if (!request.headers.has('origin') || !request.headers.has('access-control-request-method')) {
+  const rules = bucket?.cors ?? defaultCors;
+  const lacksMethod = rules !== undefined && !request.headers.has('access-control-request-method');
+  if (!request.headers.has('origin') || lacksMethod) {
     const message = 'A preflight request needs Origin and Access-Control-Request-Method.';
     throw new S3Error('BadRequest', message);
   }
   if (bucket === undefined && request.bucket !== undefined && !defaultCors)
     throw noSuchBucket(request.bucket);
-  if (allowingHeaders(bucket?.cors ?? defaultCors ?? [], request) !== undefined) return {};
+  if (allowingHeaders(rules ?? [], request) !== undefined) return {};
   throw new S3Error(
     'AccessForbidden',
     'No CORS rule of the bucket allows this origin, method and headers.',

@@ -10,13 +10,13 @@ import { compact } from '../compact.js';
 import { notImplemented, S3Error, toS3Error } from '../errors.js';
 import { clientGone } from '../http/exchange.js';
 import type { Reply } from '../http/reply.js';
-import { checkKey, invalidVersionId, versionIdOf } from '../http/request.js';
+import { checkKey, versionIdOf } from '../http/request.js';
 import { DEFAULT_S3_SETTINGS } from '../settings.js';
 import { DELETE, type OBJECT_TO_DELETE } from '../xml/documents.js';
 import { malformedXml, type ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
 import { parseEtags, writeConditions } from './conditions.js';
-import { versionHeaders } from './object-headers.js';
+import { missingObject, versionHeaders } from './object-headers.js';
 import { bypassesGovernance } from './object-lock.js';
 
 const MAX_KEYS = 1000;
@@ -100,7 +100,7 @@ function refusalOf(call: BucketCall, key: KeyToDelete, subject: Subject): S3Erro
   if (!isAllowed) return new S3Error('AccessDenied', reason);
   return versionId === undefined || isVersionId(versionId)
     ? undefined
-    : invalidVersionId('VersionId');
+    : missingObject(key.key, versionId);
 }
 
 function parseObject({ Key: key, VersionId, ETag }: ValueOf<typeof OBJECT_TO_DELETE>): KeyToDelete {

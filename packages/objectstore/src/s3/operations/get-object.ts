@@ -28,12 +28,18 @@ import { partCountOf, select } from './ranges.js';
 
 const ATTRIBUTES = ['ETag', 'Checksum', 'ObjectParts', 'StorageClass', 'ObjectSize'];
 
-function overridesOf({ request, accessKey }: BucketCall): Headers | undefined {
+/** Anyone can write a public URL, so none may make a browser show what it would have saved. */
+function isHarmlessOverride(name: string, text: string, { headers = [] }: KeyInfo): boolean {
+  if (name !== 'content-disposition') return false;
+  return /^attachment *(;|$)/i.test(text) || !headers.some(([stored]) => stored === name);
+}
+
+function overridesOf({ request, accessKey }: BucketCall, object: KeyInfo): Headers | undefined {
   let overrides: Map<string, string> | undefined;
   for (const [parameter, text] of request.query) {
     const name = parameter.startsWith('response-') ? parameter.slice('response-'.length) : '';
     if (!STORED_HEADERS.has(name)) continue;
-    if (accessKey === undefined) {
+    if (accessKey === undefined && !isHarmlessOverride(name, text, object)) {
       throw new S3Error('InvalidRequest', `An anonymous request cannot use ${parameter}.`);
     }
     const value = toHeaderBytes(text);
@@ -58,7 +64,7 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
   const selection = select(request, object);
   const { start, end, isPartial } = selection;
   headers.push('Accept-Ranges', 'bytes');
-  addMetadata(headers, object, overridesOf(call));
+  addMetadata(headers, object, overridesOf(call, object));
   if (isPartial) headers.push('Content-Range', `bytes ${start}-${end - 1}/${object.size}`);
   headers.push(...tagHeaders(call, object));
   if (object.storageClass) headers.push(STORAGE_CLASS, object.storageClass);

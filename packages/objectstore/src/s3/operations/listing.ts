@@ -8,6 +8,7 @@ import { compareUtf8, isoDate, uriEncodePath } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
 import { countOf, invalidVersionId } from '../http/request.js';
 import { element, escapeXml, etagXml, leaf, root, userXml } from '../xml/write.js';
+import { regionHeaders } from './region.js';
 
 export const MAX_PAGE_ENTRIES = 1000;
 export const STORAGE_CLASS_XML = '<StorageClass>STANDARD</StorageClass>';
@@ -104,9 +105,13 @@ class ListRequest {
   }
 }
 
-/** Where a truncated page ends: at an item, or at a common prefix. */
+/** Where a truncated page ends. */
 function endOf<Item extends { key: string }>(page: Listing<Item>): { name?: string; item?: Item } {
-  if (!page.isTruncated) return {};
+  return page.isTruncated ? lastOf(page) : {};
+}
+
+/** The last entry of a page: an item, or a common prefix. */
+function lastOf<Item extends { key: string }>(page: Listing<Item>): { name?: string; item?: Item } {
   const item = page.items.at(-1);
   const name = page.prefixes.at(-1);
   if (item !== undefined && compareUtf8(item.key, name ?? '') > 0) return { name: item.key, item };
@@ -129,7 +134,7 @@ export async function listObjects(call: BucketCall): Promise<Reply> {
     list.commonXml(page),
     list.contentsXml(page, true),
   );
-  return { xml };
+  return { xml, headers: regionHeaders(call.bucket) };
 }
 
 export async function listObjectsV2(call: BucketCall): Promise<Reply> {
@@ -157,7 +162,7 @@ export async function listObjectsV2(call: BucketCall): Promise<Reply> {
     list.commonXml(page),
     list.contentsXml(page, fetchOwner === 'true'),
   );
-  return { xml };
+  return { xml, headers: regionHeaders(call.bucket) };
 }
 
 export async function listObjectVersions(call: BucketCall): Promise<Reply> {
@@ -206,7 +211,7 @@ export async function listMultipartUploads(call: BucketCall): Promise<Reply> {
   const page = await list.fetch(keyMarker, (args) =>
     call.services.om.call('listMultipartUploads', { ...args, ...compact({ afterUploadId }) }),
   );
-  const end = endOf(page);
+  const end = lastOf(page);
   const xml = root(
     'ListMultipartUploadsResult',
     leaf('Bucket', call.bucket.name),

@@ -15,6 +15,8 @@ import { type Headers, versionIdOf } from '../http/request.js';
 
 const META_PREFIX = 'x-amz-meta-';
 const MAX_METADATA_BYTES = 2048;
+/** The store serves no websites, so this header is only stored and shown. */
+export const REDIRECT = 'x-amz-website-redirect-location';
 
 /** The headers that are stored with an object, and how responses spell them. */
 export const STORED_HEADERS: ReadonlyMap<string, string> = new Map(
@@ -25,6 +27,7 @@ export const STORED_HEADERS: ReadonlyMap<string, string> = new Map(
     'Content-Encoding',
     'Content-Language',
     'Expires',
+    REDIRECT,
   ].map((name) => [name.toLowerCase(), name]),
 );
 
@@ -127,15 +130,23 @@ export function missingObject(key: string, versionId?: string, headers: string[]
   return new S3Error('NoSuchVersion', 'The specified version does not exist.', { fields });
 }
 
-/** The object that the request names. Throws if it is missing or a delete marker. */
-export function objectOf({ object, request }: BucketCall): FoundKey {
+/**
+ * The object that the request names. Throws if it is missing or a delete marker. `marker` says how
+ * the operation treats a key whose latest version is one.
+ */
+export function objectOf(
+  { object, request }: BucketCall,
+  marker: 'missing' | 'refused' = 'missing',
+): FoundKey {
   if (object !== undefined && !object.isDeleteMarker) return object;
   const versionId = versionIdOf(request.query);
   if (object === undefined) {
     throw missingObject(request.key, versionId, ['x-amz-delete-marker', 'false']);
   }
   const headers = ['x-amz-delete-marker', 'true', 'x-amz-version-id', object.versionId];
-  if (versionId === undefined) throw missingObject(request.key, undefined, headers);
+  if (versionId === undefined && marker === 'missing') {
+    throw missingObject(request.key, undefined, headers);
+  }
   headers.push('Last-Modified', httpDate(object.modifiedMs), 'Allow', 'DELETE');
   throw new S3Error('MethodNotAllowed', 'This version is a delete marker.', {
     fields: { Method: request.method, ResourceType: 'DeleteMarker' },

@@ -15,6 +15,7 @@ import { isHeaderName, isHeaderValue, toHeaderBytes, uriEncode } from '../http/e
 import type { Reply } from '../http/reply.js';
 import { checkKey, type Headers, objectUrl } from '../http/request.js';
 import { FORM_INPUTS } from '../inputs.js';
+import { withoutEmptyHeaders } from '../plain-request.js';
 import { TAGGING } from '../xml/documents.js';
 import { parseXml } from '../xml/parse.js';
 import { element, etagXml, leaf } from '../xml/write.js';
@@ -112,7 +113,7 @@ function headersOf(fields: Fields): Headers {
     }
     headers.set(name, value);
   }
-  return headers;
+  return withoutEmptyHeaders(headers);
 }
 
 function atLeast(minBytes: number, source: BodySource): BodySource {

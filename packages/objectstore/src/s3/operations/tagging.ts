@@ -38,6 +38,19 @@ function checkedTags(tags: Pairs, maxCount = MAX_OBJECT_TAGS): Pairs {
 export function tagsOfHeader(headers: Headers): Pairs {
   const text = headers.get('x-amz-tagging');
   if (text === undefined) return [];
+  if (
+    text.split('&').some((pair) =>
+      pair
+        .split('=')
+        .slice(1, -1)
+        .some((part) => /[,;]/.test(part)),
+    )
+  ) {
+    throw invalidArgument(
+      'x-amz-tagging',
+      'Separate tags with &, and write a = in a value as %3D.',
+    );
+  }
   let tags: Pairs;
   try {
     tags = parsePairs(text);
@@ -76,7 +89,7 @@ export async function putBucketTagging(call: BucketCall): Promise<Reply> {
 }
 
 export function getObjectTagging(call: BucketCall): Reply {
-  const { tags, versionId } = objectOf(call);
+  const { tags, versionId } = objectOf(call, 'refused');
   return { headers: versionHeaders(call.bucket, versionId), xml: taggingXml(tags) };
 }
 
@@ -93,7 +106,7 @@ export async function deleteObjectTagging(call: BucketCall): Promise<Reply> {
 
 async function setTags(call: BucketCall, action: Action, tags: Pairs): Promise<string[]> {
   const { key, query } = call.request;
-  const { objectId } = objectOf(call);
+  const { objectId } = objectOf(call, 'refused');
   // Another user's right may have come from this very object.
   const ifObjectId = may(call, forVersion(action, query.get('versionId')), {
     object: undefined,

@@ -91,7 +91,7 @@ export class HttpClient {
       pairs.sort().join('&').replaceAll('\0', '='),
       entries.map(([name, value]) => `${name}:${value.replace(/ +/g, ' ')}\n`).join(''),
       names,
-      headers['x-amz-content-sha256'],
+      headers['x-amz-content-sha256'] ?? digest('sha256', ''),
     ].join('\n');
     const { region = 'us-east-1', service = 's3' } = options;
     const scope = `${time.slice(0, 8)}/${region}/${service}/aws4_request`;

@@ -131,6 +131,7 @@ export function sampleOf(key: ActionKey, scene: Scene, source: string): Sample |
     's3:x-amz-acl': header('log-delivery-write'),
     's3:x-amz-copy-source': { value: source },
     's3:x-amz-metadata-directive': header('REPLACE'),
+    's3:x-amz-website-redirect-location': header('/other'),
     's3:x-amz-storage-class': header('STANDARD_IA'),
     's3:x-amz-object-ownership': header('ObjectWriter'),
     's3:x-amz-server-side-encryption': header('AES256'),

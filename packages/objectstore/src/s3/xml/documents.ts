@@ -5,6 +5,7 @@ import {
   integer,
   oneOf,
   optional,
+  orElse,
   repeated,
   required,
   text,
@@ -13,10 +14,14 @@ import {
   word,
 } from './shape.js';
 
+/** MinIO and its clients leave out an empty Value in the filter of a lifecycle rule. */
 export const TAG = elements({ Key: required(text), Value: optional(text) });
-const TAGS = elements({ Tag: repeated(TAG) });
+const TAGS = elements({ Tag: repeated(elements({ Key: required(text), Value: required(text) })) });
 
-export const TAGGING = { roots: ['Tagging'], shape: elements({ TagSet: required(TAGS) }) };
+export const TAGGING = {
+  roots: ['Tagging'],
+  shape: elements({ TagSet: orElse(TAGS, { Tag: [] }) }),
+};
 
 export const BUCKET_CONFIGURATION = {
   roots: ['CreateBucketConfiguration', 'CreateBucketConstraint'],
@@ -61,7 +66,7 @@ export const ACCESS_CONTROL_POLICY = {
   roots: ['AccessControlPolicy'],
   shape: elements({
     Owner: optional(elements(USER)),
-    AccessControlList: optional(elements({ Grant: repeated(GRANT) })),
+    AccessControlList: required(elements({ Grant: repeated(GRANT) })),
   }),
 };
 

@@ -73,6 +73,10 @@ export function optional<Value>(shape: Shape<Value>): Field<Value | undefined> {
   };
 }
 
+export function orElse<Value>(shape: Shape<Value>, absent: Value): Field<Value> {
+  return (...found) => optional(shape)(...found) ?? absent;
+}
+
 export function required<Value>(shape: Shape<Value>): Field<Value> {
   return ([element, another], name, parent) => {
     if (element === undefined) throw malformedXml(`${parent} has no ${name}`);

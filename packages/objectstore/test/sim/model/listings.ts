@@ -15,6 +15,7 @@ import {
 
 /** Stands for a continuation token, whose text is the store's own affair. */
 export const TOKEN = '(token)';
+const REGION = { 'x-amz-bucket-region': 'us-east-1' };
 
 /** The objects among which a listing with this prefix chooses. */
 export function objectsFor(bucket: Bucket, { prefix, delimiter }: ListingQuery): Version[] {
@@ -45,7 +46,7 @@ function pageOf<Item extends { readonly key: string }>(
   const all = most === 0 ? [] : entriesOf(bucketIn(call.second, call.found), query);
   const page = all.slice(0, most);
   const IsTruncated = all.length > most;
-  const last = IsTruncated ? page.at(-1) : undefined;
+  const last = IsTruncated || maxName === 'max-uploads' ? page.at(-1) : undefined;
   const name = (text?: string) => (text && EncodingType ? encodePath(text) : text);
   return {
     name,
@@ -95,7 +96,7 @@ function listObjects(call: BucketCall): Reply {
     Contents: page.items.map((one) => fieldsOf(call.found, one, page.name(one.key))),
     CommonPrefixes: page.CommonPrefixes,
   };
-  return { status: '200', body: xml({ ListBucketResult }) };
+  return { status: '200', headers: REGION, body: xml({ ListBucketResult }) };
 }
 
 /** The meaning of a call with a token is the last name of the page that gave it. */
@@ -115,7 +116,7 @@ function listObjectsV2(call: BucketCall): Reply {
     Contents: page.items.map((one) => fieldsOf(call.found, one, page.name(one.key), withOwner)),
     CommonPrefixes: page.CommonPrefixes,
   };
-  return { status: '200', body: xml({ ListBucketResult }) };
+  return { status: '200', headers: REGION, body: xml({ ListBucketResult }) };
 }
 
 function listVersions(call: BucketCall): Reply {

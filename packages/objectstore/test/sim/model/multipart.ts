@@ -107,6 +107,9 @@ export function completeUpload(change: Change, bucket: Bucket, completion: Compl
   const current = currentOf(bucket, key);
   const earlier = current?.uploadId === uploadId ? current.parts! : [];
   if (earlier.length === named.length && earlier.every((part, at) => isNamed(part, named[at]!))) {
+    const { bytes, checksum } = current!;
+    if (Number(completion.size ?? bytes.length) !== bytes.length) refuse('400 InvalidRequest');
+    if ((completion.checksum ?? checksum?.value) !== checksum?.value) refuse('400 BadDigest');
     return current!;
   }
   const upload = requireUpload(bucket, completion);

@@ -61,7 +61,7 @@ export function namedObject({ found, key, query }: BucketCall): Version | undefi
   return version?.kind === 'object' ? version : undefined;
 }
 
-export function requireObject({ found, key, query }: BucketCall): Version {
+export function requireObject({ found, key, query, operation }: BucketCall): Version {
   const { versionId } = query;
   const version = readObject(found, key, versionId);
   if (version?.kind === 'object') return version;
@@ -70,7 +70,8 @@ export function requireObject({ found, key, query }: BucketCall): Version {
     'x-amz-delete-marker': `${version !== undefined}`,
     'x-amz-version-id': version?.versionId,
   };
-  if (versionId === undefined) throw new Refusal({ status: '404 NoSuchKey', headers });
+  const isRefused = versionId !== undefined || (version && /Tagging|PutObjectAcl/.test(operation));
+  if (!isRefused) throw new Refusal({ status: '404 NoSuchKey', headers });
   const more = { 'last-modified': httpDate(version!.timeMs), allow: 'DELETE' };
   throw new Refusal({ status: '405 MethodNotAllowed', headers: { ...headers, ...more } });
 }

@@ -308,7 +308,12 @@ function copyObject(call: BucketCall): Plan {
     const result = { LastModified: isoSeconds(version.timeMs), ETag: quoted(etag) };
     return {
       status: '200',
-      headers: { ...source.headers, ...writtenHeaders(found, version), ...encryptionHeaders(copy) },
+      headers: {
+        ...source.headers,
+        ...versionHeaders(found, version.versionId),
+        ...writtenHeaders(found, version),
+        ...encryptionHeaders(copy),
+      },
       body: xml({ CopyObjectResult: { ...result, ...checksumFields(checksum) } }),
     };
   };

@@ -47,7 +47,7 @@ export function describeHttp(store: TestStore): void {
       for (const query of ['object-lock', 'website', 'notification', 'versioning', 'tomorrow']) {
         await alice.expect('501 NotImplemented', `DELETE ${empty}?${query}`);
       }
-      for (const name of ['website-redirect-location', 'write-offset-bytes']) {
+      for (const name of ['rename-source', 'write-offset-bytes']) {
         await alice.expect('501 NotImplemented', `PUT ${b}/k`, {
           headers: { [`x-amz-${name}`]: '1' },
         });

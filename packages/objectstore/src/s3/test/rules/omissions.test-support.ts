@@ -94,16 +94,12 @@ const SAMPLES: Readonly<Record<string, Sample | null>> = {
       x('Owner', x('ID', 'alice')),
       x('AccessControlList', x('Grant', x('Grantee', x('ID', 'bob')), x('Permission', 'READ'))),
     ),
-    meant: [
-      'no AccessControlList/Grant',
-      ...both('AccessControlList'),
-      'empty AccessControlPolicy',
-    ],
+    meant: ['no AccessControlList/Grant', 'empty AccessControlList'],
   },
   TAGGING: {
     target: '/k?tagging',
     document: x('Tagging', x('TagSet', TAG)),
-    meant: [...both('TagSet/Tag/Value'), 'no TagSet/Tag', 'empty TagSet'],
+    meant: ['empty TagSet/Tag/Value', 'no TagSet/Tag', ...both('TagSet'), 'empty Tagging'],
   },
   CORS: {
     target: '?cors',
@@ -275,6 +271,16 @@ export function describeOmissions(store: TestStore): void {
         [after.bucket.objectLock, after.bucket.quota, Object.values(after.key).filter(Boolean)],
         [{}, { bytes: 1000 }, []],
       );
+    });
+
+    it('a declared retention names what its period lacks', async () => {
+      for (const period of [{}, { days: 1, years: 1 }]) {
+        const objectLock = { defaultRetention: { mode: 'GOVERNANCE', ...period } } as const;
+        await assert.rejects(
+          admin.declare({ buckets: [{ name: 'timeless', objectLock }] }),
+          /defaultRetention.* must have either days or years/,
+        );
+      }
     });
   });
 }

@@ -170,5 +170,18 @@ export function describeSignatures(store: TestStore): void {
       const headers = { 'x-amz-expected-bucket-owner': 'bob' };
       await alice.expect('403 AccessDenied', `GET ${b}`, { headers });
     });
+
+    it('S3-15: obeys a condition in a URL, and takes a header that repeats the URL', async () => {
+      const line = `PUT ${await store.bucket()}/k`;
+      for (const expected of [200, '412 PreconditionFailed']) {
+        await anonymous.expect(expected, presign(line, { 'If-None-Match': '*' }));
+      }
+      const unmet = presign(line, { 'If-Match': '"other"' });
+      await anonymous.expect('412 PreconditionFailed', unmet, { headers: { 'if-match': '*' } });
+      const headers = { 'x-amz-acl': 'private' };
+      await anonymous.expect(200, presign(line, headers), { headers });
+      const wider = { headers: { 'x-amz-acl': 'public-read' } };
+      await anonymous.expect('403 AccessDenied', presign(line, headers), wider);
+    });
   });
 }

@@ -89,11 +89,11 @@ export function describeStrictness(store: TestStore): void {
       );
       const body = x('Delete', ...objects, x('Object', x('Key', 'other')));
       const { text } = await alice.expect(200, `POST ${b}?delete`, { body });
-      const codes = ['PreconditionFailed', 'InvalidArgument', 'InvalidArgument'];
+      const codes = ['PreconditionFailed', 'NoSuchVersion', 'NoSuchVersion'];
       assert.deepEqual([texts(text, 'Code'), texts(text, 'Deleted')], [codes, [x('Key', 'other')]]);
       await alice.expect('412 PreconditionFailed', `GET ${b}/k`, { headers: { 'if-match': '' } });
       for (const headers of [
-        { 'x-amz-acl': '' },
+        { 'x-amz-server-side-encryption': '' },
         { 'if-none-match': '""' },
         { 'x-amz-copy-source': `${b}/k`, 'x-amz-copy-source-if-match': '' },
         { 'x-amz-copy-source': `${b}/k`, 'x-amz-copy-source-if-unmodified-since': 'yesterday' },
