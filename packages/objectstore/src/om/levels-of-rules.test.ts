@@ -77,3 +77,21 @@ test('an older webhook keeps its format, and new fields wait for level 3', async
   await put('a-old');
   assert.deepEqual(await formats(), ['minio', 'by-arn']);
 });
+
+test('a policy that an older member cannot read waits for level 4', async () => {
+  let level = 3;
+  await using om = await localOm({ level: () => level });
+  const put = (key: string) => {
+    const Statement = {
+      Effect: 'Allow',
+      Action: 's3:*',
+      Resource: '*',
+      Condition: { Null: { [key]: true } },
+    };
+    return om.call('putPolicy', { name: 'p', text: JSON.stringify({ Statement }) });
+  };
+  await put('aws:Referer');
+  await refused(put('aws:groups'), 'NotSupported');
+  level = 4;
+  await put('aws:groups');
+});

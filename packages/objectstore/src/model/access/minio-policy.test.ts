@@ -132,3 +132,37 @@ test('a wildcard reaches the actions of admin only if it is about all buckets', 
   ];
   assert.deepEqual(statements.map(has), [true, true, false, false]);
 });
+
+test('the keys of OIDC and LDAP have no value, except the name of the user (S3-71f)', () => {
+  const EVERY = ASKED.join(' ');
+  const on = (Effect: string, operator: string, key: string, value = 'team') => ({
+    ...ALL,
+    Effect,
+    Condition: { [operator]: { [key]: value } },
+  });
+  const home = `${variable('jwt:preferred_username')}*`;
+  const cases: [object[], allowed: string, warnings: number][] = [
+    [[on('Allow', 'ForAnyValue:StringEquals', 'aws:groups')], '', 1],
+    [[on('Allow', 'ForAllValues:StringNotEquals', 'aws:groups')], '', 1],
+    [[on('Allow', 'Null', 'aws:groups', 'true')], EVERY, 0],
+    [[on('Allow', 'StringLike', 'aws:username', home)], '', 0],
+    [[ALL, on('Deny', 'StringEquals', 'jwt:groups')], EVERY, 1],
+    [[ALL, on('Deny', 'StringNotEquals', 'jwt:groups')], '', 0],
+    [[ALL, on('Deny', 'ForAnyValue:StringNotEquals', 'ldap:groups')], '', 0],
+    [[ALL, on('Deny', 'StringEquals', 'ldap:username', 'bob')], '', 0],
+    [[statement('Allow', 's3:*', home)], '', 1],
+    [[statement('Allow', 's3:*', home, `${variable('ldap:username')}/*`)], EVERY, 0],
+    [[ALL, { ...statement('Deny', 's3:*'), NotResource: ARN + home }], '', 0],
+    [[ALL, statement('Deny', 'sts:AssumeRoleWithWebIdentity')], EVERY, 0],
+    [[ALL, statement('Deny', 'sts:AssumeRoleWithWebIdentity s3:*', '*')], '', 0],
+  ];
+  for (const [statements, ...expected] of cases) {
+    const text = keyPolicy(...statements);
+    checkNewMinioPolicy(text);
+    assert.deepEqual(
+      [allowedOf(userWith(...statements), 'bob'), minioFlawsOf(text).length],
+      expected,
+      text,
+    );
+  }
+});

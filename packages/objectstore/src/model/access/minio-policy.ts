@@ -6,6 +6,8 @@
  * - It asks for the plain action where Amazon asks for its `Version` form.
  * - Actions of `admin:` need no resource, and are kept apart.
  */
+
+import { isDeepStrictEqual } from 'node:util';
 import { ACTION_NAMES, type Action } from './actions.js';
 import { type AdminStatement, ALL_ADMIN_ACTIONS, adminActionsOf } from './admin-actions.js';
 import { isCommonKey } from './condition-keys.js';
@@ -13,6 +15,7 @@ import { bucketAtMinio, type Flaw, flawsOf } from './flaws.js';
 import { matches, type Pattern, textOf } from './patterns.js';
 import { type Policy, parseKeyStatement, type Statement, statementsIn } from './policy.js';
 import { malformedPolicy, objectIn, shown, textsIn } from './policy-errors.js';
+import { withoutProviders } from './provider-keys.js';
 
 const MAX_CACHED_POLICIES = 1024;
 
@@ -23,6 +26,10 @@ export interface MinioPolicy {
   readonly statements: Policy;
   readonly admin: readonly AdminStatement[];
   readonly isEmpty: boolean;
+  /** A warning for each statement that applies only to users of OIDC or LDAP. */
+  readonly idle: readonly Flaw[];
+  /** It says something about such users, which no release before level 4 can read. */
+  readonly namesProviders: boolean;
 }
 
 type Covered = readonly (readonly [named: Action, covered: Action])[];
@@ -59,12 +66,14 @@ const cache = new Map<string, MinioPolicy>();
 export function parseMinioPolicy(text: string): MinioPolicy {
   let policy = cache.get(text);
   if (policy === undefined) {
-    const parts = statementsIn(text, withUsualCase).map(parseParts);
+    const parts = statementsIn(text, withUsualCase).map(readStatement);
     policy = {
       written: parts.flatMap(({ written }) => written ?? []),
       statements: parts.flatMap(({ written, isNot }) => (written ? widen(written, isNot) : [])),
       admin: parts.flatMap(({ admin }) => admin ?? []),
       isEmpty: parts.length === 0,
+      idle: parts.flatMap(({ idle }) => idle ?? []),
+      namesProviders: parts.some(({ namesProviders }) => namesProviders),
     };
     if (cache.size >= MAX_CACHED_POLICIES) cache.clear();
     cache.set(text, policy);
@@ -72,7 +81,14 @@ export function parseMinioPolicy(text: string): MinioPolicy {
   return policy;
 }
 
-export const minioFlawsOf = (text: string): Flaw[] => flawsOf(parseMinioPolicy(text).written);
+export function minioFlawsOf(text: string): Flaw[] {
+  const { written, idle } = parseMinioPolicy(text);
+  return [...flawsOf(written), ...idle];
+}
+
+/** The level from which every member of the OM can read the policy. */
+export const levelOfMinioPolicy = (text: string | undefined): number =>
+  text && parseMinioPolicy(text).namesProviders ? 4 : 3;
 
 /** Like `parseNewPolicy`. With `keepsFlaws` it refuses only what the store cannot read. */
 export function checkNewMinioPolicy(text: string, keepsFlaws = false): void {
@@ -99,12 +115,25 @@ interface Parts {
   readonly written?: Statement;
   readonly admin?: AdminStatement;
   readonly isNot: boolean;
+  readonly idle?: Flaw;
+  readonly namesProviders?: boolean;
 }
 
-function parseParts(given: unknown, index: number): Parts {
+function readStatement(given: unknown, index: number): Parts {
   // MinIO ignores a `Principal`, which people copy from the policies of buckets.
   const members = withUsualCase(objectIn(given, 'a Statement'), [...ELEMENTS, 'Principal']);
-  const { Principal: _, ...statement } = members;
+  const { Principal: _, ...whole } = members;
+  const { statement, obstacle } = withoutProviders(whole);
+  const namesProviders = !isDeepStrictEqual(statement, whole);
+  const parts = statement === undefined ? { isNot: false } : parseParts(statement, index);
+  if (obstacle === undefined) return { ...parts, namesProviders };
+  const what = `the statement ${whole['Sid'] ? shown(whole['Sid']) : index + 1} applies to nobody`;
+  const why = `only users of OIDC or LDAP can fit ${shown(obstacle)}`;
+  const text = `${what}, since ${why}. Remove it, or attach a policy to the user or the group`;
+  return { isNot: false, namesProviders, idle: { severity: 'warning', text } };
+}
+
+function parseParts(statement: Members, index: number): Parts {
   const isNot = statement['Action'] === undefined;
   const element = isNot ? 'NotAction' : 'Action';
   const texts = statement[element] === undefined ? [] : textsIn(statement[element], element);

@@ -10,7 +10,7 @@ import {
   MAX_ATTACHED_POLICIES,
   MAX_GROUPS_PER_KEY,
 } from '../../model/access/identities.js';
-import { checkNewMinioPolicy } from '../../model/access/minio-policy.js';
+import { checkNewMinioPolicy, levelOfMinioPolicy } from '../../model/access/minio-policy.js';
 import { MAX_POLICY_BYTES } from '../../model/access/policy.js';
 import { StoreError } from '../../model/errors.js';
 import { noteRevision, requireCaller } from '../state/buckets.js';
@@ -67,7 +67,7 @@ function setMembership(tx: Transaction, id: string, group: string, isMember: boo
 
 export const policyCommands: SomeCommands<'putPolicy' | 'removePolicy' | 'attachPolicies'> = {
   putPolicy: {
-    since: 3,
+    since: ({ text }) => levelOfMinioPolicy(text),
     parse: fields({ name: newName, text: text(MAX_POLICY_BYTES), keepsFlaws: flag, ...caller }),
     prepare: ({ text, keepsFlaws }) => checkNewMinioPolicy(text, keepsFlaws),
     apply(tx, { name, text, ...by }, { timeMs }) {

@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
-import { checkNewMinioPolicy } from '../../model/access/minio-policy.js';
+import { checkNewMinioPolicy, levelOfMinioPolicy } from '../../model/access/minio-policy.js';
 import { StoreError } from '../../model/errors.js';
 import type { KeyChanges } from '../../rpc/api/om-api.js';
 import { noteRevision, requireCaller } from '../state/buckets.js';
@@ -61,7 +61,7 @@ export function managedKeyCommands(
       : { ...args, secret: '', sealedSecret: keyring.seal(rows, 'secret', args.secret) };
   return {
     createManagedKey: {
-      since: 3,
+      since: ({ limitPolicy }) => levelOfMinioPolicy(limitPolicy),
       parse: fields({ id: accessKeyId, secret: secretKey, parentId: optionalName, ...changes }),
       prepare: checkPolicy,
       conceal,
@@ -86,7 +86,7 @@ export function managedKeyCommands(
       },
     },
     changeManagedKey: {
-      since: 3,
+      since: ({ limitPolicy }) => levelOfMinioPolicy(limitPolicy),
       parse: fields({ id: name, secret: v.optional(secretKey), ...changes }),
       prepare: checkPolicy,
       conceal,
