@@ -66,9 +66,32 @@ export function namesEvent(pattern: string, name: string): boolean {
   return pattern === `s3:${name}` || pattern === `s3:${name.replace(/:.*/, ':*')}`;
 }
 
-export function isWanted(filter: EventFilter, { name, key }: { name: string; key: string }) {
+type Happening = { readonly name: string; readonly key: string };
+
+function containsInOrder(key: string, parts: readonly string[]): boolean {
+  let end = 0;
+  return parts.every((part) => {
+    const start = key.indexOf(part, end);
+    end = start + part.length;
+    return start >= 0;
+  });
+}
+
+/** With `hasWildcards`, a `*` in the prefix or the suffix stands for any text, as at MinIO. */
+export function isWanted(filter: EventFilter, { name, key }: Happening, hasWildcards = false) {
   const { events, prefix = '', suffix = '' } = filter;
+  const fits = (text: string, isAtEdge: (parts: string[]) => boolean): boolean => {
+    const parts = hasWildcards ? text.split('*') : [text];
+    return isAtEdge(parts) && containsInOrder(key, parts);
+  };
   return (
-    key.startsWith(prefix) && key.endsWith(suffix) && events.some((one) => namesEvent(one, name))
+    fits(prefix, ([first = '']) => key.startsWith(first)) &&
+    fits(suffix, (parts) => key.endsWith(parts.at(-1) ?? '')) &&
+    events.some((one) => namesEvent(one, name))
   );
+}
+
+/** From level 4, a rule with MinIO's ARN has MinIO's wildcards (S3-81b). */
+export function isWantedByRule(rule: NotificationRule, event: Happening, level: number): boolean {
+  return isWanted(rule, event, level >= 4 && rule.target?.[1].startsWith('arn:minio:'));
 }

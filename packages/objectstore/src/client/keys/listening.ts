@@ -23,11 +23,14 @@ export function isEventPattern(pattern: string): boolean {
 export async function listen(
   { om, runtime }: { readonly om: OmClient; readonly runtime: Runtime },
   ref: Partial<BucketRef>,
-  filter: EventFilter,
+  filter: EventFilter & { readonly hasWildcards?: boolean },
   signal: AbortSignal | undefined,
 ): Promise<AsyncGenerator<BucketEvent[], never>> {
   let watchedMs = runtime.clock.nowMs();
   const { bucketId, end, validMs } = await om.call('watchEvents', ref, { signal });
+  // The feed names the real bucket, and a listener to a link knows only the link (spec: O-58c).
+  const { volume, bucket } = ref;
+  const name = volume !== undefined && bucket !== undefined && { volume, bucket };
   async function* follow(): AsyncGenerator<BucketEvent[], never> {
     for (let from = end; ; ) {
       const nowMs = runtime.clock.nowMs();
@@ -41,7 +44,9 @@ export async function listen(
       }
       const { events, next, hasMore } = await om.call('readEvents', { bucketId, from }, { signal });
       from = next;
-      yield events.filter((event) => isWanted(filter, event));
+      yield events
+        .filter((event) => isWanted(filter, event, filter.hasWildcards))
+        .map((event) => ({ ...event, ...name }));
       if (!hasMore) await sleep(runtime, POLL_MS, signal);
     }
   }

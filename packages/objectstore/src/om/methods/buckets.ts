@@ -24,6 +24,7 @@ import { hasChildren } from '../state/entries.js';
 import { checkNotImporting } from '../state/imports.js';
 import { checkName, MAX_PREFIX_ACLS } from '../state/limits.js';
 import { brokenLink } from '../state/links.js';
+import { withRuleLinks } from '../state/rule-links.js';
 import { RESTORED } from '../state/snapshot-tables.js';
 import { BUCKETS, childKey, HISTORY, PREFIX_ACLS, UPLOADS } from '../state/tables.js';
 import { checkSettings, levelOfSettings, prepareSettings } from './bucket-settings.js';
@@ -143,7 +144,7 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       }
       checkSettings(tx, bucket, set ?? {}, prepared);
       await noteSchedule(tx, ref, before, bucket);
-      changeBucket(tx, bucket, level);
+      changeBucket(tx, level >= 4 ? withRuleLinks(before, bucket, ref) : bucket, level);
       return {};
     },
   },

@@ -152,6 +152,7 @@ function ownInfo(row: Bucket & Caller, { bytes, keys }: Usage): BucketInfo {
     hasDirectoryDefaults,
     lastSnapshotId,
     hasImportedIds,
+    ruleLinks,
     ...bucket
   } = row;
   return Object.assign(bucket, { usedBytes: bytes, keyCount: keys });

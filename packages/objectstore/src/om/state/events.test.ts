@@ -119,3 +119,24 @@ test("an event has its metadata and its rule's kind of ARN only from level 3", (
   assert.deepEqual(queued(3, 'v'), [true, [['n', 'v']]]);
   assert.deepEqual(queued(3, 'v'.repeat(4096)), [true, undefined]);
 });
+
+test("from level 4, a star is a wildcard in a rule with MinIO's ARN (S3-81b)", () => {
+  const countOf = (key: string, level = 4, arn = 'arn:minio:sqs::hook:webhook') => {
+    const rows = new MemoryRows(level);
+    rows.put(WEBHOOKS, 'hook', HOOK);
+    const rule = {
+      ...ruleOf('a', 'hook', 'u/*/in/'),
+      suffix: '-*.jpg',
+      target: ['Queue', arn] as const,
+    };
+    noteChange(rows, rows.newBucket({ notifications: [rule] }), { ...CHANGE, key });
+    return rows.all(EVENTS).length;
+  };
+  const key = 'u/1/in/a-b.jpg';
+  assert.deepEqual(
+    [countOf(key), countOf(key, 3), countOf(key, 4, 'arn:aws:sqs:::hook')],
+    [1, 0, 0],
+  );
+  for (const other of [`x${key}`, `${key}x`, 'u/in/a-b.jpg', 'u/1/in/a.jpg'])
+    assert.equal(countOf(other), 0, other);
+});

@@ -5,12 +5,13 @@ import { levelOf } from '../../db/levels.js';
 import { loadMany } from '../../db/load-many.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
-import { type BucketEvent, type EventName, isWanted } from '../../model/events.js';
+import { type BucketEvent, type EventName, isWantedByRule } from '../../model/events.js';
 import type { Pairs } from '../../model/namespace.js';
 import type { Caller } from '../../rpc/api/om-api.js';
 import { STORE_ID } from './buckets.js';
 import { nextId } from './counters.js';
 import { etagOf } from './key-rows.js';
+import { bucketNamedBy } from './rule-links.js';
 import {
   ACCESS_KEYS,
   type Bucket,
@@ -47,7 +48,7 @@ export function queueOf(reader: Pick<Reader, 'get'>, id: number): QueueRow {
 }
 
 export function noteChange(tx: Transaction, bucket: Bucket, change: Change): void {
-  const rules = bucket.notifications?.filter((rule) => isWanted(rule, change));
+  const rules = bucket.notifications?.filter((rule) => isWantedByRule(rule, change, levelOf(tx)));
   const feed = tx.get(FEED_STATE, '');
   const isWatched = feed?.watches.some(
     ([id, untilMs]) => (id === bucket.id || id === STORE_ID) && change.timeMs < untilMs,
@@ -55,12 +56,25 @@ export function noteChange(tx: Transaction, bucket: Bucket, change: Change): voi
   if (!rules?.length && !isWatched) return;
   const event = eventOf(tx, bucket, change);
   const served = new Set<string>();
-  for (const { webhook: name, id: ruleId, target } of rules ?? []) {
-    const webhook = served.has(name) ? undefined : tx.get(WEBHOOKS, textKey(name));
-    served.add(name);
+  for (const rule of rules ?? []) {
+    const { webhook: name, id: ruleId, target } = rule;
+    const named = bucketNamedBy(tx, bucket, rule);
+    const receiver = `${named.id} ${name}`;
+    const webhook = served.has(receiver) ? undefined : tx.get(WEBHOOKS, textKey(name));
+    served.add(receiver);
     if (webhook === undefined) continue;
+    // A queue is keyed by sequence, and may get the same change under the bucket's own name too.
+    const ofLink = named !== bucket && {
+      volume: named.volume,
+      bucket: named.name,
+      sequence: nextId(tx),
+    };
     const hasMinioArn = levelOf(tx) >= 3 && target?.[1].startsWith('arn:minio:');
-    enqueue(tx, webhook, { event, ruleId, ...(hasMinioArn && { hasMinioArn }) });
+    enqueue(tx, webhook, {
+      event: { ...event, ...ofLink },
+      ruleId,
+      ...(hasMinioArn && { hasMinioArn }),
+    });
   }
   if (feed === undefined || !isWatched) return;
   tx.put(FEED, numberKey(feed.end), { bucketId: bucket.id, event });

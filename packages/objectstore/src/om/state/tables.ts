@@ -62,6 +62,8 @@ export interface Bucket extends Omit<BucketInfo, 'usedBytes' | 'keyCount' | 'lin
   readonly lastSnapshotId?: number;
   /** It may have rows in `IMPORTED_IDS`. */
   readonly hasImportedIds?: true;
+  /** From level 4: the links through which rules were set, by their place in `notifications`. */
+  readonly ruleLinks?: readonly (BucketName & { readonly rule: number })[];
 }
 
 export interface ImportRow {

@@ -1,7 +1,7 @@
 import { readContent } from '../../client/data/encryption.js';
 import { forVersion } from '../../model/access/actions.js';
 import { isStoreError } from '../../model/errors.js';
-import { isWanted } from '../../model/events.js';
+import { isWantedByRule } from '../../model/events.js';
 import { type KeyInfo, STORAGE_CLASS } from '../../model/namespace.js';
 import { may } from '../access.js';
 import { checksumHeaders, checksumValueXml, checksumXml } from '../body/checksums.js';
@@ -117,7 +117,7 @@ function tagHeaders(call: BucketCall, { tags }: KeyInfo): string[] {
 async function noteAccess(call: BucketCall, { key, versionId }: KeyInfo): Promise<void> {
   const method = call.request.method === 'HEAD' ? 'Head' : 'Get';
   const event = { name: `ObjectAccessed:${method}`, key };
-  if (!call.bucket.notifications?.some((rule) => isWanted(rule, event))) return;
+  if (!call.bucket.notifications?.some((rule) => isWantedByRule(rule, event, call.level))) return;
   await call.services.om
     .call('noteAccess', { ...refOf(call), key, versionId, method })
     .catch((error) => {

@@ -114,6 +114,7 @@ export async function listenToEvents(call: Call): Promise<undefined> {
   checkedEvents(names.filter((name) => !BUCKET_EVENT.test(name)));
   const filter = compact({
     events: names,
+    hasWildcards: true,
     prefix: query.get('prefix'),
     suffix: query.get('suffix'),
   });

@@ -168,5 +168,31 @@ export function describeEvents(store: TestStore): void {
       for await (const { key } of events) if (keys.push(key) === 2) break;
       assert.deepEqual(keys, ['x.txt', 'y.jpg']);
     });
+
+    it("O-58c: gives a link's listeners and rules their events under its name", async (t) => {
+      await receiver(t, 'linked');
+      const source = { volume: 'of-events', bucket: 'real' };
+      const real = '/of-events/real';
+      await store.om.call('createVolume', { volume: source.volume, owner: 'alice' });
+      await store.om.call('createBucket', { ...source, owner: 'alice', layout: 'flat' });
+      await store.om.call('createLink', { volume: 's3v', bucket: 'heard', owner: 'alice', source });
+      await alice.put('/heard?notification', rules('linked', x('Event', 's3:ObjectCreated:*')));
+      const [rule] = (await client.getBucket(real)).notifications!;
+      await client.updateBucket(real, { set: { notifications: [{ ...rule!, id: 'own' }, rule!] } });
+      using wire = await alice.begin('GET', '/heard?events=s3:ObjectCreated:*&suffix=%2A.bad');
+      await wire.until(/200 OK/);
+      const waiting = async () => {
+        const names = [];
+        for await (const { bucket, key } of admin.listWaitingEvents('linked'))
+          names.push(`${bucket}/${key}`);
+        return names;
+      };
+      await client.put(real, '1.bad', '');
+      assert.deepEqual(await waiting(), ['real/1.bad', 'heard/1.bad']);
+      await wire.until(/"name":"heard".*"key":"1.bad"/);
+      await alice.expect(204, 'DELETE /heard');
+      await client.put(real, '2.bad', '');
+      assert.deepEqual((await waiting()).slice(2), ['real/2.bad']);
+    });
   });
 }
