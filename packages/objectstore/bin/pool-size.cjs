@@ -10,7 +10,7 @@ const LEAST_THREADS = 4;
 /** A higher limit of the user is not worth a look at all processes. */
 const AMPLE_LIMIT = 4096;
 const FLAG_WITHOUT_VALUE =
-  /=|^--?(quiet|anonymous|json|(no-)?compat|allow-anonymous-writes|master-key-lost)$/;
+  /=|^--?(quiet|anonymous|json|(no-)?compat|log-compress|allow-anonymous-writes|master-key-lost)$/;
 
 function textOf(path) {
   try {

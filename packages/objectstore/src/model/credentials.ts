@@ -3,8 +3,10 @@ import { StoreError } from './errors.js';
 
 const STRAY = /[\s\p{Cf}]/u;
 
-/** Signatures carry the id between "=" and "/", in a list with commas. */
-export const isAccessKeyId = (id: string): boolean => /^[\w.@+=-]{1,128}$/.test(id);
+/** Signatures carry the id in a header, in a list with commas. */
+export const isAccessKeyId = (id: string): boolean =>
+  /^[ -+\--~]{1,128}$/.test(id) && id === id.trim();
+export const ID_CHARACTERS = 'printable characters of ASCII, without a comma';
 
 export function withoutStraySpace(text: string): string {
   let start = 0;

@@ -114,7 +114,7 @@ test('access keys are created once, listed without secrets, and revoked at once'
     om.call('createAccessKey', { key: { ...key, id }, ifNone });
   assert.deepEqual(await create('AK1', true), { isCreated: true });
   await refused(create('AK1'), 'AccessKeyExists');
-  await refused(create('a/b'), 'InvalidArgument');
+  await refused(create('a,b'), 'InvalidArgument');
   const { items } = await om.call('listAccessKeys', { limit: 9 });
   assert.deepEqual(items, [{ id: 'AK1', user: owner, createdMs: START_MS }]);
   const lookup = () => om.call('lookup', { volume: 's3v', accessKeyId: 'AK1', bucket: 'none' });

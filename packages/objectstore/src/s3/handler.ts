@@ -25,7 +25,13 @@ import type { GatewayMeter } from './gateway-meter.js';
 import { bare, clientOf } from './http/client-address.js';
 import type { Exchange } from './http/exchange.js';
 import { errorReply, type Reply, sendReply } from './http/reply.js';
-import { isBucketName, parseRequest, type S3Request, versionIdOf } from './http/request.js';
+import {
+  isBucketName,
+  mayNameEndpoint,
+  parseRequest,
+  type S3Request,
+  versionIdOf,
+} from './http/request.js';
 import { corsHeaders } from './operations/cors.js';
 import { isMinioPath, minioPathOf } from './operations/minio.js';
 import { selectionOf } from './operations/ranges.js';
@@ -105,6 +111,9 @@ export class Handler {
     const { services, domains, proxies, accessLog } = this.#options;
     const { exchange } = trace;
     let request = parseRequest(exchange.message, domains);
+    if (mayNameEndpoint(request) && !(await this.#lookUp(request, {}, undefined)).bucket) {
+      request = parseRequest(exchange.message, []);
+    }
     const { headers } = request;
     const client = () => clientOf(exchange, headers, proxies);
     trace.request = request;
@@ -205,7 +214,7 @@ export class Handler {
   }
 
   /** The one read that finds the access key, the bucket, and the object or the upload. */
-  #lookUp(request: S3Request, { needs }: Route, accessKeyId: string | undefined) {
+  #lookUp(request: S3Request, { needs }: Pick<Route, 'needs'>, accessKeyId: string | undefined) {
     const { bucket, key, query } = request;
     const isOfObject = needs !== undefined && needs !== 'upload';
     const args = compact({

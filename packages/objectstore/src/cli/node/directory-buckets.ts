@@ -1,4 +1,4 @@
-/** Set-ups for MinIO make a bucket with `mkdir` at the top of a drive, before the server starts. */
+/** Set-ups for MinIO make a bucket with `mkdir` at the top of a drive. */
 import { accessSync, constants, existsSync, opendirSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Logger } from 'kontiki';
@@ -46,13 +46,18 @@ function isEmpty(path: string): boolean {
   return true;
 }
 
-function judge({ path, kind }: NodeFolder, inUse: readonly string[]): Map<string, Verdict> {
+function judge(
+  { path, kind }: NodeFolder,
+  inUse: readonly string[],
+  only?: ReadonlySet<string>,
+): Map<string, Verdict> {
   const verdicts = new Map<string, Verdict>();
   const isOfMinio = existsSync(join(path, MINIO_FOLDER));
   // Before the first start, even a directory named `blocks` or `backups` is the user's.
   const hasNode = !isOfMinio && existsSync(join(path, kind === 'disk' ? 'disk.json' : 'node.json'));
   for (const entry of readdirSync(path, { withFileTypes: true })) {
     const { name } = entry;
+    if (only?.has(name) === false) continue;
     const folder = resolve(path, name);
     if (!entry.isDirectory() || name.startsWith('.') || name === 'lost+found') continue;
     if (inUse.some((one) => `${one}/`.startsWith(`${folder}/`))) continue;
@@ -68,13 +73,17 @@ function judge({ path, kind }: NodeFolder, inUse: readonly string[]): Map<string
   return verdicts;
 }
 
-/** The names of the empty directories at the top of the drives. It changes nothing. */
-export function directoryBuckets(drives: readonly NodeFolder[], logger: Logger): string[] {
+/** The names of the empty directories at the top of the drives, or of those in `only`. */
+export function directoryBuckets(
+  drives: readonly NodeFolder[],
+  logger: Logger,
+  only?: ReadonlySet<string>,
+): string[] {
   const inUse = drives.map(({ path }) => resolve(path));
   const verdicts = drives.flatMap((drive) => {
     if (drives.length > 1 && isHanging(drive.path)) return [];
     try {
-      return [...judge(drive, inUse)];
+      return [...judge(drive, inUse, only)];
     } catch (error) {
       // A node starts although some of its drives have failed.
       if (codeOf(error) !== 'ENOENT') {

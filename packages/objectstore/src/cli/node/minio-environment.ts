@@ -14,31 +14,61 @@ const OTHER = /^MINIO_(DOMAIN|DEFAULT_BUCKETS|KMS_AUTO_ENCRYPTION|PROMETHEUS_AUT
 const API = /^MINIO_API_(CORS_ALLOW_ORIGIN|STALE_UPLOADS_EXPIRY)$/;
 
 const DOCKER_SECRETS = '/run/secrets';
+/** MinIO's image sets these variables itself, so each counts only if its file exists. */
+const FILES_OF_IMAGE: Readonly<Record<string, string>> = {
+  MINIO_ACCESS_KEY_FILE: 'access_key',
+  MINIO_SECRET_KEY_FILE: 'secret_key',
+  MINIO_ROOT_USER_FILE: 'access_key',
+  MINIO_ROOT_PASSWORD_FILE: 'secret_key',
+  MINIO_KMS_SECRET_KEY_FILE: 'kms_master_key',
+  MINIO_CONFIG_ENV_FILE: 'config.env',
+};
+/** The two halves of the root key, each under its present name and its former one. */
+const ROOT_VARIABLES = [
+  ['MINIO_ROOT_USER', 'MINIO_ACCESS_KEY'],
+  ['MINIO_ROOT_PASSWORD', 'MINIO_SECRET_KEY'],
+] as const;
+const ON = /^(on|true|yes|enabled|t|1)$/i;
+const OFF = /^(off|false|no|disabled|f|0)$/i;
+
+/** The content of the file or Docker secret that a variable names, from the first of `folders`. */
+function contentOf(
+  name: string,
+  folders: readonly string[],
+  mayBeMissing = false,
+): string | undefined {
+  const file = process.env[name];
+  if (!file) return undefined;
+  const path = folders.map((folder) => resolve(folder, file)).find((one) => existsSync(one));
+  if (path === undefined && (mayBeMissing || FILES_OF_IMAGE[name] === file)) return undefined;
+  return readTextFile(name, path ?? file);
+}
 
 /** The value of a variable, or the content of the file or Docker secret that `NAME_FILE` names. */
 export function variable(name: string): string | undefined {
-  const { [name]: value, [`${name}_FILE`]: file } = process.env;
-  if (value || !file) return value || undefined;
-  const path = existsSync(file) ? file : resolve(DOCKER_SECRETS, file);
-  return readTextFile(`${name}_FILE`, path).trim();
+  return process.env[name] || contentOf(`${name}_FILE`, ['.', DOCKER_SECRETS])?.trim();
 }
 
 /** Lines of `[export] NAME=VALUE`. Unlike in a shell, `#` and `$` in a value are text. */
 export function parseEnvironmentFile(text: string): [name: string, value: string][] {
   return text.split('\n').flatMap((line, index): [string, string][] => {
     if (/^\s*(#|$)/.test(line)) return [];
-    const [, name, value = ''] = /^(?:export\s+)?(\w+)=(.*)$/.exec(line.trim()) ?? [];
-    if (name !== undefined) return [[name, /^(["'])(.*)\1$/.exec(value)?.[2] ?? value]];
+    const [, name, value = ''] = /^(?:export\s+)?([^=]+)=(.*)$/.exec(line.trim()) ?? [];
+    // MinIO takes any name. A misspelt one of ours must not lose its effect in silence.
+    if (name !== undefined && !/^(MINIO|KONTIKI)_.*\s/.test(name))
+      return [[name, /^(["'])(.*)\1$/.exec(value)?.[2] ?? value]];
     throw badArgument(`line ${index + 1} of MINIO_CONFIG_ENV_FILE: write NAME=VALUE`);
   });
 }
 
-/** As at MinIO, the variables of the file override those of the process. */
+/** As at MinIO, the variables of the file override those of the process, and their files. */
 export function loadEnvironmentFile(): void {
-  const path = process.env['MINIO_CONFIG_ENV_FILE'];
-  if (!path) return;
-  for (const [name, value] of parseEnvironmentFile(readTextFile('MINIO_CONFIG_ENV_FILE', path))) {
+  const given = new Map(parseEnvironmentFile(contentOf('MINIO_CONFIG_ENV_FILE', ['.']) ?? ''));
+  for (const [name, value] of given) {
     if (/^(MINIO|KONTIKI)_/.test(name)) process.env[name] = value;
+  }
+  for (const names of ROOT_VARIABLES) {
+    if (given.get(names[0])) for (const name of names) delete process.env[`${name}_FILE`];
   }
 }
 
@@ -48,10 +78,12 @@ export const listVariable = (name: string): string[] | undefined =>
 /** A misspelt value must not leave objects unencrypted. */
 export function isAutoEncryptionOn(): boolean {
   const value = process.env['MINIO_KMS_AUTO_ENCRYPTION']?.trim() ?? '';
-  if (/^(on|true|yes|enabled|t|1)$/i.test(value)) return true;
-  if (/^(off|false|no|disabled|f|0|)$/i.test(value)) return false;
+  if (ON.test(value)) return true;
+  if (value === '' || OFF.test(value)) return false;
   throw badArgument(`MINIO_KMS_AUTO_ENCRYPTION must be on or off, and not ${value}`);
 }
+
+export const isBrowserOff = (): boolean => OFF.test(process.env['MINIO_BROWSER']?.trim() ?? '');
 
 /** The list form of a Compose file leaves the quotes in the value. */
 const unquoted = (value: string): string => value.replace(/^(["'])(.*)\1$/, '$2');
@@ -80,16 +112,21 @@ export function isPrometheusPublic(): boolean {
   throw badArgument(`MINIO_PROMETHEUS_AUTH_TYPE must be public or jwt, and not ${value}`);
 }
 
-export function minioRoot(): Credentials | undefined {
-  for (const names of [
-    ['ROOT_USER', 'ROOT_PASSWORD'],
-    ['ACCESS_KEY', 'SECRET_KEY'],
-  ]) {
-    const [id, secret] = names.map((name) => variable(`MINIO_${name}`));
-    if (id && secret) return { id, secret };
-    if (id || secret) throw badArgument(`set both MINIO_${names.join(' and MINIO_')}, or neither`);
-  }
-  return undefined;
+/** As at MinIO, a file under either name overrides the variable, and a Docker secret comes first. */
+export function minioRoot(secrets = DOCKER_SECRETS): Credentials | undefined {
+  const { env } = process;
+  const present = ROOT_VARIABLES.map(([name, former]) => {
+    const read = (one: string) =>
+      contentOf(`${one}_FILE`, [secrets, '.'], Boolean(env[name] || env[one]))?.trim();
+    return read(name) || read(former) || env[name];
+  });
+  const hasPresentNames = ROOT_VARIABLES.some(([name]) => env[name]);
+  const [id, secret] = ROOT_VARIABLES.map(
+    ([, former], at) => present[at] || (hasPresentNames ? undefined : env[former]),
+  );
+  if (id && secret) return { id, secret };
+  if (!id && !secret) return undefined;
+  throw badArgument('set both MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, or neither');
 }
 
 const UPLOADS = ['PutObject', 'DeleteObject', 'AbortMultipartUpload', 'ListMultipartUploadParts'];
@@ -120,7 +157,7 @@ function anonymousPolicy(bucket: string, name: string): string | object {
 export function minioDeclarations(): Declarations {
   const webhooks = Object.entries(process.env).flatMap(([key, value = '']) => {
     const [, field, name] = WEBHOOK.exec(key) ?? [];
-    if (field !== 'ENABLE' || !/^(on|true|yes|1)$/i.test(value)) return [];
+    if (field !== 'ENABLE' || !ON.test(value)) return [];
     const named = (part: string): string => `MINIO_NOTIFY_WEBHOOK_${part}${name ? `_${name}` : ''}`;
     const url = variable(named('ENDPOINT'));
     const token = variable(named('AUTH_TOKEN'));

@@ -82,6 +82,7 @@ async function serve(
     signal.addEventListener('abort', close);
     try {
       node.updateTls(renewed);
+      flags.onReady?.(node, options);
       if (state.formerId !== undefined) {
         logger.log('warn', `the node serves again at ${node.s3Endpoint ?? node.address}`);
       } else {

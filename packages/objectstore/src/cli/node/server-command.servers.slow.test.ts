@@ -8,6 +8,7 @@ import { createCertificateAuthority } from 'kontiki/testing';
 import { ObjectStore } from '../../index.js';
 import { reservePorts } from '../../node/ports.js';
 import { shellIn } from '../../s3/test/clients/programs.test-support.js';
+import { eventually } from '../../s3/test/store.test-support.js';
 import { COMMAND_PATH } from '../../testing/node-process.js';
 
 test("`server` takes MinIO's addresses, certificates and default buckets", async (t) => {
@@ -24,19 +25,26 @@ test("`server` takes MinIO's addresses, certificates and default buckets", async
     MINIO_ADDRESS: `127.0.0.1:${port + 8}`,
     MINIO_CONSOLE_ADDRESS: '127.0.0.1:0',
     MINIO_BROWSER: 'off',
+    MINIO_UPDATE: 'off',
+    MINIO_SERVER_URL: 'https://s3.invalid/',
     MINIO_DEFAULT_BUCKETS: 'closed,down:download,drop:upload,open:public',
   });
   mkdirSync(join(folder, 'data', 'made'), { recursive: true });
   const server = `node "$COMMAND_PATH" minio --quiet server data --port ${port}`;
   await assert.rejects(sh(server, { MINIO_DEFAULT_BUCKETS: 'a:all' }), /or public, and not all/);
-  const node = start(`${server} --certs-dir . --anonymous --allow-anonymous-writes`);
+  const node = start(
+    `${server} --certs-dir . -idle-timeout 1m --anonymous --allow-anonymous-writes`,
+  );
   t.after(async () => {
     await node.stop();
     await release();
     rmSync(folder, { recursive: true });
   });
-  await node.until(() => node.output().includes('The object store is ready.'));
-  assert.match(node.output(), /have no effect: MINIO_BROWSER$/m);
+  await node.until(() => node.output().includes('Try it:'));
+  assert.match(node.output(), /have no effect: MINIO_UPDATE$/m);
+  assert.match(node.output(), /flags have no effect: --idle-timeout$/m);
+  assert.match(node.output(), /minioadmin is refused.*MINIO_ROOT_USER and MINIO_ROOT_PASSWORD/);
+  assert.doesNotMatch(node.output(), /Console/);
   const SCRIPT = `for (const bucket of ['closed', 'down', 'drop', 'open', 'made', 'blocks']) {
     const status = async (key, method) =>
       (await fetch('https://127.0.0.1:${port + 8}/' + bucket + key, { method })).status;
@@ -47,6 +55,18 @@ test("`server` takes MinIO's addresses, certificates and default buckets", async
     'closed 403 403 403\ndown 403 403 403\ndrop 200 403 403\nopen 200 200 200\n' +
       'made 403 403 403\nblocks 404 404 404\n',
   );
+
+  await using store = await ObjectStore.connect(`127.0.0.1:${port}`);
+  const names = async () => (await store.listBuckets()).map(({ name }) => name);
+  for (const [deleted, added] of [
+    ['made', 'second'],
+    ['second', 'third'],
+  ] as const) {
+    await store.deleteBucket(deleted);
+    mkdirSync(join(folder, 'data', added));
+    await eventually('a new bucket', async () => (await names()).includes(added));
+    assert.deepEqual(await names(), ['closed', 'down', 'drop', 'open', added]);
+  }
 });
 
 test('`server` refuses to run without the encryption that a variable asks for', () => {

@@ -5,7 +5,8 @@ import { createConsoleLogger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
 import { list, pairs } from '../arguments.js';
 import { expandDrives, policyOfStorageClass, repeatedDisks } from './drive-paths.js';
-import { listVariable, loadEnvironmentFile } from './minio-environment.js';
+import { TUNING_FLAGS } from './minio-arguments.js';
+import { isBrowserOff, listVariable, loadEnvironmentFile } from './minio-environment.js';
 import type { ListenerFlags } from './server-listeners.js';
 import type { StartFlags } from './start-options.js';
 
@@ -23,12 +24,18 @@ type ServerFlags = Pick<StartFlags, SharedFlag | 'masterKeyFile' | 'masterKeyLos
 
 const USED_VARIABLES = [
   'MINIO_ADDRESS',
+  'MINIO_BROWSER',
   'MINIO_BROWSER_REDIRECT_URL',
   'MINIO_CONFIG_ENV_FILE',
   'MINIO_CONSOLE_ADDRESS',
   'MINIO_STORAGE_CLASS_STANDARD',
   'MINIO_VOLUMES',
 ];
+
+const IDLE_FLAGS = [...TUNING_FLAGS, 'log-compress'];
+const NO_DEFAULT_KEY =
+  "MinIO's default key minioadmin is refused, and a key was generated. To choose the key, set " +
+  'MINIO_ROOT_USER and MINIO_ROOT_PASSWORD';
 
 /** MinIO's flags for what this store does not have, with the next step. */
 const REFUSED_FLAGS = {
@@ -59,14 +66,25 @@ function storageOf(
   return { disk, ...(redundancy && { redundancy }) };
 }
 
-async function serve(patterns: readonly string[], flags: ServerFlags): Promise<void> {
+async function serve(
+  patterns: readonly string[],
+  flags: ServerFlags,
+  command: Command,
+): Promise<void> {
   const paths = pathsOf(patterns);
   const storage = storageOf(paths, flags);
   const { directoryBuckets } = await import('./directory-buckets.js');
-  const { certificateOf, listenersOf } = await import('./server-listeners.js');
+  const { watchDirectories } = await import('./directory-watch.js');
+  const { certificateOf, listenersOf, publicUrlOf } = await import('./server-listeners.js');
   const { machinePlatform } = await import('../../node/platform.js');
   const { runNode } = await import('./run-node.js');
   const logger = createConsoleLogger({ level: 'warn', stream: process.stderr });
+  const idle = command.options.filter(
+    (one) => IDLE_FLAGS.includes(one.name()) && one.attributeName() in flags,
+  );
+  if (idle.length > 0)
+    logger.log('warn', `these flags have no effect: ${idle.map(({ long }) => long).join(', ')}`);
+  const consoleS3Url = publicUrlOf(process.env);
   const { address: _, consoleAllowedHosts: _hosts, ...shared } = flags;
   const start: StartFlags = {
     ...shared,
@@ -74,7 +92,15 @@ async function serve(patterns: readonly string[], flags: ServerFlags): Promise<v
     ...(await listenersOf(flags, process.env, machinePlatform())),
     ...certificateOf(flags, process.env, logger),
     allowedOrigins: listVariable('MINIO_API_CORS_ALLOW_ORIGIN') ?? ['*'],
-    usedVariables: USED_VARIABLES,
+    ...(isBrowserOff() && { console: false }),
+    ...(consoleS3Url && { consoleS3Url }),
+    usedVariables: [...USED_VARIABLES, ...(consoleS3Url ? ['MINIO_SERVER_URL'] : [])],
+    onReady(node, { accessKey, buckets = [] }) {
+      if (accessKey === undefined && node.accessKey?.isNew) logger.log('warn', NO_DEFAULT_KEY);
+      // Of several drives one may hang, and the node must then not wait for it.
+      if (storage.dir !== undefined && !flags.disk)
+        void watchDirectories(storage.dir, buckets, node, logger);
+    },
     founding: { expiresUploads: true },
     logLevel: 'warn',
   };
@@ -122,6 +148,11 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     .addOption(new Option('--compat').hideHelp())
     .addOption(new Option('--no-compat').hideHelp())
     .action(serve);
+  for (const name of IDLE_FLAGS) {
+    command.addOption(
+      new Option(`--${name}${TUNING_FLAGS.includes(name) ? ' <value>' : ''}`).hideHelp(),
+    );
+  }
   for (const [name, text] of Object.entries(REFUSED_FLAGS)) {
     const refuse = (): never => {
       throw badArgument(`--${name}: ${text}`);

@@ -32,6 +32,11 @@ function hostsOfRedirect(url: string | undefined): string[] {
   throw badArgument('MINIO_BROWSER_REDIRECT_URL is no URL: write it as https://HOST or with :PORT');
 }
 
+/** The origin under which browsers reach S3. Undefined if the variable has none. */
+export function publicUrlOf({ MINIO_SERVER_URL: url = '' }: NodeJS.ProcessEnv): string | undefined {
+  return /^https?:\/\/[^/]+\/?$/i.test(url) && URL.canParse(url) ? new URL(url).origin : undefined;
+}
+
 export async function listenersOf(
   flags: ListenerFlags,
   env: NodeJS.ProcessEnv,

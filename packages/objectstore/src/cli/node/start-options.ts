@@ -11,6 +11,7 @@ import type { HttpsOptions, NodeOptions, OzoneOptions } from '../../node/config/
 import { directoryIn } from '../../node/config/ozone-properties.js';
 import { machineMeans } from '../../node/gateway/machine-threads.js';
 import type { Founding } from '../../node/startup/bootstrap.js';
+import type { StoreNode } from '../../node/store-node.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
 import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
 import { portThreadsFor } from './large-machine.js';
@@ -73,6 +74,8 @@ export interface StartFlags extends TlsFiles {
   /** Variables of MinIO that the command has read itself. */
   readonly usedVariables?: readonly string[];
   readonly founding?: Founding;
+  /** Is called after each start of the node in this process. */
+  onReady?(node: StoreNode, options: NodeOptions): void;
 }
 
 /** The capital letter tells `ozone.blockBytes` from a key such as `ozone.replication`. */

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
 import { attachmentsOf } from '../../model/access/identities.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
-import { isAccessKeyId } from '../../model/credentials.js';
+import { ID_CHARACTERS, isAccessKeyId } from '../../model/credentials.js';
 import { StoreError } from '../../model/errors.js';
 import { noteRevision, requireCaller } from '../state/buckets.js';
 import { addCount, admit, countersOf } from '../state/counters.js';
@@ -31,7 +31,7 @@ import {
 
 export const accessKeyId = v.pipe(
   v.string(),
-  v.check(isAccessKeyId, 'expected 1 to 128 letters, digits or characters of "_.@+=-"'),
+  v.check(isAccessKeyId, `expected 1 to 128 ${ID_CHARACTERS}`),
 );
 export const secretKey = v.pipe(text(256), v.minLength(1));
 

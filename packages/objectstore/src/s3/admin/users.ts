@@ -4,7 +4,7 @@ import { allAccessKeys } from '../../client/access/access-keys.js';
 import { allGroups, putManagedKey } from '../../client/access/identities.js';
 import { isUserKey } from '../../model/access/identities.js';
 import { shown } from '../../model/access/policy-errors.js';
-import { cleanCredential, isAccessKeyId } from '../../model/credentials.js';
+import { cleanCredential, ID_CHARACTERS, isAccessKeyId } from '../../model/credentials.js';
 import type { AccessKey } from '../../model/namespace.js';
 import type { Reply } from '../http/reply.js';
 import {
@@ -28,7 +28,7 @@ const MEMBERS = v.object({
 /** The lower limits are MinIO's. */
 export function checkedId(id: string): string {
   if (id.length >= 3 && isAccessKeyId(id)) return id;
-  const form = 'use 3 to 128 letters, digits or characters of "_.@+=-"';
+  const form = `use 3 to 128 ${ID_CHARACTERS}`;
   throw new AdminError('InvalidAccessKey', `${shown(id)}: ${form}`);
 }
 

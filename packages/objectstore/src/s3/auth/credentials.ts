@@ -72,11 +72,16 @@ export function verifyWith<Result>(secret: string, verify: (secret: string) => R
   }
 }
 
+function hintOnKey(id: string): string {
+  if (id.startsWith('ASIA')) return ' A temporary one needs its own, whole session token.';
+  if (id !== 'minioadmin') return '';
+  return ' This store has no default key: start it with MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.';
+}
+
 export function unknownAccessKey(id: string): S3Error {
-  const hint = id.startsWith('ASIA') ? ' A temporary one needs its own, whole session token.' : '';
   return new S3Error(
     'InvalidAccessKeyId',
-    `This access key does not exist, or was revoked.${hint}`,
+    `This access key does not exist, or was revoked.${hintOnKey(id)}`,
     {
       fields: { AWSAccessKeyId: id },
     },

@@ -24,7 +24,7 @@ export function signV2(secret: string, text: string | Buffer): string {
 }
 
 export function headerCredentialsV2(request: S3Request, authorization: string): RequestCredentials {
-  const [, accessKeyId, signature] = /^AWS ([^:]+):(.+)$/.exec(authorization) ?? [];
+  const [, accessKeyId, signature] = /^AWS (.+):([^:]+)$/.exec(authorization) ?? [];
   if (accessKeyId === undefined || signature === undefined) {
     throw invalidArgument('Authorization', 'The header must be AWS ACCESS-KEY:SIGNATURE.');
   }

@@ -79,7 +79,7 @@ export function headerCredentialsV4(
     new S3Error('AuthorizationHeaderMalformed', `The Authorization header is wrong: ${problem}.`);
   const { headers } = request;
   const credential = parseCredential(
-    /[ ,]Credential=([^ ,]+)/.exec(authorization)?.[1],
+    /[ ,]Credential=([^,]{1,400}\/aws4_request)(?![^ ,])/.exec(authorization)?.[1],
     stsHash && 'sts',
   );
   const signedHeaders = /[ ,]SignedHeaders=([^ ,]+)/.exec(authorization)?.[1];

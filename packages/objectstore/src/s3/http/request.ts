@@ -76,6 +76,25 @@ function bucketOfHost(host: string, domains: readonly string[]): string | undefi
   return undefined;
 }
 
+/**
+ * Whether the host may be a name of the endpoint itself, such as `minio.localhost` (S3-1a). A
+ * request that could only be about the host's bucket is not, so that one can still be created.
+ */
+export function mayNameEndpoint({
+  isVirtualHost,
+  headers,
+  bucket,
+  key,
+  method,
+}: S3Request): boolean {
+  if (!isVirtualHost || (key === '' && /^(PUT|HEAD|DELETE)$/.test(method))) return false;
+  const [, name] =
+    /^((?:minio|s3)(?:\..*)?)\.localhost(?::\d+)?$/.exec(
+      headers.get('host')?.toLowerCase() ?? '',
+    ) ?? [];
+  return name === bucket;
+}
+
 export function isBucketName(name: string): boolean {
   return (
     /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name) &&

@@ -183,5 +183,20 @@ export function describeSignatures(store: TestStore): void {
       const wider = { headers: { 'x-amz-acl': 'public-read' } };
       await anonymous.expect('403 AccessDenied', presign(line, headers), wider);
     });
+
+    it("S3-9: takes the ids that MinIO takes, and explains the refusal of MinIO's own", async () => {
+      for (const id of ['user-Ab/9+xYz', 'a:b', 'the admin!']) {
+        await store.om.call('createAccessKey', { key: { id, secret: secretAccessKey, user: id } });
+        await new HttpClient(store.port, { accessKeyId: id, secretAccessKey }).get('/');
+        const date = new Date().toUTCString();
+        await anonymous.get('/', {
+          date,
+          authorization: `AWS ${id}:${signV2(`GET\n\n\n${date}\n/`)}`,
+        });
+      }
+      const usual = new HttpClient(store.port, { accessKeyId: 'minioadmin', secretAccessKey });
+      const { text } = await usual.expect('403 InvalidAccessKeyId', 'GET /');
+      assert.match(text, /MINIO_ROOT_USER and MINIO_ROOT_PASSWORD/);
+    });
   });
 }

@@ -140,5 +140,19 @@ export function describeVariants(store: TestStore): void {
       const headers = { origin: 'https://a.test' };
       await anonymous.expect('403 AccessForbidden', `OPTIONS ${await store.bucket()}`, { headers });
     });
+
+    it('S3-1a: takes minio.localhost for the endpoint, unless it is a bucket', async () => {
+      const path = `${await store.bucket()}/k`;
+      await alice.put(path);
+      for (const host of ['minio.localhost:9000', 's3.localhost', 'minio.app.localhost']) {
+        for (const target of [path, '/', '/minio/health/live']) await alice.get(target, { host });
+      }
+      await alice.expect('404 NoSuchBucket', `DELETE ${path}`, {
+        headers: { host: 'gone.localhost' },
+      });
+      const headers = { host: 'minio.app.localhost' };
+      await alice.put('/', '', headers);
+      await alice.expect('404 NoSuchKey', `GET ${path}`, { headers });
+    });
   });
 }
