@@ -42,7 +42,8 @@ const SET_UPS = {
   'a folder that Docker creates, `minio server`, and `mc ready local`': {
     service: { command: 'minio server /data', volumes: ['./objects:/data'], ...READY },
     async also({ container }) {
-      const more = await container.exec('mc', 'mb', 'local/photos');
+      assert.equal((await container.exec('mc', 'mb', '-p', 'local/trial')).status, 0);
+      const more = await container.exec('mc', 'admin', 'info', 'local');
       assert.equal(more.status, 1);
       assert.match(more.text, /this is not MinIO's client, but a stand-in/);
       assert.equal((await container.exec('mc', 'ready', 'play')).status, 1);

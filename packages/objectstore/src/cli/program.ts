@@ -47,9 +47,9 @@ export function createProgram(): Command {
 }
 
 /** Runs one command, and returns its exit status. A failure is one line on standard error. */
-export async function runCommand(args: readonly string[]): Promise<number> {
+export async function runCommand(args: readonly string[], create = createProgram): Promise<number> {
   try {
-    await createProgram().parseAsync([...args], { from: 'user' });
+    await create().parseAsync([...args], { from: 'user' });
     return Number(process.exitCode ?? ExitCode.OK);
   } catch (error) {
     if (error instanceof CommanderError) {

@@ -11,7 +11,11 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') process.stderr.write(`cannot write: ${error.message}\n`);
   process.exit(error.code === 'EPIPE' ? 0 : 1);
 });
-process.exitCode = await runCommand(args);
+// This word is only for the script `mc` of the image.
+process.exitCode =
+  args[0] === 'mc-stand-in'
+    ? await runCommand(args.slice(1), (await import('./mc/mc-program.js')).createMcProgram)
+    : await runCommand(args);
 if (isNode || ['restore', 'recover', 'declare-lost'].includes(args[0] ?? '')) {
   (await import('./node/hang-watch.js')).endIfHung();
 }
