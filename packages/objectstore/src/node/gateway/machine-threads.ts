@@ -5,6 +5,7 @@ import { posix } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import type { Transferable } from 'node:worker_threads';
 import { canHandOver, canShareSockets, Supervisor, startWorker } from 'kontiki/internal';
+import { installedRelease } from '../../common/release.js';
 import { threadsFor } from './demand.js';
 import {
   type BusyMeter,
@@ -16,6 +17,8 @@ import {
 
 /** Node 24 would let it grow to 192 MB in each thread, and be no faster. */
 const YOUNG_GENERATION_MB = 24;
+/** A thread loads its code when it starts, and the package may have been replaced by then. */
+const RUNNING_RELEASE = installedRelease();
 
 export function busyMeter(): BusyMeter {
   let last = performance.eventLoopUtilization();
@@ -44,6 +47,7 @@ function spareCoresMeter(): ThreadPlatform['spareCores'] {
 function startThread(events: ThreadEvents): ThreadHandle {
   const worker = startWorker(new URL('./thread-main.js', import.meta.url), {
     name: 's3 gateway',
+    workerData: { release: RUNNING_RELEASE },
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
   });
   // A thread ends itself, and one that is stuck is left alone until it can (spec: O-111b).

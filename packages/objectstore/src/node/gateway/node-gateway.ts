@@ -3,6 +3,7 @@ import { LOG_LEVELS, type MetricRegistries, type TlsOptions } from 'kontiki';
 import { unlessAborted } from 'kontiki/internal';
 import { transferSettingsOf } from '../../client/settings.js';
 import { messageOf } from '../../model/errors.js';
+import { withTicketKeys } from '../../s3/http/ticket-keys.js';
 import { type S3GatewayOptions, type S3Tls, s3SettingsOf } from '../../s3/index.js';
 import type { Resources } from '../resources.js';
 import { datanodeSettingsOf, type RoleEnvironment } from '../roles.js';
@@ -30,8 +31,10 @@ export async function startNodeGateway(
   health: Health,
 ): Promise<NodeGateway> {
   const { options, client, directory, platform, metrics, logger, resources, signal } = environment;
-  const pool = poolOf(environment, health, () => gateway.port);
-  const gateway = await startGateway(options.s3 ?? {}, {
+  const tls = options.s3?.tls && withTicketKeys(options.s3.tls, environment.runtime);
+  const pool = poolOf(environment, health, tls, () => gateway.port);
+  const s3 = { ...options.s3, tls };
+  const gateway = await startGateway(s3, {
     client,
     logger,
     metrics,
@@ -47,7 +50,8 @@ export async function startNodeGateway(
   if (pool !== undefined) await unlessAborted(pool.start(gateway.member), signal);
   return {
     port: gateway.port,
-    updateTls(https) {
+    updateTls(renewed) {
+      const https = withTicketKeys(renewed, environment.runtime);
       gateway.updateTls(https);
       pool?.updateTls({ https });
     },
@@ -58,6 +62,7 @@ export async function startNodeGateway(
 function poolOf(
   environment: GatewayEnvironment,
   health: Health,
+  https: S3Tls | undefined,
   port: () => number,
 ): ThreadPool | undefined {
   const { options, directory, runtime, logger, local } = environment;
@@ -76,7 +81,7 @@ function poolOf(
     runtime,
     logger,
     settings,
-    certificates: { cluster: options.tls, https: options.s3?.tls },
+    certificates: { cluster: options.tls, https },
     datanode: local.datanode,
     setup: () => setupOf(environment, port()),
     conditions: () => ({

@@ -1,6 +1,7 @@
 /** The entry point of a gateway thread. */
-import { parentPort, type Transferable } from 'node:worker_threads';
+import { parentPort, type Transferable, workerData } from 'node:worker_threads';
 import { nodeRuntime } from 'kontiki';
+import { installedRelease } from '../../common/release.js';
 import { StoreError } from '../../model/errors.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
 import { GatewayThread } from './gateway-thread.js';
@@ -8,6 +9,10 @@ import { busyMeter } from './machine-threads.js';
 import { END } from './platform.js';
 
 if (parentPort === null) throw new StoreError('Internal', 'this file is the program of a thread');
+if (workerData?.release !== installedRelease()) {
+  const what = `release ${installedRelease()} was installed while this node runs another`;
+  throw new StoreError('InvalidConfiguration', `${what}: restart the node`);
+}
 const port = parentPort;
 const thread = new GatewayThread({
   runtime: nodeRuntime(),

@@ -5,11 +5,13 @@ import { readdir } from 'node:fs/promises';
 import { describe, it } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from 'node:tls';
+import { Worker } from 'node:worker_threads';
 import { canShareSockets } from 'kontiki/internal';
 import { createCertificateAuthority } from 'kontiki/testing';
 import { overwriteReturnedBuffers } from '../../rpc/loans.test-support.js';
 import type { HttpClient } from '../../s3/test/http-client.test-support.js';
 import { eventually } from '../../s3/test/store.test-support.js';
+import { END } from './platform.js';
 import {
   hasThreads,
   ON_THIS_THREAD,
@@ -207,7 +209,16 @@ describe('gateway threads', { skip: !hasThreads }, () => {
     assert.equal(store.threads.size, 0);
   });
 
-  it('serve a renewed certificate, and so do their successors', async () => {
+  it('do not start for a node of another release', async (t) => {
+    const worker = new Worker(new URL('./thread-main.js', import.meta.url), {
+      workerData: { release: '0.0.1' },
+    });
+    t.after(() => worker.terminate());
+    worker.postMessage(END);
+    await assert.rejects(once(worker, 'exit'), /restart the node/);
+  });
+
+  it('serve a renewed certificate, and so do their successors, which resume sessions', async () => {
     const authority = createCertificateAuthority('threads');
     const issue = (commonName: string) => {
       const { certificatePem, keyPem } = authority.issue({ commonName, dnsNames: ['localhost'] });
@@ -215,15 +226,19 @@ describe('gateway threads', { skip: !hasThreads }, () => {
     };
     const s3 = { tls: issue('first') };
     await using store = await startThreadedNode({ settings: { minThreads: 1 }, s3 });
-    const served = async (): Promise<unknown> => {
+    let session: Buffer | undefined;
+    const served = async (resumed?: Buffer): Promise<unknown> => {
       const to = { host: '127.0.0.1', port: store.client.port, servername: 'localhost' };
-      const socket = connect({ ...to, ca: authority.certificatePem });
+      const socket = connect({ ...to, ca: authority.certificatePem, session: resumed });
+      socket.on('session', (ticket) => {
+        session = ticket;
+      });
       await once(socket, 'secureConnect');
-      const { subject } = socket.getPeerCertificate();
+      const result = socket.isSessionReused() ? 'resumed' : socket.getPeerCertificate().subject.CN;
       socket.write('GET /minio/health/ready HTTP/1.1\r\nHost: localhost\r\n\r\n');
       assert.match(String(await once(socket, 'data')), /^HTTP\/1.1 200/);
       socket.destroy();
-      return subject.CN;
+      return result;
     };
     assert.equal(await served(), 'first');
     store.node.updateTls({ https: issue('second') });
@@ -232,6 +247,7 @@ describe('gateway threads', { skip: !hasThreads }, () => {
     thread!.kill();
     await eventually('its end', () => !store.threads.has(thread!));
     await eventually('a successor', async () => (await store.metric('threads')) === 1);
+    assert.equal(await served(session), 'resumed');
     assert.equal(await served(), 'second');
   });
 });
