@@ -95,7 +95,7 @@ export const REPLY_ROWS: readonly Row[] = [
   [
     'reply: an event ignores the suffix of its rule',
     'model/events.ts',
-    'key.endsWith(suffix)',
+    "fits(suffix, (parts) => key.endsWith(parts.at(-1) ?? ''))",
     'true',
   ],
   [
@@ -125,7 +125,7 @@ export const REPLY_ROWS: readonly Row[] = [
   [
     'reply: a copy keeps the storage class of its source',
     's3/operations/copy.ts',
-    'headers.filter(([name]) => name !== STORAGE_CLASS)',
+    'headers.filter(([name]) => !NOT_INHERITED.includes(name))',
     'headers',
   ],
   [

@@ -112,7 +112,7 @@ export function isPrometheusPublic(): boolean {
   throw badArgument(`MINIO_PROMETHEUS_AUTH_TYPE must be public or jwt, and not ${value}`);
 }
 
-/** As at MinIO, a file under either name overrides the variable, and a Docker secret comes first. */
+/** As at MinIO, a file under either name overrides the variable. A Docker secret is first. */
 export function minioRoot(secrets = DOCKER_SECRETS): Credentials | undefined {
   const { env } = process;
   const present = ROOT_VARIABLES.map(([name, former]) => {

@@ -319,7 +319,7 @@ test('a user uploads and copies tags unless that is denied (S3-71e)', async () =
   ]);
 });
 
-test('a public ACL that the bucket ignores needs no right, and is not stored (S3-71e)', async () => {
+test('an ACL that the bucket ignores needs no right, and is not stored (S3-71e)', async () => {
   const b = await store.bucket();
   const user = await userWith('habitual', statement('Allow', 's3:PutObject'));
   await user.expect('403 AccessDenied', `PUT ${b}/k`, PUBLIC);

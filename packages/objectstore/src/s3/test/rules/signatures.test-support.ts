@@ -184,7 +184,7 @@ export function describeSignatures(store: TestStore): void {
       await anonymous.expect('403 AccessDenied', presign(line, headers), wider);
     });
 
-    it("S3-9: takes the ids that MinIO takes, and explains the refusal of MinIO's own", async () => {
+    it("S3-9: takes MinIO's ids, and explains the refusal of its default", async () => {
       for (const id of ['user-Ab/9+xYz', 'a:b', 'the admin!']) {
         await store.om.call('createAccessKey', { key: { id, secret: secretAccessKey, user: id } });
         await new HttpClient(store.port, { accessKeyId: id, secretAccessKey }).get('/');

@@ -64,7 +64,7 @@ export function describeVariants(store: TestStore): void {
       assert.equal(await after('k', { ...copy, [name]: '/two' }), '/two');
     });
 
-    it('S3-32: lets a public URL save an object, and never show one that is to be saved', async () => {
+    it('S3-32: lets a public URL save an object, and never show an attachment', async () => {
       const path = `${await store.bucket()}/k`;
       const url = `${path}?response-content-disposition`;
       await alice.put(path, '', { 'x-amz-acl': 'public-read' });
