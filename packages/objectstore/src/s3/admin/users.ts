@@ -4,7 +4,7 @@ import { allAccessKeys } from '../../client/access/access-keys.js';
 import { allGroups, putManagedKey } from '../../client/access/identities.js';
 import { isUserKey } from '../../model/access/identities.js';
 import { shown } from '../../model/access/policy-errors.js';
-import { cleanCredential, isAccessKeyId } from '../../model/credentials.js';
+import { cleanCredential, ID_CHARACTERS, isAccessKeyId } from '../../model/credentials.js';
 import type { AccessKey } from '../../model/namespace.js';
 import type { Reply } from '../http/reply.js';
 import {
@@ -15,6 +15,7 @@ import {
   parseBody,
   timeText,
 } from './admin-call.js';
+import { protectAdministrator } from './administrators.js';
 import { AdminError } from './errors.js';
 
 const NEW_USER = v.object({ secretKey: optionalText, status: optionalText });
@@ -27,7 +28,7 @@ const MEMBERS = v.object({
 /** The lower limits are MinIO's. */
 export function checkedId(id: string): string {
   if (id.length >= 3 && isAccessKeyId(id)) return id;
-  const form = 'use 3 to 128 letters, digits or characters of "_.@+=-"';
+  const form = `use 3 to 128 ${ID_CHARACTERS}`;
   throw new AdminError('InvalidAccessKey', `${shown(id)}: ${form}`);
 }
 
@@ -68,6 +69,7 @@ export async function addUser(call: AdminCall): Promise<Reply> {
     const what = known.isAdmin ? "an administrator's key" : 'a service account';
     throw new AdminError('ReservedKey', `${id} is ${what}: choose another name`);
   }
+  await protectAdministrator(call, known);
   const { secretKey, status } = parseBody(await call.readSecretText(), NEW_USER);
   // As at MinIO, only these two words enable a user.
   const isDisabled = status !== 'enabled' && status !== 'on';

@@ -12,7 +12,7 @@ import { decryptPayload, PayloadCipher } from '../admin/payload-cipher.js';
 import { ADMIN_ROUTES } from '../admin/routes.js';
 import { createSession } from '../auth/sessions.js';
 import { HttpClient, outcome } from './http-client.test-support.js';
-import { startTestStore } from './store.test-support.js';
+import { startTestStore, x } from './store.test-support.js';
 
 const store = await startTestStore();
 after(() => store.close());
@@ -157,7 +157,10 @@ test('a changed policy stops small uploads at once, and transfers in flight', as
   await writer.expect('403 AccessDenied', `PUT ${b}/c`, { body: 'x' });
   // The same secret has left the key as it was, so this does not throw.
   const request = { principal: accessKey, action: 'GetObject', bucket, key: 'a' } as const;
-  assert.equal((await decideAgain(om, accessKey, request)).isAllowed, false);
+  assert.equal(
+    (await decideAgain({ om, runtime: nodeRuntime() }, accessKey, request)).isAllowed,
+    false,
+  );
 });
 
 test('a service account keeps its limits until a request removes them (S3-91)', async () => {
@@ -264,4 +267,116 @@ test('a bucket named minio gets the requests of S3, and not those of the admin A
   await root.put('/minio/admin/v3/groups', 'mine');
   assert.equal((await root.get('/minio/admin/v3/groups')).text, 'mine');
   assert.equal((await root.send('GET', '/minio/admin/v3/groups', { region: '' })).text, '[]');
+});
+
+const PUBLIC = { headers: { 'x-amz-acl': 'public-read' } };
+
+test("whoever is denied a bucket's policy publishes none of its objects (S3-71d)", async () => {
+  const b = await store.bucket();
+  await store.alice.put(`${b}/k`);
+  const all = statement('Allow', 's3:*');
+  const denial = (resource: string) => [all, statement('Deny', 's3:PutBucketPolicy', resource)];
+  for (const [expected, statements] of [
+    ['403 AccessDenied', denial('*')],
+    ['403 AccessDenied', denial(b.slice(1))],
+    ['403 AccessDenied', [{ ...all, Action: undefined, NotAction: 's3:PutBucketPolicy' }]],
+    [200, denial('another')],
+  ] as const) {
+    const user = await userWith('publisher', ...statements);
+    for (const target of ['k?acl', 'k?acl&versionId=null', 'new']) {
+      await user.expect(expected, `PUT ${b}/${target}`, PUBLIC);
+    }
+    await user.put(`${b}/new`);
+  }
+});
+
+test('a user uploads and copies tags unless that is denied (S3-71e)', async () => {
+  const b = await store.bucket();
+  const allowed = statement('Allow', 's3:*Object');
+  const question = { accessKeyId: 'tagger', action: 's3:PutObject', bucket: b.slice(1), key: 'k' };
+  const context = { 's3:RequestObjectTag/a': 'b' };
+  const rightsWith = async (...more: object[]) => {
+    const user = await userWith('tagger', allowed, ...more);
+    return [
+      (await admin.explain({ ...question, context })).isAllowed,
+      (await user.send('PUT', `${b}/k`, { headers: { 'x-amz-tagging': 'a=b' } })).status,
+      (await user.send('PUT', `${b}/copy`, { headers: { 'x-amz-copy-source': `${b}/k` } })).status,
+      (await user.send('GET', `${b}/k?tagging`)).status,
+    ];
+  };
+  assert.deepEqual(await rightsWith(), [true, 200, 200, 403]);
+  assert.deepEqual(await rightsWith(statement('Deny', 's3:GetObjectTagging')), [
+    true,
+    200,
+    403,
+    403,
+  ]);
+  assert.deepEqual(await rightsWith(statement('Deny', 's3:PutObjectTagging')), [
+    false,
+    403,
+    403,
+    403,
+  ]);
+});
+
+test('an ACL that the bucket ignores needs no right, and is not stored (S3-71e)', async () => {
+  const b = await store.bucket();
+  const user = await userWith('habitual', statement('Allow', 's3:PutObject'));
+  await user.expect('403 AccessDenied', `PUT ${b}/k`, PUBLIC);
+  const block = x('PublicAccessBlockConfiguration', x('IgnorePublicAcls', true));
+  await store.alice.put(`${b}?publicAccessBlock`, block);
+  await user.expect(200, `PUT ${b}/k`, PUBLIC);
+  await user.expect('403 AccessDenied', `PUT ${b}/k`, {
+    headers: { 'x-amz-grant-read': 'id=bob' },
+  });
+  await store.alice.expect(204, `DELETE ${b}?publicAccessBlock`);
+  await store.anonymous.expect('403 AccessDenied', `GET ${b}/k`);
+});
+
+test('a listener and an upload end when their service account expires (S3-67a)', async () => {
+  const b = await store.bucket();
+  await using gateway = await store.gateway({ settings: { recheckMs: 1 } });
+  await om.call('createManagedKey', { id: 'guest', secret: SECRET, parentId: 'boss' });
+  const guest = new HttpClient(gateway.port, clientOf('guest').credentials);
+  using listener = await guest.begin('GET', `${b}?events=s3:ObjectCreated:*`);
+  using upload = await guest.begin('PUT', `${b}/k`, {
+    body: 'x',
+    headers: { expect: '100-continue' },
+  });
+  await listener.until(/200 OK/);
+  await upload.until(/100 Continue/);
+  await om.call('changeManagedKey', { id: 'guest', expiresMs: 1 });
+  await store.alice.put(`${b}/afterwards`);
+  await assert.rejects(listener.until(/afterwards/));
+  upload.socket.write('x');
+  await upload.until(/HTTP\/1.1 403/);
+});
+
+test('nobody gets a secret of a user who may administer more (S3-93)', async () => {
+  const desk = await userWith(
+    'desk',
+    statement('Allow', 'admin:*ServiceAccount'),
+    statement('Allow', 'admin:CreateUser'),
+  );
+  for (const id of ['plain', 'chief', 'member']) await userWith(id, statement('Allow', 's3:*'));
+  await userWith('custom', statement('Allow', 'admin:CreatePolicy'));
+  const attachment = { mode: 'set', policyNames: ['consoleAdmin'] } as const;
+  await om.call('changeGroup', { name: 'chiefs', add: ['member'], isDisabled: true });
+  await om.call('attachPolicies', { ...attachment, to: 'group', name: 'chiefs' });
+  await om.call('attachPolicies', { ...attachment, to: 'user', name: 'chief' });
+  for (const id of ['plain', 'chief', 'member', 'custom']) {
+    await om.call('createManagedKey', { id: `of-${id}`, secret: SECRET, parentId: id });
+    const results = [
+      await call(desk, 'PUT add-service-account', { targetUser: id }),
+      await call(desk, `POST update-service-account?accessKey=of-${id}`, {
+        newSecretKey: 'new-secret',
+      }),
+      await call(desk, `PUT add-user?accessKey=${id}`, { secretKey: 'new-secret' }),
+    ];
+    assert.deepEqual(
+      results,
+      id === 'plain' ? ['200', '204', '200'] : Array(3).fill('403 AccessDenied'),
+      id,
+    );
+  }
 });

@@ -170,5 +170,33 @@ export function describeSignatures(store: TestStore): void {
       const headers = { 'x-amz-expected-bucket-owner': 'bob' };
       await alice.expect('403 AccessDenied', `GET ${b}`, { headers });
     });
+
+    it('S3-15: obeys a condition in a URL, and takes a header that repeats the URL', async () => {
+      const line = `PUT ${await store.bucket()}/k`;
+      for (const expected of [200, '412 PreconditionFailed']) {
+        await anonymous.expect(expected, presign(line, { 'If-None-Match': '*' }));
+      }
+      const unmet = presign(line, { 'If-Match': '"other"' });
+      await anonymous.expect('412 PreconditionFailed', unmet, { headers: { 'if-match': '*' } });
+      const headers = { 'x-amz-acl': 'private' };
+      await anonymous.expect(200, presign(line, headers), { headers });
+      const wider = { headers: { 'x-amz-acl': 'public-read' } };
+      await anonymous.expect('403 AccessDenied', presign(line, headers), wider);
+    });
+
+    it("S3-9: takes MinIO's ids, and explains the refusal of its default", async () => {
+      for (const id of ['user-Ab/9+xYz', 'a:b', 'the admin!']) {
+        await store.om.call('createAccessKey', { key: { id, secret: secretAccessKey, user: id } });
+        await new HttpClient(store.port, { accessKeyId: id, secretAccessKey }).get('/');
+        const date = new Date().toUTCString();
+        await anonymous.get('/', {
+          date,
+          authorization: `AWS ${id}:${signV2(`GET\n\n\n${date}\n/`)}`,
+        });
+      }
+      const usual = new HttpClient(store.port, { accessKeyId: 'minioadmin', secretAccessKey });
+      const { text } = await usual.expect('403 InvalidAccessKeyId', 'GET /');
+      assert.match(text, /MINIO_ROOT_USER and MINIO_ROOT_PASSWORD/);
+    });
   });
 }
