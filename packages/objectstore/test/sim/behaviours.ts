@@ -114,6 +114,7 @@ const OTHERS = [
   'move of inline bytes: spare',
   'write refused after the loss of its right',
   'import discarded',
+  'import repaired',
   'late discard of an import refused',
   'trash emptied',
   'synced file read',

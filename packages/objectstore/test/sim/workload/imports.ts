@@ -2,11 +2,13 @@
  * Imports of buckets (O-100), whose commands may remove locked versions. The versions are empty, so
  * that they can stay for good without holding space.
  */
+
 import { isStoreError } from '#src/model/errors.js';
 import { S3_VOLUME } from '#src/model/namespace.js';
 import type { ImportRef } from '#src/rpc/om/imports.js';
 import { DAY_MS } from '../settings.js';
 import type { Client } from './client.js';
+import { repairImport, SOURCE } from './import-repairs.js';
 import type { Operation, OperationContext } from './operations.js';
 
 const NAME = 'imports';
@@ -22,12 +24,13 @@ async function importVersion({ cluster }: Client, ref: ImportRef, key: string): 
 }
 
 /** An importer begins one key again. It then gives up, or finishes while another one gives up. */
-async function importBucket({ run, random, client }: OperationContext): Promise<undefined> {
+async function importBucket(context: OperationContext): Promise<undefined> {
+  const { run, random, client } = context;
   const { om } = client.cluster;
   const startedMs = run.nowMs;
   const bucket = `imported-${random.nextUint32()}`;
   const { bucketId } = await om.call('beginImport', {
-    source: 'other store',
+    source: SOURCE,
     bucket,
     fingerprint: 'one',
     owner: 'admin',
@@ -56,6 +59,7 @@ async function importBucket({ run, random, client }: OperationContext): Promise<
     run.reach('late discard of an import refused');
   });
   await expect(KEYS.slice(1));
+  await repairImport(context, ref, 'b', startedMs);
 }
 
 export const IMPORT_OPERATIONS: readonly Operation[] = [
