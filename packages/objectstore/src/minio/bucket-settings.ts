@@ -220,9 +220,9 @@ async function notificationsOf(bytes: Buffer, reading: Reading): Promise<BucketS
 function plainFilter(given: ReturnType<typeof filterOf>): ReturnType<typeof filterOf> {
   const prefix = given.prefix?.replace(/\*$/, '');
   const suffix = given.suffix?.replace(/^\*/, '');
-  const pattern = [prefix, suffix].find((one) => /[*?]/.test(one ?? ''));
+  const pattern = [prefix, suffix].find((one) => one?.includes('?'));
   if (pattern === undefined) return compact({ prefix, suffix });
-  throw unreadable(`its filter ${pattern} has a wildcard, which this store would take as text`);
+  throw unreadable(`its filter ${pattern} has the wildcard ?, which this store would take as text`);
 }
 
 async function encryptionOf(bytes: Buffer): Promise<BucketSettings> {

@@ -178,8 +178,8 @@ test('each stored setting that is neither kept nor harmless is named (O-100g)', 
   assert.doesNotMatch(JSON.stringify(remarks), /top-secret/);
 });
 
-test('a filter of events loses a needless wildcard, and is named for any other', async (t) => {
-  const queues = ['prefix in/*', 'suffix *.jpg', 'prefix a/*/b'].map((text) => {
+test('a filter of events keeps the stars that it needs, and is named for a ?', async (t) => {
+  const queues = ['prefix in/*', 'suffix *.jpg', 'prefix a/*/b', 'prefix a?'].map((text) => {
     const [name, value] = text.split(' ');
     return `<QueueConfiguration><Event>s3:ObjectCreated:*</Event>
       <Filter><S3Key><FilterRule><Name>${name}</Name><Value>${value}</Value></FilterRule></S3Key>
@@ -192,9 +192,9 @@ test('a filter of events loses a needless wildcard, and is named for any other',
   const { notifications = [] } = inventory.buckets[0]!.settings;
   assert.deepEqual(
     notifications.map(({ prefix, suffix }) => prefix ?? suffix),
-    ['in/', '.jpg'],
+    ['in/', '.jpg', 'a/*/b'],
   );
-  assert.match(remarks[0]!.text, /^its filter a\/\*\/b has a wildcard/);
+  assert.match(remarks[0]!.text, /^its filter a\? has the wildcard/);
 });
 
 test('an action for versions that allowed nothing at MinIO allows nothing here', async (t) => {
