@@ -9,6 +9,7 @@ import type { LifecycleRule } from '../../model/namespace.js';
 import { newBucket, stillOm } from '../fixture.test-support.js';
 import type { LocalOm } from '../local-om.test-support.js';
 import { statisticsOf } from '../methods/accounting.js';
+import { prefetchVersions } from '../state/prefetch.js';
 import { SWEPT, TRUSTED_TIME } from '../state/tables.js';
 import { outlineOf, prefixesOf, RunJudge } from './lifecycle-ranges.js';
 import { LifecycleSweep } from './lifecycle-sweep.js';
@@ -96,6 +97,20 @@ test('a new leader goes on where the sweep was, and its notes go with the rules'
   await om.call('updateBucket', { ...bucket.ref, set: { lifecycle: [after(1, 'other')] } });
   await readByNewLeader();
   deepEqual(await om.database.all(SWEPT), []);
+});
+
+test('an expiry that only adds a delete marker looks at no older version', async (t) => {
+  await using om = await stillOm();
+  const bucket = await newBucket(om, 'flat', { versioning: 'enabled' });
+  const { versionId } = await bucket.put('key');
+  const id = Number.parseInt(versionId!, 16);
+  const scansFor = (version: object) =>
+    om.database.read(async (reader) => {
+      const { mock } = t.mock.method(reader, 'scan');
+      await prefetchVersions(reader, bucket.ref, [{ key: 'key', ...version }]);
+      return mock.callCount();
+    });
+  deepEqual([await scansFor({ id }), await scansFor({ versionId })], [0, 1]);
 });
 
 test('an outline is short, and has no range read later', () => {

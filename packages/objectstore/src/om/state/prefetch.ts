@@ -25,6 +25,7 @@ import { historyOf, idOfVersion, versionById } from './versions.js';
 interface Version {
   readonly key: string;
   readonly versionId?: string | undefined;
+  /** Of a version that expires. */
   readonly id?: number;
 }
 
@@ -71,7 +72,8 @@ async function prefetchVersion(reader: Reader, bucket: Bucket, version: Version)
   if (slot === undefined) return;
   if (bucket.lastSnapshotId) await reader.load(EPOCHS, slot.rowKey);
   const id = version.versionId ? await idOfVersion(reader, slot, version.versionId) : version.id;
-  if (id === undefined && bucket.versioning === 'enabled') return;
+  const isOnlyCovered = id === undefined || (!version.versionId && id === slot.row?.id);
+  if (isOnlyCovered && bucket.versioning === 'enabled') return;
   const row = id === undefined ? slot.row : await versionById(reader, slot, id);
   if (row === undefined) return;
   await prefetchContent(reader, row.data);
