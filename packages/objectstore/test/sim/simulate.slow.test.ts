@@ -9,6 +9,7 @@ import { S3_OPERATIONS } from './world/gateway.js';
 test('a crowded run gets the replies that the model predicts, and leaks nothing', async () => {
   const { violation, reached, operations } = await simulate({
     ...crowded(scenarioWith(1, 1)),
+    durationMs: 10_000,
     faults: [],
   });
   assert.equal(violation, undefined);
