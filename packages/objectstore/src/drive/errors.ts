@@ -24,8 +24,13 @@ export function isDriveError(error: unknown): boolean {
   return isOfSystem && !HARMLESS.has(code);
 }
 
-export const isOutOfSpace = (error: unknown): boolean =>
-  codeOf(error) === 'ENOSPC' || codeOf(error) === 'EDQUOT';
+/** LevelDB has only the system's text for it. */
+const NO_SPACE = /\bENOSPC\b|\bEDQUOT\b|No space left on device|quota exceeded/i;
+
+export function isOutOfSpace(error: unknown): boolean {
+  if (codeOf(error) === 'ENOSPC' || codeOf(error) === 'EDQUOT') return true;
+  return error instanceof Error && (NO_SPACE.test(error.message) || isOutOfSpace(error.cause));
+}
 
 /** Whether the drive refuses writes, and may well be read. */
 export const isReadOnly = (error: unknown): boolean =>

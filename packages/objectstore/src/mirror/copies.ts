@@ -384,7 +384,7 @@ export class Copies {
 
   #nextRoster(): Roster {
     const { runtime, named } = this.#deps;
-    const roster = nextRoster(runtime, this.#stamp as Stamp, this);
+    const roster = nextRoster(runtime, this.#stamp as Stamp, this, [...named, ...this.#leaving]);
     const isWhole = named.every((place) => this.voters.includes(place));
     return { ...roster, quorum: quorumFor(roster, isWhole ? undefined : this.#binding[0]) };
   }

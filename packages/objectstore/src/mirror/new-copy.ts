@@ -76,7 +76,8 @@ export async function makeCopy(context: CopyContext, place: Place): Promise<void
   const checkSpace = async (): Promise<void> => {
     signal.throwIfAborted();
     const { availableBytes } = await place.fs.space(place.path);
-    if (availableBytes < MIN_FREE_BYTES) throw new Error('it has no space for a copy');
+    if (availableBytes >= MIN_FREE_BYTES) return;
+    throw Object.assign(new Error('it has no space for a copy'), { code: 'ENOSPC' });
   };
   await claim(context, place);
   place.isClean = false;

@@ -1,5 +1,6 @@
 /** Describes the places that are in use as a roster. */
 import type { Runtime } from 'kontiki';
+import { isOutOfSpace } from '../drive/errors.js';
 import type { Place } from './place.js';
 import { isBlank, type Roster, type Stamp } from './roster.js';
 
@@ -26,16 +27,21 @@ export function nextRoster(
   runtime: Runtime,
   { roster, history, announced = [] }: Omit<Stamp, 'placeId'>,
   { members, voters, wanted }: InUse,
+  known: readonly Place[],
 ): Roster {
   const { path, mountPoint } = voters.find(({ isDirectory }) => isDirectory) ?? {};
   const lastDirectory = path && mountPoint ? { path, mountPoint } : roster.lastDirectory;
-  const known = [...history, ...announced.map((one) => one.generation)];
+  const generations = [...history, ...announced.map((one) => one.generation)];
   const hasRisen = !isBlank({ roster }) && (wanted > roster.wanted || roster.isGrowing === true);
+  const wasFull =
+    roster.wasFull === true ||
+    known.some(({ id = '', problem }) => roster.members.includes(id) && isOutOfSpace(problem));
   return {
-    generation: nextGeneration(runtime, Math.max(0, ...known)),
+    generation: nextGeneration(runtime, Math.max(0, ...generations)),
     members: members.map(({ id }) => id as string),
     wanted,
     ...(hasRisen && members.length < wanted && { isGrowing: true }),
+    ...(wasFull && members.length < wanted && { wasFull }),
     places: voters.map((one) => entryOf(one, one.id as string)),
     ...(lastDirectory && { lastDirectory }),
   };

@@ -32,6 +32,8 @@ const ROSTER = v.object({
   wanted: v.number(),
   /** It has never had as many since that number rose, so no failure explains the lack. */
   isGrowing: v.optional(v.boolean()),
+  /** It has not had as many since a full drive lost its copy, which is no failure either. */
+  wasFull: v.optional(v.boolean()),
   /** How many drives may replace it. Release 0.3.0 leaves it out. */
   quorum: v.optional(v.number()),
   /** Every place that stores rosters. */

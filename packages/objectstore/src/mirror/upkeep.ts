@@ -6,7 +6,6 @@ import { logEvent } from '../common/log-events.js';
 import type { Task } from '../common/scheduler.js';
 import { allFinished, Tasks } from '../common/tasks.js';
 import { sleep } from '../common/time.js';
-import { Backoff } from '../drive/backoff.js';
 import { messageOf } from '../model/errors.js';
 import type { Mirror } from './mirror.js';
 import { databasesOf } from './mirrored-rows.js';
@@ -15,6 +14,8 @@ import type { Place } from './place.js';
 import { type Candidate, choosePlaces } from './placement.js';
 import { survivesParity } from './quorum.js';
 import { dropDiffering, dropOutvoted } from './reconcile.js';
+import { Retries } from './retries.js';
+import { type Shortfall, shortfallOf } from './shortfall.js';
 import { placeOfDisk } from './survey.js';
 import { digestsOf, verifyTables } from './verification.js';
 
@@ -58,9 +59,7 @@ export class Upkeep {
   readonly #context: CopyContext;
   readonly #closer = new AbortController();
   readonly #tasks: Tasks;
-  readonly #backoffs = new Map<Place, Backoff>();
-  /** Writes do not wait for a second attempt on these. */
-  readonly #failedOnce = new Set<Place>();
+  readonly #retries: Retries;
   #adjusting: Promise<void> | undefined;
   #attempted: Place | undefined;
 
@@ -69,6 +68,7 @@ export class Upkeep {
     const { signal } = this.#closer;
     this.#deps = deps;
     this.#context = { ...deps, copies: mirror.copies, signal };
+    this.#retries = new Retries(runtime.clock, checkMs / 2);
     const tasks = new Tasks(runtime, logger, signal);
     tasks.every(checkMs / 2, 'check the metadata', () => this.#check().then(() => this.#release()));
     tasks.every(checkMs / 2, 'copy the metadata', () => this.adjust());
@@ -95,18 +95,15 @@ export class Upkeep {
     );
   }
 
-  /** Whether it lacks copies that it never had, and that working drives can take (spec: O-87e). */
-  get isGrowing(): boolean {
+  get shortfall(): Shortfall | undefined {
     const { stamp, members } = this.#context.copies;
     const wish = this.#deps.wish();
-    if (wish === undefined || members.length >= wish.copies) return false;
-    if (stamp && !stamp.roster.isGrowing && stamp.roster.wanted >= wish.copies) return false;
-    const hasFailed = (place: Place): boolean =>
-      place.problem !== undefined ||
-      this.#failedOnce.has(place) ||
-      (place.drive.pace !== 'prompt' && place !== this.target);
-    const working = this.#choices(wish).filter((one) => one.isMember || !hasFailed(one.place));
-    return choosePlaces(working, wish.copies).length > members.length;
+    if (wish === undefined || members.length >= wish.copies) return undefined;
+    const places = this.#choices(wish).map((one) => ({
+      ...one,
+      problem: this.#retries.problemOf(one.place),
+    }));
+    return shortfallOf(places, wish.copies, stamp?.roster);
   }
 
   /** Makes and removes the copies that are due. */
@@ -262,12 +259,12 @@ export class Upkeep {
 
   async #isUsable(place: Place): Promise<boolean> {
     const { witnesses } = this.#context.copies;
-    const backoff = this.#backoffOf(place);
-    if (place.problem !== undefined) backoff.noteFailure(place.problem);
-    // Until a dropped copy's last operations have ended, they could change the new one.
-    if (!backoff.isOver || (!place.drive.isAtRest && !witnesses.has(place))) return false;
-    if (place.drive.pace !== 'prompt') return false;
+    const { drive } = place;
     try {
+      if (!(await this.#retries.isDue(place))) return false;
+      // Until a dropped copy's last operations have ended, they could change the new one.
+      if (drive.pace === 'hung' || (!drive.isAtRest && !witnesses.has(place))) return false;
+      if (drive.pace === 'slow' && this.shortfall === undefined) return false;
       if (!witnesses.has(place)) await place.read();
       return true;
     } catch (error) {
@@ -279,7 +276,6 @@ export class Upkeep {
   async #fill(place: Place): Promise<void> {
     await makeCopy(this.#context, place);
     if (!this.#context.copies.members.includes(place)) return;
-    this.#failedOnce.delete(place);
     const text = `${place.path} has a copy of the metadata`;
     this.#deps.logger.log('info', text, logEvent({ code: 'metadata-copied' }));
   }
@@ -301,19 +297,14 @@ export class Upkeep {
     const { signal, logger } = this.#context;
     signal.throwIfAborted();
     this.#attempted = place;
-    await task().catch((error) => {
+    try {
+      await task();
+      this.#retries.noteSuccess(place);
+    } catch (error) {
       signal.throwIfAborted();
-      this.#failedOnce.add(place);
       place.problem = error;
       logger.log('warn', `${place.path} cannot be used for the metadata: ${messageOf(error)}`);
-    });
+    }
     this.#attempted = undefined;
-  }
-
-  #backoffOf(place: Place): Backoff {
-    const { runtime, checkMs } = this.#deps;
-    const backoff = this.#backoffs.get(place) ?? new Backoff(runtime.clock, checkMs / 2);
-    this.#backoffs.set(place, backoff);
-    return backoff;
   }
 }

@@ -182,7 +182,7 @@ export class NodeCore {
       logger,
       signal,
       scheduler: this.#scheduler,
-      refusalOfWrites: () => this.#protection.refusal(),
+      refusalOfWrites: (isUpload) => this.#protection.refusal(isUpload),
       serveEarly: (name, handle) => this.#control.register(name, handle),
       onFailure: this.#deps.onFailure,
     };

@@ -54,7 +54,7 @@ export interface RoleEnvironment {
   readonly logger: Logger;
   readonly scheduler: Scheduler;
   readonly signal: AbortSignal;
-  refusalOfWrites(): Error | undefined;
+  refusalOfWrites(isUpload: boolean): Error | undefined;
   /** Serves the calls of a role whose start has not finished. */
   serveEarly(role: 'om' | 'scm', handle: ControlHandler): void;
   onFailure(error: Error): void;

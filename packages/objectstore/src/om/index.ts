@@ -10,6 +10,7 @@ import type { ResultOf } from '../rpc/control/service.js';
 import { measureBlock } from '../rpc/datanode/block-lengths.js';
 import { Locations } from '../rpc/datanode/locations.js';
 import type { ServiceRole } from '../rpc/role.js';
+import { admitCommand, type Refusals } from './admission.js';
 import { omDefinition } from './definition.js';
 import { FileSettler } from './file-settler.js';
 import { type BlockAccess, readWithBlocks } from './inline-moves.js';
@@ -42,13 +43,12 @@ export interface OmContext extends ServiceContext {
   readonly postJson?: PostJson | undefined;
   /** Reaches the datanodes. Without it, this member takes no inline bytes and recovers no lease. */
   readonly access?: BlockAccess | undefined;
-  /** Why this member takes no command of a client now. */
-  refusalOfWrites?(): Error | undefined;
+  /** Why this member confirms no such command of a client now. */
+  refusalOfWrites?(isUpload: boolean): Error | undefined;
   /** Why this member begins no upload now. Those that have begun may still commit. */
   refusalOfUploads?(raft: ServiceRole['raft']): Error | undefined;
 }
 
-const UPLOADS = new Set(['openKey', 'leaseBlocks', 'createMultipartUpload']);
 /** The calls for which background work makes way, although they may move no block. */
 const OF_CLIENTS = /^(lookup|listDirectory|listVersions|(get|list|delete)Keys?)$/;
 
@@ -64,9 +64,12 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   const keyring = new Keyring(context.masterKeys ?? [], runtime.random);
   let leader: OmLeader | undefined;
   const isTimeInDoubt = (): boolean => leader?.time.doubt() !== undefined;
-  const refusal = () => context.refusalOfUploads?.(service.raft);
+  const refusals: Refusals = {
+    ofWrites: (isUpload) => context.refusalOfWrites?.(isUpload),
+    ofNewUploads: () => context.refusalOfUploads?.(service.raft),
+  };
   const admitInline = (): string =>
-    refusal() ? 'full' : (leader?.inline?.admit() ?? 'no-pipeline');
+    refusals.ofNewUploads() ? 'full' : (leader?.inline?.admit() ?? 'no-pipeline');
   const service: OmService = new ReplicatedService(
     omDefinition({ scm, runtime, settings, keyring, isTimeInDoubt, admitInline }),
     context,
@@ -112,21 +115,27 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
       if (WITHOUT_LOG.has(request.method)) return handleWithoutLog(request);
       if (request.method !== 'probeMember') counters.requests.increment();
       if (OF_CLIENTS.test(request.method)) served++;
-      const held = service.isCommand(request.method) && context.refusalOfWrites?.();
-      if (held) return Promise.reject(held);
-      if (UPLOADS.has(request.method) && refusal()) return Promise.reject(refusal());
       if (KEY_READS.has(request.method)) return readKeys(request, service, context.access, files);
-      if (request.method === 'recoverLease') return recoverLease(request, service, files);
-      if (request.method === 'createSnapshot' && leader?.hasEnded === false) {
-        return createSnapshot(request, service, files);
-      }
-      return Object.hasOwn(internalCommands, request.method)
-        ? Promise.reject(unknownMethod('om', request.method))
-        : service.handle(request);
+      if (!service.isCommand(request.method)) return service.handle(request);
+      const run = () => runCommand(request, service, files, leader?.hasEnded === false);
+      return admitCommand(request.method as keyof OmCommands, refusals, run);
     },
     updateTls: (tls) => service.raft.updateTls({ default: tls }),
     close: () => service.close(),
   };
+}
+
+function runCommand(
+  request: ControlRequest,
+  service: OmService,
+  files: ReturnType<typeof fileSettlerOf>,
+  isLeader: boolean,
+): Promise<unknown> {
+  const { method } = request;
+  if (method === 'recoverLease') return recoverLease(request, service, files);
+  if (method === 'createSnapshot' && isLeader) return createSnapshot(request, service, files);
+  if (Object.hasOwn(internalCommands, method)) throw unknownMethod('om', method);
+  return service.handle(request);
 }
 
 function masterKeysOf(context: OmContext, service: OmService, keyring: Keyring) {

@@ -13,14 +13,11 @@ const LONGEST_PAUSE_MS = 15_000;
 /** After a run of this length, the pauses begin again with the first. */
 const CALM_MS = 600_000;
 
-/** LevelDB has only the system's text for it. */
-const NO_SPACE = /\bENOSPC\b|\bEDQUOT\b|No space left on device|quota exceeded/i;
-
 /** A role that gets the same error from all copies of the metadata fails as on a single disk. */
 function isForLackOfDrives(error: unknown, hasSeveral: boolean): boolean {
   if (!(error instanceof Error)) return false;
   if (isStoreError(error) && error.details['lacksDrives'] === true) return true;
-  if (isOutOfSpace(error) || NO_SPACE.test(error.message)) return true;
+  if (isOutOfSpace(error)) return true;
   if (hasSeveral && (isDriveError(error) || codeOf(error) === 'LEVEL_IO_ERROR')) return true;
   return isForLackOfDrives(error.cause, hasSeveral);
 }

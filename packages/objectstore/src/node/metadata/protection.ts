@@ -28,6 +28,9 @@ interface Dependencies {
 const REPLACEMENT_WAIT_MS = 5000;
 const POLL_MS = 100;
 const GROWING = 'writes wait while the metadata is copied to as many drives as the policy needs';
+const FULL = 'full drives leave the metadata with fewer copies than the policy needs';
+const FREE_SPACE =
+  'Free space on the drive that `status` names, add a disk, or set scm.allowsLessProtection=true';
 
 export class Protection {
   readonly upkeep: Upkeep;
@@ -54,15 +57,23 @@ export class Protection {
     });
   }
 
-  /** Why the OM takes no command now (spec: O-87e). Other voters would hold copies of theirs. */
-  refusal(): StoreError | undefined {
-    const { om } = this.#deps.roles;
-    const isSole = om === undefined ? !this.#knowsPolicy : isSoleVoter(om);
+  /**
+   * Why the OM confirms no such command now (spec: O-87e). Other voters would hold copies of
+   * theirs. Full drives stop only uploads, since a start and a deletion need the other commands.
+   */
+  refusal(isUpload = false): StoreError | undefined {
+    const { roles, options } = this.#deps;
+    const isSole = roles.om === undefined ? !this.#knowsPolicy : isSoleVoter(roles.om);
     if (!isSole) return undefined;
     if (!this.#knowsPolicy) return withNextStep('Unavailable', 'the node is starting', 'Try again');
-    if (!this.upkeep.isGrowing) return undefined;
+    const { shortfall } = this.upkeep;
+    if (shortfall === undefined) return undefined;
+    const needsSpace = isUpload && options.scm?.settings?.allowsLessProtection !== true;
+    if (shortfall !== 'growing' && !needsSpace) return undefined;
     this.upkeep.adjustSoon();
-    return withNextStep('Unavailable', GROWING, 'Try again: `status` shows how far it is');
+    return shortfall === 'full'
+      ? withNextStep('ClusterFull', FULL, FREE_SPACE)
+      : withNextStep('Unavailable', GROWING, 'Try again: `status` shows how far it is');
   }
 
   /** Call it once the SCM has answered, and so has applied its log. */

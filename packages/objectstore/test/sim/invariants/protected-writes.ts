@@ -9,9 +9,12 @@ import { durablePlacesOf, WRITES } from './log-order.js';
 const parityOf = (holder: unknown): number =>
   codeOf((holder as { policy?: Redundancy } | undefined)?.policy)?.m ?? 0;
 
+/** A full drive excuses the other writes, and not these. */
+const UPLOADS = new Set(['commitKey', 'commitPart', 'copyKey']);
+
 const isFaulty = (machine: Machine, volume: Volume): boolean =>
-  volume.isHarmed ||
-  volume.isUnreliable ||
+  volume.hasMalfunctioned ||
+  volume.isBroken ||
   volume.hungUntilMs > 0 ||
   machine.covers.has(volume) ||
   ![...machine.mounts.values()].includes(volume);
@@ -22,9 +25,13 @@ export function protectedWrites(run: Run): Observer {
   /** The parities of the changes without an answer, which may take effect at any time. */
   const unanswered = new Map<string, number>();
   const failed = new Set<Volume>();
+  const failedOrFull = new Set<Volume>();
   const noteFaults = (): void => {
     for (const machine of run.machines) {
-      for (const volume of machine.disks) if (isFaulty(machine, volume)) failed.add(volume);
+      for (const volume of [machine.home, ...machine.disks]) {
+        if (isFaulty(machine, volume)) failed.add(volume);
+        if (failed.has(volume) || volume.isHarmed || volume.isUnreliable) failedOrFull.add(volume);
+      }
     }
   };
   const forget = (): void => {
@@ -48,7 +55,9 @@ export function protectedWrites(run: Run): Observer {
         noteFaults();
         const drives = machine.disks.filter((disk) => machine.blockVolumes.includes(disk));
         const wanted = Math.min(parity + 1, parityAtStart + 1, drives.length);
-        const failures = failed.size + Number(isFaulty(machine, machine.home));
+        const isStrict =
+          UPLOADS.has(method) && !machine.flags.scm?.settings?.allowsLessProtection;
+        const failures = (isStrict ? failed : failedOrFull).size;
         const { length } = durablePlacesOf(machine, service, requestId);
         if (length + failures >= wanted) return;
         const what = `${length} copies, where the policy needs ${wanted}`;

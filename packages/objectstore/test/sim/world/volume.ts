@@ -19,7 +19,9 @@ export class Volume extends SimDisk {
   /** What `space` reports. A fault that lowers it also makes the writes fail. */
   availableBytes = VOLUME_BYTES;
   /** A fault has changed or failed its files, so they may not be what the index says. */
-  isHarmed = false;
+  #isHarmed = false;
+  /** Something else than a lack of space has harmed it. */
+  hasMalfunctioned = false;
   /** No operation ends before this time. */
   hungUntilMs = 0;
   /** When it was last pulled from under a running node. */
@@ -45,6 +47,15 @@ export class Volume extends SimDisk {
     this.name = `${owner.host}:${name}`;
   }
 
+  get isHarmed(): boolean {
+    return this.#isHarmed;
+  }
+
+  set isHarmed(isHarmed: boolean) {
+    this.#isHarmed = isHarmed;
+    this.hasMalfunctioned = isHarmed;
+  }
+
   override wipe(): void {
     super.wipe();
     this.wasWiped = true;
@@ -52,7 +63,8 @@ export class Volume extends SimDisk {
 
   override faultOf(use: DiskUse): string | undefined {
     const code = super.faultOf(use);
-    if (code !== undefined) this.isHarmed = true;
+    if (code === 'ENOSPC') this.#isHarmed = true;
+    else if (code !== undefined) this.isHarmed = true;
     else for (const watcher of this.watchers) watcher(use);
     return code;
   }
