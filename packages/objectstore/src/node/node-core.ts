@@ -8,18 +8,17 @@ import { backoffMs, sleep } from '../common/time.js';
 import { RowStamps } from '../db/row-stamps.js';
 import { parseAddress } from '../model/address.js';
 import { messageOf, StoreError } from '../model/errors.js';
-import { DEFAULT_OM_SETTINGS } from '../om/index.js';
 import type { ClusterDescription, NodeDescription, RoleName } from '../rpc/api/node-api.js';
 import { Connections } from '../rpc/control/connections.js';
 import { ControlServer } from '../rpc/control/control-server.js';
 import type { DatanodeRole, Role, ServiceRole } from '../rpc/role.js';
 import type { StoreRuntime } from '../rpc/transport.js';
+import { type BackgroundWork, startBackgroundWork } from './background-work.js';
 import { defaultPolicyOf, mirrorOfReplicas, setFirstPolicy } from './config/first-policy.js';
 import { checkMasterKey } from './config/master-keys.js';
 import type { NodeOptions } from './config/options.js';
 import type { Addresses } from './config/own-address.js';
 import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.js';
-import { Auditor } from './health/auditor.js';
 import { observeCluster } from './health/cluster-metrics.js';
 import { membersOf } from './health/inspection.js';
 import { configurationOf, leads } from './health/leadership.js';
@@ -28,7 +27,6 @@ import { checkDrivesAnswer } from './metadata/limits.js';
 import { Protection } from './metadata/protection.js';
 import { NodeService } from './node-service.js';
 import type { Platform } from './platform.js';
-import { BackupRounds } from './recovery/backup-rounds.js';
 import { afterMoves, hasOldMembers } from './recovery/moves.js';
 import {
   checkNotSucceeded,
@@ -47,7 +45,6 @@ import {
   findCluster,
 } from './startup/bootstrap.js';
 import { storeFirstRecord } from './startup/first-record.js';
-import { type LevelWatch, watchLevel } from './startup/level-watch.js';
 import { ensureMembership, MustRejoin } from './startup/membership.js';
 import type { NodeDirectory } from './startup/node-file.js';
 import { admitted, type NodeRecord, removedFrom, stateOf } from './startup/node-record.js';
@@ -81,9 +78,7 @@ export class NodeCore {
   readonly #scheduler: Scheduler;
   readonly #claims: AddressClaims;
   #record: NodeRecord;
-  #levels: LevelWatch | undefined;
-  #auditor: Auditor | undefined;
-  #backups: BackupRounds | undefined;
+  #work: BackgroundWork | undefined;
   #client: ClusterClient | undefined;
 
   constructor(deps: NodeCoreDependencies, record: NodeRecord) {
@@ -119,8 +114,7 @@ export class NodeCore {
       describe: () => this.#describe(),
       hadLaterMetadata: () => this.#record.hadLaterMetadata === true,
       onClaim: (claim) => this.#claims.receive(claim),
-      findings: () =>
-        [this.#auditor, this.#claims, this.#backups].flatMap((one) => one?.findings ?? []),
+      findings: () => [this.#work, this.#claims].flatMap((one) => one?.findings ?? []),
     });
     this.#control.register('node', (request) => service.handle(request));
     const local = { address: record.address, dispatch: this.#control.dispatch.bind(this.#control) };
@@ -200,7 +194,8 @@ export class NodeCore {
    * Makes the node a member of its groups and a datanode of the SCM. The datanode comes last, so
    * that a node with another history than the cluster's stops before it executes any command.
    */
-  async takePlace({ client, cluster }: RoleEnvironment): Promise<void> {
+  async takePlace(environment: RoleEnvironment): Promise<void> {
+    const { client, cluster } = environment;
     const { options, runtime, logger, signal } = this.#deps;
     const context = { client, runtime, logger, signal, connections: this.#connections };
     const services = SERVICES.filter((name) => this.roles[name] !== undefined);
@@ -226,7 +221,7 @@ export class NodeCore {
     const mirror = await mirrorOfReplicas(context, this.#record, cluster, options);
     if (mirror === undefined) await raiseReplicas(context, this.#record, cluster, options.replicas);
     await this.#save(admitted(this.#record));
-    this.#startBackgroundWork(client);
+    this.#work = startBackgroundWork(environment, this.roles, this.#deps.resources);
     const { datanode } = this.roles;
     datanode?.register();
     for (let attempt = 0; datanode?.isRegistered === false; attempt++) {
@@ -241,7 +236,7 @@ export class NodeCore {
 
   /** The OM of a new store has a level only after its first command. */
   async learnLevel(): Promise<void> {
-    await this.#levels?.hurry();
+    await this.#work?.levels.hurry();
   }
 
   get running(): readonly (readonly [name: RaftRoleName, role: Role])[] {
@@ -323,27 +318,6 @@ export class NodeCore {
       record: () => this.#record,
       save: (changes) => this.#save(changes),
     };
-  }
-
-  /** The work that only the leader of the OM or the SCM does, with the help of the other roles. */
-  #startBackgroundWork(client: ClusterClient): void {
-    const { options, resources, runtime, logger } = this.#deps;
-    const { om, scm, datanode } = this.roles;
-    const shared = { client, runtime, logger };
-    const directory = om === undefined ? this.#deps.directory : undefined;
-    this.#levels = resources.add('level watch', watchLevel({ ...shared, directory, datanode }));
-    if (scm !== undefined) {
-      const auditor = new Auditor({ ...shared, isLeader: () => leads(scm) });
-      this.#auditor = resources.add('auditor', auditor);
-    }
-    const intervalMs =
-      options.om?.settings?.backupIntervalMs ?? DEFAULT_OM_SETTINGS.backupIntervalMs;
-    if (om === undefined || !intervalMs) return;
-    const latest = async () => await datanode?.backups.latest();
-    const { address } = this.#record;
-    const task = this.#scheduler.task('backup');
-    const rounds = { ...shared, task, address, intervalMs, latest, isLeader: () => leads(om) };
-    this.#backups = resources.add('backups', new BackupRounds(rounds));
   }
 
   #createClient(cluster: ClusterDescription): ClusterClient {

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NULL_LOGGER } from 'kontiki';
+import { Scheduler } from '../../common/scheduler.js';
 import { ManualRuntime } from '../../db/manual-runtime.test-support.js';
 import { StoreError } from '../../model/errors.js';
 import { Auditor } from './auditor.js';
 
-test('unknown containers are counted between audits, although some calls fail', async () => {
+test('unknown containers are counted as a task, although some calls fail', async () => {
   const runtime = new ManualRuntime();
   const used = Array.from({ length: 3050 }, (_, n) => n + 1);
   let pages = 0;
@@ -21,8 +22,10 @@ test('unknown containers are counted between audits, although some calls fail', 
   };
   const service = { call: async (method, args) => replies[method](args) };
   const client = { om: service, scm: service };
-  const auditor = new Auditor({ client, runtime, logger: NULL_LOGGER, isLeader: () => true });
+  const task = new Scheduler(runtime).task('inventory');
+  const auditor = new Auditor({ task, client, runtime, logger: NULL_LOGGER, isLeader: () => true });
   await runtime.advance(15_000);
   await auditor.close();
   assert.deepEqual(auditor.findings[0]?.fields, { containers: 3 });
+  assert.notEqual(task.status.completedMs, undefined);
 });

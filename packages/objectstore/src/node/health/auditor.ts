@@ -3,6 +3,7 @@ import { unlessAborted } from 'kontiki/internal';
 import type { ClusterClient } from '../../client/cluster-client.js';
 import { countLostBlocks } from '../../client/fsck/fsck.js';
 import { loopSize } from '../../common/loop-size.js';
+import type { Task } from '../../common/scheduler.js';
 import { sleep } from '../../common/time.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
@@ -12,14 +13,17 @@ export interface AuditorDependencies {
   readonly client: Pick<ClusterClient, 'om' | 'scm' | 'blocks' | 'runtime'>;
   readonly runtime: Runtime;
   readonly logger: Logger;
+  readonly task: Task;
   /** Whether this node's member leads the SCM. */
   isLeader(): boolean;
 }
 
 const POLL_MS = 250;
 const RECOUNT_MS = 10_000;
-/** Each costs a seek in a large store, and audits wait meanwhile. */
-const CONTAINERS_PER_POLL = loopSize(100, 4);
+/** The pause before a recount is at least so many times the duration of a count. */
+const PAUSE_RATIO = 10;
+/** Each costs a seek in a large store. */
+const CONTAINERS_PER_STEP = loopSize(100, 4);
 
 /**
  * Compares the OM's blocks with the datanodes' wherever the SCM has doubts
@@ -30,18 +34,19 @@ const CONTAINERS_PER_POLL = loopSize(100, 4);
 export class Auditor {
   readonly #deps: AuditorDependencies;
   readonly #closer = new AbortController();
-  readonly #running: Promise<void>;
-  #unknown: { readonly count: number; readonly atMs: number } | undefined;
+  readonly #running: Promise<unknown>;
+  #unknownCount = 0;
+  #countAtMs = Number.NEGATIVE_INFINITY;
   /** How far the count of unknown containers has come. */
   #counting = { after: 0, count: 0 };
 
   constructor(dependencies: AuditorDependencies) {
     this.#deps = dependencies;
-    this.#running = this.#run();
+    this.#running = Promise.all([this.#run(() => this.#audit()), this.#run(() => this.#count())]);
   }
 
   get findings(): Finding[] {
-    const count = this.#unknown?.count ?? 0;
+    const count = this.#unknownCount;
     if (count === 0 || !this.#deps.isLeader()) return [];
     const what = `Keys use ${counted(count, 'container')} that the SCM does not know`;
     const next =
@@ -55,12 +60,12 @@ export class Auditor {
     await this.#running;
   }
 
-  async #run(): Promise<void> {
+  async #run(round: () => Promise<void>): Promise<void> {
     const { runtime, logger, isLeader } = this.#deps;
     const { signal } = this.#closer;
     while (!signal.aborted) {
       try {
-        if (isLeader()) await unlessAborted(this.#audit(), signal);
+        if (isLeader()) await unlessAborted(round(), signal);
       } catch (cause) {
         // The audit stays pending, which `status` shows.
         const level = signal.aborted || isStoreError(cause) ? 'debug' : 'error';
@@ -72,7 +77,7 @@ export class Auditor {
   }
 
   async #audit(): Promise<void> {
-    const { client, runtime } = this.#deps;
+    const { client } = this.#deps;
     const { signal } = this.#closer;
     const { audits } = await client.scm.call('takeAudits', {}, { signal });
     for (const { containerId, auditId, isMissing } of audits) {
@@ -82,13 +87,18 @@ export class Auditor {
         : await countLostBlocks(client, containerId, signal);
       await client.scm.call('finishAudit', { containerId, auditId, lostBlocks }, { signal });
     }
-    const known = this.#unknown;
-    if (
-      known === undefined ||
-      (known.count > 0 && runtime.clock.nowMs() - known.atMs > RECOUNT_MS)
-    ) {
-      await this.#countMoreUnknown();
-    }
+  }
+
+  async #count(): Promise<void> {
+    const { task, runtime } = this.#deps;
+    const startMs = runtime.clock.nowMs();
+    if (startMs < this.#countAtMs) return;
+    await task.run(1, async () => {
+      while (await this.#countMoreUnknown()) await task.step('routine', this.#closer.signal);
+    });
+    const nowMs = runtime.clock.nowMs();
+    const pauseMs = Math.max(RECOUNT_MS, PAUSE_RATIO * (nowMs - startMs));
+    this.#countAtMs = this.#unknownCount === 0 ? Number.POSITIVE_INFINITY : nowMs + pauseMs;
   }
 
   /** A member of 0.1.0 cannot tell. */
@@ -104,16 +114,18 @@ export class Auditor {
     }
   }
 
-  async #countMoreUnknown(): Promise<void> {
+  /** False at the end. */
+  async #countMoreUnknown(): Promise<boolean> {
     const { om, scm } = this.#deps.client;
     const call = { signal: this.#closer.signal };
     let { after, count } = this.#counting;
-    const used = await om.call('listUsedContainers', { after, limit: CONTAINERS_PER_POLL }, call);
+    const used = await om.call('listUsedContainers', { after, limit: CONTAINERS_PER_STEP }, call);
     const unknown = await scm.call('findUnknown', { containerIds: used.items }, call);
     // Its last key may have been deleted since it was listed.
     for (const id of unknown.containerIds) if (await this.#isUsed(id)) count++;
     after = used.items.at(-1) ?? after;
     this.#counting = used.isTruncated ? { after, count } : { after: 0, count: 0 };
-    if (!used.isTruncated) this.#unknown = { count, atMs: this.#deps.runtime.clock.nowMs() };
+    if (!used.isTruncated) this.#unknownCount = count;
+    return used.isTruncated;
   }
 }
