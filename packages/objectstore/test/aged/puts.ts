@@ -25,12 +25,12 @@ const AFTER_LOAD_MS = 1000;
 const put = (s3: S3Client, Body: Buffer) =>
   s3.send(new PutObjectCommand({ Bucket: BUCKET, Key: `new/${randomUUID()}`, Body }));
 
-export async function lonePut(s3: S3Client, drives: readonly Drive[], seconds: number) {
+async function lonePut(s3: S3Client, drives: readonly Drive[], seconds: number) {
   const pauseSeconds = Math.min(seconds, TRICKLE_SECONDS);
-  const count = Math.floor(seconds / pauseSeconds);
+  const count = 6;
   const putAndPause = () => put(s3, randomBytes(4096)).then(() => sleep(1000 * pauseSeconds));
-  // The first also opens a container.
-  await putAndPause();
+  // The first opens a container. A minute from the middle has one move of inline bytes.
+  await inParallel(count / 2, 1, putAndPause);
   const cost = await driveCostOf(drives, () => inParallel(count, 1, putAndPause));
   const what = `one PUT of 4 KiB every ${pauseSeconds} s`;
   return {

@@ -12,7 +12,6 @@ import {
 import { DAY_MS } from '#src/model/lifecycle.js';
 import { BUCKET, CREDENTIALS, settingFlags } from '../drives/machine.js';
 import { type AgedNode, NO_TIMED_BACKUP, until } from './aged-node.js';
-import { lonePut } from './puts.js';
 import { inParallel, namesIn, objectsIn, type Shape, sum } from './shape.js';
 import { copiesOf, setVerifiedAt } from './stored-rows.js';
 import type { Figures } from './table.js';
@@ -151,11 +150,6 @@ async function fsck({ node, shape, seconds }: Subject): Promise<Figures> {
   };
 }
 
-async function trickle({ node, seconds }: Subject): Promise<Figures> {
-  await node.run();
-  return await lonePut(node.machine.s3, node.drives, seconds);
-}
-
 /** Hides the first half of the objects, within a limit, behind delete markers. */
 async function markers({ node, shape }: Subject): Promise<Figures> {
   await node.run();
@@ -254,5 +248,5 @@ async function scrub(subject: Subject): Promise<Figures> {
 
 export const ROWS = {
   ...{ metadata, start, backup, crash, idle, memory, status, fsck },
-  ...{ trickle, markers, scrub, sweep, rebuild },
+  ...{ markers, scrub, sweep, rebuild },
 };

@@ -9,7 +9,7 @@ import type { Maintenance } from './maintenance.js';
 
 export interface InlineQueueDependencies {
   readonly access: BlockAccess;
-  readonly runtime: Pick<Runtime, 'timers'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly logger: Logger;
   /** The number of the OM's voters. */
   voters(): number;
@@ -19,6 +19,10 @@ export type Admission = 'accepted' | 'no-pipeline' | 'too-few-voters' | 'moves-f
 
 /** The objects of one move. */
 const MOVE_ROWS = 256;
+/** A move costs all drives many fsyncs, so it waits for about this many objects that come slowly. */
+const GATHERED = 8;
+/** That wait is at most this share of `leaseMs`. */
+const LONGEST_WAIT = 1 / 5;
 
 /** Decides whether the leader takes inline bytes, and moves them to blocks in batches. */
 export class InlineQueue {
@@ -30,7 +34,8 @@ export class InlineQueue {
   /** All rows before this key were moved. Ids grow, so no row is added there. */
   #from = '';
   #moving: Promise<void> | undefined;
-  #timer: Timer | undefined;
+  #next: { readonly timer: Timer; readonly atMs: number } | undefined;
+  #admittedMs: number | undefined;
 
   constructor(work: Maintenance, dependencies: InlineQueueDependencies) {
     this.#work = work;
@@ -48,7 +53,10 @@ export class InlineQueue {
     if (this.#deps.voters() < this.#pipelineSize) return 'too-few-voters';
     if (this.#areMovesFailing) return 'moves-fail';
     if (this.#work.read(inlineTotalOf) >= maxInlineBytes) return 'backlog';
-    this.#moveSoon();
+    const nowMs = this.#deps.runtime.clock.nowMs();
+    const gatherMs = GATHERED * (nowMs - (this.#admittedMs ?? nowMs));
+    this.#admittedMs = nowMs;
+    this.#moveSoon(Math.min(gatherMs, LONGEST_WAIT * this.#work.settings.leaseMs));
     return 'accepted';
   }
 
@@ -69,7 +77,8 @@ export class InlineQueue {
 
   /** Moves what an earlier leader or a failed move has left, unless a move is due anyway. */
   async moveRemaining(): Promise<void> {
-    if (this.#timer === undefined) await this.#move();
+    const hasLostVoters = this.#deps.voters() < (this.#pipelineSize ?? 0);
+    if (this.#next === undefined || hasLostVoters) await this.#move();
   }
 
   #move(): Promise<void> {
@@ -79,17 +88,22 @@ export class InlineQueue {
     return this.#moving;
   }
 
-  #moveSoon(): void {
+  #moveSoon(gatherMs = 0): void {
+    const { clock, timers } = this.#deps.runtime;
     const { settings, signal } = this.#work;
     const { inlineDelayMs = DEFAULT_OM_SETTINGS.inlineDelayMs } = settings;
     const start = (): void => {
-      this.#timer = undefined;
+      this.#next = undefined;
       if (signal.aborted) return;
       if (this.#moving !== undefined) this.#moveSoon();
       // The next round of maintenance tries again, and reports a failure.
       else this.#move().catch((error) => this.#deps.logger.log('debug', messageOf(error)));
     };
-    this.#timer ??= this.#deps.runtime.timers.schedule(inlineDelayMs, start, true);
+    const delayMs = Math.max(inlineDelayMs, gatherMs);
+    const atMs = clock.nowMs() + delayMs;
+    if (this.#next !== undefined && this.#next.atMs <= atMs) return;
+    this.#next?.timer.cancel();
+    this.#next = { timer: timers.schedule(delayMs, start, true), atMs };
   }
 
   async #moveAll(): Promise<void> {
