@@ -5,6 +5,7 @@ import { nodeRuntime } from 'kontiki';
 import { installedRelease } from '../../common/release.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
 import { levelEngine } from '../engine/level/level-engine.js';
+import { collectGarbageWith } from '../engine/level/native-garbage.js';
 import { Host } from './host.js';
 import { CHANNEL_FD, ignoreSignals, readLines } from './spawn.js';
 
@@ -18,6 +19,7 @@ function end(error?: unknown): void {
 }
 
 ignoreSignals();
+collectGarbageWith(globalThis.gc);
 process.title = 'kontiki-host';
 process.on('uncaughtException', end);
 const socket = new Socket({ fd: CHANNEL_FD }).on('end', end);

@@ -5,7 +5,12 @@ import { fileURLToPath } from 'node:url';
 
 /** Reads of the rows and of their witness leave some for the writes. */
 const FILE_THREADS = 12;
-const FLAGS = ['--v8-pool-size=1', '--max-semi-space-size=2', '--heap-growing-percent=50'];
+const FLAGS = [
+  '--v8-pool-size=1',
+  '--max-semi-space-size=2',
+  '--heap-growing-percent=50',
+  '--expose-gc',
+];
 const MAX_REASON_LENGTH = 300;
 
 export const CHANNEL_FD = 3;

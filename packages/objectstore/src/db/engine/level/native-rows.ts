@@ -8,6 +8,7 @@ import { corruption, DatabaseError, unavailable } from '../../records.js';
 import type { Batch, StoredPage, StoredRange, StoredSnapshot, StoredTable } from '../types.js';
 import { fileName, numbersIn } from './files.js';
 import { readManifest } from './manifest.js';
+import { noteGarbage } from './native-garbage.js';
 
 export interface NativeOptions {
   readonly createIfMissing: boolean;
@@ -113,6 +114,7 @@ export class NativeRows {
       else batch.put(key, record);
     }
     await batch.write({ sync: true }).catch(this.#fail);
+    noteGarbage(rows);
     // A batch lies in one log, and LevelDB does not sync the directory entry of a new one.
     const before = this.#log;
     this.#log = before && (await this.#sized(before.name));
@@ -161,6 +163,7 @@ export class NativeRows {
     const iterator = this.#level.iterator({ ...limits, snapshot, fillCache: isBulk !== true });
     try {
       const rows = await iterator.nextv(count);
+      noteGarbage(rows);
       // A short page has met the end or the limit in bytes.
       return { rows, isLast: rows.length < count && (await iterator.nextv(1)).length === 0 };
     } finally {
