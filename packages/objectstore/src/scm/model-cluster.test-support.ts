@@ -186,7 +186,8 @@ export class ModelCluster {
     // A container whose every replica was wiped stays missing, with its deletions.
     if (missing === 0) assert.equal(pendingDeletions, 0);
     const kept = [...this.scm.cluster.containers.values()].map(
-      ({ row }) => row.lastDeletion - rows.keptAfterOf(row),
+      // 64 settled deletions share a row.
+      ({ row }) => row.lastDeletion - rows.keptAfterOf(row) - 63 * (row.droppedDeletion >> 6),
     );
     assert.equal(
       this.loggedDeletions,

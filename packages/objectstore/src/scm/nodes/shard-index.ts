@@ -1,6 +1,8 @@
+import { IdMap } from '../state/id-map.js';
+
 /** Which container each shard belongs to. The reports of shards are in the replica index. */
 export class ShardIndex {
-  readonly #owners = new Map<number, number>();
+  readonly #owners = new IdMap<number>();
   readonly #shards = new Map<number, readonly number[]>();
 
   ownerOf(shardId: number): number | undefined {

@@ -10,6 +10,8 @@ import type { ContainerState } from './state.js';
 
 /** The deletions of one container that are sent or dropped at a time. */
 const MAX_DELETIONS = loopSize(256, 2);
+/** So many settled deletions share a row. At most `MAX_DELETIONS`. */
+const FOLDED = loopSize(64, 2);
 const MAX_LISTED_BLOCKS = loopSize(10_000, 2);
 /** The containers whose deletions are loaded at a time, to be settled or sent to one node. */
 export const MAX_LOADS = loopSize(32, 2);
@@ -113,6 +115,27 @@ export function settleDeletions(cluster: Cluster, container: ContainerState, las
       droppedDeletion: row.droppedDeletion + deletions.length,
       pendingBlocks: present.row.pendingBlocks - blocks,
     });
+    for (const { sequence } of deletions) {
+      if (sequence % FOLDED === 0) foldDeletions(cluster, present.row, sequence);
+    }
+  });
+}
+
+/**
+ * Gives one settled deletion the blocks of those before it, and removes their rows. A replica that
+ * returns gets those as empty, and has deleted the same blocks once it has applied `last`.
+ */
+function foldDeletions(cluster: Cluster, row: ContainerRow, last: number): void {
+  const upTo = { ...row, lastDeletion: last };
+  const page = readDeletions(cluster, upTo, last - FOLDED, Number.POSITIVE_INFINITY);
+  whenRead(cluster, page, (deletions) => {
+    const present = cluster.containers.get(row.id)?.row;
+    if (present === undefined || keptAfterOf(present) >= last) return;
+    const localIds = deletions.flatMap((deletion) => deletion.localIds);
+    cluster.write(DELETIONS, deletionKey(row.id, last), localIds);
+    for (const { sequence } of deletions.slice(0, -1)) {
+      cluster.write(DELETIONS, deletionKey(row.id, sequence), null);
+    }
   });
 }
 

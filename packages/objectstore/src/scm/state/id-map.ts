@@ -11,7 +11,7 @@ interface Chunk<Value> {
  * in small arrays. With millions of entries, a `Map` would take five times the memory, and would
  * stop the process each time that it grows. It may be changed while it is iterated.
  */
-export class IdMap<Value extends object> {
+export class IdMap<Value extends object | number> {
   readonly #chunks = new Map<number, Chunk<Value>>();
   readonly #ordered: Chunk<Value>[] = [];
   #size = 0;
