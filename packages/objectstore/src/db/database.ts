@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import type { Runtime, Timer } from 'kontiki';
 import { loopSize } from '../common/loop-size.js';
+import { pacer } from '../common/time.js';
 import { StoreError } from '../model/errors.js';
 import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import { EVERYTHING, pagerOf } from './engine/pages.js';
@@ -50,6 +51,7 @@ export interface Records {
 
 const FLUSH_DELAY_MS = 1000;
 const FLUSH_CHANGES = loopSize(4096, 16);
+const PACED_ROWS = 256;
 /** Above this, `capacity` makes writers wait. */
 const MAX_PENDING_CHANGES = 65_536;
 
@@ -273,8 +275,10 @@ export class Database {
       changes = new Map([...changes, ...this.#takeUnflushed()]);
     }
     const batch = new Map<string, string | undefined>();
+    const pause = pacer(this.#options.runtime);
     for (const [key, { row }] of changes) {
       batch.set(key, row === undefined ? undefined : encodeRecord(key, row));
+      if (batch.size % PACED_ROWS === 0) await pause();
     }
     batch.set(FLUSHES.prefix + numberKey(this.#flushCount), undefined);
     const marker = FLUSHES.prefix + numberKey(++this.#flushCount);

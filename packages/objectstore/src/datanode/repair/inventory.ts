@@ -108,7 +108,7 @@ export class Inventory {
     ]);
     // Other findings tell of what an earlier pass has found.
     if (!this.#isCheckingAll) this.#lacking.clear();
-    await onEachDrive(sample, (own) => this.#check(own));
+    await onEachDrive(this.#environment.runtime, sample, (own) => this.#check(own));
     const isAllDue = this.#last === undefined || this.#lacking.size > 0;
     this.#last = { endMs: clock.nowMs(), durationMs: clock.nowMs() - startMs };
     if (!isAllDue || this.#isCheckingAll) return;
@@ -122,7 +122,9 @@ export class Inventory {
       ([] as Container[]).concat(...own.map(({ id }) => [...byDisk.get(id)]));
     const working = disks.working.map((disk) => ({ id: disk.id, disk }));
     this.#isCheckingAll = true;
-    await onEachDrive(working, (own) => this.#check(ofDrive(own), sampled)).finally(() => {
+    await onEachDrive(this.#environment.runtime, working, (own) =>
+      this.#check(ofDrive(own), sampled),
+    ).finally(() => {
       this.#isCheckingAll = false;
     });
   }

@@ -55,8 +55,10 @@ export class ScrubSchedule {
     const pause = pacer(this.#runtime);
     const containers: Container[] = [];
     for (const startMs of this.#startsOlderThan(this.#intervalMs / 2)) {
-      for (const one of this.#periods.get(startMs)) if (this.wants(one)) containers.push(one);
-      await pause();
+      for (const one of this.#periods.get(startMs)) {
+        if (this.wants(one)) containers.push(one);
+        await pause();
+      }
     }
     return containers;
   }

@@ -5,6 +5,7 @@
 
 import type { Budget, Task } from '../../common/scheduler.js';
 import { Throttle } from '../../common/tasks.js';
+import { pacer } from '../../common/time.js';
 import type { Chunk } from '../../model/checksums.js';
 import { type Finding, finding } from '../../model/findings.js';
 import { durationText } from '../../model/text.js';
@@ -20,8 +21,7 @@ import { ScrubSchedule } from './scrub-schedule.js';
 /** A pass on demand stores its position after so many containers for each disk. */
 const BATCH_PER_DISK = 4;
 
-const bytesOf = (containers: readonly Container[]): number =>
-  containers.reduce((sum, { isReplica, row }) => sum + (isReplica ? row.usedBytes : 0), 0);
+const bytesOf = ({ isReplica, row }: Container): number => (isReplica ? row.usedBytes : 0);
 
 export class Scrubber {
   readonly #environment: Environment;
@@ -73,7 +73,8 @@ export class Scrubber {
   async request(): Promise<void> {
     const { runtime, index } = this.#environment;
     if (this.#row.pass === undefined) {
-      const lastId = [...this.#containers.keys()].reduce((a, b) => Math.max(a, b), 0);
+      let lastId = 0;
+      for (const id of this.#containers.keys()) lastId = Math.max(lastId, id);
       const startedMs = Math.round(runtime.clock.wallTimeMs());
       this.#save({ pass: { startedMs, doneId: 0, lastId, corrupt: 0, absent: 0 } });
     }
@@ -107,8 +108,15 @@ export class Scrubber {
   async patrol(): Promise<void> {
     const schedule = this.#schedule;
     const task = this.#task;
-    await onEachDrive(await schedule.round(), (own) => {
-      const rate = new Throttle(this.#environment.runtime, schedule.rateFor(bytesOf(own)));
+    const { runtime } = this.#environment;
+    const pause = pacer(runtime);
+    await onEachDrive(runtime, await schedule.round(), async (own) => {
+      let bytes = 0;
+      for (const container of own) {
+        bytes += bytesOf(container);
+        await pause();
+      }
+      const rate = new Throttle(runtime, schedule.rateFor(bytes));
       const budget = task.budget('routine', rate, this.#limit);
       // A rebuild or a scrub on demand may have verified it meanwhile.
       return task.each(own, async (one) => schedule.wants(one) && this.#scrub(one, budget));
@@ -143,10 +151,28 @@ export class Scrubber {
     const containers = this.#containers;
     // A write-off may bring back further ones during a round.
     for (let due = containers.unverified(); due.length > 0; due = containers.unverified()) {
-      await onEachDrive(due, (own) =>
+      await onEachDrive(this.#environment.runtime, due, (own) =>
         this.#task.each(own, async (one) => one.integrity === 'unverified' && this.verify(one)),
       );
     }
+  }
+
+  async #restOf(doneId: number, lastId: number) {
+    const pause = pacer(this.#environment.runtime);
+    const rest = { left: [] as Container[], doneBytes: 0, totalBytes: 0 };
+    let isSorted = true;
+    for (const container of this.#containers.values()) {
+      const { id } = container;
+      if (id > lastId) continue;
+      isSorted &&= id > (rest.left.at(-1)?.id ?? 0);
+      rest.totalBytes += bytesOf(container);
+      if (id > doneId) rest.left.push(container);
+      else rest.doneBytes += bytesOf(container);
+      const paused = pause();
+      if (paused !== undefined) await paused;
+    }
+    if (!isSorted) rest.left.sort((a, b) => a.id - b.id);
+    return rest;
   }
 
   async #pass(cancelled: AbortSignal): Promise<void> {
@@ -154,20 +180,18 @@ export class Scrubber {
     if (pass === undefined) return;
     const { startedMs, doneId, lastId } = pass;
     let { corrupt, absent } = pass;
-    const all = [...this.#containers.values()].filter(({ id }) => id <= lastId);
-    const left = all.filter(({ id }) => id > doneId).sort((a, b) => a.id - b.id);
-    const totalBytes = bytesOf(all);
-    const bytes = { doneBytes: totalBytes - bytesOf(left), totalBytes };
+    const { left, ...bytes } = await this.#restOf(doneId, lastId);
+    const { totalBytes } = bytes;
     const size = BATCH_PER_DISK * Math.max(1, this.#containers.disks.working.length);
     this.#bytes = bytes;
     await this.#task.run(left.length, async (advance) => {
       for (let at = 0; at < left.length; at += size) {
         const batch = left.slice(at, at + size);
-        await onEachDrive(batch, async (own) => {
+        await onEachDrive(this.#environment.runtime, batch, async (own) => {
           for (const container of own) {
             if ((await this.#scrub(container, this.#onDemand, cancelled)) === false) corrupt++;
             if (container.isAbsent) absent++;
-            bytes.doneBytes = Math.min(totalBytes, bytes.doneBytes + bytesOf([container]));
+            bytes.doneBytes = Math.min(totalBytes, bytes.doneBytes + bytesOf(container));
             advance();
           }
         });

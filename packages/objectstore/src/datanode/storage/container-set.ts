@@ -364,7 +364,8 @@ export class ContainerSet {
 
   #onDiskChange(disk: Disk): void {
     if (disk.failure !== undefined) this.orphans.forget(disk);
-    for (const container of this.#containers.values()) {
+    // Those that are deleted are in no group, and a disk that returns has their folders.
+    for (const container of disk.failure === undefined ? this.values() : this.byDisk.get(disk.id)) {
       if (container.row.diskId !== disk.id) continue;
       if (disk.failure !== undefined || container.isAbsent) this.#onUnavailable(container);
       else this.#onAvailable(container);

@@ -1,6 +1,7 @@
 /** A node's end of the channel to one of its hosts. */
 
 import type { Runtime } from 'kontiki';
+import { Semaphore } from 'kontiki/internal';
 import { loopSize } from '../../common/loop-size.js';
 import { within } from '../../common/time.js';
 import { Channel } from '../../rpc/channel.js';
@@ -24,7 +25,8 @@ import {
 
 type HostChannel = Channel<ParentApi, HostApi>;
 
-const MESSAGE_CHARACTERS = loopSize(1024 * 1024, 2000);
+/** Each host gets one such part of a batch in a turn of the event loop. */
+const MESSAGE_CHARACTERS = loopSize(128 * 1024, 2000);
 /** Node may hang as it starts, if it gets no thread. */
 const GREETING_MS = 30_000;
 
@@ -86,7 +88,7 @@ export class HostLink {
   async open(how: Opening, directory: string): Promise<InstanceRows> {
     const database = ++this.#databases;
     await this.#channel.call('open', { database, how, directory });
-    return new HostedRows(this.#channel, database);
+    return new HostedRows(this.#channel, database, this.#runtime);
   }
 
   kill(): void {
@@ -98,10 +100,14 @@ export class HostLink {
 class HostedRows implements InstanceRows {
   readonly #channel: HostChannel;
   readonly #database: number;
+  readonly #timers: Runtime['timers'];
+  /** The parts of two batches must not mix. */
+  readonly #order = new Semaphore(1);
   #snapshots = 0;
   #closing: Promise<void> | undefined;
 
-  constructor(channel: HostChannel, database: number) {
+  constructor(channel: HostChannel, database: number, { timers }: Runtime) {
+    this.#timers = timers;
     this.#channel = channel;
     this.#database = database;
   }
@@ -121,6 +127,10 @@ class HostedRows implements InstanceRows {
   }
 
   write(batch: Batch): Promise<void> {
+    return this.#order.run(() => this.#write(batch));
+  }
+
+  async #write(batch: Batch): Promise<void> {
     const database = this.#database;
     let changes: Change[] = [];
     let size = 0;
@@ -131,9 +141,10 @@ class HostedRows implements InstanceRows {
       this.#notify('stage', { database, changes });
       this.#channel.flush();
       [changes, size] = [[], 0];
+      await new Promise<void>((resolve) => this.#timers.defer(resolve));
     }
     this.#notify('stage', { database, changes });
-    return this.#channel.call('write', { database });
+    await this.#channel.call('write', { database });
   }
 
   tables(): Promise<StoredTable[]> {

@@ -42,7 +42,13 @@ export class Auditor {
 
   constructor(dependencies: AuditorDependencies) {
     this.#deps = dependencies;
-    this.#running = Promise.all([this.#run(() => this.#audit()), this.#run(() => this.#count())]);
+    this.#running = Promise.all([
+      this.#run(() => this.#audit()),
+      this.#run(
+        () => this.#count(),
+        () => this.#countAtMs === Number.POSITIVE_INFINITY,
+      ),
+    ]);
   }
 
   get findings(): Finding[] {
@@ -60,10 +66,10 @@ export class Auditor {
     await this.#running;
   }
 
-  async #run(round: () => Promise<void>): Promise<void> {
+  async #run(round: () => Promise<void>, isDone = () => false): Promise<void> {
     const { runtime, logger, isLeader } = this.#deps;
     const { signal } = this.#closer;
-    while (!signal.aborted) {
+    while (!signal.aborted && !isDone()) {
       try {
         if (isLeader()) await unlessAborted(round(), signal);
       } catch (cause) {

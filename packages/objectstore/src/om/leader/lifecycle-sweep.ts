@@ -17,6 +17,8 @@ import { isFrozen, type Maintenance } from './maintenance.js';
 import { SweptRanges } from './swept-ranges.js';
 
 const BUCKETS_PER_PAGE = loopSize(100, 2);
+/** An entry is applied in one turn of the event loop. */
+const VERSIONS_PER_ENTRY = loopSize(200, 2);
 /** A long run stores its position after so many pages. */
 const PAGES_PER_NOTE = 200;
 
@@ -86,7 +88,10 @@ export class LifecycleSweep {
       }
       work.signal.throwIfAborted();
       const page = await work.read((reader) => readVersions(reader, run, judge.position, limit));
-      await expire(work, run.bucket, judge.take(page, work.now(), page.length < limit), []);
+      const due = judge.take(page, work.now(), page.length < limit);
+      for (let at = 0; at < due.length; at += VERSIONS_PER_ENTRY) {
+        await expire(work, run.bucket, due.slice(at, at + VERSIONS_PER_ENTRY), []);
+      }
       if (ranges.length > 1 || run.after) await this.#task.step('routine', work.signal);
       if (page.length < limit) return ranges;
     }
