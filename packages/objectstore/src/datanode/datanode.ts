@@ -269,8 +269,13 @@ export class Datanode implements DatanodeRole {
     const { address } = this.#context.node;
     const findings = findingsOf(this.#containers, address, await this.unaccounted());
     findings.push(...(await this.#inventory.findings(address)));
+    return [...findings, ...this.knownFindings];
+  }
+
+  get knownFindings(): Finding[] {
+    const { address } = this.#context.node;
     const parts = [this.backups, this.#balancer, this.scrubber];
-    findings.push(...parts.flatMap((part) => part.findings(address)));
+    const findings = parts.flatMap((part) => part.findings(address));
     if (!this.#heartbeats.isScmOutdated) return findings;
     const what = `${address} ignores the SCM, which is at an earlier term than it has been`;
     const next = 'If the SCM was restored from a copy on purpose, restart that datanode';

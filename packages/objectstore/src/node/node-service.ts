@@ -122,7 +122,8 @@ export class NodeService {
     const { mirror, upkeep, scheduler, platform, roles } = this.#deps;
     const { id, address } = this.#deps.describe();
     const found = await within(platform.runtime, INSPECT_WAIT_MS, this.#examineDrives(address));
-    const { findings = [busyFinding(address)], paths = [], backup } = found ?? {};
+    const ifBusy = () => [busyFinding(address), ...(roles.datanode?.knownFindings ?? [])];
+    const { findings = ifBusy(), paths = [], backup } = found ?? {};
     const ofMirror = mirrorFindings(mirror, upkeep, address);
     const ofTasks = taskFindings(scheduler, address);
     const { datanode } = roles;

@@ -151,6 +151,8 @@ export interface DatanodeRole extends Role {
   readonly level: number;
   raiseLevel(level: number): void;
   findings(): Promise<Finding[]>;
+  /** Those of them that need no look at a drive. */
+  readonly knownFindings: readonly Finding[];
   /** The files and folders that it keeps, and that its block index does not account for. */
   unaccounted(): Promise<string[]>;
   /** Lets `unaccounted` know of the folders that were put on a large disk since its start. */
