@@ -44,6 +44,8 @@ export interface UpkeepDependencies extends Pick<CopyContext, 'admissionTo'> {
 
 /** The names of the files in all copies are compared at every so many checks. */
 const CHECKS_PER_COMPARISON = 30;
+/** In between, the datanode's check of its disk stands for that of a place without a copy. */
+const ROUNDS_PER_WITNESS_CHECK = 10;
 const CHECKS_PER_SPREAD = 360;
 /** The verification of the tables leaves the drives to a start for so long. */
 const CHECKS_BEFORE_TABLES = 3;
@@ -62,6 +64,7 @@ export class Upkeep {
   readonly #retries: Retries;
   #adjusting: Promise<void> | undefined;
   #attempted: Place | undefined;
+  #checks = 0;
 
   constructor(deps: UpkeepDependencies) {
     const { mirror, runtime, logger, checkMs, scrubIntervalMs } = deps;
@@ -169,7 +172,11 @@ export class Upkeep {
         copies.dismiss(place, error);
         if (!copies.drop(place, error)) copies.fail(place, error);
       });
-    await Promise.all(copies.voters.map(check));
+    const isThorough = this.#checks++ % ROUNDS_PER_WITNESS_CHECK === 0;
+    const { disks = [] } = (isThorough ? undefined : this.#deps.wish()) ?? {};
+    const watched = disks.map(({ path }) => this.#deps.mirror.places.ofDisk(path));
+    const witnesses = [...copies.witnesses].filter((place) => !watched.includes(place));
+    await Promise.all([...copies.members, ...witnesses].map(check));
   }
 
   /** Lets go of the drives that have failed, so that they can be unmounted (spec: O-88b). */
