@@ -26,7 +26,7 @@ const PATHS = [
   [
     '`/metrics`',
     'The metrics of this page and the [Raft metrics](../metrics.md), in the text format of ' +
-      'Prometheus. The label `store_role` names the role.',
+      'Prometheus. The label `store_role` names the role, and is `gateway` for the whole node.',
   ],
   ['`/livez`', '200 while the process serves requests.'],
   [

@@ -45,7 +45,8 @@ export function withDefaults<Settings extends object>(
     const type = typeof defaults[key as keyof Settings];
     const isNegative = typeof value === 'number' && !(value >= 0);
     if ((type !== 'undefined' && typeof value !== type) || isNegative) {
-      const wanted = type === 'number' ? 'a number from 0' : `a ${type}`;
+      const unit = key.endsWith('Ms') ? ', in milliseconds' : '';
+      const wanted = type === 'number' ? `a number from 0${unit}` : `a ${type}`;
       throw new StoreError('InvalidConfiguration', `the setting ${name}.${key} must be ${wanted}`);
     }
   }

@@ -114,7 +114,8 @@ export class NodeCore {
       describe: () => this.#describe(),
       hadLaterMetadata: () => this.#record.hadLaterMetadata === true,
       onClaim: (claim) => this.#claims.receive(claim),
-      findings: () => [this.#work, this.#claims].flatMap((one) => one?.findings ?? []),
+      findings: () =>
+        [this.#work, this.#claims, this.#protection].flatMap((one) => one?.findings ?? []),
     });
     this.#control.register('node', (request) => service.handle(request));
     const local = { address: record.address, dispatch: this.#control.dispatch.bind(this.#control) };

@@ -28,7 +28,10 @@ import type { Platform } from './platform.js';
 import { storeOwnBackup } from './recovery/own-backups.js';
 
 export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'roles'> {
-  readonly upkeep: Pick<Upkeep, 'disputed' | 'missingVoter' | 'target' | 'requestScrub'>;
+  readonly upkeep: Pick<
+    Upkeep,
+    'disputed' | 'shortfall' | 'missingVoter' | 'target' | 'requestScrub'
+  >;
   readonly platform: Platform;
   readonly scheduler: Scheduler;
   readonly zone: string | undefined;

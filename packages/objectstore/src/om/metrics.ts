@@ -18,7 +18,7 @@ export const OM_METRICS = defineMetrics({
     expiredOpenKeys: { kind: 'counter', help: 'Uploads that expired without a commit' },
     deletedBlocks: { kind: 'counter', help: 'Blocks handed to the SCM for deletion' },
     lifecycleVersions: { kind: 'counter', help: 'Keys and versions expired by lifecycle rules' },
-    lifecycleUploads: { kind: 'counter', help: 'Multipart uploads aborted by lifecycle rules' },
+    lifecycleUploads: { kind: 'counter', help: 'Multipart uploads aborted for their age' },
     trashCheckpoints: { kind: 'counter', help: 'Checkpoints deleted from the trash' },
     maintenanceFailures: { kind: 'counter', help: 'Rounds of background work that failed' },
   },

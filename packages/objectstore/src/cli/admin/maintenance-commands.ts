@@ -86,16 +86,20 @@ export function addEmptyCommand(disks: Command): void {
 export function addScrubCommand(program: Command): void {
   clientCommand(program, 'scrub', 'have the datanodes verify all their blocks now')
     .argument('[node]', `${NODE_HELP}; default: all`)
-    .option('--wait', 'show the progress until it ends; exits with 1 if anything was corrupt')
+    .option(
+      '--wait',
+      'show the progress until it ends; exits with 1 unless all was read and intact',
+    )
     .addOption(new Option('--status', 'only show the last scrubs').conflicts('cancel'))
     .addOption(new Option('--cancel', 'end a scrub that is in progress').conflicts('wait'))
     .action((node: string | undefined, flags: WorkFlags & { readonly status?: boolean }) =>
       withStore(flags, async ({ admin }, signal) => {
         const method = flags.cancel ? 'cancelScrub' : flags.status ? 'getScrub' : 'scrub';
+        const before = flags.cancel ? await admin.getScrub({ node, signal }) : undefined;
         const first = await admin[method]({ node, signal });
         const report = flags.wait ? await untilScrubbed(admin, first, { node, signal }) : first;
         if (flags.json) printJson<'scrub'>(report);
-        else for (const one of report.nodes) printLine(`${one.address}: ${scrubText(one)}`);
+        else printScrubs(report, before ?? first);
         const isClean = ({ last }: NodeScrub, n: number): boolean =>
           last?.corrupt === 0 &&
           last.absent === 0 &&
@@ -129,6 +133,22 @@ async function untilScrubbed(
     report = { ...report, nodes: report.nodes.map(update) };
   }
   return report;
+}
+
+function printScrubs({ nodes }: ScrubReport, before: ScrubReport): void {
+  for (const one of nodes) {
+    const { id, address, failure, running, last } = one;
+    const startedMs = before.nodes.find((other) => other.id === id)?.running?.startedMs;
+    printLine(`${address}: ${scrubText(one)}`);
+    if (startedMs === undefined || running !== undefined) continue;
+    if (failure !== undefined) {
+      printLine('  Its scrub goes on when it runs again. `scrub --status --wait` follows it.');
+    } else if (last === undefined || last.startedMs < startedMs) {
+      printLine('  The scrub in progress was cancelled.');
+    } else if (last.corrupt + last.absent > 0) {
+      printLine('  Do what `status` says until it finds no problem, and then scrub again.');
+    }
+  }
 }
 
 function scrubText({ failure, running, last, verifiedSinceMs }: NodeScrub): string {

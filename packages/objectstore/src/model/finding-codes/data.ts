@@ -101,8 +101,8 @@ export const DATA_FINDINGS = {
     severity: 'error',
     fields: [],
     meaning:
-      'Too few datanodes have free space, so uploads are refused. Reads and deletes go on. With ' +
-      'three replicas, uploads need two nodes with space.',
+      'Too few datanodes or drives have free space, so uploads are refused. Reads and deletes ' +
+      'go on. With three replicas, uploads need two nodes with space.',
     remedy:
       'Free disk space, or add nodes. By default, the space of a deleted key is reclaimed after ' +
       '15 minutes.',

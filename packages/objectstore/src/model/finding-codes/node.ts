@@ -55,7 +55,7 @@ export const NODE_FINDINGS = {
     severity: 'warning',
     fields: ['node', 'containerId'],
     meaning: 'A datanode has failed more than once to copy a container.',
-    remedy: 'Check its disks and its network. The copy is retried.',
+    remedy: 'Check its disks, their free space and its network. The copy is retried.',
     guides: ['failed-disk'],
   },
   ScmOutdated: {

@@ -1,5 +1,6 @@
 /** What a node tells `status` about the copies of its metadata. */
 
+import { isOutOfSpace } from '../../drive/errors.js';
 import { describeLackOfHost } from '../../mirror/copy-engine.js';
 import { describeDivergence, type FormerCopy } from '../../mirror/former-copies.js';
 import type { Mirror } from '../../mirror/mirror.js';
@@ -19,7 +20,12 @@ export function reportOf({ copies }: Mirror): MetadataReport {
 
 export function mirrorFindings(
   { copies, places }: Mirror,
-  { target, disputed, missingVoter }: Pick<Upkeep, 'missingVoter' | 'target' | 'disputed'>,
+  {
+    target,
+    disputed,
+    missingVoter,
+    shortfall,
+  }: Pick<Upkeep, 'shortfall' | 'missingVoter' | 'target' | 'disputed'>,
   node: string,
 ): NodeFinding[] {
   const { members, wanted } = copies;
@@ -35,9 +41,10 @@ export function mirrorFindings(
   if (available < possible) {
     const count = `has ${available} of the ${possible} copies of its metadata`;
     const what = failed ? `${cause(failed)}. The node ${count}` : `${node} ${count}`;
-    const next = target
-      ? `Wait while ${target.path} gets a copy`
-      : 'Repair the drive that has failed or is full, or add a disk. A copy is then made by itself';
+    const next =
+      target && shortfall !== 'full'
+        ? `Wait while ${target.path} gets a copy`
+        : 'Repair the drive that has failed or is full, or add a disk. A copy is then made by itself';
     const fields = { node, available, needed: possible, ...(failed && { path: failed.path }) };
     const lacking = finding('MetadataCopiesLacking', fields, what, next);
     findings.push(lacking);
@@ -45,7 +52,9 @@ export function mirrorFindings(
     const { path, problem } = missingVoter;
     const why = problem === undefined ? '' : ` (${problemOf(problem)})`;
     const what = `${node} does not use ${path} yet${why}, so the loss of a drive may stop it`;
-    const next = 'Wait a few minutes before you take out another drive, and then check this one';
+    const next = isOutOfSpace(problem)
+      ? 'Free space on that drive'
+      : 'Wait a few minutes before you take out another drive, and then check this one';
     findings.push(finding('DriveOutsideQuorum', { node, path }, what, next));
   }
   const { directory } = places;

@@ -4,6 +4,7 @@ import type { Scheduler } from '../../common/scheduler.js';
 import { sleep, within } from '../../common/time.js';
 import { Upkeep, type Wish } from '../../mirror/upkeep.js';
 import { type StoreError, withNextStep } from '../../model/errors.js';
+import { type Finding, finding } from '../../model/findings.js';
 import { codeOf } from '../../model/redundancy.js';
 import type { DatanodeRole, ServiceRole } from '../../rpc/role.js';
 import type { NodeOptions } from '../config/options.js';
@@ -74,6 +75,11 @@ export class Protection {
     return shortfall === 'full'
       ? withNextStep('ClusterFull', FULL, FREE_SPACE)
       : withNextStep('Unavailable', GROWING, 'Try again: `status` shows how far it is');
+  }
+
+  get findings(): Finding[] {
+    if (this.refusal(true)?.reason !== 'ClusterFull') return [];
+    return [finding('ClusterFull', {}, `Uploads are refused: ${FULL}`, FREE_SPACE)];
   }
 
   /** Call it once the SCM has answered, and so has applied its log. */

@@ -34,13 +34,18 @@ export function diskFindings(
 
 const MAX_NAMED_DISKS = 4;
 
+const fullDisksOf = ({ settings }: Cluster, { disks }: NodeState) =>
+  disks.filter((disk) => takesNewData(disk) && disk.freeBytes < settings.minFreeBytes);
+
+export const isTooFullForCode = (cluster: Cluster): boolean =>
+  lacksSpaceForParity(cluster, cluster.policy) &&
+  [...cluster.nodes.values()].some((node) => fullDisksOf(cluster, node).length > 0);
+
 /** A node is full when all its disks are, or too many for its code, and then has one finding. */
 export function fullFindings(cluster: Cluster, node: NodeState): Finding[] {
   const { address } = node.row;
-  const full = node.disks.filter(
-    (disk) => takesNewData(disk) && disk.freeBytes < cluster.settings.minFreeBytes,
-  );
-  const isRefusing = full.length > 0 && lacksSpaceForParity(cluster, cluster.policy);
+  const full = fullDisksOf(cluster, node);
+  const isRefusing = full.length > 0 && isTooFullForCode(cluster);
   const lacking = isFull(cluster, node) ? node.disks.filter(isWritable) : isRefusing ? full : [];
   const paths = lacking.map(({ path }) => path);
   if (paths.length > 0) {

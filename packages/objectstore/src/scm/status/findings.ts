@@ -18,7 +18,7 @@ import { ownerIdOf } from '../review/holders.js';
 import { isDeletable } from '../review/tombstones.js';
 import { isInService, isLive, MAX_REPLICAS, majorityOf, type NodeState } from '../state/state.js';
 import { codingFindings } from './coding-status.js';
-import { diskFindings, fullFindings } from './disk-findings.js';
+import { diskFindings, fullFindings, isTooFullForCode } from './disk-findings.js';
 import { spaceFindings } from './space-findings.js';
 
 /**
@@ -118,6 +118,10 @@ function capacityFindings(cluster: Cluster): Finding[] {
     }
     const what = 'The cluster is full, and refuses uploads';
     return [finding('ClusterFull', {}, what, adviceWhenFull(cluster))];
+  }
+  if (isTooFullForCode(cluster)) {
+    const what = 'Too few drives have space for the parity, so uploads are refused';
+    return [finding('ClusterFull', {}, what, 'Free space on the full disks, or add a disk')];
   }
   if (available < needed && nowMs > settings.silentAfterMs) {
     const need = `Uploads need ${counted(needed, 'datanode')} with free space`;
@@ -229,7 +233,7 @@ function stateFindings(
     const isNeeded = container?.health === 'underReplicated' || container?.row.plan !== undefined;
     if (count < 2 || !isNeeded || container?.isCorrupt === true) continue;
     const what = `${address} cannot copy container ${id}: ${message}`;
-    const next = 'Check its disks and its network. The copy is retried';
+    const next = 'Check its disks, their free space and its network. The copy is retried';
     findings.push(finding('CopyFailed', { ...about, containerId: id }, what, next));
     break;
   }

@@ -112,6 +112,7 @@ for (const [name, [redundancy, choose]] of Object.entries(SHORTAGES)) {
       node.kill();
       await node.start();
       await assert.rejects(objects.put('small', 10), refusal);
+      assert.ok((await cluster.status()).findings.some(({ code }) => code === 'ClusterFull'));
       await objects.delete('small');
       await objects.verify();
       await run.sleep(70_000);
@@ -157,3 +158,17 @@ for (const isKilled of [false, true]) {
     },
   );
 }
+
+scripted(
+  'drives that are too full for the parity are an error',
+  FOUR_DISKS,
+  async (cluster, node) => {
+    await node.start();
+    await cluster.objects.fill('before');
+    for (const volume of node.machine.disks.slice(2)) volume.availableBytes = 0;
+    await cluster.run.sleep(5000);
+    await assert.rejects(cluster.objects.fill('after'), { reason: 'ClusterFull' });
+    const { findings } = await cluster.status();
+    assert.equal(findings.find(({ what }) => what.includes('the parity'))?.severity, 'error');
+  },
+);
