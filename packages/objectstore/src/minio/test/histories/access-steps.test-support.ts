@@ -2,6 +2,7 @@
 import type { SeededRandom } from 'kontiki/testing';
 import { ROOT } from '../content.test-support.js';
 import { BUCKETS, type Scene, type Steps } from './object-steps.test-support.js';
+import { sealed } from './requests.test-support.js';
 
 const USERS = ['alice', 'bob'] as const;
 const ACCOUNTS = ['app-one', 'app-two'] as const;
@@ -37,40 +38,70 @@ function policyOf(random: SeededRandom, bucket?: string): string {
   return JSON.stringify({ Version: '2012-10-17', Statement });
 }
 
-/** `policy.json` is a new random policy. */
-function admin({ random, judge }: Scene, command: string): Promise<string> {
-  const script = `echo "$POLICY" >policy.json; mc admin ${command}`;
-  return judge.shell.sh(script, { POLICY: policyOf(random) });
-}
+type Call = readonly [line: string, body?: string | Buffer];
 
-export async function addIdentities(scene: Scene): Promise<void> {
+const addUser = (user: string): Call => [
+  `PUT add-user?accessKey=${user}`,
+  sealed({ secretKey: `${user}-secret`, status: 'enabled' }),
+];
+
+const changeGroup = (group: string, members: string[], isRemove: boolean): Call => [
+  'PUT update-group-members',
+  JSON.stringify({ group, members, isRemove }),
+];
+
+export async function addIdentities({ random, judge }: Scene): Promise<void> {
   for (const [at, user] of USERS.entries()) {
-    await admin(scene, `user add old ${user} ${user}-secret`);
-    await admin(scene, `policy create old ${POLICIES[at]} policy.json`);
-    await admin(scene, `policy attach old ${POLICIES[at]} --user ${user}`);
-    await admin(scene, `group add old ${GROUPS[at]} ${user}`);
+    const attachment = `policyName=${POLICIES[at]}&userOrGroup=${user}&isGroup=false`;
+    await judge.admin(...addUser(user));
+    await judge.admin(`PUT add-canned-policy?name=${POLICIES[at]}`, policyOf(random));
+    await judge.admin(`PUT set-user-or-group-policy?${attachment}`);
+    await judge.admin(...changeGroup(GROUPS[at]!, [user], false));
   }
 }
 
-function changeIdentity(scene: Scene): Promise<string> {
-  const { random } = scene;
-  const [user, group, account] = [USERS, GROUPS, ACCOUNTS].map((all) => random.pick<string>(all));
-  const policy = random.pick([...POLICIES, 'readwrite', 'readonly', 'writeonly']);
-  const change = random.pick(['enable', 'disable', 'disable', 'rm']);
-  const keys = `--access-key ${account} --secret-key ${account}-secret`;
-  const command = random.pick([
-    `user add old ${user} ${user}-secret`,
-    random.pick([`user ${change} old ${user}`, `user svcacct ${change} old ${account}`]),
-    `group ${change} old ${group}`,
-    `group ${random.pick(['add', 'rm'])} old ${group} ${user}`,
-    `policy create old ${policy} policy.json`,
-    `policy ${random.pick(['attach', 'detach'])} old ${policy} --user ${user}`,
-    `policy attach old ${policy} --group ${group}`,
-    `user svcacct add old ${user} ${keys}`,
-    `user svcacct add old ${random.pick([user, ROOT.id])} ${keys} --policy policy.json`,
-    `user svcacct edit old ${account} --policy policy.json`,
+function changeIdentity({ random, judge }: Scene): Promise<void> {
+  const [user, group] = [random.pick(USERS), random.pick(GROUPS)];
+  const accessKey = random.pick(ACCOUNTS);
+  const name = random.pick([...POLICIES, 'readwrite', 'readonly', 'writeonly']);
+  const status = random.pick(['enabled', 'disabled', 'disabled', 'removed']);
+  const policy = JSON.parse(policyOf(random));
+  const attach = (verb: string, to: object): Call => [
+    `POST idp/builtin/policy/${verb}`,
+    sealed({ policies: [name], ...to }),
+  ];
+  const addAccount = (fields: object): Call => [
+    'PUT add-service-account',
+    sealed({ accessKey, secretKey: `${accessKey}-secret`, ...fields }),
+  ];
+  const editAccount = (fields: object): Call => [
+    `POST update-service-account?accessKey=${accessKey}`,
+    sealed(fields),
+  ];
+  const changeUser = (): Call =>
+    status === 'removed'
+      ? [`DELETE remove-user?accessKey=${user}`]
+      : [`PUT set-user-status?accessKey=${user}&status=${status}`];
+  const changeAccount = (): Call =>
+    status === 'removed'
+      ? [`DELETE delete-service-account?accessKey=${accessKey}`]
+      : editAccount({ newStatus: status === 'enabled' ? 'on' : 'off' });
+  const call = random.pick<() => Call>([
+    () => addUser(user),
+    random.pick([changeUser, changeAccount]),
+    () =>
+      status === 'removed'
+        ? changeGroup(group, [], true)
+        : [`PUT set-group-status?group=${group}&status=${status}`],
+    () => changeGroup(group, [user], random.chance(50)),
+    () => [`PUT add-canned-policy?name=${name}`, JSON.stringify(policy)],
+    () => attach(random.pick(['attach', 'detach']), { user }),
+    () => attach('attach', { group }),
+    () => addAccount({ targetUser: user }),
+    () => addAccount({ targetUser: random.pick([user, ROOT.id]), policy }),
+    () => editAccount({ newPolicy: policy }),
   ]);
-  return admin(scene, command);
+  return judge.admin(...call());
 }
 
 function publish({ random, s3 }: Scene) {

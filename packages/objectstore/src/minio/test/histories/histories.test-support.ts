@@ -15,7 +15,8 @@ import { leftOutIn, runImport, runVerify } from '../importing.test-support.js';
 import { ACCESS_STEPS, addIdentities } from './access-steps.test-support.js';
 import { Judge } from './judge.test-support.js';
 import { BUCKETS, OBJECT_STEPS, type Scene } from './object-steps.test-support.js';
-import { plainClientOf } from './rights.test-support.js';
+import { driveStates } from './drive-states.test-support.js';
+import { Refusal, writerAt } from './requests.test-support.js';
 import { objectDifferences, rightDifferences } from './verdict.test-support.js';
 
 const STEPS_PER_START = 35;
@@ -53,7 +54,9 @@ async function writeHistory(scene: Scene): Promise<void> {
     // A step has its own numbers, so that a refusal does not change the later steps.
     const own = { ...scene, random: new SeededRandom(random.nextUint32()) };
     await random.pick(STEPS)!(own).catch((error) => {
-      if (error.$metadata === undefined && !/^mc: <ERROR>/m.test(error.message)) throw error;
+      const isReply = error instanceof Refusal || error.$metadata !== undefined;
+      if (!isReply && !/^mc: <ERROR>/m.test(error.message)) throw error;
+      judge.trace.push(`refused: ${error.message.trim()}`);
       refusals.push(error.message);
     });
   }
@@ -67,13 +70,14 @@ async function tryHistory(t: TestContext, seed: number, program: string, driveCo
   await using judge = new Judge(program, port, driveCount);
   const random = new SeededRandom(seed);
   const uploaded = new Set([hash('md5', '')]);
-  await writeHistory({ random, uploaded, judge, s3: plainClientOf(judge.url) });
+  await writeHistory({ random, uploaded, judge, s3: writerAt(judge.url, judge.trace) });
   const options = { accessKey: ROOT, masterKeys: [KMS_KEY], s3: { allowAnonymousWrites: true } };
   await using store = await startObjectStore(options);
   const drives = random.shuffle(judge.drives);
   const { inventory, remarks } = await runImport(store, drives);
   const { equal, superseded, leftOut } = await runVerify(store, drives);
   for (const { kind, subject, text } of remarks) t.diagnostic(`${kind}: ${subject}: ${text}`);
+  const states = await driveStates(judge.drives);
   await judge.restart();
   t.diagnostic(`${equal} versions`);
   const at = { ours: store.endpoint, minios: judge.url };
@@ -82,6 +86,7 @@ async function tryHistory(t: TestContext, seed: number, program: string, driveCo
     ...(await rightDifferences(at, remarks, inventory.identities)),
   ];
   if (differences.length > 0) {
+    for (const line of [...judge.trace, ...states]) t.diagnostic(line);
     const { buckets, identities } = inventory;
     t.diagnostic(JSON.stringify({ ...identities, policies: undefined }));
     for (const [name, text] of identities.policies) t.diagnostic(`${name}: ${text}`);

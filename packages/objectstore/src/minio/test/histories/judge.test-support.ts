@@ -10,12 +10,15 @@ import {
   type Variables,
 } from '../../../s3/test/clients/programs.test-support.js';
 import { ROOT, VARIABLES } from '../content.test-support.js';
+import { Refusal, senderAt } from './requests.test-support.js';
 
 export class Judge implements AsyncDisposable {
   readonly url: string;
   readonly drives: string[];
   /** `mc` knows the server as `old`. */
   readonly shell: Shell;
+  /** What was done to the server, for the report of a failure. */
+  readonly trace: string[] = [];
   readonly #folder = mkdtempSync(join(tmpdir(), 'kontiki-history-'));
   readonly #command: string;
   #server: Background | undefined;
@@ -41,13 +44,21 @@ export class Judge implements AsyncDisposable {
 
   async restart(variables: Variables = {}): Promise<void> {
     await this.stop();
+    this.trace.push(`start ${JSON.stringify(variables)}`);
     const server = this.shell.start(this.#command, variables);
     this.#server = server;
     await server.until(() => isServing(`${this.url}/minio/health/cluster`));
     // It answers its health check before it has loaded its buckets and users.
-    const isLoaded = () =>
-      this.shell.sh('mc ls old; mc admin policy ls old').then(Boolean, () => false);
-    await server.until(isLoaded);
+    for (const line of ['GET /', 'GET /minio/admin/v3/list-canned-policies']) {
+      await server.until(async () => (await senderAt(this.url)(line)).status === 200);
+    }
+  }
+
+  /** `line` is a method and a target within the admin API. */
+  async admin(line: string, body?: string | Buffer): Promise<void> {
+    this.trace.push(`${line} ${typeof body === 'string' ? body : ''}`);
+    const { status, text } = await senderAt(this.url)(line.replace(' ', ' /minio/admin/v3/'), body);
+    if (status >= 300) throw new Refusal(text);
   }
 
   /** A file takes the drive's place until the next stop, so that MinIO cannot format a new one. */
@@ -56,6 +67,7 @@ export class Judge implements AsyncDisposable {
     renameSync(drive, `${drive}.absent`);
     writeFileSync(drive, '');
     this.#absent = drive;
+    this.trace.push(`pull ${drive}`);
   }
 
   async stop(): Promise<void> {

@@ -135,6 +135,7 @@ function configure({ random, judge }: Scene) {
     `ilm rule add --noncurrent-expire-days 30000 --prefix in/ ${bucket}`,
     'retention set --default governance 30d old/locked',
   ]);
+  judge.trace.push(`mc ${command}`);
   return judge.shell.sh(`mc ${command}`);
 }
 

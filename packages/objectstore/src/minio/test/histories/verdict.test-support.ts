@@ -5,7 +5,8 @@ import type { Remark } from '../../report.js';
 import { bucketRepliesOf, clientOf, type Replies, replyOf } from '../content.test-support.js';
 import { differencesOf } from '../differences.test-support.js';
 import { BUCKETS } from './object-steps.test-support.js';
-import { ANYONE, rightsAt } from './rights.test-support.js';
+import { ANYONE } from './requests.test-support.js';
+import { rightsAt } from './rights.test-support.js';
 
 export interface Endpoints {
   readonly ours: string;
