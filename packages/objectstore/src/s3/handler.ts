@@ -1,7 +1,7 @@
 import type { Logger } from 'kontiki';
 import type { Semaphore } from 'kontiki/internal';
 import { HeldRights } from '../client/access/held-rights.js';
-import { ACTIONS, forVersion } from '../model/access/actions.js';
+import { ACTIONS, type Action, forVersion } from '../model/access/actions.js';
 import { messageOf } from '../model/errors.js';
 import type { IpRange } from '../model/ip-ranges.js';
 import { S3_VOLUME } from '../model/namespace.js';
@@ -37,6 +37,7 @@ import { isMinioPath, minioPathOf } from './operations/minio.js';
 import { selectionOf } from './operations/ranges.js';
 import { isStsRequest, serveSts, stsErrorReply } from './operations/sts.js';
 import { plainRequest } from './plain-request.js';
+import { isCurrent, isPublicIfCurrent } from './public-version.js';
 import { type Found, RecentLookups, recentNameOf } from './recent-lookups.js';
 import { type Route, routeOf } from './routes.js';
 import { accessLogLine, recordOf, type Trace } from './telemetry.js';
@@ -265,8 +266,15 @@ function hasBucket(call: Call): call is BucketCall {
 function run(route: Route, call: Call): Reply | Promise<Reply | undefined> {
   if (route.action === 'none') return route.run(call);
   if (!hasBucket(call)) throw noSuchBucket(call.request.bucket ?? '');
-  if (route.action !== 'own') {
-    const action = forVersion(route.action, call.request.query.get('versionId'));
+  if (route.action === 'own') return runAs(undefined, route, call);
+  const action = forVersion(route.action, call.request.query.get('versionId'));
+  if (action !== 'GetObjectVersion' || !isPublicIfCurrent(call)) return runAs(action, route, call);
+  return isCurrent(call).then((isSo) => runAs(isSo ? 'GetObject' : action, route, call));
+}
+
+/** Without `action`, the operation authorizes the call itself. */
+function runAs(action: Action | undefined, route: Route, call: BucketCall) {
+  if (action !== undefined) {
     const isRead = route.needs !== undefined && !ACTIONS[action].isWrite;
     (isRead ? authorizeRead : authorize)(call, action);
   }

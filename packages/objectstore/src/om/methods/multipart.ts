@@ -11,7 +11,7 @@ import { addUsage, requireBucket, withinQuota } from '../state/buckets.js';
 import { cannotDecrypt, checkDefaultEncryption, concealCipher, sizeOf } from '../state/ciphers.js';
 import { addGarbage, releaseContent } from '../state/content.js';
 import { admit, nextId } from '../state/counters.js';
-import { checkedSlot, notAFile } from '../state/entries.js';
+import { checkedSlot, findSlot, notAFile } from '../state/entries.js';
 import { collect } from '../state/garbage.js';
 import { requireBucketOrImport } from '../state/imports.js';
 import { blockRefsOf, opaqueEtag } from '../state/key-rows.js';
@@ -19,7 +19,7 @@ import type { Keyring } from '../state/keyring.js';
 import { MAX_PARTS } from '../state/limits.js';
 import { requireObjectLock } from '../state/locks.js';
 import { type Bucket, PARTS, pairKey, UPLOADS, type UploadRow } from '../state/tables.js';
-import { removeUpload, requireUpload, uploadKey } from '../state/uploads.js';
+import { removeUpload, requireUpload, type UploadName, uploadKey } from '../state/uploads.js';
 import { compact } from './attributes.js';
 import { levelOfWrite } from './keys.js';
 import {
@@ -105,9 +105,10 @@ export const multipartCommands: SomeCommands<'commitPart' | 'abortMultipartUploa
     onRefusal: (tx, { data }) => discardData(tx, data),
   },
   abortMultipartUpload: {
-    parse: fields(uploadRef),
-    async apply(tx, args, { timeMs }) {
+    parse: fields({ ...uploadRef, mayRepeat: schema.flag }),
+    async apply(tx, args, { timeMs, level }) {
       const bucket = requireBucket(tx, args);
+      if (level >= 4 && args.mayRepeat && (await hasEnded(tx, bucket, args))) return {};
       const upload = await requireUpload(tx, bucket, args);
       await abortUpload(tx, bucket, upload);
       await collect(tx, upload.id, { kind: 'parts' }, { timeMs, budget: PARTS_FREED_AT_ONCE });
@@ -115,6 +116,13 @@ export const multipartCommands: SomeCommands<'commitPart' | 'abortMultipartUploa
     },
   },
 };
+
+/** Nothing records an abort, so any id of our form counts that is neither open nor the object's. */
+async function hasEnded(tx: Transaction, bucket: Bucket, name: UploadName): Promise<boolean> {
+  if (!/^[0-9a-f]{14}(-u)?$/.test(name.uploadId)) return false;
+  if ((await tx.load(UPLOADS, uploadKey(bucket, name))) !== undefined) return false;
+  return (await findSlot(tx, bucket, name.key))?.row?.uploadId !== name.uploadId;
+}
 
 export const multipartQueries: SomeQueries<'getMultipartUpload' | 'listParts'> = {
   getMultipartUpload: {

@@ -55,7 +55,11 @@ export interface MultipartCommands {
       conditions?: Conditions;
     },
   ): Written;
-  abortMultipartUpload(args: UploadRef): Empty;
+  /**
+   * From level 4, `mayRepeat` lets it succeed for an upload that has ended, unless that has become
+   * the key's current object.
+   */
+  abortMultipartUpload(args: UploadRef & { mayRepeat?: boolean }): Empty;
 }
 
 export interface MultipartQueries {

@@ -166,7 +166,8 @@ async function createUnlessExists(
       const message = 'A bucket link that leads nowhere has this name. Choose another name.';
       throw new S3Error('BucketAlreadyExists', message, { fields: { BucketName: bucket } });
     }
-    throw new S3Error('SlowDown', 'The bucket was created and deleted meanwhile. Try again.');
+    const what = 'The bucket waits for its import, or was created and deleted meanwhile.';
+    throw new S3Error('SlowDown', `${what} Try again later.`);
   }
 }
 

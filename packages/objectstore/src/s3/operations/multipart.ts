@@ -101,7 +101,8 @@ export async function uploadPart(call: BucketCall): Promise<Reply> {
 }
 
 export async function abortMultipartUpload(call: BucketCall): Promise<Reply> {
-  await call.services.om.call('abortMultipartUpload', uploadRef(call));
+  const args = { ...uploadRef(call), ...(call.level >= 4 && { mayRepeat: true }) };
+  await call.services.om.call('abortMultipartUpload', args);
   return NO_CONTENT;
 }
 

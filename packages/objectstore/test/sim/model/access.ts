@@ -130,15 +130,22 @@ function isAllowed(principal: Principal | undefined, question: Question): boolea
 
 type Asking = Call & Partial<Pick<BucketCall, 'found'>>;
 
-export function may(call: Asking, action: string, subject: Subject = {}): boolean {
-  const { principal, found, key, query } = call;
+function questionOf({ found, key, query }: Asking, action: string, subject: Subject): Question {
   const prefix = key === '' ? query['prefix'] : undefined;
-  const question = { action, bucket: found!, key, object: undefined, prefix, ...subject };
-  const originals = originalsOf(question);
-  if ([question, ...originals].some((one) => isDenied(principal, one))) return false;
+  return { action, bucket: found!, key, object: undefined, prefix, ...subject };
+}
+
+export function meetsDenial(call: Asking, action: string, subject: Subject): boolean {
+  const question = questionOf(call, action, subject);
+  return [question, ...originalsOf(question)].some((one) => isDenied(call.principal, one));
+}
+
+export function may(call: Asking, action: string, subject: Subject = {}): boolean {
+  if (meetsDenial(call, action, subject)) return false;
   if (action.endsWith('Attributes')) return may(call, action.replace('Attributes', ''), subject);
   if (action === 'GetBucketLocation' && may(call, 'ListBucket', subject)) return true;
-  return originals.every((one) => isAllowed(principal, one));
+  const originals = originalsOf(questionOf(call, action, subject));
+  return originals.every((one) => isAllowed(call.principal, one));
 }
 
 /** A snapshot is read by the right to the original key, with its old tags and its later ones. */

@@ -257,7 +257,10 @@ function abort(call: BucketCall): Plan {
     method: 'abortMultipartUpload',
     commit(change) {
       const bucket = change.open(call.found);
-      const upload = requireUpload(bucket, nameOf(call));
+      const name = nameOf(call);
+      const isObject = currentOf(bucket, name.key)?.uploadId === name.uploadId;
+      if (isObject || name.uploadId === 'unknown') refuse('404 NoSuchUpload');
+      const upload = findUpload(bucket, name);
       bucket.uploads = bucket.uploads.filter((one) => one !== upload);
       return { status: '204' };
     },

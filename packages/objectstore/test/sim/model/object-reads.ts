@@ -1,6 +1,6 @@
 /** The S3 operations that read one object. */
 import { hash } from 'node:crypto';
-import { actionOn, authorizeRead, isGroup, may, privateAcl } from './access.js';
+import { actionOn, authorizeRead, isGroup, may, meetsDenial, privateAcl } from './access.js';
 import { type BucketCall, type Handlers, Refusal, type Reply, refuse } from './calls.js';
 import { hasEtag } from './change.js';
 import {
@@ -76,7 +76,17 @@ export function requireObject({ found, key, query, operation }: BucketCall): Ver
   throw new Refusal({ status: '405 MethodNotAllowed', headers: { ...headers, ...more } });
 }
 
+/** Whoever may download a key without credentials may also name its current version (S3-71g). */
+function namesPublicVersion(call: BucketCall): boolean {
+  const object = namedObject(call);
+  const later = call.second.get(call.found.name);
+  if (call.principal || !call.query['versionId'] || !object || !later) return false;
+  if (readObject(later, call.key)?.versionId !== object.versionId) return false;
+  return may(call, 'GetObject', { object }) && !meetsDenial(call, 'GetObjectVersion', { object });
+}
+
 function readable(call: BucketCall, action: string): Version {
+  if (action === 'GetObject' && namesPublicVersion(call)) return requireObject(call);
   authorizeRead(call, actionOn(action, call.query['versionId']), { object: namedObject(call) });
   return requireObject(call);
 }

@@ -77,6 +77,36 @@ export function describeVariants(store: TestStore): void {
       await anonymous.expect('400 InvalidRequest', `GET ${url}=inline`);
     });
 
+    it('S3-71g: lets a public URL name the current version, and no other', async () => {
+      const b = await store.bucket();
+      await alice.put(`${b}?versioning`, versioning('Enabled'));
+      const upload = async (key: string) =>
+        `${b}/${key}?versionId=${(await alice.put(`${b}/${key}`)).headers['x-amz-version-id']}`;
+      const statement = (Effect: string, Action: string, key: string) => {
+        return { Effect, Principal: '*', Action, Resource: `arn:aws:s3:::${b.slice(1)}/${key}` };
+      };
+      const Statement = [
+        statement('Allow', 's3:GetObject', 'k*'),
+        statement('Deny', 's3:GetObjectVersion', 'k-denied'),
+      ];
+      const body = JSON.stringify({ Version: '2012-10-17', Statement });
+      await alice.expect(204, `PUT ${b}?policy`, { body });
+      const [older, current] = [await upload('k'), await upload('k')];
+      await anonymous.get(current);
+      for (const url of [older, await upload('private'), await upload('k-denied')]) {
+        await anonymous.expect('403 AccessDenied', `GET ${url}`);
+      }
+      await alice.expect(204, `DELETE ${b}/k`);
+      await anonymous.expect('403 AccessDenied', `GET ${current}`);
+    });
+
+    it('S3-50: repeats an abort', async () => {
+      const path = `${await store.bucket()}/k`;
+      const line = `DELETE ${path}?uploadId=${await start(path)}`;
+      for (const _ of ['first', 'second']) await alice.expect(204, line);
+      await alice.expect('404 NoSuchUpload', `DELETE ${path}?uploadId=56788`);
+    });
+
     it('S3-35: copies from a URL of its own host', async () => {
       const b = await store.bucket();
       await alice.put(`${b}/k`);
