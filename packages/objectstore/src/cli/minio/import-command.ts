@@ -1,7 +1,7 @@
 /** `import-minio`, which brings the data on a stopped MinIO's drives into a running store. */
 import { type Command, Option } from 'commander';
 import { badArgument, CliError, onStopSignal } from 'kontiki/cli';
-import { list } from '../arguments.js';
+import { list, repeated } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
 import { expandDrives } from '../node/drive-paths.js';
 import { printJson, printLine } from '../output.js';
@@ -14,6 +14,7 @@ interface ImportFlags extends ClientFlags {
   readonly buckets?: readonly string[];
   readonly verify?: boolean;
   readonly repair?: boolean;
+  readonly restore?: readonly string[];
   readonly accept?: boolean;
   readonly discard?: boolean;
 }
@@ -32,6 +33,11 @@ export function addImportCommand(program: Command): void {
       ).conflicts(['dryRun', 'again', 'discard']),
     )
     .option('--repair', 'with --verify: bring what differs or was left out')
+    .option(
+      '--restore <path>',
+      'with --repair: confirm that BUCKET/KEY, or all in BUCKET/, is still wanted; repeatable',
+      repeated,
+    )
     .addOption(
       new Option('--accept', 'end the warnings about what is unverified or left out').conflicts([
         'dryRun',
@@ -46,6 +52,10 @@ export function addImportCommand(program: Command): void {
     )
     .action((patterns: string[], flags: ImportFlags) => {
       if (flags.repair && !flags.verify) throw badArgument('--repair needs --verify');
+      if (flags.restore && !flags.repair) throw badArgument('--restore needs --verify --repair');
+      if (flags.restore?.some((path) => path.indexOf('/') < 1)) {
+        throw badArgument('--restore takes BUCKET/KEY, or a bucket or folder with a final slash');
+      }
       if (flags.accept) return accept(patterns, flags);
       return flags.discard ? discard(patterns, flags) : run(expandDrives(patterns), flags);
     });
@@ -55,10 +65,10 @@ async function run(drives: readonly string[], flags: ImportFlags): Promise<void>
   if (drives.length === 0) throw badArgument("name MinIO's drives, as in `import-minio /data`");
   const { ImportRun } = await import('./import-run.js');
   using importRun = new ImportRun(flags.json ? 'json' : 'text');
-  const only = flags.buckets;
+  const { buckets: only, repair: isRepair, restore } = flags;
   if (flags.verify) {
     await withStore(flags, ({ admin }, signal) =>
-      importRun.verify(admin.cluster, drives, { signal, only, isRepair: flags.repair }),
+      importRun.verify(admin.cluster, drives, { signal, only, isRepair, restore }),
     );
   } else if (flags.dryRun) {
     const controller = new AbortController();

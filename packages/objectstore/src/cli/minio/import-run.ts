@@ -112,7 +112,7 @@ export class ImportRun implements Disposable {
   async verify(
     cluster: ClusterClient,
     drives: readonly string[],
-    options: Pick<VerifyOptions, 'signal' | 'only' | 'isRepair'>,
+    options: Pick<VerifyOptions, 'signal' | 'only' | 'isRepair' | 'restore'>,
   ): Promise<void> {
     const counts = { equal: 0, repaired: 0, superseded: 0, failed: 0 };
     let all = 0;

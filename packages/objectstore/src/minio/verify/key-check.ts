@@ -27,6 +27,8 @@ export interface CheckContext {
   readonly record: ImportRecord;
   readonly masterKeys: readonly MasterKey[];
   readonly repairs: Repairs | undefined;
+  /** See `VerifyOptions`. */
+  readonly restore: readonly string[];
   readonly report: Report;
   readonly signal: AbortSignal;
   onOutcome(outcome: Outcome): void;
@@ -37,6 +39,7 @@ const NOTES: Partial<Record<Outcome, string>> = {
   superseded: 'it was deleted or replaced here since the import',
 };
 const REPAIR_IT = 'Repeat the command with --repair';
+const NAME_IT = 'If it should exist, add --restore BUCKET/KEY, or --restore BUCKET/ for all such';
 
 const unrepaired = (problem: string, why: string): Error =>
   unreadable(`${problem}, and it cannot be repaired because ${why}. ${COPY_IT}`);
@@ -194,6 +197,12 @@ export class KeyCheck {
     return false;
   }
 
+  #isWanted(): boolean {
+    const { ref, restore } = this.#context;
+    const path = `${ref.bucket}/${this.#entry.key}`;
+    return restore.some((one) => (one.endsWith('/') ? path.startsWith(one) : path === one));
+  }
+
   async #restore(version: SourceVersion): Promise<Outcome> {
     const { repairs, signal } = this.#context;
     const problem = 'the import has left it out';
@@ -206,6 +215,9 @@ export class KeyCheck {
     const isIntact = [...this.#absences.values()].every((one) => one === 'left-out');
     const position = isIntact ? this.#history.positionOf(version) : KEY_HAS_CHANGED;
     if (typeof position === 'string') throw unrepaired(problem, position);
+    if (this.#history.mayHideDeletionOf(version) && !this.#isWanted()) {
+      throw unreadable(`${problem}, and a client may have deleted its key since. ${NAME_IT}`);
+    }
     const refusal = await repairs.restore(this.#entry.key, described, position);
     if (refusal !== undefined) throw unrepaired(problem, refusal);
     await this.#readHistory();

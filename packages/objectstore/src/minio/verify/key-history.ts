@@ -52,6 +52,15 @@ export class KeyHistory {
     return this.#imported.get(version);
   }
 
+  /**
+   * Whether a client's deletion of this missing version could have left no trace. Deleting a key
+   * without versions leaves none, a lone delete marker expires, and a null version is replaced in
+   * place by one that can be deleted in turn.
+   */
+  mayHideDeletionOf({ versionId }: SourceVersion): boolean {
+    return versionId === NULL_VERSION || this.#stored.length === 0;
+  }
+
   /** Where a version that was left out belongs, or why it must stay out. */
   positionOf(version: SourceVersion): Position | string {
     const stored = this.#stored;

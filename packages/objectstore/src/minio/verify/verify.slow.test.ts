@@ -27,7 +27,7 @@ import { editVersions } from '../test/older-formats.test-support.js';
 
 const webhooks = [{ name: 'hook', url: 'http://127.0.0.1:9/events' }];
 const newStore = () => startObjectStore({ accessKey: ROOT, declarations: { webhooks } });
-const REPAIR = { isRepair: true };
+const REPAIR = { isRepair: true, restore: ['plain/', 'history/', 'locked/'] };
 
 /** Imports while the bytes of some versions are unreadable. `age` is 0 for a key's newest. */
 async function importWithout(
@@ -118,6 +118,22 @@ test('a repair undoes no later change, and brings nothing twice', async (t) => {
   assert.equal((await client.head('plain', 'shrunk'))?.size, 4);
   for (const key of ['grown', 'shrunk']) await client.delete('plain', key);
   assert.equal((await runVerify(store, drives, REPAIR)).repaired, 0);
+});
+
+test('a key whose deletion would leave no trace comes back only if it is named', async (t) => {
+  const drives = drivesFor(t, /plain|locked/);
+  await using store = await newStore();
+  const { client } = store;
+  const lost = ['locked/free', 'plain/folder/inside', 'plain/grown', 'plain/shrunk'];
+  await importWithout(t, store, drives, (key) => lost.some((one) => one.endsWith(`/${key}`)));
+  await client.put('plain', 'grown', 'mine');
+  await client.delete('plain', 'grown');
+  const repair = (...restore: string[]) => runVerify(store, drives, { isRepair: true, restore });
+  assert.deepEqual([...new Set((await repair()).leftOut)], lost);
+  const { leftOut } = await repair('locked/', 'plain/folder/', 'plain/shrunk', 'plain/grow');
+  assert.deepEqual(leftOut, ['plain/grown']);
+  assert.equal(await client.head('plain', 'grown'), undefined);
+  assert.deepEqual(await importWarnings(store), ['ImportIncomplete']);
 });
 
 /** Leaves `plain` as release 0.3.0 did: wrong bytes in two objects, and no others. */

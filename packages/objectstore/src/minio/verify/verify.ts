@@ -17,6 +17,11 @@ export interface VerifyOptions extends ReadingOptions {
   /** Default: all buckets. */
   readonly only?: readonly string[] | undefined;
   readonly isRepair?: boolean | undefined;
+  /**
+   * The keys that a repair may bring although a client could have deleted them, as `BUCKET/KEY`.
+   * One that ends with a slash stands for all below it.
+   */
+  readonly restore?: readonly string[] | undefined;
   onOutcome(outcome: Outcome): void;
 }
 
@@ -49,7 +54,7 @@ async function verifyBucket(
   source: Source,
   name: string,
   tally: Tally,
-  { secrets, signal, isRepair, onOutcome }: VerifyOptions,
+  { secrets, signal, isRepair, restore = [], onOutcome }: VerifyOptions,
 ): Promise<void> {
   const { om } = target;
   const { report } = tally;
@@ -65,7 +70,7 @@ async function verifyBucket(
   const ref = { ...bucketName, bucketId: bucket.id };
   const repairs = isRepair ? new Repairs(target, source.id, bucket, signal) : undefined;
   const { masterKeys } = secrets;
-  const context = { target, ref, record, masterKeys, repairs, report, signal, onOutcome };
+  const context = { target, ref, record, masterKeys, repairs, restore, report, signal, onOutcome };
   const keys = keysOf(source, name, report, signal);
   const fingerprint = await forEachKey(keys, (entry) => new KeyCheck(context, entry).run());
   if (!record.fingerprint?.startsWith(`${fingerprint} `)) {
