@@ -16,7 +16,7 @@ process.exitCode =
   args[0] === 'mc-stand-in'
     ? await runCommand(args.slice(1), (await import('./mc/mc-program.js')).createMcProgram)
     : await runCommand(args);
-if (isNode || ['restore', 'recover', 'declare-lost'].includes(args[0] ?? '')) {
+if (isNode || ['restore', 'recover', 'declare-lost', 'import-minio'].includes(args[0] ?? '')) {
   (await import('./node/hang-watch.js')).endIfHung();
 }
 if (isNode) await (await import('kontiki/cli')).endProcess();

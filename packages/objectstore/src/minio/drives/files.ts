@@ -2,8 +2,9 @@
 import { type Dirent, lstat, readFile, type Stats } from 'node:fs';
 import { opendir } from 'node:fs/promises';
 import { codeOf } from '../../common/files.js';
-import { messageOf, type StoreError, withNextStep } from '../../model/errors.js';
+import { messageOf, type StoreError } from '../../model/errors.js';
 import { unreadable } from '../report.js';
+import { cannotRead, eachInTime, inTime } from './deadline.js';
 
 /** The names of one folder that are remembered. Those beyond are looked up on the other drives. */
 const MAX_SEEN_NAMES = 20_000;
@@ -20,17 +21,11 @@ export function failureOf(path: string, cause: unknown): StoreError {
   return cannotRead(path, cause);
 }
 
-function cannotRead(path: string, cause: unknown): StoreError {
-  const next =
-    codeOf(cause) === 'EACCES'
-      ? "Run the import as a user who may read MinIO's files"
-      : 'Correct that, or leave out this drive, and repeat the import';
-  const problem = `cannot read ${path}: ${messageOf(cause)}`;
-  return withNextStep('InvalidConfiguration', problem, next, { cause, details: { mayPass: true } });
-}
-
 /** Undefined if there is nothing. It follows no link. */
-export function statsOf(path: string): Promise<Stats | undefined> {
+export const statsOf = (path: string): Promise<Stats | undefined> =>
+  inTime(path, () => readStats(path));
+
+function readStats(path: string): Promise<Stats | undefined> {
   return new Promise((resolve, reject) =>
     lstat(path, (error, stats) => {
       if (error === null) resolve(stats);
@@ -58,7 +53,7 @@ export async function findSmallFile(
     new Promise((resolve, reject) =>
       readFile(path, (error, bytes) => (error ? reject(failureOf(path, error)) : resolve(bytes))),
     );
-  return { size: stats.size, read };
+  return { size: stats.size, read: () => inTime(path, read) };
 }
 
 export async function readSmallFile(path: string, maxBytes: number): Promise<Buffer | undefined> {
@@ -66,7 +61,7 @@ export async function readSmallFile(path: string, maxBytes: number): Promise<Buf
 }
 
 /** A folder that cannot be listed could hide any key, so that ends the import. */
-async function* batchesOf(folder: string): AsyncGenerator<Dirent[], undefined> {
+async function* readBatches(folder: string): AsyncGenerator<Dirent[], undefined> {
   const batch: Dirent[] = [];
   try {
     for await (const entry of await opendir(folder, { bufferSize: BATCH_ENTRIES })) {
@@ -77,6 +72,8 @@ async function* batchesOf(folder: string): AsyncGenerator<Dirent[], undefined> {
   }
   yield batch;
 }
+
+const batchesOf = (folder: string) => eachInTime(folder, readBatches(folder));
 
 export async function* entriesOf(folder: string): AsyncGenerator<Dirent> {
   for await (const batch of batchesOf(folder)) yield* batch;

@@ -9,6 +9,7 @@ import mime from 'mime';
 import { MINIO_FOLDER } from '../../model/minio-volume.js';
 import { NULL_VERSION } from '../../model/namespace.js';
 import { asUnreadable, type Report, unreadable } from '../report.js';
+import { eachInTime, inTime } from './deadline.js';
 import { entriesOf, failureOf, foldersIn, oddityOf, readSmallFile, statsOf } from './files.js';
 import {
   type Source,
@@ -80,7 +81,7 @@ export class FolderSource implements Source {
   async #describe(path: string): Promise<SourceVersion | undefined> {
     const file = `${this.#root}/${path}`;
     if ((await statsOf(file)) === undefined) return undefined;
-    const stats = await lstat(file, { bigint: true });
+    const stats = await inTime(file, () => lstat(file, { bigint: true }));
     const isFolder = path.endsWith('/');
     if (!isFolder && stats.isDirectory()) return undefined;
     if (!isFolder && !stats.isFile()) throw unreadable('it is no regular file');
@@ -106,7 +107,7 @@ export class FolderSource implements Source {
       isProvedByDrives: async () => !stored?.parts.length && /-1$/.test(metadata.get('etag') ?? ''),
       read(part) {
         const start = parts.slice(0, parts.indexOf(part)).reduce((sum, one) => sum + one.size, 0);
-        return readRange(file, start, part.size);
+        return eachInTime(file, readRange(file, start, part.size));
       },
     };
   }
@@ -136,7 +137,11 @@ export function parseFsJson(bytes: Buffer): { metadata: Map<string, string>; par
   };
 }
 
-async function* readRange(path: string, start: number, size: number): AsyncGenerator<Uint8Array> {
+async function* readRange(
+  path: string,
+  start: number,
+  size: number,
+): AsyncGenerator<Uint8Array, undefined> {
   if (size === 0) return;
   const range = { start, end: start + size - 1, highWaterMark: Math.min(size, READ_BYTES) };
   let left = size;

@@ -4,6 +4,7 @@ import * as v from 'valibot';
 import { messageOf, type StoreError, withNextStep } from '../../model/errors.js';
 import { MINIO_FOLDER } from '../../model/minio-volume.js';
 import { asUnreadable, isUnreadable, type Report, unreadable } from '../report.js';
+import { inTime } from './deadline.js';
 import { type Drive, type ErasureSet, ErasureSource } from './erasure-source.js';
 import { readSmallFile, statsOf } from './files.js';
 import { FolderSource } from './folder-source.js';
@@ -87,7 +88,8 @@ export async function openDrives(paths: readonly string[], report: Report): Prom
 const isOfFolders = ({ format }: Format): boolean => format === 'fs';
 
 /** Reading its `format.json` meets the same failure, and reports it. */
-const realPathOf = (path: string): Promise<string> => realpath(path).catch(() => path);
+const realPathOf = (path: string): Promise<string> =>
+  inTime(path, () => realpath(path).catch(() => path));
 
 async function readDrive(path: string): Promise<Formatted> {
   const bytes = await readSmallFile(`${path}/${MINIO_FOLDER}/format.json`, MAX_FORMAT_BYTES);

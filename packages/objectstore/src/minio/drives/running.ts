@@ -1,6 +1,7 @@
 /** Looks for a MinIO that still runs on the drives. Only Linux shows that, in one container. */
 import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
+import { inTime } from './deadline.js';
 
 /** The drives of the import have replied, so a path that takes longer is on none of them. */
 const STAT_TIMEOUT_MS = 10_000;
@@ -41,8 +42,10 @@ export function deviceOf(path: string, mountInfo: string): string | undefined {
 export async function findRunningMinio(drives: readonly string[]): Promise<number | undefined> {
   const ownMounts = await processFile('self', 'mountinfo');
   if (ownMounts === '') return undefined;
-  const wanted = await Promise.all(drives.map(identityOf));
-  const real = await Promise.all(drives.filter((_, at) => wanted[at]).map((one) => realpath(one)));
+  const wanted = await Promise.all(drives.map((one) => inTime(one, () => identityOf(one))));
+  const real = await Promise.all(
+    drives.filter((_, at) => wanted[at]).map((one) => inTime(one, () => realpath(one))),
+  );
   const rootDevice = /^\S+ \S+ (\S+) \S+ \/ /m.exec(ownMounts)?.[1];
   const devices = [undefined, ...real.map((path) => deviceOf(path, ownMounts) ?? rootDevice)];
   for (const id of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {

@@ -7,6 +7,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { inverse, multiply } from '../../model/codec/field.js';
 import { sumProducts } from '../../model/codec/kernel.js';
 import { isUnreadable, unreadable } from '../report.js';
+import { closeInTime, inTime } from './deadline.js';
 import { failureOf } from './files.js';
 import type { Hashes } from './hashes.js';
 import type { SourcePart } from './source.js';
@@ -69,10 +70,10 @@ export async function* readPart(
 
 /**
  * Whether the shards prove their content by themselves. The checksum of a slice proves its bytes,
- * but not which shard it belongs to. So each drive's label must fit its position, and in each block
- * a spare slice must be intact, and all must give the same data. Parity alone would miss some wrong
- * orders, and copies of a single shard, so a part must also have slices that differ. With one data
- * shard there is no order to prove.
+ * but not which object, part, block or shard it belongs to. So in each block a spare slice must be
+ * intact, and all must give the same data: a single drive proves nothing. Several data shards also
+ * have an order, so each drive's label must fit its position. Parity alone would miss some wrong
+ * orders, and copies of a single shard, so such a part must also have slices that differ.
  */
 export async function isProvedByShards(
   holders: readonly Holder[],
@@ -81,9 +82,8 @@ export async function isProvedByShards(
   signal: AbortSignal,
 ): Promise<boolean> {
   const erasure = holders[0]?.erasure;
-  if (erasure?.k === 1) return true;
   for (const part of parts.filter(({ size }) => size > 0)) {
-    if (erasure === undefined || holders.some(isMislabelled)) return false;
+    if (erasure === undefined || (erasure.k > 1 && holders.some(isMislabelled))) return false;
     const shards = holders.map((holder) => new Shard(holder, part, hashes));
     try {
       if (!(await fitsParity(shards, erasure, part.size, signal))) return false;
@@ -114,7 +114,7 @@ async function fitsParity(
     }
     hasDifference ||= slices.some(([, slice]) => !expected.equals(slice));
   }
-  return hasDifference;
+  return hasDifference || k === 1;
 }
 
 /** Up to `k` verified slices of a block, by the numbers of their shards. */
@@ -213,8 +213,8 @@ class Shard {
 
   async close(): Promise<void> {
     // A failure to open was reported by the read.
-    const file = await this.#file?.catch(() => undefined);
-    await file?.close();
+    const opened = this.#file?.catch(() => undefined);
+    if (opened !== undefined) await closeInTime(async () => (await opened)?.close());
   }
 
   async *#chunks(): AsyncGenerator<Buffer> {
@@ -230,6 +230,10 @@ class Shard {
   async #read(offset: number, length: number): Promise<Buffer> {
     const { inline } = this.#holder;
     if (inline !== undefined) return inline.subarray(offset, offset + length);
+    return await inTime(this.#path, () => this.#readFile(offset, length));
+  }
+
+  async #readFile(offset: number, length: number): Promise<Buffer> {
     try {
       this.#file ??= open(this.#path);
       const file = await this.#file;

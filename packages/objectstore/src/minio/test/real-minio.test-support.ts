@@ -10,7 +10,12 @@ import { buffer } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { startObjectStore } from '../../node/embedded.js';
 import { reservePorts } from '../../node/ports.js';
-import { isServing, shellIn, type Variables } from '../../s3/test/clients/programs.test-support.js';
+import {
+  isServing,
+  shellIn,
+  statusOf,
+  type Variables,
+} from '../../s3/test/clients/programs.test-support.js';
 import { COMMAND_PATH } from '../../testing/node-process.js';
 import {
   bytesOf,
@@ -176,6 +181,23 @@ test('objects with random ETags are proved by their parity, and named without it
   assert.equal(await other.client.head('plain', 'a-parts'), undefined);
 });
 
+for (const [drives, first] of [
+  ['single', 'single'],
+  ["'pair{1...2}'", 'pair1'],
+] as const) {
+  test(`parts in the wrong order are not proved by their checksums: ${drives}`, async () => {
+    await withMinio(drives, {}, () =>
+      sh(`mc mb old/plain; seq 2000000 >whole; truncate -s 10M whole
+        for key in a d; do mc put --part-size 5MiB whole old/plain/$key; done`),
+    );
+    // Of two drives, the first has the data of some keys and the parity of others.
+    await sh(`for key in ${first}/plain/?/*/; do
+      mv $key/part.1 aside; mv $key/part.2 $key/part.1; mv aside $key/part.2; done`);
+    await using store = await imported(drives);
+    assert.match(store.output, /left out: plain.[ad]: its bytes do not fit its ETag.*status 1/s);
+  });
+}
+
 test('what is encrypted or compressed is read after a copy onto itself too', async () => {
   const expected = await withMinio(
     "'coded/d{1...4}'",
@@ -244,4 +266,32 @@ test('one drive is read, and a repair brings what has lacked its key', async () 
   assert.match(await store.run('--verify --repair'), /5 equal, 1 repaired.*status 0/s);
   const body = await store.client.get('mixed', 'sealed');
   assert.deepEqual([`${await buffer(body)}`, body.info.encryption], ['new\n', 'store']);
+});
+
+test('a bucket for the office stays closed to others, once the proxies are known', async () => {
+  const Condition = { IpAddress: { 'aws:SourceIp': '127.0.0.0/8' } };
+  const Resource = 'arn:aws:s3:::office/*';
+  const Statement = [
+    { Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource, Condition },
+  ];
+  const Policy = JSON.stringify({ Version: '2012-10-17', Statement });
+  const statuses = async () => {
+    const headers = { 'x-forwarded-for': '192.0.2.1', connection: 'close' };
+    const forwarded = await fetch(`${URL}/office/plan`, { method: 'HEAD', headers });
+    return [await statusOf(`${URL}/office/plan`), forwarded.status];
+  };
+  await withMinio('office', {}, async () => {
+    await sh('mc mb old/office; echo plan >plan; mc cp plan old/office');
+    await clientOf(URL).putBucketPolicy({ Bucket: 'office', Policy });
+    assert.deepEqual(await statuses(), [200, 403]);
+  });
+  await using store = await imported('office');
+  assert.match(store.output, /with --proxies-checked.*status 2/s);
+  assert.match(await store.run('--proxies-checked'), /Imported 1 bucket.*status 0/s);
+  const server = `node "$COMMAND_PATH" server office --port ${port}`;
+  const statusesWith = (flags: string) =>
+    serving(`${server} ${flags}`, { KONTIKI_IMPORT_MINIO: 'on' }, statuses);
+  await assert.rejects(statusesWith(''), /--trusted-proxies none/);
+  assert.deepEqual(await statusesWith('--trusted-proxies none'), [200, 200]);
+  assert.deepEqual(await statusesWith('--trusted-proxies 127.0.0.1'), [200, 403]);
 });
