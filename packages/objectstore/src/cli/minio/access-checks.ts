@@ -6,8 +6,12 @@ import { badArgument } from 'kontiki/cli';
 import { type Configuration, policiesOnAddresses } from '../../minio/configuration.js';
 import type { Variables } from '../../minio/server-settings.js';
 import type { NodeOptions } from '../../node/config/options.js';
+import { minioRoot } from '../node/minio-environment.js';
 
 const NAME_PROXIES = 'Name your proxies with --trusted-proxies, or give `--trusted-proxies none`';
+const REPLACE_ROOT =
+  'Give the store another key with KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY, ' +
+  'or allow this one with MINIO_API_ROOT_ACCESS=on';
 
 /** Undefined unless a policy depends on which proxies the store believes. */
 export function proxyProblem(configuration: Configuration): string | undefined {
@@ -22,14 +26,21 @@ export function proxyProblem(configuration: Configuration): string | undefined {
 
 function rootQuestion({ refusedRoot: root, server }: Configuration, { accessKey }: NodeOptions) {
   if (root === undefined || accessKey?.secret !== root.secret) return undefined;
-  const next = 'Give the store another key with KONTIKI_ACCESS_KEY and KONTIKI_SECRET_KEY';
-  const or = 'or allow this one with MINIO_API_ROOT_ACCESS=on';
   const what =
     server.rootAccess === 'off'
       ? 'MinIO refused its root key, because root_access is off'
       : "MinIO's settings are unreadable, as without its MINIO_KMS_SECRET_KEY, " +
         'so root_access may be off';
-  return `${what}. ${next}, ${or}`;
+  return `${what}. ${REPLACE_ROOT}`;
+}
+
+/** Each start stores the key of its variables, so a later one could bring the root key back. */
+export function checkRootStaysOff({ accessKey }: NodeOptions): void {
+  if (accessKey === undefined || process.env['MINIO_API_ROOT_ACCESS']?.trim() === 'on') return;
+  if (accessKey.secret !== minioRoot()?.secret) return;
+  throw badArgument(
+    `the import has left out MinIO's root key because of root_access. ${REPLACE_ROOT}`,
+  );
 }
 
 function originsQuestion({ server }: Configuration, { s3 }: NodeOptions, variables: Variables) {

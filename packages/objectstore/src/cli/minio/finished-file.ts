@@ -15,6 +15,8 @@ export interface Finished {
   readonly state?: StateDigest | undefined;
   /** The `minioMs` of each of MinIO's drives, from before `state` was last read or confirmed. */
   readonly minioTimesMs?: readonly number[] | undefined;
+  /** MinIO refused its root key, or may have. */
+  readonly refusesRoot?: boolean | undefined;
 }
 
 const FINISHED = v.object({
@@ -24,6 +26,7 @@ const FINISHED = v.object({
     v.object({ access: v.string(), buckets: v.array(v.tuple([v.string(), v.string()])) }),
   ),
   minioTimesMs: v.optional(v.array(v.number())),
+  refusesRoot: v.optional(v.boolean()),
 });
 const READ_TIMEOUT_MS = 5000;
 

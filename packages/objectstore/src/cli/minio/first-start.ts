@@ -121,6 +121,7 @@ export async function importAtStart(
     finished: new Date().toISOString(),
     state: digestOf(inventory),
     minioTimesMs,
+    refusesRoot: inventory.refusedRoot !== undefined,
   };
   for (const folder of foldersOf(options)) {
     // A file on a drive that the node has not formatted would keep it from doing so.

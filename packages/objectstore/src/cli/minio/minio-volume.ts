@@ -61,6 +61,7 @@ export async function settleOnMinioVolume<Options extends NodeOptions>(
   let aside: string | undefined;
   if (free.some(({ importedMs }) => importedMs !== undefined)) {
     const finished = await readFinished(free, given.logger);
+    if (finished.refusesRoot) (await import('./access-checks.js')).checkRootStaysOff(options);
     if (!hasMinioRun(free, finished)) return options;
     const { judgeImport } = await import('./outdated-import.js');
     aside = await judgeImport({ looks: free, drives: sources, finished, mode }, options, signal);
@@ -70,9 +71,8 @@ export async function settleOnMinioVolume<Options extends NodeOptions>(
     free.length < looks.length || !!given.peers?.length || !!given.join?.length;
   if (mode === 'off' || isOfOtherStore) throw refusal(taken, isOfOtherStore);
   const { checkFirstStart, importAtStart } = await import('./first-start.js');
-  for (const { path } of free.filter((one) => !drives.includes(one) && !one.hasStoreFolder)) {
-    const what = `${path} has none of MinIO's data, and is used as a new drive`;
-    given.logger?.log('warn', `${what}. If its drive is not mounted, stop now and mount it`);
+  for (const look of free.filter((one) => !drives.includes(one) && !one.hasStoreFolder)) {
+    given.logger?.log('warn', whyNotRead(look));
   }
   await checkFirstStart(sources, options, signal);
   if (aside !== undefined) {
@@ -86,6 +86,12 @@ export async function settleOnMinioVolume<Options extends NodeOptions>(
     throw error;
   });
   return options;
+}
+
+function whyNotRead({ path, realPath }: FolderLook): string {
+  if (realPath === undefined) return `${path} does not answer, so the import goes without it`;
+  const what = `${path} has none of MinIO's data, and is used as a new drive`;
+  return `${what}. If its drive is not mounted, stop now and mount it`;
 }
 
 /** A new volume is no mistake, since a Compose file keeps the variable. A wrong path is one. */

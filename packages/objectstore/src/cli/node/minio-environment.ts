@@ -173,8 +173,13 @@ export function minioDeclarations(): Declarations {
 
 /** The names of the variables that are set and have no effect. */
 export function ignoredVariables(): string[] {
-  return Object.keys(process.env).filter(
-    (name) =>
-      name.startsWith('MINIO_') && ![SECRET, OTHER, API, WEBHOOK].some((one) => one.test(name)),
+  const { env } = process;
+  const used = [SECRET, OTHER, API, WEBHOOK];
+  // With a key of our own, that of the root user is not stored.
+  if (env['MINIO_API_ROOT_ACCESS']?.trim() === (env['KONTIKI_ACCESS_KEY'] ? 'off' : 'on')) {
+    used.push(/^MINIO_API_ROOT_ACCESS$/);
+  }
+  return Object.keys(env).filter(
+    (name) => name.startsWith('MINIO_') && !used.some((one) => one.test(name)),
   );
 }
