@@ -153,7 +153,7 @@ async function objectLockOf(bytes: Buffer): Promise<BucketSettings> {
 }
 
 function policyOf(bytes: Buffer, { bucket, note }: Reading): BucketSettings {
-  const policy = policyFromMinio(bytes, bucket);
+  const policy = policyFromMinio(bytes, bucket, note);
   const statementsOf = (text: Buffer): unknown =>
     fieldsOf(parseJson(text), 'it')['Statement'] ?? [];
   const statements = statementsOf(Buffer.from(policy ?? '{}'));

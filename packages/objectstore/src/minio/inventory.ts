@@ -87,6 +87,11 @@ async function findBucket(
   const survey = await surveyBucket(source, name, options);
   // The versions count more than settings that were lost: no lock may end with those.
   const objectLock = stored.objectLock ?? (survey.hasLocks ? {} : undefined);
+  if (objectLock !== stored.objectLock) {
+    const why = 'some of its objects have a lock, which a copy at MinIO takes along';
+    const text = `it gets object lock and versioning permanently, because ${why}`;
+    options.report({ kind: 'note', subject: `the bucket ${name}`, text });
+  }
   const fallback = survey.hasVersions ? 'suspended' : undefined;
   const versioning = objectLock ? 'enabled' : (stored.versioning ?? fallback);
   const settings: BucketSettings = {

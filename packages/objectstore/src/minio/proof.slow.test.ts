@@ -142,3 +142,18 @@ test('an invalid order of shards and an unreadable list of pools are named', asy
     'plain/grown',
   ]);
 });
+
+test('a bucket that gets object lock for the sake of one object is named', async (t) => {
+  const drives = drivesFor(t, /plain/);
+  for (const drive of drives) {
+    editVersions(join(drive, 'plain/grown'), ({ MetaUsr }) => ({
+      MetaUsr: { ...MetaUsr, 'x-amz-object-lock-legal-hold': 'ON' },
+    }));
+  }
+  const { remarks } = await inventoryOf(drives);
+  const named = remarks.filter(({ text }) => text.startsWith('it gets object lock'));
+  assert.deepEqual(
+    named.map(({ subject }) => subject),
+    ['the bucket plain'],
+  );
+});

@@ -109,6 +109,8 @@ test("a bucket's policy gives no user a right, and its Deny covers what it did",
     { ...allow, Condition },
     { ...allow, Effect: 'Deny', Action: ['s3:DeleteObject', 's3:DeleteObjectVersion'], Condition },
   ]);
+  const ofBucket = { ...allow, Resource: ['arn:aws:s3:::photos'] };
+  assert.deepEqual(statementsOf(ofBucket, { ...allow, Effect: 'Deny' })[1].Resource, [objects]);
 });
 
 function account(id: string, parentUser: string, policy: string) {
@@ -216,4 +218,5 @@ test('an action for versions that allowed nothing at MinIO allows nothing here',
     policyOf(both, ['s3:GetObject']),
   );
   assert.deepEqual(leftOutIn(remarks), ['the policy wild']);
+  assert.match(remarks[0]!.text, /^its policy has s3:GetObjectVersion without s3:GetObject/);
 });

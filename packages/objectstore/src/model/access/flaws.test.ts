@@ -95,7 +95,7 @@ test("Amazon's usual statements have no flaw", () => {
 test('a policy that would deny less than at MinIO is refused with its correction', () => {
   const correction = /^error: .*Write \["arn:aws:s3:::b", "arn:aws:s3:::b\/\*"\] for both/;
   assert.match(ofKey(EVERYTHING, deny('s3:*')), correction);
-  assert.match(ofBucket(EVERYTHING, deny('s3:*')), correction);
+  assert.equal(ofBucket(EVERYTHING, deny('s3:*')), '');
   assert.match(
     ofKey({ Action: 's3:*', Resource: undefined, NotResource: `${ARN}b/*` }),
     correction,

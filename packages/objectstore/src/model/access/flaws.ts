@@ -186,21 +186,16 @@ function names({ resources }: Statement, bucket: Pattern): boolean {
   return resources.some((one) => !one.includes('/') && matches(widened(one), text));
 }
 
-/** MinIO applies a bucket's policy only to requests without credentials. */
-const isReadByMinio = ({ principal }: Statement): boolean =>
-  principal === undefined || principal.users.includes('*');
-
 /**
  * At MinIO `BUCKET/*` also fits the actions on the bucket, and at Amazon and here it does not. A
- * policy from there must not deny less without a word, nor seem to allow what it does not.
+ * policy from there must not deny less without a word, nor seem to allow what it does not. MinIO
+ * reads the policy of a bucket as Amazon does.
  */
 function checkBucketsOfMinio(statement: Statement, { policy, bucket }: Place): Flaw | undefined {
   const { isDeny, isNotResource } = statement;
   const actions = [...statement.actions].filter((action) => ACTIONS[action].of === 'bucket');
-  if (actions.length === 0 || !isReadByMinio(statement)) return undefined;
-  const related = policy.filter(
-    (one) => isReadByMinio(one) && actions.some((action) => one.actions.has(action)),
-  );
+  if (actions.length === 0 || bucket !== undefined) return undefined;
+  const related = policy.filter((one) => actions.some((action) => one.actions.has(action)));
   for (const resource of statement.resources) {
     const name = bucketAtMinio(resource);
     if (name === undefined || names(statement, name)) continue;
@@ -223,7 +218,7 @@ function checkBucketsOfMinio(statement: Statement, { policy, bucket }: Place): F
       return flaw('error', statement, `${what}. ${both}, or "${arn}/?*" for the objects alone`);
     }
     const isNamedElsewhere = policy.some((one) => !one.isDeny && names(one, name));
-    if (bucket !== undefined || (!isDeny && isNamedElsewhere)) continue;
+    if (!isDeny && isNamedElsewhere) continue;
     const isVoid = !isDeny && actions.length === statement.actions.size;
     const severity =
       isVoid && !statement.resources.some((one) => !one.includes('/')) ? 'warning' : 'note';

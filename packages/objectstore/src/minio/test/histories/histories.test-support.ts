@@ -13,9 +13,9 @@ import { reservePorts } from '../../../node/ports.js';
 import { KMS_KEY, ROOT } from '../content.test-support.js';
 import { leftOutIn, runImport, runVerify } from '../importing.test-support.js';
 import { ACCESS_STEPS, addIdentities } from './access-steps.test-support.js';
+import { driveStates } from './drive-states.test-support.js';
 import { Judge } from './judge.test-support.js';
 import { BUCKETS, OBJECT_STEPS, type Scene } from './object-steps.test-support.js';
-import { driveStates } from './drive-states.test-support.js';
 import { Refusal, writerAt } from './requests.test-support.js';
 import { objectDifferences, rightDifferences } from './verdict.test-support.js';
 
@@ -81,10 +81,14 @@ async function tryHistory(t: TestContext, seed: number, program: string, driveCo
   await judge.restart();
   t.diagnostic(`${equal} versions`);
   const at = { ours: store.endpoint, minios: judge.url };
-  const differences = [
-    ...(await objectDifferences(at, remarks, uploaded)),
-    ...(await rightDifferences(at, remarks, inventory.identities)),
-  ];
+  let differences = await objectDifferences(at, remarks, uploaded);
+  // MinIO may take tags and locks from a drive that has missed their change. The other drives have
+  // all that it has acknowledged, so all replies must then be those that it gives from them.
+  if (differences.length > 0 && judge.pullStaleDrive()) {
+    for (const one of differences) t.diagnostic(`with the stale drive: ${one}`);
+    differences = await objectDifferences(at, remarks, uploaded);
+  }
+  differences.push(...(await rightDifferences(at, remarks, inventory.identities)));
   if (differences.length > 0) {
     for (const line of [...judge.trace, ...states]) t.diagnostic(line);
     const { buckets, identities } = inventory;

@@ -1,4 +1,5 @@
 /** A real MinIO in a folder of its own, which can restart with other settings and lose a drive. */
+import assert from 'node:assert/strict';
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -23,6 +24,7 @@ export class Judge implements AsyncDisposable {
   readonly #command: string;
   #server: Background | undefined;
   #absent: string | undefined;
+  #stale: string | undefined;
 
   constructor(program: string, port: number, driveCount: number) {
     const address = `127.0.0.1:${port}`;
@@ -57,7 +59,14 @@ export class Judge implements AsyncDisposable {
   /** `line` is a method and a target within the admin API. */
   async admin(line: string, body?: string | Buffer): Promise<void> {
     this.trace.push(`${line} ${typeof body === 'string' ? body : ''}`);
-    const { status, text } = await senderAt(this.url)(line.replace(' ', ' /minio/admin/v3/'), body);
+    const whole = line.replace(' ', ' /minio/admin/v3/');
+    const headers = { 'content-type': 'application/octet-stream' };
+    const { status, text } = await senderAt(this.url)(whole, body, headers);
+    assert.doesNotMatch(
+      text,
+      /BadRequest|BadJSON|VersionMismatch/,
+      `${line} is malformed: ${text}`,
+    );
     if (status >= 300) throw new Refusal(text);
   }
 
@@ -67,7 +76,14 @@ export class Judge implements AsyncDisposable {
     renameSync(drive, `${drive}.absent`);
     writeFileSync(drive, '');
     this.#absent = drive;
+    this.#stale = drive;
     this.trace.push(`pull ${drive}`);
+  }
+
+  /** Pulls the drive that has missed writes. False if there is none. */
+  pullStaleDrive(): boolean {
+    if (this.#stale !== undefined) this.pullDrive(this.#stale);
+    return this.#stale !== undefined;
   }
 
   async stop(): Promise<void> {

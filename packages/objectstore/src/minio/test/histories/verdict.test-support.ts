@@ -48,9 +48,28 @@ async function repliesAbout(s3: S3, version: Version, name: string): Promise<Rep
   };
 }
 
+async function metadataOf(s3: S3, version: Version, name: string): Promise<Replies> {
+  return {
+    [`get head of ${name}`]: await replyOf(s3.headObject({ ...version, ChecksumMode: 'ENABLED' })),
+    [`tags ${name}`]: await replyOf(s3.getObjectTagging(version)),
+  };
+}
+
 async function currentVersion(s3: S3, { Bucket, Key }: Version): Promise<unknown> {
   const reply = await replyOf(s3.headObject({ Bucket, Key }));
   return reply instanceof Object ? ((reply as Partial<Version>).VersionId ?? 'null') : reply;
+}
+
+const hasNote = (remarks: readonly Remark[], bucket: string, words: string): boolean =>
+  remarks.some(({ subject, text }) => subject === `the bucket ${bucket}` && text.includes(words));
+
+/** MinIO enforces a lock that was copied into any bucket. Here the bucket needs object lock. */
+function expectNamedLock(bucket: string, remarks: readonly Remark[], minios: Replies): void {
+  const isNamed = hasNote(remarks, bucket, 'gets object lock');
+  const downloads = Object.entries(minios).filter(([name]) => name.startsWith(`get ${bucket}/`));
+  if (!isNamed || !JSON.stringify(downloads).includes('"ObjectLock')) return;
+  minios[`lock ${bucket}`] = { ObjectLockConfiguration: { ObjectLockEnabled: 'Enabled' } };
+  minios[`versioning ${bucket}`] = { Status: 'Enabled' };
 }
 
 /**
@@ -79,8 +98,13 @@ export async function objectDifferences(
       const expected = await repliesAbout(minio, version, name);
       const isServed = uploaded.has(`${(expected[`get ${name}`] as Replies)['md5']}`);
       if (!isServed && named.some(({ versionId }) => versionId === version.VersionId)) continue;
-      Object.assign(ours, await repliesAbout(store, version, name));
-      Object.assign(minios, expected);
+      const found = await repliesAbout(store, version, name);
+      // After a null version was replaced, MinIO may fail to read shards that are intact.
+      const isRescued =
+        expected[`get ${name}`] === 503 &&
+        uploaded.has(`${(found[`get ${name}`] as Replies)['md5']}`);
+      Object.assign(ours, isRescued ? await metadataOf(store, version, name) : found);
+      Object.assign(minios, isRescued ? await metadataOf(minio, version, name) : expected);
       const current = await currentVersion(minio, version);
       const isLost = named.some(
         ({ versionId }) => typeof current === 'number' || versionId === current,
@@ -88,6 +112,7 @@ export async function objectDifferences(
       ours[`current ${path}`] = await currentVersion(store, version);
       minios[`current ${path}`] = isLost ? 404 : current;
     }
+    expectNamedLock(bucket, remarks, minios);
   }
   // The oldest release stores the checksum of an upload in parts, and does not show it.
   return differencesOf(ours, minios).filter(
@@ -106,7 +131,7 @@ export async function rightDifferences(
   const deniesListing = /"Deny","Action":\[[^\]]*"s3:ListBucket/.test(texts.join());
   const isPublic = (right: string): boolean => minios.has(right.replace(/^\S+/, ANYONE));
   const mayBeLost = (right: string): boolean => {
-    const [id, action = '', bucket] = right.split(/[ /]/);
+    const [id, action = '', bucket = ''] = right.split(/[ /]/);
     const subjects =
       id === ANYONE ? [`the policy of ${bucket}`] : [`the user ${id}`, `the service account ${id}`];
     const isNamed = remarks.some(
@@ -117,7 +142,10 @@ export async function rightDifferences(
     if (isNamed || groups.some(({ isDisabled }) => isDisabled)) return true;
     // MinIO lets either action allow this, even if the other is denied.
     if (action === 'list-versions' && id !== ANYONE) return deniesListing;
-    return id === ANYONE && action.includes('version');
+    if (action === 'get-version' && ours.has(right.replace('-version', ''))) return false;
+    if (id !== ANYONE) return false;
+    if (/^get(-own)?$/.test(action)) return hasNote(remarks, bucket, 'without s3:GetObject,');
+    return action.includes('version');
   };
   const gained = [...ours].filter((one) => !minios.has(one) && !isPublic(one));
   const lost = [...minios].filter((one) => !ours.has(one) && !mayBeLost(one));
