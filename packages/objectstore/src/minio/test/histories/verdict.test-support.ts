@@ -63,6 +63,19 @@ async function currentVersion(s3: S3, { Bucket, Key }: Version): Promise<unknown
 const hasNote = (remarks: readonly Remark[], bucket: string, words: string): boolean =>
   remarks.some(({ subject, text }) => subject === `the bucket ${bucket}` && text.includes(words));
 
+/** A copy in one part shows the checksum of its source's parts, which the import must name. */
+function dropCopiedChecksum(reply: Replies, version: Version, remarks: readonly Remark[]): void {
+  const isNamed = remarks.some(
+    ({ subject, versionId, text }) =>
+      subject === `${version.Bucket}/${version.Key}` &&
+      versionId === version.VersionId &&
+      text.endsWith('x-amz-checksum'),
+  );
+  const hasTwoParts = (field: string): boolean => `${reply[field]}`.includes('-2');
+  if (isNamed && hasTwoParts('ChecksumCRC32') && !hasTwoParts('ETag'))
+    delete reply['ChecksumCRC32'];
+}
+
 /** MinIO enforces a lock that was copied into any bucket. Here the bucket needs object lock. */
 function expectNamedLock(bucket: string, remarks: readonly Remark[], minios: Replies): void {
   const isNamed = hasNote(remarks, bucket, 'gets object lock');
@@ -98,6 +111,7 @@ export async function objectDifferences(
       const expected = await repliesAbout(minio, version, name);
       const isServed = uploaded.has(`${(expected[`get ${name}`] as Replies)['md5']}`);
       if (!isServed && named.some(({ versionId }) => versionId === version.VersionId)) continue;
+      dropCopiedChecksum(expected[`get ${name}`] as Replies, version, remarks);
       const found = await repliesAbout(store, version, name);
       // After a null version was replaced, MinIO may fail to read shards that are intact.
       const isRescued =
