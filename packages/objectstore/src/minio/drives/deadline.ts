@@ -1,7 +1,7 @@
 /**
- * Gives each read of MinIO's drives a deadline. A drive that hangs ends the import: to go on without
- * it could change which versions exist, after some were counted or copied. So all drives share one
- * queue, which takes nothing new until the overdue read has ended.
+ * Gives each read of MinIO's drives a deadline. A drive that hangs ends the import: to go on
+ * without it could change which versions exist, after some were counted or copied. So all drives
+ * share one queue, which takes nothing new until the overdue read has ended.
  */
 import { nodeRuntime } from 'kontiki';
 import { codeOf } from '../../common/files.js';

@@ -15,8 +15,11 @@ export async function driveStates(drives: readonly string[]): Promise<string[]> 
       for (const version of parseXlMeta(readFileSync(join(drive, path)), hashes)) {
         const { modifiedNs, versionId, size, erasure, metadata } = version;
         const content = erasure ? `${size} bytes, ${erasure.k}+${erasure.m}` : 'marker';
-        const entries = [...metadata].sort().map(([name, value]) => `${name}=${value.slice(0, 36)}`);
-        const state = [dirname(path), modifiedNs, versionId, content, JSON.stringify(entries)].join(' ');
+        const entries = [...metadata]
+          .sort()
+          .map(([name, value]) => `${name}=${value.slice(0, 36)}`);
+        const name = `${dirname(path)} ${modifiedNs} ${versionId}`;
+        const state = `${name} ${content} ${JSON.stringify(entries)}`;
         holders.set(state, `${holders.get(state) ?? 'on'} ${basename(drive)}`);
       }
     }

@@ -17,13 +17,14 @@ export function writerAt(endpoint: string, trace: string[]): S3 {
   s3.config.requestChecksumCalculation = async () => 'WHEN_REQUIRED';
   type Request = { method: string; body?: string | Buffer; headers: Record<string, string> };
   s3.middlewareStack.add(
-    (next, { commandName }) => (args) => {
-      const { method, body, headers } = args.request as Request;
-      if (body) headers['content-md5'] = hash('md5', body, 'base64');
-      const input = JSON.stringify({ ...args.input, Body: body?.length, UploadId: undefined });
-      if (method !== 'GET') trace.push(`${commandName} ${input}`);
-      return next(args);
-    },
+    (next, { commandName }) =>
+      (args) => {
+        const { method, body, headers } = args.request as Request;
+        if (body) headers['content-md5'] = hash('md5', body, 'base64');
+        const input = JSON.stringify({ ...args.input, Body: body?.length, UploadId: undefined });
+        if (method !== 'GET') trace.push(`${commandName} ${input}`);
+        return next(args);
+      },
     { step: 'build' },
   );
   return s3;
