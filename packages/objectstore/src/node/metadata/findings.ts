@@ -44,7 +44,8 @@ export function mirrorFindings(
     const next =
       target && shortfall !== 'full'
         ? `Wait while ${target.path} gets a copy`
-        : 'Repair the drive that has failed or is full, or add a disk. A copy is then made by itself';
+        : 'Repair the drive that has failed or is full, or add a disk. ' +
+          'A copy is then made by itself';
     const fields = { node, available, needed: possible, ...(failed && { path: failed.path }) };
     const lacking = finding('MetadataCopiesLacking', fields, what, next);
     findings.push(lacking);

@@ -19,7 +19,7 @@ export type Admission = 'accepted' | 'no-pipeline' | 'too-few-voters' | 'moves-f
 
 /** The objects of one move. */
 const MOVE_ROWS = 256;
-/** A move costs all drives many fsyncs, so it waits for about this many objects that come slowly. */
+/** A move costs all drives many fsyncs, so it waits for this many objects that come slowly. */
 const GATHERED = 8;
 /** That wait is at most this share of `leaseMs`. */
 const LONGEST_WAIT = 1 / 5;

@@ -55,8 +55,7 @@ export function protectedWrites(run: Run): Observer {
         noteFaults();
         const drives = machine.disks.filter((disk) => machine.blockVolumes.includes(disk));
         const wanted = Math.min(parity + 1, parityAtStart + 1, drives.length);
-        const isStrict =
-          UPLOADS.has(method) && !machine.flags.scm?.settings?.allowsLessProtection;
+        const isStrict = UPLOADS.has(method) && !machine.flags.scm?.settings?.allowsLessProtection;
         const failures = (isStrict ? failed : failedOrFull).size;
         const { length } = durablePlacesOf(machine, service, requestId);
         if (length + failures >= wanted) return;
