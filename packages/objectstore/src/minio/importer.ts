@@ -32,8 +32,16 @@ import {
   withdrawIdentities,
 } from './identity-import.js';
 import type { FoundBucket, Inventory } from './inventory.js';
-import { isItemized, PROVED, requireRecords, Tally } from './records.js';
+import {
+  GONE_BEFORE_IMPORT,
+  isItemized,
+  PROVED,
+  requireRecords,
+  Tally,
+  unfinishedImports,
+} from './records.js';
 import type { Report } from './report.js';
+import { hasSettingsOf } from './state-digest.js';
 import type { Amounts } from './survey.js';
 
 const LEVEL = 3;
@@ -86,10 +94,7 @@ export async function discardUnfinished(
   isMeant: (one: UnfinishedImport) => boolean,
 ): Promise<string[]> {
   await requireCurrentOm(om, 'an import', LEVEL);
-  const all = await allPages((last: UnfinishedImport | undefined) =>
-    om.call('listImports', { after: last?.bucket ?? '', limit: PAGE_SIZE }),
-  );
-  const meant = all.filter(isMeant);
+  const meant = (await unfinishedImports(om)).filter(isMeant);
   for (const { bucket, bucketId } of meant) {
     await discardImport(om, { volume: S3_VOLUME, bucket, bucketId });
   }
@@ -196,12 +201,19 @@ export class Importer {
       prints.get(one.bucket) !== one.fingerprint &&
       !deferred.some(({ name }) => name === one.bucket);
     const { om } = this.#cluster;
-    await discardUnfinished(om, (one) => isStale(one) && one.fingerprint === DEFERRED);
-    for (const bucket of await discardUnfinished(om, isStale)) {
+    for (const { bucket, bucketId, fingerprint } of (await unfinishedImports(om)).filter(isStale)) {
+      const subject = `the bucket ${bucket}`;
+      const isReserved = fingerprint === DEFERRED;
+      if (isReserved && !prints.has(bucket) && (await hasSettingsOf(source, bucket))) {
+        this.#options.report({ kind: 'left-out', subject, text: GONE_BEFORE_IMPORT });
+        continue;
+      }
+      await discardImport(om, { volume: S3_VOLUME, bucket, bucketId });
+      if (isReserved && prints.has(bucket)) continue;
       const text = prints.has(bucket)
         ? 'its import begins again, since it has changed at MinIO or an earlier release began it'
         : 'MinIO no longer has it, so its unfinished import is discarded';
-      this.#options.report({ kind: 'note', subject: `the bucket ${bucket}`, text });
+      this.#options.report({ kind: 'note', subject, text });
     }
   }
 
@@ -225,7 +237,9 @@ export class Importer {
   }
 
   #reportName(bucket: string, error: StoreError): void {
-    const next = 'Delete that and repeat the import, or start MinIO and use `mc mirror`';
+    const next =
+      'If nobody needs its objects, delete it and repeat the import. ' +
+      'Otherwise start MinIO and use `mc mirror`';
     const text = isTaken(error) ? `the store has a bucket with this name. ${next}` : error.message;
     this.#tally.report({ kind: 'left-out', subject: `the bucket ${bucket}`, text });
   }

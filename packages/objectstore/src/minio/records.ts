@@ -1,8 +1,8 @@
 /** What the store remembers of an import, and what `status` reads (spec: O-100i). */
 import { requireCurrentOm } from '../client/keys/protection.js';
-import { PAGE_SIZE } from '../client/pages.js';
+import { allPages, PAGE_SIZE } from '../client/pages.js';
 import type { OmClient } from '../rpc/api/om-api.js';
-import type { ImportRecord, ImportReview } from '../rpc/om/imports.js';
+import type { ImportRecord, ImportReview, UnfinishedImport } from '../rpc/om/imports.js';
 import type { Report } from './report.js';
 
 const LEVEL = 4;
@@ -17,6 +17,14 @@ export const isItemized = ({ fingerprint = '', bucketId }: ImportRecord): boolea
 
 export const requireRecords = (om: OmClient): Promise<void> =>
   requireCurrentOm(om, 'an import', LEVEL);
+
+export const unfinishedImports = (om: OmClient): Promise<UnfinishedImport[]> =>
+  allPages((last: UnfinishedImport | undefined) =>
+    om.call('listImports', { after: last?.bucket ?? '', limit: PAGE_SIZE }),
+  );
+
+export const GONE_BEFORE_IMPORT =
+  'its files are gone, and it was not imported. Put them back, or give it up with --discard';
 
 /** Passes remarks on, and counts what is left out. */
 export class Tally {

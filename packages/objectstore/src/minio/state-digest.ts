@@ -1,6 +1,6 @@
 /** A short description of all that an import has read, to find out whether MinIO has changed it. */
 import { hash } from 'node:crypto';
-import { readSystemFile } from './drives/source.js';
+import { readSystemFile, type Source } from './drives/source.js';
 import type { Inventory } from './inventory.js';
 
 export interface StateDigest {
@@ -8,6 +8,8 @@ export interface StateDigest {
   readonly access: string;
   /** Of the objects and the settings of each bucket. */
   readonly buckets: readonly (readonly [name: string, digest: string])[];
+  /** The buckets whose objects it has not read. */
+  readonly deferred?: readonly string[] | undefined;
 }
 
 /** MinIO writes the lists of a policy in any order. */
@@ -21,7 +23,13 @@ function digest(value: unknown): string {
   return hash('md5', JSON.stringify(value, sorted));
 }
 
-export function digestOf({ source, identities, server, buckets }: Inventory): StateDigest {
+export function digestOf({
+  source,
+  identities,
+  server,
+  buckets,
+  deferred,
+}: Inventory): StateDigest {
   const policies = [...identities.policies].map(([name, policy]) => ({ name, policy }));
   return {
     access: digest({ id: source.id, ...identities, policies, server }),
@@ -29,21 +37,37 @@ export function digestOf({ source, identities, server, buckets }: Inventory): St
       name,
       digest({ fingerprint, settings }),
     ]),
+    deferred: deferred.map(({ name }) => name),
   };
 }
 
-/** Names what differs, such as `the bucket photos`. */
-export async function changesSince(before: StateDigest, inventory: Inventory): Promise<string[]> {
+/** MinIO deletes the settings with a bucket. Whoever frees its space removes only the folder. */
+export const hasSettingsOf = async (source: Source, bucket: string): Promise<boolean> =>
+  (await readSystemFile(source, `buckets/${bucket}/.metadata.bin`)) !== undefined;
+
+export interface Differences {
+  /** Such as `the bucket photos`. */
+  readonly changes: string[];
+  /** The buckets that the digest does not describe. */
+  readonly unknown: string[];
+  /** The buckets whose folders somebody else than MinIO has removed. */
+  readonly freed: string[];
+}
+
+export async function changesSince(
+  before: StateDigest,
+  inventory: Inventory,
+): Promise<Differences> {
   const now = digestOf(inventory);
+  const { deferred = [] } = before;
   const former = new Map(before.buckets);
   const present = new Map(now.buckets);
   const changes = now.access === before.access ? [] : ['its users or settings'];
-  for (const name of new Set([...former.keys(), ...present.keys()])) {
-    if (former.get(name) === present.get(name)) continue;
-    // MinIO deletes the settings with a bucket. Whoever frees its space removes only the folder.
-    const path = `buckets/${name}/.metadata.bin`;
-    const isFreed = !present.has(name) && (await readSystemFile(inventory.source, path));
-    if (!isFreed) changes.push(`the bucket ${name}`);
+  const found: Differences = { changes, unknown: [], freed: [] };
+  for (const name of new Set([...former.keys(), ...deferred, ...present.keys()])) {
+    if (!present.has(name) && (await hasSettingsOf(inventory.source, name))) found.freed.push(name);
+    else if (deferred.includes(name)) found.unknown.push(name);
+    else if (former.get(name) !== present.get(name)) changes.push(`the bucket ${name}`);
   }
-  return changes;
+  return found;
 }

@@ -23,7 +23,11 @@ const FINISHED = v.object({
   source: v.optional(v.string()),
   finished: v.optional(v.string()),
   state: v.optional(
-    v.object({ access: v.string(), buckets: v.array(v.tuple([v.string(), v.string()])) }),
+    v.object({
+      access: v.string(),
+      buckets: v.array(v.tuple([v.string(), v.string()])),
+      deferred: v.optional(v.array(v.string())),
+    }),
   ),
   minioTimesMs: v.optional(v.array(v.number())),
   refusesRoot: v.optional(v.boolean()),

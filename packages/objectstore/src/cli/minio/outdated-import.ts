@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { badArgument } from 'kontiki/cli';
 import { findRunningMinio } from '../../minio/drives/running.js';
 import { takeInventory } from '../../minio/inventory.js';
-import { changesSince } from '../../minio/state-digest.js';
+import { changesSince, type Differences } from '../../minio/state-digest.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import { STORE_FOLDER } from '../../model/minio-volume.js';
 import { counted } from '../../model/text.js';
@@ -86,14 +86,29 @@ async function findChanges(
   try {
     // The import has printed the remarks.
     const reading = { ...readingOptions(() => undefined, signal), onKey };
-    const changes = await changesSince(state, await takeInventory(drives, reading));
-    if (changes.length === 0) return undefined;
-    const more = changes.length > MAX_NAMED ? ` and ${changes.length - MAX_NAMED} more` : '';
-    return `MinIO has changed ${changes.slice(0, MAX_NAMED).join(', ')}${more} since the import`;
+    return describe(await changesSince(state, await takeInventory(drives, reading)));
   } catch (error) {
     if (!isStoreError(error)) throw error;
     return `${hasRun}, and they cannot be compared with it (${error.message})`;
   } finally {
     progress.end();
   }
+}
+
+function named(names: readonly string[]): string {
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+  return names.slice(0, MAX_NAMED).join(', ') + more;
+}
+
+function describe({ changes, unknown, freed }: Differences): string | undefined {
+  if (changes.length + unknown.length === 0) return undefined;
+  const sentences = [
+    changes.length > 0 && `MinIO has changed ${named(changes)} since the import`,
+    unknown.length > 0 &&
+      `MinIO has run, and only \`import-minio --verify\` can tell if it changed ${named(unknown)}`,
+    freed.length > 0 &&
+      `Its files of ${named(freed)} are gone, so this store may have their only copy, ` +
+        'and a fresh import would lack them',
+  ];
+  return sentences.filter(Boolean).join('. ');
 }

@@ -47,6 +47,10 @@ const unrepaired = (problem: string, why: string): Error =>
 /** Tags and locks change in place, so they may differ. */
 const fixedPart = ({ headers = [], metadata = [] }: KeyAttributes = {}) => [headers, metadata];
 
+/** `wanted` is a value of `restore`. */
+export const isNamedBy = (wanted: string, path: string): boolean =>
+  wanted.endsWith('/') ? path.startsWith(wanted) : path === wanted;
+
 export class KeyCheck {
   readonly #context: CheckContext;
   readonly #entry: SourceKey;
@@ -200,7 +204,7 @@ export class KeyCheck {
   #isWanted(): boolean {
     const { ref, restore } = this.#context;
     const path = `${ref.bucket}/${this.#entry.key}`;
-    return restore.some((one) => (one.endsWith('/') ? path.startsWith(one) : path === one));
+    return restore.some((one) => isNamedBy(one, path));
   }
 
   async #restore(version: SourceVersion): Promise<Outcome> {

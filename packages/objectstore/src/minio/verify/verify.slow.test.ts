@@ -13,6 +13,7 @@ import { unknownVersion } from '../drives/source.js';
 import { millisecondsOf } from '../drives/values.js';
 import { describeVersion } from '../object-fields.js';
 import { acceptImports } from '../records.js';
+import { changesSince, digestOf } from '../state-digest.js';
 import { clientOf, objectRepliesOf, ROOT } from '../test/content.test-support.js';
 import { assertSameReplies } from '../test/differences.test-support.js';
 import { readFixture } from '../test/fixture.test-support.js';
@@ -202,4 +203,18 @@ test('beyond the names that 0.3.0 has kept, only a certain loss is repaired', as
   const { repaired, failed, superseded } = await runVerify(store, drives, REPAIR);
   assert.deepEqual([repaired, failed, superseded], [3, 14, 0]);
   assert.equal((await store.client.head('plain', 'grown'))?.size, 700_001);
+});
+
+test('a bucket whose files have gone before its import or its comparison is named', async (t) => {
+  const drives = drivesFor(t, /plain|history/);
+  await using store = await newStore();
+  const before = digestOf((await runImport(store, drives, { only: ['plain'] })).inventory);
+  const remove = (name) => drives.map((drive) => rmSync(join(drive, name), { recursive: true }));
+  remove('plain');
+  const found = await changesSince(before, (await inventoryOf(drives)).inventory);
+  assert.deepEqual(found, { changes: [], unknown: ['history'], freed: ['plain'] });
+  remove('history');
+  assert.ok((await runImport(store, drives)).leftOut.includes('the bucket history'));
+  const { leftOut } = await runVerify(store, drives);
+  assert.deepEqual(leftOut, ['the bucket history', 'the bucket plain']);
 });

@@ -1,4 +1,5 @@
 /** Compares a store with the drives that it has imported, and records the result (spec: O-100i). */
+import { PAGE_SIZE } from '../../client/pages.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
 import { isBucketOf } from '../../rpc/om/imports.js';
@@ -6,11 +7,11 @@ import { importableBuckets, type ReadingOptions, readConfiguration } from '../co
 import type { Source } from '../drives/source.js';
 import { chooseBuckets, openStoppedMinio } from '../inventory.js';
 import { forEachKey } from '../key-tasks.js';
-import { requireRecords, Tally } from '../records.js';
+import { GONE_BEFORE_IMPORT, requireRecords, Tally, unfinishedImports } from '../records.js';
 import type { Report } from '../report.js';
 import { keysOf } from '../survey.js';
 import type { Target } from '../version-writer.js';
-import { KeyCheck, type Outcome } from './key-check.js';
+import { isNamedBy, KeyCheck, type Outcome } from './key-check.js';
 import { Repairs } from './repairs.js';
 
 export interface VerifyOptions extends ReadingOptions {
@@ -43,10 +44,38 @@ export async function verifyImport(
     await importableBuckets(source, (remark) => remark.kind === 'left-out' && report(remark));
   }
   const names = chooseBuckets(buckets, only).map(({ name }) => name);
+  const unmatched = new Set(options.restore);
   for (const name of names) {
-    await verifyBucket(target, source, name, new Tally(report, ofDrives.review), options);
+    const tally = new Tally(report, ofDrives.review);
+    await verifyBucket(target, source, name, tally, { ...options, unmatched });
   }
+  for (const subject of unmatched) {
+    const text = 'no key that was compared fits this --restore. A folder needs a final slash';
+    report({ kind: 'note', subject, text });
+  }
+  if (only === undefined) await reportGone(target, source.id, new Set(names), report);
   return names;
+}
+
+/** A bucket that the drives no longer have must have been verified before. */
+async function reportGone(
+  { om }: Target,
+  sourceId: string,
+  present: ReadonlySet<string>,
+  report: Report,
+): Promise<void> {
+  const fail = (name: string, text: string): void =>
+    report({ kind: 'left-out', subject: `the bucket ${name}`, text });
+  for (const { source, bucket } of await unfinishedImports(om)) {
+    if (source === sourceId && !present.has(bucket)) fail(bucket, GONE_BEFORE_IMPORT);
+  }
+  const { items } = await om.call('listOpenImports', { limit: PAGE_SIZE });
+  for (const { source, subject } of items) {
+    if (source !== sourceId || present.has(subject)) continue;
+    const { record } = await om.call('getImportRecord', { source, subject });
+    if (record?.fingerprint === undefined) continue;
+    fail(subject, 'its files are gone, and it was not verified. Put them back, or use --accept');
+  }
 }
 
 async function verifyBucket(
@@ -54,14 +83,18 @@ async function verifyBucket(
   source: Source,
   name: string,
   tally: Tally,
-  { secrets, signal, isRepair, restore = [], onOutcome }: VerifyOptions,
+  options: VerifyOptions & { readonly unmatched: Set<string> },
 ): Promise<void> {
+  const { secrets, signal, isRepair, restore = [], unmatched, onOutcome } = options;
   const { om } = target;
   const { report } = tally;
   const fail = (text: string) => report({ kind: 'left-out', subject: `the bucket ${name}`, text });
   const about = { source: source.id, subject: name };
   const { record } = await om.call('getImportRecord', about, { signal });
-  if (record === undefined) return fail('it was not imported. Run `import-minio` without --verify');
+  if (record === undefined) {
+    const next = 'Check the drives and --node, or run `import-minio` without --verify';
+    return fail(`it was not imported from this MinIO. ${next}`);
+  }
   const bucketName = { volume: S3_VOLUME, bucket: name };
   const { bucket } = await om.call('lookup', { ...bucketName, ...CURRENT }, { signal });
   if (bucket === undefined || !isBucketOf(record, bucket)) {
@@ -72,7 +105,10 @@ async function verifyBucket(
   const { masterKeys } = secrets;
   const context = { target, ref, record, masterKeys, repairs, restore, report, signal, onOutcome };
   const keys = keysOf(source, name, report, signal);
-  const fingerprint = await forEachKey(keys, (entry) => new KeyCheck(context, entry).run());
+  const fingerprint = await forEachKey(keys, (entry) => {
+    for (const one of unmatched) if (isNamedBy(one, `${name}/${entry.key}`)) unmatched.delete(one);
+    return new KeyCheck(context, entry).run();
+  });
   if (!record.fingerprint?.startsWith(`${fingerprint} `)) {
     const what = 'it has changed at MinIO since the import, or other drives can be read than then';
     fail(`${what}. A version that is noted as deleted may never have been imported`);
