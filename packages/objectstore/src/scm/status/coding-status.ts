@@ -101,7 +101,7 @@ export function codingFindings(cluster: Cluster): Finding[] {
   if (degraded.length > 0) {
     const isRebuilt = degraded.every(({ coding }) => coding?.condition?.builders.length);
     const next = isRebuilt
-      ? 'Wait while they are rebuilt'
+      ? 'Wait while they are rebuilt. If the number stays, free space or add a disk'
       : 'Start the nodes that are down, replace failed disks, free space, or add a node or a disk';
     const what = `Shards are lacking for ${counted(degraded.length, 'container')}`;
     findings.push(finding('ShardsLacking', { containers: degraded.length }, what, next));
