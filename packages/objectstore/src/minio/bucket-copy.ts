@@ -56,7 +56,7 @@ export class BucketCopy {
     const { source, signal } = this.#context;
     const { bucket } = this.#ref;
     const keys = keysOf(source, bucket, () => undefined, signal);
-    if ((await forEachKey(keys, (entry) => this.#copyKey(entry))) !== expected) {
+    if ((await forEachKey(keys, (entry) => this.#copyKey(entry))).fingerprint !== expected) {
       const problem = `MinIO's bucket ${bucket} has changed during the import`;
       throw withNextStep('PreconditionFailed', problem, 'Stop MinIO, and repeat the import');
     }

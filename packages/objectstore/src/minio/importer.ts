@@ -18,6 +18,7 @@ import { sizeText } from '../model/text.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { StorageStatus } from '../rpc/api/scm-api.js';
 import {
+  DEFERRED,
   type ImportRecord,
   type ImportRef,
   isBucketOf,
@@ -34,9 +35,11 @@ import {
 import type { FoundBucket, Inventory } from './inventory.js';
 import {
   GONE_BEFORE_IMPORT,
+  hasSameVersions,
   isItemized,
   PROVED,
   requireRecords,
+  settingsSubject,
   Tally,
   unfinishedImports,
 } from './records.js';
@@ -45,8 +48,6 @@ import { hasSettingsOf } from './state-digest.js';
 import type { Amounts } from './survey.js';
 
 const LEVEL = 3;
-/** The fingerprint of an import that only reserves the name of a bucket. */
-const DEFERRED = 'deferred';
 const VERIFY_IT = 'Run `import-minio --verify --repair`';
 /** A guess of what the metadata of a version takes, with its logs and backups. */
 const BYTES_PER_VERSION = 1024;
@@ -86,16 +87,19 @@ interface Job {
   copied?: Copied;
 }
 
-/**
- * Removes the buckets of unfinished imports that `isMeant` chooses, and resolves to their names.
- */
+/** Removes the buckets of unfinished imports, and resolves to their names. */
 export async function discardUnfinished(
   om: OmClient,
   isMeant: (one: UnfinishedImport) => boolean,
 ): Promise<string[]> {
   await requireCurrentOm(om, 'an import', LEVEL);
   const meant = (await unfinishedImports(om)).filter(isMeant);
-  for (const { bucket, bucketId } of meant) {
+  for (const { source, bucket, bucketId, fingerprint } of meant) {
+    if (fingerprint === DEFERRED) {
+      // The store serves the other buckets, so `status` must remember that this one is missing.
+      const review = { state: 'incomplete', lost: { count: 1, names: [bucket] } } as const;
+      await om.call('reviewImport', { source, subject: settingsSubject(bucket), review });
+    }
     await discardImport(om, { volume: S3_VOLUME, bucket, bucketId });
   }
   return meant.map(({ bucket }) => bucket);
@@ -188,7 +192,7 @@ export class Importer {
     await record("MinIO's configuration", this.#tally);
     for (const { ref, settings, settingsTally, copied } of this.#jobs) {
       if (copied === undefined) throw new StoreError('Internal', `${ref.bucket} was not copied`);
-      await record(`the settings of ${ref.bucket}`, settingsTally);
+      await record(settingsSubject(ref.bucket), settingsTally);
       await om.call('finishImport', { ...ref, settings, ...copied });
     }
   }
@@ -349,15 +353,17 @@ export class Importer {
 const isTaken = (error: StoreError): boolean => error.details['owner'] !== undefined;
 
 /** Whether a bucket has versions is fixed when its import begins. */
-function fingerprintOf({ fingerprint, settings }: FoundBucket): string {
-  return `${fingerprint} ${settings.versioning === undefined ? 'plain' : 'versions'}${PROVED}`;
-}
+const kindOf = ({ settings }: FoundBucket): string =>
+  settings.versioning === undefined ? 'plain' : 'versions';
+
+const fingerprintOf = (found: FoundBucket): string =>
+  `${found.contentFingerprint} ${kindOf(found)}${PROVED}`;
 
 function reportFinished(found: FoundBucket, record: ImportRecord, report: Report): void {
   const subject = `the bucket ${found.name}`;
   const when = new Date(record.finishedMs).toISOString();
   report({ kind: 'note', subject, text: `it was imported at ${when}, and is not imported again` });
-  if (![record.fingerprint, record.fingerprint + PROVED].includes(fingerprintOf(found))) {
+  if (!hasSameVersions(record, found) || !record.fingerprint?.includes(kindOf(found))) {
     const text = 'it has changed at MinIO since then. Start MinIO, and catch up with `mc mirror`';
     report({ kind: 'left-out', subject: `the later changes of ${found.name}`, text });
   }

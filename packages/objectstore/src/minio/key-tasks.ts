@@ -4,7 +4,7 @@ import type { KeySummary } from '../model/namespace.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { ImportRef } from '../rpc/om/imports.js';
 import type { SourceKey } from './drives/source.js';
-import { Fingerprint } from './survey.js';
+import { FingerprintSums, type Fingerprints } from './survey.js';
 import { TaskWindow } from './task-window.js';
 
 const PARALLEL_KEYS = 16;
@@ -13,23 +13,22 @@ const MAX_HELD_BYTES = 64 * 1024 * 1024;
 /** What a large object counts toward that, so that four of them are read at a time. */
 const LARGE_KEY_BYTES = 17 * 1024 * 1024;
 
-/** Resolves to the fingerprint of the keys. */
 export async function forEachKey(
   keys: AsyncIterable<SourceKey>,
   task: (entry: SourceKey) => Promise<void>,
-): Promise<string> {
-  const fingerprint = new Fingerprint();
+): Promise<Fingerprints> {
+  const sums = new FingerprintSums();
   const window = new TaskWindow(PARALLEL_KEYS, MAX_HELD_BYTES);
   try {
     for await (const entry of keys) {
-      fingerprint.add(entry);
+      sums.add(entry);
       const size = entry.versions.reduce((most, one) => Math.max(most, one.size), 0);
       await window.add(task(entry), entry.heldBytes + Math.min(size, LARGE_KEY_BYTES));
     }
   } finally {
     await window.drain();
   }
-  return fingerprint.toString();
+  return sums.result;
 }
 
 /** What the store has of one of MinIO's keys, newest first. */

@@ -1,9 +1,16 @@
 /** What the store remembers of an import, and what `status` reads (spec: O-100i). */
+
 import { requireCurrentOm } from '../client/keys/protection.js';
 import { allPages, PAGE_SIZE } from '../client/pages.js';
 import type { OmClient } from '../rpc/api/om-api.js';
-import type { ImportRecord, ImportReview, UnfinishedImport } from '../rpc/om/imports.js';
+import type {
+  ImportRecord,
+  ImportReview,
+  OpenImport,
+  UnfinishedImport,
+} from '../rpc/om/imports.js';
 import type { Report } from './report.js';
+import type { Fingerprints } from './survey.js';
 
 const LEVEL = 4;
 const MAX_NAME_CHARACTERS = 200;
@@ -21,6 +28,20 @@ export const requireRecords = (om: OmClient): Promise<void> =>
 export const unfinishedImports = (om: OmClient): Promise<UnfinishedImport[]> =>
   allPages((last: UnfinishedImport | undefined) =>
     om.call('listImports', { after: last?.bucket ?? '', limit: PAGE_SIZE }),
+  );
+
+export const openImports = (om: OmClient): Promise<OpenImport[]> =>
+  allPages((after: OpenImport | undefined) =>
+    om.call('listOpenImports', { ...(after && { after }), limit: PAGE_SIZE }),
+  );
+
+/** The subject of the record of what a bucket lacks apart from single versions. */
+export const settingsSubject = (bucket: string): string => `the settings of ${bucket}`;
+
+/** Whether the drives have the versions that this import has read. */
+export const hasSameVersions = (record: ImportRecord, found: Fingerprints): boolean =>
+  [found.fingerprint, found.contentFingerprint].some((one) =>
+    record.fingerprint?.startsWith(`${one} `),
   );
 
 export const GONE_BEFORE_IMPORT =
@@ -51,15 +72,12 @@ export class Tally {
 }
 
 /** Ends the warnings about finished imports, and resolves to their subjects. */
-export async function acceptImports(om: OmClient): Promise<string[]> {
+export async function acceptImports(om: OmClient, buckets?: readonly string[]): Promise<string[]> {
   await requireRecords(om);
-  const subjects: string[] = [];
-  for (;;) {
-    const { items, isTruncated } = await om.call('listOpenImports', { limit: PAGE_SIZE });
-    for (const { source, subject } of items) {
-      await om.call('reviewImport', { source, subject, review: { state: 'accepted' } });
-      subjects.push(subject);
-    }
-    if (!isTruncated) return subjects;
+  const chosen = buckets?.flatMap((name) => [name, settingsSubject(name)]);
+  const open = (await openImports(om)).filter(({ subject }) => chosen?.includes(subject) ?? true);
+  for (const { source, subject } of open) {
+    await om.call('reviewImport', { source, subject, review: { state: 'accepted' } });
   }
+  return open.map(({ subject }) => subject);
 }

@@ -14,27 +14,44 @@ export interface Amounts {
   bytes: number;
 }
 
-export interface BucketSurvey extends Readonly<Amounts> {
+export interface BucketSurvey extends Readonly<Amounts>, Fingerprints {
   /** The versions that too few drives have. */
   readonly lost: number;
   readonly hasVersions: boolean;
   readonly hasLocks: boolean;
-  readonly fingerprint: string;
 }
 
-/** A sum over all keys that does not depend on their order. */
-export class Fingerprint {
-  #sum = 0n;
+/** Sums over all keys of a bucket, which do not depend on their order. */
+export interface Fingerprints {
+  /** Of the versions, and of whether enough drives have each. Release 0.3.0 recorded this one. */
+  readonly fingerprint: string;
+  /** The same as if enough drives had every version, so a drive that returns does not change it. */
+  readonly contentFingerprint: string;
+}
 
-  add({ key, versions }: SourceKey): void {
-    const facts = versions.map(
-      (one) => `${one.versionId} ${one.modifiedNs} ${one.size} ${!one.problem}${metadataText(one)}`,
-    );
-    this.#sum += BigInt(`0x${hash('md5', `${key}\0${facts.join()}`)}`);
+function digestOfKey({ key, versions }: SourceKey, isAllReadable: boolean): bigint {
+  const facts = versions.map((one) => {
+    const isReadable = isAllReadable || !one.problem;
+    return `${one.versionId} ${one.modifiedNs} ${one.size} ${isReadable}${metadataText(one)}`;
+  });
+  return BigInt(`0x${hash('md5', `${key}\0${facts.join()}`)}`);
+}
+
+export class FingerprintSums {
+  #exact = 0n;
+  #ofContent = 0n;
+
+  add(entry: SourceKey): void {
+    const exact = digestOfKey(entry, false);
+    this.#exact += exact;
+    this.#ofContent += entry.versions.some((one) => one.problem) ? digestOfKey(entry, true) : exact;
   }
 
-  toString(): string {
-    return this.#sum.toString(16);
+  get result(): Fingerprints {
+    return {
+      fingerprint: this.#exact.toString(16),
+      contentFingerprint: this.#ofContent.toString(16),
+    };
   }
 }
 
@@ -64,10 +81,10 @@ export async function surveyBucket(
   context: { report: Report; secrets: MinioSecrets; signal: AbortSignal; onKey(): void },
 ): Promise<BucketSurvey> {
   const { report, secrets, signal } = context;
-  const fingerprint = new Fingerprint();
+  const sums = new FingerprintSums();
   const found = { objects: 0, markers: 0, bytes: 0, lost: 0, hasVersions: false, hasLocks: false };
   for await (const entry of keysOf(source, bucket, report, signal)) {
-    fingerprint.add(entry);
+    sums.add(entry);
     for (const version of entry.versions) {
       const about = remarkOn(bucket, entry.key, version);
       const described = orUnreadable(() =>
@@ -90,5 +107,5 @@ export async function surveyBucket(
     }
     context.onKey();
   }
-  return { ...found, fingerprint: fingerprint.toString() };
+  return { ...found, ...sums.result };
 }

@@ -22,7 +22,7 @@ interface ImportFlags extends ClientFlags {
 export function addImportCommand(program: Command): void {
   clientCommand(program, 'import-minio [directory...]', 'import the drives of a stopped MinIO')
     .option('--dry-run', 'only show what the drives hold; needs no store')
-    .option('--buckets <names>', 'import or verify only these buckets', list)
+    .option('--buckets <names>', 'import, verify, accept or discard only these buckets', list)
     .option('--again <buckets>', 'import these once more, after you have deleted them', list)
     .option('--share-buckets', "let MinIO's users get rights to the buckets that the store has")
     .option('--proxies-checked', 'confirm that the gateways trust their proxies, or have none')
@@ -44,12 +44,9 @@ export function addImportCommand(program: Command): void {
         'again',
         'discard',
         'verify',
-        'buckets',
       ]),
     )
-    .addOption(
-      new Option('--discard', 'remove what unfinished imports have copied').conflicts('buckets'),
-    )
+    .option('--discard', 'remove what unfinished imports have copied')
     .action((patterns: string[], flags: ImportFlags) => {
       if (flags.repair && !flags.verify) throw badArgument('--repair needs --verify');
       if (flags.restore && !flags.repair) throw badArgument('--restore needs --verify --repair');
@@ -90,9 +87,12 @@ async function accept(patterns: readonly string[], flags: ImportFlags): Promise<
   if (patterns.length > 0) throw badArgument('--accept takes no directory: leave that out');
   const { acceptImports } = await import('../../minio/records.js');
   await withStore(flags, async ({ admin }) => {
-    const accepted = await acceptImports(admin.cluster.om);
+    const accepted = await acceptImports(admin.cluster.om, flags.buckets);
     if (flags.json) printJson<'import-minio --accept'>({ accepted });
-    else printLine(`Accepted: ${accepted.join(', ') || 'nothing, since no import has a warning'}.`);
+    else
+      printLine(
+        `Accepted: ${accepted.join(', ') || 'nothing, since no such import has a warning'}.`,
+      );
   });
 }
 
@@ -102,9 +102,14 @@ async function discard(patterns: readonly string[], flags: ImportFlags): Promise
   }
   const { discardUnfinished } = await import('../../minio/importer.js');
   await withStore(flags, async ({ admin }) => {
-    const discarded = await discardUnfinished(admin.cluster.om, () => true);
+    const discarded = await discardUnfinished(
+      admin.cluster.om,
+      ({ bucket }) => flags.buckets?.includes(bucket) ?? true,
+    );
     if (flags.json) printJson<'import-minio --discard'>({ discarded });
     else
-      printLine(`Discarded: ${discarded.join(', ') || 'nothing, since no import is unfinished'}.`);
+      printLine(
+        `Discarded: ${discarded.join(', ') || 'nothing, since no such import is unfinished'}.`,
+      );
   });
 }

@@ -2,6 +2,7 @@
  * A node on a volume that MinIO has filled. It lives in the folder `.kontiki` of each drive, and
  * serves only once a file there says that the import is finished (spec: O-100d).
  */
+
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -11,7 +12,8 @@ import { MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import type { Founding } from '../../node/startup/bootstrap.js';
 import { type FolderLook, lookAtFolder } from '../../node/startup/folder-looks.js';
-import { hasMinioRun, readFinished } from './finished-file.js';
+import { listVariable } from '../node/minio-environment.js';
+import { type Finished, hasMinioRun, readFinished } from './finished-file.js';
 
 /** The last two answer the refusal of an outdated import, and otherwise mean `on`. */
 export type ImportMode = 'off' | 'on' | 'partial' | `afresh-${string}` | `keep-${string}`;
@@ -62,6 +64,7 @@ export async function settleOnMinioVolume<Options extends NodeOptions>(
   if (free.some(({ importedMs }) => importedMs !== undefined)) {
     const finished = await readFinished(free, given.logger);
     if (finished.refusesRoot) (await import('./access-checks.js')).checkRootStaysOff(options);
+    warnOfLaterChoice(finished, given.logger);
     if (!hasMinioRun(free, finished)) return options;
     const { judgeImport } = await import('./outdated-import.js');
     aside = await judgeImport({ looks: free, drives: sources, finished, mode }, options, signal);
@@ -86,6 +89,14 @@ export async function settleOnMinioVolume<Options extends NodeOptions>(
     throw error;
   });
   return options;
+}
+
+function warnOfLaterChoice({ state }: Finished, logger?: Logger): void {
+  const name = 'KONTIKI_IMPORT_MINIO_BUCKETS';
+  const later = listVariable(name)?.filter((bucket) => state?.deferred?.includes(bucket)) ?? [];
+  if (later.length === 0) return;
+  const next = `\`import-minio --buckets ${later.join()}\` imports into the running store`;
+  logger?.log('warn', `${name} counts only at the first start. ${next}`);
 }
 
 function whyNotRead({ path, realPath }: FolderLook): string {

@@ -1,6 +1,6 @@
 /** Starts on drives that MinIO has used again since the import (spec: O-100h). */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { KMS_KEY, ROOT, VARIABLES } from '../../minio/test/content.test-support.js';
@@ -65,7 +65,11 @@ test("a start refuses MinIO's later changes, and each answer counts once", async
     assert.equal(await node.client.head('locked', 'free'), undefined);
     assert.equal((await node.client.head('locked', 'held'))?.size, 9);
   }
-  for (const disk of disks) assert.ok(readdirSync(join(disk, aside)).includes('disk.json'));
+  {
+    const ofTrial = { ...options, disks: disks.map((disk) => join(disk, aside)) };
+    await using trial = await startNode(await settleOnMinioVolume(ofTrial, t.signal));
+    assert.ok((await trial.client.getBytes('locked', 'free')).length > 0);
+  }
   runMinio('locked/held');
   await refusal(afresh, /^MinIO has changed the bucket locked since/);
 });

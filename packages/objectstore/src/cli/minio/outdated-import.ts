@@ -52,6 +52,10 @@ export async function judgeImport(
   if (await isPartlyAside(looks, aside)) {
     throw badArgument(`the store is set aside on some of MinIO's drives. To go on, ${afresh}`);
   }
+  if (mode === keep) {
+    const next = 'Run `import-minio --verify` before its files go, even if that has passed before';
+    options.logger?.log('warn', `the store lacks MinIO's later changes. ${next}`);
+  }
   const problem = mode === keep ? undefined : await findChanges(volume, options, signal);
   if (problem !== undefined) {
     throw badArgument(

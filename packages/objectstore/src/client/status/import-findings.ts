@@ -3,6 +3,7 @@ import { type Finding, finding } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { OmClient } from '../../rpc/api/om-api.js';
 import type { CallOptions } from '../../rpc/control/service.js';
+import { DEFERRED } from '../../rpc/om/imports.js';
 import { PAGE_SIZE } from '../pages.js';
 
 /** An earlier release lacks the methods, and an OM that does not reply has a finding of its own. */
@@ -10,6 +11,9 @@ function noItems(error: unknown): { items: [] } {
   if (!isStoreError(error)) throw error;
   return { items: [] };
 }
+
+const named = (bucket: string, hasOthers: boolean): string =>
+  `the bucket ${bucket}${hasOthers ? ' and of others' : ''}`;
 
 export async function importFindings(om: OmClient, options: CallOptions): Promise<Finding[]> {
   return (await Promise.all([unfinished(om, options), unsettled(om, options)])).flat();
@@ -23,7 +27,7 @@ async function unsettled(om: OmClient, options: CallOptions): Promise<Finding[]>
   const findings: Finding[] = [];
   const [bucket, other] = items.flatMap(({ subject, lost }) => (lost ? [] : subject));
   if (bucket !== undefined) {
-    const which = other === undefined ? bucket : `${bucket} and of other buckets`;
+    const which = named(bucket, other !== undefined);
     const what = `The import of ${which} was not compared with MinIO's drives`;
     findings.push(finding('ImportUnverified', { bucket }, what, keep));
   }
@@ -44,10 +48,15 @@ async function unsettled(om: OmClient, options: CallOptions): Promise<Finding[]>
 
 /** No listing shows a bucket that is being imported, although it takes space and a name. */
 async function unfinished(om: OmClient, options: CallOptions): Promise<Finding[]> {
-  const { items } = await om.call('listImports', { limit: 2 }, options).catch(noItems);
-  const bucket = items[0]?.bucket;
+  const { items } = await om.call('listImports', { limit: PAGE_SIZE }, options).catch(noItems);
+  const begun = items.filter(({ fingerprint }) => fingerprint !== DEFERRED);
+  const bucket = (begun[0] ?? items[0])?.bucket;
   if (bucket === undefined) return [];
-  const which = items.length > 1 ? `${bucket} and of other buckets` : bucket;
+  const which = named(bucket, items.length > 1);
+  if (begun.length === 0) {
+    const next = "Keep MinIO's files, and run `kontiki-objectstore import-minio` with its drives";
+    return [finding('ImportUnfinished', { bucket }, `The import of ${which} has not begun`, next)];
+  }
   const what = `The import of ${which} from MinIO is not finished, and its copies stay hidden`;
   const next =
     'Unless it is running, repeat `kontiki-objectstore import-minio`, or free the space and the ' +

@@ -65,7 +65,8 @@ export async function openDrives(paths: readonly string[], report: Report): Prom
   }
   const [first] = drives;
   if (first === undefined) {
-    throw refusal(`${unusable[0]?.[0]} is no drive of MinIO's: ${unusable[0]?.[1]}`, NAME_ALL);
+    const next = `${NAME_ALL}. If its files are gone, --accept ends the warnings about an import`;
+    throw refusal(`${unusable[0]?.[0]} is no drive of MinIO's: ${unusable[0]?.[1]}`, next);
   }
   const other = drives.find(
     ({ format }) => format.id !== first.format.id || [format, first.format].some(isOfFolders),

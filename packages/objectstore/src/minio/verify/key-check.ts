@@ -218,10 +218,11 @@ export class KeyCheck {
     // Whoever has deleted a version may have meant to erase the whole key.
     const isIntact = [...this.#absences.values()].every((one) => one === 'left-out');
     const position = isIntact ? this.#history.positionOf(version) : KEY_HAS_CHANGED;
-    if (typeof position === 'string') throw unrepaired(problem, position);
-    if (this.#history.mayHideDeletionOf(version) && !this.#isWanted()) {
+    const needsName = this.#history.mayHideDeletionOf(version) && !this.#isWanted();
+    if (needsName && position !== KEY_HAS_CHANGED) {
       throw unreadable(`${problem}, and a client may have deleted its key since. ${NAME_IT}`);
     }
+    if (typeof position === 'string') throw unrepaired(problem, position);
     const refusal = await repairs.restore(this.#entry.key, described, position);
     if (refusal !== undefined) throw unrepaired(problem, refusal);
     await this.#readHistory();

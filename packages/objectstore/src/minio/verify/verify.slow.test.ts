@@ -1,4 +1,5 @@
 /** Compares and repairs imports of a real MinIO's drives (spec: O-100i, O-100j). */
+
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { rmSync } from 'node:fs';
@@ -11,6 +12,7 @@ import type { LostVersions } from '../../rpc/om/imports.js';
 import { ErasureSource } from '../drives/erasure-source.js';
 import { unknownVersion } from '../drives/source.js';
 import { millisecondsOf } from '../drives/values.js';
+import { discardUnfinished } from '../importer.js';
 import { describeVersion } from '../object-fields.js';
 import { acceptImports } from '../records.js';
 import { changesSince, digestOf } from '../state-digest.js';
@@ -217,4 +219,28 @@ test('a bucket whose files have gone before its import or its comparison is name
   assert.ok((await runImport(store, drives)).leftOut.includes('the bucket history'));
   const { leftOut } = await runVerify(store, drives);
   assert.deepEqual(leftOut, ['the bucket history', 'the bucket plain']);
+});
+
+test('a repair with a drive that was missing at the import ends verified', async (t) => {
+  const drives = drivesFor(t, /plain/);
+  await using store = await newStore();
+  rmSync(join(drives[0]!, 'plain/grown'), { recursive: true });
+  assert.deepEqual((await runImport(store, drives.slice(0, 2))).leftOut, ['plain/grown']);
+  const { repaired, leftOut } = await runVerify(store, drives, REPAIR);
+  assert.deepEqual([repaired, leftOut, await importWarnings(store)], [1, [], []]);
+  assert.deepEqual((await runImport(store, drives)).leftOut, []);
+});
+
+test('a waiting bucket that was discarded is missed until its import', async (t) => {
+  const drives = drivesFor(t, /plain|history/);
+  await using store = await newStore();
+  const { om } = store.client.admin.cluster;
+  await runImport(store, drives, { only: ['plain'] });
+  await discardUnfinished(om, () => true);
+  const [after, second] = (await om.call('listOpenImports', { limit: 2 })).items;
+  assert.deepEqual((await om.call('listOpenImports', { after, limit: 2 })).items, [second]);
+  assert.deepEqual(await acceptImports(om, ['plain']), ['plain']);
+  assert.deepEqual(await importWarnings(store), ['ImportIncomplete']);
+  await runImport(store, drives);
+  assert.deepEqual(await importWarnings(store), ['ImportUnverified']);
 });

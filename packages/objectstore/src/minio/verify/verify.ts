@@ -1,5 +1,4 @@
 /** Compares a store with the drives that it has imported, and records the result (spec: O-100i). */
-import { PAGE_SIZE } from '../../client/pages.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
 import { isBucketOf } from '../../rpc/om/imports.js';
@@ -7,7 +6,14 @@ import { importableBuckets, type ReadingOptions, readConfiguration } from '../co
 import type { Source } from '../drives/source.js';
 import { chooseBuckets, openStoppedMinio } from '../inventory.js';
 import { forEachKey } from '../key-tasks.js';
-import { GONE_BEFORE_IMPORT, requireRecords, Tally, unfinishedImports } from '../records.js';
+import {
+  GONE_BEFORE_IMPORT,
+  hasSameVersions,
+  openImports,
+  requireRecords,
+  Tally,
+  unfinishedImports,
+} from '../records.js';
 import type { Report } from '../report.js';
 import { keysOf } from '../survey.js';
 import type { Target } from '../version-writer.js';
@@ -37,6 +43,10 @@ export async function verifyImport(
   // If a pool may be missing, no bucket is verified.
   const ofDrives = new Tally(report);
   const source = await openStoppedMinio(drives, ofDrives.report);
+  if (source.missingDrives > 0) {
+    const text = `only ${source.description} are compared. Name the others if they still exist`;
+    report({ kind: 'note', subject: "MinIO's drives", text });
+  }
   // Settings and users are changed here at will, so they are named and not compared.
   const asNote: Report = (remark) => report({ ...remark, kind: 'note' });
   const { buckets } = await readConfiguration(source, { ...options, report: asNote });
@@ -69,8 +79,7 @@ async function reportGone(
   for (const { source, bucket } of await unfinishedImports(om)) {
     if (source === sourceId && !present.has(bucket)) fail(bucket, GONE_BEFORE_IMPORT);
   }
-  const { items } = await om.call('listOpenImports', { limit: PAGE_SIZE });
-  for (const { source, subject } of items) {
+  for (const { source, subject } of await openImports(om)) {
     if (source !== sourceId || present.has(subject)) continue;
     const { record } = await om.call('getImportRecord', { source, subject });
     if (record?.fingerprint === undefined) continue;
@@ -105,13 +114,14 @@ async function verifyBucket(
   const { masterKeys } = secrets;
   const context = { target, ref, record, masterKeys, repairs, restore, report, signal, onOutcome };
   const keys = keysOf(source, name, report, signal);
-  const fingerprint = await forEachKey(keys, (entry) => {
+  const found = await forEachKey(keys, (entry) => {
     for (const one of unmatched) if (isNamedBy(one, `${name}/${entry.key}`)) unmatched.delete(one);
     return new KeyCheck(context, entry).run();
   });
-  if (!record.fingerprint?.startsWith(`${fingerprint} `)) {
+  if (!hasSameVersions(record, found)) {
     const what = 'it has changed at MinIO since the import, or other drives can be read than then';
-    fail(`${what}. A version that is noted as deleted may never have been imported`);
+    const risk = 'A version that is noted as deleted may never have been imported';
+    fail(`${what}. ${risk}. Copy those that you need, and run --accept --buckets ${name}`);
   }
   await om.call('reviewImport', { ...about, review: tally.review }, { signal });
 }

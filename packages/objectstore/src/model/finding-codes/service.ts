@@ -237,7 +237,7 @@ export const SERVICE_FINDINGS = {
     severity: 'warning',
     fields: ['bucket'],
     meaning:
-      'An import from MinIO runs or was interrupted. Its buckets are hidden, and take space.',
+      'An import from MinIO waits, runs or was interrupted. Its buckets are hidden, and take space.',
     remedy: 'Let it end, repeat `import-minio`, or run `import-minio --discard`.',
     guides: ['import-minio'],
   },

@@ -64,10 +64,11 @@ export const importReviewQueries: SomeQueries<'getImportGap' | 'listOpenImports'
     },
   },
   listOpenImports: {
-    parse: fields({ limit: pageLimit }),
-    async run(reader, { limit }) {
+    parse: fields({ after: v.optional(v.object({ source, subject: name })), limit: pageLimit }),
+    async run(reader, { after, limit }) {
       const items: OpenImport[] = [];
-      const cursor = reader.scan(IMPORT_RECORDS, {});
+      const range = after ? { from: `${recordKey(after.source, after.subject)}\0` } : {};
+      const cursor = reader.scan(IMPORT_RECORDS, range);
       for (let row = await cursor.next(); row && items.length <= limit; row = await cursor.next()) {
         items.push(...openImportOf(reader, ...row));
       }

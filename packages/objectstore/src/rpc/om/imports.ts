@@ -30,6 +30,9 @@ export interface UnfinishedImport {
   readonly fingerprint: string;
 }
 
+/** The fingerprint of an import that only reserves the name of a bucket. */
+export const DEFERRED = 'deferred';
+
 /** It outlives what was imported, so that nothing comes back that was deleted since. */
 export interface ImportRecord {
   readonly finishedMs: number;
@@ -164,6 +167,6 @@ export interface ImportQueries {
   /** The subject of a bucket is its name. */
   getImportRecord(args: { source: string; subject: string }): { record?: ImportRecord };
   getImportGap(args: ImportVersionRef): { state?: ImportGap };
-  /** The first imports that are unverified or incomplete, without those of deleted buckets. */
-  listOpenImports(args: { limit: number }): Page<OpenImport>;
+  /** The imports that are unverified or incomplete, without those of deleted buckets. */
+  listOpenImports(args: { after?: Omit<OpenImport, 'lost'>; limit: number }): Page<OpenImport>;
 }
