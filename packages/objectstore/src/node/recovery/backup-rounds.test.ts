@@ -19,12 +19,14 @@ function setUp(t: TestContext) {
     generation: 1,
     stallMinutes: 0,
     isFailing: false,
+    isFull: false,
   };
   const node = { id: 'a', address: 'a:1', health: 'healthy' };
   const call = async () => ({ members: [node], nodes: [node], masterKeyId: 'k', ...store });
   const send = async (_address: string, { method, args }) => {
     if (method === 'countBackupSteps') return runtime.clock.nowMs();
     if (store.isFailing) throw new StoreError('Unavailable', 'no disk works');
+    if (store.isFull && args.kind === 'index') throw new StoreError('Unavailable', 'ENOSPC');
     if (args.kind !== 'metadata') return;
     const { stallMinutes, generation } = store;
     store.stallMinutes = 0;
@@ -78,4 +80,13 @@ test('a rotation, or the loss of the backups, is followed by a round (O-97c)', a
   store.latest = undefined;
   await pass(3);
   assert.deepEqual(store.minutes, [1, 4, 7]);
+});
+
+test('a round in which a node fails is repeated early, with growing pauses', async (t) => {
+  const { store, pass } = setUp(t);
+  store.isFull = true;
+  await pass(5);
+  store.isFull = false;
+  await pass(20);
+  assert.deepEqual(store.minutes, [1, 2, 4, 8, 23]);
 });

@@ -35,6 +35,8 @@ const MAX_PAUSE_INTERVALS = 4;
 interface Round {
   readonly durationMs: number;
   readonly nextMs: number;
+  /** It doubles with each round in a row that a node has failed, and is otherwise 0. */
+  readonly retryMs: number;
   readonly keyGeneration: number | undefined;
   /** This node's own disks have got a backup. */
   readonly isHere: boolean;
@@ -121,11 +123,15 @@ export class BackupRounds {
     const { metadata, failures } = await backUpToDisks(client, this.#closer.signal, true);
     const durationMs = runtime.clock.nowMs() - startMs;
     const mostMs = durationMs + MAX_PAUSE_INTERVALS * intervalMs;
-    const pauseMs = Math.max(intervalMs, Math.min(PAUSE_RATIO * durationMs, mostMs));
+    // A drive may have been full for a moment, so a round with a failure is repeated early.
+    const retryMs = failures.length > 0 ? Math.max(CHECK_MS, 2 * (this.#last?.retryMs ?? 0)) : 0;
+    const leastMs = Math.min(intervalMs, retryMs || intervalMs);
+    const pauseMs = Math.max(leastMs, Math.min(PAUSE_RATIO * durationMs, mostMs));
     // The check comes a little after its time, and must not miss the round by that much.
     const nextMs = startMs + pauseMs - Math.min(intervalMs, CHECK_MS) / 2;
     if (metadata.length > 0) {
-      this.#last = { durationMs, nextMs, keyGeneration, isHere: metadata.includes(address) };
+      const isHere = metadata.includes(address);
+      this.#last = { durationMs, nextMs, retryMs, keyGeneration, isHere };
       this.#due = undefined;
     }
     // A node whose disks are the cause also reports that in `status`.
