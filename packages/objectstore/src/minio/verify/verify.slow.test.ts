@@ -225,9 +225,10 @@ test('a repair with a drive that was missing at the import ends verified', async
   const drives = drivesFor(t, /plain/);
   await using store = await newStore();
   rmSync(join(drives[0]!, 'plain/grown'), { recursive: true });
-  assert.deepEqual((await runImport(store, drives.slice(0, 2))).leftOut, ['plain/grown']);
+  const lost = ['plain/described', 'plain/grown'];
+  assert.deepEqual((await runImport(store, drives.slice(0, 2))).leftOut, lost);
   const { repaired, leftOut } = await runVerify(store, drives, REPAIR);
-  assert.deepEqual([repaired, leftOut, await importWarnings(store)], [1, [], []]);
+  assert.deepEqual([repaired, leftOut, await importWarnings(store)], [2, [], []]);
   assert.deepEqual((await runImport(store, drives)).leftOut, []);
 });
 
