@@ -28,7 +28,8 @@ const FORBIDDEN = [
 const EXEMPT = [
   /^(cli|testing|ozone|console|minio)\//,
   /^common\/release\.ts$/,
-  /^node\/(platform|embedded|front-ends\/(monitoring|waiting-probes)|ports|post-json)\.ts$/,
+  /^node\/(platform|embedded|front-ends\/(monitoring|waiting-probes))\.ts$/,
+  /^node\/(ports|post-json|provider-io)\.ts$/,
   /^node\/startup\/(folder-looks|mounts|mount-notes)\.ts$/,
   /^node\/gateway\/(machine-threads|thread-main)\.ts$/,
   /^datanode\/threads\/(machine-checksums|checksum-main)\.ts$/,

@@ -3,7 +3,8 @@
  *
  * @module kontiki-console
  */
-export type { Finding, Permissions } from './api/common.js';
+export type { Finding, LoginProvider, Permissions } from './api/common.js';
+export type { BatchRequest, BatchResult, ObjectChange, Selection } from './api/objects.js';
 export type {
   BalancerStatus,
   LossStatus,
@@ -56,6 +57,19 @@ export type {
   StoreStatus,
   VisibleBucket,
 } from './api/store.js';
+export type {
+  AccessAnswer,
+  AccessQuestion,
+  GroupSummary,
+  NameQuery,
+  NewAccount,
+  PolicyRemark,
+  PolicySummary,
+  UserChange,
+  UserRight,
+  UserSource,
+  UserSummary,
+} from './api/users.js';
 export { ConsoleError, type ConsoleErrorReason } from './errors.js';
 export type {
   HttpsOptions,
@@ -67,6 +81,7 @@ export type { Connection } from './server/call.js';
 export type { RunningConsole } from './server/listen.js';
 export { type RaftConsole, startRaftConsole, startStoreConsole } from './start.js';
 export type {
+  ArchiveEntry,
   Credentials,
   ListQuery,
   NewAccessKey,

@@ -1,6 +1,6 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import type { ConsoleInfo, Permissions, SessionInfo } from '../src/api/common.js';
+import type { ConsoleInfo, SessionInfo } from '../src/api/common.js';
 import { bearer, useResource } from './api.js';
 import { Empty, IconButton, Loaded, Name } from './components/basics.js';
 import { dialog, Overlays } from './components/dialog.js';
@@ -9,26 +9,33 @@ import { Login, logIn, logOut } from './login.js';
 import { GroupPage } from './raft/group.js';
 import { GroupsPage } from './raft/groups.js';
 import { TimelinePage } from './raft/timeline.js';
-import { link, type PageProps, route } from './router.js';
+import { link, type May, type PageProps, route } from './router.js';
+import { finishSignIn, isSigningIn } from './sign-in.js';
 import { useShared } from './state.js';
-import { BrowserPage } from './store/browser.js';
 import { BucketsPage } from './store/buckets.js';
-import { KeysPage } from './store/keys.js';
 import { NodesPage } from './store/nodes.js';
-import { ObjectPage } from './store/object.js';
+import { BatchTray } from './store/objects/batches.js';
+import { BrowserPage } from './store/objects/browser.js';
+import { ObjectPage } from './store/objects/object.js';
+import { UploadTray } from './store/objects/uploads.js';
 import { OperationsPage } from './store/operations.js';
 import { OverviewPage } from './store/overview.js';
 import { SettingsPage } from './store/settings/page.js';
 import { ChangesPage, SnapshotsPage } from './store/snapshots.js';
-import { UploadTray } from './store/uploads.js';
+import { ExplainPage } from './store/users/explain.js';
+import { UserGroupsPage, UsersPage } from './store/users/holders.js';
+import { KeysPage } from './store/users/keys.js';
+import { PoliciesPage } from './store/users/policies.js';
 
 interface Section {
   readonly label: string;
   readonly icon: IconName;
-  readonly needs?: keyof Permissions;
+  readonly isOffered?: (session: SessionInfo, may: May) => boolean;
   /** The navigation leads to the first one. */
   readonly pages: Readonly<Record<string, ComponentType<PageProps>>>;
 }
+
+const seesCluster = ({ permissions }: SessionInfo): boolean => permissions.viewCluster;
 
 const SECTIONS: Record<ConsoleInfo['kind'], readonly Section[]> = {
   raft: [
@@ -36,7 +43,7 @@ const SECTIONS: Record<ConsoleInfo['kind'], readonly Section[]> = {
     { label: 'Timeline', icon: 'clock', pages: { timeline: TimelinePage } },
   ],
   store: [
-    { label: 'Overview', icon: 'pulse', needs: 'viewCluster', pages: { overview: OverviewPage } },
+    { label: 'Overview', icon: 'pulse', isOffered: seesCluster, pages: { overview: OverviewPage } },
     {
       label: 'Buckets',
       icon: 'bucket',
@@ -49,14 +56,43 @@ const SECTIONS: Record<ConsoleInfo['kind'], readonly Section[]> = {
         changes: ChangesPage,
       },
     },
-    { label: 'Nodes', icon: 'server', needs: 'viewCluster', pages: { nodes: NodesPage } },
+    { label: 'Nodes', icon: 'server', isOffered: seesCluster, pages: { nodes: NodesPage } },
     {
       label: 'Operations',
       icon: 'sliders',
-      needs: 'viewCluster',
+      isOffered: seesCluster,
       pages: { operations: OperationsPage },
     },
-    { label: 'Access keys', icon: 'key', needs: 'manageKeys', pages: { keys: KeysPage } },
+    {
+      label: 'Users',
+      icon: 'user',
+      isOffered: (_, may) => may('listUsers'),
+      pages: { users: UsersPage },
+    },
+    {
+      label: 'Groups',
+      icon: 'groups',
+      isOffered: (_, may) => may('listGroups'),
+      pages: { groups: UserGroupsPage },
+    },
+    {
+      label: 'Policies',
+      icon: 'file',
+      isOffered: (_, may) => may('listPolicies'),
+      pages: { policies: PoliciesPage },
+    },
+    {
+      label: 'Explain',
+      icon: 'search',
+      isOffered: (_, may) => may('explain'),
+      pages: { explain: ExplainPage },
+    },
+    {
+      label: 'Access keys',
+      icon: 'key',
+      isOffered: ({ permissions }, may) => permissions.manageKeys || may('listOwnAccounts'),
+      pages: { keys: KeysPage },
+    },
   ],
 };
 
@@ -69,6 +105,7 @@ function takeToken(): void {
   void logIn({ token });
 }
 takeToken();
+finishSignIn();
 addEventListener('hashchange', takeToken);
 for (const shared of [route, bearer]) shared.subscribe(() => dialog.set(undefined));
 
@@ -77,10 +114,11 @@ export function App() {
   const token = useShared(bearer);
   const kind = useRef<ConsoleInfo['kind'] | undefined>(undefined);
   kind.current ??= info.data?.kind;
-  if (kind.current === undefined)
+  const isWaiting = useShared(isSigningIn);
+  if (kind.current === undefined || isWaiting)
     return (
       <main class="login">
-        <Loaded resource={info}>{() => null}</Loaded>
+        <Loaded resource={isWaiting ? {} : info}>{() => null}</Loaded>
       </main>
     );
   return token === '' ? <Login kind={kind.current} /> : <Session key={token} kind={kind.current} />;
@@ -100,8 +138,9 @@ function Session({ kind }: ConsoleInfo) {
 
 function Shell({ kind, session }: ConsoleInfo & { session: SessionInfo }) {
   const { page, params } = useShared(route);
-  const { user, permissions } = session;
-  const sections = SECTIONS[kind].filter(({ needs }) => needs === undefined || permissions[needs]);
+  const { user, displayName = user, permissions, rights = [] } = session;
+  const may: May = (right) => rights.includes(right);
+  const sections = SECTIONS[kind].filter(({ isOffered }) => isOffered?.(session, may) ?? true);
   const firstPageOf = (section?: Section) => Object.keys(section?.pages ?? {})[0] ?? '';
   const name = page || firstPageOf(sections[0]);
   const active = sections.find(({ pages }) => Object.hasOwn(pages, name));
@@ -133,18 +172,23 @@ function Shell({ kind, session }: ConsoleInfo & { session: SessionInfo }) {
           ))}
         </nav>
         <div class="account">
-          <Name text={user ?? (permissions.changeCluster ? 'Changes allowed' : 'Read-only')} />
+          <Name
+            text={displayName ?? (permissions.changeCluster ? 'Changes allowed' : 'Read-only')}
+          />
           <IconButton icon="leave" label="Log out" onClick={() => void logOut()} />
         </div>
       </aside>
       <main ref={main} tabIndex={-1}>
         {Page ? (
-          <Page key={place} params={params} permissions={permissions} />
+          <Page key={place} params={params} permissions={permissions} user={user ?? ''} may={may} />
         ) : (
           <Empty icon="search" title="There is no such page" />
         )}
       </main>
-      <UploadTray />
+      <div class="trays">
+        <BatchTray />
+        <UploadTray />
+      </div>
       <Overlays />
     </div>
   );

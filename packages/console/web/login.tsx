@@ -1,6 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ConsoleInfo } from '../src/api/common.js';
 import { bearer, loginNotice, request, toApiError } from './api.js';
+import { Name } from './components/basics.js';
+import { ProviderButtons } from './sign-in.js';
 import { useShared } from './state.js';
 
 export async function logIn(credentials: object): Promise<void> {
@@ -16,8 +18,11 @@ export async function logIn(credentials: object): Promise<void> {
 }
 
 export async function logOut(): Promise<void> {
-  // If the console is gone, so are its sessions.
-  await request('DELETE', 'session').catch(() => undefined);
+  loginNotice.set('');
+  await request('DELETE', 'session').catch((error) => {
+    const { status, message } = toApiError(error);
+    if (status !== 401) loginNotice.set(`Only this browser is logged out. ${message}`);
+  });
   bearer.set('');
 }
 
@@ -69,12 +74,13 @@ export function Login({ kind }: ConsoleInfo) {
         </label>
         {notice && (
           <p class="problem" role="alert">
-            {notice}
+            <Name text={notice} />
           </p>
         )}
         <button type="submit" class="primary" disabled={isBusy}>
           Log in
         </button>
+        {kind === 'store' && <ProviderButtons />}
       </form>
     </main>
   );

@@ -2,6 +2,7 @@ import 'uplot/dist/uPlot.min.css';
 import './styles/base.css';
 import './styles/layout.css';
 import './styles/components.css';
+import './styles/store.css';
 import { render } from 'preact';
 import { App } from './app.js';
 

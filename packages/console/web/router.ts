@@ -1,4 +1,5 @@
 import type { Permissions } from '../src/api/common.js';
+import type { UserRight } from '../src/api/users.js';
 import { Shared } from './state.js';
 
 export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>;
@@ -8,9 +9,13 @@ export interface Route {
   readonly params: URLSearchParams;
 }
 
+export type May = (right: UserRight) => boolean;
+
 export interface PageProps {
   readonly params: URLSearchParams;
   readonly permissions: Permissions;
+  readonly user: string;
+  readonly may: May;
 }
 
 /** Names travel in the query, where no `..` or `/` is special. */
@@ -30,3 +35,6 @@ function current(): Route {
 
 export const route = new Shared(current());
 addEventListener('hashchange', () => route.set(current()));
+
+/** The console's address as the browser has it, with the path of any proxy. */
+export const pageUrl = (): string => new URL('.', location.href).href;

@@ -6,6 +6,7 @@
  */
 export type { Credentials } from './client/access/access-keys.js';
 export type { Declarations, DeclaredBucket, DeclaredKey } from './client/access/declarations.js';
+export type { DeclaredGroup, DeclaredUser } from './client/access/declared-users.js';
 export type { DeclaredWebhook } from './client/access/declared-webhooks.js';
 export type { AccessExplanation, AccessQuestion } from './client/access/explain.js';
 export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './client/admin/admin.js';
@@ -43,6 +44,7 @@ export type { ClusterStatus, Finding, FindingFields, NodeSummary } from './clien
 export type { StopCheck } from './client/status/stop-check.js';
 export type { DatanodeSettings } from './datanode/index.js';
 export type { Group, NamedPolicy } from './model/access/identities.js';
+export type { Provider } from './model/access/providers.js';
 export type { BlockId, BlockRef, NodeRef, Pipeline } from './model/blocks.js';
 export { type ErrorDetails, isStoreError, type Reason, StoreError } from './model/errors.js';
 export type { BucketEvent, EventName } from './model/events.js';

@@ -1,4 +1,5 @@
 /** The JSON API, as the server and the web application both see it. Times are in milliseconds. */
+import type { UserRight } from './users.js';
 
 /** A problem and the recommended next step. */
 export interface Finding {
@@ -27,6 +28,15 @@ export interface SessionInfo {
   /** Null after a login with the token. */
   readonly user: string | null;
   readonly permissions: Permissions;
+  /** Of a user who has signed in through a provider. */
+  readonly displayName?: string | undefined;
+  readonly rights?: readonly UserRight[] | undefined;
+}
+
+/** An OpenID provider, for its button. */
+export interface LoginProvider {
+  readonly name: string;
+  readonly displayName: string;
 }
 
 /** The body of every failure. */

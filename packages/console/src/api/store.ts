@@ -172,7 +172,11 @@ export interface BucketSummary {
 
 /** A bucket beside its keys. Another user's has no owner, age and usage. */
 export type VisibleBucket = Pick<BucketSummary, 'name' | 'versioning' | 'isPublic' | 'canWrite'> &
-  Partial<BucketSummary>;
+  Partial<BucketSummary> & {
+    /** What the page offers for the folder or the object. Default: `canWrite`. */
+    readonly canDelete?: boolean;
+    readonly canDeleteVersions?: boolean;
+  };
 
 export interface ObjectSummary {
   readonly key: string;
@@ -205,6 +209,10 @@ export interface ObjectReport {
         /** Each of these two is absent if it is not set, or if the access key may not read it. */
         readonly retention?: { readonly mode: RetentionMode; readonly untilMs: number };
         readonly hasLegalHold?: boolean;
+        /** For an `ObjectChange`. */
+        readonly revision?: string;
+        /** What the page offers to edit. */
+        readonly editable?: readonly ('tags' | 'retention' | 'legalHold' | 'bypass')[];
       })
     | null;
   /** The newest ones first; empty without versioning. */
@@ -231,5 +239,11 @@ export interface AccessKeySummary {
   readonly parentId?: string;
   /** It is disabled, or has expired. */
   readonly isUnusable?: boolean;
+  readonly isDisabled?: boolean;
+  /** Of a service account, or of a user who signs in through a provider. */
+  readonly name?: string;
+  readonly expiresMs?: number;
+  /** The named policies that are attached to it. */
+  readonly policies?: readonly string[];
   readonly createdMs: number;
 }

@@ -15,22 +15,26 @@ export interface Backend<Session> {
   /** Undefined if the credentials are wrong. */
   logIn(call: Call): Promise<Session | undefined>;
   /** The session of a bearer token that no login has issued. */
-  sessionOf?(bearer: string): Session | undefined;
+  sessionOf?(bearer: string, call: Call): Session | undefined | Promise<Session | undefined>;
+  logOut?(session: Session, call: Call): Promise<void>;
   describe(session: Session, call: Call): Promise<SessionInfo>;
   /** By method and path. The result is sent as JSON. `LoginRequired` ends the session. */
   readonly routes: Readonly<Record<string, (call: Call, session: Session) => unknown>>;
   /** Routes that check a credential of their own, and write their own reply. */
   readonly ticketRoutes?: Readonly<Record<string, (call: Call) => Promise<void>>>;
+  /** The same for those that a link on another site may lead to. */
+  readonly linkRoutes?: Readonly<Record<string, (call: Call) => Promise<void>>>;
 }
 
-const SESSION_MS = 12 * 3_600_000;
-const MAX_SESSIONS = 1000;
+export const SESSION_MS = 12 * 3_600_000;
+export const MAX_SESSIONS = 1000;
 /** For each address. */
 const MAX_FAILED_LOGINS = 10;
 const FAILED_LOGINS_MS = 60_000;
 
 const ASSETS = new Map([
   ['/', ['index.html', 'text/html; charset=utf-8']],
+  ['/oauth_callback', ['index.html', 'text/html; charset=utf-8']],
   ['/app.js', ['app.js', 'text/javascript; charset=utf-8']],
   ['/app.css', ['app.css', 'text/css; charset=utf-8']],
   ['/icon.svg', ['icon.svg', 'image/svg+xml']],
@@ -71,10 +75,11 @@ export class App<Session> implements RequestHandler {
       const [file, type] = asset;
       return call.send(200, type, await readFile(new URL(`../web/${file}`, import.meta.url)));
     }
-    checkOrigin(request);
-    checkChange(request);
     const route = `${request.method} ${path}`;
-    const byTicket = this.#backend.ticketRoutes?.[route];
+    const byLink = this.#backend.linkRoutes?.[route];
+    if (byLink === undefined) checkOrigin(request);
+    checkChange(request);
+    const byTicket = byLink ?? this.#backend.ticketRoutes?.[route];
     if (byTicket !== undefined) return await byTicket(call);
     call.sendJson(200, (await this.#answer(route, call)) ?? {});
   }
@@ -83,10 +88,14 @@ export class App<Session> implements RequestHandler {
     const backend = this.#backend;
     if (route === 'GET /api/info') return { kind: backend.kind } satisfies ConsoleInfo;
     if (route === 'POST /api/session') return await this.#logIn(call);
-    const session = this.#sessions.get(call.bearer) ?? backend.sessionOf?.(call.bearer);
+    const session =
+      this.#sessions.get(call.bearer) ?? (await backend.sessionOf?.(call.bearer, call));
     if (session === undefined) throw new ConsoleError('LoginRequired', 'Log in first.');
     if (route === 'GET /api/session') return await backend.describe(session, call);
-    if (route === 'DELETE /api/session') return this.#sessions.delete(call.bearer);
+    if (route === 'DELETE /api/session') {
+      this.#sessions.delete(call.bearer);
+      return await backend.logOut?.(session, call);
+    }
     const run = backend.routes[route];
     if (run !== undefined) return await run(call, session);
     throw new ConsoleError('NotFound', 'There is no such route. See the manual of the console.');

@@ -6,6 +6,8 @@ import { ConsoleError } from '../errors.js';
 const MAX_JSON_BYTES = 64 * 1024;
 
 export const name = v.pipe(v.string(), v.minLength(1), v.maxLength(1024));
+export const prefix = v.optional(v.pipe(v.string(), v.maxLength(1024)), '');
+export const cursor = v.optional(v.pipe(v.string(), v.maxLength(8192)));
 export const confirm = v.literal(true);
 
 /** A whole number in a query string. */
@@ -116,6 +118,17 @@ export class Call {
       throw new ConsoleError('BadRequest', 'The body is not JSON. Correct it.', { cause });
     }
     return parse(schema, value);
+  }
+
+  /** The console's address with a final slash. Only the page knows a proxy's path, and says it. */
+  baseUrl(page: string | undefined): string {
+    const { isSecure, forwardedProto } = this.connection;
+    const { host } = this.request.headers;
+    const given = page ?? `${isSecure || forwardedProto === 'https' ? 'https' : 'http'}://${host}`;
+    const url = /^https?:/.test(given) && URL.canParse(given) ? new URL('.', given) : undefined;
+    if (url && url.host === new URL(`${url.protocol}//${host}`).host)
+      return url.origin + url.pathname;
+    throw new ConsoleError('BadRequest', '"page" is no address of this console. Correct it.');
   }
 
   send(status: number, type: string, body: string | Buffer): void {

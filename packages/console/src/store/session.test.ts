@@ -9,11 +9,7 @@ test('an outage leaves only the last known account, and does not undo a revocati
   const connection = { address: '127.0.0.1', isSecure: false };
   const outage = () => Promise.reject(new ConsoleError('Unavailable', 'no majority'));
   let reply: () => Promise<StoreAccount | undefined> = outage;
-  const session = new StoreSession(
-    { authenticate: () => reply() },
-    { id: 'a', secret: 'b' },
-    account,
-  );
+  const session = new StoreSession(() => reply(), account);
   assert.equal(await session.lastKnownAccount(connection), account);
   await assert.rejects(session.account(connection), { reason: 'Unavailable' });
   reply = () => Promise.resolve(undefined);

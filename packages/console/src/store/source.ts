@@ -1,5 +1,6 @@
 /** What an object store gives the console. Its refusals are ConsoleErrors. */
-import type { Permissions } from '../api/common.js';
+import type { LoginProvider, Permissions } from '../api/common.js';
+import type { BatchRequest, BatchResult, ObjectChange, Selection } from '../api/objects.js';
 import type { StoreOperation } from '../api/operations.js';
 import type { BucketSettings, SettingRequest } from '../api/settings.js';
 import type { SnapshotSource } from '../api/snapshots.js';
@@ -13,6 +14,7 @@ import type {
   Page,
   StoreStatus,
 } from '../api/store.js';
+import type { UserSource } from '../api/users.js';
 import type { Connection } from '../server/call.js';
 
 export interface Credentials {
@@ -34,6 +36,8 @@ export interface ListQuery {
   readonly limit: number;
   /** Also lists earlier versions and delete markers. */
   readonly versions: boolean;
+  /** Lists only the newest version of each key, also if that is a delete marker. */
+  readonly deleted?: boolean;
 }
 
 export interface UploadRequest extends Omit<ObjectName, 'versionId'> {
@@ -46,8 +50,16 @@ export interface UploadRequest extends Omit<ObjectName, 'versionId'> {
 
 export interface ObjectContent {
   readonly size: number;
+  readonly contentType?: string | undefined;
   read(): AsyncIterable<Uint8Array>;
+  /** `end` is exclusive. Without this method there is no preview. */
+  readRange?(start: number, end: number): AsyncIterable<Uint8Array>;
 }
+
+/** An object for an archive, or the reason why it is left out. */
+export type ArchiveEntry =
+  | { readonly key: string; readonly modifiedMs: number; readonly content: ObjectContent }
+  | { readonly key: string; readonly problem: string };
 
 export interface ShareRequest extends ObjectName {
   readonly seconds: number;
@@ -57,7 +69,15 @@ export interface ShareRequest extends ObjectName {
 
 export type NewAccessKey = Omit<
   AccessKeySummary,
-  'id' | 'createdMs' | 'hasPolicy' | 'parentId' | 'isUnusable'
+  | 'id'
+  | 'createdMs'
+  | 'hasPolicy'
+  | 'parentId'
+  | 'isUnusable'
+  | 'isDisabled'
+  | 'name'
+  | 'expiresMs'
+  | 'policies'
 >;
 
 /**
@@ -67,6 +87,19 @@ export type NewAccessKey = Omit<
 export interface StoreAccount {
   readonly user: string;
   readonly permissions: Permissions;
+  /** Present if the user has signed in through a provider. */
+  readonly displayName?: string | undefined;
+  readonly users?: UserSource;
+  /** Ends all sessions that such a user has in the console. */
+  signOut?(): Promise<void>;
+  /**
+   * A token for `StoreSource.resume`, which carries `scope`. It ends with the access key. Unless it
+   * is for others, it also ends with the session.
+   */
+  delegate?(
+    scope: string,
+    terms: { readonly seconds: number; readonly isForOthers?: boolean },
+  ): Promise<string>;
 
   /** Resolves within seconds, also without a majority. */
   status(): Promise<StoreStatus>;
@@ -89,6 +122,10 @@ export interface StoreAccount {
   upload(request: UploadRequest, signal: AbortSignal): Promise<void>;
   download(name: ObjectName, signal: AbortSignal): Promise<ObjectContent>;
   deleteObject(name: ObjectName): Promise<void>;
+  changeObject?(change: ObjectChange): Promise<void>;
+  changeBatch?(request: BatchRequest): Promise<BatchResult>;
+  /** Resolves once it is known that the folders may be listed. */
+  openArchive?(selection: Selection, signal: AbortSignal): Promise<AsyncIterable<ArchiveEntry>>;
   /** A URL from which anyone can download the object, for a time. */
   share(request: ShareRequest): Promise<string>;
 
@@ -108,4 +145,20 @@ export interface StoreSource {
     timeoutMs: number,
     connection?: Connection,
   ): Promise<StoreAccount | undefined>;
+  /** The same for a token of `finishSignIn` or `delegate`, on any node. */
+  resume?(
+    token: string,
+    timeoutMs: number,
+    connection: Connection,
+  ): Promise<{ readonly account: StoreAccount; readonly scope: string | undefined } | undefined>;
+  /** Whether shared links have a configured address, which browsers reach from anywhere. */
+  readonly hasPublicGateway?: boolean;
+  listProviders?(): Promise<readonly LoginProvider[]>;
+  /** The browser keeps `sealed`, and goes to `url`. */
+  beginSignIn?(
+    provider: string,
+    redirectUri: string,
+  ): Promise<{ readonly url: string; readonly sealed: string }>;
+  /** Takes the query with which the provider has sent the browser back. Resolves to a token. */
+  finishSignIn?(sealed: string, query: string): Promise<string>;
 }

@@ -1,77 +1,139 @@
 import { pipeline } from 'node:stream/promises';
 import * as v from 'valibot';
+import type { Preview } from '../api/objects.js';
 import { ConsoleError } from '../errors.js';
-import { type Call, name } from '../server/call.js';
-import { ExpiringMap } from '../server/tokens.js';
-import type { StoreSession } from './session.js';
-import type { ObjectName } from './source.js';
+import { type Call, name, prefix } from '../server/call.js';
+import { attachmentOf, previewKindOf, sendAttachment, sendPreview } from './content.js';
+import { object } from './object-routes.js';
+import { offered, type StoreSession } from './session.js';
+import type { StoreSource } from './source.js';
+import { endedLink, type Scope, Tickets } from './tickets.js';
 
-const MAX_TRANSFERS = 8;
-const TICKET_MS = 60_000;
-const UPLOAD = {
+/** Of each kind at a time. Shared links have their own, since anybody may hold one. */
+const LIMITS = { transfers: 8, archives: 2, 'shared downloads': 32 };
+const MAX_SHARE_SECONDS = 7 * 86_400;
+
+const UPLOAD = { bucket: name, key: name, replace: v.optional(v.picklist(['true', 'false'])) };
+const OBJECT = v.strictObject(object);
+const SELECTION = v.strictObject({
   bucket: name,
-  key: name,
-  replace: v.optional(v.picklist(['true', 'false'])),
-};
+  prefix,
+  names: v.pipe(v.array(name), v.minLength(1), v.maxLength(1000)),
+});
+const SHARE = v.strictObject({
+  ...object,
+  seconds: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_SHARE_SECONDS)),
+  page: v.optional(name),
+});
 
-/** A `Content-Disposition` that saves the key under its last segment. */
-export function attachmentOf(key: string): string {
-  const file = key.split('/').findLast((part) => part !== '') ?? 'download';
-  const plain = file.replace(/[\p{Cc}\p{Cs}\p{Bidi_Control}\\]/gu, '_');
-  const percent = (one: string) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`;
-  return `attachment; filename*=UTF-8''${encodeURIComponent(plain).replace(/['()*]/g, percent)}`;
+/** Behind a proxy or a published port, the node cannot know where browsers reach its gateway. */
+function isDirect({ request, connection }: Call, baseUrl: string): boolean {
+  const { port, protocol } = new URL(baseUrl);
+  const isOwnPort = Number(port || (protocol === 'https:' ? 443 : 80)) === request.socket.localPort;
+  return isOwnPort && (connection.forwardedFor ?? connection.forwardedProto) === undefined;
 }
 
-/** Uploads and downloads. A browser downloads by navigating, with a ticket for a login. */
+/** Uploads and downloads. A preparation fails for what a download would, so a page can say it. */
 export class Transfers {
-  readonly #tickets = new ExpiringMap<[StoreSession, ObjectName]>(TICKET_MS, 1000);
-  #active = 0;
+  readonly #store: StoreSource;
+  readonly #tickets: Tickets;
+  readonly #free = { ...LIMITS };
+
+  constructor(store: StoreSource) {
+    this.#store = store;
+    this.#tickets = new Tickets(store);
+  }
 
   async upload(call: Call, session: StoreSession): Promise<void> {
     const { bucket, key, replace } = call.query(UPLOAD);
     const account = await session.account(call.connection);
     const contentType = call.request.headers['content-type'];
     const request = { bucket, key, contentType, body: call.body, replace: replace === 'true' };
-    await this.#limited(() => account.upload(request, call.signal));
+    await this.#limited('transfers', () => account.upload(request, call.signal));
   }
 
-  /** Fails now for what the download would fail for, while the page can still show it. */
-  async prepare(call: Call, session: StoreSession, object: ObjectName): Promise<{ url: string }> {
+  async prepareDownload(call: Call, session: StoreSession): Promise<{ url: string }> {
+    const object = await call.json(OBJECT);
     const account = await session.account(call.connection);
-    await this.#limited(() => account.download(object, call.signal));
-    return { url: `/api/store/content?ticket=${this.#tickets.issue([session, object])}` };
+    await this.#limited('transfers', () => account.download(object, call.signal));
+    return await this.#tickets.issue(session, account, { kind: 'download', object });
   }
 
-  /** Whatever its type, the content is an attachment that no browser renders or runs. */
-  async download(call: Call): Promise<void> {
-    const { ticket } = call.query({ ticket: name });
-    const [session, object] = this.#tickets.get(ticket) ?? [];
-    this.#tickets.delete(ticket);
-    if (session === undefined || object === undefined) {
-      throw new ConsoleError('Forbidden', 'This link is used up. Start the download again.');
+  async prepareArchive(call: Call, session: StoreSession): Promise<{ url: string }> {
+    const selection = await call.json(SELECTION);
+    const account = await session.account(call.connection);
+    await this.#limited('archives', () => offered(account.openArchive?.(selection, call.signal)));
+    return await this.#tickets.issue(session, account, { kind: 'archive', selection });
+  }
+
+  async preparePreview(call: Call, session: StoreSession): Promise<Preview> {
+    const object = await call.json(OBJECT);
+    const account = await session.account(call.connection);
+    const kind = previewKindOf(
+      object.key,
+      await this.#limited('transfers', () => account.download(object, call.signal)),
+    );
+    return {
+      kind,
+      ...(kind && (await this.#tickets.issue(session, account, { kind: 'preview', object }))),
+    };
+  }
+
+  async share(call: Call, session: StoreSession): Promise<{ url: string; expiresMs: number }> {
+    const { seconds, page, ...object } = await call.json(SHARE);
+    const account = await session.account(call.connection);
+    const baseUrl = call.baseUrl(page);
+    const expiresMs = Date.now() + 1000 * seconds;
+    if (this.#store.hasPublicGateway || isDirect(call, baseUrl) || !account.delegate) {
+      return {
+        url: await account.share({ ...object, seconds, hostname: call.hostname }),
+        expiresMs,
+      };
     }
-    const content = await (await session.account(call.connection)).download(object, call.signal);
-    await this.#limited(() => {
-      call.response.writeHead(200, {
-        'content-type': 'application/octet-stream',
-        'content-length': content.size,
-        'content-disposition': attachmentOf(object.key),
-        'content-security-policy': "default-src 'none'; sandbox",
-      });
-      return pipeline(content.read(), call.response);
+    await account.download(object, call.signal);
+    const scope: Scope = { kind: 'share', object };
+    const ticket = await account.delegate(JSON.stringify(scope), { seconds, isForOthers: true });
+    return { url: `${baseUrl}api/store/shared?ticket=${ticket}`, expiresMs };
+  }
+
+  async send(call: Call): Promise<void> {
+    const [account, scope] = await this.#tickets.redeem(call);
+    if (scope.kind === 'share') throw endedLink();
+    if (scope.kind !== 'archive') {
+      const content = await account.download(scope.object, call.signal);
+      const send = scope.kind === 'preview' ? sendPreview : sendAttachment;
+      return await this.#limited('transfers', () => send(call, scope.object.key, content));
+    }
+    const { bucket, prefix, names } = scope.selection;
+    const { zipOf } = await import('./archive.js');
+    const entries = await offered(account.openArchive?.(scope.selection, call.signal));
+    await this.#limited('archives', () => {
+      const path = `${bucket}/${prefix}${names.length === 1 ? names[0] : ''}`;
+      call.response.writeHead(200, attachmentOf(`${path.replace(/\/$/, '')}.zip`));
+      return pipeline(zipOf(entries, prefix), call.response);
     });
   }
 
-  async #limited<Result>(transfer: () => Promise<Result>): Promise<Result> {
-    if (this.#active >= MAX_TRANSFERS) {
-      const what = `The console already runs ${MAX_TRANSFERS} transfers`;
+  async sendShared(call: Call): Promise<void> {
+    const [account, scope] = await this.#tickets.redeem(call);
+    if (scope.kind !== 'share') throw endedLink();
+    const content = await account.download(scope.object, call.signal);
+    await this.#limited('shared downloads', () => sendAttachment(call, scope.object.key, content));
+  }
+
+  async #limited<Result>(
+    kind: keyof typeof LIMITS,
+    transfer: () => Promise<Result>,
+  ): Promise<Result> {
+    if (this.#free[kind] === 0) {
+      const what = `The console already runs ${LIMITS[kind]} ${kind}`;
       throw new ConsoleError('TooManyRequests', `${what}. Try again later, or use an S3 client.`);
     }
-    this.#active++;
+    this.#free[kind]--;
     try {
       return await transfer();
     } finally {
-      this.#active--;
+      this.#free[kind]++;
     }
   }
 }

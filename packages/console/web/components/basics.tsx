@@ -72,12 +72,19 @@ export const Stat = ({
   </div>
 );
 
+/** Lets a keyboard reach what scrolls. */
+export const SCROLLABLE = { tabIndex: 0 };
+
 const COLUMNS: Readonly<Record<string, string>> = { '#': 'number', '@': 'when' };
 
 /** A heading starts with `#` for numbers, with `@` for dates, and with `_` if it is not shown. */
-export const Table = ({ head, children }: Parent & { head: readonly string[] }) => (
-  <div class="scroll">
-    <table>
+export const Table = ({
+  head,
+  stacks,
+  children,
+}: Parent & { head: readonly string[]; stacks?: boolean }) => (
+  <div class="scroll" {...SCROLLABLE}>
+    <table class={stacks ? 'stacked' : ''}>
       <thead>
         <tr>
           {head.map((text) => (
@@ -202,4 +209,21 @@ export const IconButton = (props: { icon: IconName; label: string; onClick(): vo
   >
     <Icon name={props.icon} />
   </button>
+);
+
+export const NewButton = (props: { label: string; onClick(): void }) => (
+  <button type="button" class="primary" onClick={() => props.onClick()}>
+    <Icon name="plus" />
+    {props.label}
+  </button>
+);
+
+/** Several lines that a user or a server chose. */
+export const Document = ({ text }: { text: string }) => (
+  <pre class="mono document" {...SCROLLABLE}>
+    {text
+      .split(/\r\n?|\n/)
+      .map((line) => visible(line.replaceAll('\t', '  ')))
+      .join('\n')}
+  </pre>
 );

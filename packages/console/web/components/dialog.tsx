@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { reload, toApiError } from '../api.js';
+import { ApiError, reload, toApiError } from '../api.js';
 import { Shared, useShared } from '../state.js';
 import { Name } from './basics.js';
 
@@ -12,7 +12,7 @@ export interface DialogSpec {
   readonly action?: {
     readonly label: string;
     readonly isDangerous?: boolean;
-    /** Resolves to a message of success, or to the next dialog. */
+    /** Resolves to a message of success, which may be empty, or to the next dialog. */
     run(fields: FormData): Promise<string | DialogSpec>;
   };
 }
@@ -55,7 +55,7 @@ function Dialog({ spec }: { spec: DialogSpec }) {
     try {
       const result = await action.run(new FormData(form));
       close();
-      if (typeof result === 'string') toast.set({ text: result });
+      if (typeof result === 'string') toast.set(result ? { text: result } : undefined);
       else dialog.set(result);
     } catch (error) {
       const { message } = toApiError(error);
@@ -105,6 +105,33 @@ function Dialog({ spec }: { spec: DialogSpec }) {
   );
 }
 
+/** If the store warns of the change, this resolves to a dialog that shows the warning. */
+export async function confirming(
+  title: string,
+  send: (confirm: boolean) => Promise<string>,
+): Promise<string | DialogSpec> {
+  try {
+    return await send(false);
+  } catch (error) {
+    if (!(error instanceof ApiError && error.needsConfirmation)) throw error;
+    return {
+      title,
+      body: (
+        <>
+          <p class="problem">
+            <Name text={error.message} />
+          </p>
+          <Check label="I understand this" name="isUnderstood" isRequired />
+        </>
+      ),
+      action: { label: 'Confirm', isDangerous: true, run: () => send(true) },
+    };
+  }
+}
+
+export const showFailure = (error: unknown): void =>
+  toast.set({ text: toApiError(error).message, isError: true });
+
 export const textOf = (fields: FormData, name: string): string =>
   String(fields.get(name) ?? '').trim();
 
@@ -114,15 +141,17 @@ export const Field = (props: {
   hint?: string;
   value?: string | undefined;
   isOptional?: boolean;
+  type?: 'password' | 'datetime-local';
 }) => (
   <label class="field">
     <span>{props.label}</span>
     <input
+      type={props.type as 'text'}
       name={props.name}
       defaultValue={props.value ?? ''}
       placeholder={props.hint ?? ''}
       required={!props.isOptional}
-      autocomplete="off"
+      autocomplete={props.type === 'password' ? 'new-password' : 'off'}
       autocapitalize="off"
       spellcheck={false}
     />

@@ -17,6 +17,8 @@ const PATHS = {
   alert: 'M12 4 3 20h18zM12 10v4M12 17h.01',
   search: 'M11 4a7 7 0 1 0 0 14 7 7 0 0 0 0-14M16 16l4 4',
   sliders: 'M4 7h9M17 7h3M4 17h3M11 17h9M13 4h4v6h-4zM7 14h4v6H7z',
+  user: 'M12 4a4 4 0 1 0 0 8 4 4 0 0 0 0-8M4 21c0-8 16-8 16 0',
+  undo: 'M9 5 4 10l5 5M4 10h11a5 5 0 0 1 0 10h-4',
   leave: 'M10 4H5v16h5M10 12h10M16 8l4 4-4 4',
 };
 

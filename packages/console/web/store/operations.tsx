@@ -96,7 +96,7 @@ const Losses = ({ losses }: { losses: readonly LossStatus[] | undefined }) => (
     {losses === undefined ? (
       <p class="line">This is unknown until the OM replies and the SCM has reviewed all data.</p>
     ) : (
-      <Table head={['Loss of', 'Result', 'Why']}>
+      <Table head={['Loss of', 'Result', 'Why']} stacks>
         {losses.map((loss) => (
           <tr key={loss.zone ?? ''}>
             <td class="strong">

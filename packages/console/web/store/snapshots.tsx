@@ -17,7 +17,7 @@ import { Icon } from '../components/icon.js';
 import { Pager, usePaging } from '../components/pager.js';
 import { bytes, capitalized, count, date, duration } from '../format.js';
 import { link, type PageProps } from '../router.js';
-import { Crumbs } from './object-actions.js';
+import { Crumbs } from './objects/object-actions.js';
 
 const TONES = {
   created: 'good',

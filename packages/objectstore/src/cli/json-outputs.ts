@@ -2,6 +2,7 @@
  * What each command prints with `--json`. `npm run generate` turns these types and their comments
  * into docs/objectstore/json.md. A released field stays.
  */
+
 import type { AccessExplanation } from '../client/access/explain.js';
 import type { AccessKeyInfo } from '../client/admin/admin.js';
 import type { DiskBackupReport } from '../client/admin/backup.js';
@@ -31,6 +32,7 @@ import type { RoleName } from '../rpc/api/node-api.js';
 import type { Written } from '../rpc/api/om-api.js';
 import type { WaitingEvent, WebhookStatus } from '../rpc/api/protection-api.js';
 import type { DiskReport } from '../rpc/api/scm-api.js';
+import type { ProviderStatus, TokenReport } from '../rpc/om/sign-ins.js';
 
 export interface CommandError {
   /** Such as `KONTIKI_STORE_NO_SUCH_KEY`, or the system's, such as `ENOSPC`. */
@@ -194,6 +196,22 @@ export interface JsonOutputs {
   };
   /** A line for each named policy. */
   'key policies': NamedPolicy;
+  /** A line for each user. */
+  'user list': AccessKeyInfo;
+  /** A line for each group. */
+  'group list': JsonOutputs['key groups'];
+  /** A line for each named policy. */
+  'named-policy list': NamedPolicy;
+  /** What was set or removed. */
+  'user set, user remove, group set, group remove, named-policy set, named-policy remove': {
+    readonly name: string;
+  };
+  /** A line for each provider. */
+  'idp list': ProviderStatus;
+  /** The checks and their result. */
+  'idp explain': TokenReport;
+  /** The provider. */
+  'idp accept-issuer, idp remove': { readonly name: string };
   /** The policy document itself, or `{}` if the bucket has none. */
   'policy show': Readonly<Record<string, unknown>>;
   /** The bucket whose policy was changed. */

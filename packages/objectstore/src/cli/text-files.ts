@@ -55,8 +55,8 @@ export function masterKeysIn(name: string, text: string): string[] {
 }
 
 /**
- * YAML or JSON. A key may have `secretEnv` or `secretFile` for its `secret`, and a webhook for its
- * `token`.
+ * YAML or JSON. A key may have `secretEnv` or `secretFile` for its `secret`, and so may a user,
+ * a webhook for its `token`, and a provider for its `clientSecret`.
  */
 export async function readDeclarations(path: string): Promise<Declarations> {
   const { parseYaml } = await import('./yaml.js');
@@ -67,10 +67,21 @@ export async function readDeclarations(path: string): Promise<Declarations> {
   if (declared === null) throw badArgument(`${path} is empty: declare keys, buckets or webhooks`);
   for (const [list, field] of [
     ['keys', 'secret'],
+    ['users', 'secret'],
+    ['providers', 'clientSecret'],
     ['webhooks', 'token'],
   ] as const) {
     const items = declared[list];
     if (Array.isArray(items)) declared[list] = items.map((item) => withSecret(item, field, path));
+  }
+  const { providers } = declared;
+  for (const provider of Array.isArray(providers) ? providers : []) {
+    if (provider?.origin !== undefined)
+      throw badArgument(`${path}: a provider has no origin: remove it`);
+    for (const field of ['caFile', 'bearerFile', 'jwksFile']) {
+      if (typeof provider?.[field] === 'string')
+        provider[field] = resolve(dirname(path), provider[field]);
+    }
   }
   return declared;
 }

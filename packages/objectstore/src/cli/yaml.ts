@@ -181,6 +181,8 @@ function scalarOf({ value, source = '' }: Scalar, path: Path): unknown {
   if (value === null || typeof value === 'string') return value;
   if (typeof value !== 'number' && typeof value !== 'boolean') return source;
   const names = path.filter((name) => name !== '');
+  // Ids of clients and subjects can be long numbers.
+  if (names[0] === 'providers' && /^(clientId|require)$/.test(names[1] ?? '')) return source;
   const isText = names.at(-3) === 'Condition' && !/Numeric|Date|Bool|Null/.test(names.at(-2) ?? '');
   return isText && String(value) !== source ? source : value;
 }

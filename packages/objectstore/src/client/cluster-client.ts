@@ -9,6 +9,7 @@ import type { ScmApi } from '../rpc/api/scm-api.js';
 import type { Connections } from '../rpc/control/connections.js';
 import { LeaderClient } from '../rpc/control/leader-client.js';
 import { type BlockClientOptions, createBlockClient } from '../rpc/datanode/index.js';
+import type { OmSignIn } from '../rpc/om/sign-ins.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import type { DataAccess } from './data/data-access.js';
 import { DataReader } from './data/data-reader.js';
@@ -43,7 +44,7 @@ export class ClusterClient {
   readonly clusterId: string;
   readonly runtime: StoreRuntime;
   readonly connections: Pick<Connections, 'send'>;
-  readonly om: LeaderClient<OmApi & OmClock & OmKeys & OmDelivery & GroupApi>;
+  readonly om: LeaderClient<OmApi & OmClock & OmKeys & OmDelivery & OmSignIn & GroupApi>;
   readonly scm: LeaderClient<ScmApi & GroupApi>;
   readonly blocks: ReturnType<typeof createBlockClient>;
   readonly data: DataAccess;

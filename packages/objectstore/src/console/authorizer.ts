@@ -2,11 +2,12 @@ import type { ObjectName } from 'kontiki-console';
 import { HeldRights } from '../client/access/held-rights.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { ACTIONS, type Action, forVersion } from '../model/access/actions.js';
-import { type ConditionKey, parseKey } from '../model/access/condition-keys.js';
-import { type AccessRequest, decideAccess } from '../model/access/decide.js';
+import { type ConditionKey, parseKey, type RequestValues } from '../model/access/condition-keys.js';
+import { type AccessRequest, type Decision, decideAccess } from '../model/access/decide.js';
+import type { EffectiveKey } from '../model/access/identities.js';
 import { decideRead } from '../model/access/rights.js';
 import { StoreError } from '../model/errors.js';
-import { type AccessKey, type BucketInfo, S3_VOLUME } from '../model/namespace.js';
+import { type BucketInfo, type Pairs, S3_VOLUME } from '../model/namespace.js';
 import {
   type BucketRef,
   type Caller,
@@ -23,13 +24,15 @@ export interface Client {
   readonly referer?: string | undefined;
 }
 
-type Subject = Pick<AccessRequest, 'bucket' | 'key' | 'object'> & {
+export type Subject = Pick<AccessRequest, 'bucket' | 'key' | 'object'> & {
+  /** Those that the object gets. */
+  readonly tags?: Pairs | undefined;
   readonly values?: { readonly [Key in ConditionKey]?: string | undefined };
 };
 
 type Target = Partial<ObjectName> & { readonly bucket: string };
 
-interface Found {
+export interface Found {
   readonly bucket: BucketInfo;
   /** With it, the OM refuses a call if the bucket was replaced or the key revoked meanwhile. */
   readonly ref: BucketRef;
@@ -38,12 +41,12 @@ interface Found {
 
 /** Decides on one request of an access key, as S3 would. */
 export class Authorizer {
-  readonly key: AccessKey;
+  readonly key: EffectiveKey;
   readonly caller: Caller;
   readonly #cluster: Pick<ClusterClient, 'om' | 'runtime'>;
   readonly #client: Client;
 
-  constructor(cluster: Pick<ClusterClient, 'om' | 'runtime'>, key: AccessKey, client: Client) {
+  constructor(cluster: Pick<ClusterClient, 'om' | 'runtime'>, key: EffectiveKey, client: Client) {
     this.key = key;
     this.caller = callerOf(key);
     this.#cluster = cluster;
@@ -51,12 +54,20 @@ export class Authorizer {
   }
 
   may(action: Action, subject: Subject): boolean {
-    return decideAccess(this.#requestOf(action, subject)).isAllowed;
+    return this.decide(action, subject).isAllowed;
   }
 
-  authorize(action: Action, subject: Subject): HeldRights {
+  decide(action: Action, subject: Subject): Decision {
+    return decideAccess(this.#requestOf(action, subject));
+  }
+
+  authorize(
+    action: Action,
+    subject: Subject,
+    decide = ACTIONS[action].isWrite ? decideAccess : decideRead,
+  ): HeldRights {
     const request = this.#requestOf(action, subject);
-    const { isAllowed, reason } = (ACTIONS[action].isWrite ? decideAccess : decideRead)(request);
+    const { isAllowed, reason } = decide(request);
     if (!isAllowed) throw new StoreError('AccessDenied', reason);
     const rights = new HeldRights(this.#cluster);
     rights.add(request);
@@ -96,7 +107,11 @@ export class Authorizer {
     return { bucket, object, ref: { ...where, bucketId: bucket.id, ...this.caller, ...source } };
   }
 
-  #requestOf(action: Action, { values = {}, ...subject }: Subject): AccessRequest {
+  #requestOf(action: Action, subject: Subject): AccessRequest {
+    return { ...subject, principal: this.key, action, values: this.valuesOf(subject) };
+  }
+
+  valuesOf({ values = {}, tags = [] }: Subject): RequestValues {
     const nowMs = this.#cluster.runtime.clock.wallTimeMs();
     const all: typeof values = {
       'aws:UserAgent': this.#client.userAgent,
@@ -107,14 +122,20 @@ export class Authorizer {
       'aws:EpochTime': `${Math.floor(nowMs / 1000)}`,
       ...values,
     };
-    return {
-      principal: this.key,
-      action,
-      ...subject,
-      values(name) {
-        const key = parseKey(name)?.key;
-        return key && [all[key] ?? []].flat();
-      },
+    return (name) => {
+      const { key, tag } = parseKey(name) ?? {};
+      if (key === 's3:RequestObjectTagKeys') return tags.map(([one]) => one);
+      if (key === 's3:RequestObjectTag/')
+        return tags.flatMap(([one, value]) => (one === tag ? [value] : []));
+      return key && [all[key] ?? []].flat();
     };
   }
 }
+
+export const listingValues = (
+  prefix: string,
+  limit: number,
+  delimiter?: string,
+): Pick<Subject, 'values'> => ({
+  values: { 's3:prefix': prefix, 's3:delimiter': delimiter, 's3:max-keys': `${limit}` },
+});

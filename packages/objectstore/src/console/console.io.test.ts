@@ -185,6 +185,8 @@ test('a public object shows nothing of its private bucket', async () => {
     versioning: null,
     isPublic: false,
     canWrite: false,
+    canDelete: false,
+    canDeleteVersions: false,
   });
   assert.deepEqual([json.current.size, json.current.owner], [4, '']);
 });

@@ -1,5 +1,5 @@
 import { ConsoleError, type ConsoleErrorReason } from 'kontiki-console';
-import { isStoreError, type Reason } from '../model/errors.js';
+import { isStoreError, type Reason, StoreError } from '../model/errors.js';
 
 /** Every other reason but `Internal` is a conflict with the state of the store. */
 const REASONS: Partial<Readonly<Record<Reason, ConsoleErrorReason>>> = {
@@ -31,3 +31,12 @@ export async function shown<Result>(result: Promise<Result>): Promise<Result> {
     throw new ConsoleError(reason ?? 'Conflict', message, { cause });
   }
 }
+
+export const missing = ({
+  bucket,
+  key,
+}: {
+  readonly bucket: string;
+  readonly key: string;
+}): StoreError =>
+  new StoreError('NoSuchKey', `there is no key ${key} in ${bucket}: it may have been deleted`);

@@ -1,28 +1,20 @@
-import { createHash } from 'node:crypto';
 import type {
   BucketSummary,
-  Credentials,
   ListQuery,
-  ObjectContent,
   ObjectListing,
   ObjectName,
   ObjectPlacement,
   ObjectReport,
   ObjectSummary,
   Page,
-  ShareRequest,
-  UploadRequest,
   VisibleBucket,
 } from 'kontiki-console';
 import { checkedBucketPolicy } from '../client/admin/redundancy.js';
 import type { ClusterClient } from '../client/cluster-client.js';
-import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/data/encryption.js';
-import { attributesOf } from '../client/keys/put.js';
 import { compareNames } from '../client/pages.js';
 import { pacer } from '../common/time.js';
-import { type Action, forVersion } from '../model/access/actions.js';
 import { reachesOtherUsers } from '../model/access/principal.js';
-import { isBucketShown, ownershipOf } from '../model/access/rights.js';
+import { isBucketShown } from '../model/access/rights.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
 import {
   type AccessKey,
@@ -32,14 +24,14 @@ import {
   S3_VOLUME,
 } from '../model/namespace.js';
 import { isSnapshotPath } from '../model/snapshots.js';
-import type { FoundKey, Listing } from '../rpc/api/om-api.js';
-import type { Authorizer } from './authorizer.js';
+import type { Listing } from '../rpc/api/om-api.js';
+import { type Authorizer, listingValues } from './authorizer.js';
+import { missing } from './errors.js';
+import { changeablePartsOf } from './object-changes.js';
+import { offers } from './offers.js';
 import { isPublic } from './setting-changes.js';
 import { requireAdministrator } from './settings.js';
 import { containerOf } from './status.js';
-
-/** Makes a presigned URL. Absent on a node that knows no S3 gateway. */
-export type Presign = (request: ShareRequest, credentials: Credentials) => string;
 
 const BUCKETS_PER_PAGE = 100;
 const MAX_VERSIONS = 100;
@@ -63,11 +55,11 @@ function cursorAfter({ items, prefixes, isTruncated }: Listing<Listed>): string 
 
 /** The buckets of S3's volume, within the limits of one access key. */
 export class Objects {
-  readonly #cluster: Pick<ClusterClient, 'om' | 'scm' | 'data' | 'runtime'>;
+  readonly #cluster: Pick<ClusterClient, 'om' | 'scm' | 'runtime'>;
   readonly #key: AccessKey;
   readonly #access: Authorizer;
 
-  constructor(cluster: Pick<ClusterClient, 'om' | 'scm' | 'data' | 'runtime'>, access: Authorizer) {
+  constructor(cluster: Pick<ClusterClient, 'om' | 'scm' | 'runtime'>, access: Authorizer) {
     this.#cluster = cluster;
     this.#key = access.key;
     this.#access = access;
@@ -124,21 +116,26 @@ export class Objects {
     );
   }
 
-  async list({ bucket: name, prefix, cursor, limit, versions }: ListQuery): Promise<ObjectListing> {
+  async list(query: ListQuery): Promise<ObjectListing> {
+    const { bucket: name, prefix, cursor, limit, deleted } = query;
+    const versions = query.versions || deleted;
     const { bucket, ref } = await this.#access.open(
       versions ? 'ListBucketVersions' : 'ListBucket',
       { bucket: name },
-      { values: { 's3:prefix': prefix, 's3:delimiter': '/', 's3:max-keys': `${limit}` } },
+      listingValues(prefix, limit, '/'),
     );
     const [, afterVersionId, after = ''] = /^(\S*) (.*)$/s.exec(cursor ?? '') ?? [];
     const args = { ...ref, prefix, delimiter: '/', after, limit };
     const { om } = this.#cluster;
     const page = versions
-      ? await om.call('listVersions', { ...args, ...(afterVersionId && { afterVersionId }) })
+      ? await om.call('listVersions', {
+          ...args,
+          ...(!deleted && afterVersionId && { afterVersionId }),
+        })
       : await om.call('listKeys', args);
-    const items = page.items.map(summaryOf);
+    const items = page.items.map(summaryOf).filter(({ isLatest }) => isLatest || !deleted);
     return {
-      bucket: this.#visible(bucket, prefix),
+      bucket: this.#visible(bucket, prefix.slice(0, prefix.lastIndexOf('/') + 1)),
       folders: page.prefixes,
       items,
       next: cursorAfter(page),
@@ -157,17 +154,14 @@ export class Objects {
     const listed = hasVersions ? (await this.#cluster.om.call('listVersions', args)).items : [];
     const versions = listed.filter(({ key }) => key === name.key).map(summaryOf);
     if (object === undefined && versions.length === 0) throw missing(name);
-    const version = { bucket, key: name.key, object, values: { 's3:VersionId': name.versionId } };
     const current = object && {
       ...summaryOf(object),
       etag: object.etag,
       owner: mayList ? object.owner : '',
       contentType: new Map(object.headers).get('content-type') ?? null,
       metadata: object.metadata ?? [],
-      tags: this.#access.may(forVersion('GetObjectTagging', name.versionId), version)
-        ? (object.tags ?? [])
-        : [],
-      ...this.#protectionOf(bucket, object),
+      ...(object.encryption && { encryption: object.encryption }),
+      ...changeablePartsOf(this.#access, bucket, object),
     };
     return {
       bucket: this.#visible(bucket, name.key),
@@ -180,7 +174,9 @@ export class Objects {
   async locate(name: ObjectName): Promise<ObjectPlacement> {
     const { scm } = this.#cluster;
     const bytesIn = new Map<number, number>();
-    const { blocks } = (await this.#find('GetObjectTagging', name)).object;
+    const { object } = await this.#access.open('GetObjectTagging', name, { withBlocks: true });
+    if (object === undefined) throw missing(name);
+    const { blocks } = object;
     for (const { containerId, length } of blocks.filter(({ inline }) => inline === undefined)) {
       bytesIn.set(containerId, (bytesIn.get(containerId) ?? 0) + length);
     }
@@ -201,66 +197,6 @@ export class Objects {
     return { containerCount: bytesIn.size, containers };
   }
 
-  async upload(request: UploadRequest, signal: AbortSignal, encrypts = false): Promise<void> {
-    const { key, body, contentType, replace } = request;
-    const { om, data: access, runtime } = this.#cluster;
-    const values = {
-      's3:ObjectCreationOperation': 'true',
-      's3:if-none-match': replace ? undefined : '*',
-    };
-    const { ref, object, bucket, rights } = await this.#access.open('PutObject', request, {
-      values,
-    });
-    if (encrypts) await om.call('prepareEncryption', {});
-    const made = encrypts || bucket.isEncrypted ? newStoreCipher(runtime.random) : undefined;
-    if (object !== undefined && !replace) {
-      throw new StoreError('KeyExists', `the key ${key} exists: replace it, or use another name`);
-    }
-    const md5 = createHash('md5');
-    async function* hashed(): AsyncGenerator<Uint8Array> {
-      for await (const chunk of body) {
-        md5.update(chunk);
-        yield chunk;
-      }
-    }
-    const data = await access.write(
-      made ? encrypt(hashed(), { ...made, partNumber: 0 }, runtime.random) : hashed(),
-      { signal, redundancy: bucket.redundancy },
-    );
-    const { owner } = ownershipOf(bucket, this.#key);
-    const rest = {
-      owner,
-      ...(made && { cipher: made.cipher }),
-      attributes: attributesOf({ contentType }),
-    };
-    const conditions = replace ? {} : { conditions: { ifNoneMatch: ['*'] } };
-    try {
-      await rights.confirm(this.#key);
-      await om.call('commitKey', {
-        ...ref,
-        key,
-        data,
-        etag: md5.digest('hex'),
-        ...rest,
-        ...conditions,
-      });
-    } catch (error) {
-      access.discard(data);
-      throw error;
-    }
-  }
-
-  async download(name: ObjectName, signal: AbortSignal): Promise<ObjectContent> {
-    const { object, rights } = await this.#find('GetObject', name);
-    const { size } = object;
-    const dataKey = dataKeyOf(object);
-    const range = { start: 0, end: size, signal };
-    return {
-      size,
-      read: () => rights.guard(this.#key, readContent(this.#cluster.data, object, dataKey, range)),
-    };
-  }
-
   async delete({ bucket, key, versionId }: ObjectName): Promise<void> {
     const { ref } = await this.#access.open('DeleteObject', { bucket, key, versionId });
     if (versionId !== undefined && !isVersionId(versionId)) {
@@ -272,55 +208,27 @@ export class Objects {
     if (result?.error !== undefined) throw fromErrorRecord(result.error);
   }
 
-  async share(request: ShareRequest, presign: Presign | undefined): Promise<string> {
-    await this.#find('GetObject', request);
-    if (presign !== undefined) return presign(request, this.#key);
-    const next = 'use the console of a node with the role s3, or pass --console-s3-url';
-    throw new StoreError('NotSupported', `a share link needs an S3 gateway: ${next}`);
-  }
-
-  async #find(action: Action, name: ObjectName) {
-    const { object, rights } = await this.#access.open(action, name, { withBlocks: true });
-    if (object === undefined) throw missing(name);
-    return { object, rights };
-  }
-
-  #protectionOf(bucket: BucketInfo, object: FoundKey) {
-    const { key, encryption, lock: { retention, hasLegalHold } = {} } = object;
-    const may = (action: Action): boolean => this.#access.may(action, { bucket, key, object });
-    return {
-      ...(encryption && { encryption }),
-      ...(retention && may('GetObjectRetention') && { retention }),
-      ...(hasLegalHold && may('GetObjectLegalHold') && { hasLegalHold }),
-    };
-  }
-
   /** As over S3, what is public in a bucket tells nothing about the bucket itself. */
   #visible(bucket: BucketInfo, path: string): VisibleBucket {
-    const frozen = isSnapshotPath(bucket, path) && { canWrite: false, versioning: null };
-    if (this.#access.may('GetBucketVersioning', { bucket }))
-      return { ...this.#summaryOf(bucket), ...frozen };
-    const { name, isPublic = false } = bucket;
-    return { name, versioning: null, isPublic, canWrite: this.#canWrite(bucket), ...frozen };
-  }
-
-  /** It only decides what the page offers. A policy may allow writes below one prefix alone. */
-  #canWrite(bucket: BucketInfo): boolean {
-    const { policy, isReadOnly } = this.#key;
-    return policy === undefined ? this.#access.may('PutObject', { bucket }) : !isReadOnly;
+    const access = this.#access;
+    const { name, isPublic = false, versioning = null } = bucket;
+    const isLive = !isSnapshotPath(bucket, path);
+    const isShown = access.may('GetBucketVersioning', { bucket });
+    const knowsVersions =
+      isShown || access.may('ListBucketVersions', { bucket, ...listingValues(path, 1, '/') });
+    return {
+      ...(isShown ? this.#summaryOf(bucket) : { name, isPublic }),
+      versioning: isLive && knowsVersions ? versioning : null,
+      canWrite: isLive && offers(access, 'PutObject', bucket, path),
+      canDelete: isLive && offers(access, 'DeleteObject', bucket, path),
+      canDeleteVersions: isLive && offers(access, 'DeleteObjectVersion', bucket, path),
+    };
   }
 
   #summaryOf(bucket: BucketInfo): BucketSummary {
     const { name, owner, createdMs, keyCount, usedBytes, versioning = null } = bucket;
-    const canWrite = this.#canWrite(bucket);
+    const canWrite = offers(this.#access, 'PutObject', bucket);
     const usage = { objects: keyCount, usedBytes };
     return { name, owner, createdMs, ...usage, versioning, isPublic: isPublic(bucket), canWrite };
   }
-}
-
-function missing({ bucket, key }: ObjectName): StoreError {
-  return new StoreError(
-    'NoSuchKey',
-    `there is no key ${key} in ${bucket}: it may have been deleted`,
-  );
 }

@@ -28,10 +28,27 @@ export async function logIn(store: EmbeddedStore, options: AccessKeyOptions) {
   const key = await store.client.admin.createAccessKey(options);
   const credentials = { id: key.id, secret: key.secret };
   const { session } = (await send(store, '', 'POST session', credentials)).json;
+  return { key, ...withSession(store, session) };
+}
+
+export function withSession(store: EmbeddedStore, session: string) {
   const call = (route: string, fields?: object, content?: Uint8Array) =>
     send(store, session, route, fields, content);
   const statusOf = async (...args: Parameters<typeof call>) => (await call(...args)).status;
-  return { key, session, call, statusOf };
+  return { session, call, statusOf };
 }
 
 export type ConsoleUser = Awaited<ReturnType<typeof logIn>>;
+
+/** Creates a user with a policy of its own name, and logs in. */
+export async function logInAsUser(store: EmbeddedStore, name: string, policy: string) {
+  const secret = `secret-of-${name}`;
+  await store.client.admin.declare({
+    policies: { [name]: JSON.parse(policy) },
+    users: [{ name, secret, policies: [name] }],
+  });
+  return withSession(
+    store,
+    (await send(store, '', 'POST session', { id: name, secret })).json.session,
+  );
+}

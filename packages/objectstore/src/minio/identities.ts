@@ -47,6 +47,7 @@ export interface Identities {
   readonly users: readonly MinioUser[];
   readonly accounts: readonly (MinioKey & { readonly parentId: string })[];
   readonly webhooks: readonly Webhook[];
+  readonly providers: ServerSettings['providers'];
 }
 
 const IAM = 'config/iam';
@@ -103,7 +104,29 @@ export class IdentityReader {
     );
     const { webhooks } = this.#server;
     const usable = accounts.filter((account) => !this.#isOfDisabledRoot(account, users));
-    return { policies: this.#policies, groups, users, accounts: usable, webhooks };
+    return {
+      policies: this.#policies,
+      groups,
+      users,
+      accounts: usable,
+      webhooks,
+      providers: this.#providers(),
+    };
+  }
+
+  /** A claim can name any policy, and a missing one would be skipped with its `Deny`. */
+  #providers(): Identities['providers'] {
+    const [broken] = this.#brokenPolicies;
+    const doubt = this.#doubt ?? (broken && `the policy ${broken} was left out`);
+    if (!doubt) return this.#server.providers;
+    for (const { name } of this.#server.providers) {
+      this.#report({
+        kind: 'left-out',
+        subject: `the provider ${name}`,
+        text: `${doubt}. Declare it in a file`,
+      });
+    }
+    return [];
   }
 
   #isOfDisabledRoot({ id, parentId }: Identities['accounts'][number], users: readonly MinioUser[]) {
@@ -136,7 +159,7 @@ export class IdentityReader {
       else report({ kind: 'left-out', subject: key, text: `at most ${MAX_NAMES} are imported` });
     }
     if (hasSessions) {
-      const text = 'they are not imported, nor are the rights of users of LDAP or OpenID';
+      const text = 'they are not imported, so their users must sign in again. LDAP is not served';
       this.#report({ kind: 'note', subject: 'temporary credentials', text });
     }
     return names;
@@ -238,6 +261,9 @@ export class IdentityReader {
     // Its own policy is a claim of its token.
     const [, payload = ''] = textOf(fields['sessionToken']).split('.');
     const claims = fieldsOf(parseJson(Buffer.from(payload, 'base64url')), 'its token');
+    if (claims['sub'] !== undefined && claims['iss'] !== undefined) {
+      throw unreadable('it belongs to a user of OpenID, who must sign in and create a new key');
+    }
     const own = Buffer.from(textOf(claims['sessionPolicy']), 'base64').toString();
     if (own === '' && claims['sa-policy'] !== 'inherited-policy') {
       throw unreadable('its policy is missing');

@@ -3,22 +3,22 @@
  * store has, and never creates one twice, so that what was revoked since stays revoked (O-100c).
  */
 
+import { allAccessKeys } from '../client/access/access-keys.js';
 import { allGroups, allPolicies } from '../client/access/identities.js';
 import { findStoredKey } from '../client/access/replaced-keys.js';
+import type { ClusterClient } from '../client/cluster-client.js';
 import { DEFAULT_USER } from '../client/object-store.js';
-import { allPages, PAGE_SIZE } from '../client/pages.js';
 import { BUILT_IN_POLICIES, type Group, isUserKey } from '../model/access/identities.js';
 import { parseMinioPolicy } from '../model/access/minio-policy.js';
 import { matches, mayBeginWith, widened } from '../model/access/patterns.js';
 import { isStoreError } from '../model/errors.js';
 import type { AccessKey } from '../model/namespace.js';
-import type { OmClient } from '../rpc/api/om-api.js';
 import type { Webhook } from '../rpc/api/protection-api.js';
 import type { Identities, MinioGroup, MinioKey, MinioUser } from './identities.js';
 import { isUnreadable, type Report, unreadable } from './report.js';
 
 export interface IdentityContext {
-  readonly om: OmClient;
+  readonly om: ClusterClient['om'];
   readonly source: string;
   readonly report: Report;
   /** `withdrawIdentities` has removed what earlier runs have created. */
@@ -40,11 +40,6 @@ async function hasRecord({ om, source }: IdentityContext, subject: string): Prom
   return (await om.call('getImportRecord', { source, subject })).record !== undefined;
 }
 
-const allKeys = (om: OmClient): Promise<StoredKey[]> =>
-  allPages((last: StoredKey | undefined) =>
-    om.call('listAccessKeys', { after: last?.id ?? '', limit: PAGE_SIZE }),
-  );
-
 /**
  * Removes what earlier runs have created in a store that has never served. MinIO may have run since
  * then, and a user or a right that it has withdrawn would otherwise be back (spec: O-100e).
@@ -52,8 +47,11 @@ const allKeys = (om: OmClient): Promise<StoredKey[]> =>
 export async function withdrawIdentities(context: IdentityContext): Promise<void> {
   const { om } = context;
   const isImported = (subject: string): Promise<boolean> => hasRecord(context, `begun: ${subject}`);
-  const keys = await allKeys(om);
+  const keys = await allAccessKeys(om);
   // Each kind goes before those that it refers to.
+  for (const { name } of (await om.call('listProviders', {})).items) {
+    if (await isImported(`the provider ${name}`)) await om.call('removeProvider', { name });
+  }
   for (const { id } of keys.filter(({ parentId }) => parentId !== undefined)) {
     if (await isImported(`the service account ${id}`)) await om.call('revokeAccessKey', { id });
   }
@@ -124,7 +122,7 @@ export class IdentityImport {
   async run(signal: AbortSignal): Promise<void> {
     const { om } = this.#context;
     await this.#noteEarlierRun();
-    const keys = await allKeys(om);
+    const keys = await allAccessKeys(om);
     this.#keys = new Map(keys.map((key) => [key.id, key]));
     const groups = await allGroups(om);
     await this.#importPolicies([...keys, ...groups]);
@@ -134,6 +132,24 @@ export class IdentityImport {
       await this.#importUser(user);
     }
     for (const account of this.#found.accounts) await this.#importAccount(account);
+    for (const provider of this.#found.providers) await this.#importProvider(provider);
+  }
+
+  async #importProvider(provider: Identities['providers'][number]): Promise<void> {
+    const { om } = this.#context;
+    const { items } = await om.call('listProviders', {});
+    const names = provider.policies ?? [
+      ...BUILT_IN_POLICIES.keys(),
+      ...this.#found.policies.keys(),
+    ];
+    await importOnce(this.#context, `the provider ${provider.name}`, {
+      exists: items.some(({ name }) => name === provider.name),
+      check: () => {
+        this.#checkPolicies(names);
+        this.#checkReach(names.map((name) => this.#textOf(name)));
+      },
+      create: () => om.call('putProvider', { provider }),
+    });
   }
 
   async #noteEarlierRun(): Promise<void> {

@@ -2,6 +2,14 @@
  * Reads what `mc admin config` has stored. Each setting is kept, is known to be harmless, or is
  * named (spec: O-100g). No remark shows a value, which may be a secret.
  */
+import {
+  MINIO_PROVIDER_KEYS,
+  NO_VENDOR,
+  providerOfMinio,
+  providerVariable,
+} from '../client/access/declared-providers.js';
+import type { Provider } from '../model/access/providers.js';
+import { isStoreError } from '../model/errors.js';
 import type { Webhook } from '../rpc/api/protection-api.js';
 import type { Source } from './drives/source.js';
 import { type Fields, fieldsOf, listOf, textOf } from './drives/values.js';
@@ -12,6 +20,7 @@ export type Variables = Readonly<Record<string, string | undefined>>;
 
 export interface ServerSettings {
   readonly webhooks: readonly Webhook[];
+  readonly providers: readonly Provider[];
   readonly rootAccess: 'on' | 'off' | 'unknown';
   /** The only origins that browsers could call from. Undefined for all. */
   readonly storedOrigins: string | undefined;
@@ -35,7 +44,10 @@ const HARMLESS = [
   /^compression (allow_encryption|extensions|mime_types)$/,
   /^site name$| comment$/,
 ];
-const KEPT = /^notify_webhook (enable|endpoint|auth_token|queue_\w+)$/;
+const KEPT = [
+  /^notify_webhook (enable|endpoint|auth_token|queue_\w+)$/,
+  new RegExp(`^identity_openid (${MINIO_PROVIDER_KEYS})$`),
+];
 const DEFAULTS: Variables = {
   'api root_access': 'on',
   'api cors_allow_origin': '*',
@@ -52,6 +64,9 @@ const NOTES: Variables = {
   'api object_max_versions': 'this store does not limit the versions of a key in this way',
   'storage_class standard': 'this store takes it from MINIO_STORAGE_CLASS_STANDARD or --redundancy',
   'compression enable': 'this store does not compress objects',
+  'identity_openid vendor': NO_VENDOR,
+  'identity_openid keycloak_realm': NO_VENDOR,
+  'identity_openid keycloak_admin_url': NO_VENDOR,
   'region name': ANY_REGION,
   'site region': ANY_REGION,
 };
@@ -105,10 +120,36 @@ export async function readServerSettings(
       const token = values.get('auth_token');
       return url ? [{ name, url, ...(token && { token }) }] : [];
     }),
+    providers: of('identity_openid').flatMap((one) => providerOf(one, variables, report) ?? []),
     rootAccess: root === undefined ? ifUnset : root.trim() === 'on' ? 'on' : 'off',
     storedOrigins: origins?.split(',').includes('*') ? undefined : origins,
     doubt: isUnknown ? "MinIO's settings are unreadable, and may have limited it" : doubt?.[2],
   };
+}
+
+function providerOf(
+  { name, values }: Target,
+  variables: Variables,
+  report: Report,
+): Provider | undefined {
+  const subject = `the setting identity_openid${name === '_' ? '' : `:${name}`}`;
+  const variable = (key: string) => variables[providerVariable(name, key)];
+  if (variable('config_url')) {
+    report({
+      kind: 'note',
+      subject,
+      text: 'the variables replace it as a whole, so they must have all its values',
+    });
+    return undefined;
+  }
+  try {
+    const from = { origin: 'import', consoleUrl: variables['MINIO_BROWSER_REDIRECT_URL'] } as const;
+    return providerOfMinio(name, (key) => variable(key) || values.get(key), from);
+  } catch (error) {
+    if (!isStoreError(error)) throw error;
+    report({ kind: 'left-out', subject, text: error.message });
+    return undefined;
+  }
 }
 
 /** The settings are lists of keys and values, by subsystem and target. */
@@ -132,7 +173,7 @@ function reportTarget({ subsystem, name, values }: Target, report: Report): void
   const lacking: string[] = [];
   for (const [key, value] of values) {
     const setting = `${subsystem} ${key}`;
-    const isCovered = [KEPT, ...HARMLESS].some((one) => one.test(setting));
+    const isCovered = [...KEPT, ...HARMLESS].some((one) => one.test(setting));
     if (isCovered || DEFAULTS[setting] === value) continue;
     const text = NOTES[setting];
     if (text === undefined) lacking.push(key);

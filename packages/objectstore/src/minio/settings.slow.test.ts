@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { encode } from '@msgpack/msgpack';
+import { startObjectStore } from '../node/embedded.js';
 import { PayloadCipher } from '../s3/admin/payload-cipher.js';
 import { policyFromMinio } from './bucket-policy.js';
 import { ROOT } from './test/content.test-support.js';
@@ -10,6 +11,7 @@ import {
   inventoryOf,
   leftOutIn,
   minioWith,
+  runImport,
   storedSettings,
 } from './test/importing.test-support.js';
 
@@ -219,4 +221,27 @@ test('an action for versions that allowed nothing at MinIO allows nothing here',
   );
   assert.deepEqual(leftOutIn(remarks), ['the policy wild']);
   assert.match(remarks[0]!.text, /^its policy has s3:GetObjectVersion without s3:GetObject/);
+});
+
+test('a stored provider is imported with its ARN, unless a policy is left out', async (t) => {
+  const identity_openid = {
+    config_url: 'http://127.0.0.1:9/config',
+    client_id: 'minio-client-app',
+    role_policy: 'readonly',
+  };
+  const files = storedSettings({ identity_openid });
+  await using store = await startObjectStore();
+  const broken = { ...files, 'config/iam/policies/odd/policy.json': '{' };
+  assert.ok(
+    (await runImport(store, minioWith(t, broken))).leftOut.includes('the provider default'),
+  );
+  assert.deepEqual((await runImport(store, minioWith(t, files))).leftOut, []);
+  const { items } = await store.client.admin.cluster.om.call('listProviders', {});
+  assert.deepEqual(
+    items.map(({ roleArn }) => roleArn),
+    ['arn:minio:iam:::role/nOybJqMNzNmroqEKq5D0EUsRZw0'],
+  );
+  assert.ok(
+    (await store.client.admin.status()).findings.some(({ code }) => code === 'ProviderUnsafe'),
+  );
 });

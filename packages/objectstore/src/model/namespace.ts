@@ -334,6 +334,24 @@ export interface AccessKey {
   readonly name?: string;
   readonly description?: string;
   readonly createdMs: number;
+  /** Of the user of an OpenID provider, who acts only through sessions and service accounts. */
+  readonly signIn?: {
+    readonly provider: string;
+    /** The time of the latest sign-in. */
+    readonly atMs: number;
+    /** When the last session ends. */
+    readonly untilMs: number;
+    /** When the user's service accounts pause. */
+    readonly pausesMs: number;
+    /** When the newest token was issued. */
+    readonly issuedMs: number;
+    /** Of what that token has claimed. */
+    readonly digest: string;
+    /** A session of the console holds only while this count stays the same. */
+    readonly signOuts: number;
+  };
+  /** Of such a user: the values of the `jwt:` keys. Lists of keys leave them out. */
+  readonly claims?: Readonly<Record<string, readonly string[]>>;
   /** Differs from that of an earlier key with the same id. Keys of older releases have none. */
   readonly serial?: number;
 }

@@ -10,13 +10,14 @@ import { machineHosts } from '../db/host/machine-hosts.js';
 import type { EngineChoice } from '../db/storage.js';
 import type { EnginePlatform } from '../mirror/copy-engine.js';
 import { type HostAndPort, isLoopback } from '../model/address.js';
-import type { PostJson } from '../om/index.js';
+import type { PostJson, ProviderIo } from '../om/index.js';
 import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import type { S3Platform } from '../s3/index.js';
 import { machineThreads } from './gateway/machine-threads.js';
 import type { ThreadPlatform } from './gateway/platform.js';
 import { postJson } from './post-json.js';
+import { providerIo } from './provider-io.js';
 import { refuseMinioFolders } from './startup/minio-check.js';
 
 /** Everything that a node takes from the machine it runs on. The simulator replaces all of it. */
@@ -34,6 +35,7 @@ export interface Platform extends EngineChoice, EnginePlatform {
   readonly checksums?: ChecksumPlatform;
   /** Sends an event to a webhook. */
   readonly postJson?: PostJson;
+  readonly providerIo?: ProviderIo;
   /** Whether a host name or an IP address leads to this machine. */
   isOwnHost(host: string): Promise<boolean>;
   /** Rejects if a new node must not write into one of these. */
@@ -88,6 +90,7 @@ export function machinePlatform(): Platform {
     tryPort,
     reachPort,
     postJson,
+    providerIo,
     threads: machineThreads,
   };
 }

@@ -85,7 +85,7 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
   const { options, client } = environment;
   const own = environment.cluster.expiresUploads && { abandonedUploadMs: DAY_MS };
   const settings = withDefaults('om', { ...DEFAULT_OM_SETTINGS, ...own }, options.om?.settings);
-  const { postJson } = environment.platform;
+  const { postJson, providerIo } = environment.platform;
   const { mirror, path } = environment.directory;
   const keys = await masterKeysOf(mirror.fileSystem, path, options);
   return await startService('om', environment, (context) =>
@@ -98,6 +98,7 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
       access: client,
       settings,
       postJson,
+      providerIo,
       refusalOfWrites: environment.refusalOfWrites,
       // In a larger group another member takes over when this one stops.
       refusalOfUploads(raft) {

@@ -33,7 +33,9 @@ import { completionCommand } from './methods/multipart-completion.js';
 import { openFileQueries } from './methods/open-files.js';
 import { policyQueries } from './methods/policy-flaws.js';
 import { propertyCommands } from './methods/properties.js';
+import { providerCommands, putProviderCommand } from './methods/providers.js';
 import { recoveryCommands } from './methods/recovery.js';
+import { signInCommands } from './methods/sign-ins.js';
 import { snapshotCommands, snapshotQueries } from './methods/snapshots.js';
 import { syncCommands } from './methods/synced-files.js';
 import { volumeCommands, volumeQueries } from './methods/volumes.js';
@@ -85,6 +87,9 @@ export function omDefinition(
       ...managedKeyCommands(keyring),
       ...policyCommands,
       ...groupCommands,
+      putProvider: putProviderCommand(keyring, runtime.random),
+      ...providerCommands,
+      ...signInCommands(keyring),
       ...recoveryCommands,
       ...propertyCommands,
       ...linkCommands,

@@ -86,6 +86,9 @@ test('a service account lasts as long as its parent stays with one user (O-120a)
   const replace = (id: string, user: string) =>
     om.call('createAccessKey', { key: { id, secret: 's', user }, replaces: true });
   await attach(om, 'user', 'bob', 'p');
+  await refused(replace('svc', 'ann'), 'AccessKeyExists');
+  await replace('svc', 'bob');
+  await om.call('changeManagedKey', { id: 'svc', limitPolicy: text });
   await refused(replace('svc', 'bob'), 'AccessKeyExists');
   await replace('bob', 'bob');
   assert.deepEqual((await keyOf(om, 'svc'))?.attached, [{ name: 'p', text }]);

@@ -1,4 +1,5 @@
 /** The object manager: the namespace, and which blocks belong to which key. */
+
 import { unknownMethod } from '../db/executor.js';
 import { ReplicatedService, type ServiceContext } from '../db/replicated-service.js';
 import { isStoreError } from '../model/errors.js';
@@ -23,13 +24,15 @@ import { parseEventPage } from './methods/events.js';
 import { type InternalCommands, internalCommands } from './methods/internal.js';
 import { OM_METRICS, observeOm } from './metrics.js';
 import { type OmSettings, omSettings } from './settings.js';
+import type { ProviderIo } from './sign-in/provider-io.js';
+import { SIGN_IN_METHODS } from './sign-in/sign-in-calls.js';
 import { Keyring, storeKeysOf } from './state/keyring.js';
 
 export { type OmDefinitionOptions, omDefinition } from './definition.js';
 export { OM_METRICS } from './metrics.js';
 export { prepareRestoredOm } from './restored.js';
 export { DEFAULT_OM_SETTINGS, type OmSettings } from './settings.js';
-export type { PostJson };
+export type { PostJson, ProviderIo };
 
 export interface OmContext extends ServiceContext {
   readonly scm: ScmClient;
@@ -41,6 +44,7 @@ export interface OmContext extends ServiceContext {
   readonly isMasterKeyLost?: boolean | undefined;
   /** Without it, the events of webhooks wait. */
   readonly postJson?: PostJson | undefined;
+  readonly providerIo?: ProviderIo | undefined;
   /** Reaches the datanodes. Without it, this member takes no inline bytes and recovers no lease. */
   readonly access?: BlockAccess | undefined;
   /** Why this member confirms no such command of a client now. */
@@ -55,8 +59,8 @@ const OF_CLIENTS = /^(lookup|listDirectory|listVersions|(get|list|delete)Keys?)$
 type OmService = ReplicatedService<OmCommands & InternalCommands, OmQueries>;
 
 /**
- * Starts this node's member of the OM. It serves `OmApi`, `OmClock`, `OmKeys`, `OmDelivery` and
- * `GroupApi`.
+ * Starts this node's member of the OM. It serves `OmApi`, `OmClock`, `OmKeys`, `OmDelivery`,
+ * `OmSignIn` and `GroupApi`.
  */
 export async function startOm(context: OmContext): Promise<ServiceRole> {
   const { scm, runtime, node } = context;
@@ -92,15 +96,12 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     logger: context.logger,
   });
 
-  async function handleWithoutLog({ method, args }: ControlRequest): Promise<unknown> {
-    if (method === 'describeMasterKeys') {
+  async function handleWithoutLog(request: ControlRequest): Promise<unknown> {
+    if (request.method === 'describeMasterKeys') {
       return { ...masterKeysOf(context, service, keyring), lockedOut: lockedOut.describe() };
     }
     if (leader === undefined || leader.hasEnded) throw service.notLeader();
-    if (method === 'prepareEncryption') return await prepareEncryption(leader, keyring);
-    if (method === 'listWaitingEvents') return await listWaitingEvents(leader, args);
-    if (method === 'acceptClock') leader.time.accept();
-    return describeTime(leader.time, settings);
+    return await askLeader(leader, request, keyring, settings);
   }
 
   try {
@@ -147,14 +148,23 @@ function masterKeysOf(context: OmContext, service: OmService, keyring: Keyring) 
   };
 }
 
-async function prepareEncryption(leader: OmLeader, keyring: Keyring) {
-  await leader.keys.prepare();
-  return { keyNames: keyring.names };
-}
-
-function listWaitingEvents({ events }: OmLeader, args: unknown) {
-  if (events === undefined) throw unknownMethod('om', 'listWaitingEvents');
-  return events.list(parseEventPage(args));
+async function askLeader(
+  leader: OmLeader,
+  request: ControlRequest,
+  keyring: Keyring,
+  settings: OmSettings,
+): Promise<unknown> {
+  const { method, args } = request;
+  const { time, keys, events, signIns } = leader;
+  if (method === 'prepareEncryption') {
+    await keys.prepare();
+    return { keyNames: keyring.names };
+  }
+  if (method === 'acceptClock') time.accept();
+  if (method === 'acceptClock' || method === 'getTime') return describeTime(time, settings);
+  if (events && method === 'listWaitingEvents') return await events.list(parseEventPage(args));
+  if (signIns && SIGN_IN_METHODS.includes(method)) return await signIns.handle(request);
+  throw unknownMethod('om', method);
 }
 
 function statisticsIfOpen(service: OmService) {
@@ -213,6 +223,7 @@ const WITHOUT_LOG = new Set([
   'describeMasterKeys',
   'prepareEncryption',
   'listWaitingEvents',
+  ...SIGN_IN_METHODS,
 ]);
 
 const KEY_READS = new Set(['getKey', 'lookup', 'listDirectory']);

@@ -9,7 +9,15 @@ import { messageOf } from '../model/errors.js';
 import type { Cipher, LockedOut } from '../rpc/api/protection-api.js';
 import { type Keyring, storeKeysOf } from './state/keyring.js';
 import { SAVED } from './state/snapshot-tables.js';
-import { ACCESS_KEYS, HISTORY, ID_LENGTH, KEYS, nameInGroup, WEBHOOKS } from './state/tables.js';
+import {
+  ACCESS_KEYS,
+  HISTORY,
+  ID_LENGTH,
+  KEYS,
+  nameInGroup,
+  PROVIDERS,
+  WEBHOOKS,
+} from './state/tables.js';
 
 const PAGE_ROWS = loopSize(2048, 2);
 const MAX_EXAMPLES = 5;
@@ -84,6 +92,11 @@ export class LockedOutSearch {
       WEBHOOKS,
       (row) => row.sealedToken,
       (name) => `the webhook ${name}`,
+    );
+    await visit(
+      PROVIDERS,
+      (row) => row.sealedSecret,
+      (name) => `the provider ${name}`,
     );
     await visit(KEYS, sealedKeyOf, (rowKey) => `the object ${textOfKey(rowKey.slice(ID_LENGTH))}`);
     await visit(HISTORY, sealedKeyOf, (rowKey) => `a version of ${textOfKey(nameInGroup(rowKey))}`);

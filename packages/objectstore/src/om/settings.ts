@@ -46,6 +46,8 @@ export interface OmSettings {
   readonly trashCheckpointMs?: number;
   /** How long a multipart upload stays without a new part; 0 is for ever. See also `server`. */
   readonly abandonedUploadMs?: number;
+  /** How long the service accounts of a provider's user work after that user's last sign-in. */
+  readonly signInKeysMs?: number;
 }
 
 export const DEFAULT_OM_SETTINGS: Required<OmSettings> = {
@@ -71,6 +73,7 @@ export const DEFAULT_OM_SETTINGS: Required<OmSettings> = {
   trashIntervalMs: 0,
   trashCheckpointMs: 0,
   abandonedUploadMs: 0,
+  signInKeysMs: 30 * 86_400_000,
 };
 
 const MAY_BE_ZERO = new Set([

@@ -18,6 +18,8 @@ import {
   type FoundUpload,
   type OmClient,
 } from '../rpc/api/om-api.js';
+import type { ServiceClient } from '../rpc/control/service.js';
+import type { OmSignIn } from '../rpc/om/sign-ins.js';
 import type { ChunkVerifier, Signing } from './auth/credentials.js';
 import type { HashServices } from './body/hashing.js';
 import type { IntakeServices } from './body/intake.js';
@@ -37,7 +39,7 @@ export const TINY_BODY_BYTES = 16 * 1024;
 
 /** What all requests share. */
 export interface Services extends IntakeServices, HashServices {
-  readonly om: OmClient;
+  readonly om: OmClient & ServiceClient<OmSignIn>;
   readonly data: DataAccess;
   readonly commits: Pick<InlineCommits, 'commit' | 'upload'>;
   /** The bodies that stream at full speed. Nobody waits for one of these places. */

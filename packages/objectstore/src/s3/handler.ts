@@ -1,6 +1,7 @@
 import type { Logger } from 'kontiki';
 import type { Semaphore } from 'kontiki/internal';
 import { HeldRights } from '../client/access/held-rights.js';
+import type { Session } from '../client/access/sessions.js';
 import { ACTIONS, type Action, forVersion } from '../model/access/actions.js';
 import { messageOf } from '../model/errors.js';
 import type { IpRange } from '../model/ip-ranges.js';
@@ -11,7 +12,7 @@ import { adminErrorReply } from './admin/errors.js';
 import { serveAdmin } from './admin/routes.js';
 import { type RequestCredentials, verifyWith } from './auth/credentials.js';
 import { readCredentials } from './auth/index.js';
-import { authenticate, readSession, type Session } from './auth/sessions.js';
+import { authenticate, readSession } from './auth/sessions.js';
 import {
   type BucketCall,
   type Call,

@@ -3,7 +3,6 @@
 import type { Logger, MetricRegistries, Runtime } from 'kontiki';
 import { MessagePool } from 'kontiki/internal';
 import type { DataAccess } from '../client/data/data-access.js';
-import type { OmClient } from '../rpc/api/om-api.js';
 import type { OmKeys } from '../rpc/api/protection-api.js';
 import type { ServiceClient } from '../rpc/control/service.js';
 import { HashQueue } from './body/hash-queue.js';
@@ -57,7 +56,7 @@ export interface S3Platform {
 }
 
 export interface S3GatewayOptions {
-  readonly om: OmClient & ServiceClient<OmKeys>;
+  readonly om: Services['om'] & ServiceClient<OmKeys>;
   readonly spool: SpoolOptions;
   /** Addresses and networks whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed. */
   readonly trustedProxies?: readonly string[] | undefined;

@@ -6,7 +6,7 @@ import { uriEncode, uriEncodePath } from './http/encoding.js';
 export interface PresignRequest {
   /** The gateway's origin, as the holder of the URL reaches it. */
   readonly endpoint: string;
-  readonly credentials: { readonly id: string; readonly secret: string };
+  readonly credentials: { readonly id: string; readonly secret: string; readonly token?: string };
   readonly bucket: string;
   readonly key: string;
   readonly versionId?: string | undefined;
@@ -32,6 +32,7 @@ export function presignDownload(request: PresignRequest): string {
     'X-Amz-Credential': `${credentials.id}/${scope}`,
     'X-Amz-Date': time,
     'X-Amz-Expires': String(seconds),
+    ...(credentials.token && { 'X-Amz-Security-Token': credentials.token }),
     'X-Amz-SignedHeaders': 'host',
     'response-content-disposition': 'attachment',
     ...(versionId !== undefined && { versionId }),

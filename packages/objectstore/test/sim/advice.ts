@@ -234,6 +234,9 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
     return true;
   },
   ImportIncomplete: unexpected,
+  KeyExceedsUser: unexpected,
+  ProviderUnusable: unexpected,
+  ProviderUnsafe: unexpected,
   NodeOutdated: unexpected,
   MasterKeyMissing: unexpected,
   FormerMasterKeyNeeded: unexpected,

@@ -1,7 +1,6 @@
 import type { BucketGrant, PublicAccessBlock } from '../../../src/api/settings.js';
-import { Badge, Button, Name, Table } from '../../components/basics.js';
+import { Badge, Button, Document, Name, Table } from '../../components/basics.js';
 import { Check } from '../../components/dialog.js';
-import { visible } from '../../format.js';
 import { edit, type SectionProps, SettingCard, type Shown } from './change.js';
 
 type Policy = { readonly text: string; readonly isPublic: boolean } | null;
@@ -70,12 +69,7 @@ export const PolicyCard = (props: SectionProps<Policy>) => (
               <Badge tone="warning">Public</Badge>
             </p>
           )}
-          <pre class="mono document">
-            {value.text
-              .split(/\r?\n/)
-              .map((line) => visible(line.replaceAll('\t', '  ')))
-              .join('\n')}
-          </pre>
+          <Document text={value.text} />
         </div>
       )
     }

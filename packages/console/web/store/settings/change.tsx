@@ -1,9 +1,9 @@
 /** What the editors of all settings share. */
 import type { ComponentChildren } from 'preact';
 import type { Setting, SettingChange } from '../../../src/api/settings.js';
-import { ApiError, request } from '../../api.js';
-import { Card, Name } from '../../components/basics.js';
-import { Check, type DialogSpec, dialog, textOf } from '../../components/dialog.js';
+import { request } from '../../api.js';
+import { Card } from '../../components/basics.js';
+import { confirming, dialog, textOf } from '../../components/dialog.js';
 
 /** A setting of a bucket, as it was when the page read it. */
 export interface Shown<Value> extends Setting<Value> {
@@ -26,25 +26,9 @@ export function edit({ bucket, revision }: Shown<unknown>, editor: Editor): void
     await request('POST', 'store/settings', { body: { bucket, revision, change, confirm } });
     return `Changed the settings of ${bucket}`;
   };
-  const run = async (fields: FormData): Promise<string | DialogSpec> => {
+  const run = (fields: FormData) => {
     const change = editor.changeOf(fields);
-    try {
-      return await send(change, false);
-    } catch (error) {
-      if (!(error instanceof ApiError && error.needsConfirmation)) throw error;
-      return {
-        title: `Confirm the change to ${bucket}`,
-        body: (
-          <>
-            <p class="problem">
-              <Name text={error.message} />
-            </p>
-            <Check label="I understand this" name="isUnderstood" isRequired />
-          </>
-        ),
-        action: { label: 'Confirm', isDangerous: true, run: () => send(change, true) },
-      };
-    }
+    return confirming(`Confirm the change to ${bucket}`, (confirm) => send(change, confirm));
   };
   dialog.set({ title, body, isWide, action: { label, isDangerous, run } });
 }

@@ -2,7 +2,7 @@ import type { BucketSettings } from '../../../src/api/settings.js';
 import { useResource } from '../../api.js';
 import { Header, Loaded } from '../../components/basics.js';
 import type { PageProps } from '../../router.js';
-import { Crumbs } from '../object-actions.js';
+import { Crumbs } from '../objects/object-actions.js';
 import { AclCard, BlockCard, PolicyCard } from './access.js';
 import { LifecycleCard } from './lifecycle.js';
 import { EncryptionCard, LockCard, VersioningCard } from './protection.js';

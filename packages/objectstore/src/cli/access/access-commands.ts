@@ -1,4 +1,5 @@
 /** `policy`, `explain` and `declare`. */
+
 import type { Command } from 'commander';
 import { ExitCode } from 'kontiki/cli';
 import { parseBucket, parseKeyPath } from '../../client/paths.js';
@@ -8,10 +9,12 @@ import { type ClientFlags, clientCommand, withStore } from '../client-command.js
 import { printJson, printLine, printResult, printWarning } from '../output.js';
 import { readDeclarations, readPolicyFile } from '../text-files.js';
 import { printFlaws } from './policy-flaws.js';
+import { addProviderCommands } from './provider-commands.js';
 import { addWebhookCommands } from './webhook-commands.js';
 
 export function addAccessCommands(program: Command): void {
   addPolicyCommands(program.command('policy').description("show and change a bucket's policy"));
+  addProviderCommands(program.command('idp').description('manage the providers of single sign-on'));
   addWebhookCommands(program.command('webhook').description('manage where events can be sent'));
   clientCommand(
     program,
@@ -24,7 +27,11 @@ export function addAccessCommands(program: Command): void {
     .option('--context <name=value>', 'a condition key, such as aws:SourceIp; repeatable', pairs)
     .option('--allow-anonymous-writes', 'ask about a gateway that was started with this flag')
     .action(explain);
-  clientCommand(program, 'declare', 'create or update the keys, buckets and webhooks of a file')
+  clientCommand(
+    program,
+    'declare',
+    'create or update the users, keys, buckets and providers of a file',
+  )
     .argument('<file>', 'YAML or JSON')
     .action(async (file: string, flags: ClientFlags) => {
       const declared = await readDeclarations(file);

@@ -64,7 +64,7 @@ export function addKeyCommands(program: Command): void {
         else printLine(`revoked ${id}`);
       }),
     );
-  addIdentityCommands(key);
+  addIdentityCommands(program, key);
 }
 
 function create(user: string, flags: CreateFlags): Promise<void> {
@@ -93,7 +93,9 @@ function rowOf(key: AccessKeyInfo): string[] {
   const access = [
     parentId === undefined ? own : `as ${parentId}`,
     isAdmin && 'admin',
-    key.limitPolicy && 'limited by policy',
+    key.signIn && `signs in as ${key.name}`,
+    parentId && isReadOnly && 'read-only',
+    (key.limitPolicy ?? (parentId && key.policy)) && 'limited by policy',
     ...(key.policyNames ?? []).map((name) => `policy ${name}`),
     ...(key.groups ?? []).map((name) => `group ${name}`),
     key.isDisabled && 'disabled',

@@ -18,6 +18,7 @@ import { printJson, printLine, printTable } from '../output.js';
 import { openAccessLog } from './access-log.js';
 import { watchMainThread } from './hang-watch.js';
 import { leaveRoot, prepareToLeaveRoot } from './leave-root.js';
+import { warnOfFormerProviders } from './minio-providers.js';
 import { foldersOf, type NodeFolder } from './own-entries.js';
 import { withRestarts } from './restarts.js';
 import { declarationsOf, httpsOf, nodeOptionsOf, type StartFlags } from './start-options.js';
@@ -87,6 +88,11 @@ async function serve(
         logger.log('warn', `the node serves again at ${node.s3Endpoint ?? node.address}`);
       } else {
         watchFiles(renew, flags, logger);
+        void warnOfFormerProviders(
+          node.client.admin.cluster.om,
+          options.declarations?.providers ?? [],
+          logger,
+        );
         tuneServerProcess();
         if (options.disks?.length) watchMainThread(logger);
         if (flags.json) printJson<'start, server'>(readyLine(node, options));

@@ -25,6 +25,7 @@ import {
   minioSettings,
   variable,
 } from './minio-environment.js';
+import { minioProviders } from './minio-providers.js';
 import { s3SettingsFor } from './s3-defaults.js';
 
 export interface StartFlags extends TlsFiles {
@@ -250,18 +251,23 @@ export async function declarationsOf(
   flags: StartFlags,
   logger: Logger,
 ): Promise<Declarations | undefined> {
-  const ignored = ignoredVariables().filter((name) => !flags.usedVariables?.includes(name));
+  const { providers, used } = minioProviders(logger);
+  used.push(...(flags.usedVariables ?? []));
+  const ignored = ignoredVariables().filter((name) => !used.includes(name));
   if (ignored.length > 0)
     logger.log('warn', `these variables have no effect: ${ignored.join(', ')}`);
   const { webhooks = [], buckets = [] } = minioDeclarations();
   if (flags.declare === undefined)
-    return webhooks.length + buckets.length > 0 ? { webhooks, buckets } : undefined;
+    return [webhooks, buckets, providers].flat().length > 0
+      ? { webhooks, buckets, providers }
+      : undefined;
   const file = await readDeclarations(flags.declare);
   checkDeclarations(file);
   return {
     ...file,
     webhooks: [...webhooks, ...(file.webhooks ?? [])],
     buckets: [...buckets, ...(file.buckets ?? [])],
+    providers: [...providers, ...(file.providers ?? [])],
   };
 }
 

@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { flawsOf } from '../../model/access/flaws.js';
+import { minioFlawsOf } from '../../model/access/minio-policy.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { parsePolicy } from '../../model/access/policy.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
@@ -20,10 +21,15 @@ import {
   type DeclaredKey,
   keyOf,
   named,
+  namedPoliciesOf,
   settingsOf,
 } from './declarations.js';
+import { applyProvider } from './declared-providers.js';
+import { applyGroup, applyUser } from './declared-users.js';
 import { applyWebhook } from './declared-webhooks.js';
 import { checkKeyCanWork } from './explain.js';
+import { allPolicies } from './identities.js';
+import { checkNamedPolicy, IdentityAdmin } from './identity-admin.js';
 import { checkBucketPolicy, findUnknownUsers } from './policy-checks.js';
 import {
   findStoredKey,
@@ -47,6 +53,7 @@ export async function applyDeclarations(
   checkDeclarations(declared);
   await requireCurrentOm(om, 'a declaration');
   await checkNewPolicies(om, declared, warn);
+  const policies = await changedPolicies(om, declared, warn);
   const changed: string[] = [];
   const step = async (subject: string, change: Promise<unknown>): Promise<void> => {
     const isChanged = await change.catch((error) => Promise.reject(named(subject, error)));
@@ -58,9 +65,37 @@ export async function applyDeclarations(
   for (const bucket of declared.buckets ?? []) {
     await step(`the bucket ${bucket.name}`, applyBucket(om, declared, bucket));
   }
+  const admin = new IdentityAdmin(om, 'operator');
+  for (const [name, text] of policies) {
+    await step(
+      `the policy ${name}`,
+      admin.putPolicy(name, text).then(() => true),
+    );
+  }
+  for (const one of declared.groups ?? [])
+    await step(`the group ${one.name}`, applyGroup(admin, one));
+  for (const one of declared.users ?? []) await step(`the user ${one.name}`, applyUser(admin, one));
+  for (const one of declared.providers ?? [])
+    await step(`the provider ${one.name}`, applyProvider(om, one, warn));
   for (const key of declared.keys ?? [])
     await step(`the key ${key.id}`, applyKey(om, declared, key, warn));
   if (warn !== undefined) await warnOfUnknownOwners(om, declared, warn);
+  return changed;
+}
+
+async function changedPolicies(
+  om: Om,
+  declared: Declarations,
+  warn: Warn,
+): Promise<[string, string][]> {
+  const wanted = namedPoliciesOf(declared);
+  if (wanted.length === 0) return [];
+  const stored = new Map((await allPolicies(om)).map(({ name, text }) => [name, text]));
+  const changed = wanted.filter(([name, text]) => stored.get(name) !== text);
+  for (const [name, text] of changed) {
+    about(`the policy ${name}`, () => checkNamedPolicy(text));
+    for (const flaw of minioFlawsOf(text)) warn?.(`In the policy ${name}, ${flaw.text}.`);
+  }
   return changed;
 }
 
@@ -120,7 +155,10 @@ async function checkNewPolicies(
     about(`the key ${id}`, () => parseNewPolicy(policy));
     warnOfFlaws(`the key ${id}`, policy);
   }
-  const users = keys.map(({ user }) => user);
+  const users = [
+    ...keys.map(({ user }) => user),
+    ...(declared.users ?? []).map(({ name }) => name),
+  ];
   for (const one of declared.buckets ?? []) {
     const { name, owner = 'admin' } = one;
     const { policy } = settingsOf(declared, one);
@@ -199,7 +237,7 @@ async function applyKey(
     const what = `the key ${key.id} keeps a limit that its declaration leaves out`;
     warn?.(`${what}. Declare that limit, or remove it with ${kept.words}`);
   }
-  const { createdMs: _ms, serial: _serial, ...stored } = found ?? {};
+  const { createdMs: _ms, serial: _serial, parentId: _parent, ...stored } = found ?? {};
   if (isDeepStrictEqual(stored, { ...key, ...keptAttachments(found, key, warn) })) return false;
   // A key whose secret cannot be read is of no use, so it may be replaced.
   if (found?.isAdmin && found.secret !== undefined && !key.isAdmin && key.user !== found.user) {

@@ -1,4 +1,5 @@
 /** What can be declared, the checks that need no store, and the keys and settings that it means. */
+
 import * as v from 'valibot';
 import { checkOptions, filledText, flag, whole } from '../../common/options.js';
 import {
@@ -8,10 +9,13 @@ import {
   keyPolicyText,
 } from '../../model/access/named-policies.js';
 import { parsePolicy } from '../../model/access/policy.js';
+import { PROVIDER_FIELDS, type Provider } from '../../model/access/providers.js';
 import { cleanCredential } from '../../model/credentials.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { WEBHOOK_FORMATS } from '../../model/events.js';
 import type { BucketSettings, RetentionMode } from '../../model/namespace.js';
+import { checkProvider } from './declared-providers.js';
+import type { DeclaredGroup, DeclaredUser } from './declared-users.js';
 import type { DeclaredWebhook } from './declared-webhooks.js';
 
 /** A policy is a document, or the name of one in `policies` or of one that the store has. */
@@ -20,6 +24,11 @@ export interface Declarations {
   readonly webhooks?: readonly DeclaredWebhook[] | undefined;
   readonly buckets?: readonly DeclaredBucket[] | undefined;
   readonly keys?: readonly DeclaredKey[] | undefined;
+  /** With any of these three, the `policies` that are not for buckets become named policies. */
+  readonly users?: readonly DeclaredUser[] | undefined;
+  readonly groups?: readonly DeclaredGroup[] | undefined;
+  /** Each replaces the stored one of its name as a whole. */
+  readonly providers?: readonly Provider[] | undefined;
 }
 
 /** A limit that is left out stays as it is. `false` and `all` remove one. */
@@ -85,6 +94,9 @@ const retention = v.pipe(
   ),
 );
 
+const names = v.optional(v.array(required, 'be a list of names, such as [readwrite]'));
+const holder = { name: required, policies: names, disabled: flag };
+
 const SHAPE = {
   policies: v.optional(
     v.record(v.string(), v.looseObject({}), 'be a mapping of names to documents, or be left out'),
@@ -136,15 +148,25 @@ const SHAPE = {
     ),
     policy: removable(false, policyOr('To remove one, write false')),
   }),
+  users: listOf({ ...holder, secret: filledText, groups: names }),
+  groups: listOf(holder),
+  providers: listOf(PROVIDER_FIELDS),
 };
 
 /** Throws `InvalidArgument` for what is wrong whatever the store holds. */
 export function checkDeclarations(declared: Declarations): void {
   checkOptions('the declarations', declared, SHAPE);
-  const { keys = [], buckets = [], webhooks = [] } = declared;
+  const {
+    keys = [],
+    buckets = [],
+    webhooks = [],
+    users = [],
+    groups = [],
+    providers = [],
+  } = declared;
   const lists = [
-    keys.map(({ id }) => id),
-    ...[buckets, webhooks].map((list) => list.map(({ name }) => name)),
+    [...keys.map(({ id }) => id), ...users.map(({ name }) => name)],
+    ...[buckets, webhooks, groups, providers].map((list) => list.map(({ name }) => name)),
   ];
   for (const names of lists) {
     const seen = new Set<string>();
@@ -152,9 +174,20 @@ export function checkDeclarations(declared: Declarations): void {
     if (twice === undefined) continue;
     throw new StoreError('InvalidArgument', `${twice} is declared twice: merge the two`);
   }
+  for (const provider of providers) checkProvider(provider);
   for (const key of keys) about(`the key ${key.id}`, () => keyOf(declared, key));
   for (const bucket of buckets)
     about(`the bucket ${bucket.name}`, () => settingsOf(declared, bucket));
+}
+
+/** A file for an earlier release only copies its policies, and must replace none of `mc admin`. */
+export function namedPoliciesOf(declared: Declarations): [name: string, text: string][] {
+  const { users, groups, providers, policies = {} } = declared;
+  if (!users && !groups && !providers?.some(({ origin }) => !origin)) return [];
+  return Object.entries(policies).flatMap(([name, policy]): [string, string][] => {
+    const text = JSON.stringify(policy);
+    return /"(Not)?Principal":/.test(text) ? [] : [[name, text]];
+  });
 }
 
 export function named(subject: string, error: unknown): unknown {

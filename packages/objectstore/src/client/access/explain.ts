@@ -1,4 +1,5 @@
 /** Why a request is allowed or denied, and whether a new access key could do anything at all. */
+
 import { ACTION_NAMES, ACTIONS, type Action } from '../../model/access/actions.js';
 import { ADMIN_ACTIONS } from '../../model/access/admin-actions.js';
 import { decideAdmin } from '../../model/access/admin-rights.js';
@@ -8,12 +9,13 @@ import {
   explanationOf,
   parseContext,
 } from '../../model/access/explanation.js';
-import { type EffectiveKey, whyUnusable } from '../../model/access/identities.js';
+import { type EffectiveKey, limitsKey, whyUnusable } from '../../model/access/identities.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { actionOfOperation } from '../../model/access/operations.js';
 import { StoreError } from '../../model/errors.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient } from '../../rpc/api/om-api.js';
+import { findStoredKey } from './replaced-keys.js';
 
 export interface AccessQuestion {
   /** Default: a request without credentials. */
@@ -114,7 +116,10 @@ export async function explainAccess(
 }
 
 /** Refuses a key whose limits leave it nothing. A bucket that is missing may still be created. */
-export async function checkKeyCanWork(om: OmClient, key: Principal): Promise<void> {
+export async function checkKeyCanWork(
+  om: OmClient,
+  key: Principal & { readonly id: string },
+): Promise<void> {
   const { user, isAdmin, isReadOnly, buckets, policy } = key;
   const refuse = (why: string): StoreError =>
     new StoreError('InvalidArgument', `this access key could never work: ${why}`);
@@ -133,6 +138,8 @@ export async function checkKeyCanWork(om: OmClient, key: Principal): Promise<voi
     throw refuse(`its policy allows nothing${isReadOnly ? ' that a read-only key may do' : ''}`);
   }
   if (isAdmin || buckets === undefined) return;
+  // The policies of its user may reach any bucket.
+  if (limitsKey(await findStoredKey(om, user), key)) return;
   const owners = new Set<string>();
   for (const name of buckets) {
     const { bucket } = await om.call('lookup', { volume: S3_VOLUME, bucket: name, ...CURRENT });

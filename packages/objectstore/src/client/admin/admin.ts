@@ -50,7 +50,7 @@ import { checkDataWithout } from './removal-check.js';
 import { type ScrubOptions, type ScrubReport, scrub } from './scrub.js';
 
 export interface AccessKeyOptions {
-  /** Owns the buckets that the key creates. */
+  /** Owns the buckets that the key creates. If it has policies, they limit the key. */
   readonly user: string;
   /** Default: generated. */
   readonly id?: string | undefined;
@@ -192,6 +192,12 @@ export class ClusterAdmin {
       volume: 's3v',
       ...CURRENT,
     });
+    if (accessKey?.signIn) {
+      throw new StoreError(
+        'InvalidArgument',
+        `${id} signs in, and has no secret: create a key for it`,
+      );
+    }
     if (accessKey !== undefined) return accessKey;
     throw new StoreError('NoSuchAccessKey', `there is no access key ${id}: list the keys`);
   }

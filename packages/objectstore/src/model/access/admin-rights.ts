@@ -24,6 +24,8 @@ export function decideAdmin(request: AdminRequest): Decision {
   if (suspension !== undefined) return denied(suspension);
   if (sessionPolicy !== undefined)
     return denied(`A session's policy cannot allow admin:${action}.`);
+  if (principal.ownPolicy !== undefined)
+    return denied(`The access key's policy cannot allow admin:${action}.`);
   if ((isReadOnly || buckets !== undefined) && !MONITORING.includes(action)) {
     return denied('This access key is limited to reading or to some buckets. Use another.');
   }

@@ -7,6 +7,16 @@ export interface RequestValues {
   readonly spend?: (steps: number) => void;
 }
 
+/** Only the users of an OpenID provider, and their service accounts, have values for these. */
+export const CLAIM_KEYS = [
+  'jwt:sub',
+  'jwt:iss',
+  'jwt:aud',
+  'jwt:email',
+  'jwt:preferred_username',
+  'jwt:groups',
+] as const;
+
 /** Every action has these. */
 export const COMMON_KEYS = [
   'aws:username',
@@ -27,6 +37,7 @@ export const COMMON_KEYS = [
   's3:signatureversion',
   's3:signatureAge',
   's3:x-amz-content-sha256',
+  ...CLAIM_KEYS,
 ] as const;
 
 /** `operations.ts` says which actions have these. The name of a tag follows a final slash. */

@@ -151,6 +151,8 @@ function parseCondition(
       };
       const isAbsent = given.length === 0 || (key === 's3:prefix' && given[0] === '');
       if (name === 'Null') return isWanted(String(isAbsent));
+      // Stores differ on whether the negation or the set comes first, so this allows the least.
+      if (isAbsent && set && isNegated && key.startsWith('jwt:')) return isDeny;
       if (isAbsent && (ifExists !== undefined || set === 'ForAllValues')) return true;
       const passes = (value: string): boolean => isWanted(value) !== isNegated;
       // One item of a list must neither carry the others past an Allow nor hide them from a Deny.

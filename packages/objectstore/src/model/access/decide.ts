@@ -4,7 +4,7 @@ import type { BucketInfo, Pairs } from '../namespace.js';
 import { isSnapshotPath, parseSnapshotPath } from '../snapshots.js';
 import { aclOf, findGrant, isPublicGrant, type WithAcl } from './acl.js';
 import { ACTIONS, type Action, type ActionKind } from './actions.js';
-import { type ConditionKey, parseKey, type RequestValues } from './condition-keys.js';
+import type { RequestValues } from './condition-keys.js';
 import { hasKey } from './operations.js';
 import { matches } from './patterns.js';
 import {
@@ -21,7 +21,7 @@ import {
   type Principal,
   type Source,
 } from './principal.js';
-import { requestSpellings, USER_ARN } from './spellings.js';
+import { valuesOf } from './request-values.js';
 
 export type { Principal };
 
@@ -379,47 +379,4 @@ function namesFor(statement: Statement, bucket: AccessTarget | undefined): strin
   if (statement.principal !== undefined) return [realNameOf(bucket)];
   const isDenial = statement.isDeny && !statement.isNotResource;
   return isDenial ? [s3NameOf(bucket), bucket.name] : [s3NameOf(bucket)];
-}
-
-/** Whatever a route supplies, an action has only the keys that `operations.ts` gives it. */
-function valuesOf(question: Question): RequestValues {
-  const { action, values, spend } = question;
-  const known = new Map<string, readonly string[]>();
-  const find = (name: string): readonly string[] => {
-    const { key, tag = '' } = parseKey(name) ?? {};
-    if (key === undefined || !hasKey(action, key)) return [];
-    return ownValues(question, key, tag) ?? requestSpellings(action, key, values?.(name) ?? []);
-  };
-  const remembered = (name: string): readonly string[] => {
-    const found = known.get(name) ?? find(name);
-    known.set(name, found);
-    return found;
-  };
-  return Object.assign(remembered, { spend });
-}
-
-/** Undefined for a key that only the route knows. */
-function ownValues({ principal, bucket, object }: AccessRequest, key: ConditionKey, tag: string) {
-  const user = principal?.user;
-  const one = (value: string | undefined): string[] => (value === undefined ? [] : [value]);
-  switch (key) {
-    case 's3:ExistingObjectTag/':
-      return one(object?.tags?.find(([name]) => name === tag)?.[1]);
-    case 'aws:username':
-      return one(user);
-    case 'aws:userid':
-    case 'aws:PrincipalAccount':
-      return [user ?? 'anonymous'];
-    case 'aws:PrincipalArn':
-      return one(user && USER_ARN + user);
-    case 'aws:PrincipalType':
-      return [user === undefined ? 'Anonymous' : 'User'];
-    case 'aws:PrincipalIsAWSService':
-      return one(user && 'false');
-    case 'aws:ResourceAccount':
-    case 's3:ResourceAccount':
-      return one(bucket?.owner);
-    default:
-      return undefined;
-  }
 }

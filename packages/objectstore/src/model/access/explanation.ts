@@ -86,7 +86,7 @@ export function explanationOf(question: AccessRequest, context: Context): Access
 }
 
 function statementsOf({ principal, bucket }: AccessRequest): (readonly [string, Statement])[] {
-  const { policy, limitPolicy, attached = [] } = principal ?? {};
+  const { policy, limitPolicy, ownPolicy, attached = [] } = principal ?? {};
   const ofMinio = (text: string) => parseMinioPolicy(text).statements;
   const policies = [
     ["The bucket's", bucket?.policy && parsePolicy(bucket.policy, realNameOf(bucket))],
@@ -96,6 +96,7 @@ function statementsOf({ principal, bucket }: AccessRequest): (readonly [string, 
         [`In the policy ${shown(name)}, read as at MinIO, the`, ofMinio(text)] as const,
     ),
     ["The service account's", limitPolicy && ofMinio(limitPolicy)],
+    ["The service account's", ownPolicy && parsePolicy(ownPolicy)],
   ] as const;
   return policies.flatMap(([whose, policy]) => (policy || []).map((one) => [whose, one] as const));
 }

@@ -3,6 +3,7 @@
  * access key here. Policies are attached to it by name, directly or through its groups, and a
  * service account is a key that has the rights of another.
  */
+import { StoreError } from '../errors.js';
 import type { AccessKey } from '../namespace.js';
 
 /** Of one access key or one group. */
@@ -33,6 +34,10 @@ export interface Group {
 /** An access key with the rights that it has from its parent, its groups and its policies. */
 export interface EffectiveKey extends AccessKey {
   readonly attached?: readonly Pick<NamedPolicy, 'name' | 'text'>[];
+  /** The `policy` of a service account, which only narrows. `policy` is then its parent's. */
+  readonly ownPolicy?: string;
+  /** Of a service account: when it pauses, unless its user signs in again. */
+  readonly pausesMs?: number;
   /** Why it may do nothing at present, in whole sentences. */
   readonly suspension?: string;
 }
@@ -43,7 +48,17 @@ export type IdentityConflict =
   | 'NoSuchGroup'
   | 'PolicyInUse'
   | 'GroupNotEmpty'
-  | 'NotAUser';
+  | 'NotAUser'
+  | 'NoSuchUser'
+  | 'NoSuchAccount'
+  | 'ReservedKey'
+  | 'AccountNotAllowed'
+  | 'InvalidAccessKey'
+  | 'InvalidSecretKey';
+
+export function conflict(kind: IdentityConflict, message: string): StoreError {
+  return new StoreError('InvalidArgument', message, { details: { conflict: kind } });
+}
 
 const ALL = ['arn:aws:s3:::*'];
 const allow = (actions: string, Resource?: readonly string[]) => ({
@@ -69,10 +84,12 @@ export const BUILT_IN_POLICIES: ReadonlyMap<string, NamedPolicy> = new Map([
 
 /** Why a key cannot sign at this time, as a predicate, or undefined if it can. */
 export function whyUnusable(
-  key: Pick<AccessKey, 'isDisabled' | 'expiresMs'>,
+  key: Pick<EffectiveKey, 'isDisabled' | 'expiresMs' | 'pausesMs'>,
   nowMs: number,
 ): string | undefined {
   if (key.isDisabled) return 'is disabled';
+  if (key.pausesMs !== undefined && nowMs >= key.pausesMs)
+    return 'is paused until its user signs in again';
   return nowMs >= (key.expiresMs ?? Number.POSITIVE_INFINITY) ? 'has expired' : undefined;
 }
 
@@ -94,4 +111,17 @@ export function attachmentsOf({
     ...(groups && { groups }),
     ...(isDisabled && { isDisabled }),
   };
+}
+
+/**
+ * Whether `holder`, the key whose id is the name of this key's user, limits all keys of that user.
+ * Any other user is only a name that keys share. The first key has the user `admin`, whether or not
+ * `mc admin` has made a user of that name.
+ */
+export function limitsKey(
+  holder: Partial<AccessKey> | undefined,
+  { id, user, isAdmin }: Pick<AccessKey, 'id' | 'user' | 'isAdmin'>,
+): boolean {
+  if (holder?.user !== user || id === user || (isAdmin && user === 'admin')) return false;
+  return isUserKey(holder) && Object.keys(attachmentsOf(holder)).length > 0;
 }

@@ -140,13 +140,14 @@ test('the keys of OIDC and LDAP have no value, except the name of the user (S3-7
     Effect,
     Condition: { [operator]: { [key]: value } },
   });
-  const home = `${variable('jwt:preferred_username')}*`;
+  const home = `${variable('jwt:upn')}*`;
   const cases: [object[], allowed: string, warnings: number][] = [
     [[on('Allow', 'ForAnyValue:StringEquals', 'aws:groups')], '', 1],
     [[on('Allow', 'ForAllValues:StringNotEquals', 'aws:groups')], '', 1],
     [[on('Allow', 'Null', 'aws:groups', 'true')], EVERY, 0],
     [[on('Allow', 'StringLike', 'aws:username', home)], '', 0],
-    [[ALL, on('Deny', 'StringEquals', 'jwt:groups')], EVERY, 1],
+    [[ALL, on('Deny', 'StringEquals', 'jwt:groups')], EVERY, 0],
+    [[on('Allow', 'ForAllValues:StringNotEquals', 'jwt:groups')], '', 0],
     [[ALL, on('Deny', 'StringNotEquals', 'jwt:groups')], '', 0],
     [[ALL, on('Deny', 'ForAnyValue:StringNotEquals', 'ldap:groups')], '', 0],
     [[ALL, on('Deny', 'StringEquals', 'ldap:username', 'bob')], '', 0],

@@ -15,7 +15,7 @@ import { bucketAtMinio, type Flaw, flawsOf } from './flaws.js';
 import { matches, type Pattern, textOf } from './patterns.js';
 import { type Policy, parseKeyStatement, type Statement, statementsIn } from './policy.js';
 import { malformedPolicy, objectIn, shown, textsIn } from './policy-errors.js';
-import { withoutProviders } from './provider-keys.js';
+import { namesClaims, unenforceableIn, withoutProviders } from './provider-keys.js';
 
 const MAX_CACHED_POLICIES = 1024;
 
@@ -26,10 +26,12 @@ export interface MinioPolicy {
   readonly statements: Policy;
   readonly admin: readonly AdminStatement[];
   readonly isEmpty: boolean;
-  /** A warning for each statement that applies only to users of OIDC or LDAP. */
+  /** A warning for each statement that needs a value which the store does not record. */
   readonly idle: readonly Flaw[];
-  /** It says something about such users, which no release before level 4 can read. */
+  /** It says something about OIDC or LDAP, which no release before level 4 can read. */
   readonly namesProviders: boolean;
+  /** A key or an action because of which the users of a provider cannot have this policy. */
+  readonly unenforceable: string | undefined;
 }
 
 type Covered = readonly (readonly [named: Action, covered: Action])[];
@@ -73,7 +75,8 @@ export function parseMinioPolicy(text: string): MinioPolicy {
       admin: parts.flatMap(({ admin }) => admin ?? []),
       isEmpty: parts.length === 0,
       idle: parts.flatMap(({ idle }) => idle ?? []),
-      namesProviders: parts.some(({ namesProviders }) => namesProviders),
+      namesProviders: namesClaims(text) || parts.some(({ namesProviders }) => namesProviders),
+      unenforceable: parts.find((one) => one.unenforceable)?.unenforceable,
     };
     if (cache.size >= MAX_CACHED_POLICIES) cache.clear();
     cache.set(text, policy);
@@ -117,6 +120,7 @@ interface Parts {
   readonly isNot: boolean;
   readonly idle?: Flaw;
   readonly namesProviders?: boolean;
+  readonly unenforceable?: string | undefined;
 }
 
 function readStatement(given: unknown, index: number): Parts {
@@ -125,12 +129,13 @@ function readStatement(given: unknown, index: number): Parts {
   const { Principal: _, ...whole } = members;
   const { statement, obstacle } = withoutProviders(whole);
   const namesProviders = !isDeepStrictEqual(statement, whole);
+  const unenforceable = unenforceableIn(whole);
   const parts = statement === undefined ? { isNot: false } : parseParts(statement, index);
-  if (obstacle === undefined) return { ...parts, namesProviders };
+  if (obstacle === undefined) return { ...parts, namesProviders, unenforceable };
   const what = `the statement ${whole['Sid'] ? shown(whole['Sid']) : index + 1} applies to nobody`;
-  const why = `only users of OIDC or LDAP can fit ${shown(obstacle)}`;
+  const why = `the store records no value for ${shown(obstacle)}`;
   const text = `${what}, since ${why}. Remove it, or attach a policy to the user or the group`;
-  return { isNot: false, namesProviders, idle: { severity: 'warning', text } };
+  return { isNot: false, namesProviders, unenforceable, idle: { severity: 'warning', text } };
 }
 
 function parseParts(statement: Members, index: number): Parts {

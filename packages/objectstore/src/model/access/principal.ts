@@ -14,6 +14,8 @@ export interface Principal
     | 'policy'
     | 'needsPolicy'
     | 'limitPolicy'
+    | 'ownPolicy'
+    | 'claims'
     | 'attached'
     | 'suspension'
   > {
@@ -37,8 +39,9 @@ export function grantingPolicies({ policy, attached = [] }: Principal): Source[]
 }
 
 /** A request needs an `Allow` in each of these. */
-export function limitingPolicies({ limitPolicy, sessionPolicy }: Principal): Source[] {
+export function limitingPolicies({ limitPolicy, ownPolicy, sessionPolicy }: Principal): Source[] {
   const sources: Source[] = [];
+  if (ownPolicy !== undefined) sources.push([LIMIT_NAME, parsePolicy(ownPolicy)]);
   if (limitPolicy !== undefined)
     sources.push([LIMIT_NAME, parseMinioPolicy(limitPolicy).statements]);
   if (sessionPolicy !== undefined)
@@ -46,8 +49,9 @@ export function limitingPolicies({ limitPolicy, sessionPolicy }: Principal): Sou
   return sources;
 }
 
-export function hasAnyPolicy({ policy, attached, limitPolicy, sessionPolicy }: Principal): boolean {
-  return (policy ?? attached ?? limitPolicy ?? sessionPolicy) !== undefined;
+export function hasAnyPolicy(principal: Principal): boolean {
+  const { policy, attached, limitPolicy, ownPolicy, sessionPolicy } = principal;
+  return (policy ?? attached ?? limitPolicy ?? ownPolicy ?? sessionPolicy) !== undefined;
 }
 
 /** Whether it has no right as an owner, an administrator or a grantee. */
@@ -64,6 +68,6 @@ export function reachesOtherUsers({ isAdmin, policy, attached }: Principal): boo
 export function followsMinio(principal: Principal | undefined): boolean {
   if (principal === undefined) return false;
   const { policy, sessionPolicy, needsPolicy, isAdmin, limitPolicy } = principal;
-  if ((policy ?? sessionPolicy) !== undefined) return false;
+  if ((policy ?? principal.ownPolicy ?? sessionPolicy) !== undefined) return false;
   return isAdmin ? limitPolicy !== undefined : needsPolicy === true;
 }

@@ -1,16 +1,20 @@
 /**
- * What a policy of MinIO's says about users who log in through OIDC or LDAP (S3-71f). This store
- * has no such users, and for MinIO's own users these keys have no value, not even `aws:groups` for
- * the member of a group. Only `ldap:username` has one: the user's name. So the outcome of each such
- * condition and resource is known when the policy is read.
+ * What a policy of MinIO's says about LDAP, and about claims that this store does not record
+ * (S3-71f). For MinIO's own users these keys have no value, not even `aws:groups` for the member of
+ * a group. Only `ldap:username` has one: the user's name. So for those users the outcome of each
+ * such condition and resource is known when the policy is read.
  */
+import { CLAIM_KEYS } from './condition-keys.js';
 import { parseConditions } from './conditions.js';
 import { objectIn } from './policy-errors.js';
+import { parsePolicyJson } from './policy-json.js';
 
 type Members = Readonly<Record<string, unknown>>;
 
-const KEY = /^(aws:groups|jwt:\w+|ldap:(user|groups))$/;
-const VARIABLE = /\$(\{(?:aws:groups|jwt:\w+|ldap:(?:user|groups))\})/g;
+const RECORDED = `(?:${CLAIM_KEYS.join('|')})\\b`;
+const UNRECORDED = `aws:groups|(?!${RECORDED})jwt:\\w+`;
+const KEY = new RegExp(`^(${UNRECORDED}|ldap:(user|groups))$`);
+const VARIABLE = new RegExp(`\\$(\\{(?:${UNRECORDED}|ldap:(?:user|groups))\\})`, 'g');
 const LOGIN = /^sts:AssumeRoleWith(WebIdentity|LDAPIdentity|ClientGrants|Certificate|CustomToken)$/;
 /** A variable that stands for a plain dollar sign. */
 const DOLLAR = `\${$}`;
@@ -88,4 +92,15 @@ export function withoutProviders(given: Members): Reduced {
     statement: { ...statement, Condition: reduced.conditions },
     obstacle: obstacle ?? reduced.obstacle,
   };
+}
+
+/** What a statement would mean to the user of a provider at MinIO, and cannot mean here. */
+export function unenforceableIn(statement: Members): string | undefined {
+  const login = statement['Effect'] === 'Deny' ? '|sts:AssumeRoleWithWebIdentity' : '';
+  return new RegExp(`["{](${UNRECORDED}${login})["}]`).exec(JSON.stringify(statement))?.[1];
+}
+
+/** No release before level 4 can read such a policy, whoever holds it. */
+export function namesClaims(policy: string | undefined): boolean {
+  return !!policy && new RegExp(RECORDED, 'i').test(JSON.stringify(parsePolicyJson(policy)));
 }

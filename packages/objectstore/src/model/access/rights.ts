@@ -17,6 +17,7 @@ import { parseMinioPolicy } from './minio-policy.js';
 import { matches, type Pattern } from './patterns.js';
 import { parsePolicy, resourcesFor, type Statement } from './policy.js';
 import { followsMinio, hasAnyPolicy, hasOnlyPolicies } from './principal.js';
+import { valuesOf } from './request-values.js';
 
 /** Whoever may list a key may also learn that it is missing. Others are told nothing. */
 export function decideRead(request: AccessRequest): Decision {
@@ -128,7 +129,7 @@ export function isBucketShown(principal: Principal, bucket: AccessTarget): boole
   const { owner } = bucket;
   const { buckets, policy, isAdmin, user, limitPolicy, attached = [] } = principal;
   if (buckets?.includes(name) === false) return false;
-  const values = (key: string) => (/^aws:user(name|id)$/i.test(key) ? [user] : undefined);
+  const values = valuesOf({ principal, action: 'ListAllMyBuckets' });
   const isListedAtMinio = (text: string): boolean =>
     parseMinioPolicy(text).statements.some(
       (one) =>

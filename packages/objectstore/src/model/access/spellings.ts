@@ -3,7 +3,9 @@
  * Policies and requests are both brought to one of them, so that no spelling gets around a rule
  * (S3-72b).
  */
+
 import type { Action } from './actions.js';
+import { withoutSlash } from './claims.js';
 import type { ConditionKey } from './condition-keys.js';
 
 export const USER_ARN = 'arn:aws:iam:::user/';
@@ -46,6 +48,7 @@ function itemsOf(key: ConditionKey, text: string): string[] {
 
 /** What a policy means by a value of a text operator. The last is the plainest. */
 export function policySpellings(key: ConditionKey, text: string): string[] {
+  if (key === 'jwt:groups') return [withoutSlash(text)];
   if (isListKey(key)) return text.includes('${') ? [text] : itemsOf(key, text);
   if (key === KMS_KEY) return [text.includes('${') ? text : kmsNameOf(text)];
   if (key === 'aws:PrincipalArn') {

@@ -55,6 +55,8 @@ export interface FindingFields {
   readonly bucket?: string;
   readonly accessKeyId?: string;
   readonly policyName?: string;
+  /** The name of an OpenID provider. */
+  readonly provider?: string;
   /** The name of a webhook. */
   readonly webhook?: string;
   readonly events?: number;
@@ -82,6 +84,7 @@ export type Guide =
   | 'encryption'
   | 'access'
   | 'events'
+  | 'single-sign-on'
   | 'import-minio';
 
 /**

@@ -233,11 +233,33 @@ export const SERVICE_FINDINGS = {
     remedy: 'Correct the statement as the finding says, and store the policy again.',
     guides: ['access'],
   },
+  KeyExceedsUser: {
+    severity: 'warning',
+    fields: ['accessKeyId'],
+    meaning:
+      "An access key is not limited by its user's policies, and does not end with that user.",
+    remedy: 'Create a new key for the user, and revoke this one.',
+    guides: ['access'],
+  },
+  ProviderUnusable: {
+    severity: 'warning',
+    fields: ['provider'],
+    meaning: 'An OpenID provider is unreachable, has another issuer, or names a missing policy.',
+    remedy: 'Do what the finding says. Sessions that have begun go on.',
+    guides: ['single-sign-on'],
+  },
+  ProviderUnsafe: {
+    severity: 'warning',
+    fields: ['provider'],
+    meaning: 'An OpenID provider gives its policies to every subject, or is reached without TLS.',
+    remedy: 'Declare it in a file, with `require` and an `https:` address.',
+    guides: ['single-sign-on'],
+  },
   ImportUnfinished: {
     severity: 'warning',
     fields: ['bucket'],
     meaning:
-      'An import from MinIO waits, runs or was interrupted. Its buckets are hidden, and take space.',
+      'An import from MinIO waits, runs or was interrupted. Its buckets are hidden and take space.',
     remedy: 'Let it end, repeat `import-minio`, or run `import-minio --discard`.',
     guides: ['import-minio'],
   },

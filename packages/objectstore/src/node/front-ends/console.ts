@@ -29,7 +29,7 @@ function browserOf(connection: Connection, proxies: readonly IpRange[]): Connect
   return { ...connection, ...client };
 }
 
-/** Until the first login, only the console's listener is loaded. */
+/** Until the first request, only the console's listener is loaded. */
 export async function startConsole(
   { s3Url, tls: https, ...options }: ConsoleOptions,
   { client, logger, s3EndpointFor, trustedProxies, autoEncrypt }: ConsoleEnvironment,
@@ -45,13 +45,17 @@ export async function startConsole(
         nowMs: client.runtime.clock.wallTimeMs(),
       }));
   const proxies = parseProxies(trustedProxies);
+  const load = async () =>
+    (await import('../../console/index.js')).storeSourceOf(client, { presign, autoEncrypt });
   const store: StoreSource = {
-    async authenticate(credentials, timeoutMs, connection) {
-      const browser = connection && browserOf(connection, proxies);
-      const { storeSourceOf } = await import('../../console/index.js');
-      const source = storeSourceOf(client, { presign, autoEncrypt });
-      return await source.authenticate(credentials, timeoutMs, browser);
-    },
+    hasPublicGateway: s3Url !== undefined,
+    authenticate: async (credentials, timeoutMs, from) =>
+      (await load()).authenticate(credentials, timeoutMs, from && browserOf(from, proxies)),
+    resume: async (token, timeoutMs, from) =>
+      (await load()).resume(token, timeoutMs, browserOf(from, proxies)),
+    listProviders: async () => (await load()).listProviders(),
+    beginSignIn: async (...given) => (await load()).beginSignIn(...given),
+    finishSignIn: async (...given) => (await load()).finishSignIn(...given),
   };
   const { startStoreConsole } = await import('kontiki-console');
   return await startStoreConsole({ ...options, https, store, logger });

@@ -76,8 +76,11 @@ export async function startWebConsole(
     s3 &&
     ((hostname: string) =>
       isEverywhere ? s3.endpoint.replace(DEFAULT_HOST, hostname) : s3.endpoint);
+  const allowedHosts = (options.declarations?.providers ?? [])
+    .flatMap(({ redirectUri }) => (redirectUri ? new URL(redirectUri).hostname : []))
+    .concat(options.console.allowedHosts ?? []);
   const running = await startConsole(
-    { ...options.console, port },
+    { ...options.console, port, allowedHosts },
     {
       client,
       logger,

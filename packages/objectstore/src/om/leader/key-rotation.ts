@@ -1,9 +1,12 @@
 /** Puts the store under a master key once every member has it, and seals what is not yet sealed. */
+
 import type { NodeRef } from '../../model/blocks.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
+import { allKeys } from '../state/identities.js';
 import { type Keyring, NO_MASTER_KEY, storeKeysOf } from '../state/keyring.js';
-import { MAX_COUNTS, MAX_WEBHOOKS } from '../state/limits.js';
-import { ACCESS_KEYS, WEBHOOKS } from '../state/tables.js';
+import { MAX_WEBHOOKS } from '../state/limits.js';
+import { allProviders } from '../state/sign-ins.js';
+import { WEBHOOKS } from '../state/tables.js';
 import type { Maintenance } from './maintenance.js';
 
 export interface KeyRotationDependencies {
@@ -81,13 +84,16 @@ export class KeyRotation {
     const { read, om } = this.#work;
     const { keyring } = this.#deps;
     const args = await read(async (rows) => ({
-      keys: (await rows.scan(ACCESS_KEYS).take(MAX_COUNTS.accessKeys))
-        .filter(([, { sealedSecret }]) => sealedSecret === undefined)
-        .map(([id, { secret }]) => [id, keyring.seal(rows, 'secret', secret)] as const),
+      keys: (await allKeys(rows))
+        .filter(({ sealedSecret }) => sealedSecret === undefined)
+        .map(({ id, secret }) => [id, keyring.seal(rows, 'secret', secret)] as const),
+      providers: (await allProviders(rows)).flatMap(({ provider: { name, clientSecret } }) =>
+        clientSecret ? [[name, keyring.seal(rows, 'token', clientSecret)] as const] : [],
+      ),
       webhooks: (await rows.scan(WEBHOOKS).take(MAX_WEBHOOKS)).flatMap(([name, { token }]) =>
         token === undefined ? [] : [[name, keyring.seal(rows, 'token', token)] as const],
       ),
     }));
-    if (args.keys.length + args.webhooks.length > 0) await om.call('sealSecrets', args);
+    if (Object.values(args).flat().length > 0) await om.call('sealSecrets', args);
   }
 }

@@ -12,6 +12,8 @@ import type { BlockAccess } from '../inline-moves.js';
 import type { InternalCommands } from '../methods/internal.js';
 import type { OmCounters } from '../metrics.js';
 import type { OmSettings } from '../settings.js';
+import type { ProviderIo } from '../sign-in/provider-io.js';
+import { SignInCalls } from '../sign-in/sign-in-calls.js';
 import { countersOf } from '../state/counters.js';
 import type { Keyring } from '../state/keyring.js';
 import { TRUSTED_TIME } from '../state/tables.js';
@@ -37,6 +39,7 @@ export interface OmLeaderDependencies {
     readonly isMasterKeyOnDemand?: boolean | undefined;
     readonly isMasterKeyLost?: boolean | undefined;
     readonly postJson?: PostJson | undefined;
+    readonly providerIo?: ProviderIo | undefined;
     readonly access?: BlockAccess | undefined;
   };
   readonly service: ReplicatedService<OmCommands & InternalCommands, OmQueries>;
@@ -48,6 +51,7 @@ export interface OmLeaderDependencies {
 }
 
 const CALL_TIMEOUT_MS = 1500;
+const PROVIDER_INTERVAL_MS = 10_000;
 
 /** What a member of the OM does for the time of one leadership. */
 export class OmLeader {
@@ -56,6 +60,8 @@ export class OmLeader {
   readonly inline: InlineQueue | undefined;
   /** Absent on a platform that cannot send events. */
   readonly events: EventDelivery | undefined;
+  /** Absent on a platform that cannot reach providers. */
+  readonly signIns: SignInCalls | undefined;
   readonly #deps: OmLeaderDependencies;
   readonly #work: Maintenance;
   #doubtKind: ClockDoubt['kind'] | undefined;
@@ -81,7 +87,8 @@ export class OmLeader {
       now: () => Math.floor(time.nowMs()),
       doubt: () => time.doubt(),
     };
-    const { access, runtime, logger, postJson } = context;
+    const { access, runtime, logger, postJson, providerIo: io } = context;
+    this.signIns = io && new SignInCalls({ work: this.#work, om: service, keyring, runtime, io });
     this.events = postJson && new EventDelivery(this.#work, { keyring, runtime, logger, postJson });
     const voters = () => service.voters.length;
     this.inline = access && new InlineQueue(this.#work, { access, runtime, logger, voters });
@@ -123,6 +130,7 @@ export class OmLeader {
       if (work.read(countersOf).openKeys > 0) await this.#deps.files?.recoverAll(work.signal);
     };
     const takeSnapshots = () => runSnapshotSchedules(work, this.#deps.files);
+    const watchProviders = async () => await this.signIns?.maintain();
     await Promise.all([
       repeat(work, context, intervalMs, recoverFiles),
       repeat(work, context, intervalMs, watchPipelines),
@@ -135,6 +143,7 @@ export class OmLeader {
       repeat(work, context, intervalMs, takeSnapshots),
       repeat(work, context, intervalMs, keepKeysAndWebhooks),
       repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
+      this.signIns && repeat(work, context, PROVIDER_INTERVAL_MS, watchProviders),
       trash && repeat(work, context, trashPauseMs(work.settings, trash), emptyTrash),
     ]);
     await this.events?.ended();

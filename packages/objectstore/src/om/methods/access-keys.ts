@@ -1,15 +1,26 @@
 import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
-import { attachmentsOf } from '../../model/access/identities.js';
+import type { Reader } from '../../db/types.js';
+import { attachmentsOf, conflict, limitsKey } from '../../model/access/identities.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
+import { namesClaims } from '../../model/access/provider-keys.js';
+import { isProviderUser, SIGN_IN_LEVEL } from '../../model/access/providers.js';
 import { ID_CHARACTERS, isAccessKeyId } from '../../model/credentials.js';
 import { StoreError } from '../../model/errors.js';
+import type { AccessKey } from '../../model/namespace.js';
 import { noteRevision, requireCaller } from '../state/buckets.js';
 import { addCount, admit, countersOf } from '../state/counters.js';
-import { removeServiceAccounts, requireKey } from '../state/identities.js';
-import { type Keyring, storeKeysOf } from '../state/keyring.js';
-import { MAX_COUNTS, MAX_GRANTS } from '../state/limits.js';
-import { ACCESS_KEYS } from '../state/tables.js';
+import {
+  allKeys,
+  checkNotReserved,
+  removeKey,
+  removeServiceAccounts,
+  requireKey,
+  requireUserKey,
+} from '../state/identities.js';
+import { concealSecret, type Keyring, storeKeysOf } from '../state/keyring.js';
+import { MAX_GRANTS } from '../state/limits.js';
+import { ACCESS_KEYS, type AccessKeyRow } from '../state/tables.js';
 import {
   fields,
   type PreparedCommand,
@@ -48,30 +59,55 @@ const accessKey = v.object({
   isReadOnly: flag,
   buckets: v.optional(listOf(text(63), 1000)),
   policy,
+  parentId: optionalName,
 });
+
+/** The user whose service account a key becomes. One that exists keeps its kind (spec: O-120c). */
+function parentFor(
+  reader: Reader,
+  key: Omit<AccessKey, 'createdMs'>,
+  known: AccessKeyRow | undefined,
+): AccessKeyRow | undefined {
+  const { id, user } = key;
+  if (known?.user === user && known.parentId !== user) return undefined;
+  checkNotReserved(id);
+  const isBound =
+    known?.parentId === user || limitsKey(reader.get(ACCESS_KEYS, textKey(user)), key);
+  if (!isBound && key.parentId === undefined) {
+    checkNotReserved(user);
+    return undefined;
+  }
+  const parent = requireUserKey(reader, key.parentId ?? user);
+  if (!key.isAdmin && parent.user === user && parent.id !== id) return parent;
+  const next = 'attach the policy consoleAdmin to that user, or name another';
+  throw conflict('AccountNotAllowed', `a key of ${user} has at most that user's rights: ${next}`);
+}
 
 export function createAccessKeyCommand(
   keyring: Keyring,
 ): PreparedCommand<'createAccessKey', undefined> {
   return {
-    since: ({ key, replaces }) => (key.policy !== undefined || replaces ? 2 : 1),
+    since({ key, replaces }) {
+      if (key.parentId !== undefined || namesClaims(key.policy)) return SIGN_IN_LEVEL;
+      return key.policy !== undefined || replaces ? 2 : 1;
+    },
     parse: fields({ key: accessKey, ifNone: flag, replaces: flag, ...caller }),
     prepare({ key }) {
       if (key.policy !== undefined) parseNewPolicy(key.policy);
       return undefined;
     },
-    conceal(args, rows) {
-      if (!keyring.canSeal(rows)) return args;
-      const sealedSecret = keyring.seal(rows, 'secret', args.key.secret);
-      return { ...args, key: { ...args.key, secret: '', sealedSecret } };
-    },
+    conceal: (args, rows) => ({ ...args, key: concealSecret(keyring)(args.key, rows) }),
     apply(tx, { key, ifNone, replaces, ...by }, { timeMs, level }) {
       if (level >= 2) requireCaller(tx, by);
       if (ifNone && countersOf(tx).accessKeysEver > 0) return { isCreated: false };
       const known = tx.get(ACCESS_KEYS, key.id);
-      // A service account that became a key of its own would lose the limits of its parent.
-      if (known !== undefined && (!replaces || known.parentId !== undefined))
-        throw keyExists(key.id);
+      if (known !== undefined && (!replaces || known.signIn)) throw keyExists(key.id);
+      const parent = level >= SIGN_IN_LEVEL ? parentFor(tx, key, known) : undefined;
+      // A service account would lose the limits of its parent, or those from `mc admin`.
+      const hasOtherLimits =
+        known?.parentId !== parent?.id || known?.limitPolicy || known?.expiresMs;
+      if (known?.parentId !== undefined && hasOtherLimits) throw keyExists(key.id);
+      if (parent) tx.put(ACCESS_KEYS, parent.id, { ...parent, isParent: true });
       if (known === undefined) admit(tx, 'accessKeys');
       const serial = addCount(tx, 'accessKeysEver', 1);
       const createdMs = known?.createdMs ?? timeMs;
@@ -80,7 +116,15 @@ export function createAccessKeyCommand(
         ...attachmentsOf(known),
         ...(known.isParent && { isParent: true as const }),
       };
-      tx.put(ACCESS_KEYS, key.id, { ...key, ...kept, createdMs, ...(level >= 2 && { serial }) });
+      const { parentId: _, ...own } = key;
+      const bound = parent && { parentId: parent.id };
+      tx.put(ACCESS_KEYS, key.id, {
+        ...own,
+        ...kept,
+        ...bound,
+        createdMs,
+        ...(level >= 2 && { serial }),
+      });
       if (!known?.isParent) return { isCreated: true };
       // The rights of its service accounts change with its own.
       noteRevision(tx);
@@ -95,10 +139,9 @@ export const accessKeyCommands: SomeCommands<'revokeAccessKey'> = {
     parse: fields({ id: name, ...caller }),
     apply(tx, { id, ...by }, { level }) {
       if (level >= 2) requireCaller(tx, by);
-      const { isParent } = requireKey(tx, id);
-      tx.delete(ACCESS_KEYS, id);
-      addCount(tx, 'accessKeys', -1);
-      return isParent ? removeServiceAccounts(tx, id).then(() => ({})) : {};
+      const key = requireKey(tx, id);
+      removeKey(tx, key);
+      return key.isParent ? removeServiceAccounts(tx, id).then(() => ({})) : {};
     },
   },
 };
@@ -115,9 +158,9 @@ export const accessKeyQueries: SomeQueries<'listAccessKeys' | 'findUnknownUsers'
   findUnknownUsers: {
     parse: fields({ users: listOf(name, MAX_GRANTS) }),
     async run(reader, { users }) {
-      const rows = await reader.scan(ACCESS_KEYS).take(MAX_COUNTS.accessKeys);
-      const known = new Set(rows.map(([, { user }]) => user));
-      return { users: users.filter((user) => !known.has(user)) };
+      const known = new Set((await allKeys(reader)).map(({ user }) => user));
+      // The user of a provider has no row between two sign-ins.
+      return { users: users.filter((user) => !known.has(user) && !isProviderUser(user)) };
     },
   },
   listAccessKeys: {
@@ -127,7 +170,7 @@ export const accessKeyQueries: SomeQueries<'listAccessKeys' | 'findUnknownUsers'
       return pageOf(
         cursor,
         limit,
-        ({ secret: _, sealedSecret: _s, serial: _n, isParent: _p, ...key }) => key,
+        ({ secret: _, sealedSecret: _s, serial: _n, isParent: _p, claims: _c, ...key }) => key,
       );
     },
   },

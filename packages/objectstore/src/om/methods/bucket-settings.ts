@@ -1,10 +1,12 @@
 /**
  * The rules between the settings of a bucket. They are checked in the log, so no race breaks one.
  */
+
 import type { Reader } from '../../db/types.js';
 import { aclOf, isPublicGrant } from '../../model/access/acl.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { isPublicPolicy } from '../../model/access/policy.js';
+import { namesClaims } from '../../model/access/provider-keys.js';
 import { StoreError } from '../../model/errors.js';
 import type { BucketSettings } from '../../model/namespace.js';
 import { NO_MASTER_KEY, storeKeysOf } from '../state/keyring.js';
@@ -23,6 +25,7 @@ const SINCE_LEVEL_2 = [
 ] as const;
 
 export function levelOfSettings(settings: BucketSettings = {}): number {
+  if (namesClaims(settings.policy)) return 4;
   if (settings.encryptionRule !== undefined) return 3;
   if (settings.lifecycle?.some((rule) => rule.noncurrentExpiration?.days === 0)) return 3;
   const isNew = SINCE_LEVEL_2.some((name) => settings[name] !== undefined);

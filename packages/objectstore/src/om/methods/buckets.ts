@@ -118,7 +118,8 @@ export const bucketCommands: SomeCommands<'createBucket' | 'deleteBucket' | 'upd
       set: v.optional(bucketSettings),
       unset: v.optional(listOf(v.keyof(bucketSettings), 16)),
     }),
-    since: ({ set, unset }) => (unset?.includes('snapshotSchedule') ? 2 : levelOfSettings(set)),
+    since: ({ set, unset }) =>
+      Math.max(unset?.includes('snapshotSchedule') ? 2 : 1, levelOfSettings(set)),
     prepare: ({ bucket, set }) => prepareSettings(bucket, set),
     async apply(tx, { set, unset = [], ...ref }, { prepared, level }) {
       const before = requireBucket(tx, ref);

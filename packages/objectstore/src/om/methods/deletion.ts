@@ -18,6 +18,7 @@ const keyToDelete = v.object({
   key: name,
   versionId: optionalName,
   ifMatch: etags,
+  ifMarker: flag,
   recursive: flag,
   bypassesGovernance: flag,
 });
@@ -26,6 +27,7 @@ export function deletionCommand(
   noteClock: () => ClockNote,
 ): PreparedCommand<'deleteKeys', ClockNote> {
   return {
+    since: ({ keys }) => (keys.some(({ ifMarker }) => ifMarker) ? 4 : 1),
     parse: fields({
       ...bucketRef,
       keys: listOf(keyToDelete, MAX_KEYS_PER_DELETE),
@@ -63,7 +65,7 @@ export interface Deleter {
 export async function deleteKey(
   tx: Transaction,
   bucket: Bucket,
-  { key, versionId, ifMatch, recursive, bypassesGovernance }: KeyToDelete,
+  { key, versionId, ifMatch, ifMarker, recursive, bypassesGovernance }: KeyToDelete,
   { by, owner, family, timeMs, safeTimeMs }: Deleter,
 ): Promise<Deleted> {
   if (isReadOnly(bucket, key)) return refused(readOnlySnapshot(key));
@@ -73,6 +75,7 @@ export async function deleteKey(
   const addsMarker = bucket.versioning !== undefined && versionId === undefined;
   const row = addsMarker && !ifMatch ? slot.row : await findVersion(tx, slot, versionId);
   if (row === undefined && (!addsMarker || ifMatch || !canExist(key))) return { existed: false };
+  if (ifMarker && row?.kind !== 'marker') return { existed: false };
   if (row !== undefined && ifMatch && !matchesEtag(row, ifMatch)) return refused(otherEtag(key));
   if (addsMarker || row === undefined) {
     const marker = await addVersion(tx, slot, { owner, size: 0, kind: 'marker' }, timeMs);

@@ -2,11 +2,13 @@
  * Named policies, groups, and their attachment to access keys. Each change raises the revision,
  * because a gateway may authorize a small upload by an earlier lookup (spec: O-36).
  */
+
 import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import {
   BUILT_IN_POLICIES,
+  conflict,
   MAX_ATTACHED_POLICIES,
   MAX_GROUPS_PER_KEY,
 } from '../../model/access/identities.js';
@@ -16,13 +18,13 @@ import { StoreError } from '../../model/errors.js';
 import { noteRevision, requireCaller } from '../state/buckets.js';
 import {
   allKeys,
-  conflict,
   countNamed,
   requireGroup,
+  requireLocalUser,
   requirePolicy,
-  requireUserKey,
 } from '../state/identities.js';
 import { MAX_COUNTS, MAX_NAMED, quoted } from '../state/limits.js';
+import { allProviders } from '../state/sign-ins.js';
 import { ACCESS_KEYS, GROUPS, POLICIES } from '../state/tables.js';
 import { fields, pageOf, type SomeCommands, type SomeQueries } from './method-types.js';
 import { caller, flag, listOf, name, optionalName, pageLimit, text } from './schemas.js';
@@ -49,16 +51,22 @@ function checkLength(names: readonly string[] = [], most: number, what: string):
   throw new StoreError('LimitExceeded', `${what} would be more than ${most}: remove some`);
 }
 
+/** Who has the policy, and what ends that. */
 async function findHolder(reader: Reader, policy: string): Promise<string | undefined> {
+  const row = (await allProviders(reader)).find(({ provider }) =>
+    provider.policies?.includes(policy),
+  );
+  if (row !== undefined) return `the provider ${row.provider.name}: declare that without it first`;
   const key = (await allKeys(reader)).find(({ policyNames }) => policyNames?.includes(policy));
-  if (key !== undefined) return `the user ${key.id}`;
+  if (key?.signIn) return `the user ${key.id} by a claim: change that, or remove the user first`;
+  if (key !== undefined) return `the user ${key.id}: detach it first`;
   const groups = await reader.scan(GROUPS).take(MAX_NAMED.groups);
   const [, group] = groups.find(([, { policyNames }]) => policyNames?.includes(policy)) ?? [];
-  return group && `the group ${quoted(group.name)}`;
+  return group && `the group ${quoted(group.name)}: detach it first`;
 }
 
 function setMembership(tx: Transaction, id: string, group: string, isMember: boolean): void {
-  const key = requireUserKey(tx, id);
+  const key = requireLocalUser(tx, id);
   const others = (key.groups ?? []).filter((one) => one !== group);
   const row = withList(key, 'groups', isMember ? [...others, group] : others);
   checkLength(row.groups, MAX_GROUPS_PER_KEY, `the groups of ${id}`);
@@ -95,7 +103,7 @@ export const policyCommands: SomeCommands<'putPolicy' | 'removePolicy' | 'attach
       // Its Deny would end, and a built-in policy of the same name could take its place.
       const holder = await findHolder(tx, name);
       if (holder !== undefined) {
-        const message = `the policy ${quoted(name)} is attached to ${holder}: detach it first`;
+        const message = `the policy ${quoted(name)} is attached to ${holder}`;
         throw conflict('PolicyInUse', message);
       }
       tx.delete(POLICIES, textKey(name));
@@ -115,7 +123,7 @@ export const policyCommands: SomeCommands<'putPolicy' | 'removePolicy' | 'attach
     }),
     apply(tx, { to, name, mode, policyNames, ...by }, { timeMs }) {
       requireCaller(tx, by);
-      const holder = to === 'user' ? requireUserKey(tx, name) : requireGroup(tx, name);
+      const holder = to === 'user' ? requireLocalUser(tx, name) : requireGroup(tx, name);
       if (mode !== 'detach') for (const policy of policyNames) requirePolicy(tx, policy);
       const before = holder.policyNames ?? [];
       const others = mode === 'set' ? [] : before.filter((one) => !policyNames.includes(one));

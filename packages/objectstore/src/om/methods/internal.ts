@@ -31,6 +31,7 @@ import {
   FROZEN,
   KEYRING,
   type KeyRow,
+  PROVIDERS,
   pairKey,
   type StoreKeyRow,
   SWEPT,
@@ -70,7 +71,7 @@ export interface InternalCommands extends SyncedFileCommands, InternalSnapshotCo
   /** Does nothing unless `keys` are one more than the stored ones, so that a repeat loses none. */
   setStoreKeys(args: { keys: readonly StoreKeyRow[] }): Empty;
   /** Replaces secrets that are stored in the clear. Each pair is a name and the sealed secret. */
-  sealSecrets(args: { keys: Pairs; webhooks: Pairs }): Empty;
+  sealSecrets(args: { keys: Pairs; webhooks: Pairs; providers?: Pairs }): Empty;
   /** Removes the events that a webhook has taken. */
   forgetEvents(args: { name: string; id: number; sequences: readonly number[] }): Empty;
   /** Evaluates the rules again, so that a change since the sweep's read is respected. */
@@ -146,7 +147,13 @@ export const internalCommands: Commands<InternalCommands> = {
   sealSecrets: {
     since: 2,
     parse: trusted,
-    apply(tx, { keys, webhooks }) {
+    apply(tx, { keys, webhooks, providers = [] }) {
+      for (const [name, sealedSecret] of providers) {
+        const row = tx.get(PROVIDERS, name);
+        if (!row?.provider.clientSecret) continue;
+        const provider = { ...row.provider, clientSecret: undefined };
+        tx.put(PROVIDERS, name, { ...row, provider, sealedSecret });
+      }
       for (const [id, sealedSecret] of keys) {
         const row = tx.get(ACCESS_KEYS, id);
         if (row && !row.sealedSecret) tx.put(ACCESS_KEYS, id, { ...row, secret: '', sealedSecret });

@@ -16,7 +16,7 @@ import { bucketInfo, endOfLinks, findBucket, requireBucket, revisionOf } from '.
 import { cannotDecrypt, revealCipher } from '../state/ciphers.js';
 import { findSlot } from '../state/entries.js';
 import { extentOf } from '../state/extents.js';
-import { effectiveKey, needsIdentities } from '../state/identities.js';
+import { effectiveKey, levelOfKey } from '../state/identities.js';
 import { describeKey, etagOf, keyInfoOf, openingOf } from '../state/key-rows.js';
 import { withVersion } from '../state/key-writes.js';
 import type { Keyring } from '../state/keyring.js';
@@ -152,8 +152,8 @@ function findAccessKey(
   const { accessKeyId: id, knownLevel = 1, isAsStored } = args;
   const row = id === undefined ? undefined : reader.get(ACCESS_KEYS, textKey(id));
   if (row === undefined) return undefined;
-  if (knownLevel < 3 && needsIdentities(row)) {
-    const what = 'the access key has rights from `mc admin` that this gateway cannot enforce';
+  if (knownLevel < levelOfKey(row)) {
+    const what = 'the access key has rights that this gateway cannot enforce';
     throw new StoreError('NotSupported', `${what}: upgrade it`);
   }
   const { sealedSecret, isParent: _, ...key } = row;

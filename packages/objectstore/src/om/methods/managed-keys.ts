@@ -1,14 +1,20 @@
 /** The access keys that `mc admin` makes and changes: users, and service accounts. */
 import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
-import type { Reader } from '../../db/types.js';
+import { conflict } from '../../model/access/identities.js';
 import { checkNewMinioPolicy, levelOfMinioPolicy } from '../../model/access/minio-policy.js';
+import { SIGN_IN_LEVEL } from '../../model/access/providers.js';
 import { StoreError } from '../../model/errors.js';
 import type { KeyChanges } from '../../rpc/api/om-api.js';
 import { noteRevision, requireCaller } from '../state/buckets.js';
 import { addCount, admit } from '../state/counters.js';
-import { conflict, requireKey, requireUserKey } from '../state/identities.js';
-import type { Keyring } from '../state/keyring.js';
+import {
+  checkNotReserved,
+  requireKey,
+  requireLocalUser,
+  requireUserKey,
+} from '../state/identities.js';
+import { concealSecret, type Keyring } from '../state/keyring.js';
 import { ACCESS_KEYS, type AccessKeyRow } from '../state/tables.js';
 import { accessKeyId, keyExists, secretKey } from './access-keys.js';
 import { fields, type SomeCommands } from './method-types.js';
@@ -55,20 +61,18 @@ function changed(row: AccessKeyRow, given: Logged): AccessKeyRow {
 export function managedKeyCommands(
   keyring: Keyring,
 ): SomeCommands<'createManagedKey' | 'changeManagedKey'> {
-  const conceal = <Args extends KeyChanges>(args: Args, rows: Pick<Reader, 'get'>): Args =>
-    args.secret === undefined || !keyring.canSeal(rows)
-      ? args
-      : { ...args, secret: '', sealedSecret: keyring.seal(rows, 'secret', args.secret) };
+  const conceal = concealSecret(keyring);
   return {
     createManagedKey: {
       since: ({ limitPolicy }) => levelOfMinioPolicy(limitPolicy),
       parse: fields({ id: accessKeyId, secret: secretKey, parentId: optionalName, ...changes }),
       prepare: checkPolicy,
       conceal,
-      apply(tx, args, { timeMs }) {
+      apply(tx, args, { timeMs, level }) {
         const { id, parentId } = args;
         requireCaller(tx, args);
         if (tx.get(ACCESS_KEYS, id) !== undefined) throw keyExists(id);
+        if (level >= SIGN_IN_LEVEL) checkNotReserved(id);
         const parent = parentId === undefined ? undefined : requireKey(tx, parentId);
         if (parent?.parentId !== undefined) {
           const message = `${parent.id} is a service account: name its parent ${parent.parentId}`;
@@ -94,9 +98,11 @@ export function managedKeyCommands(
         const { id, secret } = args;
         requireCaller(tx, args);
         const isAccount = tx.get(ACCESS_KEYS, textKey(id))?.parentId !== undefined;
-        const row = changed(isAccount ? requireKey(tx, id) : requireUserKey(tx, id), args);
-        // The sessions and the uploads of the former secret end with it.
-        const serial = secret !== undefined && { serial: addCount(tx, 'accessKeysEver', 1) };
+        const requireUser = secret === undefined ? requireUserKey : requireLocalUser;
+        const row = changed(isAccount ? requireKey(tx, id) : requireUser(tx, id), args);
+        // Sessions and uploads end with their secret, and when a provider's user is disabled.
+        const ends = secret !== undefined || (row.signIn && row.isDisabled);
+        const serial = ends && { serial: addCount(tx, 'accessKeysEver', 1) };
         tx.put(ACCESS_KEYS, id, { ...row, ...serial });
         noteRevision(tx);
         return {};

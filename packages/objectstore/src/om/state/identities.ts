@@ -1,25 +1,24 @@
 /** The rows of named policies, groups and service accounts, from level 3 (spec: O-120). */
+
 import { textKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import {
   BUILT_IN_POLICIES,
+  conflict,
   type EffectiveKey,
   type Group,
-  type IdentityConflict,
   isUserKey,
   MAX_ATTACHED_CHARACTERS,
   type NamedPolicy,
 } from '../../model/access/identities.js';
+import { parseMinioPolicy } from '../../model/access/minio-policy.js';
+import { isProviderUser } from '../../model/access/providers.js';
 import { StoreError } from '../../model/errors.js';
 import type { AccessKey } from '../../model/namespace.js';
 import { noSuchAccessKey } from './buckets.js';
 import { addCount } from './counters.js';
 import { MAX_COUNTS, MAX_NAMED, quoted } from './limits.js';
 import { ACCESS_KEYS, type AccessKeyRow, GROUPS, NAMED_COUNTS, POLICIES } from './tables.js';
-
-export function conflict(kind: IdentityConflict, message: string): StoreError {
-  return new StoreError('InvalidArgument', message, { details: { conflict: kind } });
-}
 
 export function findPolicy(reader: Reader, name: string): NamedPolicy | undefined {
   return reader.get(POLICIES, textKey(name)) ?? BUILT_IN_POLICIES.get(name);
@@ -50,8 +49,27 @@ export function requireUserKey(reader: Reader, id: string): AccessKeyRow {
   throw conflict('NotAUser', `${id} is ${what}: name a user`);
 }
 
+/** A user whose secret, policies and groups are set here, and not by a provider. */
+export function requireLocalUser(reader: Reader, id: string): AccessKeyRow {
+  const key = requireUserKey(reader, id);
+  if (key.signIn === undefined) return key;
+  throw conflict('NotAUser', `${id} signs in through ${key.signIn.provider}: change it there`);
+}
+
+export function checkNotReserved(name: string): void {
+  if (!isProviderUser(name)) return;
+  throw conflict('ReservedKey', 'names that begin with oidc: are for single sign-on: use another');
+}
+
+export function removeKey(tx: Transaction, { id, signIn }: AccessKeyRow): void {
+  tx.delete(ACCESS_KEYS, id);
+  if (signIn === undefined) addCount(tx, 'accessKeys', -1);
+  else countNamed(tx, 'signed-in users', -1);
+}
+
 export async function allKeys(reader: Reader): Promise<AccessKeyRow[]> {
-  return (await reader.scan(ACCESS_KEYS).take(MAX_COUNTS.accessKeys)).map(([, key]) => key);
+  const most = MAX_COUNTS.accessKeys + MAX_NAMED['signed-in users'];
+  return (await reader.scan(ACCESS_KEYS).take(most)).map(([, key]) => key);
 }
 
 export async function storedPolicies(reader: Reader): Promise<NamedPolicy[]> {
@@ -75,34 +93,43 @@ export async function removeServiceAccounts(tx: Transaction, parentId: string): 
   addCount(tx, 'accessKeys', -accounts.length);
 }
 
-/** Whether a release before level 3 would give the key other rights than it has. */
-export function needsIdentities(key: AccessKey): boolean {
-  const { needsPolicy, policyNames, groups, isDisabled, parentId } = key;
-  return (needsPolicy ?? policyNames ?? groups ?? isDisabled ?? parentId) !== undefined;
+/** The level below which a gateway would give the key other rights than it has. */
+export function levelOfKey(key: AccessKey): number {
+  const { needsPolicy, policyNames, groups, isDisabled, parentId, buckets, policy } = key;
+  if (key.signIn || (parentId && (buckets ?? policy ?? isProviderUser(parentId)))) return 4;
+  return (needsPolicy ?? policyNames ?? groups ?? isDisabled ?? parentId) === undefined ? 1 : 3;
+}
+
+function withParent({ policy: ownPolicy, ...key }: AccessKey, parent: AccessKey): EffectiveKey {
+  const { isAdmin, isReadOnly, buckets, policy, needsPolicy, claims, signIn } = parent;
+  return {
+    ...key,
+    ...(isAdmin && { isAdmin }),
+    ...(isReadOnly && { isReadOnly }),
+    ...(buckets && { buckets: buckets.filter((name) => key.buckets?.includes(name) ?? true) }),
+    ...(policy !== undefined && { policy }),
+    ...(ownPolicy !== undefined && { ownPolicy }),
+    ...(needsPolicy && { needsPolicy }),
+    ...(claims && { claims }),
+    ...(signIn && { pausesMs: signIn.pausesMs }),
+  };
 }
 
 /** Adds what the key has from its parent, its groups and its named policies. */
 export function effectiveKey(reader: Reader, key: AccessKey): EffectiveKey {
-  if (!needsIdentities(key)) return key;
+  if (levelOfKey(key) === 1) return key;
   const holder = key.parentId === undefined ? key : requireKey(reader, key.parentId);
-  const { isAdmin, isReadOnly, buckets, policy, needsPolicy } = holder;
-  const inherited = {
-    ...key,
-    ...(isAdmin && { isAdmin }),
-    ...(isReadOnly && { isReadOnly }),
-    ...(buckets && { buckets }),
-    ...(policy !== undefined && { policy }),
-    ...(needsPolicy && { needsPolicy }),
-  };
+  const inherited = holder === key ? key : withParent(key, holder);
   const groups = (holder.groups ?? []).map((name) => requireGroup(reader, name));
   const names = new Set([holder, ...groups].flatMap(({ policyNames = [] }) => policyNames));
   const policies = [...names].map((name) => requirePolicy(reader, name));
-  const suspension = suspensionOf([key, holder], groups, policies);
+  const suspension =
+    suspensionOf([key, holder], groups, policies) ?? (holder.signIn && whyUnenforceable(policies));
   if (suspension !== undefined) return { ...inherited, suspension };
   if (policies.length === 0) return inherited;
   // No built-in policy denies anything, so this is exactly what an administrator may do.
   const areBuiltIn = policies.every(({ createdMs }) => createdMs === undefined);
-  if (areBuiltIn && names.has('consoleAdmin') && policy === undefined) {
+  if (areBuiltIn && names.has('consoleAdmin') && holder.policy === undefined) {
     return { ...inherited, isAdmin: true };
   }
   return { ...inherited, attached: policies.map(({ name, text }) => ({ name, text })) };
@@ -122,4 +149,15 @@ function suspensionOf(
   const characters = policies.reduce((sum, { text }) => sum + text.length, 0);
   if (characters <= MAX_ATTACHED_CHARACTERS) return undefined;
   return `The user's policies have more than ${MAX_ATTACHED_CHARACTERS} characters. Detach some.`;
+}
+
+/** A provider's user would get more from such a policy than it says. */
+export function whyUnenforceable(policies: readonly NamedPolicy[]): string | undefined {
+  for (const { name, text } of policies) {
+    const { unenforceable } = parseMinioPolicy(text);
+    if (unenforceable === undefined) continue;
+    const what = `The store cannot enforce ${unenforceable} for users of single sign-on`;
+    return `${what}. Take it out of the policy ${quoted(name)}.`;
+  }
+  return undefined;
 }

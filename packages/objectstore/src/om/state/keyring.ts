@@ -108,3 +108,11 @@ export class Keyring {
     return key;
   }
 }
+
+/** The `conceal` of a command that may bring the secret of an access key. */
+export const concealSecret =
+  (keyring: Keyring) =>
+  <Args extends { readonly secret?: string }>(args: Args, rows: Rows): Args =>
+    args.secret === undefined || !keyring.canSeal(rows)
+      ? args
+      : { ...args, secret: '', sealedSecret: keyring.seal(rows, 'secret', args.secret) };

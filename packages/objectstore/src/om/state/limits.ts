@@ -38,7 +38,12 @@ export const MAX_COUNTS = {
   multipartUploads: 1_000_000,
 } as const;
 
-export const MAX_NAMED = { policies: 5000, groups: 1000 } as const;
+export const MAX_NAMED = {
+  policies: 5000,
+  groups: 1000,
+  providers: 100,
+  'signed-in users': 10_000,
+} as const;
 
 const LABEL = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/;
 const IPV4 = /^\d+\.\d+\.\d+\.\d+$/;

@@ -3,9 +3,11 @@
  * Volumes, buckets, directories, versions, uploads, open keys, leases and block lists take their
  * ids from one counter.
  */
+
 import { numberKey, textKey } from '../../db/keys.js';
 import { residentTable, table } from '../../db/types.js';
 import type { Group, NamedPolicy } from '../../model/access/identities.js';
+import type { Provider } from '../../model/access/providers.js';
 import type { BucketEvent } from '../../model/events.js';
 import type { InlineBytes } from '../../model/inline.js';
 import type {
@@ -151,6 +153,18 @@ export type AccessKeyRow = AccessKey & {
   readonly isParent?: true;
 };
 
+export interface ProviderRow {
+  /** Under a master key it has no `clientSecret`. */
+  readonly provider: Provider;
+  readonly sealedSecret?: string | undefined;
+  /** Seals what a browser holds during a sign-in. It gives no right. */
+  readonly stateKey: string;
+  /** Changes with `provider`, apart from its secret. */
+  readonly revision: number;
+  /** The one that its users have come from. */
+  readonly issuer?: string | undefined;
+}
+
 export interface StoreKeyRow {
   readonly masterKeyId: string;
   readonly sealed: string;
@@ -247,7 +261,9 @@ export const ACCESS_KEYS = residentTable<AccessKeyRow>('access');
 /** By name, from level 3 on. */
 export const POLICIES = residentTable<NamedPolicy>('policy');
 export const GROUPS = residentTable<Group>('group');
-/** The rows of those two, under `policies` and `groups`. */
+/** By name, from level 4 on. */
+export const PROVIDERS = residentTable<ProviderRow>('idp');
+/** How many there are of each kind of `MAX_NAMED`. */
 export const NAMED_COUNTS = residentTable<number>('named');
 /** The store keys, oldest first, under the empty key. */
 export const KEYRING = residentTable<readonly StoreKeyRow[]>('ring');

@@ -13,6 +13,7 @@ import type { IdentityCommands, IdentityQueries } from '../om/identities.js';
 import type { ImportCommands, ImportQueries } from '../om/imports.js';
 import type { MultipartCommands, MultipartQueries } from '../om/multipart.js';
 import type { ReadQueries } from '../om/reads.js';
+import type { SignInCommands } from '../om/sign-ins.js';
 import type { WriteCommands } from '../om/writes.js';
 import type { OzoneCommands, OzoneQueries } from './ozone-api.js';
 import type { ProtectionCommands, ProtectionQueries } from './protection-api.js';
@@ -59,6 +60,7 @@ export interface OmCommands
     ImportCommands,
     AccessKeyCommands,
     IdentityCommands,
+    SignInCommands,
     SnapshotCommands,
     OmRecovery,
     ProtectionCommands,

@@ -93,7 +93,12 @@ export interface PolicyFlaw {
 
 export interface ProtectionQueries {
   /** The first 20 statements of stored policies that do not do what they say. 0.2.0 lacks it. */
-  findPolicyFlaws(args: Empty): { items: readonly PolicyFlaw[] };
+  findPolicyFlaws(args: Empty): {
+    items: readonly PolicyFlaw[];
+    /** The first 20 keys that their user does not limit. 0.3.0 lacks this and the next. */
+    unboundKeys?: readonly { id: string; user: string }[];
+    hasProviders?: boolean;
+  };
   listWebhooks(args: Empty): { items: readonly WebhookStatus[] };
   /** The feed from `from` on. Fails with `LimitExceeded` if that part is gone. */
   readEvents(args: { bucketId: number; from: number }): {

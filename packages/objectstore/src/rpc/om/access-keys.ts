@@ -7,6 +7,8 @@ export interface AccessKeyCommands {
   /**
    * With `ifNone`, it does nothing once the store has had any key: for the first start. With
    * `replaces`, it takes the place of a key with its id, whose requests in flight commit nothing.
+   * From level 4, a new key of a user who has policies or groups becomes that user's service
+   * account (spec: O-120c), and so does one with a `parentId`.
    */
   createAccessKey(
     args: Caller & { key: Omit<AccessKey, 'createdMs'>; ifNone?: boolean; replaces?: boolean },

@@ -35,7 +35,7 @@ export interface ReadOptions {
   readonly knownLevel?: number;
 }
 
-export const CURRENT = { knownLevel: 3 } as const;
+export const CURRENT = { knownLevel: 4 } as const;
 
 export interface FoundKey extends KeyInfo {
   /** That of the store comes only with the blocks. */

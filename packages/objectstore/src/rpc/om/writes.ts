@@ -72,6 +72,8 @@ export interface KeyToDelete {
   /** Removes this version permanently. Without it, a versioned bucket gets a delete marker. */
   readonly versionId?: string;
   readonly ifMatch?: readonly string[];
+  /** From level 4: the version stays unless it is a delete marker. */
+  readonly ifMarker?: boolean;
   /** Allows a directory that is not empty. */
   readonly recursive?: boolean;
   readonly bypassesGovernance?: boolean;

@@ -1,15 +1,12 @@
 /** One authenticated call of the admin API: its rights, its arguments and its reply. */
 import * as v from 'valibot';
-import { findStoredKey } from '../../client/access/replaced-keys.js';
-import type { AdminAction } from '../../model/access/admin-actions.js';
-import { decideAdmin } from '../../model/access/admin-rights.js';
-import type { Decision } from '../../model/access/decide.js';
+import { AdminAccess } from '../../client/access/admin-access.js';
+import { IdentityAdmin } from '../../client/access/identity-admin.js';
 import { shown } from '../../model/access/policy-errors.js';
-import type { AccessKey } from '../../model/namespace.js';
 import { type Caller, callerOf, type OmClient } from '../../rpc/api/om-api.js';
-import { commonValuesOf, enforce } from '../access.js';
+import { commonValuesOf } from '../access.js';
 import { readBody } from '../body/transfer.js';
-import { accessKeyOf, type Call, type CallerKey, type Services } from '../call.js';
+import { accessKeyOf, type Call, type Services } from '../call.js';
 import type { Reply } from '../http/reply.js';
 import { AdminError } from './errors.js';
 import { PayloadCipher } from './payload-cipher.js';
@@ -24,50 +21,24 @@ export const timeText = (ms = 0): string => new Date(ms).toISOString().replace('
 export class AdminCall {
   readonly services: Services;
   readonly om: OmClient;
-  readonly key: CallerKey;
+  readonly access: AdminAccess;
+  readonly identities: IdentityAdmin;
   /** For commands, which the OM refuses if the key was revoked meanwhile. */
   readonly caller: Caller;
   readonly timeMs: number;
   readonly #call: Call;
-  readonly #actions: readonly AdminAction[];
   readonly #cipher: PayloadCipher;
 
-  /** Any of the `actions` allows the call, and a `Deny` of any refuses it. */
-  constructor(call: Call, actions: readonly AdminAction[]) {
+  constructor(call: Call) {
+    const key = accessKeyOf(call);
     this.services = call.services;
     this.om = call.services.om;
-    this.key = accessKeyOf(call);
-    this.caller = callerOf(this.key);
+    this.access = new AdminAccess(key, commonValuesOf(call));
+    this.identities = new IdentityAdmin(this.om, this.access);
+    this.caller = callerOf(key);
     this.timeMs = call.timeMs;
     this.#call = call;
-    this.#actions = actions;
-    this.#cipher = new PayloadCipher(this.key.sessionSecret ?? this.key.secret);
-  }
-
-  /**
-   * Authorizes the call for the user with this id. A user of `mc admin` with a policy needs no
-   * `Allow` for itself. Its service accounts and sessions do, or they could outlast their limits.
-   */
-  authorize(subject?: string): void {
-    const { id, needsPolicy, attached, parentId, isSession } = this.key;
-    const isOwn = subject === id && needsPolicy && attached && !parentId && !isSession;
-    for (const action of this.#actions) this.obeyDenial(action);
-    if (isOwn || this.isAllowedForAll()) return;
-    for (const action of this.#actions) enforce(this.decide(action));
-  }
-
-  isAllowedForAll(): boolean {
-    return this.#actions.some((action) => this.decide(action).isAllowed);
-  }
-
-  /** For an action that MinIO does not ask for, and whose `Deny` should hold all the same. */
-  obeyDenial(action: AdminAction): void {
-    enforce(this.decide(action, true));
-  }
-
-  decide(action: AdminAction, isOnlyDeniable = false): Decision {
-    const values = commonValuesOf(this.#call);
-    return decideAdmin({ principal: this.key, action, values, isOnlyDeniable });
+    this.#cipher = new PayloadCipher(key.sessionSecret ?? key.secret);
   }
 
   /** The empty text if it is missing. */
@@ -87,10 +58,6 @@ export class AdminCall {
       'InvalidArgument',
       `the status is enabled or disabled, not ${shown(status)}`,
     );
-  }
-
-  findKey(id: string): Promise<Partial<AccessKey> | undefined> {
-    return findStoredKey(this.om, id);
   }
 
   async readText(): Promise<string> {

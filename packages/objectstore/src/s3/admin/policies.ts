@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { allAccessKeys } from '../../client/access/access-keys.js';
 import { allGroups, allPolicies } from '../../client/access/identities.js';
-import { minioFlawsOf, parseMinioPolicy } from '../../model/access/minio-policy.js';
+import { minioFlawsOf } from '../../model/access/minio-policy.js';
 import { shown } from '../../model/access/policy-errors.js';
 import type { Reply } from '../http/reply.js';
 import {
@@ -29,10 +29,7 @@ export function logReading({ services }: AdminCall, subject: string, text: strin
 export async function putPolicy(call: AdminCall): Promise<Reply> {
   const name = call.parameter('name');
   const text = await call.readText();
-  if (parseMinioPolicy(text).isEmpty) {
-    throw new AdminError('InvalidArgument', 'the policy has no Statement: add one');
-  }
-  await call.om.call('putPolicy', { ...call.caller, name, text });
+  await call.identities.putPolicy(name, text);
   logReading(call, shown(name), text);
   return {};
 }
@@ -51,7 +48,7 @@ export async function listPolicies(call: AdminCall): Promise<Reply> {
 }
 
 export async function removePolicy(call: AdminCall): Promise<Reply> {
-  await call.om.call('removePolicy', { ...call.caller, name: call.parameter('name') });
+  await call.identities.removePolicy(call.parameter('name'));
   return {};
 }
 
@@ -65,8 +62,7 @@ export async function setPolicies(call: AdminCall): Promise<Reply> {
   if (call.parameters('policyName').length === 0) {
     throw new AdminError('InvalidArgument', 'give policyName, which may be empty');
   }
-  await call.om.call('attachPolicies', {
-    ...call.caller,
+  await call.identities.attach({
     to: call.parameter('isGroup') === 'true' ? 'group' : 'user',
     name: call.parameter('userOrGroup'),
     mode: 'set',
@@ -85,8 +81,7 @@ export async function associatePolicies(
     throw new AdminError('InvalidArgument', 'name a policy, and either a user or a group');
   }
   const holder = { to: user === '' ? 'group' : 'user', name: user || group } as const;
-  const args = { ...call.caller, ...holder, mode, policyNames };
-  const { changed } = await call.om.call('attachPolicies', args);
+  const changed = await call.identities.attach({ ...holder, mode, policyNames });
   if (changed.length === 0) throw new AdminError('AlreadyApplied', 'it has no net effect');
   const field = mode === 'attach' ? 'policiesAttached' : 'policiesDetached';
   return await call.secretReply({ [field]: changed, updatedAt: timeText(call.timeMs) });

@@ -1,5 +1,5 @@
-/** The calls of MinIO's admin API that the store serves, and the action that each needs. */
-import type { AdminAction } from '../../model/access/admin-actions.js';
+/** The calls of MinIO's admin API that the store serves, and the operation that each is. */
+import type { AdminOperation } from '../../model/access/admin-operations.js';
 import { shown } from '../../model/access/policy-errors.js';
 import { accessKeyOf, type Call } from '../call.js';
 import { notImplemented, S3Error } from '../errors.js';
@@ -18,45 +18,39 @@ import * as users from './users.js';
  * authorizes the call again.
  */
 type Subject = 'named' | 'found';
-type AdminRoute = readonly [
-  AdminAction | AdminAction[],
-  (call: AdminCall) => Promise<Reply>,
-  Subject?,
-];
+type AdminRoute = readonly [AdminOperation, (call: AdminCall) => Promise<Reply>, Subject?];
 
-const ATTACHING: AdminAction[] = ['AttachUserOrGroupPolicy', 'UpdatePolicyAssociation'];
-const LISTING: AdminAction[] = ['ListUserPolicies', 'ListUsers', 'ListGroups'];
 const attach = (call: AdminCall) => policies.associatePolicies(call, 'attach');
 const detach = (call: AdminCall) => policies.associatePolicies(call, 'detach');
 
 export const ADMIN_ROUTES = new Map<string, AdminRoute>([
-  ['GET info', ['ServerInfo', getInfo]],
-  ['PUT add-user', ['CreateUser', users.addUser, 'named']],
-  ['GET user-info', ['GetUser', users.getUser, 'named']],
-  ['GET list-users', ['ListUsers', users.listUsers]],
-  ['PUT set-user-status', ['EnableUser', users.setUserStatus]],
-  ['DELETE remove-user', ['DeleteUser', users.removeUser]],
-  ['PUT update-group-members', ['AddUserToGroup', users.changeMembers]],
-  ['GET group', ['GetGroup', users.getGroup]],
-  ['GET groups', ['ListGroups', users.listGroups]],
-  ['PUT set-group-status', ['EnableGroup', users.setGroupStatus]],
-  ['PUT add-canned-policy', ['CreatePolicy', policies.putPolicy]],
-  ['GET info-canned-policy', ['GetPolicy', policies.getPolicy]],
-  ['GET list-canned-policies', ['ListUserPolicies', policies.listPolicies]],
-  ['DELETE remove-canned-policy', ['DeletePolicy', policies.removePolicy]],
-  ['PUT set-user-or-group-policy', ['AttachUserOrGroupPolicy', policies.setPolicies]],
-  ['POST idp/builtin/policy/attach', [ATTACHING, attach]],
-  ['POST idp/builtin/policy/detach', [ATTACHING, detach]],
-  ['GET idp/builtin/policy-entities', [LISTING, policies.listEntities]],
-  ['PUT add-service-account', ['CreateServiceAccount', accounts.addAccount, 'found']],
-  ['POST update-service-account', ['UpdateServiceAccount', accounts.changeAccount]],
-  ['DELETE delete-service-account', ['RemoveServiceAccount', accounts.removeAccount, 'found']],
-  ['GET info-service-account', ['ListServiceAccounts', accounts.getAccount, 'found']],
-  ['GET info-access-key', ['ListServiceAccounts', accounts.getAccessKey, 'found']],
-  ['GET list-service-accounts', ['ListServiceAccounts', accounts.listAccounts, 'found']],
-  ['GET list-access-keys-bulk', ['ListServiceAccounts', accounts.listAccountsOfUsers, 'found']],
-  ['PUT set-bucket-quota', ['SetBucketQuota', setQuota]],
-  ['GET get-bucket-quota', ['GetBucketQuota', getQuota]],
+  ['GET info', ['getInfo', getInfo]],
+  ['PUT add-user', ['putUser', users.addUser, 'named']],
+  ['GET user-info', ['getUser', users.getUser, 'named']],
+  ['GET list-users', ['listUsers', users.listUsers]],
+  ['PUT set-user-status', ['enableUser', users.setUserStatus]],
+  ['DELETE remove-user', ['removeUser', users.removeUser]],
+  ['PUT update-group-members', ['addMembers', users.changeMembers]],
+  ['GET group', ['getGroup', users.getGroup]],
+  ['GET groups', ['listGroups', users.listGroups]],
+  ['PUT set-group-status', ['enableGroup', users.setGroupStatus]],
+  ['PUT add-canned-policy', ['putPolicy', policies.putPolicy]],
+  ['GET info-canned-policy', ['getPolicy', policies.getPolicy]],
+  ['GET list-canned-policies', ['listPolicies', policies.listPolicies]],
+  ['DELETE remove-canned-policy', ['removePolicy', policies.removePolicy]],
+  ['PUT set-user-or-group-policy', ['setPolicies', policies.setPolicies]],
+  ['POST idp/builtin/policy/attach', ['attachPolicies', attach]],
+  ['POST idp/builtin/policy/detach', ['attachPolicies', detach]],
+  ['GET idp/builtin/policy-entities', ['listHolders', policies.listEntities]],
+  ['PUT add-service-account', ['createAccount', accounts.addAccount, 'found']],
+  ['POST update-service-account', ['changeAccount', accounts.changeAccount]],
+  ['DELETE delete-service-account', ['removeAccount', accounts.removeAccount, 'found']],
+  ['GET info-service-account', ['listAccounts', accounts.getAccount, 'found']],
+  ['GET info-access-key', ['listAccounts', accounts.getAccessKey, 'found']],
+  ['GET list-service-accounts', ['listAccounts', accounts.listAccounts, 'found']],
+  ['GET list-access-keys-bulk', ['listAccounts', accounts.listAccountsOfUsers, 'found']],
+  ['PUT set-bucket-quota', ['setQuota', setQuota]],
+  ['GET get-bucket-quota', ['getQuota', getQuota]],
 ]);
 
 export async function serveAdmin(call: Call): Promise<Reply> {
@@ -79,9 +73,12 @@ export async function serveAdmin(call: Call): Promise<Reply> {
   if (authType !== 'REST-HEADER' || version === 'AWS') {
     throw notImplemented('calls of the admin API without Signature Version 4 in their headers');
   }
-  const [action, run, subject] = route;
-  const admin = new AdminCall(call, [action].flat());
-  admin.authorize(subject && (subject === 'named' ? admin.parameter('accessKey') : id));
+  const [operation, run, subject] = route;
+  const admin = new AdminCall(call);
+  admin.access.authorize(
+    operation,
+    subject && (subject === 'named' ? admin.parameter('accessKey') : id),
+  );
   try {
     return await run(admin);
   } catch (thrown) {

@@ -6,17 +6,11 @@ import { shown } from '../../model/access/policy-errors.js';
 import { parsePolicyJson } from '../../model/access/policy-json.js';
 import { type AccessKey, S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type KeyChanges } from '../../rpc/api/om-api.js';
-import { enforce } from '../access.js';
 import { parseIsoDate } from '../http/encoding.js';
 import { NO_CONTENT, type Reply } from '../http/reply.js';
 import { type AdminCall, optionalText, parseBody, timeText } from './admin-call.js';
-import { protectAdministrator } from './administrators.js';
 import { AdminError } from './errors.js';
 import { logReading } from './policies.js';
-import { checkedId, checkedSecret } from './users.js';
-
-/** Of a user who makes them without an `Allow`, and could otherwise use up the store's keys. */
-const MAX_OWN_ACCOUNTS = 100;
 
 const policy = v.nullish(v.looseObject({}));
 const NEW_ACCOUNT = v.object({
@@ -71,36 +65,17 @@ function expiryOf(text: string, nowMs: number): number {
   throw new AdminError('InvalidArgument', `the expiration must be ${form}, and is ${shown(text)}`);
 }
 
-/** The user that a call is about if it names none. */
-const ownUserOf = ({ key }: AdminCall): string => key.parentId ?? key.id;
-
 export async function addAccount(call: AdminCall): Promise<Reply> {
   const body = await call.readSecretText();
   const given = parseBody(body, NEW_ACCOUNT);
-  const parentId = given.targetUser || ownUserOf(call);
-  call.authorize(parentId);
-  const { id, secret } = credentialsOf(call, given);
-  const parent = await call.findKey(parentId);
-  if (parent?.parentId !== undefined) {
-    const what = `${parentId} is itself a service account: name ${parent.parentId}`;
-    throw new AdminError('AccountNotAllowed', what);
-  }
-  await protectAdministrator(call, parent);
-  const taken = await call.findKey(id);
-  if (taken !== undefined) {
-    const what = 'the service account access key already taken: choose another, or edit it';
-    throw new AdminError(taken.isAdmin ? 'ReservedKey' : 'AccountNotAllowed', what);
-  }
-  if (!call.isAllowedForAll() && (await accountsOf(call, parentId)).length >= MAX_OWN_ACCOUNTS) {
-    const what = `a user may make ${MAX_OWN_ACCOUNTS} service accounts: remove some`;
-    throw new AdminError('AccountNotAllowed', what);
-  }
+  const parentId = given.targetUser || call.access.ownUser;
   const changes = changesOf(
     call,
     { ...given, description: given.description || given.comment },
     body,
   );
-  await call.om.call('createManagedKey', { ...call.caller, ...changes, id, secret, parentId });
+  const account = { ...changes, ...credentialsOf(call, given) };
+  const { id, secret } = await call.identities.createAccount(parentId, account);
   if (changes.limitPolicy) logReading(call, `of ${id}`, changes.limitPolicy);
   const expiration = timeText(changes.expiresMs);
   return await call.secretReply({ credentials: { accessKey: id, secretKey: secret, expiration } });
@@ -113,25 +88,11 @@ function credentialsOf(call: AdminCall, given: { accessKey: string; secretKey: s
   if (accessKey === '' || secretKey === '') {
     throw new AdminError(accessKey ? 'NoSecretKey' : 'NoAccessKey', 'give both keys, or neither');
   }
-  return { id: checkedId(accessKey), secret: checkedSecret(secretKey) };
-}
-
-async function accountsOf(call: AdminCall, parentId: string) {
-  return (await allAccessKeys(call.om)).filter((key) => key.parentId === parentId);
-}
-
-/** A caller who may see only its own accounts does not learn which others exist. */
-async function requireAccount(call: AdminCall) {
-  const id = call.parameter('accessKey');
-  const account = await call.findKey(id);
-  call.authorize(account?.parentId);
-  if (account?.parentId !== undefined) return { ...account, id, parentId: account.parentId };
-  throw new AdminError('NoSuchAccount', `${shown(id)} is none: list the access keys`);
+  return { id: accessKey, secret: secretKey };
 }
 
 export async function changeAccount(call: AdminCall): Promise<Reply> {
-  const { id, parentId, secret: former } = await requireAccount(call);
-  await protectAdministrator(call, await call.findKey(parentId));
+  const id = call.parameter('accessKey');
   const body = await call.readSecretText();
   const given = parseBody(body, CHANGES);
   const { newName: name, newDescription: description, newStatus: status } = given;
@@ -143,16 +104,13 @@ export async function changeAccount(call: AdminCall): Promise<Reply> {
     policy: given.newPolicy,
   };
   const changes = changesOf(call, named, body);
-  const secret = given.newSecretKey && checkedSecret(given.newSecretKey);
-  const ofSecret = secret !== '' && secret !== former && { secret };
-  await call.om.call('changeManagedKey', { ...call.caller, ...changes, ...ofSecret, id });
+  await call.identities.changeAccount(id, { ...changes, secret: given.newSecretKey });
   if (changes.limitPolicy) logReading(call, `of ${id}`, changes.limitPolicy);
   return NO_CONTENT;
 }
 
 export async function removeAccount(call: AdminCall): Promise<Reply> {
-  const { id } = await requireAccount(call);
-  await call.om.call('revokeAccessKey', { ...call.caller, id });
+  await call.identities.removeAccount(call.parameter('accessKey'));
   return NO_CONTENT;
 }
 
@@ -162,7 +120,7 @@ function summaryOf(account: Partial<AccessKey>) {
   return {
     parentUser: account.parentId,
     accountStatus: account.isDisabled ? 'off' : 'on',
-    impliedPolicy: account.limitPolicy === undefined,
+    impliedPolicy: (account.limitPolicy ?? account.policy) === undefined,
     name: account.name,
     description: account.description,
     expiration: timeText(account.expiresMs),
@@ -181,8 +139,9 @@ async function mergedPolicyOf({ om }: AdminCall, accessKeyId: string): Promise<s
 }
 
 export async function getAccount(call: AdminCall, more: object = {}): Promise<Reply> {
-  const account = await requireAccount(call);
-  const policy = account.limitPolicy ?? (await mergedPolicyOf(call, account.parentId));
+  const account = await call.identities.requireAccount('listAccounts', call.parameter('accessKey'));
+  const policy =
+    account.limitPolicy ?? account.policy ?? (await mergedPolicyOf(call, account.parentId));
   const expiration = account.expiresMs && timeText(account.expiresMs);
   return await call.secretReply({ ...summaryOf(account), policy, expiration, ...more });
 }
@@ -196,9 +155,8 @@ export function getAccessKey(call: AdminCall): Promise<Reply> {
 }
 
 export async function listAccounts(call: AdminCall): Promise<Reply> {
-  const parentId = call.parameter('user') || ownUserOf(call);
-  call.authorize(parentId);
-  const accounts = (await accountsOf(call, parentId)).map(entryOf);
+  const parentId = call.parameter('user') || call.access.ownUser;
+  const accounts = (await call.identities.listAccounts(parentId)).map(entryOf);
   return await call.secretReply({ accounts: accounts.length > 0 ? accounts : null });
 }
 
@@ -206,9 +164,9 @@ export async function listAccounts(call: AdminCall): Promise<Reply> {
 export async function listAccountsOfUsers(call: AdminCall): Promise<Reply> {
   const isOfAll = call.parameter('all') === 'true';
   const named = call.parameters('users');
-  const users = new Set(named.length > 0 ? named : [ownUserOf(call)]);
-  if (isOfAll) enforce(call.decide('ListUsers'));
-  for (const user of isOfAll ? [undefined] : users) call.authorize(user);
+  const users = new Set(named.length > 0 ? named : [call.access.ownUser]);
+  if (isOfAll) call.access.authorize('listUsers');
+  for (const user of isOfAll ? [undefined] : users) call.access.authorize('listAccounts', user);
   const listType = call.parameter('listType');
   const keys = await allAccessKeys(call.om);
   const parents = keys.filter(({ id, parentId }) => !parentId && (isOfAll || users.has(id)));

@@ -1,18 +1,25 @@
 /** The calls of Amazon's STS that clients of a store use. They come as a form to the root. */
+
 import { hash } from 'node:crypto';
+import {
+  createSession,
+  MAX_SESSION_POLICY_BYTES,
+  type SessionTerms,
+} from '../../client/access/sessions.js';
 import { NEEDS_CREDENTIALS } from '../../model/access/decide.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
+import {
+  MAX_SESSION_SECONDS,
+  MAX_TOKEN_BYTES,
+  MIN_SESSION_SECONDS,
+} from '../../model/access/providers.js';
+import { withoutStraySpace } from '../../model/credentials.js';
 import { isStoreError } from '../../model/errors.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
 import { verifyWith } from '../auth/credentials.js';
 import { readCredentials } from '../auth/index.js';
-import {
-  authenticate,
-  createSession,
-  MAX_SESSION_POLICY_BYTES,
-  readSession,
-} from '../auth/sessions.js';
+import { authenticate, readSession } from '../auth/sessions.js';
 import { readBody } from '../body/transfer.js';
 import type { Call, CallerKey } from '../call.js';
 import { notImplemented, S3Error } from '../errors.js';
@@ -22,11 +29,11 @@ import type { S3Request } from '../http/request.js';
 import { element, leaf } from '../xml/write.js';
 
 const NAMESPACE = 'https://sts.amazonaws.com/doc/2011-06-15/';
-const MAX_FORM_BYTES = 4 * MAX_SESSION_POLICY_BYTES;
-const MIN_SECONDS = 900;
+const MAX_FORM_BYTES = 4 * MAX_SESSION_POLICY_BYTES + 2 * MAX_TOKEN_BYTES;
 const DEFAULT_SECONDS = 3600;
-const MAX_SECONDS = 7 * 86_400;
-/** These only name the session or the role. There are no roles: a session has its key's rights. */
+const WITH_TOKEN = 'AssumeRoleWithWebIdentity';
+const TERMS = /^(Policy|DurationSeconds|WebIdentity(Access)?Token|X-Amz-.*)$/;
+/** These only name the session or the role. A session has the rights of its key or its token. */
 const NAMES =
   /^(Action|Version|Role(Arn|SessionName)|ExternalId|SourceIdentity|(Transitive)?Tag.*)$/;
 
@@ -36,17 +43,34 @@ export function isStsRequest({ method, bucket, query, headers }: S3Request): boo
   return bucket === undefined && (isForm || query.has('Action'));
 }
 
+type Parameters = ReadonlyMap<string, string>;
+
 /** The body is read first, because its hash is signed and is in no header. */
 export async function serveSts(call: Call): Promise<Reply> {
-  const { request, services, exchange } = call;
   const body = await readBody(call, { maxBytes: MAX_FORM_BYTES });
-  const pairs = [...request.pairs, ...parsePairs(body.toString('latin1'))];
+  const pairs = [...call.request.pairs, ...parsePairs(body.toString('latin1'))];
   const parameters = new Map(pairs);
   if (parameters.size < pairs.length) throw invalid('A parameter has two values.');
   const action = parameters.get('Action') ?? '';
-  if (!/^(AssumeRole|GetSessionToken|GetCallerIdentity)$/.test(action)) {
+  if (action !== WITH_TOKEN && !/^(AssumeRole|GetSessionToken|GetCallerIdentity)$/.test(action)) {
     throw notImplemented(`the action ${JSON.stringify(action.slice(0, 64))} of STS or IAM`);
   }
+  const result =
+    action === WITH_TOKEN
+      ? await resultForToken(call, parameters)
+      : resultForKey(call, await signerOf(call, body), parameters);
+  const metadata = element('ResponseMetadata', leaf('RequestId', call.exchange.id));
+  const content = element(`${action}Result`, result) + metadata;
+  return { xml: `<${action}Response xmlns="${NAMESPACE}">${content}</${action}Response>` };
+}
+
+const invalid = (message: string): S3Error => new S3Error('ValidationError', message);
+const arnXml = (user: string): string => leaf('Arn', `arn:aws:iam:::user/${user}`);
+const roleXml = (user: string): string =>
+  element('AssumedRoleUser', arnXml(user), leaf('AssumedRoleId', user));
+
+async function signerOf(call: Call, body: Buffer): Promise<CallerKey> {
+  const { request, services } = call;
   const credentials = readCredentials(request, hash('sha256', body));
   if (credentials === undefined) throw new S3Error('AccessDenied', NEEDS_CREDENTIALS);
   const { accessKeyId: id, headers } = credentials;
@@ -58,50 +82,82 @@ export async function serveSts(call: Call): Promise<Reply> {
     verifyWith(secret, (one) => credentials.verify(one, nowMs)),
   );
   call.accessKey = caller;
-  const { user } = caller;
-  const arn = leaf('Arn', `arn:aws:iam:::user/${user}`);
-  const result =
-    action === 'GetCallerIdentity'
-      ? [arn, leaf('UserId', user), leaf('Account', user)]
-      : [credentialsXml(call, caller, parameters)];
-  if (action === 'AssumeRole')
-    result.push(element('AssumedRoleUser', arn, leaf('AssumedRoleId', user)));
-  const metadata = element('ResponseMetadata', leaf('RequestId', exchange.id));
-  const content = element(`${action}Result`, result) + metadata;
-  return { xml: `<${action}Response xmlns="${NAMESPACE}">${content}</${action}Response>` };
+  return caller;
 }
 
-const invalid = (message: string): S3Error => new S3Error('ValidationError', message);
-
-function credentialsXml(
-  call: Call,
-  caller: CallerKey,
-  parameters: ReadonlyMap<string, string>,
-): string {
-  if (caller.isSession) {
+function resultForKey(call: Call, key: CallerKey, parameters: Parameters): string[] {
+  const { user } = key;
+  const action = parameters.get('Action');
+  if (action === 'GetCallerIdentity')
+    return [arnXml(user), leaf('UserId', user), leaf('Account', user)];
+  if (key.isSession) {
     throw new S3Error(
       'AccessDenied',
       'Temporary credentials cannot get others. Use an access key.',
     );
   }
+  const { seconds = DEFAULT_SECONDS, policy } = termsOf(parameters);
+  const expiresMs = call.services.runtime.clock.wallTimeMs() + 1000 * seconds;
+  return [
+    credentialsXml(call, key, { expiresMs, policy }),
+    action === 'AssumeRole' ? roleXml(user) : '',
+  ];
+}
+
+async function resultForToken(call: Call, parameters: Parameters): Promise<string[]> {
+  const { seconds, policy } = termsOf(parameters);
+  const token = withoutStraySpace(parameters.get('WebIdentityToken') ?? '');
+  if (token === '') throw invalid('Give the token as WebIdentityToken.');
+  // The provider may be slow, and requests to S3 must not queue behind it.
+  call.exchange.leaveQueue();
+  call.held?.release();
+  call.held = undefined;
+  const { key, expiresMs } = await call.services.om.call('signInWithToken', {
+    token,
+    seconds,
+    roleArn: parameters.get('RoleArn'),
+    accessToken: parameters.get('WebIdentityAccessToken'),
+  });
+  call.accessKey = key;
+  const claimXml = (name: string, claim: string): string => leaf(name, key.claims?.[claim]?.[0]);
+  return [
+    credentialsXml(call, key, { expiresMs, policy }),
+    claimXml('SubjectFromWebIdentityToken', 'sub'),
+    roleXml(key.user),
+    claimXml('Provider', 'iss'),
+    claimXml('Audience', 'aud'),
+  ];
+}
+
+function termsOf(parameters: Parameters): {
+  seconds: number | undefined;
+  policy: string | undefined;
+} {
   for (const name of parameters.keys()) {
-    if (NAMES.test(name) || /^(Policy|DurationSeconds|X-Amz-.*)$/.test(name)) continue;
+    if (NAMES.test(name) || TERMS.test(name)) continue;
     throw notImplemented(`the parameter ${JSON.stringify(name.slice(0, 64))} of STS`);
   }
-  const text = parameters.get('DurationSeconds') ?? `${DEFAULT_SECONDS}`;
-  if (!/^\d+$/.test(text) || +text < MIN_SECONDS || +text > MAX_SECONDS) {
-    throw invalid(`DurationSeconds must be from ${MIN_SECONDS} to ${MAX_SECONDS}.`);
+  const text = parameters.get('DurationSeconds');
+  if (
+    text !== undefined &&
+    (!/^\d+$/.test(text) || +text < MIN_SESSION_SECONDS || +text > MAX_SESSION_SECONDS)
+  ) {
+    throw invalid(`DurationSeconds must be from ${MIN_SESSION_SECONDS} to ${MAX_SESSION_SECONDS}.`);
   }
-  const { clock, random } = call.services.runtime;
-  const expiresMs = clock.wallTimeMs() + 1000 * Number(text);
-  const policy = checkedPolicy(parameters.get('Policy'));
-  const { id, secret, token } = createSession(caller, { expiresMs, policy }, random);
+  return {
+    seconds: text ? Number(text) : undefined,
+    policy: checkedPolicy(parameters.get('Policy')),
+  };
+}
+
+function credentialsXml(call: Call, key: CallerKey, terms: SessionTerms): string {
+  const { id, secret, token } = createSession(key, terms, call.services.runtime.random);
   const keys = leaf('AccessKeyId', id) + leaf('SecretAccessKey', secret);
   return element(
     'Credentials',
     keys,
     leaf('SessionToken', token),
-    leaf('Expiration', isoDate(expiresMs)),
+    leaf('Expiration', isoDate(terms.expiresMs)),
   );
 }
 

@@ -1,16 +1,18 @@
 /** MinIO's admin API and metrics. `npm run test:s3-clients -- mc-admin` has the real clients. */
+
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { after, test } from 'node:test';
 import { nodeRuntime } from 'kontiki';
 import { decideAgain } from '../../client/access/held-rights.js';
+import { createSession } from '../../client/access/sessions.js';
 import { ADMIN_ACTIONS } from '../../model/access/admin-actions.js';
+import { ADMIN_OPERATIONS } from '../../model/access/admin-operations.js';
 import { ARN, keyPolicy } from '../../model/access/policies.test-support.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
 import { deriveArgon2Key } from '../admin/argon2.js';
 import { decryptPayload, PayloadCipher } from '../admin/payload-cipher.js';
 import { ADMIN_ROUTES } from '../admin/routes.js';
-import { createSession } from '../auth/sessions.js';
 import { HttpClient, outcome } from './http-client.test-support.js';
 import { startTestStore, x } from './store.test-support.js';
 
@@ -93,15 +95,18 @@ test('at most 32 calls wait for a key, and a failure holds up none', async () =>
 
 test('each call needs its action, obeys a Deny, and agrees with explain (S3-90)', async () => {
   assert.deepEqual(
-    ADMIN_ACTIONS.filter((one) => ![...ADMIN_ROUTES.values()].flat(2).includes(one)),
+    ADMIN_ACTIONS.filter(
+      (one) =>
+        ![...ADMIN_ROUTES.values()].some(([name]) => ADMIN_OPERATIONS[name].actions.includes(one)),
+    ),
     ['Prometheus', 'DisableUser', 'RemoveUserFromGroup', 'DisableGroup'],
   );
   // No reply is encrypted if the request is refused, or wrong in this way.
   const target = '?accessKey=nobody&user=nobody&users=nobody';
   const isEncrypted = /list-(users|service|access)|entities/;
-  for (const [line, [actions, , subject]] of ADMIN_ROUTES) {
+  for (const [line, [operation, , subject]] of ADMIN_ROUTES) {
     const body = line.includes('add-service') ? { targetUser: 'nobody' } : undefined;
-    for (const action of [actions].flat().map((one) => `admin:${one}`)) {
+    for (const action of ADMIN_OPERATIONS[operation].actions.map((one) => `admin:${one}`)) {
       const check = async (isAllowed: boolean, ...statements: object[]) => {
         await om.call('putPolicy', { name: 'agent', text: keyPolicy(...statements) });
         assert.equal((await admin.explain({ accessKeyId: 'agent', action })).isAllowed, isAllowed);

@@ -9,6 +9,7 @@ import { buffer } from 'node:stream/consumers';
 export interface Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
+  readonly sessionToken?: string | undefined;
 }
 
 export interface Options {
@@ -78,6 +79,7 @@ export class HttpClient {
       host: `127.0.0.1:${this.port}`,
       ...(/PUT|POST/.test(method) && { 'content-length': `${body.length}` }),
       ...(accessKeyId && { 'x-amz-date': time, 'x-amz-content-sha256': digest('sha256', body) }),
+      'x-amz-security-token': this.credentials?.sessionToken,
       ...options.headers,
     }).filter((entry): entry is [string, string] => entry[1] !== undefined);
     entries.sort(([a], [b]) => (a < b ? -1 : 1));

@@ -183,13 +183,14 @@ export const usesObject = (operation: Operation): boolean =>
   / k\b/.test(LINES[operation]) || operation.includes('Copy');
 
 function postForm(client: HttpClient, bucket: string, given: Fields): Promise<Response> {
-  const { accessKeyId, secretAccessKey } = client.credentials!;
+  const { accessKeyId, secretAccessKey, sessionToken } = client.credentials!;
   const date = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
   const scope = `${date.slice(0, 8)}/us-east-1/s3/aws4_request`;
   const fields = {
     ...given,
     bucket,
     key: 'new',
+    ...(sessionToken && { 'x-amz-security-token': sessionToken }),
     'x-amz-date': date,
     'x-amz-algorithm': 'AWS4-HMAC-SHA256',
     'x-amz-credential': `${accessKeyId}/${scope}`,

@@ -2,6 +2,7 @@
  * Generated from `OPERATIONS`: each action with each of its condition keys, as an Allow and as a
  * Deny, is tried on a real store and compared with `explain` (S3-72a).
  */
+
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { ACTIONS, type Action } from '../../model/access/actions.js';
@@ -12,6 +13,7 @@ import {
   OPERATION_NAMES,
   type Operation,
 } from '../../model/access/operations.js';
+import { assumeRole, CLIENT, startProvider } from '../../om/sign-in/provider.test-support.js';
 import { HttpClient, outcome } from './http-client.test-support.js';
 import {
   BODY,
@@ -38,6 +40,22 @@ await om.call('createLink', { ...ref, bucket: 'link', owner: 'alice', source: re
 const KEY = { id: 'BOB', secret: 'secret-of-bob', user: 'bob' };
 const client = new HttpClient(store.port, { accessKeyId: KEY.id, secretAccessKey: KEY.secret });
 
+const idp = await startProvider();
+after(idp.close);
+const CLAIMS = {
+  sub: 'job',
+  iss: idp.issuer,
+  aud: 'store',
+  email: 'job@a.example',
+  preferred_username: 'job',
+  groups: 'tried',
+};
+await om.call('putProvider', {
+  provider: { ...CLIENT, name: 'ci', configUrl: idp.configUrl, claim: 'groups' },
+});
+await om.call('putPolicy', { name: 'tried', text: '{}' });
+const job = await assumeRole(store.port, await idp.sign(CLAIMS));
+
 /** It has all that a read can show, and a retention that a change must bypass. */
 async function putObject(key: string, more = {}): Promise<string> {
   const { headers } = await owner.put(`/${real}/${key}`, BODY, {
@@ -53,9 +71,13 @@ await putObject('old');
 await store.client.snapshots.create(real, { name: 'one' });
 
 /** What is true of every request. The values are patterns, and `explain` gets them as they are. */
-function commonValues(operation: Operation, { action }: Need): Record<string, string> {
+function commonValues(
+  operation: Operation,
+  { action }: Need,
+  { holder }: Case,
+): Record<string, string> {
   const isForm = operation === 'PostObject';
-  const values: Record<(typeof COMMON_KEYS)[number], string | false> = {
+  const values: Record<Exclude<(typeof COMMON_KEYS)[number], `jwt:${string}`>, string | false> = {
     'aws:username': 'bob',
     'aws:userid': 'bob',
     'aws:PrincipalAccount': 'bob',
@@ -75,6 +97,8 @@ function commonValues(operation: Operation, { action }: Need): Record<string, st
     's3:signatureAge': '?*',
     's3:x-amz-content-sha256': !isForm && '?*',
   };
+  if (holder === 'token')
+    return Object.fromEntries(Object.entries(CLAIMS).map(([name, one]) => [`jwt:${name}`, one]));
   return Object.fromEntries(
     Object.entries(values).flatMap(([key, one]) => (one ? [[key, one]] : [])),
   );
@@ -82,7 +106,8 @@ function commonValues(operation: Operation, { action }: Need): Record<string, st
 
 interface Case {
   readonly effect: 'Allow' | 'Deny';
-  readonly holder: 'key' | 'bucket';
+  /** With `token`, the caller is the session of a provider's user, which has a named policy. */
+  readonly holder: 'key' | 'bucket' | 'token';
   readonly route: 'direct' | 'link' | 'snapshot';
   /** Default: all the keys that every action has. */
   readonly key?: ActionKey;
@@ -100,6 +125,7 @@ async function storePolicy({ effect, holder }: Case, action: Action, StringLike:
     { ...base, Effect: 'Allow', ...others },
     { ...base, Effect: effect, Action: `s3:${action}`, Condition: { StringLike } },
   );
+  if (holder === 'token') return await om.call('putPolicy', { name: 'tried', text: policy });
   if (holder === 'bucket') await om.call('updateBucket', { ...ref, set: { policy } });
   else if (!hasKeyPolicy) await om.call('updateBucket', { ...ref, unset: ['policy'] });
   if (holder === 'key' || hasKeyPolicy) {
@@ -129,18 +155,23 @@ async function tryCase(operation: Operation, need: Need, one: Case): Promise<str
   const value = one.key === 's3:ObjectCreationOperation' ? `${!isPart}` : sample?.value;
   const context = one.key
     ? { [one.key.replace(/\/$/, '/Team')]: `${value}` }
-    : commonValues(operation, need);
+    : commonValues(operation, need, one);
   await storePolicy(one, action, { ...context, ...(one.isOther && { 'aws:Referer': 'other' }) });
   const { of } = ACTIONS[action];
   const isNew = operation.includes('Copy') && action.startsWith('Put');
   const explained = await store.client.admin.explain({
-    accessKeyId: KEY.id,
+    accessKeyId: one.holder === 'token' ? 'oidc:ci:job' : KEY.id,
     action,
     ...(of !== 'service' && { bucket: scene.bucket }),
     ...(of === 'object' && { key: isNew ? 'new' : scene.key }),
     context: { ...context, ...(scene.versionId && { 's3:VersionId': scene.versionId }) },
   });
-  const response = await sendSample({ client, owner }, [operation, need], scene, sample ?? {});
+  const response = await sendSample(
+    { client: one.holder === 'token' ? job.client : client, owner },
+    [operation, need],
+    scene,
+    sample ?? {},
+  );
   const isAllowed = wasAllowed(need, response);
   const applies = one.effect === 'Allow' ? !one.isOther : one.isOther === true;
   // Bob has the action that implies this one.
@@ -173,11 +204,16 @@ function casesOf(operation: Operation, { action, keys }: Need): Case[] {
   );
 }
 
+/** A missing Allow is not among them: read as at MinIO, other actions stand in for several. */
+const OF_TOKEN = [{ effect: 'Allow' }, { effect: 'Deny' }, { effect: 'Deny', isOther: true }].map(
+  (one) => ({ ...one, holder: 'token', route: 'direct' }),
+);
+
 for (const operation of OPERATION_NAMES) {
   test(`${operation} obeys each of its actions and keys, as explain says`, async () => {
     const faults: string[] = [];
     for (const need of needsOf(operation)) {
-      for (const one of casesOf(operation, need))
+      for (const one of [...casesOf(operation, need), ...OF_TOKEN])
         faults.push(...(await tryCase(operation, need, one)));
     }
     assert.deepEqual(faults, []);

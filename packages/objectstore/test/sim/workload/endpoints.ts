@@ -60,7 +60,7 @@ export function storeEndpoint({ store, process }: Client): Endpoint {
   };
 }
 
-type Key = typeof ACCESS_KEY;
+type Key = typeof ACCESS_KEY & { readonly token?: string };
 
 export class S3Endpoint implements Endpoint {
   readonly name: string;
@@ -69,12 +69,16 @@ export class S3Endpoint implements Endpoint {
   readonly #server: Machine;
   readonly #signer: HttpClient;
 
-  constructor(run: Run, client: Client, server: Machine, { id, secret }: Key = ACCESS_KEY) {
+  constructor(run: Run, client: Client, server: Machine, { id, secret, token }: Key = ACCESS_KEY) {
     this.name = `${client.process.host} at ${server.host}`;
     this.#run = run;
     this.#client = client;
     this.#server = server;
-    this.#signer = new HttpClient(9878, { accessKeyId: id, secretAccessKey: secret });
+    this.#signer = new HttpClient(9878, {
+      accessKeyId: id,
+      secretAccessKey: secret,
+      sessionToken: token,
+    });
   }
 
   withKey(key: Key): S3Endpoint {

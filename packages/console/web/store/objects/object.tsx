@@ -1,10 +1,10 @@
-import type { ObjectPlacement, ObjectReport } from '../../src/api/store.js';
-import { useResource } from '../api.js';
-import { Badge, Card, Header, Loaded, Name, Table } from '../components/basics.js';
-import { Icon } from '../components/icon.js';
-import { bytes, count, date, NONE, plural } from '../format.js';
-import type { PageProps } from '../router.js';
-import { ContainerHealth, Replicas } from './labels.js';
+import type { ObjectPlacement, ObjectReport } from '../../../src/api/store.js';
+import { useResource } from '../../api.js';
+import { Badge, Card, Header, Loaded, Name, Table } from '../../components/basics.js';
+import { Icon } from '../../components/icon.js';
+import { bytes, count, date, NONE, plural } from '../../format.js';
+import type { PageProps } from '../../router.js';
+import { ContainerHealth, Replicas } from '../labels.js';
 import {
   Crumbs,
   download,
@@ -14,6 +14,8 @@ import {
   splitKey,
   type Target,
 } from './object-actions.js';
+import { type Current, EditButtons } from './object-editors.js';
+import { PreviewCard } from './preview.js';
 
 export function ObjectPage({ params }: PageProps) {
   const target = { bucket: params.get('bucket') ?? '', key: params.get('key') ?? '' };
@@ -26,7 +28,7 @@ export function ObjectPage({ params }: PageProps) {
       <Header title={name} above={<Crumbs bucket={target.bucket} prefix={folder} />} badge={badge}>
         {data?.current && (
           <>
-            {data.bucket.canWrite && (
+            {(data.bucket.canDelete ?? data.bucket.canWrite) && (
               <button type="button" onClick={() => remove(target, data.bucket)}>
                 <Icon name="trash" />
                 Delete
@@ -36,7 +38,7 @@ export function ObjectPage({ params }: PageProps) {
               <Icon name="share" />
               Share
             </button>
-            <button type="button" class="primary" onClick={() => void download(target)}>
+            <button type="button" class="primary" onClick={() => download(target)}>
               <Icon name="download" />
               Download
             </button>
@@ -46,7 +48,10 @@ export function ObjectPage({ params }: PageProps) {
       <Loaded resource={resource}>
         {(report) => (
           <>
-            {report.current && <Details object={report.current} />}
+            {report.current && (
+              <PreviewCard key={report.current.etag} target={target} size={report.current.size} />
+            )}
+            {report.current && <Details object={{ ...report.current, bucket: target.bucket }} />}
             {report.current && <Placement target={target} />}
             {report.versions.length > 0 && <Versions report={report} />}
           </>
@@ -55,8 +60,6 @@ export function ObjectPage({ params }: PageProps) {
     </>
   );
 }
-
-type Current = NonNullable<ObjectReport['current']>;
 
 const ENCRYPTION = {
   store: "With the store's key (SSE-S3)",
@@ -73,7 +76,7 @@ function protectionOf({ encryption, retention, hasLegalHold }: Current): [string
   return facts;
 }
 
-function Details({ object }: { object: Current }) {
+function Details({ object }: { object: Current & { bucket: string } }) {
   const facts: (readonly [string, string])[] = [
     [
       'Size',
@@ -91,7 +94,7 @@ function Details({ object }: { object: Current }) {
     ...object.tags.map(([name, value]) => [`Tag: ${name}`, value] as const),
   ];
   return (
-    <Card title="Details">
+    <Card title="Details" aside={<EditButtons object={object} />}>
       <dl class="facts">
         {facts.map(([name, value]) => (
           <div key={name}>
@@ -111,6 +114,7 @@ function Details({ object }: { object: Current }) {
 function Placement({ target }: { target: Target }) {
   const resource = useResource<ObjectPlacement>('store/replicas', { ...target }, true);
   const { containerCount = 0, containers = [] } = resource.data ?? {};
+  if (resource.error?.status === 403) return null;
   const shown = containers.length < containerCount ? `The first ${containers.length} of ` : '';
   return (
     <Card
@@ -120,7 +124,7 @@ function Placement({ target }: { target: Target }) {
       <Loaded resource={resource}>
         {() =>
           containerCount === 0 ? (
-            <p class="line">An empty object has no blocks.</p>
+            <p class="line">It has no blocks: it is empty, or still stored with its metadata.</p>
           ) : (
             <Table head={['Container', 'State', 'Datanodes', '#Of this object']}>
               {containers.map((container) => (

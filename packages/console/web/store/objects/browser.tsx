@@ -1,0 +1,107 @@
+import { useState } from 'preact/hooks';
+import type { ObjectListing } from '../../../src/api/store.js';
+import { useResource } from '../../api.js';
+import { Button, Card, Empty, Header, Loaded, Search } from '../../components/basics.js';
+import { Pager, usePaging } from '../../components/pager.js';
+import { link, type PageProps } from '../../router.js';
+import { BucketTraits, openFolder, openSettings } from '../buckets.js';
+import { openSnapshots } from '../snapshots.js';
+import { Entries, type View } from './entries.js';
+import { Crumbs, splitKey } from './object-actions.js';
+import { UploadButtons } from './upload-buttons.js';
+
+const VIEWS = ['deleted', 'versions'] as const;
+
+const OwnerButtons = ({ bucket }: { bucket: string }) => (
+  <>
+    <Button label="Snapshots" onClick={() => openSnapshots(bucket)} />
+    <Button label="Settings" onClick={() => openSettings(bucket)} />
+  </>
+);
+
+function Listing({
+  listing,
+  search,
+  ...props
+}: {
+  listing: ObjectListing;
+  search: string;
+  folder: string;
+  view: View;
+}) {
+  const items = listing.items.filter(
+    ({ key, size }) => key !== props.folder || size > 0 || props.view === 'versions',
+  );
+  if (items.length + listing.folders.length > 0)
+    return <Entries listing={{ ...listing, items }} {...props} />;
+  return (
+    <Empty
+      icon={search ? 'search' : 'folder'}
+      title={search ? 'No key starts like that' : 'Nothing here yet'}
+    >
+      {search === '' && listing.bucket.canWrite && 'Drop files or folders anywhere on this page.'}
+    </Empty>
+  );
+}
+
+export function BrowserPage({ params }: PageProps) {
+  const bucket = params.get('bucket') ?? '';
+  const folder = params.get('prefix') ?? '';
+  const [search, setSearch] = useState('');
+  const [view, setView] = useState<View>(
+    VIEWS.find((one) => one === params.get('view')) ?? 'current',
+  );
+  const paging = usePaging<string>(`${view} ${search}`);
+  const query = {
+    bucket,
+    prefix: folder + search,
+    cursor: paging.cursor,
+    ...(view !== 'current' && { [view]: true }),
+  };
+  const resource = useResource<ObjectListing>('store/objects', query);
+  const info = resource.data?.bucket;
+  const [parent, name] = splitKey(folder);
+  const above =
+    folder === '' ? (
+      <a href={link('buckets')}>Buckets</a>
+    ) : (
+      <Crumbs bucket={bucket} prefix={parent} />
+    );
+  const tools = (
+    <>
+      {(info?.versioning || view !== 'current') &&
+        VIEWS.map((one) => (
+          <label key={one} class="check">
+            <input
+              type="checkbox"
+              checked={view === one}
+              onChange={() => setView(view === one ? 'current' : one)}
+            />
+            Show {one}
+          </label>
+        ))}
+      <Search label="Search by prefix" value={search} onInput={setSearch} />
+    </>
+  );
+  return (
+    <>
+      <Header title={name || bucket} above={above} badge={info && <BucketTraits bucket={info} />}>
+        {resource.error?.status === 403 && (
+          <Button label="Go to a folder" onClick={() => openFolder(bucket, folder)} />
+        )}
+        {info?.owner !== undefined && <OwnerButtons bucket={bucket} />}
+        {info?.canWrite && <UploadButtons bucket={bucket} folder={folder} />}
+      </Header>
+      <Card title="Objects" aside={tools}>
+        <Loaded resource={resource}>
+          {(listing) => (
+            <div>
+              <Listing key={view} listing={listing} search={search} folder={folder} view={view} />
+              <Pager paging={paging} next={listing.next} />
+            </div>
+          )}
+        </Loaded>
+      </Card>
+    </>
+  );
+}

@@ -1,0 +1,142 @@
+/** The store as one request to the console sees it. */
+import type { Credentials, ShareRequest, StoreAccount } from 'kontiki-console';
+import { AdminAccess } from '../client/access/admin-access.js';
+import { RECHECK_MS } from '../client/access/held-rights.js';
+import { createSession, type Session } from '../client/access/sessions.js';
+import { ClusterAdmin } from '../client/admin/admin.js';
+import type { ClusterClient } from '../client/cluster-client.js';
+import type { EffectiveKey } from '../model/access/identities.js';
+import { isUnlimited } from '../model/access/rights.js';
+import { StoreError } from '../model/errors.js';
+import { DEFAULT_CALL_TIMEOUT_MS } from '../rpc/control/leader-client.js';
+import { Authorizer, type Client } from './authorizer.js';
+import { Content } from './content.js';
+import { missing, shown } from './errors.js';
+import { Folders } from './folders.js';
+import { createAccessKey, listAccessKeys } from './keys.js';
+import { changeObject } from './object-changes.js';
+import { Objects } from './objects.js';
+import { offersNewBucket } from './offers.js';
+import { operate } from './operations.js';
+import { Settings } from './settings.js';
+import { snapshotSourceOf } from './snapshots.js';
+import { statusOf } from './status.js';
+import { issueToken, termsOfLink, usableKey } from './tokens.js';
+import { userSourceOf } from './users.js';
+
+export type Presign = (
+  request: ShareRequest,
+  credentials: Credentials & { readonly token?: string },
+) => string;
+
+/** What the console takes from its node's S3 gateway. */
+export interface Gateway {
+  /** Absent on a node that knows no gateway. */
+  readonly presign: Presign | undefined;
+  readonly autoEncrypt: boolean | undefined;
+}
+
+interface Login {
+  readonly cluster: ClusterClient;
+  readonly gateway: Gateway;
+  readonly key: EffectiveKey;
+  readonly client: Client;
+  /** Absent after a login with the key's secret. */
+  readonly session?: Session;
+}
+
+async function share(
+  { cluster, gateway: { presign }, key }: Login,
+  access: Authorizer,
+  request: ShareRequest,
+): Promise<string> {
+  if ((await access.open('GetObject', request)).object === undefined) throw missing(request);
+  if (presign === undefined) {
+    const next = 'use the console of a node with the role s3, or pass --console-s3-url';
+    throw new StoreError('NotSupported', `a share link needs an S3 gateway: ${next}`);
+  }
+  if (key.signIn === undefined) return presign(request, key);
+  return presign(
+    request,
+    createSession(key, await termsOfLink(cluster, key, request.seconds), cluster.runtime.random),
+  );
+}
+
+/** Reads the access key again in each interval (S3-67a). */
+function currentContent({ cluster, key, client }: Login, first: Content): () => Promise<Content> {
+  const { clock } = cluster.runtime;
+  let latest = { content: first, atMs: clock.nowMs() };
+  return async () => {
+    if (clock.nowMs() - latest.atMs < RECHECK_MS) return latest.content;
+    const present = await usableKey(cluster, key.id, DEFAULT_CALL_TIMEOUT_MS);
+    if (present === undefined || present.serial !== key.serial) {
+      throw new StoreError('NoSuchAccessKey', `the access key ${key.id} has ended: use another`);
+    }
+    latest = {
+      content: new Content(cluster, new Authorizer(cluster, present, client)),
+      atMs: clock.nowMs(),
+    };
+    return latest.content;
+  };
+}
+
+export function accountOf(login: Login): StoreAccount {
+  const { cluster, key, client, gateway, session } = login;
+  const { om, runtime } = cluster;
+  const access = new Authorizer(cluster, key, client);
+  const objects = new Objects(cluster, access);
+  const content = new Content(cluster, access, gateway.autoEncrypt);
+  const folders = new Folders(cluster, access);
+  const settings = new Settings(cluster, access);
+  const admin = new ClusterAdmin(cluster);
+  const { user, isAdmin = false, signIn } = key;
+  const mayManage = isAdmin && isUnlimited(key);
+  return {
+    user,
+    displayName: signIn && key.name,
+    permissions: {
+      viewCluster: isAdmin && (key.limitPolicy ?? key.ownPolicy ?? key.suspension) === undefined,
+      changeCluster: mayManage,
+      manageKeys: mayManage,
+      createBuckets: offersNewBucket(access),
+    },
+    users: userSourceOf(cluster, new AdminAccess(key, access.valuesOf({}))),
+    signOut: async () =>
+      void (await shown(om.call('changeSessions', { ...access.caller, signsOut: true }))),
+    async delegate(scope, { seconds, isForOthers }) {
+      const expiresMs = Math.min(
+        runtime.clock.wallTimeMs() + 1000 * seconds,
+        session?.expiresMs ?? Number.POSITIVE_INFINITY,
+      );
+      const terms = isForOthers
+        ? await shown(termsOfLink(cluster, key, seconds))
+        : { expiresMs, signOuts: signIn?.signOuts };
+      return issueToken(cluster, key, { ...terms, scope });
+    },
+    status: () => shown(statusOf(cluster)),
+    changeNode: (nodeId, action) => shown(admin[`${action}Node`](nodeId)),
+    operate: (operation) => shown(operate(admin, operation)),
+    listBuckets: (prefix, cursor) => shown(objects.listBuckets(prefix, cursor)),
+    createBucket: (...bucket) => shown(objects.createBucket(...bucket)),
+    deleteBucket: (name) => shown(objects.deleteBucket(name)),
+    readSettings: (bucket) => shown(settings.read(bucket)),
+    changeSetting: (request) => shown(settings.change(request)),
+    snapshots: snapshotSourceOf(cluster, access),
+    listObjects: (query) => shown(objects.list(query)),
+    describeObject: (name) => shown(objects.describe(name)),
+    locateObject: (name) => shown(objects.locate(name)),
+    upload: (request, signal) => shown(content.upload(request, signal)),
+    download: (name, signal) => shown(content.download(name, signal)),
+    deleteObject: (name) => shown(objects.delete(name)),
+    changeObject: (one) =>
+      shown(one.action === 'restore' ? content.restore(one) : changeObject(cluster, access, one)),
+    changeBatch: (request) => shown(folders.change(request)),
+    openArchive: (selection, signal) =>
+      shown(folders.read(selection, currentContent(login, content), signal)),
+    share: (request) => shown(share(login, access, request)),
+    listAccessKeys: (cursor) => shown(listAccessKeys(cluster, cursor)),
+    createAccessKey: (wanted) => shown(createAccessKey(cluster, access.caller, wanted)),
+    revokeAccessKey: async (id) =>
+      void (await shown(om.call('revokeAccessKey', { id, ...access.caller }))),
+  };
+}

@@ -1,0 +1,108 @@
+/** Deleting, undeleting and restoring through the console's API. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { after, test } from 'node:test';
+import { planUndeletion } from '../client/keys/undeletion.js';
+import { ARN, keyPolicy } from '../model/access/policies.test-support.js';
+import { startObjectStore } from '../node/embedded.js';
+import { logInAsUser } from './session.test-support.js';
+
+const store = await startObjectStore({
+  console: { port: 0 },
+  masterKeys: [randomBytes(32).toString('base64')],
+});
+after(() => store.close());
+const { client } = store;
+const all = { Action: 's3:*', Resource: '*' };
+const user = await logInAsUser(
+  store,
+  'editor',
+  keyPolicy(all, { ...all, Effect: 'Deny', Resource: `${ARN}*/f/secret` }),
+);
+const set = (bucket, settings) => client.updateBucket(bucket, { set: settings });
+const list = async (bucket, more) =>
+  (await user.call('GET store/objects', { bucket, limit: 1000, ...more })).json;
+
+async function batch(action, bucket, path) {
+  const total = [0];
+  for (let page = {}; page !== null; ) {
+    const { status, json } = await user.call('POST store/objects', {
+      action,
+      bucket,
+      path,
+      ...page,
+    });
+    if (status !== 200) return status;
+    total[0] += json.done;
+    total.push(...json.failures.map(({ key }) => key));
+    page = json.next && { cursor: json.next };
+  }
+  return total;
+}
+
+test('a folder of several pages is deleted and undeleted, apart from what is denied', async () => {
+  await client.createBucket('kept');
+  const keys = ['f', 'f2/a', 'f/secret', ...Array.from({ length: 510 }, (_, n) => `f/${n}`)];
+  await Promise.all(keys.map((key) => client.put('kept', key, '')));
+  assert.deepEqual(
+    [await batch('hide', 'kept', 'f/'), await batch('delete', 'kept', '')],
+    [409, 400],
+  );
+  await set('kept', { versioning: 'enabled' });
+  assert.deepEqual(await batch('hide', 'kept', 'f/'), [510, 'f/secret']);
+  await client.delete('kept', 'f/1');
+  await client.delete('kept', 'f/2');
+  const { items } = await list('kept', { prefix: 'f/1', deleted: true });
+  assert.deepEqual([items.length, items.every((one) => one.isDeleteMarker)], [111, true]);
+  assert.deepEqual(
+    [await batch('undelete', 'kept', 'f/1'), await batch('undelete', 'kept', 'f/')],
+    [[1], [509]],
+  );
+  assert.equal((await list('kept', { prefix: 'f/', versions: true })).items.length, 511);
+  assert.deepEqual((await list('kept')).folders, ['f/', 'f2/']);
+});
+
+test('a page of versions may end among the markers of a key', () => {
+  const plan = (text) =>
+    planUndeletion({
+      isTruncated: true,
+      items: text.split(' ').map(([key, kind]) => ({ key, isDeleteMarker: kind === '-' })),
+    });
+  const { markers, after } = plan('a- b- b- b+ b- b+ c+ c- c+ d-');
+  assert.deepEqual([[...markers.values()].flat().map(({ key }) => key), after], [['b', 'b'], 'c']);
+  assert.equal(plan('a- a-').buried, 'a');
+});
+
+test('in a bucket of directories, the empty ones go too', async () => {
+  await client.createBucket('tree', { layout: 'directories' });
+  for (const key of ['f/a/b/c', 'f/secret', 'g/a/b', 'g/c/d', 'h/a'])
+    await client.put('tree', key, '');
+  assert.equal(await user.statusOf('PUT store/object', { bucket: 'tree', key: 'g/empty/' }), 200);
+  assert.deepEqual(
+    [await batch('delete', 'tree', 'g/'), await batch('delete', 'tree', 'f/')],
+    [[2], [1, 'f/secret', 'f/']],
+  );
+  assert.deepEqual(await batch('delete', 'tree', 'h/a/'), [0]);
+  assert.deepEqual((await list('tree')).folders, ['f/', 'h/']);
+});
+
+test('a restore destroys no version and encrypts, and an edit undoes no other', async () => {
+  const object = { bucket: 'history', key: 'k' };
+  await client.createBucket('history');
+  await set('history', { versioning: 'enabled' });
+  const { versionId } = await client.put('history', 'k', 'old', { tags: { a: 'b' } });
+  await set('history', { versioning: 'suspended' });
+  await client.put('history', 'k', 'new');
+  const current = async () => (await user.call('GET store/object', object)).json.current;
+  const change = (fields) => user.statusOf('POST store/object', { ...object, ...fields });
+  const { revision } = await current();
+  assert.equal(await change({ action: 'restore', versionId }), 409);
+  await client.admin.declare({ buckets: [{ name: 'history', versioning: true, encrypted: true }] });
+  assert.equal(await change({ action: 'restore', versionId }), 200);
+  assert.equal(await change({ action: 'setTags', revision, tags: [] }), 409);
+  const { encryption, tags } = await current();
+  assert.deepEqual(
+    [encryption, tags, `${await client.getBytes('history', 'k')}`],
+    ['store', [['a', 'b']], 'old'],
+  );
+});

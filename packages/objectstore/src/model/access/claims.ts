@@ -1,0 +1,76 @@
+/** Reads the claims of a verified token. */
+import { CLAIM_KEYS } from './condition-keys.js';
+import { matches, parsePattern } from './patterns.js';
+import type { Provider } from './providers.js';
+
+export type TokenClaims = Readonly<Record<string, unknown>>;
+
+/** A name may be a URL or have dots, as in `kubernetes.io.namespace`. The literal name is first. */
+function find(holder: unknown, name: string): unknown {
+  if (typeof holder !== 'object' || holder === null) return undefined;
+  const members = holder as TokenClaims;
+  if (Object.hasOwn(members, name)) return members[name];
+  for (const [head, member] of Object.entries(members)) {
+    const found = name.startsWith(`${head}.`)
+      ? find(member, name.slice(head.length + 1))
+      : undefined;
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/** Keycloak writes a group as a path. */
+export const withoutSlash = (name: string): string => name.replace(/^\//, '');
+
+/** Empty if the claim is absent. Anybody can enter an email address that is not verified. */
+export function valuesOfClaim(claims: TokenClaims, name: string): string[] {
+  if (name === 'email' && /^false$/i.test(`${valuesOfClaim(claims, 'email_verified')}`)) return [];
+  return [find(claims, name)]
+    .flat()
+    .flatMap((one) => (one === undefined || typeof one === 'object' ? [] : `${one}`))
+    .map((one) => (name === 'groups' ? withoutSlash(one) : one))
+    .filter(Boolean);
+}
+
+/** The first claim of `require` that fits none of its patterns. */
+export function unmetRequirement(provider: Provider, claims: TokenClaims): string | undefined {
+  const syntax = { hasWildcards: true, hasVariables: false };
+  return Object.entries(provider.require ?? {}).find(([name, wanted]) => {
+    const patterns = valuesOfClaim({ [name]: wanted }, name).map((one) =>
+      parsePattern(one, syntax),
+    );
+    return !valuesOfClaim(claims, name).some((value) =>
+      patterns.some((one) => matches(one, value)),
+    );
+  })?.[0];
+}
+
+const sortedSet = (texts: readonly string[]): string[] => [...new Set(texts)].sort();
+
+/** The names in the provider's policy claim, whether or not the store has such policies. */
+export function claimedPolicies({ claim }: Provider, claims: TokenClaims): string[] {
+  const listed = claim === undefined ? [] : valuesOfClaim(claims, claim);
+  const names = listed.flatMap((text) => text.split(',')).map((one) => withoutSlash(one.trim()));
+  return sortedSet(names.filter(Boolean));
+}
+
+/**
+ * The claims that policies see. `aud` is always the client id, since one person's ID token and
+ * access token differ in it, and each would end the sessions of the other.
+ */
+export function policyClaims(
+  { clientId }: Provider,
+  claims: TokenClaims,
+): Record<string, string[]> {
+  const entries = CLAIM_KEYS.map((key) => key.slice('jwt:'.length))
+    .map((name) => [name, sortedSet(valuesOfClaim({ ...claims, aud: clientId }, name))] as const)
+    .filter(([, values]) => values.length > 0);
+  return Object.fromEntries(entries);
+}
+
+export function displayNameOf(claims: TokenClaims): string {
+  const [name = ''] = ['preferred_username', 'email', 'name', 'sub'].flatMap((one) =>
+    valuesOfClaim(claims, one),
+  );
+  return name.slice(0, 256).replace(/[\p{Cc}\p{Cs}]/gu, '?');
+}

@@ -1,0 +1,114 @@
+/** The rows of providers and of their users (spec: O-150 to O-150c). */
+import { hash } from 'node:crypto';
+import { textKey } from '../../db/keys.js';
+import type { Reader } from '../../db/types.js';
+import { MAX_ATTACHED_POLICIES } from '../../model/access/identities.js';
+import { userOfSubject } from '../../model/access/providers.js';
+import { StoreError } from '../../model/errors.js';
+import type { SignIn } from '../../rpc/om/sign-ins.js';
+import { allKeys, findPolicy } from './identities.js';
+import { MAX_NAMED, quoted } from './limits.js';
+import {
+  ACCESS_KEYS,
+  type AccessKeyRow,
+  NAMED_COUNTS,
+  PROVIDERS,
+  type ProviderRow,
+} from './tables.js';
+
+type StsCode =
+  | 'AccessDenied'
+  | 'InvalidIdentityToken'
+  | 'ExpiredTokenException'
+  | 'IDPCommunicationError'
+  | 'ValidationError';
+
+export const refusal = (s3Code: StsCode, message: string): StoreError =>
+  new StoreError('AccessDenied', message, { details: { s3Code } });
+
+export const hasProviders = (reader: Reader): boolean => !!reader.get(NAMED_COUNTS, 'providers');
+
+export async function allProviders(reader: Reader): Promise<ProviderRow[]> {
+  if (!hasProviders(reader)) return [];
+  return (await reader.scan(PROVIDERS).take(MAX_NAMED.providers)).map(([, row]) => row);
+}
+
+export function requireProvider(reader: Reader, name: string): ProviderRow {
+  const row = reader.get(PROVIDERS, textKey(name));
+  if (row !== undefined) return row;
+  throw new StoreError('InvalidArgument', `there is no provider ${quoted(name)}: check its name`);
+}
+
+export async function expiredUsers(reader: Reader, nowMs: number): Promise<AccessKeyRow[]> {
+  const keys = await allKeys(reader);
+  const parents = new Set(keys.map(({ parentId }) => parentId));
+  return keys.filter(
+    ({ id, signIn, isDisabled }) =>
+      signIn && signIn.untilMs <= nowMs && !isDisabled && !parents.has(id),
+  );
+}
+
+/** Why nobody can sign in with a token of this issuer. */
+export function obstacleOf(
+  reader: Reader,
+  row: ProviderRow,
+  issuer: string | undefined,
+): { what: string; next: string } | undefined {
+  const { name, policies } = row.provider;
+  if (issuer !== undefined && (row.issuer ?? issuer) !== issuer) {
+    return {
+      what:
+        `The provider ${name} had the issuer ${quoted(`${row.issuer}`)}, ` +
+        `and now has ${quoted(issuer)}`,
+      next:
+        'If its users are the same, ' +
+        `run \`kontiki-objectstore idp accept-issuer ${name} ISSUER\`. ` +
+        'Otherwise remove it, and declare it under another name',
+    };
+  }
+  // It may be the one with the Deny.
+  const missing = policies?.find((one) => findPolicy(reader, one) === undefined);
+  if (missing === undefined) return undefined;
+  return {
+    what: `The provider ${name} names the missing policy ${quoted(missing)}`,
+    next: 'Create that policy',
+  };
+}
+
+export interface Admission {
+  readonly id: string;
+  readonly known: AccessKeyRow | undefined;
+  readonly policyNames: string[];
+  readonly digest: string;
+}
+
+/** Throws unless what the token says may replace what is stored. */
+export function admitSignIn(reader: Reader, given: SignIn): Admission {
+  const row = requireProvider(reader, given.provider);
+  if (row.revision !== given.revision) {
+    throw refusal('IDPCommunicationError', 'The provider was changed meanwhile. Try again.');
+  }
+  const obstacle = obstacleOf(reader, row, given.issuer);
+  if (obstacle) throw refusal('AccessDenied', `${obstacle.what}. Ask the store's administrator.`);
+  const id = userOfSubject(given.provider, given.subject);
+  const known = reader.get(ACCESS_KEYS, id);
+  if (known !== undefined && (known.isDisabled || known.signIn === undefined)) {
+    const what = `The user ${id} is ${known.signIn ? 'disabled' : 'the name of an access key'}`;
+    throw refusal('AccessDenied', `${what}. Ask the store's administrator.`);
+  }
+  const digest = hash('sha256', JSON.stringify([given.claims, given.claimed]), 'base64url');
+  if (known?.signIn && known.signIn.digest !== digest && given.issuedMs <= known.signIn.issuedMs) {
+    const what = 'This user has signed in with other claims since the token was issued';
+    throw refusal('ExpiredTokenException', `${what}. Get a new token.`);
+  }
+  const policyNames = (row.provider.policies ?? given.claimed).filter((one) =>
+    findPolicy(reader, one),
+  );
+  if (policyNames.length > MAX_ATTACHED_POLICIES) {
+    throw refusal(
+      'AccessDenied',
+      `The token names more than ${MAX_ATTACHED_POLICIES} policies. Merge some.`,
+    );
+  }
+  return { id, known, policyNames, digest };
+}
