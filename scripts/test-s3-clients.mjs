@@ -9,8 +9,8 @@
  * client does not repeat may then fail the test.
  *
  * The default is every client. They are installed once, into KONTIKI_CLIENT_CACHE or else
- * `~/.cache/kontiki/s3-clients`: with `python3` from PyPI, with `npm`, or with `micromamba` from
- * conda-forge. The browser is `/usr/bin/chromium`, or what CHROMIUM names.
+ * `~/.cache/kontiki/s3-clients`: with `python3` from PyPI, `npm`, `mvn`, or `micromamba`
+ * from conda-forge. The browser is `/usr/bin/chromium`, or what CHROMIUM names.
  */
 import { spawnSync } from 'node:child_process';
 import { delimiter, join } from 'node:path';
@@ -51,6 +51,16 @@ const CLIENTS = {
   s5cmd: { conda: ['s5cmd=2.3.0'], helpers: [NGINX], test: 's5cmd' },
   opentofu: { conda: ['opentofu=1.11.5'], helpers: [NGINX], test: 'opentofu' },
   's3-tests': { ...S3_TESTS, test: 's3-tests' },
+  keycloak: {
+    maven: ['org.keycloak:keycloak-quarkus-dist:26.7.3:tar.gz'],
+    helpers: [{ conda: ['openjdk=25'] }, AWS_CLI],
+    test: 'keycloak',
+  },
+  kubernetes: {
+    ...PYTHON,
+    helpers: [{ conda: ['kubernetes-server=1.34', 'etcd'] }],
+    test: 'kubernetes',
+  },
   'from-minio': {
     ...MC,
     helpers: [MINIO],

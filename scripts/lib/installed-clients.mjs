@@ -1,7 +1,7 @@
 /** Installs outside programs for tests, once, into a cache. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
 
@@ -25,22 +25,31 @@ function run(command, ...args) {
   if (status !== 0) fail(`${command} ${args.join(' ')} failed`);
 }
 
+const packagesOf = ({ pip, npm, conda, maven }) => pip ?? npm ?? conda ?? maven;
+
 /** Other versions of a client get another folder. */
-function homeOf({ pip, npm, conda }) {
-  const packages = pip ?? npm ?? conda;
+function homeOf(client) {
+  const packages = packagesOf(client);
   const version = createHash('sha256').update(packages.join(' ')).digest('hex').slice(0, 12);
-  return join(CACHE, `${packages[0].split(/[=@]/)[0]}-${version}`);
+  return join(CACHE, `${packages[0].split(/[=@:]/)[0]}-${version}`);
 }
 
 export const isInstalled = (client) => existsSync(join(homeOf(client), '.installed'));
 
-function installInto(home, { pip, npm, conda }) {
-  console.log(`installing ${(pip ?? npm ?? conda).join(' ')} into ${home}`);
+function installInto(home, client) {
+  const { pip, npm, conda, maven } = client;
+  console.log(`installing ${packagesOf(client).join(' ')} into ${home}`);
   rmSync(home, { recursive: true, force: true });
   mkdirSync(CACHE, { recursive: true });
   if (npm !== undefined) {
     const options = ['--no-audit', '--no-fund', '--ignore-scripts'];
     run('npm', 'install', ...options, '--prefix', home, ...npm);
+  } else if (maven !== undefined) {
+    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy';
+    run('mvn', '--quiet', '--batch-mode', goal, `-Dartifact=${maven}`, `-DoutputDirectory=${home}`);
+    const archive = join(home, readdirSync(home)[0]);
+    run('tar', '-xzf', archive, '-C', home, '--strip-components=1');
+    rmSync(archive);
   } else if (pip === undefined) {
     const options = ['--yes', '--quiet', '--no-pyc', '--channel', 'conda-forge'];
     run('micromamba', 'create', ...options, '--prefix', home, ...conda);
@@ -54,7 +63,7 @@ function installInto(home, { pip, npm, conda }) {
 
 /** Returns the folder of the client's programs. */
 export function install(client) {
-  if ((client.pip ?? client.npm ?? client.conda) === undefined) return '';
+  if (packagesOf(client) === undefined) return '';
   if (!isInstalled(client)) installInto(homeOf(client), client);
   return join(homeOf(client), 'bin');
 }

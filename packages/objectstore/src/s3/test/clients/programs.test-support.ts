@@ -25,7 +25,6 @@ export interface Background {
   stop(): Promise<void>;
 }
 
-const WAIT_MS = 120_000;
 /** The variables with which the test runners give a node its machine and its threads. */
 const OF_RUNNER = /^(NODE_OPTIONS$|KONTIKI_TEST_)/;
 const running = new Set<ChildProcess>();
@@ -34,7 +33,7 @@ process.on('exit', () => {
 });
 
 /** `folder` is the working directory and the home directory. */
-export function shellIn(folder: string, variables: Variables = {}): Shell {
+export function shellIn(folder: string, variables: Variables = {}, waitMs = 120_000): Shell {
   const { CLIENT_BIN = '', CLIENT_HELPERS = '', PATH = '' } = process.env;
   // Without this file, mc writes one whose aliases name public servers.
   mkdirSync(join(folder, '.mc'), { recursive: true });
@@ -51,7 +50,7 @@ export function shellIn(folder: string, variables: Variables = {}): Shell {
   return {
     sh: (script, env) =>
       new Promise((resolve, reject) => {
-        const options = { ...optionsOf(env), timeout: WAIT_MS };
+        const options = { ...optionsOf(env), timeout: waitMs };
         const args = ['--norc', '-euo', 'pipefail', '-c', script];
         execFile('bash', args, options, (error, out, err) => {
           if (error === null) resolve(out);
@@ -59,11 +58,11 @@ export function shellIn(folder: string, variables: Variables = {}): Shell {
         }).stdin?.end();
       }),
     start: (command, env) =>
-      inBackground(spawn('bash', ['--norc', '-c', `exec ${command}`], optionsOf(env))),
+      inBackground(spawn('bash', ['--norc', '-c', `exec ${command}`], optionsOf(env)), waitMs),
   };
 }
 
-function inBackground(child: ChildProcess): Background {
+function inBackground(child: ChildProcess, waitMs: number): Background {
   let output = '';
   running.add(child);
   const closed = once(child, 'close').then(() => running.delete(child));
@@ -75,7 +74,7 @@ function inBackground(child: ChildProcess): Background {
   return {
     output: () => output,
     async until(check) {
-      const deadline = Date.now() + WAIT_MS;
+      const deadline = Date.now() + waitMs;
       while (!(await check())) {
         assert.ok(running.has(child), `${child.spawnargs.at(-1)} has ended:\n${output}`);
         assert.ok(Date.now() < deadline, `timed out; ${child.spawnargs.at(-1)} says:\n${output}`);
