@@ -126,6 +126,10 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     run: withDefaults(HISTORY_DEFAULTS, async ({ inFlight }) => runHistories(inFlight)),
   },
   ...Object.fromEntries(STORE_ENTRIES),
+  console: {
+    help: 'memory of a node and a browser: console [--objects N] [--files N] [--megabytes N]',
+    run: async (args) => (await import('./store/console.js')).runConsole(args),
+  },
   codec: {
     help: 'object store: the CPU time of the Reed-Solomon codec',
     run: () => runStoreProgram('coding/codec.js', []),
