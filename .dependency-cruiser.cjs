@@ -96,6 +96,12 @@ function separationRules(layers) {
       `${raft}|^${source}/rpc/(ratis|memory)/`,
     ),
     never(
+      'paths-come-from-storage-paths',
+      `^(${source}/(?!runtime/|storage/paths)|${layers.STORE_SOURCE}/)`,
+      '^(node:)?path$',
+    ),
+    never('checksums-come-from-model-crc', `^${layers.STORE_SOURCE}/`, '@node-rs/crc32'),
+    never(
       'only-orphans-moves-orphans',
       `^${layers.STORE_SOURCE}/(?!datanode/orphans/)`,
       `^${layers.STORE_SOURCE}/datanode/orphans/(adoption|set-aside)\\.ts$`,

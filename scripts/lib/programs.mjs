@@ -17,6 +17,8 @@ const OF_LIBRARY = [
   'runtime/vfs/disk-space.ts',
   'runtime/vfs/node-file-system.ts',
   'runtime/vfs/retry-on-exhaustion.ts',
+  'storage/crc32c.ts',
+  'storage/paths.ts',
 ];
 
 /** Each module still finds its neighbours, and the library its native dependencies. */

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join, resolve } from '../storage/paths.js';
 import { badArgument } from './cli-error.js';
 
 const isOfGroup = (path: string) => existsSync(join(path, 'current'));

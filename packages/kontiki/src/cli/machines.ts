@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { messageOf } from '../common/errors.js';
 import type { Logger } from '../common/logger.js';
@@ -10,6 +9,7 @@ import { RaftGroupId } from '../protocol/ids.js';
 import { StoreStateMachine } from '../recipes/index.js';
 import { DEFAULT_GROUP_NAME } from '../runtime/group-name.js';
 import type { StateMachine } from '../statemachine/types.js';
+import { resolve } from '../storage/paths.js';
 import { isDefinition } from '../typed/program.js';
 import type { StateMachineDefinition } from '../typed/types.js';
 import { badArgument, CliError } from './cli-error.js';

@@ -43,8 +43,18 @@ export { NEVER, Watchdog } from '../runtime/watchdog.js';
 export { inspectStorage } from '../server/offline/inspect-storage.js';
 export { PREVIEW } from '../statemachine/preview.js';
 export { installCopy, recoverCopy, stageCopy } from '../statemachine/state-directory.js';
-export { crc32c } from '../storage/crc32c.js';
+export { crc32c, nativeCrc } from '../storage/crc32c.js';
 export { openLog, openStorage } from '../storage/index.js';
+export {
+  basename,
+  dirname,
+  extname,
+  isWithin,
+  join,
+  resolve,
+  usePathsOf,
+  withSlashes,
+} from '../storage/paths.js';
 export { syncAncestors } from '../storage/sync-ancestors.js';
 export type { RaftLog, RaftLogConfig } from '../storage/types.js';
 export { type HelpGroup, showExamples, showInGroups, wrapExample } from './help.js';

@@ -1,8 +1,8 @@
 /** Hides the differences between `node:sqlite` and `better-sqlite3`. */
 import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, messageOf } from '../common/errors.js';
+import { resolve } from '../storage/paths.js';
 
 /** As SQLite stores it: an integer is a bigint, and a number is a real. */
 export type Value = null | bigint | number | string | Uint8Array;

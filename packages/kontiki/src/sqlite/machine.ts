@@ -1,4 +1,3 @@
-import { dirname } from 'node:path';
 import { messageOf, toError } from '../common/errors.js';
 import type { StateMachineBody } from '../proto/wire/types.js';
 import { RaftIOException } from '../protocol/exceptions.js';
@@ -8,7 +7,7 @@ import { DurableStateMachine } from '../statemachine/durable-state-machine.js';
 import { REFUSED_CODE } from '../statemachine/refused-code.js';
 import type { CodeInfo, StateMachineDigestApi, TransactionContext } from '../statemachine/types.js';
 import { StorageCorruptedError } from '../storage/errors.js';
-import { joinPath } from '../storage/paths.js';
+import { dirname, join } from '../storage/paths.js';
 import { describeEntry, Interpreter } from '../typed/interpreter.js';
 import { type Program, programAt } from '../typed/program.js';
 import type { TypedMachineOptions } from '../typed/types.js';
@@ -101,7 +100,7 @@ export class SqliteStateMachine extends DurableStateMachine {
   }
 
   protected async openState(directory: string): Promise<TermIndex> {
-    const path = joinPath(directory, DATABASE_FILE);
+    const path = join(directory, DATABASE_FILE);
     const shared = { driver: this.#driver, path, onFailure: (error: Error) => this.#fail(error) };
     const reads: Opened['reads'] = new Map();
     let state: SqliteState | undefined;
@@ -146,8 +145,7 @@ export class SqliteStateMachine extends DurableStateMachine {
   }
 
   protected override copyState(directory: string, signal: AbortSignal): Promise<TermIndex> {
-    const copy = (run: RunJob): Promise<TermIndex> =>
-      run('copy', joinPath(directory, DATABASE_FILE));
+    const copy = (run: RunJob): Promise<TermIndex> => run('copy', join(directory, DATABASE_FILE));
     return copyPermits.run(() => this.#read(signal, copy));
   }
 

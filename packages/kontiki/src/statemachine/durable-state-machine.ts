@@ -1,7 +1,7 @@
 import { InvalidArgumentError, toError } from '../common/errors.js';
 import { INITIAL_TERM_INDEX, INVALID_INDEX, type TermIndex } from '../protocol/term-index.js';
 import { StorageCorruptedError } from '../storage/errors.js';
-import { joinPath } from '../storage/paths.js';
+import { join } from '../storage/paths.js';
 import type { RaftStorage } from '../storage/types.js';
 import { BaseStateMachine, type BaseStateMachineOptions } from './base-state-machine.js';
 import { SnapshotNotSupportedError } from './errors.js';
@@ -99,7 +99,7 @@ export abstract class DurableStateMachine extends BaseStateMachine {
 
   override async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
     this.#server = server;
-    this.#directory = this.#ownDirectory ?? joinPath(storage.stateMachineDirectory, DURABLE_STATE);
+    this.#directory = this.#ownDirectory ?? join(storage.stateMachineDirectory, DURABLE_STATE);
     await recoverCopy(this.fs, this.#directory);
     await this.#open(undefined);
     if (this.#ownDirectory === undefined) await storage.markDatabase?.();
@@ -174,7 +174,7 @@ export abstract class DurableStateMachine extends BaseStateMachine {
 
   /** The copy has the layout of a multi-file snapshot, which the tools for storage can verify. */
   async #copy(directory: string, signal: AbortSignal): Promise<SnapshotInfo> {
-    const unfinished = joinPath(directory, 'unfinished');
+    const unfinished = join(directory, 'unfinished');
     await this.fs.mkdir(unfinished, { recursive: true });
     if (!this.#isOpen) throw new SnapshotNotSupportedError('the state is closed or being replaced');
     const closing = new AbortController();
@@ -184,7 +184,7 @@ export abstract class DurableStateMachine extends BaseStateMachine {
     const termIndex = positionOf(await ended, 'copyState');
     if (termIndex.index < 0) throw new SnapshotNotSupportedError('nothing is applied yet');
     await addMd5Files(this.fs, unfinished, signal);
-    const finished = joinPath(directory, snapshotDirectoryName(termIndex));
+    const finished = join(directory, snapshotDirectoryName(termIndex));
     await this.fs.rename(unfinished, finished);
     return { termIndex, files: await listSnapshotDirectory(this.fs, finished) };
   }

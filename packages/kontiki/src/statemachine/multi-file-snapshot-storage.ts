@@ -4,7 +4,7 @@ import { INVALID_INDEX, type TermIndex } from '../protocol/term-index.js';
 import { nodeFileSystem } from '../runtime/vfs/node-file-system.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 import { TEMPORARY_SUFFIX } from '../storage/atomic-file.js';
-import { joinPath } from '../storage/paths.js';
+import { join } from '../storage/paths.js';
 import { SimpleSnapshotStorage } from './simple-snapshot-storage.js';
 import {
   listSnapshotDirectory,
@@ -167,7 +167,7 @@ export class MultiFileSnapshotStorage {
   }
 
   #pathOf(termIndex: TermIndex): string {
-    return joinPath(this.#directory, snapshotDirectoryName(termIndex));
+    return join(this.#directory, snapshotDirectoryName(termIndex));
   }
 
   async #tryDelete(path: string, remove: () => Promise<void>): Promise<void> {

@@ -6,7 +6,7 @@ import { nodeFileSystem } from '../runtime/vfs/node-file-system.js';
 import type { DirectoryEntry, VirtualFileSystem } from '../runtime/vfs/types.js';
 import { TEMPORARY_SUFFIX } from '../storage/atomic-file.js';
 import { StorageCorruptedError } from '../storage/errors.js';
-import { joinPath } from '../storage/paths.js';
+import { join } from '../storage/paths.js';
 import { digestFile, formatMd5Line, MD5_SUFFIX, parseMd5Line } from './md5.js';
 import { discardContent, inBlocks, type SnapshotContent } from './snapshot-content.js';
 import type { SnapshotFile, SnapshotInfo } from './types.js';
@@ -65,7 +65,7 @@ export class SimpleSnapshotStorage {
 
   /** The path for the snapshot at `termIndex`, whether or not it exists. */
   pathOf(termIndex: TermIndex): string {
-    return joinPath(this.#directory, snapshotFileName(termIndex));
+    return join(this.#directory, snapshotFileName(termIndex));
   }
 
   /**
@@ -203,7 +203,7 @@ export class SimpleSnapshotStorage {
       try {
         // A directory gets this name also when it is deleted, which must not be undone halfway.
         await this.#fs.syncDirectory(this.#directory);
-        await this.#fs.removeTree(joinPath(this.#directory, name));
+        await this.#fs.removeTree(join(this.#directory, name));
       } catch (error) {
         this.#logger.log('warn', `cannot delete ${name}`, { error });
       }
@@ -239,13 +239,13 @@ export class SimpleSnapshotStorage {
 
   /** Undefined when the MD5 file is missing or corrupt. */
   async #readDigest(name: string): Promise<Uint8Array | undefined> {
-    const path = joinPath(this.#directory, name + MD5_SUFFIX);
+    const path = join(this.#directory, name + MD5_SUFFIX);
     if (!(await this.#fs.exists(path))) return undefined;
     return parseMd5Line(new TextDecoder().decode(await this.#fs.readFile(path)), name);
   }
 
   async #describe(found: Omit<FoundSnapshot, 'isComplete'>): Promise<SnapshotInfo> {
-    const path = joinPath(this.#directory, found.name);
+    const path = join(this.#directory, found.name);
     const { sizeBytes } = await this.#fs.stat(path);
     return { termIndex: found.termIndex, files: [{ path, sizeBytes, digest: found.digest }] };
   }
@@ -258,7 +258,7 @@ export class SimpleSnapshotStorage {
     name: string,
     fill: (write: (chunk: Uint8Array) => Promise<void>) => Promise<void>,
   ): Promise<void> {
-    const path = joinPath(this.#directory, name);
+    const path = join(this.#directory, name);
     const temporary = path + TEMPORARY_SUFFIX;
     const file = await this.#fs.open(temporary, 'w');
     try {
@@ -282,7 +282,7 @@ export class SimpleSnapshotStorage {
 
   async #delete(name: string): Promise<void> {
     try {
-      await this.#fs.unlink(joinPath(this.#directory, name));
+      await this.#fs.unlink(join(this.#directory, name));
     } catch (error) {
       this.#logger.log('warn', `cannot delete ${name}`, { error });
     }

@@ -1,10 +1,9 @@
 import { createHash } from 'node:crypto';
-import { basename, dirname } from 'node:path';
 import { InvalidArgumentError } from '../common/errors.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 import { StorageCorruptedError } from '../storage/errors.js';
-import { joinPath } from '../storage/paths.js';
+import { basename, dirname, join } from '../storage/paths.js';
 import { digestFile, formatMd5Line, MD5_SUFFIX, parseMd5Line } from './md5.js';
 import { parseSnapshotFileName, snapshotFileName } from './simple-snapshot-storage.js';
 import { inBlocks, type SnapshotContent } from './snapshot-content.js';
@@ -60,7 +59,7 @@ export async function writeSnapshotDirectory(
     if (names.size === FILES_MAX) {
       throw new InvalidArgumentError(`a snapshot has at most ${FILES_MAX} files: combine some`);
     }
-    const path = joinPath(directory, name);
+    const path = join(directory, name);
     const clashes = names.has(name) || parents.has(path);
     if (clashes || ancestorsOf(name).some((ancestor) => names.has(ancestor))) {
       throw new InvalidArgumentError(
@@ -68,7 +67,7 @@ export async function writeSnapshotDirectory(
       );
     }
     names.add(name);
-    for (const ancestor of ancestorsOf(name)) parents.add(joinPath(directory, ancestor));
+    for (const ancestor of ancestorsOf(name)) parents.add(join(directory, ancestor));
     await fs.mkdir(dirname(path), { recursive: true });
     const chunks = content instanceof Uint8Array ? [content] : content;
     const digest = await writeFile(fs, path, inBlocks(chunks));
@@ -92,7 +91,7 @@ export async function listSnapshotDirectory(
   const names = new Set((await treeOf(fs, directory)).names);
   const files: NamedSnapshotFile[] = [];
   for (const name of [...names].sort()) {
-    const path = joinPath(directory, name);
+    const path = join(directory, name);
     if (!name.endsWith(MD5_SUFFIX)) {
       const line = names.has(name + MD5_SUFFIX) ? await fs.readFile(path + MD5_SUFFIX) : undefined;
       const digest = parseMd5Line(new TextDecoder().decode(line), basename(path));
@@ -114,7 +113,7 @@ export async function treeOf(
   const names: string[] = [];
   const prefixes = [''];
   for (const prefix of prefixes) {
-    for (const { name, isDirectory } of await fs.list(joinPath(directory, prefix))) {
+    for (const { name, isDirectory } of await fs.list(join(directory, prefix))) {
       if (isDirectory) prefixes.push(`${prefix}${name}/`);
       else names.push(prefix + name);
     }
@@ -132,7 +131,7 @@ export async function addMd5Files(
 ): Promise<void> {
   for (const name of (await treeOf(fs, directory)).names) {
     requireValidName(name);
-    const path = joinPath(directory, name);
+    const path = join(directory, name);
     const line = formatMd5Line(await digestFile(fs, path, signal), basename(path));
     await writeFile(fs, path + MD5_SUFFIX, [new TextEncoder().encode(line)]);
   }
@@ -141,9 +140,8 @@ export async function addMd5Files(
 /** Leaves only the files that a state machine wrote, durably. */
 export async function removeMd5Files(fs: VirtualFileSystem, directory: string): Promise<void> {
   const { names, prefixes } = await treeOf(fs, directory);
-  for (const name of names)
-    if (name.endsWith(MD5_SUFFIX)) await fs.unlink(joinPath(directory, name));
-  for (const prefix of prefixes) await fs.syncDirectory(joinPath(directory, prefix.slice(0, -1)));
+  for (const name of names) if (name.endsWith(MD5_SUFFIX)) await fs.unlink(join(directory, name));
+  for (const prefix of prefixes) await fs.syncDirectory(join(directory, prefix.slice(0, -1)));
 }
 
 /** Writes and fsyncs a new file, and returns its MD5. */

@@ -2,12 +2,12 @@
  * An offline backup holds the files of a durable state as they were. Their MD5 digests stand in a
  * file beside the directory, as a JSON array of `[name, digest]`, until a server opens the state.
  */
-import { basename, dirname } from 'node:path';
+
 import { NULL_LOGGER } from '../common/logger.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 import { replaceFile } from '../storage/atomic-file.js';
 import { StorageCorruptedError } from '../storage/errors.js';
-import { joinPath } from '../storage/paths.js';
+import { basename, dirname, join } from '../storage/paths.js';
 import { digestFile } from './md5.js';
 import { treeOf } from './snapshot-directory.js';
 
@@ -17,7 +17,7 @@ async function checksumsOf(fs: VirtualFileSystem, directory: string): Promise<Bu
   const names = (await fs.exists(directory)) ? (await treeOf(fs, directory)).names : [];
   const pairs: [string, string][] = [];
   for (const name of names.sort()) {
-    const digest = await digestFile(fs, joinPath(directory, name));
+    const digest = await digestFile(fs, join(directory, name));
     pairs.push([name, Buffer.from(digest).toString('hex')]);
   }
   return Buffer.from(JSON.stringify(pairs));

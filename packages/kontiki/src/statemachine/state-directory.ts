@@ -1,11 +1,12 @@
 /**
  * Replaces the directory of a durable state with a copy, so that a crash leaves one of them whole.
  */
-import { dirname } from 'node:path';
+
 import type { Logger } from '../common/logger.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 import { StorageCorruptedError } from '../storage/errors.js';
+import { dirname } from '../storage/paths.js';
 import { SnapshotNotSupportedError } from './errors.js';
 import { MultiFileSnapshotStorage } from './multi-file-snapshot-storage.js';
 import { SimpleSnapshotStorage } from './simple-snapshot-storage.js';

@@ -1,6 +1,6 @@
 import type { Logger } from '../common/logger.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
-import { joinPath } from './paths.js';
+import { join } from './paths.js';
 
 /** Suffix of the temporary file that is written and then renamed over the target. */
 export const TEMPORARY_SUFFIX = '.tmp';
@@ -31,7 +31,7 @@ export async function putFile(
   content: Uint8Array,
   logger: Logger,
 ): Promise<void> {
-  const path = joinPath(directory, name);
+  const path = join(directory, name);
   const temporary = path + TEMPORARY_SUFFIX;
   try {
     const file = await fs.open(temporary, 'w');

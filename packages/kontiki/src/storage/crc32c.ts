@@ -2,7 +2,8 @@ import { loadNativeModule, type NativeModule } from '../runtime/native-module.js
 
 /** The part of `@node-rs/crc32` that is used. */
 interface NativeCrc {
-  crc32c(input: Uint8Array, initial?: number): number;
+  crc32(input: Uint8Array | string, initial?: number): number;
+  crc32c(input: Uint8Array | string, initial?: number): number;
 }
 
 /** CRC-32C, reflected (spec: storage 4.2). */
@@ -36,6 +37,12 @@ const at = (bytes: Uint8Array, index: number): number => bytes[index] as number;
 const entry = (index: number): number => TABLE[index] as number;
 let native: NativeModule<NativeCrc> | undefined;
 
+/** Undefined where the package has no binary. */
+export function nativeCrc(): NativeCrc | undefined {
+  native ??= loadNativeModule<NativeCrc>('@node-rs/crc32');
+  return native.module;
+}
+
 /** CRC-32C of `bytes[from..to)`, by the table. `initial` is the checksum of what came before. */
 export function crc32cByTable(bytes: Uint8Array, from: number, to: number, initial = 0): number {
   let crc = ~initial;
@@ -63,7 +70,8 @@ export function crc32cByTable(bytes: Uint8Array, from: number, to: number, initi
  */
 export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, initial = 0): number {
   if (to - from < NATIVE_FROM_BYTES) return crc32cByTable(bytes, from, to, initial);
-  native ??= loadNativeModule<NativeCrc>('@node-rs/crc32');
-  if (native.module === undefined) return crc32cByTable(bytes, from, to, initial);
-  return native.module.crc32c(bytes.subarray(from, to), initial);
+  return (
+    nativeCrc()?.crc32c(bytes.subarray(from, to), initial) ??
+    crc32cByTable(bytes, from, to, initial)
+  );
 }

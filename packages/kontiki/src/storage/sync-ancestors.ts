@@ -1,7 +1,7 @@
 import type { Logger } from '../common/logger.js';
 import { systemCodeOf } from '../runtime/vfs/errors.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
-import { absolutePath, joinPath } from './paths.js';
+import { join, resolve } from './paths.js';
 
 /** Errors from syncing a directory in which this process cannot have created anything. */
 const FOREIGN_FOLDER = new Set(['EACCES', 'EPERM', 'EROFS', 'EINVAL', 'ENOTSUP', 'EOPNOTSUPP']);
@@ -16,10 +16,10 @@ export async function syncAncestors(
   directory: string,
   logger: Logger,
 ): Promise<void> {
-  const parent = absolutePath(joinPath(directory, '..'));
+  const parent = resolve(join(directory, '..'));
   const syncs = [fs.syncDirectory(parent)];
-  for (let path = parent; joinPath(path, '..') !== path; ) {
-    path = joinPath(path, '..');
+  for (let path = parent; join(path, '..') !== path; ) {
+    path = join(path, '..');
     const ignoreForeign = (error: unknown): void => {
       if (!FOREIGN_FOLDER.has(systemCodeOf(error) ?? '')) throw error;
       logger.log('debug', `${path} cannot be synced`, { error });

@@ -1,7 +1,7 @@
 /** The small files that commands read: master keys, policies, secrets and declarations. */
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
 import { badArgument } from 'kontiki/cli';
+import { dirname, resolve } from 'kontiki/internal';
 import type { Declarations } from '../client/access/declarations.js';
 import { adviceOnPolicyName, KEY_POLICY_NAMES } from '../model/access/named-policies.js';
 

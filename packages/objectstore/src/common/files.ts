@@ -1,6 +1,7 @@
 /** Small operations on files, each with the fsyncs and the handling of absence that it needs. */
-import { dirname } from 'node:path';
+
 import type { VirtualFileSystem } from 'kontiki';
+import { dirname } from 'kontiki/internal';
 
 const COPY_BYTES = 1024 * 1024;
 
@@ -89,6 +90,3 @@ export async function makeDirectory(fs: VirtualFileSystem, path: string): Promis
   });
   await fs.syncDirectory(dirname(path));
 }
-
-export const isWithin = (path: string, folder: string): boolean =>
-  path.startsWith(folder) && (path.length === folder.length || path[folder.length] === '/');

@@ -6,9 +6,9 @@
  */
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { crc32c } from '@node-rs/crc32';
 import type { VirtualFile, VirtualFileSystem } from 'kontiki';
 import * as v from 'valibot';
+import { crc32c } from '../model/crc.js';
 import { messageOf, StoreError, withNextStep } from '../model/errors.js';
 import { CLUSTER_SCHEMA, type ClusterDescription, NODE_SCHEMA } from '../rpc/api/node-api.js';
 import type { CopyPage } from './copy.js';

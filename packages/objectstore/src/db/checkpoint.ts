@@ -2,11 +2,12 @@
  * A backup as a folder. It has the files of each database in a folder of that name, and two records
  * with a checksum: `header`, and `files` with the name and the size of each other file.
  */
-import { dirname } from 'node:path';
-import { crc32c } from '@node-rs/crc32';
+
 import type { VirtualFileSystem } from 'kontiki';
+import { dirname } from 'kontiki/internal';
 import * as v from 'valibot';
 import { contentOf, readBuffer, unlessMissing, writeFile } from '../common/files.js';
+import { crc32c } from '../model/crc.js';
 import { type StoreError, withNextStep } from '../model/errors.js';
 import {
   type BackupHeader,

@@ -1,5 +1,5 @@
-import { dirname } from 'node:path';
 import type { Runtime, Timer } from 'kontiki';
+import { dirname } from 'kontiki/internal';
 import { loopSize } from '../common/loop-size.js';
 import { pacer } from '../common/time.js';
 import { StoreError } from '../model/errors.js';

@@ -1,5 +1,5 @@
-import { join } from 'node:path';
 import type { RaftStorage } from 'kontiki';
+import { join } from 'kontiki/internal';
 import * as v from 'valibot';
 import { Scheduler } from '../common/scheduler.js';
 import { nodeAddressOf } from '../model/address.js';

@@ -2,7 +2,10 @@ import sortedBtree from 'sorted-btree';
 
 export type Tree<Value> = sortedBtree.default<string, Value>;
 const compareKeys = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
-export const newTree = <Value>(): Tree<Value> => new sortedBtree.default(undefined, compareKeys);
+/** The package is CommonJS: its class is one level further down in Node than in Bun. */
+const BTree = sortedBtree.default ?? sortedBtree;
+
+export const newTree = <Value>(): Tree<Value> => new BTree(undefined, compareKeys);
 
 /** An undefined row is a deletion. */
 export interface Change {

@@ -1,8 +1,7 @@
 /** Replaces a member's corrupt database with a copy of another member's, and keeps the old one. */
 
-import { basename, dirname } from 'node:path';
 import type { Logger, Runtime, VirtualFileSystem } from 'kontiki';
-import { installCopy, recoverCopy } from 'kontiki/internal';
+import { basename, dirname, installCopy, recoverCopy } from 'kontiki/internal';
 import { logEvent } from '../common/log-events.js';
 import { backoffMs, sleep } from '../common/time.js';
 import type { NodeRef } from '../model/blocks.js';

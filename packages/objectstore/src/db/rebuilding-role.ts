@@ -1,5 +1,5 @@
-import { join } from 'node:path';
 import type { RaftServer, TlsOptions } from 'kontiki';
+import { join } from 'kontiki/internal';
 import { nodeAddressOf } from '../model/address.js';
 import { messageOf, problemOf } from '../model/errors.js';
 import { type ControlHandler, redirect } from '../rpc/control/control-protocol.js';

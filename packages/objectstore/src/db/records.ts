@@ -2,7 +2,7 @@
  * The stored form of a row: the CRC-32C of key and JSON text in eight hex digits, then that text.
  * LevelDB itself can return wrong bytes without an error.
  */
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '../model/crc.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import { hex32 } from './keys.js';
 

@@ -1,5 +1,5 @@
-import { join } from 'node:path';
 import type { RaftServer, Timer } from 'kontiki';
+import { join } from 'kontiki/internal';
 import * as v from 'valibot';
 import { nodeAddressOf, parseAddress } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';

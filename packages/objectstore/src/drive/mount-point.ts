@@ -1,4 +1,4 @@
-import { dirname } from 'node:path';
+import { dirname } from 'kontiki/internal';
 import type { StoreFileSystem } from '../rpc/file-system.js';
 
 export interface MountPoint {

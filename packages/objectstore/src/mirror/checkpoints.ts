@@ -1,5 +1,5 @@
 /** Takes checkpoints in all copies of a database, and opens those of a backup (spec: O-136). */
-import { dirname } from 'node:path';
+import { dirname } from 'kontiki/internal';
 import { codeOf } from '../common/files.js';
 import { allFinished } from '../common/tasks.js';
 import type { DatabaseName } from '../db/backup-file.js';

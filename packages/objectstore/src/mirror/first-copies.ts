@@ -7,8 +7,9 @@
  * 2. The first roster is announced to at least half of those drives, and stored like any other. The
  *    copies are all empty, and so are equal. A start that finds it goes on from any of them.
  */
-import { dirname } from 'node:path';
+
 import type { Runtime } from 'kontiki';
+import { dirname } from 'kontiki/internal';
 import { randomUuid } from '../common/ids.js';
 import { createDirectory, type StoreFileSystem } from '../rpc/file-system.js';
 import type { Mirror } from './mirror.js';

@@ -1,4 +1,5 @@
 /** Finds the copies of the metadata that may have changes which the current ones lack. */
+import { basename } from 'kontiki/internal';
 import { namesIn } from '../common/files.js';
 import type { Copies } from './copies.js';
 import { DIVERGED_FILE, FORMER_COPY, type Place } from './place.js';
@@ -37,7 +38,7 @@ export function describeDivergence(node: string, path: string): { what: string; 
     `${node} has run on some of its drives without the others. The writes that it acknowledged ` +
     'there are missing from the store, unless other nodes have them. Their metadata is kept in ' +
     path;
-  const next = FORMER_COPY.test(path.slice(path.lastIndexOf('/') + 1))
+  const next = FORMER_COPY.test(basename(path))
     ? 'To get them back on a single node, follow "Drives that have run apart" in the runbook. ' +
       'In a cluster, or to go on without them, move that folder out of the store, and keep it'
     : 'Keep that drive. Once the node can write to it, `status` names a folder and the next step';

@@ -25,7 +25,7 @@
  * - `ballast.ts` keeps space for the day on which the drives are full.
  */
 import type { Logger } from 'kontiki';
-import { isWithin } from '../common/files.js';
+import { isWithin } from 'kontiki/internal';
 import type { DatabaseEngine } from '../db/engine/types.js';
 import { routedFileSystem } from '../drive/file-systems.js';
 import { problemOf } from '../model/errors.js';
@@ -78,7 +78,7 @@ export class Mirror {
     const above = { ...routedFileSystem(() => platform.fileSystem), syncDirectory: async () => {} };
     const choose = (path: string): StoreFileSystem => {
       if (isMetadata(path)) return mirrored;
-      const isAbove = path === '/' || isWithin(root, path);
+      const isAbove = isWithin(root, path);
       return isAbove && copies.stamp !== undefined ? above : platform.fileSystem;
     };
     this.root = root;

@@ -1,7 +1,7 @@
 /** The node's directory as a file system whose every change is made in all copies. */
 import type { DirectoryEntry, FileLock, VirtualFile } from 'kontiki';
-import { Semaphore } from 'kontiki/internal';
-import { isWithin, unlessMissing } from '../common/files.js';
+import { isWithin, Semaphore } from 'kontiki/internal';
+import { unlessMissing } from '../common/files.js';
 import { allFinished } from '../common/tasks.js';
 import type { Device } from '../rpc/devices.js';
 import type { DiskSpace, StoreFileSystem } from '../rpc/file-system.js';

@@ -1,6 +1,5 @@
-import { dirname, join } from 'node:path';
 import { type FileLock, NULL_LOGGER } from 'kontiki';
-import { Semaphore, syncAncestors } from 'kontiki/internal';
+import { dirname, join, Semaphore, syncAncestors } from 'kontiki/internal';
 import { namesIn, replaceFile, unlessMissing, writeFile } from '../common/files.js';
 import { allFinished } from '../common/tasks.js';
 import { untilNoHost } from '../db/host/host-lock.js';

@@ -1,6 +1,5 @@
-import { resolve } from 'node:path';
 import type { Logger } from 'kontiki';
-import { isWithin } from '../common/files.js';
+import { isWithin, resolve } from 'kontiki/internal';
 import { DriveStates } from '../drive/drive-state.js';
 import type { Copies } from './copies.js';
 import { Place, type PlacePlatform } from './place.js';

@@ -7,8 +7,7 @@
  * left to `MirroredRows`, which compares them as it opens them.
  */
 import { readStoredLog } from 'kontiki';
-import { inspectStorage } from 'kontiki/internal';
-import { isWithin } from '../common/files.js';
+import { inspectStorage, isWithin } from 'kontiki/internal';
 import type { Copies } from './copies.js';
 import type { Place } from './place.js';
 import { DATABASE, finishUpdate, stageUpdate, type Tree, treeOf } from './trees.js';

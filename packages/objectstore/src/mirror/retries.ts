@@ -1,6 +1,7 @@
 /** Remembers why places have no copy of the metadata, and decides when to try them again. */
-import { dirname } from 'node:path';
+
 import type { Clock } from 'kontiki';
+import { dirname } from 'kontiki/internal';
 import { unlessMissing } from '../common/files.js';
 import { Backoff } from '../drive/backoff.js';
 import { isOutOfSpace } from '../drive/errors.js';

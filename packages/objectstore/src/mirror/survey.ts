@@ -1,5 +1,5 @@
 /** At a start, reads all places, and finds the current copies of the node's metadata. */
-import { dirname, join } from 'node:path';
+import { dirname, join } from 'kontiki/internal';
 import { isStoreError, messageOf, problemOf, StoreError, withNextStep } from '../model/errors.js';
 import { type Place, PlaceInUse } from './place.js';
 import { pathsBeyond, provesUnfinished, standingOf } from './quorum.js';

@@ -1,6 +1,6 @@
 /** Lists the files of a copy of the metadata, and replaces some of them in one atomic step. */
 import { createHash } from 'node:crypto';
-import { dirname } from 'node:path';
+import { dirname } from 'kontiki/internal';
 import {
   contentOf,
   makeDirectory,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { crc32, crc32c } from '@node-rs/crc32';
 import { BYTES_PER_CHECKSUM } from './blocks.js';
+import { crc32, crc32c } from './crc.js';
 
 /** Numbered as on the wire. */
 export const ChecksumType = { NONE: 1, CRC32: 2, CRC32C: 3, SHA256: 4, MD5: 5 } as const;

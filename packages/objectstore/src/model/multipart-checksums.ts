@@ -1,6 +1,6 @@
 /** The entity tag and the checksum of a multipart upload, computed from those of its parts. */
 import { createHash } from 'node:crypto';
-import { crc32, crc32c } from '@node-rs/crc32';
+import { crc32, crc32c } from './crc.js';
 import type { ChecksumAlgorithm, ChecksumType, ObjectChecksum, PartInfo } from './namespace.js';
 
 export const CHECKSUM_BYTES = { CRC32: 4, CRC32C: 4, CRC64NVME: 8, SHA1: 20, SHA256: 32 } as const;

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join } from 'kontiki/internal';
 import type { ObjectStore } from '../client/object-store.js';
 import { StoreError } from '../model/errors.js';
 import { GENERATED_KEY_FILE } from './config/master-keys.js';

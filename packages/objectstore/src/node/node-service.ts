@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { resolve } from 'kontiki/internal';
 import * as v from 'valibot';
 import type { StatusSource } from '../client/status/status.js';
 import type { Scheduler } from '../common/scheduler.js';

@@ -1,5 +1,5 @@
-import { join, resolve } from 'node:path';
 import { type Logger, withPrefix } from 'kontiki';
+import { join, resolve } from 'kontiki/internal';
 import { checkDeclarations } from '../client/access/declarations.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { withDefaults } from '../common/options.js';

@@ -1,6 +1,7 @@
 /** Finds out which paths of this machine fail together, and which share their free space. */
+
 import { readdir, readFile, realpath, stat } from 'node:fs/promises';
-import { basename, dirname } from 'node:path';
+import { basename, dirname, isWithin } from 'kontiki/internal';
 import { unlessMissing } from '../common/files.js';
 
 /** Both names are only compared with those of other paths, and may change at a reboot. */
@@ -34,6 +35,7 @@ export function mountOf(mountinfo: string, path: string): Mount | undefined {
     const [, , number = '', root = '', escaped = ''] = fields;
     const [type = '', source = ''] = fields.slice(fields.indexOf('-', 6) + 1);
     const point = unescapePath(escaped);
+    if (point === '') continue;
     // A later mount hides the earlier ones at and below its mount point.
     if (point === '/' ? found === undefined || found.point === '/' : isWithin(path, point)) {
       found = { number, point, root, type, source };
@@ -41,9 +43,6 @@ export function mountOf(mountinfo: string, path: string): Mount | undefined {
   }
   return found;
 }
-
-const isWithin = (path: string, point: string): boolean =>
-  point !== '' && `${path}/`.startsWith(`${point}/`);
 
 /** The whole drives below a block device, which is given by any of its links in `/sys`. */
 export async function drivesBelow(link: string): Promise<string[]> {

@@ -1,7 +1,6 @@
 import { link } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import type { VirtualFileSystem } from 'kontiki';
-import { nonBlockingFileSystem, readDiskSpace } from 'kontiki/internal';
+import { dirname, nonBlockingFileSystem, readDiskSpace } from 'kontiki/internal';
 import type { FileThreads } from '../common/file-threads.js';
 import { codeOf } from '../common/files.js';
 import { type Device, deviceOf } from './devices.js';

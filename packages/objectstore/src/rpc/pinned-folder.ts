@@ -7,10 +7,9 @@
  */
 import { type BigIntStats, close, constants, fstat, open } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { retryOnExhaustion } from 'kontiki/internal';
-import { codeOf, isWithin, unlessMissing } from '../common/files.js';
+import { dirname, isWithin, retryOnExhaustion } from 'kontiki/internal';
+import { codeOf, unlessMissing } from '../common/files.js';
 import type { PinnedFolder, StoreFileSystem } from './file-system.js';
 
 const idOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`;

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { nodeRuntime } from 'kontiki';
+import { join } from 'kontiki/internal';
 import { type Credentials, generateCredentials } from '../client/access/access-keys.js';
 import type { Redundancy } from '../model/redundancy.js';
 import { type PortRange, reservePorts } from '../node/ports.js';

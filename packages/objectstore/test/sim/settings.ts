@@ -141,3 +141,13 @@ export function nodeSettings(scenario: Scenario): Partial<NodeOptions> {
     datanode: { settings: datanode, raft: { ...PIPELINE_RAFT, ...sizes } },
   };
 }
+
+export const hasWindowsPaths = ({ seed }: Scenario): boolean => seed % 4 === 1;
+
+/** With the paths as a user of the scenario's system writes them. */
+export function asTyped(scenario: Scenario, options: NodeOptions): NodeOptions {
+  if (!hasWindowsPaths(scenario)) return options;
+  const typed = (path: string): string => path.replaceAll('/', '\\');
+  const { directory, disks } = options;
+  return { ...options, directory: directory && typed(directory), disks: disks?.map(typed) };
+}

@@ -1,3 +1,5 @@
+import { posix, win32 } from 'node:path';
+import { usePathsOf } from 'kontiki/internal';
 import { loadDataStreams, REAL_WORLD } from 'kontiki/internal/simulator';
 import { VIOLATIONS } from '#src/model/rules.js';
 import { loadBusboy } from '#src/s3/body/form.js';
@@ -12,7 +14,7 @@ import { askGate, listContainers, prepareJoiner, readStatus, setRedundancy } fro
 import { Recovery } from './recovery.js';
 import { Run, type TimelineEntry, type Violation } from './run.js';
 import { pick, type Scenario } from './scenario.js';
-import { isCrowded } from './settings.js';
+import { hasWindowsPaths, isCrowded } from './settings.js';
 import { createBuckets } from './workload/buckets.js';
 import { command } from './workload/client.js';
 import { runUser } from './workload/users.js';
@@ -128,6 +130,7 @@ export async function simulate(
   const onViolation = (error: unknown): void => run.fail('assertions', `${(error as Error).stack}`);
   VIOLATIONS.subscribe(onViolation);
   let isOver = false;
+  usePathsOf(hasWindowsPaths(scenario) ? win32 : posix);
   REAL_WORLD.enter();
   try {
     run.spawn(script(run).then(() => (isOver = true)));
@@ -141,6 +144,7 @@ export async function simulate(
     onCrash(error);
   } finally {
     REAL_WORLD.leave();
+    usePathsOf();
     VIOLATIONS.unsubscribe(onViolation);
     process.off('unhandledRejection', onCrash);
     for (const listener of listeners) process.on('unhandledRejection', listener);

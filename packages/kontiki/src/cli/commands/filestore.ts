@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
-import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { RaftClient } from '../../client/index.js';
@@ -19,6 +18,7 @@ import {
 } from '../../examples/filestore/index.js';
 import { AccessDeniedException, AlreadyClosedException } from '../../protocol/exceptions.js';
 import { RoutingTable } from '../../protocol/routing-table.js';
+import { basename } from '../../storage/paths.js';
 import { CliError } from '../cli-error.js';
 import { addClientOptions, type ClientOptions, withClient } from '../client.js';
 import type { ConsoleIo } from '../console-io.js';

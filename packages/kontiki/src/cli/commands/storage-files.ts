@@ -1,5 +1,4 @@
 import { readdir, readFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
 import { messageOf } from '../../common/errors.js';
 import { escaped } from '../../common/printable.js';
 import { configurationOf, parseStoredEntry } from '../../proto/wire/index.js';
@@ -14,6 +13,7 @@ import { parseSegmentName } from '../../storage/log/segment-format.js';
 import { checkedEntryOf } from '../../storage/meta/configuration-checksum.js';
 import { decodeMetadata, META_FILE } from '../../storage/meta/raft-meta.js';
 import { CONFIGURATION_FILE } from '../../storage/meta/raft-meta-conf.js';
+import { basename, dirname, join } from '../../storage/paths.js';
 import { CliError } from '../cli-error.js';
 import { configurationEntryText } from '../shell/text-format.js';
 import { configurationFields } from './storage-json.js';

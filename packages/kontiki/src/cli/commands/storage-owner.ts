@@ -1,6 +1,6 @@
 import { lchown, readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
 import { LOCK_FILE } from '../../server/offline/index.js';
+import { join } from '../../storage/paths.js';
 
 /** When run as root, gives the written files to the server's user, so that it can open them. */
 export async function giveToOwner(root: string): Promise<void> {

@@ -1,4 +1,3 @@
-import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { NULL_LOGGER } from '../../common/logger.js';
 import { escaped } from '../../common/printable.js';
@@ -16,6 +15,7 @@ import {
 } from '../../server/offline/index.js';
 import { diskAdvice } from '../../storage/disk-advice.js';
 import { StorageLockedError } from '../../storage/errors.js';
+import { basename, resolve } from '../../storage/paths.js';
 import { CliError, lineOf } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
 import { groupDirectoryOf } from '../group-directory.js';
@@ -259,7 +259,7 @@ async function runRestore(backup: string, options: RestoreOptions, io: ConsoleIo
 
 /** A group directory is named by its group id, and a backup may have kept that name. */
 function groupIdOf(path: string): RaftGroupId {
-  const name = path.slice(path.lastIndexOf('/') + 1);
+  const name = basename(path);
   try {
     return RaftGroupId.parse(name);
   } catch (cause) {

@@ -1,5 +1,5 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
-import { join, relative, sep } from 'node:path';
+import { join, relative } from '../../storage/paths.js';
 
 const BLOCK_BYTES = 512;
 const NAME_BYTES = 100;
@@ -69,7 +69,7 @@ export async function readTree(
   const names = (await readdir(root, { recursive: true })).sort();
   const entries: ArchiveEntry[] = [];
   for (const path of names) {
-    const name = relative(root, join(root, path)).split(sep).join('/');
+    const name = relative(root, join(root, path));
     if (!isWanted(name) || !(await stat(join(root, path))).isFile()) continue;
     entries.push({ name, content: await readFile(join(root, path)) });
   }

@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RaftClient } from '../../client/index.js';
 import { getCounter } from '../../examples/counter/index.js';
 import type { WrittenFile } from '../../examples/filestore/index.js';
 import type { RaftGroupId } from '../../protocol/ids.js';
+import { join } from '../../storage/paths.js';
 import { CliError } from '../cli-error.js';
 import type { Cluster } from './cluster.js';
 

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { COUNTER_GROUP_ID } from '../../examples/counter/index.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import { parsePeer } from '../../protocol/peer-syntax.js';
 import type { TlsOptions } from '../../rpc/transport.js';
 import { createCertificateAuthority } from '../../runtime/certificates.js';
+import { join } from '../../storage/paths.js';
 import { findFreePorts, RestartableServer } from '../../testing/process/index.js';
 import { DEMO_GROUP_ID } from '../machines.js';
 

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { RaftClient } from '../../client/index.js';
 import { messageOf } from '../../common/errors.js';
 import { COUNTER_GROUP_ID } from '../../examples/counter/index.js';
 import { createGroup } from '../../protocol/group.js';
 import type { RaftGroupId } from '../../protocol/ids.js';
 import { createDeferred, type Deferred } from '../../runtime/deferred.js';
+import { join } from '../../storage/paths.js';
 import { CliError } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
 import { DEMO_GROUP_ID } from '../machines.js';

@@ -1,11 +1,10 @@
-import { resolve } from 'node:path';
 import { stateMachineBodyOf } from '../../proto/wire/index.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import type { StateMachineDataApi, TransactionContext } from '../../statemachine/types.js';
 import { crc32c } from '../../storage/crc32c.js';
 import { RaftLogIOException, StorageCorruptedError } from '../../storage/errors.js';
-import { joinPath } from '../../storage/paths.js';
+import { join, resolve } from '../../storage/paths.js';
 import { DataFile, OpenFiles } from './data-file.js';
 import { FileTable } from './file-table.js';
 import { FileVersion } from './file-version.js';
@@ -118,12 +117,12 @@ export class FileDataStore implements StateMachineDataApi {
       .filter((entry) => !entry.isDirectory)
       .map((entry) => entry.name);
     for (const name of names) {
-      if (isPartFileName(name)) await this.#fs.unlink(joinPath(this.root, name));
+      if (isPartFileName(name)) await this.#fs.unlink(join(this.root, name));
       const parsed = parseDataFileName(name);
       if (parsed === undefined) continue;
       const { path, versionId } = parsed;
       if (this.table.find(path, versionId) !== undefined) continue;
-      if (versionId <= appliedIndex) await this.#fs.unlink(joinPath(this.root, name));
+      if (versionId <= appliedIndex) await this.#fs.unlink(join(this.root, name));
       else this.table.add(this.existing(path, versionId, false));
     }
     for (const name of names) await this.#takeSideFile(name, appliedIndex);
@@ -135,7 +134,7 @@ export class FileDataStore implements StateMachineDataApi {
     const parsed = parseDataFileName(side.main);
     const version = parsed && this.table.find(parsed.path, parsed.versionId);
     const isOver = version === undefined || side.index <= appliedIndex;
-    if (isOver) await this.#fs.unlink(joinPath(this.root, name));
+    if (isOver) await this.#fs.unlink(join(this.root, name));
     else version.file.foundBeside(side.index);
   }
 

@@ -16,7 +16,7 @@ import type {
   StateMachineServer,
   TransactionContext,
 } from '../../statemachine/types.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 import type { RaftStorage } from '../../storage/types.js';
 import { FileDataStore } from './data-store.js';
 import { FileQueries } from './file-queries.js';
@@ -106,8 +106,8 @@ export class FileStoreStateMachine extends BaseStateMachine {
 
   override async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
     const { rootDirectory, stateMachineDirectory } = storage;
-    const directory = this.#directory ?? joinPath(stateMachineDirectory, FILES_DIRECTORY);
-    await this.#data.prepare(directory, joinPath(rootDirectory, ASIDE_DIRECTORY));
+    const directory = this.#directory ?? join(stateMachineDirectory, FILES_DIRECTORY);
+    await this.#data.prepare(directory, join(rootDirectory, ASIDE_DIRECTORY));
     await super.initialize(server, storage);
     await this.#data.scan(this.lastAppliedTermIndex.index);
   }

@@ -1,7 +1,7 @@
-import { posix } from 'node:path';
+import posix from 'node:path/posix';
 import { IllegalArgumentException } from '../../protocol/exceptions.js';
 import type { CallId } from '../../protocol/ids.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 
 const DATA_FILE_NAME = /^(.+)@(\d+)$/;
 /** File names are limited to 255 bytes; the rest is reserved for the version. */
@@ -11,7 +11,9 @@ const MAX_NAME_BYTES = 230;
  * The relative path that a client's path means (spec: examples 5.3). Throws
  * IllegalArgumentException when it is not strictly below the root, or too long.
  */
-export function normalizePath(path: string, root: string): string {
+export function normalizePath(path: string, directory: string): string {
+  // A client's path is read in the same way on every system.
+  const root = posix.resolve('/', directory);
   const full = posix.resolve(root, path);
   if (full === root) {
     throw new IllegalArgumentException(
@@ -36,7 +38,7 @@ export function normalizePath(path: string, root: string): string {
  * uncommitted write cannot affect committed data.
  */
 export function dataFilePath(directory: string, path: string, versionId: number): string {
-  return joinPath(directory, `${encodeURIComponent(path)}@${versionId}`);
+  return join(directory, `${encodeURIComponent(path)}@${versionId}`);
 }
 
 /** Parses the name of a data file; undefined for other names. */
@@ -55,7 +57,7 @@ export function parseDataFileName(name: string): { path: string; versionId: numb
 
 /** The file that a data stream is written to until its log entry comes. */
 export function partFilePath(directory: string, clientUuid: string, streamId: CallId): string {
-  return joinPath(directory, `${clientUuid}_${streamId}.part`);
+  return join(directory, `${clientUuid}_${streamId}.part`);
 }
 
 export function isPartFileName(name: string): boolean {

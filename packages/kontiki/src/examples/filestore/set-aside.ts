@@ -1,5 +1,5 @@
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 import { parseDataFileName } from './paths.js';
 
 const COPY_BYTES = 1 << 20;
@@ -33,7 +33,7 @@ export class SetAsideFiles {
   async takeBack(): Promise<void> {
     if (!(await this.#fs.exists(this.#aside))) {
       await this.#fs.mkdir(this.#root, { recursive: true });
-      await this.#fs.syncDirectory(joinPath(this.#root, '..'));
+      await this.#fs.syncDirectory(join(this.#root, '..'));
       await this.#removeDigests();
       return;
     }
@@ -44,8 +44,8 @@ export class SetAsideFiles {
     }
     await this.#removeDigests();
     for (const { name } of await this.#fs.list(this.#aside)) {
-      const own = joinPath(this.#aside, name);
-      const received = joinPath(this.#root, name);
+      const own = join(this.#aside, name);
+      const received = join(this.#root, name);
       if (await this.#fs.exists(received)) await this.#appendEnd(own, received);
       else await this.#fs.rename(own, received);
     }
@@ -56,7 +56,7 @@ export class SetAsideFiles {
 
   async #syncParents(): Promise<void> {
     for (const path of [this.#root, this.#aside]) {
-      await this.#fs.syncDirectory(joinPath(path, '..'));
+      await this.#fs.syncDirectory(join(path, '..'));
     }
   }
 
@@ -64,7 +64,7 @@ export class SetAsideFiles {
   async #removeDigests(): Promise<void> {
     for (const { name, isDirectory } of await this.#fs.list(this.#root)) {
       const isDigest = name.endsWith('.md5') && parseDataFileName(name) === undefined;
-      if (!isDirectory && isDigest) await this.#fs.unlink(joinPath(this.#root, name));
+      if (!isDirectory && isDigest) await this.#fs.unlink(join(this.#root, name));
     }
   }
 

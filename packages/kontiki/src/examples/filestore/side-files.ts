@@ -1,6 +1,6 @@
 import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 
 const SIDE_FILE_NAME = /^(.+@\d+)\+(\d+)$/;
 
@@ -50,7 +50,7 @@ export class SideFiles {
     } finally {
       await file.close();
     }
-    await this.#fs.syncDirectory(joinPath(this.#main, '..'));
+    await this.#fs.syncDirectory(join(this.#main, '..'));
   }
 
   read(index: number): Promise<Uint8Array> {

@@ -1,7 +1,7 @@
 import sortedBtree from 'sorted-btree';
 
-/** The package is CommonJS: its class is the default export of its default export. */
-export const BTree = sortedBtree.default;
+/** The package is CommonJS: its class is one level further down in Node than in Bun. */
+export const BTree = sortedBtree.default ?? sortedBtree;
 
 /** Orders keys by UTF-16 code units. */
 export function compareKeys(a: string, b: string): number {

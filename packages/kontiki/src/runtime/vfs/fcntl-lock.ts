@@ -43,6 +43,9 @@ function loadLinuxBuild(): NativeModule<NativeLocks> {
 }
 
 function loadLocks(): NativeModule<NativeLocks> {
+  // There the first lock would end the process, for want of `uv_get_osfhandle`.
+  if ('deno' in process.versions)
+    return { error: new Error('Deno lacks them. Run servers on Node') };
   const loaded = loadNativeModule<NativeLocks>(PACKAGE);
   const hasNoBuild = systemCodeOf(loaded.error) === 'ADDON_NOT_FOUND';
   return hasNoBuild && process.platform === 'linux' ? loadLinuxBuild() : loaded;

@@ -33,7 +33,7 @@ import {
 } from '../../storage/meta/lineage-file.js';
 import { readMemberReports } from '../../storage/meta/member-reports-file.js';
 import { CONFIGURATION_FILE, lostMembersError } from '../../storage/meta/raft-meta-conf.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 import type {
   OpenedLog,
   RaftLog,
@@ -120,7 +120,7 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
     const history = await readHistory(options, storage.currentDirectory);
     const fromFile = await storage.readConfiguration();
     const snapshotConfiguration = await storage.readTold();
-    const path = joinPath(storage.currentDirectory, CONFIGURATION_FILE);
+    const path = join(storage.currentDirectory, CONFIGURATION_FILE);
     const isDamaged = !fromFile && !isNewStorage(storage) && (await fileSystem.exists(path));
     if (options.keepsPeers === true && !fromFile && !isDamaged && group.peers.length > 0) {
       await storage.persistConfiguration(initialConfiguration(group.peers));

@@ -1,4 +1,3 @@
-import { dirname, relative, resolve, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError } from '../../common/errors.js';
 import { addChecksums } from '../../statemachine/state-checksums.js';
@@ -8,7 +7,7 @@ import {
   StorageExistsError,
   StorageUnavailableError,
 } from '../../storage/errors.js';
-import { joinPath } from '../../storage/paths.js';
+import { dirname, join, relative, resolve } from '../../storage/paths.js';
 import { BEFORE_RESYNC } from '../../storage/snapshot/snapshot-swap.js';
 import { copyRunning } from './copy-running.js';
 import { copyTree } from './copy-tree.js';
@@ -46,7 +45,7 @@ async function verifiedCopy(
   options: CopyOptions,
 ): Promise<CopiedStorage> {
   const { fs, isOnline = false } = options;
-  if (isOnline && !(await fs.exists(joinPath(from, 'current')))) {
+  if (isOnline && !(await fs.exists(join(from, 'current')))) {
     throw new StorageUnavailableError(`${from} is no group's directory: it has no current/`);
   }
   for (let attempt = 1; ; attempt++) {
@@ -83,7 +82,7 @@ export async function copyStorage(
   options: CopyOptions,
 ): Promise<CopiedStorage> {
   const { fs } = options;
-  const [first = ''] = relative(resolve(from), resolve(to)).split(sep);
+  const [first = ''] = relative(resolve(from), resolve(to)).split('/');
   if (first !== '' && first !== '..') {
     throw new InvalidArgumentError(`${to} is inside of ${from}: copy it elsewhere`);
   }
@@ -93,7 +92,7 @@ export async function copyStorage(
     const partial = to + PARTIAL;
     try {
       const copied = await verifiedCopy(from, partial, options);
-      await addChecksums(fs, joinPath(partial, `sm/${DURABLE_STATE}`));
+      await addChecksums(fs, join(partial, `sm/${DURABLE_STATE}`));
       await options.finish?.(partial, copied.report);
       await fs.rename(partial, to);
       await fs.syncDirectory(dirname(to));
@@ -105,6 +104,6 @@ export async function copyStorage(
   };
   if (options.isOnline === true) return await copy();
   // A supposed backup may still be a server's own directory, so honor its lock file.
-  const skipsLock = options.isFromBackup === true && !(await fs.exists(joinPath(from, LOCK_FILE)));
+  const skipsLock = options.isFromBackup === true && !(await fs.exists(join(from, LOCK_FILE)));
   return skipsLock ? await copy() : await whileLocked(fs, from, 'kontiki storage', copy);
 }

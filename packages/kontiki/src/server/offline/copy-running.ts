@@ -1,4 +1,3 @@
-import { dirname } from 'node:path';
 import { InvalidArgumentError } from '../../common/errors.js';
 import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
@@ -6,7 +5,7 @@ import { DURABLE_STATE } from '../../statemachine/state-directory.js';
 import { TEMPORARY_SUFFIX } from '../../storage/atomic-file.js';
 import { copyOpenFile } from '../../storage/copy-file.js';
 import { parseSegmentName } from '../../storage/log/segment-format.js';
-import { joinPath } from '../../storage/paths.js';
+import { dirname, join } from '../../storage/paths.js';
 import { readSegment } from './read-segment.js';
 import { requestCopy } from './request-copy.js';
 
@@ -89,10 +88,10 @@ export async function copyRunning(
   to: string,
   exclude: (path: string) => boolean,
 ): Promise<number | undefined> {
-  const own = joinPath(from, 'sm');
-  const state = (await fs.exists(joinPath(own, DURABLE_STATE))) ? await requestCopy(fs, from) : own;
+  const own = join(from, 'sm');
+  const state = (await fs.exists(join(own, DURABLE_STATE))) ? await requestCopy(fs, from) : own;
   const locate = (path: string): string =>
-    /^sm(\/|$)/.test(path) ? state + path.slice('sm'.length) : joinPath(from, path);
+    /^sm(\/|$)/.test(path) ? state + path.slice('sm'.length) : join(from, path);
   const sources = new Map<string, VirtualFile>();
   try {
     let tree: Tree;
@@ -107,11 +106,11 @@ export async function copyRunning(
       if (systemCodeOf(error) === 'ENOENT') return undefined;
       throw error;
     }
-    const directories = tree.directories.map((path) => joinPath(to, path));
+    const directories = tree.directories.map((path) => join(to, path));
     for (const directory of directories) await fs.mkdir(directory, { recursive: true });
     let bytes = 0;
     for (const [path, source] of sources) {
-      const target = joinPath(to, path);
+      const target = join(to, path);
       await copyOpenFile(fs, source, target);
       const isSegment =
         dirname(path) === 'current' && parseSegmentName(path.slice('current/'.length));

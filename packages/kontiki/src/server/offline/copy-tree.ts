@@ -1,6 +1,6 @@
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { copyFile } from '../../storage/copy-file.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 
 /**
  * Durably copies a directory tree, except the relative paths for which `exclude` returns true.
@@ -18,7 +18,7 @@ export async function copyTree(
   for (const { name, isDirectory } of await fs.list(from)) {
     const path = `${below}${name}`;
     if (exclude(path)) continue;
-    const [source, target] = [joinPath(from, name), joinPath(to, name)];
+    const [source, target] = [join(from, name), join(to, name)];
     bytes += isDirectory
       ? await copyTree(fs, source, target, exclude, `${path}/`)
       : await copyFile(fs, source, target);

@@ -1,4 +1,3 @@
-import { basename } from 'node:path';
 import { messageOf } from '../../common/errors.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
@@ -8,7 +7,7 @@ import {
   listSnapshotDirectory,
   parseSnapshotDirectoryName,
 } from '../../statemachine/snapshot-directory.js';
-import { joinPath } from '../../storage/paths.js';
+import { basename, join } from '../../storage/paths.js';
 
 /** A snapshot file in the state machine's directory (spec: storage 10.1). */
 export interface SnapshotReport {
@@ -39,7 +38,7 @@ export async function inspectSnapshot(
   name: string,
   termIndex: TermIndex,
 ): Promise<SnapshotReport> {
-  const path = joinPath(directory, name);
+  const path = join(directory, name);
   const { sizeBytes } = await fs.stat(path);
   return { name, termIndex, sizeBytes, digest: await digestState(fs, path, name) };
 }
@@ -55,7 +54,7 @@ export async function inspectSnapshots(
   for (const { name, isDirectory } of await fs.list(directory)) {
     const termIndex = isDirectory ? parseSnapshotDirectoryName(name) : parseSnapshotFileName(name);
     if (termIndex === undefined) continue;
-    const path = joinPath(directory, name);
+    const path = join(directory, name);
     if (isDirectory) {
       reports.push({ name, termIndex, ...(await inspectDirectory(fs, path, onProblem)) });
       continue;

@@ -22,7 +22,7 @@ import {
   lostMembersError,
   readConfigurationFile,
 } from '../../storage/meta/raft-meta-conf.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 import { RetryCacheFiles } from '../../storage/snapshot/retry-cache-files.js';
 import { directoryAfterSwap, repairSnapshotSwap } from '../../storage/snapshot/snapshot-swap.js';
 import type { RaftMetadata } from '../../storage/types.js';
@@ -86,7 +86,7 @@ class Inspection {
 
   constructor(root: string, options: InspectOptions) {
     this.#root = root;
-    this.#current = joinPath(root, 'current');
+    this.#current = join(root, 'current');
     this.#options = options;
   }
 
@@ -108,7 +108,7 @@ class Inspection {
     const repairs: string[] = [];
     const isLoadable = await this.#tryStart(snapshots, segments[0]?.first?.index ?? 0, repairs);
     const isPurged = (segments[0]?.first?.index ?? snapshots.length) > 0;
-    const hasFile = await fs.exists(joinPath(this.#current, CONFIGURATION_FILE));
+    const hasFile = await fs.exists(join(this.#current, CONFIGURATION_FILE));
     const lacksMembers = needsMembers && isPurged && hasFile && this.#configurations.length === 0;
     if (lacksMembers) problem(lostMembersError(this.#current).message);
     return {
@@ -128,7 +128,7 @@ class Inspection {
   async #machineDirectory(): Promise<string> {
     const { fs } = this.#options;
     const names = (await fs.list(this.#root)).map(({ name }) => name);
-    return joinPath(this.#root, directoryAfterSwap(names) ?? 'sm');
+    return join(this.#root, directoryAfterSwap(names) ?? 'sm');
   }
 
   async #attempt<T>(action: () => Promise<T>): Promise<T | undefined> {
@@ -153,7 +153,7 @@ class Inspection {
   }
 
   async #segment(name: string): Promise<SegmentReport> {
-    const path = joinPath(this.#current, name);
+    const path = join(this.#current, name);
     let entries = 0;
     let first: TermIndex | undefined;
     let last: TermIndex | undefined;
@@ -196,14 +196,14 @@ class Inspection {
     const snapshotIndex = known ?? (snapshots.length === 0 ? startIndex - 1 : undefined);
     const storage = {
       rootDirectory: this.#root,
-      stateMachineDirectory: joinPath(this.#root, 'sm'),
-      temporaryDirectory: joinPath(this.#root, 'tmp'),
+      stateMachineDirectory: join(this.#root, 'sm'),
+      temporaryDirectory: join(this.#root, 'tmp'),
     };
     const loaded = await this.#attempt(async () => {
-      if (await fs.exists(joinPath(this.#current, `${META_FILE}.tmp`))) {
-        await fs.unlink(joinPath(this.#current, `${META_FILE}.tmp`));
+      if (await fs.exists(join(this.#current, `${META_FILE}.tmp`))) {
+        await fs.unlink(join(this.#current, `${META_FILE}.tmp`));
       }
-      await verifyChecksums(this.#options.fs, joinPath(directory, DURABLE_STATE));
+      await verifyChecksums(this.#options.fs, join(directory, DURABLE_STATE));
       await repairSnapshotSwap({ storage, fs, logger });
       if ((snapshotIndex ?? -1) >= 0) {
         const current = { currentDirectory: this.#current };

@@ -1,6 +1,6 @@
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { StorageLockedError } from '../../storage/errors.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 
 /** Name of the lock in a storage root (spec: storage 1.6). */
 export const LOCK_FILE = 'in_use.lock';
@@ -15,7 +15,7 @@ export async function whileLocked<T>(
   owner: string,
   action: () => Promise<T>,
 ): Promise<T> {
-  const lock = await fs.tryLock(joinPath(rootDirectory, LOCK_FILE), owner);
+  const lock = await fs.tryLock(join(rootDirectory, LOCK_FILE), owner);
   if (lock === undefined) {
     throw new StorageLockedError(`${rootDirectory} is in use: stop its server first`);
   }

@@ -14,7 +14,7 @@ import {
   CONFIGURATION_FILE,
   SNAPSHOT_CONFIGURATION_FILE,
 } from '../../storage/meta/raft-meta-conf.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 import { type InspectOptions, inspectStorage, type StorageReport } from './inspect-storage.js';
 import { whileLocked } from './locked.js';
 import { type FilePatch, patchFile } from './patch-file.js';
@@ -73,7 +73,7 @@ export function moveGroup(
   const { fs } = options;
   return whileLocked(fs, rootDirectory, 'kontiki storage move', async () => {
     const { plan, patches } = await prepare(rootDirectory, peers, options);
-    const current = joinPath(rootDirectory, 'current');
+    const current = join(rootDirectory, 'current');
     // An interrupted run may have left a rename that is not durable yet.
     await fs.syncDirectory(current);
     for (const patch of patches) await patchFile(fs, current, patch, TEMPORARY_FILE);
@@ -87,13 +87,13 @@ async function prepare(
   options: InspectOptions,
 ): Promise<{ plan: MovePlan; patches: ConfigurationPatch[] }> {
   const { fs } = options;
-  const current = joinPath(root, 'current');
+  const current = join(root, 'current');
   const report = await inspectStorage(root, options);
   if (!report.canStart || report.problems.length > 0) {
     throw new StorageCorruptedError(root, undefined, report.problems.join('; '));
   }
   // The marker holds a position in the open segment, which a move would shift.
-  if (await fs.exists(joinPath(current, SYNC_FAILURE_MARKER))) {
+  if (await fs.exists(join(current, SYNC_FAILURE_MARKER))) {
     throw new StorageUnavailableError(
       `an fsync of the log in ${root} has failed: start its server once, stop it, and try again`,
     );
@@ -167,7 +167,7 @@ async function patchOfFile(
   name: string,
   addresses: Addresses,
 ): Promise<ConfigurationPatch | undefined> {
-  const path = joinPath(directory, name);
+  const path = join(directory, name);
   if (!(await fs.exists(path))) return undefined;
   const stored = await fs.readFile(path);
   let entry: Uint8Array;
@@ -194,7 +194,7 @@ async function patchOfSegment(
   const replacements: FilePatch['replacements'][number][] = [];
   let position = HEADER_BYTES;
   let index = -1;
-  const { totalBytes } = await readSegment(joinPath(directory, name), {
+  const { totalBytes } = await readSegment(join(directory, name), {
     fs,
     onEntry: (entry, sizeBytes) => {
       const isConfiguration = entry.kind === EntryKind.CONFIGURATION;

@@ -1,7 +1,7 @@
 import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { StorageCorruptedError } from '../../storage/errors.js';
 import { toUnavailableError } from '../../storage/name-error.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 
 const BLOCK_BYTES = 1 << 20;
 
@@ -28,8 +28,8 @@ export async function patchFile(
   patch: FilePatch,
   temporaryName: string,
 ): Promise<void> {
-  const path = joinPath(directory, patch.name);
-  const temporary = joinPath(directory, temporaryName);
+  const path = join(directory, patch.name);
+  const temporary = join(directory, temporaryName);
   try {
     const target = await fs.open(temporary, 'w');
     try {

@@ -9,7 +9,7 @@ import {
   readSyncFailureMarker,
   SYNC_FAILURE_MARKER,
 } from '../../storage/log/sync-failure-marker.js';
-import { joinPath } from '../../storage/paths.js';
+import { basename, dirname, join } from '../../storage/paths.js';
 
 export interface ReadSegmentOptions {
   readonly fs: VirtualFileSystem;
@@ -29,11 +29,10 @@ export interface ReadSegment extends ScanEnd {
  */
 export async function readSegment(path: string, options: ReadSegmentOptions): Promise<ReadSegment> {
   const { fs, onEntry } = options;
-  const nameAt = path.lastIndexOf('/') + 1;
-  const name = parseSegmentName(path.slice(nameAt));
+  const name = parseSegmentName(basename(path));
   if (name === undefined) throw new StorageCorruptedError(path, undefined, 'no segment file');
-  const directory = path.slice(0, nameAt) || '.';
-  const isMarked = await fs.exists(joinPath(directory, SYNC_FAILURE_MARKER));
+  const directory = dirname(path);
+  const isMarked = await fs.exists(join(directory, SYNC_FAILURE_MARKER));
   const marker = isMarked ? await readSyncFailureMarker(fs, directory) : undefined;
   const file = await fs.open(path, 'r');
   try {

@@ -12,7 +12,7 @@ import {
   writeConfigurationFile,
   writeRecovery,
 } from '../../storage/meta/raft-meta-conf.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 import { forkIdentity } from './fork-identity.js';
 import { type InspectOptions, inspectForRecovery, type StorageReport } from './inspect-storage.js';
 import { whileLocked } from './locked.js';
@@ -61,8 +61,8 @@ export function recoverGroup(
     // The log may contain entries of a term that the server has not yet persisted in its metadata.
     const terms = before.segments.map(({ last }) => last?.term ?? 0);
     const term = Math.max(1, before.metadata?.term ?? 0, ...terms);
-    const current = joinPath(rootDirectory, 'current');
-    const old = joinPath(current, CONFIGURATION_FILE);
+    const current = join(rootDirectory, 'current');
+    const old = join(current, CONFIGURATION_FILE);
     const copy = `${old}.before-${nowText}`;
     const hadFile = await fs.exists(old);
     if (hadFile) await copyFile(fs, old, copy);

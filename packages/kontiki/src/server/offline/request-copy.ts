@@ -1,9 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { StorageUnavailableError } from '../../storage/errors.js';
-import { joinPath } from '../../storage/paths.js';
+import { basename, join } from '../../storage/paths.js';
 import {
   type BackupReply,
   POLL_MS,
@@ -19,16 +18,13 @@ import {
  */
 export async function requestCopy(fs: VirtualFileSystem, root: string): Promise<string> {
   const id = randomUUID();
-  const directory = joinPath(root, 'tmp');
-  const [request, reply] = [
-    joinPath(directory, requestName(id)),
-    joinPath(directory, replyName(id)),
-  ];
+  const directory = join(root, 'tmp');
+  const [request, reply] = [join(directory, requestName(id)), join(directory, replyName(id))];
   try {
     for (let silentPolls = 0; silentPolls < SILENT_POLLS; silentPolls++) {
       if (await fs.exists(reply)) {
         const found = JSON.parse(Buffer.from(await fs.readFile(reply)).toString()) as BackupReply;
-        if ('name' in found) return joinPath(directory, basename(found.name));
+        if ('name' in found) return join(directory, basename(found.name));
         throw new StorageUnavailableError(`the server cannot copy its state: ${found.error}`);
       }
       if ((await fs.exists(directory)) && !(await fs.exists(request))) {

@@ -1,4 +1,3 @@
-import { basename } from 'node:path';
 import { messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
@@ -7,7 +6,7 @@ import type { VirtualFileSystem } from '../../runtime/index.js';
 import { DURABLE_STATE } from '../../statemachine/state-directory.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import { putFile } from '../../storage/atomic-file.js';
-import { joinPath } from '../../storage/paths.js';
+import { basename, join } from '../../storage/paths.js';
 import {
   type BackupReply,
   POLL_MS,
@@ -63,7 +62,7 @@ export class BackupCopies {
     if (stateMachine.durableApi === undefined) return;
     this.#run(async () => {
       // A state that lies outside the storage directory is no part of a backup.
-      if (await fileSystem.exists(joinPath(storage.stateMachineDirectory, DURABLE_STATE)))
+      if (await fileSystem.exists(join(storage.stateMachineDirectory, DURABLE_STATE)))
         await this.#poll();
       else this.#isEnded = true;
     });
@@ -93,7 +92,7 @@ export class BackupCopies {
         this.#backups.delete(id);
         backup.files.abort();
         backup.releaseLog();
-        await fileSystem.removeTree(joinPath(directory, replyName(id)));
+        await fileSystem.removeTree(join(directory, replyName(id)));
       } else if (backup.reply !== undefined) {
         const content = Buffer.from(JSON.stringify(backup.reply));
         await putFile(fileSystem, directory, replyName(id), content, logger);
@@ -106,7 +105,7 @@ export class BackupCopies {
       const id = REQUEST_NAME.exec(name)?.[1];
       if (id === undefined || this.#isEnded) continue;
       (this.#backups.get(id) ?? this.#begin(id)).silentPolls = 0;
-      await fileSystem.removeTree(joinPath(directory, name));
+      await fileSystem.removeTree(join(directory, name));
     }
   }
 

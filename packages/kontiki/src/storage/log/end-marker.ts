@@ -7,7 +7,7 @@
 import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { StorageCorruptedError } from '../errors.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import { parseSegmentName } from './segment-format.js';
 
 const NAME = /^last-segment\.(\d+)$/;
@@ -26,10 +26,10 @@ export async function findLostEnd(
   if (marked < 0) return undefined;
   for (const name of names) {
     if ((parseSegmentName(name)?.startIndex ?? -1) < marked) continue;
-    if ((await fs.stat(joinPath(directory, name))).sizeBytes > 0) return undefined;
+    if ((await fs.stat(join(directory, name))).sizeBytes > 0) return undefined;
   }
   const what = `the segment that starts at entry ${marked} was deleted or emptied`;
-  return new StorageCorruptedError(joinPath(directory, nameOf(marked)), undefined, what);
+  return new StorageCorruptedError(join(directory, nameOf(marked)), undefined, what);
 }
 
 export class EndMarker {
@@ -58,10 +58,10 @@ export class EndMarker {
 
   /** The name and the first entries of that segment must be durable. */
   async mark(startIndex: number): Promise<void> {
-    const path = joinPath(this.#directory, nameOf(startIndex));
+    const path = join(this.#directory, nameOf(startIndex));
     const earlier = this.#marked.pop();
     if (earlier === undefined) await (await this.#fs.open(path, 'w')).close();
-    else await this.#fs.rename(joinPath(this.#directory, nameOf(earlier)), path);
+    else await this.#fs.rename(join(this.#directory, nameOf(earlier)), path);
     this.#marked.push(startIndex);
     // An earlier name must not come back after the segment that it names is removed.
     await this.#fs.syncDirectory(this.#directory);
@@ -70,7 +70,7 @@ export class EndMarker {
   async beforeRemoving(startIndex: number): Promise<void> {
     if (!this.#marked.some((marked) => marked <= startIndex)) return;
     for (const marked of this.#marked) {
-      await this.#fs.unlink(joinPath(this.#directory, nameOf(marked))).catch((error) => {
+      await this.#fs.unlink(join(this.#directory, nameOf(marked))).catch((error) => {
         // An earlier attempt has removed it, and failed to sync the directory.
         if (systemCodeOf(error) !== 'ENOENT') throw error;
       });

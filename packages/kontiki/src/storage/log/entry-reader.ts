@@ -5,7 +5,7 @@ import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { crc32c } from '../crc32c.js';
 import { RaftLogIOException, StorageCorruptedError, toStorageError } from '../errors.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import type { Segment } from './segment.js';
 import { CHECKSUM_BYTES, readChecksum, readLengthPrefix } from './segment-format.js';
 
@@ -60,7 +60,7 @@ export class EntryReader {
     } finally {
       await file.close();
     }
-    const path = joinPath(this.#directory, segment.diskName);
+    const path = join(this.#directory, segment.diskName);
     return extents.map((extent) => this.#decode(bytes, extent.offset - start, extent, path));
   }
 
@@ -68,7 +68,7 @@ export class EntryReader {
     for (let attempt = 1; ; attempt++) {
       const name = segment.diskName;
       try {
-        return await this.#fs.open(joinPath(this.#directory, name), 'r');
+        return await this.#fs.open(join(this.#directory, name), 'r');
       } catch (error) {
         if (systemCodeOf(error) !== 'ENOENT' || attempt === OPEN_ATTEMPTS) {
           throw toStorageError(error, `opening segment ${name} failed`);

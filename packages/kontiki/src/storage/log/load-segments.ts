@@ -5,7 +5,7 @@ import { EntryKind, type LogEntry } from '../../proto/wire/types.js';
 import type { RaftConfiguration } from '../../protocol/configuration.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { StorageCorruptedError } from '../errors.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import type { RaftLogConfig } from '../types.js';
 import type { EndMarker } from './end-marker.js';
 import { FileWindow } from './file-window.js';
@@ -120,7 +120,7 @@ class SegmentLoader {
       }
       const parsed = isDirectory ? undefined : parseSegmentName(name);
       if (parsed === undefined) continue;
-      const path = joinPath(directory, name);
+      const path = join(directory, name);
       if (parsed.endIndex !== undefined) names.push(parsed);
       else if ((await fs.stat(path)).sizeBytes === 0) {
         logger.log('warn', `deleting the empty segment file ${path}`);
@@ -133,7 +133,7 @@ class SegmentLoader {
   }
 
   async #loadFile(name: SegmentName): Promise<Segment | undefined> {
-    const path = joinPath(this.#options.directory, name.name);
+    const path = join(this.#options.directory, name.name);
     const segment = new Segment(name.startIndex);
     segment.diskName = name.name;
     const file = await this.#options.fs.open(path, 'r+');
@@ -234,15 +234,15 @@ class SegmentLoader {
     const { fs, directory, nowText, logger } = this.#options;
     if (end.corruption === undefined && !end.isTorn) return this.#delete(name);
     const aside = `damaged-${nowText}-${name}`;
-    logger.log('warn', `${joinPath(directory, name)} is set aside as ${aside}`);
+    logger.log('warn', `${join(directory, name)} is set aside as ${aside}`);
     await this.#unmark(name);
-    await fs.rename(joinPath(directory, name), joinPath(directory, aside));
+    await fs.rename(join(directory, name), join(directory, aside));
     this.#directoryChanged = true;
   }
 
   #addTo(list: SegmentList, segment: Segment): void {
     const { directory } = this.#options;
-    const path = joinPath(directory, segment.diskName);
+    const path = join(directory, segment.diskName);
     if (list.open !== undefined) {
       throw new StorageCorruptedError(path, undefined, 'it follows an open segment');
     }
@@ -260,7 +260,7 @@ class SegmentLoader {
     if (first === undefined || first.startIndex <= snapshotIndex + 1) return;
     const covered = snapshotIndex < 0 ? 'there is no snapshot' : `the snapshot is ${snapshotIndex}`;
     const what = `the state before it is missing: it is the first segment, and ${covered}`;
-    const path = joinPath(directory, first.diskName);
+    const path = join(directory, first.diskName);
     throw this.#corruption ?? new StorageCorruptedError(path, undefined, what);
   }
 
@@ -269,7 +269,7 @@ class SegmentLoader {
     const { fs, directory } = this.#options;
     const last = list.last;
     if (last === undefined || last.diskName === last.name) return;
-    await fs.rename(joinPath(directory, last.diskName), joinPath(directory, last.name));
+    await fs.rename(join(directory, last.diskName), join(directory, last.name));
     last.diskName = last.name;
     this.#directoryChanged = true;
   }
@@ -280,7 +280,7 @@ class SegmentLoader {
 
   async #delete(name: string): Promise<void> {
     await this.#unmark(name);
-    await this.#options.fs.unlink(joinPath(this.#options.directory, name));
+    await this.#options.fs.unlink(join(this.#options.directory, name));
     this.#directoryChanged = true;
   }
 }

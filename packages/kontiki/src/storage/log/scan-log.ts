@@ -1,7 +1,7 @@
 import type { LogEntry } from '../../proto/wire/types.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import type { StorageCorruptedError } from '../errors.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import { findLostEnd } from './end-marker.js';
 import { FileWindow } from './file-window.js';
 import { parseSegmentName } from './segment-format.js';
@@ -29,7 +29,7 @@ export async function scanSegments(
   onEntry?: (entry: LogEntry) => void,
   from = 0,
 ): Promise<SegmentsScan> {
-  const directory = joinPath(groupDirectory, 'current');
+  const directory = join(groupDirectory, 'current');
   const listed = await fs.list(directory);
   const isMarked = listed.some(({ name }) => name === SYNC_FAILURE_MARKER);
   const marker = isMarked ? await readSyncFailureMarker(fs, directory) : undefined;
@@ -41,7 +41,7 @@ export async function scanSegments(
   const isNeeded = (_: unknown, n: number): boolean =>
     (names[n + 1]?.startIndex ?? from + 1) > from;
   for (const name of names.filter(isNeeded)) {
-    const path = joinPath(directory, name.name);
+    const path = join(directory, name.name);
     const file = await fs.open(path, 'r');
     try {
       const { corruption } = await new SegmentScanner(new FileWindow(file, await file.size()), {

@@ -3,7 +3,7 @@ import type { Timers } from '../../common/runtime.js';
 import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { isOutOfSpace } from '../errors.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import { retryWithBackoff } from '../retry-with-backoff.js';
 import type { RaftLogConfig } from '../types.js';
 import type { EndMarker } from './end-marker.js';
@@ -342,7 +342,7 @@ export class SegmentWriter {
   }
 
   #path(name: string): string {
-    return joinPath(this.#directory, name);
+    return join(this.#directory, name);
   }
 
   /**

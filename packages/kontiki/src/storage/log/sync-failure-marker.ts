@@ -1,5 +1,5 @@
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 
 /** A file next to the segments, which records that an fsync of the open segment failed. */
 export const SYNC_FAILURE_MARKER = 'log-sync-failed';
@@ -19,7 +19,7 @@ export async function writeSyncFailureMarker(
   directory: string,
   { fileName, durableBytes }: SyncFailureMarker,
 ): Promise<void> {
-  const file = await fs.open(joinPath(directory, SYNC_FAILURE_MARKER), 'w');
+  const file = await fs.open(join(directory, SYNC_FAILURE_MARKER), 'w');
   try {
     await file.writev([new TextEncoder().encode(`${fileName} ${durableBytes}\n`)], 0);
   } finally {
@@ -40,9 +40,7 @@ export async function readSyncFailureMarker(
   fs: VirtualFileSystem,
   directory: string,
 ): Promise<SyncFailureMarker | undefined> {
-  const text = new TextDecoder().decode(
-    await fs.readFile(joinPath(directory, SYNC_FAILURE_MARKER)),
-  );
+  const text = new TextDecoder().decode(await fs.readFile(join(directory, SYNC_FAILURE_MARKER)));
   const [, fileName, bytes] = /^(\w+) (\d+)\n$/.exec(text) ?? [];
   return fileName === undefined ? undefined : { fileName, durableBytes: Number(bytes) };
 }

@@ -4,7 +4,7 @@ import type { RaftPeerId } from '../../protocol/ids.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { replaceFile } from '../atomic-file.js';
 import { StorageCorruptedError, UnsupportedFormatError } from '../errors.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import { contentOf } from './raft-meta-conf.js';
 
 /** In `current/`, where Ratis and earlier releases ignore names that they do not know. */
@@ -46,7 +46,7 @@ export async function readIdentityFile(
   fs: VirtualFileSystem,
   directory: string,
 ): Promise<StoredIdentity | undefined> {
-  const path = joinPath(directory, IDENTITY_FILE);
+  const path = join(directory, IDENTITY_FILE);
   const content = await contentOf(fs, path);
   if (content === undefined) return undefined;
   const corrupted = (cause?: unknown) => {

@@ -1,11 +1,10 @@
-import { basename, dirname } from 'node:path';
 import type { Logger } from '../../common/logger.js';
 import type { Timers } from '../../common/runtime.js';
 import { systemCodeOf } from '../../runtime/vfs/errors.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { copyFile } from '../copy-file.js';
 import { toUnavailableError } from '../name-error.js';
-import { joinPath } from '../paths.js';
+import { basename, dirname, join } from '../paths.js';
 import { retryWithBackoff } from '../retry-with-backoff.js';
 import { syncAncestors } from '../sync-ancestors.js';
 
@@ -61,7 +60,7 @@ export async function removeGroupStorage(options: RemoveGroupOptions): Promise<v
 
 /** The directory to which removed groups of this volume are archived. */
 function archiveOf(context: RemovalContext, rootDirectory: string): string {
-  return context.removedGroupsDirectory ?? joinPath(dirname(rootDirectory), ARCHIVE);
+  return context.removedGroupsDirectory ?? join(dirname(rootDirectory), ARCHIVE);
 }
 
 /**
@@ -91,7 +90,7 @@ async function tryCreate(fs: VirtualFileSystem, folder: string, name: string): P
     return true;
   }
   try {
-    await fs.mkdir(joinPath(folder, name), { recursive: false });
+    await fs.mkdir(join(folder, name), { recursive: false });
     return true;
   } catch (error) {
     return systemCodeOf(error) !== 'EEXIST';
@@ -144,7 +143,7 @@ export async function finishRemovals(
     try {
       if (!(await fs.exists(volume))) continue;
       for (const { name } of await fs.list(volume)) {
-        if (ASIDE.test(name)) await finish(context, joinPath(volume, name));
+        if (ASIDE.test(name)) await finish(context, join(volume, name));
       }
     } catch (error) {
       logger.log('error', `volume ${volume} cannot be read`, { error });
@@ -159,7 +158,7 @@ export async function finishRemovals(
 async function dispose(context: RemovalContext, aside: string): Promise<void> {
   await context.fs.syncDirectory(dirname(aside));
   if (aside.endsWith(MOVED)) {
-    const target = joinPath(archiveOf(context, aside), basename(aside, MOVED));
+    const target = join(archiveOf(context, aside), basename(aside, MOVED));
     await context.fs.mkdir(target, { recursive: true });
     await syncAncestors(context.fs, target, context.logger);
     await moveTree(context, aside, target);
@@ -172,7 +171,7 @@ async function removeTree(fs: VirtualFileSystem, directory: string): Promise<voi
     try {
       // If the directory is a symlink, removing it directly would remove only the link.
       const entries = (await fs.exists(directory)) ? await fs.list(directory) : [];
-      for (const { name } of entries) await fs.removeTree(joinPath(directory, name));
+      for (const { name } of entries) await fs.removeTree(join(directory, name));
       await fs.removeTree(directory);
       return;
     } catch (error) {
@@ -190,8 +189,8 @@ async function moveTree(context: RemovalContext, from: string, to: string): Prom
   const { fs } = context;
   let failure: unknown;
   for (const { name, isDirectory } of await fs.list(from)) {
-    const source = joinPath(from, name);
-    const target = joinPath(to, name);
+    const source = join(from, name);
+    const target = join(to, name);
     try {
       if (isDirectory) {
         await fs.mkdir(target, { recursive: true });

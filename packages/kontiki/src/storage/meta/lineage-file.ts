@@ -5,7 +5,7 @@ import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { replaceFile } from '../atomic-file.js';
 import { crc32c } from '../crc32c.js';
 import { OtherHistoryError } from '../errors.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import { contentOf } from './raft-meta-conf.js';
 
 /** Both are in `current/`, where Ratis and earlier releases ignore names that they do not know. */
@@ -41,7 +41,7 @@ export async function readLineageFile(
   directory: string,
   logger: Logger,
 ): Promise<StoredLineage | undefined> {
-  const path = joinPath(directory, LINEAGE_FILE);
+  const path = join(directory, LINEAGE_FILE);
   const content = await contentOf(fs, path);
   if (content === undefined) return undefined;
   const [line = '', checksum] = new TextDecoder().decode(content).split('\n');
@@ -97,7 +97,7 @@ export async function readOtherHistoryFile(
   fs: VirtualFileSystem,
   directory: string,
 ): Promise<OtherHistoryError | undefined> {
-  const path = joinPath(directory, OTHER_HISTORY_FILE);
+  const path = join(directory, OTHER_HISTORY_FILE);
   const content = await contentOf(fs, path);
   if (content === undefined) return undefined;
   const reason = new TextDecoder().decode(content.subarray(0, REASON_MAX)).trim();

@@ -9,7 +9,7 @@ import type { MemberReport } from '../../protocol/member-report.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { replaceFile } from '../atomic-file.js';
 import { crc32c } from '../crc32c.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 
 const NAME = 'member-reports';
 const CRC_BYTES = 4;
@@ -19,7 +19,7 @@ export async function readMemberReports(
   directory: string,
   logger: Logger,
 ): Promise<MemberReport | undefined> {
-  const path = joinPath(directory, NAME);
+  const path = join(directory, NAME);
   if (!(await fs.exists(path))) return undefined;
   const bytes = Buffer.from(await fs.readFile(path));
   const body = bytes.subarray(CRC_BYTES);

@@ -12,7 +12,7 @@ import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { replaceFile } from '../atomic-file.js';
 import { StorageCorruptedError } from '../errors.js';
 import { toUnavailableError } from '../name-error.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import type { StoredConfiguration } from '../types.js';
 import { checkedEntryOf, withChecksum } from './configuration-checksum.js';
 
@@ -37,9 +37,9 @@ export async function readConfigurationFile(
   directory: string,
   logger: Logger,
 ): Promise<StoredConfiguration | undefined> {
-  const configuration = await read(fs, joinPath(directory, CONFIGURATION_FILE), logger);
+  const configuration = await read(fs, join(directory, CONFIGURATION_FILE), logger);
   if (configuration === undefined) return undefined;
-  const mark = await contentOf(fs, joinPath(directory, RECOVERY_FILE));
+  const mark = await contentOf(fs, join(directory, RECOVERY_FILE));
   const [, term, index] = RECOVERY.exec(new TextDecoder().decode(mark).trim()) ?? [];
   const isRecovered = Number(index) === configuration.index;
   return { configuration, recoveredInTerm: isRecovered ? Number(term) : undefined };
@@ -49,7 +49,7 @@ export async function readConfigurationFile(
 export function lostMembersError(directory: string): StorageCorruptedError {
   const what = 'it is unreadable, and the purged log no longer names the members either';
   const next = 'Replace this member, or if it is the only one, run `kontiki storage recover`';
-  const path = joinPath(directory, CONFIGURATION_FILE);
+  const path = join(directory, CONFIGURATION_FILE);
   return new StorageCorruptedError(path, undefined, `${what}. ${next}`);
 }
 
@@ -59,7 +59,7 @@ export function readTold(
   directory: string,
   logger: Logger,
 ): Promise<RaftConfiguration | undefined> {
-  return read(fs, joinPath(directory, SNAPSHOT_CONFIGURATION_FILE), logger);
+  return read(fs, join(directory, SNAPSHOT_CONFIGURATION_FILE), logger);
 }
 
 /** Stored separately from the committed configuration, since it may be lost with its leader. */
@@ -79,7 +79,7 @@ export async function removeFileDurably(
   directory: string,
   name: string,
 ): Promise<void> {
-  const path = joinPath(directory, name);
+  const path = join(directory, name);
   if (!(await fs.exists(path))) return;
   await fs.unlink(path);
   await fs.syncDirectory(directory);

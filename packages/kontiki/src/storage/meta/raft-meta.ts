@@ -4,7 +4,7 @@ import { NumberOutOfRangeException } from '../../protocol/exceptions.js';
 import type { VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { StorageCorruptedError, UnsupportedFormatError } from '../errors.js';
 import { toUnavailableError } from '../name-error.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import type { RaftMetadata } from '../types.js';
 
 export const META_FILE = 'raft-meta';
@@ -96,7 +96,7 @@ function decodeMetaFile(path: string, content: Uint8Array): MetaFile {
 }
 
 export async function readMetaFile(fs: VirtualFileSystem, directory: string): Promise<MetaFile> {
-  const path = joinPath(directory, META_FILE);
+  const path = join(directory, META_FILE);
   let content: Uint8Array;
   try {
     content = await fs.readFile(path);

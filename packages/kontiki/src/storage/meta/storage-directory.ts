@@ -8,7 +8,7 @@ import {
   StorageVolumeError,
 } from '../errors.js';
 import { toUnavailableError } from '../name-error.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import type { OpenStorageOptions, RaftStorage } from '../types.js';
 import { removeHalfMadeGroup } from './group-removal.js';
 import { META_FILE } from './raft-meta.js';
@@ -29,7 +29,7 @@ async function countIn(fs: VirtualFileSystem, volume: string): Promise<number> {
 
 function openRoot(options: OpenOptions, volume: string): Promise<StorageRoot> {
   const { fs, runtime, logger, freeSpaceMinBytes, groupUuid } = options;
-  const rootDirectory = joinPath(volume, groupUuid);
+  const rootDirectory = join(volume, groupUuid);
   const root = { rootDirectory, freeSpaceMinBytes, fs, runtime, logger };
   return StorageRoot.open(root, options.startupOption);
 }
@@ -77,14 +77,14 @@ async function formatOnEmptiest(options: OpenOptions): Promise<RaftStorage> {
  */
 async function removeHalfMade(options: OpenOptions, volume: string): Promise<void> {
   const { fs, logger, groupUuid } = options;
-  const rootDirectory = joinPath(volume, groupUuid);
+  const rootDirectory = join(volume, groupUuid);
   try {
     // If another process or division holds the lock, the directory belongs to it.
     const root = { ...options, rootDirectory };
     if (!(await fs.exists(rootDirectory))) return;
     if (await StorageRoot.isOwnedByOther(root)) return;
     // The directory has been formatted since, and may have been used.
-    if (await fs.exists(joinPath(rootDirectory, 'current', META_FILE))) return;
+    if (await fs.exists(join(rootDirectory, 'current', META_FILE))) return;
     await removeHalfMadeGroup(options, rootDirectory);
   } catch (error) {
     logger.log('warn', `cannot remove the partly formatted ${rootDirectory}`, { error });
@@ -102,7 +102,7 @@ export async function openStorage(options: OpenOptions): Promise<RaftStorage> {
   let unreadable: unknown;
   for (const volume of volumes) {
     try {
-      if (await fs.exists(joinPath(volume, groupUuid))) existing.push(volume);
+      if (await fs.exists(join(volume, groupUuid))) existing.push(volume);
     } catch (error) {
       logger.log('warn', `volume ${volume} cannot be read`, { error });
       unreadable ??= error;
@@ -128,7 +128,7 @@ export async function openStorage(options: OpenOptions): Promise<RaftStorage> {
   }
   if (startupOption === 'FORMAT') {
     throw new StorageExistsError(
-      `${joinPath(only, groupUuid)} already exists: it can be recovered, not formatted`,
+      `${join(only, groupUuid)} already exists: it can be recovered, not formatted`,
     );
   }
   return openRoot(options, only);

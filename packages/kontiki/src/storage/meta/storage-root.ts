@@ -15,7 +15,7 @@ import {
   StorageUnavailableError,
 } from '../errors.js';
 import { toUnavailableError } from '../name-error.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import { repairSnapshotSwap } from '../snapshot/snapshot-swap.js';
 import { syncAncestors } from '../sync-ancestors.js';
 import type { RaftMetadata, RaftStorage, StartupOption, StoredConfiguration } from '../types.js';
@@ -80,9 +80,9 @@ export class StorageRoot implements RaftStorage {
     this.isNew = isNew;
     this.#fs = options.fs;
     this.rootDirectory = options.rootDirectory;
-    this.currentDirectory = joinPath(options.rootDirectory, 'current');
-    this.stateMachineDirectory = joinPath(options.rootDirectory, 'sm');
-    this.temporaryDirectory = joinPath(options.rootDirectory, 'tmp');
+    this.currentDirectory = join(options.rootDirectory, 'current');
+    this.stateMachineDirectory = join(options.rootDirectory, 'sm');
+    this.temporaryDirectory = join(options.rootDirectory, 'tmp');
   }
 
   /**
@@ -104,7 +104,7 @@ export class StorageRoot implements RaftStorage {
 
   /** Whether another division or process holds the lock of a storage root. */
   static async isOwnedByOther(options: RootOptions): Promise<boolean> {
-    const path = joinPath(options.rootDirectory, LOCK_FILE);
+    const path = join(options.rootDirectory, LOCK_FILE);
     if (!(await options.fs.exists(path))) return false;
     const lock = await options.fs.tryLock(path, OWNER);
     await lock?.release();
@@ -168,7 +168,7 @@ export class StorageRoot implements RaftStorage {
   }
 
   async readFetching(): Promise<boolean> {
-    this.#isFetching = await this.#fs.exists(joinPath(this.currentDirectory, FETCHING_FILE));
+    this.#isFetching = await this.#fs.exists(join(this.currentDirectory, FETCHING_FILE));
     return this.#isFetching;
   }
 
@@ -208,7 +208,7 @@ export class StorageRoot implements RaftStorage {
   }
 
   #isFormatted(): Promise<boolean> {
-    return this.#fs.exists(joinPath(this.currentDirectory, META_FILE));
+    return this.#fs.exists(join(this.currentDirectory, META_FILE));
   }
 
   #inOrder(write: () => Promise<void>): Promise<void> {
@@ -253,7 +253,7 @@ export class StorageRoot implements RaftStorage {
     const temporary = META_FILE + TEMPORARY_SUFFIX;
     const names = await this.#currentNames();
     if (names.includes(temporary)) {
-      await this.#fs.unlink(joinPath(this.currentDirectory, temporary));
+      await this.#fs.unlink(join(this.currentDirectory, temporary));
     }
     if (names.includes(META_FILE)) {
       // A process killed after a rename leaves a directory entry that a power failure could undo,
@@ -288,7 +288,7 @@ export class StorageRoot implements RaftStorage {
       await this.#fs.mkdir(rootDirectory, { recursive: true });
       if (await this.#fs.isWritable(rootDirectory)) return;
       // Only a failed write tells a read-only disk from a missing permission.
-      const probe = joinPath(rootDirectory, 'probe.tmp');
+      const probe = join(rootDirectory, 'probe.tmp');
       await this.#fs.mkdir(probe, { recursive: false });
       await this.#fs.removeTree(probe);
     } catch (error) {
@@ -336,7 +336,7 @@ export class StorageRoot implements RaftStorage {
 
   async #takeLock(): Promise<void> {
     const { timers } = this.#options.runtime;
-    const path = joinPath(this.rootDirectory, LOCK_FILE);
+    const path = join(this.rootDirectory, LOCK_FILE);
     for (let attempt = 1; ; attempt++) {
       this.#lock = await this.#fs.tryLock(path, OWNER);
       if (this.#lock !== undefined) return;

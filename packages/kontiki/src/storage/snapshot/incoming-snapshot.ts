@@ -4,7 +4,7 @@ import type { FileChunk } from '../../protocol/server-messages.js';
 import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { replaceFile } from '../atomic-file.js';
 import { SnapshotTransferError } from '../errors.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import { checkRetryCacheVersion } from './retry-cache-files.js';
 
 const PREFIX = 'sm/';
@@ -90,7 +90,7 @@ export class IncomingSnapshot {
     // In place, a file of a newer release would keep this server from starting.
     await checkRetryCacheVersion(fs, this.#retryCacheFile);
     await fs.rename(this.#retryCacheFile, retryCachePath);
-    await fs.syncDirectory(joinPath(retryCachePath, '..'));
+    await fs.syncDirectory(join(retryCachePath, '..'));
   }
 
   get #retryCacheFile(): string {
@@ -133,11 +133,11 @@ export class IncomingSnapshot {
     const parts = partsOf(filename);
     let directory = this.directory;
     for (const part of parts.slice(0, -1)) {
-      directory = joinPath(directory, part);
+      directory = join(directory, part);
       this.#directories.add(directory);
     }
     await this.#options.fs.mkdir(directory, { recursive: true });
-    return joinPath(directory, parts.at(-1) ?? '');
+    return join(directory, parts.at(-1) ?? '');
   }
 
   async #finishFile(open: OpenFile, expected: Uint8Array): Promise<void> {
@@ -161,16 +161,16 @@ export class IncomingSnapshot {
     }
     const name = open.name.slice(open.name.lastIndexOf('/') + 1);
     const line = `${Buffer.from(actual).toString('hex')} *${name}\n`;
-    const directory = joinPath(path, '..');
+    const directory = join(path, '..');
     await replaceFile(fs, directory, `${name}.md5`, new TextEncoder().encode(line), logger);
   }
 
   /** One corrupt file is enough for diagnosis; more could fill the disk. */
   async #removeOldCorrupt(): Promise<void> {
     const { fs } = this.#options;
-    const parent = joinPath(this.directory, '..');
+    const parent = join(this.directory, '..');
     for (const { name } of await fs.list(parent)) {
-      if (/^snapshot-.*\.corrupt/.test(name)) await fs.unlink(joinPath(parent, name));
+      if (/^snapshot-.*\.corrupt/.test(name)) await fs.unlink(join(parent, name));
     }
   }
 }

@@ -5,7 +5,7 @@ import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js'
 import { TEMPORARY_SUFFIX } from '../atomic-file.js';
 import { crc32c } from '../crc32c.js';
 import { StorageCorruptedError, UnsupportedFormatError } from '../errors.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import type { RaftStorage } from '../types.js';
 
 const NAME = /^retry-cache\.(\d+)_(\d+)$/;
@@ -55,7 +55,7 @@ export class RetryCacheFiles {
   }
 
   pathOf(termIndex: TermIndex): string {
-    return joinPath(this.#directory, `retry-cache.${termIndex.term}_${termIndex.index}`);
+    return join(this.#directory, `retry-cache.${termIndex.term}_${termIndex.index}`);
   }
 
   /** The file that covers a snapshot at `index`: the snapshot's own, or else the next later one. */
@@ -68,7 +68,7 @@ export class RetryCacheFiles {
    * it.
    */
   async prewrite(blocks: Iterable<Uint8Array>): Promise<PrewrittenRetryCache> {
-    const path = joinPath(this.#directory, PREWRITTEN);
+    const path = join(this.#directory, PREWRITTEN);
     return { path, sizeBytes: await this.#append({ path, sizeBytes: 0 }, blocks, false) };
   }
 
@@ -152,7 +152,7 @@ export class RetryCacheFiles {
     const files = await this.list();
     for (const { path } of files.slice(0, -KEPT)) await this.#remove(path);
     for (const { name } of await this.#fs.list(this.#directory)) {
-      if (UNFINISHED.test(name)) await this.#remove(joinPath(this.#directory, name));
+      if (UNFINISHED.test(name)) await this.#remove(join(this.#directory, name));
     }
   }
 
@@ -168,7 +168,7 @@ export class RetryCacheFiles {
       const match = NAME.exec(name);
       if (match === null) continue;
       const termIndex = { term: Number(match[1]), index: Number(match[2]) };
-      files.push({ termIndex, path: joinPath(this.#directory, name) });
+      files.push({ termIndex, path: join(this.#directory, name) });
     }
     return files.sort((a, b) => a.termIndex.index - b.termIndex.index);
   }

@@ -1,6 +1,6 @@
 import type { Logger } from '../../common/logger.js';
 import type { DirectoryEntry, VirtualFileSystem } from '../../runtime/vfs/types.js';
-import { joinPath } from '../paths.js';
+import { join } from '../paths.js';
 import type { RaftStorage } from '../types.js';
 import { RETRY_CACHE_SUFFIX } from './incoming-snapshot.js';
 
@@ -26,7 +26,7 @@ export interface SwapOptions {
 
 /** The directory in which the files of one transfer are collected (spec: storage 11). */
 export function incomingDirectory(storage: SwapOptions['storage'], requestId: string): string {
-  return joinPath(storage.temporaryDirectory, `snapshot-${requestId}`);
+  return join(storage.temporaryDirectory, `snapshot-${requestId}`);
 }
 
 /** The directory of a copy of a durable state, for as long as a member or a backup needs it. */
@@ -34,7 +34,7 @@ export function copyDirectory(
   storage: Pick<RaftStorage, 'temporaryDirectory'>,
   id: string,
 ): string {
-  return joinPath(storage.temporaryDirectory, `copy-${id}`);
+  return join(storage.temporaryDirectory, `copy-${id}`);
 }
 
 /**
@@ -49,8 +49,8 @@ export async function swapSnapshot(
 ): Promise<void> {
   const { storage, fs, logger } = options;
   const { rootDirectory, stateMachineDirectory } = storage;
-  const complete = joinPath(rootDirectory, COMPLETE);
-  const replaced = joinPath(rootDirectory, keepsOld ? BEFORE_RESYNC : REPLACED);
+  const complete = join(rootDirectory, COMPLETE);
+  const replaced = join(rootDirectory, keepsOld ? BEFORE_RESYNC : REPLACED);
   await fs.removeTree(complete);
   await fs.removeTree(replaced);
   await fs.rename(received, complete);
@@ -78,15 +78,15 @@ export async function repairSnapshotSwap(options: SwapOptions): Promise<void> {
   const source = directoryAfterSwap(names);
   if (source !== undefined) {
     logger.log('warn', `the state machine's directory was being replaced: taking ${source}`);
-    await fs.rename(joinPath(rootDirectory, source), stateMachineDirectory);
+    await fs.rename(join(rootDirectory, source), stateMachineDirectory);
     await fs.syncDirectory(rootDirectory);
   }
   const left = [COMPLETE, REPLACED].filter((name) => names.includes(name));
   // A process killed after a rename leaves names that a power failure could undo, so they must be
   // durable before the other directory is removed.
   if (left.length > 0) await fs.syncDirectory(rootDirectory);
-  for (const name of left) await discard(fs, joinPath(rootDirectory, name), logger);
-  if (names.some((name) => joinPath(rootDirectory, name) === storage.temporaryDirectory)) {
+  for (const name of left) await discard(fs, join(rootDirectory, name), logger);
+  if (names.some((name) => join(rootDirectory, name) === storage.temporaryDirectory)) {
     await discardTemporary(options, (entry) => isIncoming(entry) || COPY.test(entry.name));
   }
 }
@@ -115,7 +115,7 @@ async function discardTemporary(
   const { temporaryDirectory } = storage;
   if (!(await fs.exists(temporaryDirectory))) return;
   for (const { name } of (await fs.list(temporaryDirectory)).filter(isLeftover)) {
-    await discard(fs, joinPath(temporaryDirectory, name), logger);
+    await discard(fs, join(temporaryDirectory, name), logger);
   }
 }
 

@@ -1,6 +1,5 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { RaftClient, type RaftClientOptions } from '../../client/index.js';
 import { InvalidArgumentError } from '../../common/errors.js';
 import type { RaftOptions } from '../../config/registry.js';
@@ -11,6 +10,7 @@ import type { RpcTransport, TlsOptions } from '../../rpc/transport.js';
 import { nodeFileSystem, nodeRuntime } from '../../runtime/index.js';
 import type { Division } from '../../server/division/division.js';
 import { RaftServer } from '../../server/raft-server.js';
+import { join } from '../../storage/paths.js';
 import { Disk } from '../faults/disk.js';
 import { type Disturbance, together } from '../faults/disturbance.js';
 import type { Links } from '../faults/links.js';

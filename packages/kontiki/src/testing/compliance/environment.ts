@@ -1,7 +1,7 @@
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { SeededRandom } from '../../common/seeded-random.js';
+import { join } from '../../storage/paths.js';
 import { type MachinePromise, StateMachineCheckError } from './errors.js';
 import { MachineHost } from './machine-host.js';
 import { removeTree } from './remove-tree.js';

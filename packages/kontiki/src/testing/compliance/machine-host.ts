@@ -1,5 +1,4 @@
 import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
 import { toError } from '../../common/errors.js';
 import { NotLeaderException } from '../../protocol/exceptions.js';
 import { RaftGroupId } from '../../protocol/ids.js';
@@ -10,6 +9,7 @@ import { Transaction } from '../../server/apply/transaction-context.js';
 import { isMemberFailure } from '../../statemachine/member-failure.js';
 import { REFUSED_CODE } from '../../statemachine/refused-code.js';
 import type { StateMachine } from '../../statemachine/types.js';
+import { join } from '../../storage/paths.js';
 import type { RaftStorage } from '../../storage/types.js';
 import { Disk } from '../faults/disk.js';
 import type { MountedDisk } from '../faults/mounted-disk.js';

@@ -1,5 +1,5 @@
 import { readdirSync, readlinkSync, statSync } from 'node:fs';
-import { join, sep } from 'node:path';
+import { join } from '../../storage/paths.js';
 import type { Environment } from './environment.js';
 import type { MachinePromise } from './errors.js';
 import type { MachineHost } from './machine-host.js';
@@ -18,7 +18,7 @@ export function checkNothingOpen(
   if (process.platform !== 'linux') return;
   for (const name of readdirSync(DESCRIPTORS)) {
     const path = targetOf(join(DESCRIPTORS, name));
-    if (path?.startsWith(folder + sep)) {
+    if (path?.startsWith(`${folder}/`)) {
       environment.broken(promise, host.index, `${path.slice(folder.length + 1)} is still open`);
     }
   }

@@ -9,7 +9,7 @@ import type {
   StateMachineServer,
   TransactionContext,
 } from '../../statemachine/types.js';
-import { joinPath } from '../../storage/paths.js';
+import { join } from '../../storage/paths.js';
 import type { RaftStorage } from '../../storage/types.js';
 import { bytes, text } from '../recording-state-machine.js';
 import type { StateMachineSubject } from './index.js';
@@ -66,7 +66,7 @@ export class DataMachine extends RegisterMachine {
   protected readonly written = new Map<number, string>();
 
   override async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
-    this.directory = joinPath(storage.rootDirectory, 'commands');
+    this.directory = join(storage.rootDirectory, 'commands');
     await this.fs.mkdir(this.directory, { recursive: true });
     for (const { name } of await this.fs.list(this.directory)) {
       this.written.set(Number(name), text(await this.fs.readFile(this.pathOf(Number(name)))));
@@ -75,7 +75,7 @@ export class DataMachine extends RegisterMachine {
   }
 
   protected pathOf(index: number): string {
-    return joinPath(this.directory, String(index));
+    return join(this.directory, String(index));
   }
 
   override startTransaction(context: TransactionContext): void {

@@ -1,13 +1,12 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { relative, sep } from 'node:path';
 import { messageOf, toError } from '../../common/errors.js';
 import { NULL_LOGGER } from '../../common/logger.js';
 import { nodeFileSystem } from '../../runtime/index.js';
 import { takeSnapshotOf } from '../../statemachine/take-snapshot.js';
 import type { SnapshotInfo, StateMachineDurableApi } from '../../statemachine/types.js';
 import { IncomingSnapshot, incomingDirectory, swapSnapshot } from '../../storage/index.js';
-import { joinPath } from '../../storage/paths.js';
+import { join, relative } from '../../storage/paths.js';
 import type { Environment } from './environment.js';
 import type { MachineHost } from './machine-host.js';
 
@@ -45,7 +44,7 @@ export async function readCopy(
   host: MachineHost,
   api: StateMachineDurableApi,
 ): Promise<SnapshotBytes[]> {
-  const directory = joinPath(host.storage.temporaryDirectory, 'copy');
+  const directory = join(host.storage.temporaryDirectory, 'copy');
   const copy = await host.call('install', 'the copy of the state', () =>
     api.copy(directory, new AbortController().signal),
   );
@@ -83,7 +82,7 @@ export async function readSnapshot(
     if (digest !== undefined && Buffer.compare(digest, md5) !== 0) {
       broken(`the MD5 of ${path} does not match the snapshot's digest`);
     }
-    const name = relative(directory, path).split(sep).join('/');
+    const name = relative(directory, path);
     read.push({ name, content });
   }
   return read;
@@ -103,7 +102,7 @@ export async function placeSnapshot(
   const directory = incomingDirectory(host.storage, 'check');
   const incoming = await IncomingSnapshot.create({
     directory,
-    retryCachePath: joinPath(host.storage.currentDirectory, 'retry-cache'),
+    retryCachePath: join(host.storage.currentDirectory, 'retry-cache'),
     fs,
     logger: NULL_LOGGER,
     wallTimeMs: () => Date.now(),

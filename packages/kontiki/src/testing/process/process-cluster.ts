@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RaftClient, type RaftClientOptions } from '../../client/index.js';
 import { InvalidArgumentError } from '../../common/errors.js';
@@ -9,6 +8,7 @@ import { createGroup, type RaftGroup } from '../../protocol/group.js';
 import { RaftGroupId, type RaftPeerId } from '../../protocol/ids.js';
 import { createPeer, type RaftPeer } from '../../protocol/peer.js';
 import type { TlsOptions } from '../../rpc/transport.js';
+import { join } from '../../storage/paths.js';
 import { createTlsIssuer } from '../certificates.js';
 import type { RestartOptions } from '../cluster/server-set.js';
 import { eventually } from '../eventually.js';

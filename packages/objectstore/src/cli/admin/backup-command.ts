@@ -1,7 +1,7 @@
 import { open, rename, rm } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { badArgument, CliError, ExitCode, lineOf } from 'kontiki/cli';
+import { dirname, resolve } from 'kontiki/internal';
 import type { ObjectStore } from '../../client/object-store.js';
 import { verifyBackup } from '../../db/backup-file.js';
 import { machineFileSystem } from '../../rpc/file-system.js';

@@ -3,9 +3,9 @@
  * that each alias means this node, and has replaced it with `s3://`.
  */
 import { mkdirSync, statSync } from 'node:fs';
-import { basename, join } from 'node:path';
 import { Argument, Command } from 'commander';
 import { badArgument } from 'kontiki/cli';
+import { basename, join } from 'kontiki/internal';
 import { parseKeyPath } from '../../client/paths.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
 import { isUsableName } from '../objects/transfers.js';

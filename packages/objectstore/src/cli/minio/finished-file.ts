@@ -1,7 +1,7 @@
 /** The file on each drive that says that the import has ended, and what MinIO had at that time. */
 import { open, readFile, rename, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { Logger } from 'kontiki';
+import { join } from 'kontiki/internal';
 import * as v from 'valibot';
 import type { StateDigest } from '../../minio/state-digest.js';
 import { messageOf } from '../../model/errors.js';

@@ -5,9 +5,9 @@
 
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
 import type { Logger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
+import { join, resolve } from 'kontiki/internal';
 import { MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import type { Founding } from '../../node/startup/bootstrap.js';

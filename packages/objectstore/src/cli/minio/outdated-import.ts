@@ -5,8 +5,8 @@
  * set aside the next store nor excuse MinIO's next changes.
  */
 import { hash } from 'node:crypto';
-import { join } from 'node:path';
 import { badArgument } from 'kontiki/cli';
+import { join } from 'kontiki/internal';
 import { findRunningMinio } from '../../minio/drives/running.js';
 import { takeInventory } from '../../minio/inventory.js';
 import { changesSince, type Differences } from '../../minio/state-digest.js';

@@ -3,8 +3,8 @@
  * import go last, so after a crash the next start still finds an outdated import, and goes on.
  */
 import { rename } from 'node:fs/promises';
-import { join } from 'node:path';
 import { badArgument } from 'kontiki/cli';
+import { join } from 'kontiki/internal';
 import { statsOf } from '../../minio/drives/files.js';
 import { STORE_FOLDER } from '../../model/minio-volume.js';
 import { machinePlatform } from '../../node/platform.js';

@@ -1,8 +1,9 @@
 /** Set-ups for MinIO make a bucket with `mkdir` at the top of a drive. */
+
 import { accessSync, constants, existsSync, opendirSync, readdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
 import type { Logger } from 'kontiki';
 import { badArgument, lineOf } from 'kontiki/cli';
+import { isWithin, join, resolve } from 'kontiki/internal';
 import { codeOf } from '../../common/files.js';
 import { MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
 import { isHanging } from '../../node/startup/folder-looks.js';
@@ -60,7 +61,7 @@ function judge(
     if (only?.has(name) === false) continue;
     const folder = resolve(path, name);
     if (!entry.isDirectory() || name.startsWith('.') || name === 'lost+found') continue;
-    if (inUse.some((one) => `${one}/`.startsWith(`${folder}/`))) continue;
+    if (inUse.some((one) => isWithin(one, folder))) continue;
     // The import has made this bucket, and it may have been deleted since.
     if (isOfMinio && existsSync(join(path, MINIO_FOLDER, 'buckets', name))) continue;
     const isOwn = isOwnEntry(kind, name);

@@ -18,9 +18,9 @@ import {
   type Stats,
   statSync,
 } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
 import type { Logger } from 'kontiki';
 import { badArgument, lineOf } from 'kontiki/cli';
+import { dirname, join, resolve } from 'kontiki/internal';
 import { isHanging } from '../../node/startup/folder-looks.js';
 import { findHungFolders } from './hung-folders.js';
 import { isOwnEntry, type NodeFolder } from './own-entries.js';

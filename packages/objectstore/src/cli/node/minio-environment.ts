@@ -1,7 +1,7 @@
 /** What a Compose file for MinIO sets, so that it works with this store. */
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { badArgument } from 'kontiki/cli';
+import { resolve } from 'kontiki/internal';
 import type { Credentials } from '../../client/access/access-keys.js';
 import type { Declarations } from '../../client/access/declarations.js';
 import { parseDuration } from '../arguments.js';

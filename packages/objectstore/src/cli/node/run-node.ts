@@ -1,4 +1,3 @@
-import { resolve } from 'node:path';
 import { createConsoleLogger, type Logger } from 'kontiki';
 import {
   onStopSignal,
@@ -7,6 +6,7 @@ import {
   watchCertificates,
   watchNpx,
 } from 'kontiki/cli';
+import { resolve } from 'kontiki/internal';
 import { formatAddress } from '../../model/address.js';
 import type { NodeOptions } from '../../node/config/options.js';
 import { machinePlatform } from '../../node/platform.js';

@@ -1,8 +1,8 @@
 /** Where `server` listens and with which certificate, by MinIO's flags and defaults. */
 import { statSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Logger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
+import { join } from 'kontiki/internal';
 import { codeOf } from '../../common/files.js';
 import type { Platform } from '../../node/platform.js';
 import type { StartFlags } from './start-options.js';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
-import { basename } from 'node:path';
 import { type Command, Option } from 'commander';
 import { badArgument } from 'kontiki/cli';
+import { basename } from 'kontiki/internal';
 import type { ListEntry, ObjectStore } from '../../client/object-store.js';
 import { parseBucket, parseKeyPath } from '../../client/paths.js';
 import { isStoreError, StoreError } from '../../model/errors.js';

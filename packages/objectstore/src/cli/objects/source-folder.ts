@@ -1,8 +1,8 @@
 /** Finds what `put --recursive` uploads. */
 import { isUtf8 } from 'node:buffer';
 import { lstat, readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
 import { CliError } from 'kontiki/cli';
+import { join } from 'kontiki/internal';
 
 export type SourceEntry = {
   readonly file: string;

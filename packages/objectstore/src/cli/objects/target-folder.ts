@@ -1,7 +1,7 @@
 import { lstatSync, mkdirSync, renameSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { CliError } from 'kontiki/cli';
+import { join } from 'kontiki/internal';
 import { isUsableName, saveWhole } from './transfers.js';
 
 /** A Set holds at most 2 ** 24 values. */

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { createWriteStream } from 'node:fs';
 import { open, rename, rm, stat } from 'node:fs/promises';
-import { basename, dirname, extname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { badArgument, CliError, ExitCode, lineOf } from 'kontiki/cli';
+import { basename, dirname, extname, join } from 'kontiki/internal';
 
 const READ_BYTES = 1024 * 1024;
 

@@ -1,5 +1,5 @@
-import { Semaphore } from 'kontiki/internal';
-import { codeOf, contentOf, isWithin, writeFile } from '../../common/files.js';
+import { isWithin, Semaphore } from 'kontiki/internal';
+import { codeOf, contentOf, writeFile } from '../../common/files.js';
 import { loopSize } from '../../common/loop-size.js';
 import { allFinished } from '../../common/tasks.js';
 import {

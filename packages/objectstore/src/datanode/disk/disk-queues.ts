@@ -1,4 +1,4 @@
-import { isWithin } from '../../common/files.js';
+import { isWithin } from 'kontiki/internal';
 import { Backoff } from '../../drive/backoff.js';
 import { Drive } from '../../drive/drive.js';
 import type { DriveStates } from '../../drive/drive-state.js';

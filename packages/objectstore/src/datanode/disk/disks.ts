@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { resolve } from 'kontiki/internal';
 import { codeOf } from '../../common/files.js';
 import { randomUuid } from '../../common/ids.js';
 import { logEvent } from '../../common/log-events.js';

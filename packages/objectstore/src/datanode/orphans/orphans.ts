@@ -10,7 +10,7 @@
  * Only this class removes or adopts an orphan. Rebuilds read them through `find`.
  */
 
-import { dirname } from 'node:path';
+import { dirname } from 'kontiki/internal';
 import { namesIn, unlessMissing } from '../../common/files.js';
 import { logEvent } from '../../common/log-events.js';
 import { loopSize } from '../../common/loop-size.js';

@@ -1,7 +1,7 @@
 /** Looks for the bytes of blocks in files, where no row says that they are. It changes nothing. */
 
-import { basename } from 'node:path';
 import type { VirtualFileSystem } from 'kontiki';
+import { basename } from 'kontiki/internal';
 import { namesIn, readBuffer, unlessMissing } from '../../common/files.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { matchesChunk } from '../../model/checksums.js';

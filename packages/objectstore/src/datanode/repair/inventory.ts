@@ -8,7 +8,7 @@
  * and all again if they find a loss.
  */
 
-import { basename } from 'node:path';
+import { basename } from 'kontiki/internal';
 import { codeOf } from '../../common/files.js';
 import { sleep } from '../../common/time.js';
 import { finding, type NodeFinding } from '../../model/findings.js';

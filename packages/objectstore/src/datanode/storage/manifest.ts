@@ -8,8 +8,8 @@
  * it.
  */
 
-import { crc32c } from '@node-rs/crc32';
 import { readBuffer, replaceFile, unlessMissing } from '../../common/files.js';
+import { crc32c } from '../../model/crc.js';
 import type { Environment } from '../environment.js';
 import type { Container } from './container.js';
 import { type BlockRow, type ContainerRow, MANIFEST, toBlockRow } from './rows.js';

@@ -7,8 +7,9 @@
  * The log index is 0 for a block that was compacted or copied. A record with the local id 0 is no
  * block, but the trailer of a piece; see `trailers.ts`.
  */
-import { crc32c } from '@node-rs/crc32';
+
 import type { TermIndex } from 'kontiki';
+import { crc32c } from '../../model/crc.js';
 import type { PackPosition } from './rows.js';
 
 export const RECORD_HEADER_BYTES = 32;

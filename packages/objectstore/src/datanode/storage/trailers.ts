@@ -11,7 +11,7 @@
  * The row of a small block or an empty piece names no trailer. Such a piece has one only to stand
  * in for its row until that is durable (spec: O-52), and compaction drops it.
  */
-import { crc32, crc32c } from '@node-rs/crc32';
+
 import * as v from 'valibot';
 import type { Database } from '../../db/database.js';
 import { levelOf } from '../../db/levels.js';
@@ -22,6 +22,7 @@ import {
   checksumBytesOf,
   RunningChecksums,
 } from '../../model/checksums.js';
+import { crc32, crc32c } from '../../model/crc.js';
 import { joinChecksums } from '../../model/joined-checksums.js';
 import { placeOf } from '../../model/pieces.js';
 import { headerOf, RECORD_HEADER_BYTES, TRAILER_ID } from './pack-records.js';

@@ -1,4 +1,4 @@
-import { crc32, crc32c } from '@node-rs/crc32';
+import { crc32, crc32c } from '../../model/crc.js';
 import { endOfPrefix } from '../keys.js';
 import type { Digest, StoredRange, StoredRow, StoredRows, StoredSnapshot } from './types.js';
 

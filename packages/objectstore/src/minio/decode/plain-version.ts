@@ -1,6 +1,6 @@
 /** Turns a version that MinIO has compressed, encrypted or both into the one that it serves. */
 import { createHmac } from 'node:crypto';
-import { posix } from 'node:path';
+import posix from 'node:path/posix';
 import type { MasterKey } from '../../model/master-keys.js';
 import type { SourcePart, SourceVersion } from '../drives/source.js';
 import { fieldsOf, integerOf, parseJson } from '../drives/values.js';

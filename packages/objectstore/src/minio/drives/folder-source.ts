@@ -4,7 +4,7 @@
  */
 import { createReadStream } from 'node:fs';
 import { lstat } from 'node:fs/promises';
-import { extname } from 'node:path';
+import { extname } from 'kontiki/internal';
 import mime from 'mime';
 import { MINIO_FOLDER } from '../../model/minio-volume.js';
 import { NULL_VERSION } from '../../model/namespace.js';

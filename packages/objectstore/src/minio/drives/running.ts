@@ -1,6 +1,6 @@
 /** Looks for a MinIO that still runs on the drives. Only Linux shows that, in one container. */
 import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
-import { basename, join, resolve } from 'node:path';
+import { basename, join, resolve } from 'kontiki/internal';
 import { inTime } from './deadline.js';
 
 /** The drives of the import have replied, so a path that takes longer is on none of them. */

@@ -1,5 +1,5 @@
 /** The policy of a single node that is given disks, and neither `--dir` nor a policy. */
-import { resolve } from 'node:path';
+import { resolve } from 'kontiki/internal';
 import { MAX_PARITY_PIECES, policyOf, type Redundancy } from '../../model/redundancy.js';
 import { joinOverlapping } from '../../rpc/api/drives.js';
 

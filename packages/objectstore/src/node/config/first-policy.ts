@@ -1,6 +1,6 @@
 /** The redundancy policy that a start asks for. */
 
-import { resolve } from 'node:path';
+import { resolve } from 'kontiki/internal';
 import { sleep } from '../../common/time.js';
 import type { Mirror } from '../../mirror/mirror.js';
 import { isStoreError, StoreError } from '../../model/errors.js';

@@ -1,7 +1,7 @@
 /** Gateway threads as Node's worker threads. */
 import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, totalmem } from 'node:os';
-import { posix } from 'node:path';
+import posix from 'node:path/posix';
 import { performance } from 'node:perf_hooks';
 import type { Transferable } from 'node:worker_threads';
 import { canHandOver, canShareSockets, Supervisor, startWorker } from 'kontiki/internal';

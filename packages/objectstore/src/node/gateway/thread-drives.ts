@@ -1,5 +1,5 @@
-import { dirname } from 'node:path';
 import type { Runtime } from 'kontiki';
+import { dirname } from 'kontiki/internal';
 import { MAX_DEPTH, threadDepth } from '../../common/file-threads.js';
 import { Drive } from '../../drive/drive.js';
 import { queuedFileSystem } from '../../drive/file-systems.js';

@@ -1,5 +1,5 @@
 /** Finds out what a stopped node is, and which of its backups and indexes a restore can use. */
-import { resolve } from 'node:path';
+import { resolve } from 'kontiki/internal';
 import { randomUuid } from '../../common/ids.js';
 import { formatAddress, parseAddress } from '../../model/address.js';
 import { StoreError } from '../../model/errors.js';

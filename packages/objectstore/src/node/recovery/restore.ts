@@ -10,7 +10,7 @@
  * current, and the former ones are renamed. An interruption before that write changes nothing.
  */
 
-import { join } from 'node:path';
+import { join } from 'kontiki/internal';
 import { randomUuid } from '../../common/ids.js';
 import { StoreError } from '../../model/errors.js';
 import { type ClusterDescription, ROLE_NAMES } from '../../rpc/api/node-api.js';

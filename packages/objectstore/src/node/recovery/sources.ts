@@ -1,6 +1,6 @@
 /** Finds the backups that a stopped node is restored from, and checks that they belong together. */
 
-import { join, resolve } from 'node:path';
+import { join, resolve } from 'kontiki/internal';
 import {
   type DiskIdentity,
   isEmptyDisk,

@@ -1,5 +1,5 @@
 /** Builds the folders that take the place of a node's lost or corrupt ones, under other names. */
-import { join } from 'node:path';
+import { join } from 'kontiki/internal';
 import { INDEX_FORMAT, INDEX_ID, reconcileIndex } from '../../datanode/index.js';
 import type { DatabaseName } from '../../db/backup-file.js';
 import { createDirectory } from '../../rpc/file-system.js';

@@ -1,6 +1,7 @@
 /** Looks at the folders of a node before their drives have queues, with a deadline. */
+
 import { realpath, stat } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, isWithin, join, resolve } from 'kontiki/internal';
 import { FINISHED_FILE, MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
 
 export interface FolderLook {
@@ -25,7 +26,7 @@ const PATIENCE_MS = 5000;
 const hanging = new Set<string>();
 
 export const isHanging = (path: string): boolean =>
-  [...hanging].some((folder) => join(resolve(path), '/').startsWith(join(resolve(folder), '/')));
+  [...hanging].some((folder) => isWithin(resolve(path), resolve(folder)));
 
 /** Keeps this process from asking a folder that hangs for another. */
 export const noteHanging = (path: string): void => void hanging.add(path);

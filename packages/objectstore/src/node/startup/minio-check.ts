@@ -1,5 +1,5 @@
 /** Keeps a new node out of MinIO's drives, where its folders would become buckets of MinIO's. */
-import { join, resolve } from 'node:path';
+import { join, resolve } from 'kontiki/internal';
 import { withNextStep } from '../../model/errors.js';
 import { STORE_FOLDER } from '../../model/minio-volume.js';
 import { lookAtFolder } from './folder-looks.js';

@@ -1,7 +1,7 @@
 /** The note of where this user's nodes have had drives. It lies on none of those drives. */
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join } from 'kontiki/internal';
 import * as v from 'valibot';
 import { replaceFile, unlessMissing } from '../../common/files.js';
 import { createDirectory, machineFileSystem } from '../../rpc/file-system.js';

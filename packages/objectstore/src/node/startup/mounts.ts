@@ -3,9 +3,10 @@
  * empty folder proves nothing, so the evidence is `/etc/fstab`, and the note of earlier starts.
  */
 import { readFile } from 'node:fs/promises';
-import { posix } from 'node:path';
+import posix from 'node:path/posix';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
-import { isWithin, unlessMissing } from '../../common/files.js';
+import { isWithin } from 'kontiki/internal';
+import { unlessMissing } from '../../common/files.js';
 import { messageOf, withNextStep } from '../../model/errors.js';
 import { mountOf, unescapePath } from '../../rpc/devices.js';
 import type { NodeOptions } from '../config/options.js';

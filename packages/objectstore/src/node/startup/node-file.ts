@@ -1,7 +1,6 @@
 /** `node.json`: who this node is, and which cluster it belongs to. */
 
-import { join } from 'node:path';
-import { crc32c } from 'kontiki/internal';
+import { crc32c, join } from 'kontiki/internal';
 import * as v from 'valibot';
 import { isKnownLevel, RELEASE_LEVEL } from '../../db/levels.js';
 import { RESTORE_ADVICE } from '../../db/records.js';

@@ -1,7 +1,7 @@
 import { createHash, hash } from 'node:crypto';
 import { createRequire } from 'node:module';
-import { crc32, crc32c } from '@node-rs/crc32';
 import type { createCRC64, IHasher } from 'hash-wasm';
+import { crc32, crc32c } from '../../model/crc.js';
 import type { ChecksumAlgorithm } from '../../model/namespace.js';
 
 export type DigestName = ChecksumAlgorithm | 'MD5';

@@ -4,8 +4,8 @@
  * request.
  */
 import { type Cipher, createCipheriv } from 'node:crypto';
-import { crc32c } from '@node-rs/crc32';
 import type { VirtualFile, VirtualFileSystem } from 'kontiki';
+import { crc32c } from '../../model/crc.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { KEY_BYTES, type Random } from '../../model/sealing.js';
 import { S3Error } from '../errors.js';

@@ -7,7 +7,7 @@ import type { Platform } from '#src/node/platform.js';
 import { startNodeOn } from '#src/node/store-node.js';
 import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
-import { nodeSettings, transferSettings } from '../settings.js';
+import { asTyped, nodeSettings, transferSettings } from '../settings.js';
 import type { Gateway } from './gateway.js';
 import type { SimHost } from './hosts.js';
 import { loggerOf, platformOf } from './platform.js';
@@ -333,11 +333,13 @@ export class Machine {
       ...this.mistakenFlags,
     };
     run.note('node', `${this.host} starts`);
-    const life = startNodeOn(platformOf(run, this, process), options).then((node) => {
-      if (this.process !== process) return undefined;
-      this.#becomeReady(node);
-      return node.stopped;
-    });
+    const life = startNodeOn(platformOf(run, this, process), asTyped(run.scenario, options)).then(
+      (node) => {
+        if (this.process !== process) return undefined;
+        this.#becomeReady(node);
+        return node.stopped;
+      },
+    );
     const onEnd = (error: unknown): void => {
       if (this.process === process) this.#onEnd(error);
     };

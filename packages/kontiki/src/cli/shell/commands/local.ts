@@ -1,10 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { escaped } from '../../../common/printable.js';
 import { createConfigurationEntry, parseStoredEntry } from '../../../proto/wire/index.js';
 import { createConfiguration } from '../../../protocol/configuration.js';
 import { createPeer, type RaftPeer } from '../../../protocol/peer.js';
 import { CONFIGURATION_FILE } from '../../../storage/meta/raft-meta-conf.js';
+import { join } from '../../../storage/paths.js';
 import { CliError } from '../../cli-error.js';
 import { type LocalCommand, type ParentCommand, ShellResult } from '../shell-command.js';
 import { idOfAddress, listOf } from '../shell-peers.js';

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { relative, sep } from 'node:path';
 import { toError } from '../../../common/errors.js';
 import type { Timer, Timers } from '../../../common/runtime.js';
 import { RaftIOException, TimeoutIOException } from '../../../protocol/exceptions.js';
@@ -16,6 +15,7 @@ import type { VirtualFile, VirtualFileSystem } from '../../../runtime/index.js';
 import { systemCodeOf } from '../../../runtime/vfs/errors.js';
 import type { SnapshotFile, SnapshotInfo } from '../../../statemachine/types.js';
 import { RETRY_CACHE_NAME, StorageCorruptedError } from '../../../storage/index.js';
+import { relative } from '../../../storage/paths.js';
 import type { SnapshotInstallConfig } from '../../shared/server-config.js';
 
 /** A file to send, and its name on the wire. */
@@ -243,7 +243,7 @@ export class SnapshotSender implements InstallStreamListener {
 
   /** The wire name: `sm/` plus the path within the state machine's directory, on any platform. */
   #nameOf(file: SnapshotFile): string {
-    const inside = relative(this.#options.stateMachineDirectory, file.path).split(sep);
+    const inside = relative(this.#options.stateMachineDirectory, file.path).split('/');
     return ['sm', ...inside].join('/');
   }
 

@@ -1,5 +1,5 @@
 /** The encodings that all of LevelDB's files share. */
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '../../../model/crc.js';
 
 /** A file does not follow its format. The message continues a sentence that names the file. */
 export class MalformedFile extends Error {}

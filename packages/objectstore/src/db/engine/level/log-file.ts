@@ -1,5 +1,5 @@
 /** Reads the format of LevelDB's logs and manifests: records in fragments, in blocks of 32 KiB. */
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '../../../model/crc.js';
 import { checksumOf, MalformedFile, masked } from './bytes.js';
 
 export interface LogContent {

@@ -4,7 +4,7 @@
  * lies in one of them, so a row that it hides, revives or alters contradicts the other one. That
  * stays so after a compaction has rewritten the corrupt block with a valid checksum.
  */
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '../../../model/crc.js';
 import { corruption } from '../../records.js';
 import type { Batch, StoredPage, StoredRows, StoredSnapshot } from '../types.js';
 
