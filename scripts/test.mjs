@@ -3,7 +3,7 @@
  * `MaxListenersExceededWarning` in any process.
  *
  *   node scripts/test.mjs [FILE_FILTER ...] [--name PATTERN] [--unit | --long | --slow]
- *                         [--skip FILE_FILTER] [--list]
+ *                         [--skip FILE_FILTER] [--rpc NAME] [--list]
  *
  *   (no option)   all tests but the slow ones (`lib/test-suites.mjs` has the kinds of files)
  *   --unit        only tests without clusters and processes
@@ -41,6 +41,7 @@ const OPTIONS = {
   unit: { type: 'boolean', default: false },
   long: { type: 'boolean', default: false },
   slow: { type: 'boolean', default: false },
+  rpc: { type: 'string' },
   list: { type: 'boolean', default: false },
 };
 
@@ -54,6 +55,7 @@ function parseCommandLine() {
 }
 
 const { values, positionals } = parseCommandLine();
+if (values.rpc) process.env.KONTIKI_TEST_RPC = values.rpc;
 
 function isInSuite(path) {
   if (values.unit) return isUnit(path);
