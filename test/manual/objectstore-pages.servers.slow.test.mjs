@@ -42,3 +42,27 @@ it is my-secret
 `;
   return followTexts(t, [['the welcome', page]]);
 });
+
+test('the commands on a user say which keys they do not limit', (t) => {
+  const page = `
+<!-- terminal: store -->
+\`\`\`sh
+kontiki-objectstore start
+\`\`\`
+\`\`\`text
+The object store is ready.
+\`\`\`
+\`\`\`sh
+kontiki-objectstore key create editor --id earlier > secret
+echo my-secret > secret
+kontiki-objectstore user set editor --secret-file secret > log 2>&1
+kontiki-objectstore key create --id editor --replace || kontiki-objectstore user remove editor
+\`\`\`
+\`\`\`text
+…the key editor is limited to the rights of editor: name its user
+…the key earlier is not bound to editor…
+removed editor
+\`\`\`
+`;
+  return followTexts(t, [['users', page]]);
+});

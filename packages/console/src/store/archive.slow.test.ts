@@ -51,3 +51,10 @@ test('a failed read fails the archive, and a reader who leaves ends the read', a
   for await (const _ of zipOf([entry('a', failing)], 'top/')) break;
   assert.equal(ends, 2);
 });
+
+test('a name that is a file and a folder is reported once', async () => {
+  const entries = ['w', 'wx/a', 'x', 'x.txt', 'x/a', 'x/b'].map((name) => entry(name));
+  assert.deepEqual(`${await buffer(zipOf(entries, 'top/'))}`.match(/"\w+" is in here/g), [
+    '"x" is in here',
+  ]);
+});

@@ -25,6 +25,8 @@ async function* inputsOf(
   const lines: string[] = [];
   let problems = 0;
   let heldBytes = 0;
+  /** The files whose names begin the present one. Keys come in order. */
+  let files: string[] = [];
   for await (const entry of entries) {
     const name = entry.key.slice(prefix.length);
     const isFolder = name.endsWith('/');
@@ -44,6 +46,11 @@ async function* inputsOf(
         'problem' in entry ? entry.problem : 'no file can have this name. Download it alone.';
       if (problems++ < MAX_NAMED_PROBLEMS) lines.push(`${JSON.stringify(name)}: ${why}`);
       continue;
+    }
+    const clash = files.find((file) => name.startsWith(`${file}/`));
+    files = [...files.filter((file) => file !== clash && name.startsWith(file)), name];
+    if (clash !== undefined && lines.length < MAX_NAMED_PROBLEMS) {
+      lines.push(`${JSON.stringify(clash)} is in here as a file and a folder. Unpack them apart.`);
     }
     heldBytes += ENTRY_BYTES + Buffer.byteLength(name);
     const lastModified = new Date(entry.modifiedMs);

@@ -53,7 +53,6 @@ export {
   join,
   resolve,
   usePathsOf,
-  withSlashes,
 } from '../storage/paths.js';
 export { syncAncestors } from '../storage/sync-ancestors.js';
 export type { RaftLog, RaftLogConfig } from '../storage/types.js';

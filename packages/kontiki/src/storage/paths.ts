@@ -15,8 +15,7 @@ export function usePathsOf(other: typeof native = native): void {
 const isWindows = (): boolean => system.sep === '\\';
 
 /** Elsewhere, a backslash is part of a name. */
-export const withSlashes = (path: string): string =>
-  isWindows() ? path.replaceAll('\\', '/') : path;
+const withSlashes = (path: string): string => (isWindows() ? path.replaceAll('\\', '/') : path);
 
 export const join = (...parts: readonly string[]): string => withSlashes(system.join(...parts));
 export const dirname = (path: string): string => withSlashes(system.dirname(path));

@@ -55,7 +55,7 @@ export class Folders {
     signal: AbortSignal,
   ): Promise<AsyncIterable<ArchiveEntry>> {
     const found = await this.#access.lookUp({ bucket });
-    const paths = [...new Set(names)].map((name) => prefix + name);
+    const paths = [...new Set(names)].sort().map((name) => prefix + name);
     for (const path of paths)
       if (path.endsWith('/')) this.#authorizeListing('ListBucket', found, path);
     const keysOf = (path: string) =>

@@ -116,6 +116,7 @@ test('any new key for a user has at most its rights, and ends with it (O-120c)',
     [{ accessKeyId: earlier.id }],
   );
   await root.call(...change('removeUser', 'viewer'));
+  assert.deepEqual(await admin.declare({ keys }), []);
   for (const { id } of made) await assert.rejects(may(id, 'GetObject'), /no access key/);
 });
 

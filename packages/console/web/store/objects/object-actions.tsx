@@ -99,7 +99,10 @@ function restore(target: Target, { modifiedMs }: ObjectSummary): void {
   dialog.set({
     title: `Restore ${name}?`,
     body: (
-      <p>A copy of the version of {date(modifiedMs)} becomes the current one. All versions stay.</p>
+      <p>
+        A copy of the version of {date(modifiedMs)} becomes the current one. All versions stay, so
+        versioning must be enabled.
+      </p>
     ),
     action: { label: 'Restore', run },
   });

@@ -9,10 +9,11 @@ import { ask, List, Picker, send } from './lists.js';
 type Kind = 'User' | 'Group';
 type Holder = GroupSummary & Partial<UserSummary>;
 
+const OTHER_KEYS = 'Any other key of this user goes on: see “Access keys”.';
 const EFFECTS = {
   User: {
-    disable: 'The user, its keys and its shared links can do nothing until you enable it.',
-    remove: 'Its keys and shared links end at once. Its buckets and objects stay.',
+    disable: `It, its service accounts and its links stop until you enable it. ${OTHER_KEYS}`,
+    remove: `Its service accounts and links end at once, and its buckets stay. ${OTHER_KEYS}`,
   },
   Group: {
     disable: 'Its members lose all their rights, and not only those of this group.',

@@ -1,7 +1,9 @@
 /** `user`, `group` and `named-policy`, for what `mc admin` and the console also manage. */
+
 import { type Command, Option } from 'commander';
 import { applyGroup, applyUser, type DeclaredUser } from '../../client/access/declared-users.js';
 import { IdentityAdmin } from '../../client/access/identity-admin.js';
+import type { ClusterAdmin } from '../../client/admin/admin.js';
 import { isUserKey } from '../../model/access/identities.js';
 import { minioFlawsOf } from '../../model/access/minio-policy.js';
 import { list } from '../arguments.js';
@@ -25,16 +27,31 @@ const stateOf = (isDisabled = false): string => (isDisabled ? 'disabled' : 'enab
 
 /** The action of a command. `run` resolves to false if there was nothing to change. */
 const changing =
-  (done: string, run: (admin: IdentityAdmin, name: string, flags: SetFlags) => Promise<unknown>) =>
+  (
+    done: string,
+    run: (admin: IdentityAdmin, name: string, flags: SetFlags) => Promise<unknown>,
+    warningsOf?: (admin: ClusterAdmin, name: string) => Promise<string[]>,
+  ) =>
   (name: string, flags: SetFlags): Promise<void> =>
     withStore(flags, async ({ admin }) => {
+      const warnings = await warningsOf?.(admin, name);
       const result = await run(new IdentityAdmin(admin.cluster.om, 'operator'), name, flags);
+      for (const text of warnings ?? []) printWarning(text);
       printResult<Changed>(
         flags,
         { name },
         result === false ? `${name} is unchanged` : `${done} ${name}`,
       );
     });
+
+/** What the change of a user does not end. */
+async function remainsOf(admin: ClusterAdmin, name: string, isRemoval: boolean): Promise<string[]> {
+  return (await admin.listAccessKeys()).flatMap(({ id, user, parentId, signIn }) => {
+    if (id === name) return signIn && isRemoval ? `${name} can sign in again` : [];
+    if (user !== name || parentId !== undefined) return [];
+    return `the key ${id} is not bound to ${name}, and keeps its rights until \`key revoke\``;
+  });
+}
 
 function declaredBy(
   name: string,
@@ -66,10 +83,22 @@ export function addIdentityCommands(program: Command, key: Command): void {
     .option('--secret-file <file>', 'holds its secret; a new user needs one')
     .option('--groups <names>', 'all its groups', list)
     .option('--no-groups', 'leave all groups')
-    .action(changing('set', (admin, name, flags) => applyUser(admin, declaredBy(name, flags))));
-  clientCommand(user, 'remove', 'remove a user and its keys; its buckets stay')
+    .action(
+      changing(
+        'set',
+        (admin, name, flags) => applyUser(admin, declaredBy(name, flags)),
+        (admin, name) => remainsOf(admin, name, false),
+      ),
+    );
+  clientCommand(user, 'remove', 'remove a user and its service accounts; its buckets stay')
     .argument('<name>')
-    .action(changing('removed', (admin, name) => admin.removeUser(name)));
+    .action(
+      changing(
+        'removed',
+        (admin, name) => admin.removeUser(name),
+        (admin, name) => remainsOf(admin, name, true),
+      ),
+    );
 
   const group = program.command('group').description('manage the groups of users');
   clientCommand(group, 'list', 'list the groups').action(listGroups);
@@ -109,13 +138,15 @@ function listUsers(flags: ClientFlags): Promise<void> {
   return withStore(flags, async ({ admin }) => {
     const users = (await admin.listAccessKeys()).filter(isUserKey);
     if (flags.json) return users.forEach((user) => void printJson<'user list'>(user));
-    const rows = users.map(({ id, name = '-', isDisabled, policyNames, groups }) => [
-      id,
-      name,
-      stateOf(isDisabled),
-      joined(policyNames),
-      joined(groups),
-    ]);
+    const rows = users.map(
+      ({ id, name = '-', isDisabled, policyNames = [], groups, needsPolicy }) => [
+        id,
+        name,
+        stateOf(isDisabled),
+        joined(needsPolicy ? policyNames : ['(as in `key list`)', ...policyNames]),
+        joined(groups),
+      ],
+    );
     printTable([['USER', 'NAME', 'STATE', 'POLICIES', 'GROUPS'], ...rows]);
   });
 }

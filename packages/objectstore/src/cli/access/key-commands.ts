@@ -1,4 +1,6 @@
 import { type Command, Option } from 'commander';
+import { badArgument } from 'kontiki/cli';
+import { findStoredKey } from '../../client/access/replaced-keys.js';
 import type { AccessKeyInfo } from '../../client/admin/admin.js';
 import { KEY_POLICY_NAMES } from '../../model/access/named-policies.js';
 import { withoutStraySpace } from '../../model/credentials.js';
@@ -24,7 +26,7 @@ interface CreateFlags extends ClientFlags {
 export function addKeyCommands(program: Command): void {
   const key = program.command('key').description('manage the access keys for S3 and the console');
   clientCommand(key, 'create', 'create an access key, and print its secret')
-    .argument('[user]', 'the user, whose buckets the key may use', 'admin')
+    .argument('[user]', 'the user, whose buckets the key may use (default: admin)')
     .option('--bucket <names>', 'limit the key to these buckets', list)
     .option('--read-only', 'limit the key to reading')
     .option('--admin', "allow every user's buckets, and administration in the console")
@@ -67,11 +69,16 @@ export function addKeyCommands(program: Command): void {
   addIdentityCommands(program, key);
 }
 
-function create(user: string, flags: CreateFlags): Promise<void> {
+function create(user: string | undefined, flags: CreateFlags): Promise<void> {
   return withStore(flags, async ({ admin }) => {
     const { id, secretFile, policy: name, replace } = flags;
+    const { om } = admin.cluster;
+    const known = id && replace && user === undefined ? await findStoredKey(om, id) : undefined;
+    if ((known?.needsPolicy || known?.parentId) && known.user !== 'admin') {
+      throw badArgument(`the key ${id} is limited to the rights of ${known.user}: name its user`);
+    }
     const made = await admin.createAccessKey({
-      user,
+      user: user ?? 'admin',
       id,
       secret: secretFile && readTextFile('--secret-file', secretFile),
       isAdmin: flags.admin,
@@ -81,6 +88,8 @@ function create(user: string, flags: CreateFlags): Promise<void> {
       replace,
       onWarning: printWarning,
     });
+    const { parentId } = (await findStoredKey(om, made.id)) ?? {};
+    if (parentId) printWarning(`the key has at most the rights of the user ${parentId}`);
     if (made.policy !== undefined) printFlaws(made.policy);
     printKey(flags, made);
   });

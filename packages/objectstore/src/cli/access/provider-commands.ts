@@ -19,6 +19,10 @@ export function addProviderCommands(idp: Command): void {
     .argument('<issuer>', 'as `status` shows it')
     .action((name: string, issuer: string, flags: ClientFlags) =>
       withStore(flags, async ({ admin }) => {
+        const { items } = await admin.cluster.om.call('listProviders', {});
+        const { presentIssuer = issuer } = items.find((one) => one.name === name) ?? {};
+        if (presentIssuer !== issuer)
+          throw badArgument(`its issuer is ${presentIssuer}: name that one`);
         await admin.cluster.om.call('acceptIssuer', { name, issuer });
         printResult<'idp accept-issuer, idp remove'>(
           flags,

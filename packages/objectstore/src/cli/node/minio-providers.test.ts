@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minioProviders, warnOfFormerProviders } from './minio-providers.js';
+import { minioProviders, reviewStoredProviders } from './minio-providers.js';
 
 test("MinIO's variables give providers, and wrong or former ones a warning", async (t) => {
   const { env } = process;
@@ -44,13 +44,13 @@ test("MinIO's variables give providers, and wrong or former ones a warning", asy
     },
     { ...base, name: 'CI', clientId: 'b', policies: ['x', 'y'] },
   ]);
-  await warnOfFormerProviders(
+  await reviewStoredProviders(
     { call: () => ({ items: providers }) },
     providers.slice(0, 1),
     logger,
   );
   assert.match(
     lines.join('\n'),
-    /^.*not detected.*\n.*URL_HALF is not used.*clientId.*\n.*CI still works.*$/,
+    /^.*not detected.*\n.*URL_HALF is not used.*clientId.*\n.*CI stays.*$/,
   );
 });

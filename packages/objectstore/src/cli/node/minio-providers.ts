@@ -5,12 +5,14 @@ import {
   NO_VENDOR,
   providerOfMinio,
   providerVariable,
+  switchOf,
 } from '../../client/access/declared-providers.js';
 import type { ClusterClient } from '../../client/cluster-client.js';
 import type { Provider } from '../../model/access/providers.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import { variable } from './minio-environment.js';
 
+const SWITCH = /^MINIO_IDENTITY_OPENID_ENABLE(_|$)/;
 const PLUGINS = ['MINIO_POLICY_PLUGIN_URL', 'MINIO_POLICY_OPA_URL', 'MINIO_IAM_OPA_URL'];
 
 /** Earlier releases have started with any of these variables, so a wrong one is only a warning. */
@@ -21,6 +23,7 @@ export function minioProviders(logger: Logger): { providers: Provider[]; used: s
   if (PLUGINS.some((name) => env[name])) return found;
   for (const name of Object.keys(env)) {
     const [isUrl, target = '_'] = /^MINIO_IDENTITY_OPENID_CONFIG_URL(?:_(.+))?$/.exec(name) ?? [];
+    if (SWITCH.test(name)) found.used.push(name);
     if (!isUrl) continue;
     const read = (key: string) => variable(providerVariable(target, key));
     try {
@@ -40,23 +43,25 @@ export function minioProviders(logger: Logger): { providers: Provider[]; used: s
   return found;
 }
 
-/** Whoever removes the variables may believe that nobody can sign in any more. Never rejects. */
-export async function warnOfFormerProviders(
+/** Obeys ENABLE for MinIO's stored providers, and warns of those without variables. */
+async function review(
   om: ClusterClient['om'],
   declared: readonly Provider[],
   logger: Logger,
 ): Promise<void> {
-  try {
-    for (const { name, origin } of (await om.call('listProviders', {})).items) {
-      if (origin !== 'variables' || declared.some((one) => one.name === name)) continue;
-      const what = `the provider ${name} still works, although its variables are gone or off`;
-      logger.log(
-        'warn',
-        `${what}. To end it, run \`kontiki-objectstore idp remove ${name} --yes\``,
-      );
-    }
-  } catch (error) {
-    // The OM is of an earlier release, or the node is stopping.
-    logger.log('debug', `cannot list the providers: ${messageOf(error)}`);
+  for (const { name, origin } of (await om.call('listProviders', {})).items) {
+    if (origin === undefined || declared.some((one) => one.name === name)) continue;
+    const isOn = switchOf(variable(providerVariable(name === 'default' ? '_' : name, 'enable')));
+    if (isOn !== undefined) await om.call('switchProvider', { name, isOff: !isOn });
+    if (isOn === false || origin !== 'variables') continue;
+    const next = `To end it, run \`kontiki-objectstore idp remove ${name} --yes\``;
+    logger.log('warn', `the provider ${name} stays, although its variables are gone. ${next}`);
   }
 }
+
+/** Never rejects: the OM may be of an earlier release, or the node may be stopping. */
+export const reviewStoredProviders: typeof review = (om, declared, logger) =>
+  review(om, declared, logger).catch((error) => {
+    const level = Object.keys(process.env).some((name) => SWITCH.test(name)) ? 'error' : 'debug';
+    logger.log(level, `cannot turn providers on or off: ${messageOf(error)}. Check \`idp list\``);
+  });

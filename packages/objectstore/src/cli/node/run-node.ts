@@ -18,7 +18,7 @@ import { printJson, printLine, printTable } from '../output.js';
 import { openAccessLog } from './access-log.js';
 import { watchMainThread } from './hang-watch.js';
 import { leaveRoot, prepareToLeaveRoot } from './leave-root.js';
-import { warnOfFormerProviders } from './minio-providers.js';
+import { reviewStoredProviders } from './minio-providers.js';
 import { foldersOf, type NodeFolder } from './own-entries.js';
 import { withRestarts } from './restarts.js';
 import { declarationsOf, httpsOf, nodeOptionsOf, type StartFlags } from './start-options.js';
@@ -88,7 +88,7 @@ async function serve(
         logger.log('warn', `the node serves again at ${node.s3Endpoint ?? node.address}`);
       } else {
         watchFiles(renew, flags, logger);
-        void warnOfFormerProviders(
+        void reviewStoredProviders(
           node.client.admin.cluster.om,
           options.declarations?.providers ?? [],
           logger,

@@ -246,7 +246,14 @@ async function applyKey(
     throw new StoreError('AccessKeyExists', `${what}. ${next}`);
   }
   await checkKeyCanWork(om, key);
-  await om.call('createAccessKey', { key, replaces: true });
+  try {
+    await om.call('createAccessKey', { key, replaces: true });
+  } catch (error) {
+    // The removal of a user must not stop the next start.
+    if (!isStoreError(error) || error.details['conflict'] !== 'NotAUser') throw error;
+    warn?.(`${error.message}, or take it out of the file`);
+    return false;
+  }
   if (given.user === undefined) warnOfNewUser(found, key, warn);
   return true;
 }

@@ -24,20 +24,26 @@ export function checkProvider(provider: Provider): void {
   if (flaw !== undefined) throw new StoreError('InvalidArgument', `${subject}: ${flaw}`);
 }
 
+/** The list form of a Compose file leaves the quotes in the value. */
+const unquoted = (text: string | undefined): string | undefined =>
+  text?.trim().replace(/^(["'])(.*)\1$/, '$2') || undefined;
+
+/** Undefined if it is not set. */
+export function switchOf(given: string | undefined): boolean | undefined {
+  const text = unquoted(given);
+  return text === undefined ? undefined : /^(on|true|yes|enabled|t|1)$/i.test(text);
+}
+
 /** Undefined if it is turned off. Throws `InvalidArgument`. MinIO's default `target` is `_`. */
 export function providerOfMinio(
   target: string,
   read: (key: string) => string | undefined,
   { origin, consoleUrl }: Pick<Provider, 'origin'> & { readonly consoleUrl: string | undefined },
 ): Provider | undefined {
-  // The list form of a Compose file leaves the quotes in the value.
-  const text = (key: string) =>
-    read(key)
-      ?.trim()
-      .replace(/^(["'])(.*)\1$/, '$2') || undefined;
-  const isOn = (key: string): boolean => /^(on|true|yes|enabled|t|1)$/i.test(text(key) ?? '');
+  const text = (key: string) => unquoted(read(key));
+  const isOn = (key: string) => switchOf(read(key));
   const configUrl = text('config_url');
-  if (configUrl === undefined || (text('enable') && !isOn('enable'))) return undefined;
+  if (configUrl === undefined || isOn('enable') === false) return undefined;
   const policies = text('role_policy')
     ?.split(/\s*,\s*/)
     .filter(Boolean);

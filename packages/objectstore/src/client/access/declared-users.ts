@@ -1,5 +1,7 @@
 /** Brings a user or a group to a given state, and adds before it takes any `Deny` away. */
+
 import type { Group } from '../../model/access/identities.js';
+import { isProviderUser } from '../../model/access/providers.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import type { OmClient } from '../../rpc/api/om-api.js';
 import { checkedSecret, type IdentityAdmin } from './identity-admin.js';
@@ -43,7 +45,10 @@ export async function applyUser(admin: IdentityAdmin, user: DeclaredUser): Promi
   const { name: id, secret, disabled } = user;
   const known = (await findStoredKey(admin.om, id)) && (await admin.requireUser(id));
   if (!known && secret === undefined) {
-    throw new StoreError('InvalidArgument', 'there is no such user yet: give its secret');
+    const what = isProviderUser(id)
+      ? 'this user has no session and no key here: see `user list`'
+      : 'there is no such user yet: give its secret';
+    throw new StoreError('InvalidArgument', what);
   }
   const policyNames = await newPolicies(admin, user.policies, known?.policyNames);
   const joined = without(user.groups, known?.groups);

@@ -48,9 +48,13 @@ export function unmetRequirement(provider: Provider, claims: TokenClaims): strin
 const sortedSet = (texts: readonly string[]): string[] => [...new Set(texts)].sort();
 
 /** The names in the provider's policy claim, whether or not the store has such policies. */
-export function claimedPolicies({ claim }: Provider, claims: TokenClaims): string[] {
+export function claimedPolicies({ claim, origin }: Provider, claims: TokenClaims): string[] {
   const listed = claim === undefined ? [] : valuesOfClaim(claims, claim);
-  const names = listed.flatMap((text) => text.split(',')).map((one) => withoutSlash(one.trim()));
+  // The name of a group may have a comma. For MinIO's settings, any part could hold a Deny.
+  const splits = origin !== undefined || !Array.isArray(find(claims, claim ?? ''));
+  const names = listed
+    .flatMap((text) => (splits ? text.split(',') : text))
+    .map((one) => withoutSlash(one.trim()));
   return sortedSet(names.filter(Boolean));
 }
 

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
-import type { Reader } from '../../db/types.js';
+import type { Reader, Transaction } from '../../db/types.js';
 import { attachmentsOf, conflict, limitsKey } from '../../model/access/identities.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { namesClaims } from '../../model/access/provider-keys.js';
@@ -20,7 +20,7 @@ import {
 } from '../state/identities.js';
 import { concealSecret, type Keyring, storeKeysOf } from '../state/keyring.js';
 import { MAX_GRANTS } from '../state/limits.js';
-import { ACCESS_KEYS, type AccessKeyRow } from '../state/tables.js';
+import { ACCESS_KEYS, type AccessKeyRow, FORMER_ACCOUNTS } from '../state/tables.js';
 import {
   fields,
   type PreparedCommand,
@@ -83,6 +83,19 @@ function parentFor(
   throw conflict('AccountNotAllowed', `a key of ${user} has at most that user's rights: ${next}`);
 }
 
+/** A file that still declares such a key would bring it back without the limits of its user. */
+function forgetFormerAccount(
+  tx: Transaction,
+  { id, user }: Pick<AccessKey, 'id' | 'user'>,
+  returnsUnbound: boolean,
+): void {
+  const former = tx.get(FORMER_ACCOUNTS, id);
+  if (former === user && returnsUnbound) {
+    throw conflict('NotAUser', `the key ${id} has ended with the user ${user}: use another id`);
+  }
+  if (former !== undefined) tx.delete(FORMER_ACCOUNTS, id);
+}
+
 export function createAccessKeyCommand(
   keyring: Keyring,
 ): PreparedCommand<'createAccessKey', undefined> {
@@ -107,6 +120,7 @@ export function createAccessKeyCommand(
       const hasOtherLimits =
         known?.parentId !== parent?.id || known?.limitPolicy || known?.expiresMs;
       if (known?.parentId !== undefined && hasOtherLimits) throw keyExists(key.id);
+      forgetFormerAccount(tx, key, !!replaces && !parent);
       if (parent) tx.put(ACCESS_KEYS, parent.id, { ...parent, isParent: true });
       if (known === undefined) admit(tx, 'accessKeys');
       const serial = addCount(tx, 'accessKeysEver', 1);
@@ -141,7 +155,12 @@ export const accessKeyCommands: SomeCommands<'revokeAccessKey'> = {
       if (level >= 2) requireCaller(tx, by);
       const key = requireKey(tx, id);
       removeKey(tx, key);
-      return key.isParent ? removeServiceAccounts(tx, id).then(() => ({})) : {};
+      if (!key.isParent) return {};
+      return removeServiceAccounts(tx, id).then((accounts) => {
+        const isNoted = level >= SIGN_IN_LEVEL && key.user === id && !key.isAdmin && !key.signIn;
+        for (const account of isNoted ? accounts : []) tx.put(FORMER_ACCOUNTS, account.id, id);
+        return {};
+      });
     },
   },
 };

@@ -105,33 +105,44 @@ export function putProviderCommand(
   };
 }
 
-export const providerCommands: SomeCommands<'removeProvider' | 'acceptIssuer'> = {
-  removeProvider: {
-    since: SIGN_IN_LEVEL,
-    parse: fields({ name }),
-    async apply(tx, { name }) {
-      requireProvider(tx, name);
-      const keys = await allKeys(tx);
-      const users = new Set(
-        keys.flatMap(({ id, signIn }) => (signIn?.provider === name ? id : [])),
-      );
-      await resetUsers(tx, name, () => undefined);
-      for (const key of keys.filter(({ id, parentId = id }) => users.has(parentId))) {
-        // The next start may declare the provider again.
-        if (!(key.signIn && key.isDisabled)) removeKey(tx, key);
-      }
-      tx.delete(PROVIDERS, name);
-      countNamed(tx, 'providers', -1);
-      noteRevision(tx);
-      return {};
+export const providerCommands: SomeCommands<'removeProvider' | 'acceptIssuer' | 'switchProvider'> =
+  {
+    switchProvider: {
+      since: SIGN_IN_LEVEL,
+      parse: fields({ name, isOff: v.boolean() }),
+      async apply(tx, { name, isOff }) {
+        tx.put(PROVIDERS, name, { ...requireProvider(tx, name), isOff });
+        if (isOff) await resetUsers(tx, name, () => undefined);
+        noteRevision(tx);
+        return {};
+      },
     },
-  },
-  acceptIssuer: {
-    since: SIGN_IN_LEVEL,
-    parse: fields({ name, issuer: name }),
-    apply(tx, { name, issuer }) {
-      tx.put(PROVIDERS, name, { ...requireProvider(tx, name), issuer });
-      return {};
+    removeProvider: {
+      since: SIGN_IN_LEVEL,
+      parse: fields({ name }),
+      async apply(tx, { name }) {
+        requireProvider(tx, name);
+        const keys = await allKeys(tx);
+        const users = new Set(
+          keys.flatMap(({ id, signIn }) => (signIn?.provider === name ? id : [])),
+        );
+        await resetUsers(tx, name, () => undefined);
+        for (const key of keys.filter(({ id, parentId = id }) => users.has(parentId))) {
+          // The next start may declare the provider again.
+          if (!(key.signIn && key.isDisabled)) removeKey(tx, key);
+        }
+        tx.delete(PROVIDERS, name);
+        countNamed(tx, 'providers', -1);
+        noteRevision(tx);
+        return {};
+      },
     },
-  },
-};
+    acceptIssuer: {
+      since: SIGN_IN_LEVEL,
+      parse: fields({ name, issuer: name }),
+      apply(tx, { name, issuer }) {
+        tx.put(PROVIDERS, name, { ...requireProvider(tx, name), issuer });
+        return {};
+      },
+    },
+  };

@@ -117,7 +117,7 @@ export class ProviderLink {
       };
       const keysAt = jwksFile ?? metadata.jwks_uri;
       if (!metadata.issuer || typeof metadata.issuer !== 'string' || typeof keysAt !== 'string') {
-        throw new Error('it has no issuer and jwks_uri, as /.well-known/openid-configuration has');
+        throw new Error('it has no issuer and jwks_uri');
       }
       source = keysAt;
       const text = await (jwksFile ? io.readFile(jwksFile, signal) : this.#get(keysAt));
@@ -129,7 +129,9 @@ export class ProviderLink {
       this.#failure = undefined;
     } catch (error) {
       const cause = error instanceof AggregateError ? error.errors[0] : error;
-      this.#failure = `${source?.slice(0, 300)}: ${messageOf(cause)}`;
+      const isOdd = source === configUrl && !source?.includes('/.well-known/');
+      const hint = isOdd ? ' (a configUrl usually ends in /.well-known/openid-configuration)' : '';
+      this.#failure = `${source?.slice(0, 300)}: ${messageOf(cause)}${hint}`;
     }
   }
 

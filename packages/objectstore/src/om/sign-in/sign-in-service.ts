@@ -124,10 +124,14 @@ export class SignInService {
       return {
         ...provider,
         roleArn: `arn:${provider.origin ? 'minio' : 'aws'}:iam:::role/${roleOf(provider)}`,
-        hasLogin: cached ? 'authorization_endpoint' in cached.metadata : !!provider.configUrl,
-        problem: failure
-          ? outage
-          : work.read((reader) => obstacleOf(reader, row, cached?.metadata.issuer)),
+        hasLogin:
+          !row.isOff &&
+          (cached ? 'authorization_endpoint' in cached.metadata : !!provider.configUrl),
+        presentIssuer: cached?.metadata.issuer,
+        problem:
+          failure && !row.isOff
+            ? outage
+            : work.read((reader) => obstacleOf(reader, row, cached?.metadata.issuer)),
       };
     });
     return { items };
@@ -163,7 +167,7 @@ export class SignInService {
     if (seconds <= most) return await this.#signIn(linked, given, seconds);
     throw refusal(
       'ValidationError',
-      `DurationSeconds must be from ${MIN_SESSION_SECONDS} to ${most}.`,
+      `For this provider, DurationSeconds must be from ${MIN_SESSION_SECONDS} to ${most}.`,
     );
   }
 

@@ -1,10 +1,12 @@
 /** `AssumeRoleWithWebIdentity` on a real store (spec: O-150 to O-150c). */
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, test } from 'node:test';
 import { inflateRawSync } from 'node:zlib';
 import { STS } from '@aws-sdk/client-sts';
 import { UnsecuredJWT } from 'jose';
+import { reviewStoredProviders } from '../../cli/node/minio-providers.js';
 import { ARN, keyPolicy, variable } from '../../model/access/policies.test-support.js';
 import { startObjectStore } from '../../node/embedded.js';
 import { HttpClient, outcome } from '../../s3/test/http-client.test-support.js';
@@ -269,4 +271,34 @@ test('a user expires with its last session, and its service accounts pause', asy
   assert.match((await account.client.send('GET', '/')).text, /paused until its user signs in/);
   await assume({ sub: 'owner', c: 'readwrite' }, 'old');
   assert.equal(await put(account), '200');
+});
+
+test('a comma in the name of a group names no policy', async () => {
+  const namesOf = async (groups) =>
+    (
+      await om.call('explainToken', {
+        token: await idp.sign({ sub: 'comma', groups }),
+        roleArn: 'staff',
+      })
+    ).policyNames;
+  assert.deepEqual(
+    [await namesOf(['a, readonly']), await namesOf('a, readonly')],
+    [[], ['readonly']],
+  );
+});
+
+test("MinIO's switch ends sessions and sign-ins, and keeps the keys", async (t) => {
+  await declare({ name: 'moved', claim: 'groups', origin: 'import' });
+  const signIn = () => assume({ sub: 'one', groups: 'readwrite' }, 'moved');
+  const [session, account] = [await signIn(), await accountOf('oidc:moved:one')];
+  t.after(() => delete process.env.MINIO_IDENTITY_OPENID_ENABLE_moved);
+  for (const [value, expected] of [
+    ['off', DENIED],
+    ['on', '200'],
+  ]) {
+    process.env.MINIO_IDENTITY_OPENID_ENABLE_moved = value;
+    await reviewStoredProviders(om, [], { log() {} });
+    await signIn();
+    assert.deepEqual([await put(session), await put(account)], [ENDED, expected]);
+  }
 });

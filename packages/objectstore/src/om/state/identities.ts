@@ -87,10 +87,14 @@ export function countNamed(tx: Transaction, kind: keyof typeof MAX_NAMED, delta:
 }
 
 /** Otherwise they would get the rights of a later key with their parent's id. */
-export async function removeServiceAccounts(tx: Transaction, parentId: string): Promise<void> {
+export async function removeServiceAccounts(
+  tx: Transaction,
+  parentId: string,
+): Promise<AccessKeyRow[]> {
   const accounts = (await allKeys(tx)).filter((key) => key.parentId === parentId);
   for (const { id } of accounts) tx.delete(ACCESS_KEYS, id);
   addCount(tx, 'accessKeys', -accounts.length);
+  return accounts;
 }
 
 /** The level below which a gateway would give the key other rights than it has. */
@@ -141,7 +145,7 @@ function suspensionOf(
   policies: readonly NamedPolicy[],
 ): string | undefined {
   const key = keys.find(({ isDisabled }) => isDisabled);
-  if (key !== undefined) return `The access key ${key.id} is disabled. Enable it with mc admin.`;
+  if (key !== undefined) return `The access key ${key.id} is disabled. Ask an administrator.`;
   const group = groups.find(({ isDisabled }) => isDisabled);
   if (group !== undefined) {
     return `The group ${quoted(group.name)} is disabled. Enable it, or take the user out of it.`;

@@ -55,6 +55,12 @@ export function obstacleOf(
   issuer: string | undefined,
 ): { what: string; next: string } | undefined {
   const { name, policies } = row.provider;
+  if (row.isOff) {
+    return {
+      what: `The provider ${name} is turned off`,
+      next: 'Set its variable ENABLE to on, or remove it with `idp remove`',
+    };
+  }
   if (issuer !== undefined && (row.issuer ?? issuer) !== issuer) {
     return {
       what:

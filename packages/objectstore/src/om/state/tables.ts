@@ -163,6 +163,7 @@ export interface ProviderRow {
   readonly revision: number;
   /** The one that its users have come from. */
   readonly issuer?: string | undefined;
+  readonly isOff?: boolean;
 }
 
 export interface StoreKeyRow {
@@ -263,6 +264,8 @@ export const POLICIES = residentTable<NamedPolicy>('policy');
 export const GROUPS = residentTable<Group>('group');
 /** By name, from level 4 on. */
 export const PROVIDERS = residentTable<ProviderRow>('idp');
+/** From level 4. The user of each key that was revoked with its user (spec: O-120c). */
+export const FORMER_ACCOUNTS = residentTable<string>('fac');
 /** How many there are of each kind of `MAX_NAMED`. */
 export const NAMED_COUNTS = residentTable<number>('named');
 /** The store keys, oldest first, under the empty key. */

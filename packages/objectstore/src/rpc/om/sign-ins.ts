@@ -34,6 +34,7 @@ export interface SignInCommands {
   removeProvider(args: { name: string }): Empty;
   /** Says that the subjects of this issuer are the users whom the provider has had so far. */
   acceptIssuer(args: { name: string; issuer: string }): Empty;
+  switchProvider(args: { name: string; isOff: boolean }): Empty;
   /** Without `serial`, the user has no policy and gets no session. */
   recordSignIn(args: SignIn): { id: string; serial?: number };
   /** Keeps the caller's user until a further session ends, or ends its sessions in the console. */
@@ -48,6 +49,8 @@ export interface ProviderStatus extends Omit<Provider, 'clientSecret'> {
   readonly roleArn: string;
   /** Whether the console has a button for it. */
   readonly hasLogin: boolean;
+  /** The issuer that it last named. */
+  readonly presentIssuer?: string | undefined;
   /** What keeps users from signing in, or soon will. */
   readonly problem?: { readonly what: string; readonly next: string } | undefined;
 }
