@@ -13,6 +13,14 @@ const PARTS = [
   ['ozone', "Ports for Ozone's clients", 'ozone'],
   ['transfer', 'Transfers of clients and gateways', 'client'],
 ];
+/** They come first, and not again under their parts. */
+const COMMON = `om.deletionGraceMs om.lifecycleIntervalMs om.backupIntervalMs om.abandonedUploadMs
+  om.signInKeysMs scm.staleAfterMs scm.deadAfterMs scm.allowsLessProtection
+  scm.balanceThresholdPercent scm.balanceBytesPerSecond datanode.diskCapacityBytes
+  datanode.diskReserveBytes datanode.diskTimeoutMs datanode.scrubIntervalMs
+  datanode.syncBytesPerSecond s3.idleTimeoutMs s3.maxConnections s3.threads
+  transfer.uploadMemoryBytes transfer.downloadMemoryBytes`.split(/\s+/).map((name) => code(name));
+const isCommon = ([name]) => COMMON.includes(name);
 const FIELD = /^ {2}\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n {2}readonly (\w+)\??:/gm;
 const TIMES = [
   ['d', 86_400_000],
@@ -43,7 +51,7 @@ function defaultText(name, value) {
 }
 
 export function settingsPage(root, modules) {
-  const sections = PARTS.map(([prefix, title, folder]) => {
+  const parts = PARTS.map(([prefix, title, folder]) => {
     const path = `${folder}/settings.ts`;
     const source = readFileSync(join(root, STORE_SOURCES, path), 'utf8');
     const comments = new Map([...source.matchAll(FIELD)].map(([, text, name]) => [name, text]));
@@ -58,7 +66,12 @@ export function settingsPage(root, modules) {
         .trim();
       return [code(`${prefix}.${name}`), defaultText(name, value), meaning];
     });
-    return [`## ${title}`, table(['setting', 'default', 'meaning'], rows)];
+    return { title, rows };
   });
+  const section = (title, rows) => [`## ${title}`, table(['setting', 'default', 'meaning'], rows)];
+  const sections = [
+    section('Those that an operator may need', parts.flatMap(({ rows }) => rows.filter(isCommon))),
+    ...parts.map(({ title, rows }) => section(title, rows.filter((row) => !isCommon(row)))),
+  ];
   return page(head('Object store settings', 'the sources'), INTRODUCTION, sections);
 }
