@@ -15,7 +15,9 @@ import {
  * besides your own, and must not keep or change what it is given.
  */
 export interface Codec {
+  /** Turns a value into bytes, for the log, a snapshot or a reply. */
   encode(value: unknown): Uint8Array;
+  /** Returns the value that `encode` was given. */
   decode(bytes: Uint8Array): unknown;
 }
 

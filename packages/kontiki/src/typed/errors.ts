@@ -7,6 +7,7 @@ import { KontikiError } from '../common/errors.js';
  * What to do: use plain objects, arrays, Map, Set, Date, Uint8Array and primitives.
  */
 export class UnsupportedValueError extends KontikiError {
+  /** Identifies this kind of error in every release. */
   readonly code = 'KONTIKI_UNSUPPORTED_VALUE';
 }
 
@@ -17,6 +18,7 @@ export class UnsupportedValueError extends KontikiError {
  * What to do: correct the input; the message names the fields.
  */
 export class InvalidInputError extends KontikiError {
+  /** Identifies this kind of error in every release. */
   readonly code = 'KONTIKI_INVALID_INPUT';
 }
 
@@ -28,6 +30,7 @@ export class InvalidInputError extends KontikiError {
  * What to do: upgrade all servers before the clients that use a new command.
  */
 export class UnknownCommandError extends KontikiError {
+  /** Identifies this kind of error in every release. */
   readonly code = 'KONTIKI_UNKNOWN_COMMAND';
 }
 
@@ -39,6 +42,7 @@ export class UnknownCommandError extends KontikiError {
  * `previous`, or call again.
  */
 export class StateVersionError extends KontikiError {
+  /** Identifies this kind of error in every release. */
   readonly code = 'KONTIKI_STATE_VERSION';
 }
 
@@ -49,6 +53,7 @@ export class StateVersionError extends KontikiError {
  * What to do: correct the input or the statement; `sqliteCode` names the kind of error.
  */
 export class SqlError extends KontikiError {
+  /** Identifies this kind of error in every release. */
   readonly code = 'KONTIKI_SQL';
   /** Such as `SQLITE_CONSTRAINT_UNIQUE`. It is the same with both drivers. */
   readonly sqliteCode: string;
@@ -66,6 +71,7 @@ export class SqlError extends KontikiError {
  * What to do: follow the message, which names what to use instead.
  */
 export class UnsupportedSqlError extends KontikiError {
+  /** Identifies this kind of error in every release. */
   readonly code = 'KONTIKI_UNSUPPORTED_SQL';
 }
 
@@ -76,6 +82,7 @@ export class UnsupportedSqlError extends KontikiError {
  * What to do: check that a majority of the servers is running, or raise `timeoutMs`.
  */
 export class CallTimeoutError extends KontikiError {
+  /** Identifies this kind of error in every release. */
   readonly code = 'KONTIKI_CALL_TIMEOUT';
 }
 
@@ -84,5 +91,6 @@ export class CallTimeoutError extends KontikiError {
  * other enumerable properties. The state is unchanged.
  */
 export class CommandError extends Error {
+  /** The `code` of the error that the state machine has thrown, if it had one. */
   declare readonly code?: string | number;
 }

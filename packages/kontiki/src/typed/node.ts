@@ -40,7 +40,9 @@ export interface NodeOptions
 
 /** A running server of a typed state machine. */
 export interface RaftNode extends AsyncDisposable {
+  /** This node's name among the peers. */
   readonly id: RaftPeerId;
+  /** The group of which this node is a member. */
   readonly groupId: RaftGroupId;
   /** The address to pass to `connect`. */
   readonly address: string;

@@ -41,6 +41,7 @@ export type SchemaResult<Output> =
 
 /** A validator that implements Standard Schema, as those of Zod, Valibot and ArkType do. */
 export interface StandardSchema<Input = unknown, Output = unknown> {
+  /** What libraries such as Zod and Valibot put on each schema. */
   readonly '~standard': {
     readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
     readonly types?: { readonly input: Input; readonly output: Output } | undefined;
@@ -89,7 +90,9 @@ export type CallsOf<Handlers, Validators> = {
 export interface StateMachineSpec<State, C, Q, Validators, OldState> {
   /** Creates the state of a new group: an object, an array, a Map or a Set of plain data. */
   readonly initial: () => State;
+  /** The calls that change the state. Every member runs each, so they must be deterministic. */
   readonly commands: C;
+  /** The calls that only read the state. They are not logged. */
   readonly queries?: Q;
   /** Validates inputs on the server. A command's input is validated before it is logged. */
   readonly schemas?: Validators;
@@ -107,13 +110,17 @@ export interface StateMachineSpec<State, C, Q, Validators, OldState> {
 
 /** What `StateMachineDefinition.create` takes. The contexts of the test kit fit. */
 export interface TypedMachineOptions {
+  /** Where snapshots are written. Default: this machine's. */
   readonly fileSystem?: VirtualFileSystem;
+  /** Gets the state machine's log lines. */
   readonly logger?: Logger;
 }
 
 /** The result of `defineStateMachine`: pass it to `startNode` and `connect`. */
 export interface StateMachineDefinition<State = unknown, Calls = unknown> {
+  /** The version of the state's shape. */
   readonly version: number;
+  /** Returns the state of a new group. */
   readonly initial: () => State;
   /** Creates a state machine for `RaftServer`, the test kit or the simulator. */
   readonly create: (options?: TypedMachineOptions) => StateMachine;

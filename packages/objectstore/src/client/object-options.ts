@@ -18,6 +18,7 @@ import { isEventPattern } from './keys/listening.js';
 import type { TransferSettings } from './settings.js';
 
 export interface Abortable {
+  /** Ends the call early. A change may have been made all the same. */
   readonly signal?: AbortSignal | undefined;
 }
 export const ABORTABLE = { signal };
@@ -31,9 +32,11 @@ export interface ConnectOptions extends Abortable {
   readonly connectTimeoutMs?: number | undefined;
   /** For each call to the OM or the SCM, with its retries. Default: 45,000. */
   readonly timeoutMs?: number | undefined;
+  /** Sizes, memory and retries of uploads and downloads. */
   readonly transfer?: Partial<TransferSettings> | undefined;
   /** Settings of the Raft clients that write to the datanodes. */
   readonly raft?: RaftOptions | undefined;
+  /** Gets the client's log lines. */
   readonly logger?: Logger | undefined;
 }
 export const CONNECT_OPTIONS = {
@@ -70,8 +73,11 @@ export interface Progress {
 }
 
 export interface PutOptions extends Abortable {
+  /** S3 serves the object with this `Content-Type`. */
   readonly contentType?: string | undefined;
+  /** S3's `x-amz-meta-*`, without that prefix. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
+  /** S3's tags, which policies and lifecycle rules can read. */
   readonly tags?: Readonly<Record<string, string>> | undefined;
   /** Writes only if the key has this entity tag; otherwise `PreconditionFailed`. */
   readonly ifMatch?: string | undefined;
@@ -81,6 +87,7 @@ export interface PutOptions extends Abortable {
   readonly encrypt?: boolean | undefined;
   /** The size of a stream. It is shown in the progress, and a stream of another size fails. */
   readonly size?: number | undefined;
+  /** Called as bytes are sent. */
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 /** The entries of a Map or of Headers are no properties, and would be lost. */
@@ -106,6 +113,7 @@ export const PUT_OPTIONS = {
 };
 
 export interface VersionOptions extends Abortable {
+  /** One version of the key. Without it, the call concerns the current one. */
   readonly versionId?: string | undefined;
 }
 export const VERSION_OPTIONS = { signal, versionId: filledText };
@@ -115,6 +123,7 @@ export interface GetOptions extends VersionOptions {
   readonly start?: number | undefined;
   /** The last byte, inclusive as in `fs.createReadStream`. Default: the last of the key. */
   readonly end?: number | undefined;
+  /** Called as bytes arrive. */
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 export const GET_OPTIONS = { ...VERSION_OPTIONS, start: whole, end: whole, onProgress: callback };
@@ -128,11 +137,13 @@ export interface DeleteOptions extends VersionOptions {
 export const DELETE_OPTIONS = { ...VERSION_OPTIONS, recursive: flag, bypassGovernance: flag };
 
 export interface RenameOptions extends Abortable {
+  /** Replaces a key that has the new name. */
   readonly overwrite?: boolean | undefined;
 }
 export const RENAME_OPTIONS = { signal, overwrite: flag };
 
 export interface ListOptions extends Abortable {
+  /** Only the keys that begin with this. */
   readonly prefix?: string | undefined;
   /** Keys that have it after the prefix are rolled up into one entry with `isPrefix`. */
   readonly delimiter?: string | undefined;
@@ -142,7 +153,9 @@ export interface ListOptions extends Abortable {
 export const LIST_OPTIONS = { signal, prefix: text, delimiter: text, after: text };
 
 export interface UpdateBucketOptions extends Abortable {
+  /** The settings to replace. All others stay. */
   readonly set?: BucketSettings | undefined;
+  /** The settings to remove. */
   readonly unset?: readonly (keyof BucketSettings)[] | undefined;
 }
 const SETTING_NAMES: readonly (keyof BucketSettings)[] = [
@@ -174,7 +187,9 @@ export const UPDATE_BUCKET_OPTIONS = {
 export interface WatchOptions extends Abortable {
   /** Names such as `s3:ObjectCreated:*`. Default: all. */
   readonly events?: readonly string[] | undefined;
+  /** Only the keys that begin with this. */
   readonly prefix?: string | undefined;
+  /** Only the keys that end with this. */
   readonly suffix?: string | undefined;
 }
 export const WATCH_OPTIONS = {

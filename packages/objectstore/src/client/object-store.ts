@@ -119,16 +119,19 @@ export class ObjectStore implements AsyncDisposable {
     }
   }
 
+  /** Creates a volume, which holds buckets for Ozone's clients. */
   async createVolume(volume: string, options: Abortable = {}): Promise<void> {
     checkOptions('createVolume', options, ABORTABLE);
     await this.#om.call('createVolume', { volume, owner: this.#user }, options);
   }
 
+  /** Deletes a volume that has no buckets. */
   async deleteVolume(volume: string, options: Abortable = {}): Promise<void> {
     checkOptions('deleteVolume', options, ABORTABLE);
     await this.#om.call('deleteVolume', { volume }, options);
   }
 
+  /** All volumes, with that of S3. */
   async listVolumes(options: Abortable = {}): Promise<VolumeInfo[]> {
     checkOptions('listVolumes', options, ABORTABLE);
     return await allPages((last: VolumeInfo | undefined) =>
@@ -140,11 +143,13 @@ export class ObjectStore implements AsyncDisposable {
     );
   }
 
+  /** Creates a bucket, and returns it with its settings. */
   async createBucket(bucket: string, options: CreateBucketOptions = {}): Promise<BucketInfo> {
     checkOptions('createBucket', options, CREATE_BUCKET_OPTIONS);
     return await createBucket(this.#cluster, this.#user, bucket, options);
   }
 
+  /** The settings and the usage of a bucket. */
   async getBucket(bucket: string, options: Abortable = {}): Promise<BucketInfo> {
     checkOptions('getBucket', options, ABORTABLE);
     return await this.#om.call('getBucket', parseBucket(bucket), options);
@@ -183,6 +188,7 @@ export class ObjectStore implements AsyncDisposable {
     await this.#om.call('deleteBucket', parseBucket(bucket), options);
   }
 
+  /** The buckets of a volume, by default those that S3 serves. */
   async listBuckets(volume = S3_VOLUME, options: Abortable = {}): Promise<BucketInfo[]> {
     checkOptions('listBuckets', options, ABORTABLE);
     return await allPages((last: BucketInfo | undefined) => {
@@ -304,10 +310,12 @@ export class ObjectStore implements AsyncDisposable {
     yield* listKeys(this.#om, bucket, options);
   }
 
+  /** Closes the client's connections. The store goes on. */
   close(): Promise<void> {
     return this.#release();
   }
 
+  /** The same as `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

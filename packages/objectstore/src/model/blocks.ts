@@ -32,6 +32,7 @@ export interface Pipeline {
 }
 
 export interface BlockId {
+  /** The container that holds the block. */
   readonly containerId: number;
   /** Unique in the cluster, and never reused. */
   readonly localId: number;
@@ -44,6 +45,7 @@ export interface AllocatedBlock extends BlockId {
 
 /** A committed block, of which a key uses the first `length` bytes. */
 export interface BlockRef extends BlockId {
+  /** In bytes. */
   readonly length: number;
   /** The index of the log entry that committed these bytes. */
   readonly commitSequenceId: number;

@@ -67,7 +67,9 @@ export type ErrorDetails = Readonly<Record<string, string | number | boolean>>;
 export class StoreError extends KontikiError {
   /** `KONTIKI_STORE_` and the reason in upper case, such as `KONTIKI_STORE_NO_SUCH_KEY`. */
   readonly code: string;
+  /** What has failed, such as `NoSuchKey`. Test it with `isStoreError`. */
   readonly reason: Reason;
+  /** Further facts about the failure, for programs. */
   readonly details: ErrorDetails;
 
   constructor(

@@ -24,13 +24,17 @@ export function isImportedVersionId(text: string): boolean {
 export type Pairs = readonly (readonly [name: string, value: string])[];
 
 export interface Quota {
+  /** The most bytes. Absent for no limit. */
   readonly bytes?: number;
+  /** The most keys. Absent for no limit. */
   readonly keys?: number;
 }
 
 /** An entry of one of Ozone's ACLs. They are stored, and not enforced. */
 export interface AclEntry {
+  /** What kind of caller `name` stands for. */
   readonly type: 'user' | 'group' | 'world' | 'anonymous' | 'ip';
+  /** The user, the group or the address. */
   readonly name: string;
   /** From bit 0: read, write, create, list, delete, read the ACL, write the ACL, all, none. */
   readonly rights: number;
@@ -49,22 +53,30 @@ export function aclEntriesOf({
 }
 
 export interface VolumeInfo {
+  /** Unique in the store. */
   readonly name: string;
+  /** Ozone's object id. */
   readonly id: number;
+  /** The name of a user. */
   readonly owner: string;
+  /** When it was created, in milliseconds since the epoch. */
   readonly createdMs: number;
+  /** What Ozone's clients have attached to it. */
   readonly metadata: Pairs;
   /** Here `keys` limits the number of buckets, as in Ozone. */
   readonly quota: Quota;
   /** The first owner. Present, with `modifiedMs`, once the owner or the quota was changed. */
   readonly creator?: string;
+  /** When its owner or its quota was last changed. */
   readonly modifiedMs?: number;
   /** Absent while it only gives the owner all rights. */
   readonly acl?: readonly AclEntry[];
 }
 
 export interface BucketName {
+  /** It is `s3v` for the buckets that S3 serves. */
   readonly volume: string;
+  /** The name within the volume. */
   readonly bucket: string;
 }
 
@@ -85,17 +97,26 @@ export interface BucketLink {
 export type BucketLayout = 'flat' | 'directories';
 
 export interface CorsRule {
+  /** A label of your choice. */
   readonly id?: string;
+  /** Each may have one `*`. */
   readonly allowedOrigins: readonly string[];
+  /** Such as `GET` and `PUT`. */
   readonly allowedMethods: readonly string[];
+  /** The headers that a request may have. */
   readonly allowedHeaders: readonly string[];
+  /** The headers of a reply that the page may read. */
   readonly exposeHeaders: readonly string[];
+  /** How long a browser may keep the reply to a preflight. */
   readonly maxAgeSeconds?: number;
 }
 
 export interface LifecycleRule {
+  /** Unique among the bucket's rules. */
   readonly id: string;
+  /** A disabled rule is stored, and does nothing. */
   readonly isEnabled: boolean;
+  /** An object must meet all of these conditions. */
   readonly filter: {
     /** How the rule was written, so that it can be returned in the same form. */
     readonly form: 'prefix' | 'filter' | 'and';
@@ -104,6 +125,7 @@ export interface LifecycleRule {
     readonly sizeGreaterThan?: number;
     readonly sizeLessThan?: number;
   };
+  /** When the current version is deleted. */
   readonly expiration?: {
     readonly days?: number;
     readonly dateMs?: number;
@@ -111,6 +133,7 @@ export interface LifecycleRule {
   };
   /** With `newerVersions`, `days` may be 0: the other versions go at the next midnight. */
   readonly noncurrentExpiration?: { readonly days: number; readonly newerVersions?: number };
+  /** The age at which an unfinished multipart upload is removed. */
   readonly abortUploadsAfterDays?: number;
 }
 
@@ -118,15 +141,22 @@ export type Permission = 'READ' | 'WRITE' | 'READ_ACP' | 'WRITE_ACP' | 'FULL_CON
 
 /** An entry of an ACL. It has either a user or a group. */
 export interface Grant {
+  /** The name of a user. */
   readonly user?: string;
+  /** One of Amazon's fixed groups. */
   readonly group?: 'AllUsers' | 'AuthenticatedUsers' | 'LogDelivery';
+  /** What the user or the group may do. */
   readonly permission: Permission;
 }
 
 export interface PublicAccessBlock {
+  /** Refuses new public ACLs. */
   readonly blockPublicAcls: boolean;
+  /** Existing public ACLs have no effect. */
   readonly ignorePublicAcls: boolean;
+  /** Refuses a new public policy. */
   readonly blockPublicPolicy: boolean;
+  /** An existing public policy gives the public no access. */
   readonly restrictPublicBuckets: boolean;
 }
 
@@ -137,7 +167,9 @@ export type RetentionMode = 'GOVERNANCE' | 'COMPLIANCE';
 
 /** What keeps a version from being removed. */
 export interface ObjectLock {
+  /** It keeps the version until `untilMs`. */
   readonly retention?: { readonly mode: RetentionMode; readonly untilMs: number };
+  /** It keeps the version until somebody lifts it. */
   readonly hasLegalHold?: boolean;
 }
 
@@ -145,16 +177,21 @@ export interface ObjectLock {
 export interface KmsEncryption {
   /** A name of the master key, as the request or the bucket's default spelled it. */
   readonly keyId: string;
+  /** Whether S3's bucket key was asked for. */
   readonly hasBucketKey?: boolean;
 }
 
 /** Sends some events of a bucket to a webhook. */
 export interface NotificationRule {
+  /** The label of the rule. */
   readonly id: string;
+  /** The name of the webhook. */
   readonly webhook: string;
   /** Such as `s3:ObjectCreated:*`. */
   readonly events: readonly string[];
+  /** Only the keys that begin with this. */
   readonly prefix?: string;
+  /** Only the keys that end with this. */
   readonly suffix?: string;
   /** How S3 was told of the webhook, so that the rule can be returned in the same form. */
   readonly target?: readonly [element: 'Queue' | 'Topic' | 'CloudFunction', arn: string];
@@ -166,9 +203,13 @@ export interface BucketSettings {
   readonly versioning?: 'enabled' | 'suspended';
   /** Anyone may list the bucket. */
   readonly isPublic?: boolean;
+  /** S3's tags of the bucket. */
   readonly tags?: Pairs;
+  /** Which web pages of other origins may call it over S3. */
   readonly cors?: readonly CorsRule[];
+  /** Rules that remove old objects, versions and uploads. */
   readonly lifecycle?: readonly LifecycleRule[];
+  /** Writes beyond it are refused. */
   readonly quota?: Quota;
   /**
    * With `BucketOwnerPreferred`, the ACL `bucket-owner-full-control` gives an object away. With
@@ -179,6 +220,7 @@ export interface BucketSettings {
   readonly grants?: readonly Grant[];
   /** In Amazon's language, as JSON. */
   readonly policy?: string;
+  /** Keeps ACLs and the policy from making it public. */
   readonly publicAccessBlock?: PublicAccessBlock;
   /** It needs versioning, and cannot be unset again. A default retention has days or years. */
   readonly objectLock?: {
@@ -196,6 +238,7 @@ export interface BucketSettings {
     readonly keyId?: string;
     readonly hasBucketKey?: boolean;
   };
+  /** Which of its events go to which webhooks. */
   readonly notifications?: readonly NotificationRule[];
   /** How new objects are stored, in place of the cluster's policy. A change moves no data. */
   readonly redundancy?: Redundancy;
@@ -204,17 +247,25 @@ export interface BucketSettings {
 }
 
 export interface BucketInfo extends BucketSettings {
+  /** It is `s3v` for the buckets that S3 serves. */
   readonly volume: string;
+  /** Unique in its volume. */
   readonly name: string;
   /** Differs from that of an earlier bucket with the same name. */
   readonly id: number;
+  /** It is chosen at the creation, and cannot change. */
   readonly layout: BucketLayout;
+  /** The user whose access keys may use it without a policy. */
   readonly owner: string;
+  /** When it was created, in milliseconds since the epoch. */
   readonly createdMs: number;
   /** S3's location constraint. */
   readonly location?: string;
+  /** What Ozone's clients have attached to it. */
   readonly metadata: Pairs;
+  /** What counts against `quota.bytes`. */
   readonly usedBytes: number;
+  /** What counts against `quota.keys`. */
   readonly keyCount: number;
   /** Absent if it has no snapshots. */
   readonly snapshotCount?: number;
@@ -230,8 +281,11 @@ export type ChecksumType = 'FULL_OBJECT' | 'COMPOSITE';
 
 /** An S3 checksum, as its header has it: base64, and `-count` after a composite one. */
 export interface ObjectChecksum {
+  /** The function that has computed it. */
   readonly algorithm: ChecksumAlgorithm;
+  /** Whether it is of all bytes, or of the checksums of the parts. */
   readonly type: ChecksumType;
+  /** As in S3's header. */
   readonly value: string;
 }
 
@@ -241,6 +295,7 @@ export interface KeyAttributes {
   readonly headers?: Pairs;
   /** S3's `x-amz-meta-*` without that prefix; Ozone's key metadata. */
   readonly metadata?: Pairs;
+  /** S3's tags, which policies and lifecycle rules can read. */
   readonly tags?: Pairs;
   /** Anyone may read the key. */
   readonly isPublic?: boolean;
@@ -252,30 +307,43 @@ export interface KeyAttributes {
 export interface KeySummary {
   /** In a bucket of directories, the path without a slash at either end. */
   readonly key: string;
+  /** In bytes. */
   readonly size: number;
   /** Without quotes. The MD5 in hex if the writer gave one; otherwise stable and opaque. */
   readonly etag: string;
+  /** When it was written, in milliseconds since the epoch. */
   readonly modifiedMs: number;
+  /** The user who owns this version. */
   readonly owner: string;
+  /** The text `null` if it was written while versioning was not enabled. */
   readonly versionId: string;
+  /** This version has no content, and says that the key was deleted. */
   readonly isDeleteMarker?: true;
+  /** A directory, in a bucket of directories. */
   readonly isDirectory?: true;
   /** The label that an S3 client gave. All objects are stored alike. */
   readonly storageClass?: string;
+  /** S3's additional checksum, if it was stored with one. */
   readonly checksum?: ObjectChecksum;
 }
 
 export interface PartInfo {
+  /** From 1 to 10,000. The object has its parts in this order. */
   readonly partNumber: number;
+  /** In bytes. */
   readonly size: number;
+  /** Identifies the part's content. */
   readonly etag: string;
+  /** When it was written, in milliseconds since the epoch. */
   readonly modifiedMs: number;
+  /** S3's additional checksum, if it was stored with one. */
   readonly checksum?: ObjectChecksum;
 }
 
 export interface KeyInfo extends KeySummary, KeyAttributes {
   /** Identifies this write of the key. */
   readonly objectId: number;
+  /** When it was created, in milliseconds since the epoch. */
   readonly createdMs: number;
   /** The parts of a multipart upload, in order. No block belongs to two parts. */
   readonly parts?: readonly PartInfo[];
@@ -284,6 +352,7 @@ export interface KeyInfo extends KeySummary, KeyAttributes {
    * the caller did not ask for them.
    */
   readonly blocks: readonly BlockRef[];
+  /** Its retention and its legal hold, if it has either. */
   readonly lock?: ObjectLock;
   /** Whose key its bytes are encrypted with: the store's (SSE-S3) or the client's (SSE-C). */
   readonly encryption?: 'store' | 'customer';
@@ -307,12 +376,15 @@ export interface MultipartUploadInfo {
 
 /** A credential for S3 and the console. */
 export interface AccessKey {
+  /** What S3 clients call the access key id. */
   readonly id: string;
+  /** What S3 clients call the secret access key. */
   readonly secret: string;
   /** Owns the buckets that the key creates. */
   readonly user: string;
   /** May use every bucket, and manage access keys and the cluster in the console. */
   readonly isAdmin?: boolean;
+  /** It may change nothing, whatever its policies allow. */
   readonly isReadOnly?: boolean;
   /** If present, the only buckets that the key may use. */
   readonly buckets?: readonly string[];
@@ -324,6 +396,7 @@ export interface AccessKey {
   readonly policyNames?: readonly string[];
   /** It has the named policies of these groups too. */
   readonly groups?: readonly string[];
+  /** It and its service accounts may do nothing. */
   readonly isDisabled?: boolean;
   /** Of a service account: the key whose rights it has, and with which it is revoked. */
   readonly parentId?: string;
@@ -331,8 +404,11 @@ export interface AccessKey {
   readonly limitPolicy?: string;
   /** Of a service account. */
   readonly expiresMs?: number;
+  /** A label for people, which need not be unique. */
   readonly name?: string;
+  /** Free text about a service account. */
   readonly description?: string;
+  /** When it was created, in milliseconds since the epoch. */
   readonly createdMs: number;
   /** Of the user of an OpenID provider, who acts only through sessions and service accounts. */
   readonly signIn?: {

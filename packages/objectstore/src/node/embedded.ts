@@ -28,12 +28,17 @@ export interface S3ClientConfig {
 
 /** A single node in this process. */
 export interface EmbeddedStore extends AsyncDisposable {
+  /** The URL of S3. */
   readonly endpoint: string;
+  /** For `new S3Client(config)` of Amazon's SDK. */
   readonly config: S3ClientConfig;
   /** The same as environment variables, for child processes. */
   readonly env: Readonly<Record<string, string>>;
+  /** Reaches the store without a gateway, and with full control. */
   readonly client: ObjectStore;
+  /** The node that runs the store. */
   readonly node: StoreNode;
+  /** Stops the store, and removes its directory if that was temporary. */
   close(): Promise<void>;
 }
 

@@ -6,7 +6,9 @@ import { allPages, PAGE_SIZE } from '../pages.js';
 const ID_CHARACTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
 export interface Credentials {
+  /** What S3 clients call the access key id. */
   readonly id: string;
+  /** What S3 clients call the secret access key. */
   readonly secret: string;
 }
 

@@ -20,12 +20,17 @@ import type { DeclaredWebhook } from './declared-webhooks.js';
 
 /** A policy is a document, or the name of one in `policies` or of one that the store has. */
 export interface Declarations {
+  /** Documents in Amazon's language, by the names that the other parts use. */
   readonly policies?: Readonly<Record<string, object>> | undefined;
+  /** Receivers of events, which the buckets' `notifications` name. */
   readonly webhooks?: readonly DeclaredWebhook[] | undefined;
+  /** Buckets of S3, with their settings. */
   readonly buckets?: readonly DeclaredBucket[] | undefined;
+  /** Access keys, with their limits. */
   readonly keys?: readonly DeclaredKey[] | undefined;
   /** With any of these three, the `policies` that are not for buckets become named policies. */
   readonly users?: readonly DeclaredUser[] | undefined;
+  /** Groups of users, with their named policies. */
   readonly groups?: readonly DeclaredGroup[] | undefined;
   /** Each replaces the stored one of its name as a whole. */
   readonly providers?: readonly Provider[] | undefined;
@@ -33,30 +38,43 @@ export interface Declarations {
 
 /** A limit that is left out stays as it is. `false` and `all` remove one. */
 export interface DeclaredKey {
+  /** What S3 clients call the access key id. */
   readonly id: string;
+  /** What S3 clients call the secret access key. */
   readonly secret: string;
   /** Default: the id. */
   readonly user?: string | undefined;
+  /** It may use every user's buckets, and administer the store in the console. */
   readonly admin?: boolean | undefined;
+  /** Limits it to reading. `false` removes that limit. */
   readonly readOnly?: boolean | undefined;
+  /** The only buckets that it may use. `all` removes that limit. */
   readonly buckets?: readonly string[] | 'all' | undefined;
+  /** A document or the name of one. `false` removes it. */
   readonly policy?: string | object | false | undefined;
 }
 
 /** A setting that is left out stays as it is, and so does a part of one. `false` removes a part. */
 export interface DeclaredBucket {
+  /** It is created if it is missing. */
   readonly name: string;
   /** Default: `admin`. */
   readonly owner?: string | undefined;
+  /** Whether overwritten and deleted objects are kept as versions. */
   readonly versioning?: boolean | undefined;
+  /** Encrypts every new object. It needs a master key. */
   readonly encrypted?: boolean | undefined;
+  /** Enables object lock, which cannot be undone. */
   readonly objectLock?: {
     readonly defaultRetention?:
       | { readonly mode: RetentionMode; readonly days?: number; readonly years?: number }
       | false;
   };
+  /** Limits its bytes and its keys. `false` removes a limit. */
   readonly quota?: { readonly bytes?: number | false; readonly keys?: number | false };
+  /** A document, a name in `policies`, or `download`. */
   readonly policy?: string | object | undefined;
+  /** Which of its events go to which webhooks. */
   readonly notifications?:
     | readonly { webhook: string; events: readonly string[]; prefix?: string; suffix?: string }[]
     | undefined;

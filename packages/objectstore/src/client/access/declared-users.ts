@@ -9,6 +9,7 @@ import { findStoredKey } from './replaced-keys.js';
 
 /** What is left out stays as it is. */
 export interface DeclaredGroup {
+  /** It is created if it is missing. */
   readonly name: string;
   /** The names of all its policies. */
   readonly policies?: readonly string[] | undefined;

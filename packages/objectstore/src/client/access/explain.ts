@@ -22,7 +22,9 @@ export interface AccessQuestion {
   readonly accessKeyId?: string | undefined;
   /** Such as `s3:GetObject` or `admin:CreateUser`. */
   readonly action: string;
+  /** Left out for an action on the whole store. */
   readonly bucket?: string | undefined;
+  /** The object's key, for an action on an object. */
   readonly key?: string | undefined;
   /**
    * Condition keys of the request, such as `aws:SourceIp`. By default the time is the present,

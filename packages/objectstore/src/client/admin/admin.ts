@@ -54,8 +54,11 @@ export interface AccessKeyOptions {
   readonly user: string;
   /** Default: generated. */
   readonly id?: string | undefined;
+  /** Default: generated. */
   readonly secret?: string | undefined;
+  /** It may use every user's buckets, and administer the store in the console. */
   readonly isAdmin?: boolean | undefined;
+  /** Limits it to reading. */
   readonly isReadOnly?: boolean | undefined;
   /** The only buckets that the key may use. */
   readonly buckets?: readonly string[] | 'all' | undefined;
@@ -138,11 +141,13 @@ export class ClusterAdmin {
     await this.#cluster.scm.call('setFrozen', { isFrozen: true });
   }
 
+  /** Lets the store apply lifecycle rules and free space again. */
   async unfreeze(): Promise<void> {
     await this.#cluster.scm.call('setFrozen', { isFrozen: false });
     await this.#cluster.om.call('setFrozen', { isFrozen: false });
   }
 
+  /** Creates a key for S3 and the console, and returns it with its secret. */
   async createAccessKey(options: AccessKeyOptions): Promise<Omit<AccessKey, 'createdMs'>> {
     const entries = { user: text, id: text, secret: text, isAdmin: flag, isReadOnly: flag };
     checkOptions('createAccessKey', options, {
@@ -180,6 +185,7 @@ export class ClusterAdmin {
     return key;
   }
 
+  /** All access keys, without their secrets. */
   listAccessKeys(): Promise<AccessKeyInfo[]> {
     return allAccessKeys(this.#cluster.om);
   }
@@ -259,6 +265,7 @@ export class ClusterAdmin {
     await this.declare({ webhooks: [webhook] }, options);
   }
 
+  /** All webhooks with their backlogs, without their tokens. */
   async listWebhooks(): Promise<readonly WebhookStatus[]> {
     return (await this.#cluster.om.call('listWebhooks', {})).items;
   }
@@ -362,6 +369,7 @@ export class ClusterAdmin {
     return this.#scrub('getScrub', 'show', options);
   }
 
+  /** Stops a scrub that was started on demand. */
   cancelScrub(options: ScrubOptions = {}): Promise<ScrubReport> {
     return this.#scrub('cancelScrub', 'cancel', options);
   }
@@ -412,6 +420,7 @@ export class ClusterAdmin {
     await scm.call('decommissionNode', { nodeId });
   }
 
+  /** Ends the decommissioning of a node, so that it takes data again. */
   async recommissionNode(node: string): Promise<void> {
     await this.#cluster.scm.call('recommissionNode', { nodeId: (await this.#find(node)).id });
   }

@@ -32,6 +32,7 @@ export class MultipartUpload {
     this.#upload = upload;
   }
 
+  /** S3's upload id. */
   get id(): string {
     return this.#upload.uploadId;
   }
@@ -66,6 +67,7 @@ export class MultipartUpload {
     return await this.#om.call('completeMultipartUpload', { ...this.#upload, parts }, options);
   }
 
+  /** Ends the upload, and frees its parts. */
   async abort(options: Abortable = {}): Promise<void> {
     checkOptions('abort', options, ABORTABLE);
     await this.#om.call('abortMultipartUpload', this.#upload, options);

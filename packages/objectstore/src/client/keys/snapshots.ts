@@ -23,6 +23,7 @@ export interface CreateSnapshotOptions extends Abortable {
 export interface DiffSnapshotOptions extends Abortable {
   /** A later snapshot. Default: the present state of the bucket. */
   readonly to?: string | undefined;
+  /** Only the keys that begin with this. */
   readonly prefix?: string | undefined;
 }
 
@@ -53,6 +54,7 @@ export class BucketSnapshots {
     return await this.#cluster.om.call('createSnapshot', args, { signal: options.signal });
   }
 
+  /** Describes one snapshot, and rejects if there is none of that name. */
   async get(bucket: string, name: string, options: Abortable = {}): Promise<SnapshotInfo> {
     checkOptions('snapshots.get', options, ABORTABLE);
     return await this.#cluster.om.call('getSnapshot', { ...parseBucket(bucket), name }, options);

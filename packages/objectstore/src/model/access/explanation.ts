@@ -23,7 +23,9 @@ import { decideCarriedTags, mayOmitGrants, ownershipOf } from './rights.js';
 import { parseGrantee, policySpellings } from './spellings.js';
 
 export interface AccessExplanation {
+  /** Whether the rules of access let the request pass. */
   readonly isAllowed: boolean;
+  /** The deciding rule, as a sentence. */
   readonly reason: string;
   /** A sentence for each statement of the policies, which says why it applies or does not. */
   readonly statements: readonly string[];

@@ -14,20 +14,25 @@ export const MAX_ATTACHED_CHARACTERS = 256 * 1024;
 
 /** A policy that `mc admin` attaches to users and groups. */
 export interface NamedPolicy {
+  /** By this, users, groups and tokens refer to it. */
   readonly name: string;
   /** JSON, which is read as MinIO reads it. */
   readonly text: string;
   /** A built-in policy has neither time. */
   readonly createdMs?: number;
+  /** When it was last changed, in milliseconds since the epoch. */
   readonly updatedMs?: number;
 }
 
 /** A group of `mc admin`. Its members are the access keys that name it. */
 export interface Group {
+  /** Unique among the groups. */
   readonly name: string;
+  /** The named policies that its members have. */
   readonly policyNames?: readonly string[];
   /** As at MinIO, its members then lose all their rights, and not only those of the group. */
   readonly isDisabled?: boolean;
+  /** When it was last changed, in milliseconds since the epoch. */
   readonly updatedMs: number;
 }
 

@@ -20,6 +20,7 @@ export interface Cipher {
 export interface Webhook {
   /** Buckets name it as `arn:minio:sqs::NAME:webhook`. */
   readonly name: string;
+  /** Where the events are posted. */
   readonly url: string;
   /** The header `Authorization`. A single word is sent after `Bearer`. */
   readonly token?: string | undefined;

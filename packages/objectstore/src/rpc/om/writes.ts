@@ -60,10 +60,15 @@ export interface BlockLease {
 }
 
 export interface Written {
+  /** Identifies the content, as in listings. */
   readonly etag: string;
+  /** In bytes. */
   readonly size: number;
+  /** When it was written, in milliseconds since the epoch. */
   readonly modifiedMs: number;
+  /** The text `null` unless versioning is enabled. */
   readonly versionId: string;
+  /** S3's additional checksum, if it was stored with one. */
   readonly checksum?: ObjectChecksum;
 }
 
