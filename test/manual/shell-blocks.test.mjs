@@ -10,6 +10,8 @@ import { portMover } from './lib/page-ports.mjs';
 import { stepsIn, textOf } from './lib/page-steps.mjs';
 import { followTexts } from './lib/shell-page.mjs';
 
+const skip = process.platform === 'win32' && 'Windows has no bash';
+
 const pages = ['../README.md', ...listFiles(join(REPOSITORY, 'docs'))]
   .filter((path) => path.endsWith('.md'))
   .map((page) => ({ page, steps: stepsIn(textOf(page)) }));
@@ -40,7 +42,9 @@ test('every shell block is run by a test, or is marked with what it needs', () =
   assert.deepEqual(problems, []);
 });
 
-test('a block that no test can run is valid shell, with commands and flags that exist', () => {
+test('a block that no test can run is valid shell, with commands and flags that exist', {
+  skip,
+}, () => {
   const problems = pages.flatMap(({ page, steps }) =>
     steps
       .filter(({ needs }) => needs !== undefined)
@@ -83,7 +87,9 @@ test('ports move in ranges, and other numbers stay', async () => {
   assert.equal(move('6000 -9000 17010 1.7010'), '6000 -9000 17010 1.7010');
 });
 
-test('a page fails at the line of a command that fails, or of output that differs', async (t) => {
+test('a page fails at the line of a command that fails, or of output that differs', {
+  skip,
+}, async (t) => {
   await assert.rejects(follow(t, sh('true'), sh('false\ntrue')), /page\.md:4: a command has/);
   const wrong = follow(t, sh('echo a   b; echo c'), block('text', 'a …\nd'));
   await assert.rejects(wrong, /page\.md:4: not printed:\nd\n/);
@@ -93,28 +99,32 @@ test('a page fails at the line of a command that fails, or of output that differ
   await assert.rejects(follow(t, ...dead), /terminal "a" has failed.*oh/s);
 });
 
-test('terminals, files, repetitions and marked blocks are followed as a reader would', (t) =>
-  // It passes by not throwing: the page checks itself.
-  follow(
-    t,
-    '<!-- file: server.cjs -->',
-    block(
-      'js',
-      "process.on('SIGINT', () => require('fs').writeFileSync('ended', '') ?? process.exit());",
+test(
+  'terminals, files, repetitions and marked blocks are followed as a reader would',
+  { skip },
+  (t) =>
+    // It passes by not throwing: the page checks itself.
+    follow(
+      t,
+      '<!-- file: server.cjs -->',
+      block(
+        'js',
+        "process.on('SIGINT', () => require('fs').writeFileSync('ended', '') ?? process.exit());",
+      ),
+      '<!-- run: echo "console.log(\'ready\'); setInterval(() => {}, 1000)" >> server.cjs -->',
+      '<!-- terminal: server -->',
+      sh('node server.cjs'),
+      sh('test ! -e ended; cat; mkdir -p /mnt/page; test -d mnt/page'),
+      '<!-- output: server -->',
+      block('text', 'ready'),
+      '<!-- stop: server -->',
+      '<!-- status: 1 -->',
+      sh('test ! -e ended'),
+      '<!-- needs: docker -->',
+      sh('false'),
+      block('text', 'never printed'),
+      '<!-- repeat -->',
+      sh('echo >> tries; wc -l < tries'),
+      block('text', '2'),
     ),
-    '<!-- run: echo "console.log(\'ready\'); setInterval(() => {}, 1000)" >> server.cjs -->',
-    '<!-- terminal: server -->',
-    sh('node server.cjs'),
-    sh('test ! -e ended; cat; mkdir -p /mnt/page; test -d mnt/page'),
-    '<!-- output: server -->',
-    block('text', 'ready'),
-    '<!-- stop: server -->',
-    '<!-- status: 1 -->',
-    sh('test ! -e ended'),
-    '<!-- needs: docker -->',
-    sh('false'),
-    block('text', 'never printed'),
-    '<!-- repeat -->',
-    sh('echo >> tries; wc -l < tries'),
-    block('text', '2'),
-  ));
+);

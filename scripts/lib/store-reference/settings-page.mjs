@@ -19,7 +19,9 @@ const COMMON = `om.deletionGraceMs om.lifecycleIntervalMs om.backupIntervalMs om
   scm.balanceThresholdPercent scm.balanceBytesPerSecond datanode.diskCapacityBytes
   datanode.diskReserveBytes datanode.diskTimeoutMs datanode.scrubIntervalMs
   datanode.syncBytesPerSecond s3.idleTimeoutMs s3.maxConnections s3.threads
-  transfer.uploadMemoryBytes transfer.downloadMemoryBytes`.split(/\s+/).map((name) => code(name));
+  transfer.uploadMemoryBytes transfer.downloadMemoryBytes`
+  .split(/\s+/)
+  .map((name) => code(name));
 const isCommon = ([name]) => COMMON.includes(name);
 const FIELD = /^ {2}\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n {2}readonly (\w+)\??:/gm;
 const TIMES = [
@@ -70,8 +72,16 @@ export function settingsPage(root, modules) {
   });
   const section = (title, rows) => [`## ${title}`, table(['setting', 'default', 'meaning'], rows)];
   const sections = [
-    section('Those that an operator may need', parts.flatMap(({ rows }) => rows.filter(isCommon))),
-    ...parts.map(({ title, rows }) => section(title, rows.filter((row) => !isCommon(row)))),
+    section(
+      'Those that an operator may need',
+      parts.flatMap(({ rows }) => rows.filter(isCommon)),
+    ),
+    ...parts.map(({ title, rows }) =>
+      section(
+        title,
+        rows.filter((row) => !isCommon(row)),
+      ),
+    ),
   ];
   return page(head('Object store settings', 'the sources'), INTRODUCTION, sections);
 }

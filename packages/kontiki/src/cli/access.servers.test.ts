@@ -15,7 +15,11 @@ import {
 import type { Diagnosis } from './commands/doctor.js';
 import { parseBySchema } from './schemas.test-support.js';
 
-test('an application can read and write, and is told why it cannot administer', async (t) => {
+const skip = process.platform === 'win32' && 'Windows has no SIGHUP';
+
+test('an application can read and write, and is told why it cannot administer', {
+  skip,
+}, async (t) => {
   const folder = await temporaryFolder(t);
   const authority = createCertificateAuthority('access');
   const own = await tlsOptions(folder, 'n0', authority);

@@ -5,7 +5,9 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { freePorts, startServer, stopped, temporaryFolder } from './cli.test-support.js';
 
-test('SIGHUP makes a server reload its configuration', async (t) => {
+const skip = process.platform === 'win32' && 'Windows has no SIGHUP';
+
+test('SIGHUP makes a server reload its configuration', { skip }, async (t) => {
   const folder = await temporaryFolder(t);
   const conf = join(folder, 'server.properties');
   await writeFile(conf, 'kontiki.log.level = error\n');
@@ -37,7 +39,7 @@ test('SIGHUP makes a server reload its configuration', async (t) => {
   assert.equal(await stopped(server, 'SIGTERM'), 0);
 });
 
-test('SIGHUP does no harm to a server that is still starting', async (t) => {
+test('SIGHUP does no harm to a server that is still starting', { skip }, async (t) => {
   const folder = await temporaryFolder(t);
   const module = join(folder, 'machine.mjs');
   const counter = new URL('../examples/counter/index.js', import.meta.url).href;

@@ -14,6 +14,8 @@ import { eventually } from '../testing/eventually.js';
 import { freePorts, startServer, temporaryFolder } from './cli.test-support.js';
 import { renewCertificates } from './renew-certificates.js';
 
+const skip = process.platform === 'win32' && 'Windows has no SIGHUP';
+
 const NAMES = ['n0', 'n1', 'n2'];
 const PARTS = ['ca', 'cert', 'key', 'crl'] as const;
 
@@ -95,7 +97,9 @@ async function startGroup(t: TestContext, folder: string, authority: Certificate
   return { ports, servers, group: createGroup(COUNTER_GROUP_ID, peers) };
 }
 
-test('servers load new certificates and revocations under load, and no call fails', async (t) => {
+test('servers load new certificates and revocations under load, and no call fails', {
+  skip,
+}, async (t) => {
   const folder = await temporaryFolder(t);
   const authority = createCertificateAuthority('renewals');
   const { ports, servers, group } = await startGroup(t, folder, authority);
