@@ -50,8 +50,8 @@ export {
   dirname,
   extname,
   isWithin,
-  join,
-  resolve,
+  joinWithSlashes as join,
+  resolveWithSlashes as resolve,
   usePathsOf,
 } from '../storage/paths.js';
 export { syncAncestors } from '../storage/sync-ancestors.js';

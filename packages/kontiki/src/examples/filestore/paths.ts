@@ -1,7 +1,7 @@
 import posix from 'node:path/posix';
 import { IllegalArgumentException } from '../../protocol/exceptions.js';
 import type { CallId } from '../../protocol/ids.js';
-import { join } from '../../storage/paths.js';
+import { isWithin, join, withSlashes } from '../../storage/paths.js';
 
 const DATA_FILE_NAME = /^(.+)@(\d+)$/;
 /** File names are limited to 255 bytes; the rest is reserved for the version. */
@@ -12,9 +12,9 @@ const MAX_NAME_BYTES = 230;
  * IllegalArgumentException when it is not strictly below the root, or too long.
  */
 export function normalizePath(path: string, directory: string): string {
-  // A client's path is read in the same way on every system.
-  const root = posix.resolve('/', directory);
-  const full = posix.resolve(root, path);
+  // A client's relative path is read in the same way on every system.
+  const root = posix.resolve('/', withSlashes(directory));
+  const full = posix.resolve(root, isWithin(path, directory) ? `/${withSlashes(path)}` : path);
   if (full === root) {
     throw new IllegalArgumentException(
       `The file path ${path} resolved to ${full} is the root directory ${root}`,

@@ -68,7 +68,9 @@ test('a failure reaches the callers that shared the fsync, and the next one runs
   await third;
 });
 
-test('the system syncs a directory, and reports a missing one', async () => {
+test('the system syncs a directory, and reports a missing one', {
+  skip: process.platform === 'win32' && 'Windows cannot sync a directory',
+}, async () => {
   const syncs = new DirectorySyncs();
   await syncs.sync(tmpdir());
   await assert.rejects(syncs.sync(`${tmpdir()}/is/not/there`), { code: 'ENOENT' });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { caseCount } from '../../common/case-count.test-support.js';
@@ -196,7 +197,7 @@ test('random appends, truncations, purges and restarts leave what a list would h
   await fc.assert(
     fc.asyncProperty(fc.array(STEP, { maxLength: 30 }), async (steps) => {
       const fs = new MemoryFileSystem();
-      const path = `${folder}/${run++}`;
+      const path = join(folder, `${run++}`);
       const model = new Model();
       const open = () =>
         TestLog.open(path, { fs, config: SMALL_SEGMENTS, snapshotIndex: model.startIndex - 1 });
