@@ -177,7 +177,7 @@ export class ServerProcess {
 
   /**
    * Stops the server gracefully. Rejects if it exits with a non-zero code, or if it does not exit
-   * in time and has to be killed.
+   * in time and has to be killed. Windows has no signals, so there it ends at once.
    */
   async stop(timeoutMs: number): Promise<void> {
     if (this.isRunning) {
@@ -195,7 +195,8 @@ export class ServerProcess {
       await this.kill();
       throw new ServerProcessError(`${this.id} did not close within ${timeoutMs} ms`);
     }
-    if (exit.code !== 0) {
+    const isEndedByUs = process.platform === 'win32' && exit.signal === 'SIGTERM';
+    if (exit.code !== 0 && !isEndedByUs) {
       throw new ServerProcessError(`${this.id} ended with ${exit.code ?? exit.signal}`);
     }
   }
