@@ -101,7 +101,7 @@ export class NodeProcess {
 
   /** Shuts it down gracefully, and resolves to its exit status. */
   stop(): Promise<number | NodeJS.Signals | undefined> {
-    this.signal('SIGCONT');
+    if (process.platform !== 'win32') this.signal('SIGCONT');
     this.signal('SIGTERM');
     return this.#exit;
   }
