@@ -54,7 +54,7 @@ async function review(
     const isOn = switchOf(variable(providerVariable(name === 'default' ? '_' : name, 'enable')));
     if (isOn !== undefined) await om.call('switchProvider', { name, isOff: !isOn });
     if (isOn === false || origin !== 'variables') continue;
-    const next = `To end it, run \`kontiki-objectstore idp remove ${name} --yes\``;
+    const next = `To end it, run \`kontiki-objectstore idp remove ${name}\``;
     logger.log('warn', `the provider ${name} stays, although its variables are gone. ${next}`);
   }
 }

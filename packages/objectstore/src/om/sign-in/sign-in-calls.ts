@@ -52,7 +52,7 @@ export class SignInCalls {
     const earlier = this.#calls.get(requestId);
     if (earlier !== undefined) return await earlier.reply;
     if (this.#calls.size >= MAX_CALLS)
-      throw refusal('IDPCommunicationError', 'Too many sign-ins are under way. Try again.');
+      throw refusal('IDPCommunicationError', 'Too many sign-ins are in progress. Try again.');
     const reply = run();
     this.#calls.set(requestId, { reply });
     const [{ status }] = await Promise.allSettled([reply]);
