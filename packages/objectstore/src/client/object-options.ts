@@ -17,12 +17,14 @@ import type { Redundancy } from '../model/redundancy.js';
 import { isEventPattern } from './keys/listening.js';
 import type { TransferSettings } from './settings.js';
 
+/** The options of a call that can be cancelled. */
 export interface Abortable {
   /** Ends the call early. A change may have been made all the same. */
   readonly signal?: AbortSignal | undefined;
 }
 export const ABORTABLE = { signal };
 
+/** The options of `ObjectStore.connect`. */
 export interface ConnectOptions extends Abortable {
   /** A certificate from the cluster's CA, if the cluster uses mutual TLS. */
   readonly tls?: TlsOptions | undefined;
@@ -50,6 +52,7 @@ export const CONNECT_OPTIONS = {
   logger: anyObject,
 };
 
+/** How a new bucket stores its keys, and whether it may exist already. */
 export interface CreateBucketOptions extends Abortable {
   /** Default: `flat`. `directories` has atomic renames of directories, for `ofs://`. */
   readonly layout?: BucketLayout | undefined;
@@ -65,6 +68,7 @@ export const CREATE_BUCKET_OPTIONS = {
   ifMissing: flag,
 };
 
+/** How far an upload or a download has got. */
 export interface Progress {
   /** Durable so far, for an upload; delivered so far, for a download. */
   readonly bytes: number;
@@ -72,6 +76,7 @@ export interface Progress {
   readonly totalBytes: number | undefined;
 }
 
+/** What is stored with an object besides its bytes, and the conditions of the write. */
 export interface PutOptions extends Abortable {
   /** S3 serves the object with this `Content-Type`. */
   readonly contentType?: string | undefined;
@@ -112,12 +117,14 @@ export const PUT_OPTIONS = {
   onProgress: callback,
 };
 
+/** The options of a call that can concern an earlier version of a key. */
 export interface VersionOptions extends Abortable {
   /** One version of the key. Without it, the call concerns the current one. */
   readonly versionId?: string | undefined;
 }
 export const VERSION_OPTIONS = { signal, versionId: filledText };
 
+/** Which version of a key is read, and which range of its bytes. */
 export interface GetOptions extends VersionOptions {
   /** The first byte. Default: 0. */
   readonly start?: number | undefined;
@@ -128,6 +135,7 @@ export interface GetOptions extends VersionOptions {
 }
 export const GET_OPTIONS = { ...VERSION_OPTIONS, start: whole, end: whole, onProgress: callback };
 
+/** The options for deleting a key, one of its versions, or a directory. */
 export interface DeleteOptions extends VersionOptions {
   /** In a bucket of directories, deletes a directory with all that it holds. */
   readonly recursive?: boolean | undefined;
@@ -136,12 +144,14 @@ export interface DeleteOptions extends VersionOptions {
 }
 export const DELETE_OPTIONS = { ...VERSION_OPTIONS, recursive: flag, bypassGovernance: flag };
 
+/** The options for giving a key a new name within its bucket. */
 export interface RenameOptions extends Abortable {
   /** Replaces a key that has the new name. */
   readonly overwrite?: boolean | undefined;
 }
 export const RENAME_OPTIONS = { signal, overwrite: flag };
 
+/** Which keys a listing has, and how they are grouped. */
 export interface ListOptions extends Abortable {
   /** Only the keys that begin with this. */
   readonly prefix?: string | undefined;
@@ -152,6 +162,7 @@ export interface ListOptions extends Abortable {
 }
 export const LIST_OPTIONS = { signal, prefix: text, delimiter: text, after: text };
 
+/** A change to the settings of a bucket. */
 export interface UpdateBucketOptions extends Abortable {
   /** The settings to replace. All others stay. */
   readonly set?: BucketSettings | undefined;
@@ -184,6 +195,7 @@ export const UPDATE_BUCKET_OPTIONS = {
   unset: texts,
 };
 
+/** Which events of a bucket a watcher gets. */
 export interface WatchOptions extends Abortable {
   /** Names such as `s3:ObjectCreated:*`. Default: all. */
   readonly events?: readonly string[] | undefined;

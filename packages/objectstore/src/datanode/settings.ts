@@ -1,5 +1,6 @@
 const MIB = 1024 * 1024;
 
+/** The settings of a datanode, the role that stores blocks on its disks. */
 export interface DatanodeSettings {
   /** Whether a block is fsynced before it is acknowledged. If not, within about a second. */
   readonly syncWrites: boolean;

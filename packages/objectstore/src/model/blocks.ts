@@ -14,6 +14,7 @@ export const MAX_PACKED_BYTES = CHUNK_BYTES;
 
 /** A node. Its id is also its Raft peer id in every role. */
 export interface NodeRef {
+  /** Identifies the node, and stays the same when its address changes. */
   readonly id: string;
   /** `HOST:PORT` of the first of its six cluster ports. */
   readonly address: string;
@@ -21,7 +22,9 @@ export interface NodeRef {
 
 /** A Raft group of datanodes. Its id is the group id, and its members never change. */
 export interface Pipeline {
+  /** The UUID of the pipeline, which is also that of its Raft group. */
   readonly id: string;
+  /** The datanodes that store what is written through it. */
   readonly members: readonly NodeRef[];
   /** The last known leader. */
   readonly leaderId?: string;
@@ -31,6 +34,7 @@ export interface Pipeline {
   readonly layout?: ShardSet;
 }
 
+/** Identifies a block, the unit in which datanodes store the bytes of keys. */
 export interface BlockId {
   /** The container that holds the block. */
   readonly containerId: number;

@@ -86,6 +86,7 @@ export class StoreError extends KontikiError {
 
 /** Whether `error` is a StoreError with one of these reasons; with none given, of any reason. */
 export function isStoreError(error: unknown): error is StoreError;
+/** Whether `error` is a StoreError with one of these reasons, to which its type is narrowed. */
 export function isStoreError<R extends Reason>(
   error: unknown,
   ...reasons: readonly R[]

@@ -1,6 +1,7 @@
 /** What has happened to a key, and who wants to know. */
 import type { NotificationRule, Pairs } from './namespace.js';
 
+/** The kinds of a bucket's events, as S3 names them but without the prefix `s3:`. */
 export type EventName =
   | 'ObjectCreated:Put'
   | 'ObjectCreated:Post'
@@ -35,25 +36,37 @@ export const EVENT_NAMES: readonly EventName[] = [
   'ObjectAccessed:Head',
 ];
 
+/** A change or a read of an object, as it is reported to webhooks and watchers. */
 export interface BucketEvent {
+  /** What has happened, in S3's terms without the prefix `s3:`. */
   readonly name: EventName;
+  /** When it happened, in milliseconds since the epoch. */
   readonly timeMs: number;
   /** Of two events of one key, the later has the greater one. */
   readonly sequence: number;
+  /** It is `s3v` for the buckets that S3 serves. */
   readonly volume: string;
+  /** The bucket's name within `volume`. */
   readonly bucket: string;
+  /** The user who owned the bucket at that time. */
   readonly bucketOwner: string;
+  /** The object's key, not URL-encoded. A directory has a slash at the end. */
   readonly key: string;
+  /** The user who caused the event, or the bucket's owner if none is known. */
   readonly user: string;
+  /** The address of the S3 or console client. Absent in a bucket without `notifications`. */
   readonly sourceIp?: string | undefined;
   /** Absent in a bucket without versions. */
   readonly versionId?: string | undefined;
-  /** These are absent once the object is removed. */
+  /** The object's size in bytes. Absent for a removal. */
   readonly size?: number | undefined;
+  /** Identifies the object's content. Absent for a removal. */
   readonly etag?: string | undefined;
+  /** Absent for a removal, and for an object that was stored without a `Content-Type`. */
   readonly contentType?: string | undefined;
-  /** The object's other standard headers, and its metadata. Each is absent above 4 KiB. */
+  /** The object's standard headers but `Content-Type`. Absent if empty or above 4 KiB. */
   readonly headers?: Pairs | undefined;
+  /** The object's user metadata. Absent for a removal, and if empty or above 4 KiB. */
   readonly metadata?: Pairs | undefined;
 }
 

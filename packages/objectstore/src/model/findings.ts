@@ -12,6 +12,7 @@ export type FindingCode = keyof typeof FINDINGS;
 
 /** A problem that `status` reports. Programs check `code` and `fields`, never the text. */
 export interface Finding {
+  /** How serious the problem is. `status` lists errors first. */
   readonly severity: 'error' | 'warning';
   /** The problem, for people. */
   readonly what: string;

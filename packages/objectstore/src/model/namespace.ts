@@ -23,6 +23,7 @@ export function isImportedVersionId(text: string): boolean {
 /** Names and values that users choose. Not an object, where `__proto__` would be special. */
 export type Pairs = readonly (readonly [name: string, value: string])[];
 
+/** Limits on what a bucket or a volume may hold. */
 export interface Quota {
   /** The most bytes. Absent for no limit. */
   readonly bytes?: number;
@@ -52,6 +53,7 @@ export function aclEntriesOf({
   return acl ?? [{ type: 'user', name: owner, rights: ALL_RIGHTS }];
 }
 
+/** A volume, which is a namespace of buckets. S3 serves those of the volume `s3v`. */
 export interface VolumeInfo {
   /** Unique in the store. */
   readonly name: string;
@@ -73,6 +75,7 @@ export interface VolumeInfo {
   readonly acl?: readonly AclEntry[];
 }
 
+/** The full name of a bucket, which is unique in the store. */
 export interface BucketName {
   /** It is `s3v` for the buckets that S3 serves. */
   readonly volume: string;
@@ -96,6 +99,7 @@ export interface BucketLink {
 /** Ozone's OBJECT_STORE and FILE_SYSTEM_OPTIMIZED. */
 export type BucketLayout = 'flat' | 'directories';
 
+/** Lets web pages of other origins make certain S3 requests to a bucket. */
 export interface CorsRule {
   /** A label of your choice. */
   readonly id?: string;
@@ -111,6 +115,7 @@ export interface CorsRule {
   readonly maxAgeSeconds?: number;
 }
 
+/** Removes a bucket's objects, noncurrent versions or unfinished uploads when they are due. */
 export interface LifecycleRule {
   /** Unique among the bucket's rules. */
   readonly id: string;
@@ -120,15 +125,22 @@ export interface LifecycleRule {
   readonly filter: {
     /** How the rule was written, so that it can be returned in the same form. */
     readonly form: 'prefix' | 'filter' | 'and';
+    /** Only the keys that begin with this. */
     readonly prefix?: string;
+    /** Only the objects that have all of these tags. */
     readonly tags?: Pairs;
+    /** Only the objects of more than this many bytes. */
     readonly sizeGreaterThan?: number;
+    /** Only the objects of fewer than this many bytes. */
     readonly sizeLessThan?: number;
   };
   /** When the current version is deleted. */
   readonly expiration?: {
+    /** This many days after it was written, rounded up to midnight UTC. */
     readonly days?: number;
+    /** From this time on, in milliseconds since the epoch. */
     readonly dateMs?: number;
+    /** Removes a delete marker once the key has no other version. */
     readonly expiredDeleteMarker?: boolean;
   };
   /** With `newerVersions`, `days` may be 0: the other versions go at the next midnight. */
@@ -137,6 +149,7 @@ export interface LifecycleRule {
   readonly abortUploadsAfterDays?: number;
 }
 
+/** What a grant in an S3 ACL allows. `READ_ACP` and `WRITE_ACP` concern the ACL itself. */
 export type Permission = 'READ' | 'WRITE' | 'READ_ACP' | 'WRITE_ACP' | 'FULL_CONTROL';
 
 /** An entry of an ACL. It has either a user or a group. */
@@ -149,6 +162,7 @@ export interface Grant {
   readonly permission: Permission;
 }
 
+/** S3's four settings that keep ACLs and the policy from making a bucket public. */
 export interface PublicAccessBlock {
   /** Refuses new public ACLs. */
   readonly blockPublicAcls: boolean;
@@ -224,9 +238,13 @@ export interface BucketSettings {
   readonly publicAccessBlock?: PublicAccessBlock;
   /** It needs versioning, and cannot be unset again. A default retention has days or years. */
   readonly objectLock?: {
+    /** The retention of new versions that are written without one. */
     readonly defaultRetention?: {
+      /** Whether the retention can be bypassed (governance) or not (compliance). */
       readonly mode: RetentionMode;
+      /** How many days a version is retained after it was written. */
       readonly days?: number;
+      /** How many years a version is retained after it was written. */
       readonly years?: number;
     };
   };
@@ -234,8 +252,11 @@ export interface BucketSettings {
   readonly isEncrypted?: boolean;
   /** What S3 has said of that default besides. Any other change of `isEncrypted` removes it. */
   readonly encryptionRule?: {
+    /** Whether the default was asked for as SSE-KMS. */
     readonly isKms?: boolean;
+    /** A name of the master key, as the request spelled it. */
     readonly keyId?: string;
+    /** Whether S3's bucket key was asked for. */
     readonly hasBucketKey?: boolean;
   };
   /** Which of its events go to which webhooks. */
@@ -246,6 +267,7 @@ export interface BucketSettings {
   readonly snapshotSchedule?: SnapshotSchedule;
 }
 
+/** A bucket with its settings and its usage. */
 export interface BucketInfo extends BucketSettings {
   /** It is `s3v` for the buckets that S3 serves. */
   readonly volume: string;
@@ -276,7 +298,9 @@ export interface BucketInfo extends BucketSettings {
   readonly link?: BucketLink;
 }
 
+/** The algorithms of S3's additional checksums. */
 export type ChecksumAlgorithm = 'CRC32' | 'CRC32C' | 'CRC64NVME' | 'SHA1' | 'SHA256';
+/** Whether a checksum is computed from all bytes of an object, or from its parts' checksums. */
 export type ChecksumType = 'FULL_OBJECT' | 'COMPOSITE';
 
 /** An S3 checksum, as its header has it: base64, and `-count` after a composite one. */
@@ -327,6 +351,7 @@ export interface KeySummary {
   readonly checksum?: ObjectChecksum;
 }
 
+/** One part of a multipart upload, or of the object that it has become. */
 export interface PartInfo {
   /** From 1 to 10,000. The object has its parts in this order. */
   readonly partNumber: number;
@@ -340,6 +365,7 @@ export interface PartInfo {
   readonly checksum?: ObjectChecksum;
 }
 
+/** One version of a key, with its attributes and the blocks that hold its bytes. */
 export interface KeyInfo extends KeySummary, KeyAttributes {
   /** Identifies this write of the key. */
   readonly objectId: number;
@@ -412,6 +438,7 @@ export interface AccessKey {
   readonly createdMs: number;
   /** Of the user of an OpenID provider, who acts only through sessions and service accounts. */
   readonly signIn?: {
+    /** The name of the OpenID provider. */
     readonly provider: string;
     /** The time of the latest sign-in. */
     readonly atMs: number;

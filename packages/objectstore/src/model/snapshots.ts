@@ -22,6 +22,7 @@ export const MAX_SNAPSHOTS = 100_000;
 export const MAX_SCHEDULED_SNAPSHOTS = 900;
 export const MIN_SNAPSHOT_INTERVAL_MS = 60_000;
 
+/** A snapshot, which keeps the keys of a bucket as they were at one time. */
 export interface SnapshotInfo {
   /** It follows the rules of bucket names. */
   readonly name: string;
@@ -29,12 +30,15 @@ export interface SnapshotInfo {
   readonly id: number;
   /** Of the real bucket, also if a link was named. */
   readonly volume: string;
+  /** The name of the real bucket, also if a link was named. */
   readonly bucket: string;
+  /** When it was taken, in milliseconds since the epoch. */
   readonly createdMs: number;
   /** Who took it. A schedule deletes only its own, and a renamed one becomes `manual`. */
   readonly origin: 'manual' | 'schedule' | 'restore';
   /** The bucket's usage at that time, which also counts noncurrent versions. */
   readonly keyCount: number;
+  /** The bucket's `usedBytes` at that time, not the space that the snapshot adds. */
   readonly usedBytes: number;
 }
 
@@ -51,11 +55,13 @@ export interface SnapshotSchedule {
  * have no slash at the end. A directory that was renamed or deleted is one entry, whatever it held.
  */
 export interface SnapshotChange {
+  /** What has happened to the key between the older state and the newer one. */
   readonly type: 'create' | 'modify' | 'delete' | 'rename';
   /** The name in the older state for `delete` and `rename`; otherwise that in the newer one. */
   readonly key: string;
   /** The new name, for `rename`. */
   readonly to?: string;
+  /** Present if `key` names a directory. */
   readonly isDirectory?: true;
   /** In the newer state, unless it was deleted. */
   readonly size: number;
@@ -63,12 +69,15 @@ export interface SnapshotChange {
 
 /** The progress of a bucket's latest restore. */
 export interface RestoreInfo {
+  /** Identifies this restore. It is the id of `undoSnapshot`. */
   readonly id: number;
+  /** The name of the snapshot whose state is put back. */
   readonly snapshot: string;
   /** Empty for the whole bucket. */
   readonly prefix: string;
   /** The snapshot that was taken first. Restoring it undoes this restore. */
   readonly undoSnapshot: string;
+  /** When the restore began, in milliseconds since the epoch. */
   readonly startedMs: number;
   /** Absent while it runs. */
   readonly finishedMs?: number;

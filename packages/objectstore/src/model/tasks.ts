@@ -13,6 +13,7 @@ export type TaskName =
 
 /** One kind of background work that has run since its node started. */
 export interface TaskStatus {
+  /** The kind of work. */
   readonly name: TaskName;
   /** The containers, buckets, databases or rounds of the work in progress. 0 if there is none. */
   readonly total: number;

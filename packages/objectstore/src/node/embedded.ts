@@ -12,6 +12,7 @@ import { reservePorts } from './ports.js';
 import type { NodeDirectory } from './startup/node-file.js';
 import { type StoreNode, startNodeOn } from './store-node.js';
 
+/** The options of `startObjectStore`: those of a node, without its address, peers and roles. */
 export interface ObjectStoreOptions
   extends Omit<NodeOptions, 'directory' | 'address' | 'port' | 'peers' | 'join' | 'roles'> {
   /** Default: a temporary one, which is removed at the end. */
@@ -20,9 +21,13 @@ export interface ObjectStoreOptions
 
 /** The argument of the AWS SDK's `new S3Client(...)`. */
 export interface S3ClientConfig {
+  /** The URL of the store's S3 gateway. */
   endpoint: string;
+  /** Always `us-east-1`. */
   region: string;
+  /** Always true, so that the bucket is named in the path and not in the host name. */
   forcePathStyle: boolean;
+  /** An administrator's access key. */
   credentials: { accessKeyId: string; secretAccessKey: string };
 }
 

@@ -7,6 +7,7 @@ const LOWEST_PORT = 10_000;
 const RANGE_PORTS = 10;
 const RANGE_COUNT = 200;
 
+/** Consecutive ports that `reservePorts` has reserved. */
 export interface PortRange {
   /** The first of nine free loopback ports: six for a node, and three for other listeners. */
   readonly port: number;

@@ -38,14 +38,19 @@ import { type FirstKey, setUpContent, untilWritable } from './startup/set-up.js'
 
 /** A running node. */
 export interface StoreNode extends AsyncDisposable {
+  /** Identifies the node, and stays the same over restarts and changes of its address. */
   readonly id: string;
+  /** `HOST:PORT` of its first cluster port, for `ObjectStore.connect` and the option `join`. */
   readonly address: string;
+  /** Identifies the cluster, and is the same on all its nodes. */
   readonly clusterId: string;
+  /** The roles with which it has started, also if the options named none. */
   readonly roles: readonly RoleName[];
   /** The URL of the S3 gateway, with the role `s3`. */
   readonly s3Endpoint: string | undefined;
   /** With the option `ozone`. */
   readonly ozone: OzoneAddress | undefined;
+  /** The base URL of `/metrics`, `/livez` and `/readyz`, with the option `monitoring`. */
   readonly monitoringUrl: string | undefined;
   /** With the option `console`. */
   readonly consoleUrl: string | undefined;
@@ -59,7 +64,9 @@ export interface StoreNode extends AsyncDisposable {
   readonly stopped: Promise<Error | undefined>;
   /** Renews the certificates of the cluster's ports, or of HTTPS. Open connections stay. */
   updateTls(tls: {
+    /** For mutual TLS on the cluster's ports. */
     readonly cluster?: TlsOptions | undefined;
+    /** For the S3 gateway and the console. */
     readonly https?: HttpsOptions | undefined;
   }): void;
   /** Finishes the requests in flight, hands over leaderships, and stops. */

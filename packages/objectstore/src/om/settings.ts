@@ -1,6 +1,7 @@
 import { StoreError } from '../model/errors.js';
 import { DAY_MS } from '../model/lifecycle.js';
 
+/** The settings of the OM, the role that holds the volumes, buckets and keys. */
 export interface OmSettings {
   /** How long an open key lasts without a renewal. */
   readonly openKeyMs: number;

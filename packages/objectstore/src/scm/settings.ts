@@ -4,6 +4,7 @@ import { StoreError } from '../model/errors.js';
 const MIB = 1024 * 1024;
 export const MAX_PIPELINES_PER_NODE = 40;
 
+/** The settings of the SCM, the role that watches datanodes, and places and repairs containers. */
 export interface ScmSettings {
   /** The time between the heartbeats of an idle datanode. */
   readonly heartbeatMs: number;

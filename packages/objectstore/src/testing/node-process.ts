@@ -8,12 +8,15 @@ export const COMMAND_PATH = fileURLToPath(
   new URL('../../bin/kontiki-objectstore.cjs', import.meta.url),
 );
 
+/** Where a node's process keeps its data and listens, and how it is started. */
 export interface NodeProcessOptions {
+  /** The node's `--dir`, which stays when the process ends. */
   readonly directory: string;
   /** The first of nine free ports; see `reservePorts`. */
   readonly port: number;
   /** Further flags of `kontiki-objectstore start`. */
   readonly args?: readonly string[] | undefined;
+  /** Environment variables that add to those of this process, or override them. */
   readonly env?: Readonly<Record<string, string>> | undefined;
   /** Gets each line of the node's log. */
   readonly onLog?: ((line: string) => void) | undefined;
@@ -25,9 +28,13 @@ const S3_PORT_OFFSET = 7;
 
 /** A node in a process of its own, which can be killed and started again. It ends with this one. */
 export class NodeProcess {
+  /** The node's `--dir`, which is the same at every start. */
   readonly directory: string;
+  /** The first of its six cluster ports. */
   readonly port: number;
+  /** `127.0.0.1:PORT`, for `ObjectStore.connect`, `--peers` and `--join`. */
   readonly address: string;
+  /** The port of its S3 gateway, which is `port` + 7. */
   readonly s3Port: number;
   /** The last lines of its log, over all starts. */
   readonly log: string[] = [];
@@ -94,6 +101,7 @@ export class NodeProcess {
     this.#child?.kill(name);
   }
 
+  /** Ends the process with SIGKILL, as a crash would, and resolves when it has exited. */
   async kill(): Promise<void> {
     this.signal('SIGKILL');
     await this.#exit;

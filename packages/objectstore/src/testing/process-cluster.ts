@@ -7,6 +7,7 @@ import type { Redundancy } from '../model/redundancy.js';
 import { type PortRange, reservePorts } from '../node/ports.js';
 import { NodeProcess } from './node-process.js';
 
+/** The options of `StoreCluster.start`. */
 export interface StoreClusterOptions {
   /** The nodes that form the cluster. Default: 3. */
   readonly size?: number | undefined;
@@ -16,15 +17,19 @@ export interface StoreClusterOptions {
   readonly parentDirectory?: string | undefined;
   /** Flags of `kontiki-objectstore start`, for all nodes or for each. */
   readonly args?: readonly string[] | ((index: number, port: number) => readonly string[]);
+  /** Environment variables for every node, which add to or override those of this process. */
   readonly env?: Readonly<Record<string, string>> | undefined;
+  /** Gets each line of every node's log, with the node's index in `nodes`. */
   readonly onLog?: ((index: number, line: string) => void) | undefined;
 }
 
 /** A cluster of real node processes on loopback, in a temporary directory. */
 export class StoreCluster implements AsyncDisposable {
+  /** All nodes in the order of their creation, with those that are stopped. */
   readonly nodes: NodeProcess[] = [];
   /** An administrator's access key. */
   readonly credentials: Credentials = generateCredentials(nodeRuntime().random);
+  /** The temporary directory that holds `node1`, `node2` and so on. `close` removes it. */
   readonly directory: string;
   readonly #options: StoreClusterOptions;
   readonly #ports: PortRange[] = [];
@@ -71,6 +76,7 @@ export class StoreCluster implements AsyncDisposable {
     await rm(this.directory, { recursive: true, force: true });
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

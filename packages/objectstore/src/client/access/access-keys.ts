@@ -5,6 +5,7 @@ import { allPages, PAGE_SIZE } from '../pages.js';
 
 const ID_CHARACTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
+/** The two parts of an access key with which a client signs its requests. */
 export interface Credentials {
   /** What S3 clients call the access key id. */
   readonly id: string;

@@ -66,6 +66,7 @@ export interface DeclaredBucket {
   readonly encrypted?: boolean | undefined;
   /** Enables object lock, which cannot be undone. */
   readonly objectLock?: {
+    /** The retention of new versions that are written without one. `false` removes it. */
     readonly defaultRetention?:
       | { readonly mode: RetentionMode; readonly days?: number; readonly years?: number }
       | false;

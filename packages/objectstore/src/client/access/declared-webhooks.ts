@@ -6,6 +6,7 @@ import type { Webhook, WebhookStatus } from '../../rpc/api/protection-api.js';
 import { requireCurrentOm } from '../keys/protection.js';
 import type { Warn } from './replaced-keys.js';
 
+/** A webhook to create, or to update if one has its name. */
 export interface DeclaredWebhook extends Omit<Webhook, 'token'> {
   /**
    * The header `Authorization`. A single word is sent after `Bearer`. One that is left out stays,

@@ -17,6 +17,7 @@ import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient } from '../../rpc/api/om-api.js';
 import { findStoredKey } from './replaced-keys.js';
 
+/** A request to check against the rules of access, without making it. */
 export interface AccessQuestion {
   /** Default: a request without credentials. */
   readonly accessKeyId?: string | undefined;

@@ -49,6 +49,7 @@ import { shortfallOf } from './redundancy.js';
 import { checkDataWithout } from './removal-check.js';
 import { type ScrubOptions, type ScrubReport, scrub } from './scrub.js';
 
+/** The user and the limits of a new access key. */
 export interface AccessKeyOptions {
   /** Owns the buckets that the key creates. If it has policies, they limit the key. */
   readonly user: string;
@@ -76,6 +77,7 @@ export interface AccessKeyOptions {
   readonly onWarning?: ((text: string) => void) | undefined;
 }
 
+/** An access key as listings show it, without its secret. */
 export type AccessKeyInfo = Omit<AccessKey, 'secret'>;
 
 const REMOVALS = { isReadOnly: '--no-read-only', buckets: '--all-buckets', policy: '--no-policy' };

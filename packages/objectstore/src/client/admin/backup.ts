@@ -11,11 +11,13 @@ import { orderBackup } from './backup-order.js';
 
 /** What became of a backup to the datanodes' own disks. */
 export interface DiskBackupReport {
+  /** Names the format of this report and its version. */
   readonly schema: 'kontiki.objectstore.disk-backup/1';
   /** The nodes that hold a copy of the OM and the SCM. */
   readonly metadata: readonly string[];
   /** The nodes that hold their block index. */
   readonly index: readonly string[];
+  /** The addresses of the nodes that were away or failed to store a backup, with the reasons. */
   readonly failures: readonly { readonly node: string; readonly message: string }[];
 }
 

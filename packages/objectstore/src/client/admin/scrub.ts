@@ -4,18 +4,23 @@ import { type ScrubAction, type ScrubStatus, scrubNode } from '../../rpc/api/nod
 import type { Abortable } from '../object-options.js';
 import type { StatusSource } from '../status/status.js';
 
+/** Which datanodes a call about scrubs concerns. */
 export interface ScrubOptions extends Abortable {
   /** Default: every datanode. */
   readonly node?: string | undefined;
 }
 
+/** The state of one datanode's scrubs, or why it is unknown. */
 export interface NodeScrub extends NodeRef, ScrubStatus {
   /** Why the node did not reply. */
   readonly failure?: string;
 }
 
+/** The state of the scrubs, in which datanodes read their blocks and verify the checksums. */
 export interface ScrubReport {
+  /** Names the format of this report and its version. */
   readonly schema: 'kontiki.objectstore.scrub/1';
+  /** One entry for each datanode that was asked, even if it did not reply. */
   readonly nodes: readonly NodeScrub[];
 }
 

@@ -2,6 +2,7 @@ import type { BlockRef } from '../../model/blocks.js';
 import type { Redundancy } from '../../model/redundancy.js';
 import type { WrittenData } from '../../rpc/api/om-api.js';
 
+/** The bytes of an upload: one buffer, or chunks such as those of a readable stream. */
 export type ByteSource = Uint8Array | AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 export interface WriteDataOptions {

@@ -13,14 +13,17 @@ import { mayBeReadable } from './fsck-reads.js';
 import { disagreementOf, type Listing, piecesIn } from './fsck-shards.js';
 import { type Accounted, bytesIfAllAgree, FEW_BLOCKS } from './fsck-sums.js';
 
+/** The options of `fsck`, which checks the stored blocks against the keys. */
 export interface FsckOptions {
   /** Reads every replica of every block, and verifies its checksums. Default: true. */
   readonly verify?: boolean | undefined;
   /** Is called after each container, with the number of those that the SCM knows. */
   readonly onProgress?: ((checked: number, total: number) => void) | undefined;
+  /** Ends the call early, which then rejects. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** One fault that `fsck` has found in a block or a replica. */
 export interface FsckProblem {
   /**
    * `lost`: the running nodes have no intact replica of a block of a key, and too few pieces to
@@ -29,11 +32,13 @@ export interface FsckProblem {
    * as one. `unreachable`: a replica could not be examined.
    */
   readonly kind: 'lost' | 'underReplicated' | 'corrupt' | 'leaked' | 'unreachable';
+  /** The container in which the problem was found. */
   readonly containerId: number;
   /** The number of the block. */
   readonly localId?: number;
   /** The address of the replica. */
   readonly node?: string;
+  /** The problem, for people. */
   readonly detail: string;
 }
 

@@ -19,14 +19,19 @@ import { OpenLogs } from './open-logs.js';
 
 export type { FsckOptions, FsckProblem } from './fsck-container.js';
 
+/** What `fsck` has examined, and what it has found. */
 export interface FsckReport {
+  /** Names the format of this report and its version. */
   readonly schema: 'kontiki.objectstore.fsck/1';
+  /** Whether no problem of any kind was found, not even a leaked block. */
   readonly isHealthy: boolean;
   /** The cluster's replica count. */
   readonly replicas: number;
+  /** The containers that were examined, with those that the SCM has no record of. */
   readonly containers: number;
-  /** The blocks that keys and parts use, and their bytes. */
+  /** The blocks that keys and parts use. */
   readonly blocks: number;
+  /** The size of `blocks`, without further replicas or parity. */
   readonly bytes: number;
   /** Blocks on datanodes whose upload or deletion is in progress. They are no problem. */
   readonly pendingBlocks: number;

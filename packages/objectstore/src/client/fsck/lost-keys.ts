@@ -7,8 +7,11 @@ import { itemsOf, PAGE_SIZE } from '../pages.js';
 
 /** A version of a key, or a part of an unfinished upload, that cannot be read whole. */
 export interface LostKey {
+  /** It is `s3v` for the buckets that S3 serves. */
   readonly volume: string;
+  /** The bucket's name within `volume`. */
   readonly bucket: string;
+  /** The key's full name within the bucket. */
   readonly key: string;
   /** `null` in a bucket without versioning. */
   readonly versionId: string;

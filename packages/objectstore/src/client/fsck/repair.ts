@@ -12,6 +12,7 @@ import { checkNoneKept, mayHaveBlocks, NODE_TIMEOUT_MS, type NodePath } from './
 import { type LostKey, lostKeys } from './lost-keys.js';
 import { OpenLogs } from './open-logs.js';
 
+/** The options of a repair, which deletes leaked blocks and the keys that cannot be read. */
 export interface RepairOptions extends FsckOptions {
   /** Is awaited before anything is deleted. Nothing is unless it gives true. */
   confirm(plan: RepairPlan): boolean | Promise<boolean>;
@@ -25,8 +26,9 @@ export interface RepairOptions extends FsckOptions {
 
 /** What a repair destroys. */
 export interface RepairPlan {
-  /** Blocks that no key names, and their size in one replica. */
+  /** Blocks that no key names. */
   readonly leakedBlocks: number;
+  /** The size of `leakedBlocks` in one replica. */
   readonly leakedBytes: number;
   /** The first 100,000 versions that cannot be read. A further repair finds the others. */
   readonly lostKeys: readonly LostKey[];
@@ -34,7 +36,9 @@ export interface RepairPlan {
   readonly paths: readonly { readonly node: string; readonly path: string }[];
 }
 
+/** The plan of a repair, and whether it was carried out. */
 export interface RepairReport extends RepairPlan {
+  /** Names the format of this report and its version. */
   readonly schema: 'kontiki.objectstore.repair/1';
   /** False if the plan was not confirmed, so that nothing has changed. */
   readonly isDone: boolean;

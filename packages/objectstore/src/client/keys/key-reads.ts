@@ -9,6 +9,7 @@ import type { GetOptions, ListOptions, VersionOptions } from '../object-options.
 import { compareNames, PAGE_SIZE } from '../pages.js';
 import { parseBucket } from '../paths.js';
 
+/** A key in a listing, or with `isPrefix` the common prefix of keys that a delimiter rolls up. */
 export type ListEntry =
   | (KeySummary & { readonly isPrefix?: undefined })
   | { readonly key: string; readonly isPrefix: true };

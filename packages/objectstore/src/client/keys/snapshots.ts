@@ -15,11 +15,13 @@ import { parseBucket } from '../paths.js';
 import { requireCurrentOm } from './protection.js';
 import { changesByPath } from './snapshot-changes.js';
 
+/** The options for taking a snapshot of a bucket. */
 export interface CreateSnapshotOptions extends Abortable {
   /** It follows the rules of bucket names. Default: one that is made from the time. */
   readonly name?: string | undefined;
 }
 
+/** What a snapshot is compared with, and for which keys. */
 export interface DiffSnapshotOptions extends Abortable {
   /** A later snapshot. Default: the present state of the bucket. */
   readonly to?: string | undefined;
@@ -27,6 +29,7 @@ export interface DiffSnapshotOptions extends Abortable {
   readonly prefix?: string | undefined;
 }
 
+/** The options for putting a bucket's keys back as a snapshot has them. */
 export interface RestoreSnapshotOptions extends Abortable {
   /** Only keys that begin with it are restored. Default: the whole bucket. */
   readonly prefix?: string | undefined;

@@ -28,7 +28,9 @@ export type { Finding, FindingFields } from '../../model/findings.js';
 
 /** A part is absent if its service did not reply; `findings` then says why. */
 export interface ClusterStatus {
+  /** Names the format of this report and its version. */
   readonly schema: 'kontiki.objectstore.status/1';
+  /** Identifies the cluster, and is the same on all its nodes. */
   readonly clusterId: string;
   /** The members of the OM, and what it holds. */
   readonly om?: GroupMembers & OmStatistics;
@@ -48,6 +50,7 @@ export interface ClusterStatus {
   readonly findings: readonly Finding[];
 }
 
+/** What a running node says of itself. */
 export interface NodeSummary extends NodeRef {
   /** Absent if it runs 0.1.0. */
   readonly release?: string;

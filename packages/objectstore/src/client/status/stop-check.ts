@@ -5,8 +5,11 @@ import type { GroupMembers } from '../../rpc/api/group-api.js';
 import { type NodeReply, votersOf } from './member-findings.js';
 import { examineCluster, type StatusSource } from './status.js';
 
+/** Whether a node may be stopped now. If none was named, whether any one node may. */
 export interface StopCheck {
+  /** Names the format of this report and its version. */
   readonly schema: 'kontiki.objectstore.stop-check/1';
+  /** Whether the OM, the SCM and all data would stay available without the node. */
   readonly isSafe: boolean;
   /** Why not. Empty if it is safe. */
   readonly reasons: readonly string[];

@@ -22,6 +22,7 @@ import { shown } from './policy-errors.js';
 import { decideCarriedTags, mayOmitGrants, ownershipOf } from './rights.js';
 import { parseGrantee, policySpellings } from './spellings.js';
 
+/** Whether a request would be allowed, and which rules decide that. */
 export interface AccessExplanation {
   /** Whether the rules of access let the request pass. */
   readonly isAllowed: boolean;

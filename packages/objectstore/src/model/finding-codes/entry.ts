@@ -26,11 +26,15 @@ export interface FindingFields {
   readonly peer?: string;
   /** The ports of `peer` that cannot be reached. */
   readonly ports?: readonly number[];
+  /** The container that cannot be copied or moved. */
   readonly containerId?: number;
+  /** How many containers the finding is about. */
   readonly containers?: number;
   /** How many of `containers` have the id of another container, which the SCM knows. */
   readonly foreignContainers?: number;
+  /** How many blocks of keys no running node has. */
   readonly blocks?: number;
+  /** How many objects and secrets cannot be read without `masterKeyIds`. */
   readonly objects?: number;
   /** How many datanodes, disks or copies are needed. */
   readonly needed?: number;
@@ -40,9 +44,13 @@ export interface FindingFields {
   readonly policy?: string;
   /** A policy that the cluster can hold as it is. */
   readonly suggestedPolicy?: string;
+  /** The service that does not reply, or of which `node` is an unhealthy member. */
   readonly service?: 'om' | 'scm';
+  /** The services that have too few voters. */
   readonly services?: readonly ('om' | 'scm')[];
+  /** The state of `node` as a member of `service`, as the leader sees it. */
   readonly health?: 'behind' | 'failed' | 'unreachable';
+  /** How many voting members each of `services` has. */
   readonly voters?: number;
   /** How far a clock is ahead. It is negative for one that is behind. */
   readonly offsetMs?: number;
@@ -50,15 +58,19 @@ export interface FindingFields {
   readonly untilMs?: number;
   /** Whether the work waits for `unfreeze`. */
   readonly isFrozen?: boolean;
+  /** The ids of the master keys that `node` lacks, or of its key that is not in use yet. */
   readonly masterKeyIds?: readonly string[];
   /** `BUCKET`, or `/VOLUME/BUCKET` outside the volume of S3. */
   readonly bucket?: string;
+  /** The access key whose policy or rights the finding is about. */
   readonly accessKeyId?: string;
+  /** The named access policy that has a flawed statement. */
   readonly policyName?: string;
   /** The name of an OpenID provider. */
   readonly provider?: string;
   /** The name of a webhook. */
   readonly webhook?: string;
+  /** How many events wait for `webhook`. */
   readonly events?: number;
 }
 

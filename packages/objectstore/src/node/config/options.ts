@@ -32,9 +32,11 @@ export interface RoleOptions<Settings> {
   readonly compose?: boolean | undefined;
   /** Any other settings of the role's Raft server. */
   readonly raft?: RaftOptions | undefined;
+  /** The role's own settings. Those that are left out have their defaults. */
   readonly settings?: Partial<Settings> | undefined;
 }
 
+/** Where one of a node's HTTP servers listens. */
 export interface ListenOptions {
   /** Default: 127.0.0.1. */
   readonly host?: string | undefined;
@@ -44,7 +46,9 @@ export interface ListenOptions {
 
 /** A certificate chain and its key, in PEM. */
 export interface HttpsOptions {
+  /** The server's certificate and then any intermediate ones: the PEM itself, not a path. */
   readonly cert: string | Buffer;
+  /** The certificate's private key: the PEM itself, not a path. */
   readonly key: string | Buffer;
 }
 
@@ -56,11 +60,13 @@ export interface ConsoleOptions extends ListenOptions {
   readonly allowedHosts?: readonly string[] | undefined;
   /** The origin of the S3 gateway in share links. Default: that of this node. */
   readonly s3Url?: string | undefined;
+  /** Serves the console over HTTPS. Default: plain HTTP. */
   readonly tls?: HttpsOptions | undefined;
 }
 
 /** The default port is 9878. */
 export interface S3Options extends ListenOptions {
+  /** Serves S3 over HTTPS. Default: plain HTTP. */
   readonly tls?: HttpsOptions | undefined;
   /** Domains below which host names are buckets. Default: `localhost`. */
   readonly domains?: readonly string[] | undefined;
@@ -76,6 +82,7 @@ export interface S3Options extends ListenOptions {
   readonly publicMetrics?: boolean | undefined;
   /** Gets one line for each request. */
   readonly accessLog?: ((line: string) => void) | undefined;
+  /** Further settings of the gateway. Those that are left out have their defaults. */
   readonly settings?: Partial<S3Settings> | undefined;
 }
 
@@ -87,9 +94,11 @@ export interface OzoneOptions {
   readonly rpcPort?: number | undefined;
   /** Default: 8981. */
   readonly grpcPort?: number | undefined;
+  /** Further settings of these ports. Those that are left out have their defaults. */
   readonly settings?: Partial<OzoneSettings> | undefined;
 }
 
+/** The options of `startNode`. */
 export interface NodeOptions {
   /**
    * Holds the node's identity, metadata and Raft logs, and by default its blocks. With `disks` it
@@ -155,6 +164,7 @@ export interface NodeOptions {
   readonly masterKeys?: readonly string[] | undefined;
   /** Starts although the store's master key is missing. What that key protects cannot be read. */
   readonly masterKeyLost?: boolean | undefined;
+  /** The address and the settings of the S3 gateway, with the role `s3`. */
   readonly s3?: S3Options | undefined;
   /** Serves Apache Ozone's clients. Default: off. */
   readonly ozone?: OzoneOptions | undefined;
@@ -162,13 +172,17 @@ export interface NodeOptions {
   readonly monitoring?: ListenOptions | undefined;
   /** Serves the web console. Default: off. */
   readonly console?: ConsoleOptions | undefined;
+  /** Settings of the OM, which holds buckets and keys, and of its Raft server. */
   readonly om?: RoleOptions<OmSettings> | undefined;
+  /** Settings of the SCM, which places and repairs containers, and of its Raft server. */
   readonly scm?: RoleOptions<ScmSettings> | undefined;
+  /** Settings of the datanode, which stores blocks, and of its Raft server. */
   readonly datanode?: RoleOptions<DatanodeSettings> | undefined;
   /** How the gateways move bytes. */
   readonly transfer?: Partial<TransferSettings> | undefined;
   /** Keys as in `ozone-site.xml`. Raft keys override the options above; others yield to them. */
   readonly properties?: Readonly<Record<string, string>> | undefined;
+  /** Gets the log lines of the node and of all its roles. */
   readonly logger?: Logger | undefined;
   /** Aborts the start, which otherwise waits for the other nodes as long as it takes. */
   readonly signal?: AbortSignal | undefined;

@@ -14,8 +14,11 @@ export const DEFAULT_OZONE_GRPC_PORT = 8981;
 
 /** Where a node listens for Apache Ozone's clients. */
 export interface OzoneAddress {
+  /** The host name or IP address of both ports. */
   readonly host: string;
+  /** The port that serves the OM's protocol over Hadoop RPC. */
   readonly rpcPort: number;
+  /** The port that serves the OM's protocol over gRPC. */
   readonly grpcPort: number;
 }
 

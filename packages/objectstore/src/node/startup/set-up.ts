@@ -75,6 +75,7 @@ export async function raiseReplicas(
   }
 }
 
+/** The administrator's access key that a node returns from its start. */
 export interface FirstKey extends Credentials {
   /** This start created it. */
   readonly isNew: boolean;

@@ -47,16 +47,19 @@ export type CodingCommand =
 
 /** How many further losses all data survives right now. */
 export interface Tolerance {
+  /** How many more datanodes may be lost, each with all its disks. */
   readonly nodes: number;
   /** Disks that are folders on one drive count once. */
   readonly disks: number;
 }
 
+/** The cluster's redundancy policy, and how far the stored data follows it. */
 export interface RedundancyStatus {
   /** That of the cluster. */
   readonly policy: Redundancy;
   /** What the pieces of the cluster's policy are spread over. */
   readonly domain: 'node' | 'disk';
+  /** The erasure-coded containers that hold data. */
   readonly codedContainers: number;
   /**
    * Closed containers that do not have the encoding of their policy yet, with those in conversion.

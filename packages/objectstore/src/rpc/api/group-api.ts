@@ -5,6 +5,7 @@ import type { Empty } from '../control/service.js';
 export interface MemberState extends NodeRef {
   /** False for a listener, which receives the log and does not vote. */
   readonly isVoter: boolean;
+  /** A member is `behind` if it lags by seconds, and `failed` if it reports a problem itself. */
   readonly health: 'healthy' | 'behind' | 'failed' | 'unreachable';
   /** The committed entries that it had yet to apply when it was last asked. */
   readonly lag?: number;
@@ -14,8 +15,11 @@ export interface MemberState extends NodeRef {
   readonly isOutdated?: boolean;
 }
 
+/** The Raft group of the OM or the SCM, as its leader sees it. */
 export interface GroupMembers {
+  /** The UUID of the Raft group. */
   readonly groupId: string;
+  /** The node id of the member that leads the group. */
   readonly leaderId: string;
   /** Voters and listeners. */
   readonly members: readonly NodeRef[];

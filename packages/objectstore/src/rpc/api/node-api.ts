@@ -5,6 +5,7 @@ import type { TaskStatus } from '../../model/tasks.js';
 import type { Connections } from '../control/connections.js';
 import type { DiskReport } from './scm-api.js';
 
+/** A service of a node: the OM (keys), the SCM (containers), a datanode (blocks) or a gateway. */
 export type RoleName = 'om' | 'scm' | 'datanode' | 's3';
 export const ROLE_NAMES: readonly RoleName[] = ['om', 'scm', 'datanode', 's3'];
 
@@ -77,7 +78,9 @@ export interface AddressClaim {
 
 /** A scrub on demand that has gone through all containers of a datanode. */
 export interface ScrubResult {
+  /** When the scrub began, in milliseconds since the epoch by the node's clock. */
   readonly startedMs: number;
+  /** When the scrub ended, in milliseconds since the epoch by the node's clock. */
   readonly endedMs: number;
   /** The containers that were corrupt. They are repaired from other replicas. */
   readonly corrupt: number;
@@ -94,10 +97,14 @@ export interface ScrubStatus {
   readonly verifiedSinceMs?: number;
   /** A scrub on demand that is in progress. */
   readonly running?: {
+    /** When the scrub began, in milliseconds since the epoch. */
     readonly startedMs: number;
+    /** How much of `totalBytes` it has gone through. */
     readonly doneBytes: number;
+    /** The size of the containers that this scrub covers. */
     readonly totalBytes: number;
   };
+  /** The latest scrub on demand that ran to its end. Absent if none has. */
   readonly last?: ScrubResult;
 }
 
@@ -105,6 +112,7 @@ export type ScrubAction = 'start' | 'cancel' | 'show';
 
 /** The current copies of a node's metadata. */
 export interface MetadataReport {
+  /** The folders on the node that have a current copy. */
   readonly paths: readonly string[];
   /** How many drives they are on. */
   readonly devices: number;

@@ -46,11 +46,15 @@ export interface EventFailure {
 
 /** An event in the backlog of a webhook. */
 export interface WaitingEvent extends BucketEvent {
+  /** Why the events of this key wait. Absent unless sending the first of them has failed. */
   readonly failure?: EventFailure;
 }
 
+/** A webhook with the state of its backlog, and without its token. */
 export interface WebhookStatus extends Omit<Webhook, 'token' | 'maxBacklog'> {
+  /** The most events that may wait. Then changes are refused, or their events are dropped. */
   readonly maxBacklog: number;
+  /** Present if a token is stored for the header `Authorization`. */
   readonly hasToken?: true;
   /** The events that wait. */
   readonly backlog: number;

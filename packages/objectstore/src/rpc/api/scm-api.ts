@@ -75,8 +75,11 @@ export type AbsentReplica = Pick<
 /** A disk that is `hung`, `failing` or `absent` is not used, and has a `failure`. */
 export type DiskState = 'healthy' | 'slow' | 'read-only' | 'hung' | 'failing' | 'absent';
 
+/** The state and the space of one disk, as its datanode reports them. */
 export interface DiskReport {
+  /** Identifies the disk, wherever it is mounted. */
   readonly id: string;
+  /** The disk's folder on its node. */
   readonly path: string;
   /** Earlier releases do not send it. */
   readonly state?: DiskState;
@@ -84,6 +87,7 @@ export interface DiskReport {
   readonly device?: string;
   /** The node cannot tell which drives lie below it, so `device` stands for its file system. */
   readonly isDeviceUnknown?: boolean;
+  /** Its share of the size of its file system, at most the setting `diskCapacityBytes`. */
   readonly capacityBytes: number;
   /** What the store may still use, after the reserve. */
   readonly freeBytes: number;
@@ -93,7 +97,9 @@ export interface DiskReport {
   readonly failure?: string;
   /** The parts of `failure`. Earlier releases do not send them. */
   readonly failureParts?: {
+    /** What is wrong with the disk, for people. */
     readonly problem: string;
+    /** The next step, if this problem has a particular one. */
     readonly next?: string;
     /** The node that the disk belongs to, if that is another one. */
     readonly ownerId?: string;
@@ -253,11 +259,13 @@ export interface HeartbeatReply {
   readonly isFrozen?: boolean;
 }
 
+/** A datanode, as the leader of the SCM sees it. */
 export interface NodeStatus extends NodeRef {
   /** Without heartbeats a node becomes `stale`, and later `dead`, when its data is copied. */
   readonly health: 'healthy' | 'stale' | 'dead';
   /** How far `node decommission` has got with it. */
   readonly service: 'inService' | 'decommissioning' | 'decommissioned';
+  /** Its rack or site. Absent if it was never given one. */
   readonly zone?: string;
   /** When its maintenance ends, if it is in maintenance. */
   readonly maintenanceUntilMs?: number;
@@ -265,7 +273,9 @@ export interface NodeStatus extends NodeRef {
   readonly takesWrites?: boolean;
   /** Absent if this leader has not heard from the node. */
   readonly lastHeartbeatAgoMs?: number;
+  /** Its disks as it last reported them, with those that have failed. */
   readonly disks: readonly DiskReport[];
+  /** The containers of which it has reported a replica or shards. */
   readonly containerCount: number;
   /** What clients have written to it since it started. */
   readonly bytesWritten: number;
@@ -273,8 +283,11 @@ export interface NodeStatus extends NodeRef {
   readonly bytesRead: number;
 }
 
+/** A pipeline, as the leader of the SCM sees it. */
 export interface PipelineStatus extends Pipeline {
+  /** It is `allocated` until all members have joined and one leads, and `closing` once retired. */
   readonly state: 'allocated' | 'open' | 'closing';
+  /** Its containers that take new blocks, without those for buckets with their own policy. */
   readonly openContainers: number;
 }
 
@@ -292,26 +305,37 @@ export interface ContainerStatus {
   readonly shards?: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
 }
 
+/** The progress of the moves that even out the used space of the datanodes. */
 export interface BalancerStatus {
   /** It is `paused` while the store is frozen, and while replicas are repaired. */
   readonly state: 'idle' | 'moving' | 'paused' | 'off';
-  /** The replicas that are on their way to another node, and their size. */
+  /** The replicas that are on their way to another node. */
   readonly moves: number;
+  /** The whole size of the replicas in `moves`, with what is already copied. */
   readonly movingBytes: number;
   /** The share of used space on the fullest node, less that on the emptiest. */
   readonly spreadPercent: number;
 }
 
+/** The datanodes, pipelines and containers, as the leader of the SCM sees them. */
 export interface StorageStatus {
   /** The replica count of data that is not coded. */
   readonly replicas: number;
+  /** All datanodes that the SCM knows, dead ones too, in the order of their addresses. */
   readonly nodes: readonly NodeStatus[];
+  /** The Raft groups of datanodes, with those that are not open yet or are closing. */
   readonly pipelines: readonly PipelineStatus[];
+  /** How many containers there are, in all and in each condition. */
   readonly containers: {
+    /** All containers that the SCM has a record of. */
     readonly total: number;
+    /** They take new blocks. Replicated ones for buckets with their own policy are left out. */
     readonly open: number;
+    /** They have too few intact replicas or shards on nodes in service. */
     readonly underReplicated: number;
+    /** They have more replicas or shards than their policy asks for. */
     readonly overReplicated: number;
+    /** The running nodes have no replica of them, or too few shards. */
     readonly missing: number;
     /** Their replicas could be in more zones. */
     readonly misplaced?: number;
@@ -320,14 +344,19 @@ export interface StorageStatus {
   readonly fewestReplicas?: number;
   /** `soleContainers` have no intact replica in another zone. Absent until all are reviewed. */
   readonly zones?: readonly { readonly name: string; readonly soleContainers: number }[];
+  /** The moves that even out the used space of the datanodes. */
   readonly balancer?: BalancerStatus;
   /** Absent in 0.1.0. */
   readonly redundancy?: RedundancyStatus;
   /** The copies that are in progress, each with the node that makes it. */
   readonly repairs: readonly {
+    /** The container that is being copied. */
     containerId: number;
+    /** The id of the datanode that gets the copy. */
     nodeId: string;
+    /** How much of `totalBytes` the node has copied. */
     copiedBytes: number;
+    /** The size of the container, and never less than `copiedBytes`. */
     totalBytes: number;
   }[];
   /** Blocks that wait to be deleted on the datanodes. */
@@ -336,6 +365,7 @@ export interface StorageStatus {
   readonly isFrozen?: boolean;
   /** Containers that have yet to be compared with the keys, after a restart or a repair. */
   readonly pendingAudits?: number;
+  /** The problems that the SCM sees. The cluster's status adds those of other sources. */
   readonly findings: readonly Finding[];
 }
 

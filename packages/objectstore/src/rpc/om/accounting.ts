@@ -61,8 +61,11 @@ export interface AccountingQueries {
   getStatistics(args: Empty): OmStatistics;
 }
 
+/** What the OM holds, counted over the whole store. */
 export interface OmStatistics {
+  /** The number of volumes, with `s3v`, which exists from the start. */
   readonly volumes: number;
+  /** The buckets of all volumes. */
   readonly buckets: number;
   /** With their noncurrent versions. */
   readonly keys: number;

@@ -59,6 +59,7 @@ export interface BlockLease {
   readonly validMs: number;
 }
 
+/** The version of a key that a write has created. */
 export interface Written {
   /** Identifies the content, as in listings. */
   readonly etag: string;
