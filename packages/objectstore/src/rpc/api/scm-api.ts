@@ -350,13 +350,13 @@ export interface StorageStatus {
   readonly redundancy?: RedundancyStatus;
   /** The copies that are in progress, each with the node that makes it. */
   readonly repairs: readonly {
-    /** The container that is being copied. */
+    /** The id of the container or the shard that is being copied. */
     containerId: number;
     /** The id of the datanode that gets the copy. */
     nodeId: string;
     /** How much of `totalBytes` the node has copied. */
     copiedBytes: number;
-    /** The size of the container, and never less than `copiedBytes`. */
+    /** The size of the container or the shard, and never less than `copiedBytes`. */
     totalBytes: number;
   }[];
   /** Blocks that wait to be deleted on the datanodes. */
