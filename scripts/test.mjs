@@ -122,6 +122,8 @@ process.setMaxListeners(0);
 
 const folder = mkdtempSync(join(tmpdir(), 'kontiki-tests-'));
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
+// Windows may not remove a folder with open files, so tests leave theirs to the line above.
+if (process.platform === 'win32') process.env.TEMP = folder;
 const warningsFile = join(folder, 'warnings');
 writeFileSync(warningsFile, '');
 process.env.KONTIKI_TEST_WARNINGS = warningsFile;

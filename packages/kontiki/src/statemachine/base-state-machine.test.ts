@@ -3,16 +3,11 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { StaleReadException } from '../protocol/exceptions.js';
+import { temporaryFolder } from '../runtime/vfs/temporary-folder.test-support.js';
 import { StorageCorruptedError } from '../storage/errors.js';
 import { BaseStateMachine } from './base-state-machine.js';
 import { SnapshotNotSupportedError, StateMachineNotInitializedError } from './errors.js';
-import {
-  entryAt,
-  storageAt,
-  TEST_SERVER,
-  temporaryFolder,
-  transactionOf,
-} from './state-machine.test-support.js';
+import { entryAt, storageAt, TEST_SERVER, transactionOf } from './state-machine.test-support.js';
 import { takeSnapshotOf } from './take-snapshot.js';
 import type { TransactionContext } from './types.js';
 

@@ -3,11 +3,11 @@ import { mkdir, readdir, readFile, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { InvalidArgumentError } from '../common/errors.js';
+import { temporaryFolder } from '../runtime/vfs/temporary-folder.test-support.js';
 import { isCorruption, isDamage } from '../storage/errors.js';
 import { CrashPoint, Disk } from '../testing/faults/index.js';
 import { bytes, text } from '../testing/recording-state-machine.js';
 import { MultiFileSnapshotStorage } from './multi-file-snapshot-storage.js';
-import { temporaryFolder } from './state-machine.test-support.js';
 
 const at = (index: number) => ({ term: 1, index });
 const filesOf = (value: string, names = ['a', 'sub/b']) =>

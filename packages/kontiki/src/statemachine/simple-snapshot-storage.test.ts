@@ -5,10 +5,10 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { Logger } from '../common/logger.js';
 import { nodeFileSystem } from '../runtime/index.js';
+import { temporaryFolder } from '../runtime/vfs/temporary-folder.test-support.js';
 import { StorageCorruptedError } from '../storage/errors.js';
 import { Disk } from '../testing/faults/index.js';
 import { parseSnapshotFileName, SimpleSnapshotStorage } from './simple-snapshot-storage.js';
-import { temporaryFolder } from './state-machine.test-support.js';
 
 const VECTORS = fileURLToPath(new URL('../../test-data/md5/', import.meta.url));
 const DIGEST = '060a6a595ffc9b911ef4c7718919ea8d';

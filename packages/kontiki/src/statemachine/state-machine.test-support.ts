@@ -1,7 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { TestContext } from 'node:test';
 import { createStateMachineEntry, stateMachineBodyOf } from '../proto/wire/index.js';
 import type { LogEntry } from '../proto/wire/types.js';
 import { RaftGroupId } from '../protocol/ids.js';
@@ -16,13 +13,6 @@ export const TEST_SERVER: StateMachineServer = {
   runtime: nodeRuntime(),
   write: () => Promise.reject(new Error('there is no group here')),
 };
-
-/** A temporary directory that is removed when the test ends. */
-export async function temporaryFolder(t: TestContext): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'kontiki-machine-'));
-  t.after(() => rm(folder, { recursive: true, force: true }));
-  return folder;
-}
 
 /** The part of a storage root that state machines use. */
 export function storageAt(rootDirectory: string): RaftStorage {

@@ -7,9 +7,10 @@ import { NULL_LOGGER } from '../common/logger.js';
 import { parseStoredEntry, stateMachineBodyOf } from '../proto/wire/index.js';
 import { EntryKind } from '../proto/wire/types.js';
 import { nodeFileSystem, nodeRuntime } from '../runtime/index.js';
+import { temporaryFolder } from '../runtime/vfs/temporary-folder.test-support.js';
 import { crc32c } from './crc32c.js';
 import { readChecksum, readLengthPrefix, writeRecord } from './log/segment-format.js';
-import { entryOf, segmentFiles, TEST_DATA, TestLog, temporaryFolder } from './log.test-support.js';
+import { entryOf, segmentFiles, TEST_DATA, TestLog } from './log.test-support.js';
 import { openStorage } from './meta/storage-directory.js';
 
 const GROUP = '02511d47-d67c-49a3-9011-abb3109a44c1';

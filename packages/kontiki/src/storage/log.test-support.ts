@@ -1,5 +1,4 @@
-import { cp, mkdir, mkdtemp, readdir, rm, stat } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { NULL_LOGGER } from '../common/logger.js';
@@ -7,6 +6,7 @@ import { createMetadataEntry, createStateMachineEntry } from '../proto/wire/inde
 import type { LogEntry } from '../proto/wire/types.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import { nodeFileSystem, nodeRuntime } from '../runtime/index.js';
+import { temporaryFolder } from '../runtime/vfs/temporary-folder.test-support.js';
 import type { VirtualFileSystem } from '../runtime/vfs/types.js';
 import { openLog } from './log/open-log.js';
 import type { LogDataStore, OpenedLog, RaftLog, RaftLogConfig } from './types.js';
@@ -39,12 +39,6 @@ export const CONFIG: RaftLogConfig = {
 
 export interface TestContext {
   after(done: () => Promise<void>): void;
-}
-
-export async function temporaryFolder(t: TestContext): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'kontiki-storage-'));
-  t.after(() => rm(folder, { recursive: true, force: true }));
-  return folder;
 }
 
 /** A writable copy of a vector's folder. */

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { InvalidArgumentError } from '../../common/errors.js';
 import { IllegalArgumentException, StateMachineException } from '../../protocol/exceptions.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import {
   entryAt,
   startedWith,
   storageAt,
   TEST_SERVER,
-  temporaryFolder,
   transactionOf,
 } from '../../statemachine/state-machine.test-support.js';
 import { CounterStateMachine } from './counter-state-machine.js';

@@ -4,12 +4,12 @@ import type { TestContext } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { withoutData } from '../../proto/wire/index.js';
 import type { LogEntry } from '../../proto/wire/types.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import {
   entryAt,
   startedWith,
   storageAt,
   TEST_SERVER,
-  temporaryFolder,
   transactionOf,
 } from '../../statemachine/state-machine.test-support.js';
 import { FileStoreStateMachine } from './file-store-state-machine.js';

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { sizeDelimitedEncode } from '@bufbuild/protobuf/wire';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import {
   entryAt,
   storageAt,
   TEST_SERVER,
-  temporaryFolder,
   transactionOf,
 } from '../../statemachine/state-machine.test-support.js';
 import { encodeTransaction } from '../transaction.js';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import {
   entryAt,
   startedWith,
   storageAt,
   TEST_SERVER,
-  temporaryFolder,
   transactionOf,
 } from '../../statemachine/state-machine.test-support.js';
 import { eventually } from '../../testing/eventually.js';

@@ -8,8 +8,9 @@ import { EntryKind } from '../../proto/wire/types.js';
 import { allPeers, createConfiguration } from '../../protocol/configuration.js';
 import { parsePeers } from '../../protocol/peer-syntax.js';
 import { nodeFileSystem } from '../../runtime/index.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { replaceFile } from '../../storage/atomic-file.js';
-import { TEST_DATA, temporaryFolder } from '../../storage/log.test-support.js';
+import { TEST_DATA } from '../../storage/log.test-support.js';
 import {
   readConfigurationFile,
   readTold,

@@ -7,8 +7,9 @@ import { NULL_LOGGER } from '../../common/logger.js';
 import { createConfigurationEntry } from '../../proto/wire/index.js';
 import { createConfiguration } from '../../protocol/configuration.js';
 import { nodeFileSystem, nodeRuntime } from '../../runtime/index.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { openLog } from '../../storage/log/open-log.js';
-import { CONFIG, temporaryFolder } from '../../storage/log.test-support.js';
+import { CONFIG } from '../../storage/log.test-support.js';
 import {
   OneFileStateMachine,
   PURGING,

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { entryOf, TestLog, temporaryFolder } from '../../storage/log.test-support.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
+import { entryOf, TestLog } from '../../storage/log.test-support.js';
 import { readStoredLog } from './read-stored-log.js';
 
 test('the last entry is found although the last segment is empty', async (t) => {

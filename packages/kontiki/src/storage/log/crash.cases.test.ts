@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { caseCount } from '../../common/case-count.test-support.js';
 import type { LogEntry } from '../../proto/wire/types.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { StorageCorruptedError } from '../errors.js';
-import { entryOf, metadataEntryOf, TestLog, temporaryFolder } from '../log.test-support.js';
+import { entryOf, metadataEntryOf, TestLog } from '../log.test-support.js';
 import { MemoryFileSystem, seededRandom } from '../memory-file-system.test-support.js';
 import type { RaftLogConfig } from '../types.js';
 

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { readdir, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { entryOf, TestLog, temporaryFolder } from '../log.test-support.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
+import { entryOf, TestLog } from '../log.test-support.js';
 
 const config = { endMarkerEnabled: true };
 

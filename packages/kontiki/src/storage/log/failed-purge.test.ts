@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { readdir } from 'node:fs/promises';
 import { test } from 'node:test';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { Disk } from '../../testing/faults/index.js';
-import { entryOf, TestLog, temporaryFolder } from '../log.test-support.js';
+import { entryOf, TestLog } from '../log.test-support.js';
 import { parseSegmentName } from './segment-format.js';
 
 /** Where the files of the log start, in order. */

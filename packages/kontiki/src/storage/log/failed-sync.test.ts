@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { Disk } from '../../testing/faults/index.js';
 import { RaftLogIOException, StorageCorruptedError } from '../errors.js';
-import { entryOf, TestLog, temporaryFolder } from '../log.test-support.js';
+import { entryOf, TestLog } from '../log.test-support.js';
 import { SYNC_FAILURE_MARKER } from './sync-failure-marker.js';
 
 const EIO = Object.assign(new Error('EIO'), { code: 'EIO' });

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { Disk } from '../../testing/faults/index.js';
-import { entryOf, TestLog, temporaryFolder } from '../log.test-support.js';
+import { entryOf, TestLog } from '../log.test-support.js';
 
 test('a disk too full for preallocation still accepts entries', async (t) => {
   const folder = await temporaryFolder(t);

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { CrashPoint, Disk } from '../../testing/faults/index.js';
-import { entryOf, segmentFiles, TestLog, temporaryFolder } from '../log.test-support.js';
+import { entryOf, segmentFiles, TestLog } from '../log.test-support.js';
 
 const SMALL = { config: { segmentSizeMaxBytes: 300, preallocatedSizeBytes: 100 } };
 

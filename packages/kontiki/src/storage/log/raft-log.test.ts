@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidArgumentError } from '../../common/errors.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { RaftLogIOException } from '../errors.js';
-import { entryOf, segmentFiles, TestLog, temporaryFolder } from '../log.test-support.js';
+import { entryOf, segmentFiles, TestLog } from '../log.test-support.js';
 
 test('appended entries are flushed, read back, and survive a restart', async (t) => {
   const folder = await temporaryFolder(t);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { entryOf, TestLog, temporaryFolder } from '../log.test-support.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
+import { entryOf, TestLog } from '../log.test-support.js';
 import { Segment } from './segment.js';
 import { SegmentCache } from './segment-cache.js';
 import { SegmentList } from './segment-list.js';

@@ -7,6 +7,7 @@ import type { Runtime, Timer } from '../../common/runtime.js';
 import { createConfiguration, sameConfiguration } from '../../protocol/configuration.js';
 import { createPeer } from '../../protocol/peer.js';
 import { nodeFileSystem, nodeRuntime, type VirtualFileSystem } from '../../runtime/index.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { eventually } from '../../testing/eventually.js';
 import { Disk } from '../../testing/faults/index.js';
 import {
@@ -18,7 +19,6 @@ import {
   StorageUnavailableError,
   StorageVolumeError,
 } from '../errors.js';
-import { temporaryFolder } from '../log.test-support.js';
 import type { OpenStorageOptions, RaftStorage } from '../types.js';
 import { discoverGroups, openStorage } from './storage-directory.js';
 

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { NULL_LOGGER } from '../../common/logger.js';
 import type { FileChunk } from '../../protocol/server-messages.js';
 import { nodeFileSystem, type VirtualFileSystem } from '../../runtime/index.js';
-import { temporaryFolder } from '../log.test-support.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { IncomingSnapshot } from './incoming-snapshot.js';
 
 const REFUSED = { code: 'KONTIKI_SNAPSHOT_TRANSFER' };

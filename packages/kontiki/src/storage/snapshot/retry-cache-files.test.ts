@@ -3,7 +3,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { type TestContext, test } from 'node:test';
 import { NULL_LOGGER } from '../../common/logger.js';
 import { nodeFileSystem } from '../../runtime/index.js';
-import { temporaryFolder } from '../log.test-support.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { RetryCacheFiles } from './retry-cache-files.js';
 
 const CORRUPTED = { code: 'KONTIKI_STORAGE_CORRUPTED' };

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { NULL_LOGGER } from '../../common/logger.js';
 import { nodeFileSystem } from '../../runtime/index.js';
+import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
 import { CrashPoint, Disk } from '../../testing/faults/index.js';
-import { temporaryFolder } from '../log.test-support.js';
 import { incomingDirectory, repairSnapshotSwap, swapSnapshot } from './snapshot-swap.js';
 
 const OLD = { 'snapshot.1_5': 'old', 'snapshot.1_5.md5': 'old digest' };

@@ -6,8 +6,8 @@ import { RaftClient } from '#src/client/index.js';
 import { createGroup } from '#src/protocol/group.js';
 import { RaftGroupId } from '#src/protocol/ids.js';
 import { parsePeers } from '#src/protocol/peer-syntax.js';
+import { temporaryFolder } from '#src/runtime/vfs/temporary-folder.test-support.js';
 import { RaftServer } from '#src/server/index.js';
-import { temporaryFolder } from '#src/storage/log.test-support.js';
 import { eventually, findFreePorts } from '#src/testing/index.js';
 import { bytes, RecordingStateMachine } from '#src/testing/recording-state-machine.js';
 

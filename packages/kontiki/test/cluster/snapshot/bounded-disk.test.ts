@@ -12,7 +12,7 @@ import {
   RaftServer,
 } from '#src/index.js';
 import { StoreClient, StoreStateMachine } from '#src/recipes/index.js';
-import { temporaryFolder } from '#src/statemachine/state-machine.test-support.js';
+import { temporaryFolder } from '#src/runtime/vfs/temporary-folder.test-support.js';
 import { eventually, findFreePorts } from '#src/testing/index.js';
 
 const WRITES = 60;
