@@ -80,7 +80,7 @@ export function dependenciesPage(root) {
     '## Runtime dependencies',
     tableOf(ofLibrary),
     "The object store and the console need these as well. The object store's " +
-      '[architecture](../docs/objectstore/architecture.md#why-leveldb) says why it uses LevelDB.',
+      '[design](objectstore-design.md#why-leveldb) says why it uses LevelDB.',
     tableOf([...everywhere].filter((path) => !ofLibrary.has(path))),
     'Optional packages, all under permissive licences, installed only on matching platforms: ' +
       `${optional.map(nameOf).join(', ')}.`,

@@ -43,13 +43,13 @@ export type { LossOutcome } from './client/status/losses.js';
 export type { ClusterStatus, Finding, FindingFields, NodeSummary } from './client/status/status.js';
 export type { StopCheck } from './client/status/stop-check.js';
 export type { DatanodeSettings } from './datanode/index.js';
+export type { AccessKey } from './model/access/access-key.js';
 export type { Group, NamedPolicy } from './model/access/identities.js';
 export type { Provider } from './model/access/providers.js';
 export type { BlockId, BlockRef, NodeRef, Pipeline } from './model/blocks.js';
 export { type ErrorDetails, isStoreError, type Reason, StoreError } from './model/errors.js';
 export type { BucketEvent, EventName } from './model/events.js';
 export type {
-  AccessKey,
   AclEntry,
   BucketInfo,
   BucketLayout,
@@ -107,6 +107,7 @@ export type { OmSettings } from './om/index.js';
 export type { OzoneSettings } from './ozone/settings.js';
 export type { RedundancyStatus, Tolerance } from './rpc/api/coding-api.js';
 export type { GroupMembers, MemberState } from './rpc/api/group-api.js';
+export type { DiskReport, DiskState } from './rpc/api/heartbeat-api.js';
 export type { MetadataReport, RoleName, ScrubResult, ScrubStatus } from './rpc/api/node-api.js';
 export type { OmStatistics, Written } from './rpc/api/om-api.js';
 export type {
@@ -117,8 +118,6 @@ export type {
 } from './rpc/api/protection-api.js';
 export type {
   BalancerStatus,
-  DiskReport,
-  DiskState,
   NodeStatus,
   PipelineStatus,
   StorageStatus,

@@ -15,8 +15,9 @@ import type { StopCheck } from '../client/status/stop-check.js';
 import type { Space } from '../minio/importer.js';
 import type { Remark } from '../minio/report.js';
 import type { Amounts } from '../minio/survey.js';
+import type { AccessKey } from '../model/access/access-key.js';
 import type { Group, NamedPolicy } from '../model/access/identities.js';
-import type { AccessKey, BucketInfo, VolumeInfo } from '../model/namespace.js';
+import type { BucketInfo, VolumeInfo } from '../model/namespace.js';
 import type { Redundancy } from '../model/redundancy.js';
 import type {
   RestoreInfo,
@@ -28,10 +29,10 @@ import type { OzoneAddress } from '../node/front-ends/ozone.js';
 import type { LostDrives } from '../node/recovery/declare-lost.js';
 import type { RestorePlan } from '../node/recovery/restore-plan.js';
 import type { RedundancyStatus, Tolerance } from '../rpc/api/coding-api.js';
+import type { DiskReport } from '../rpc/api/heartbeat-api.js';
 import type { RoleName } from '../rpc/api/node-api.js';
 import type { Written } from '../rpc/api/om-api.js';
 import type { WaitingEvent, WebhookStatus } from '../rpc/api/protection-api.js';
-import type { DiskReport } from '../rpc/api/scm-api.js';
 import type { ProviderStatus, TokenReport } from '../rpc/om/sign-ins.js';
 
 export interface CommandError {

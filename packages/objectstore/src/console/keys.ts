@@ -4,8 +4,8 @@ import { generateCredentials } from '../client/access/access-keys.js';
 import { checkKeyCanWork } from '../client/access/explain.js';
 import { findStoredKey } from '../client/access/replaced-keys.js';
 import type { ClusterClient } from '../client/cluster-client.js';
+import type { AccessKey } from '../model/access/access-key.js';
 import { isUserKey, whyUnusable } from '../model/access/identities.js';
-import type { AccessKey } from '../model/namespace.js';
 import type { Caller } from '../rpc/api/om-api.js';
 
 type Cluster = Pick<ClusterClient, 'om' | 'runtime'>;

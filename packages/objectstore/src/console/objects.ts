@@ -13,16 +13,11 @@ import { checkedBucketPolicy } from '../client/admin/redundancy.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { compareNames } from '../client/pages.js';
 import { pacer } from '../common/time.js';
+import type { AccessKey } from '../model/access/access-key.js';
 import { reachesOtherUsers } from '../model/access/principal.js';
 import { isBucketShown } from '../model/access/rights.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
-import {
-  type AccessKey,
-  type BucketInfo,
-  isVersionId,
-  type KeySummary,
-  S3_VOLUME,
-} from '../model/namespace.js';
+import { type BucketInfo, isVersionId, type KeySummary, S3_VOLUME } from '../model/namespace.js';
 import { isSnapshotPath } from '../model/snapshots.js';
 import type { Listing } from '../rpc/api/om-api.js';
 import { type Authorizer, listingValues } from './authorizer.js';

@@ -8,9 +8,10 @@ import {
   secretOfSession,
 } from '../client/access/sessions.js';
 import type { ClusterClient } from '../client/cluster-client.js';
+import type { AccessKey } from '../model/access/access-key.js';
 import { type EffectiveKey, whyUnusable } from '../model/access/identities.js';
 import { withoutStraySpace } from '../model/credentials.js';
-import { type AccessKey, S3_VOLUME } from '../model/namespace.js';
+import { S3_VOLUME } from '../model/namespace.js';
 import { CURRENT, callerOf } from '../rpc/api/om-api.js';
 
 type Cluster = Pick<ClusterClient, 'om' | 'runtime'>;

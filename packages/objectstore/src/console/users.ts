@@ -17,12 +17,12 @@ import { checkNamedPolicy, IdentityAdmin } from '../client/access/identity-admin
 import { findStoredKey } from '../client/access/replaced-keys.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { compareNames } from '../client/pages.js';
+import type { AccessKey } from '../model/access/access-key.js';
 import type { AdminOperation } from '../model/access/admin-operations.js';
 import { isUserKey } from '../model/access/identities.js';
 import { minioFlawsOf } from '../model/access/minio-policy.js';
 import { isStoreError, StoreError } from '../model/errors.js';
 import { DAY_MS } from '../model/lifecycle.js';
-import type { AccessKey } from '../model/namespace.js';
 import { shown } from './errors.js';
 import { summaryOfKey } from './keys.js';
 

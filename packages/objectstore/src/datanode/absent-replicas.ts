@@ -1,6 +1,6 @@
 /** Chooses the absent replicas that a heartbeat names. */
 import { loopSize } from '../common/loop-size.js';
-import type { AbsentReplica } from '../rpc/api/scm-api.js';
+import type { AbsentReplica } from '../rpc/api/heartbeat-api.js';
 import type { ContainerSet } from './storage/container-set.js';
 import { originOf } from './storage/rows.js';
 

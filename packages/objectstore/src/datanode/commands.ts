@@ -5,7 +5,7 @@ import { logEvent } from '../common/log-events.js';
 import { sleep } from '../common/time.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import type { Holding } from '../rpc/api/coding-api.js';
-import type { DatanodeCommand, Heartbeat } from '../rpc/api/scm-api.js';
+import type { DatanodeCommand, Heartbeat } from '../rpc/api/heartbeat-api.js';
 import type { ShardWrites } from './coding/shard-writes.js';
 import type { RebuildDependencies } from './rebuild/block-sources.js';
 import { Rebuild } from './rebuild/rebuild.js';

@@ -1,5 +1,5 @@
+import type { Heartbeat, HeartbeatReply, ReplicaReport } from '../rpc/api/heartbeat-api.js';
 import { packReplicas } from '../rpc/api/packed-replicas.js';
-import type { Heartbeat, HeartbeatReply, ReplicaReport } from '../rpc/api/scm-api.js';
 
 export interface ReportedContainer {
   readonly report: ReplicaReport | undefined;

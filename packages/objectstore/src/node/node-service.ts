@@ -7,6 +7,7 @@ import { unknownMethod } from '../db/executor.js';
 import type { Upkeep } from '../mirror/upkeep.js';
 import { StoreError } from '../model/errors.js';
 import { type Finding, finding, type NodeFinding } from '../model/findings.js';
+import type { DiskReport } from '../rpc/api/heartbeat-api.js';
 import {
   type AddressClaim,
   type BackupOrder,
@@ -17,7 +18,6 @@ import {
   type ScrubAction,
   type ScrubStatus,
 } from '../rpc/api/node-api.js';
-import type { DiskReport } from '../rpc/api/scm-api.js';
 import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import { parser } from '../rpc/control/parse.js';
 import type { DatanodeRole } from '../rpc/role.js';

@@ -8,7 +8,8 @@ import { NULL_LOGGER, nodeRuntime, prometheusText, RaftProperties } from 'kontik
 import { findFreePorts } from 'kontiki/testing';
 import { nodeAddressOf } from '../model/address.js';
 import type { GroupApi } from '../rpc/api/group-api.js';
-import type { Heartbeat, ScmApi } from '../rpc/api/scm-api.js';
+import type { Heartbeat } from '../rpc/api/heartbeat-api.js';
+import type { ScmApi } from '../rpc/api/scm-api.js';
 import { LeaderClient } from '../rpc/control/leader-client.js';
 import { machineFileSystem } from '../rpc/file-system.js';
 import type { ServiceRole } from '../rpc/role.js';

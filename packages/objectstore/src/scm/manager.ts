@@ -1,6 +1,7 @@
 import { loopSize } from '../common/loop-size.js';
 import { StoreError } from '../model/errors.js';
-import type { Heartbeat, HeartbeatReply, ScmApi, StorageStatus } from '../rpc/api/scm-api.js';
+import type { Heartbeat, HeartbeatReply } from '../rpc/api/heartbeat-api.js';
+import type { ScmApi, StorageStatus } from '../rpc/api/scm-api.js';
 import type { ArgsOf, Empty, ResultOf } from '../rpc/control/service.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import { CodedWrites } from './coding/coded-writes.js';

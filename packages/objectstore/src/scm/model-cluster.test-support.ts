@@ -6,7 +6,7 @@ import { SeededRandom } from 'kontiki/testing';
 import type { Table } from '../db/types.js';
 import type { BlockId } from '../model/blocks.js';
 import { isStoreError } from '../model/errors.js';
-import type { DatanodeCommand } from '../rpc/api/scm-api.js';
+import type { DatanodeCommand } from '../rpc/api/heartbeat-api.js';
 import { Manager } from './manager.js';
 import { BLOCK_BYTES, type Member, ModelDatanode } from './model-datanode.test-support.js';
 import { planCopies } from './review/copy-plan.js';

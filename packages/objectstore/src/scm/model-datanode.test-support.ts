@@ -5,7 +5,7 @@ import type {
   Heartbeat,
   HeartbeatReply,
   ReplicaReport,
-} from '../rpc/api/scm-api.js';
+} from '../rpc/api/heartbeat-api.js';
 
 export const BLOCK_BYTES = 100;
 

@@ -2,7 +2,7 @@
 import { ReplicaReporter, type ReportedContainer } from '#src/datanode/replica-reporter.js';
 import { DEFAULT_DATANODE_SETTINGS } from '#src/datanode/settings.js';
 import type { NodeRef } from '#src/model/blocks.js';
-import type { DatanodeCommand, Heartbeat, HeartbeatReply } from '#src/rpc/api/scm-api.js';
+import type { DatanodeCommand, Heartbeat, HeartbeatReply } from '#src/rpc/api/heartbeat-api.js';
 
 export const CONTAINER_BYTES = 2 ** 30;
 

@@ -2,7 +2,7 @@
  * Counts the paths of the store that a run reaches, so that a campaign can name those it never did.
  */
 import type { LogEvent } from '#src/common/log-events.js';
-import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
+import type { HeartbeatReply } from '#src/rpc/api/heartbeat-api.js';
 import { FAULTS, PART_FAULTS, START_FAULTS } from './faults/index.js';
 import type { Observer } from './observer.js';
 import type { Run } from './run.js';

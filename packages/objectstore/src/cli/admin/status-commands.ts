@@ -5,7 +5,7 @@ import type { ObjectStore } from '../../client/object-store.js';
 import type { ClusterStatus } from '../../client/status/status.js';
 import { counted, durationText } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
-import type { DiskReport } from '../../rpc/api/scm-api.js';
+import type { DiskReport } from '../../rpc/api/heartbeat-api.js';
 import { integer } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
 import { printJson, printLine, printTable, sizeText } from '../output.js';

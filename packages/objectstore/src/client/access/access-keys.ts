@@ -1,5 +1,5 @@
 import type { Runtime } from 'kontiki';
-import type { AccessKey } from '../../model/namespace.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import type { OmClient } from '../../rpc/api/om-api.js';
 import { allPages, PAGE_SIZE } from '../pages.js';
 

@@ -1,4 +1,6 @@
 /** Decides what a caller of `mc admin` or of the console may do to users and their rights. */
+
+import type { AccessKey } from '../../model/access/access-key.js';
 import {
   ADMIN_ACTIONS,
   type AdminAction,
@@ -16,7 +18,6 @@ import type { EffectiveKey } from '../../model/access/identities.js';
 import { parseMinioPolicy } from '../../model/access/minio-policy.js';
 import { isUnlimited } from '../../model/access/rights.js';
 import { StoreError } from '../../model/errors.js';
-import type { AccessKey } from '../../model/namespace.js';
 import type { OmClient } from '../../rpc/api/om-api.js';
 
 const CHANGES = ADMIN_ACTIONS.filter((name) => !/^(Get|List|ServerInfo|Prometheus)/.test(name));

@@ -3,10 +3,11 @@
  * moves bytes (S3-67a).
  */
 import type { Runtime } from 'kontiki';
+import type { AccessKey } from '../../model/access/access-key.js';
 import { type AccessRequest, type Decision, decideAccess } from '../../model/access/decide.js';
 import { whyUnusable } from '../../model/access/identities.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import { type AccessKey, S3_VOLUME } from '../../model/namespace.js';
+import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient } from '../../rpc/api/om-api.js';
 
 export const RECHECK_MS = 10_000;

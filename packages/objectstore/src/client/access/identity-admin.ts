@@ -2,13 +2,14 @@
  * The changes of users, groups, named policies and service accounts. `mc admin`, the console, the
  * commands and the declared file all make them here.
  */
+
+import type { AccessKey } from '../../model/access/access-key.js';
 import type { AdminOperation } from '../../model/access/admin-operations.js';
 import { conflict, isUserKey } from '../../model/access/identities.js';
 import { checkNewMinioPolicy, parseMinioPolicy } from '../../model/access/minio-policy.js';
 import { shown } from '../../model/access/policy-errors.js';
 import { cleanCredential, ID_CHARACTERS, isAccessKeyId } from '../../model/credentials.js';
 import { StoreError } from '../../model/errors.js';
-import type { AccessKey } from '../../model/namespace.js';
 import {
   type Attachment,
   type Caller,

@@ -1,7 +1,9 @@
 /** A key that takes the place of another keeps the limits that nobody has said should go. */
+
+import type { AccessKey } from '../../model/access/access-key.js';
 import { attachmentsOf } from '../../model/access/identities.js';
 import { isStoreError } from '../../model/errors.js';
-import { type AccessKey, S3_VOLUME } from '../../model/namespace.js';
+import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient } from '../../rpc/api/om-api.js';
 import { itemsOf, PAGE_SIZE } from '../pages.js';
 

@@ -6,7 +6,7 @@
 import { createHmac } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as v from 'valibot';
-import type { AccessKey } from '../../model/namespace.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import type { Random } from '../../model/sealing.js';
 
 export const MAX_SESSION_POLICY_BYTES = 8 * 1024;

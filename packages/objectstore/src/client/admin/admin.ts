@@ -1,14 +1,15 @@
 import * as v from 'valibot';
 import { callback, checkOptions, flag, signal, text, texts } from '../../common/options.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import type { Group, NamedPolicy } from '../../model/access/identities.js';
 import { keyPolicyText } from '../../model/access/named-policies.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { cleanCredential } from '../../model/credentials.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import type { AccessKey } from '../../model/namespace.js';
 import { parseRedundancy, type Redundancy } from '../../model/redundancy.js';
 import { describeDoubt } from '../../rpc/api/clock-doubt.js';
 import type { GroupApi } from '../../rpc/api/group-api.js';
+import type { DiskReport } from '../../rpc/api/heartbeat-api.js';
 import {
   type DiskOrder,
   manageDisk,
@@ -17,7 +18,7 @@ import {
 } from '../../rpc/api/node-api.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
 import type { WaitingEvent, WebhookStatus } from '../../rpc/api/protection-api.js';
-import type { DiskReport, StorageStatus } from '../../rpc/api/scm-api.js';
+import type { StorageStatus } from '../../rpc/api/scm-api.js';
 import type { LeaderClient } from '../../rpc/control/leader-client.js';
 import { allAccessKeys, generateCredentials } from '../access/access-keys.js';
 import { applyDeclarations } from '../access/apply-declarations.js';

@@ -10,7 +10,7 @@ import type { FileLock } from 'kontiki';
 import { isTimeout } from '../../drive/errors.js';
 import type { HeldFolder } from '../../drive/held-folder.js';
 import { isStoreError, problemOf, StoreError, textDetailOf } from '../../model/errors.js';
-import type { DiskReport, DiskState } from '../../rpc/api/scm-api.js';
+import type { DiskReport, DiskState } from '../../rpc/api/heartbeat-api.js';
 import type { Device } from '../../rpc/devices.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { Environment } from '../environment.js';

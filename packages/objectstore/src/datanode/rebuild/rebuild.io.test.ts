@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { BlockRef } from '../../model/blocks.js';
-import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
+import type { DatanodeCommand } from '../../rpc/api/heartbeat-api.js';
 import { TestShardSet } from '../coding/shards.test-support.js';
 import { Datanodes, KIB, MIB, type TestNode, until } from '../datanodes.test-support.js';
 

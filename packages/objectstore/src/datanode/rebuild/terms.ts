@@ -1,6 +1,6 @@
 /** What one rebuild may conclude from the lists of its sources. Pure. */
 import { chunksAgree } from '../../model/checksums.js';
-import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
+import type { DatanodeCommand } from '../../rpc/api/heartbeat-api.js';
 import type { Block, ContainerRow } from '../storage/rows.js';
 import type { SourceLists, Supply } from './source-lists.js';
 

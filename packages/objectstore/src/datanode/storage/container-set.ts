@@ -5,7 +5,7 @@ import { numberKey } from '../../db/keys.js';
 import { DatabaseError } from '../../db/records.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
-import type { DiskReport } from '../../rpc/api/scm-api.js';
+import type { DiskReport } from '../../rpc/api/heartbeat-api.js';
 import type { Disk } from '../disk/disk.js';
 import type { DiskOwner } from '../disk/disk-opener.js';
 import { type DiskPaths, Disks } from '../disk/disks.js';

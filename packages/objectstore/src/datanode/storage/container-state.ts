@@ -12,7 +12,7 @@ import { numberKey } from '../../db/keys.js';
 import { levelOf } from '../../db/levels.js';
 import type { Transaction } from '../../db/types.js';
 import { assertRule } from '../../model/rules.js';
-import type { ReplicaReport } from '../../rpc/api/scm-api.js';
+import type { ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import {

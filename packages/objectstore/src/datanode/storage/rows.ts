@@ -6,8 +6,8 @@ import type { Pipeline } from '../../model/blocks.js';
 import { type ChecksumType, type Chunk, digestOf, lengthOf } from '../../model/checksums.js';
 import { CODED_COMMIT, type ShardOf, type WholeBlock } from '../../model/pieces.js';
 import type { BlockData } from '../../proto/datanode-types.js';
+import type { ReplicaState } from '../../rpc/api/heartbeat-api.js';
 import type { ScrubResult } from '../../rpc/api/node-api.js';
-import type { ReplicaState } from '../../rpc/api/scm-api.js';
 
 export const INDEX_FORMAT = { name: 'datanode', version: 1 } as const;
 

@@ -15,7 +15,7 @@ import { messageOf } from '../../model/errors.js';
 import { assertRule } from '../../model/rules.js';
 import { decodeRequest } from '../../proto/datanode-request.js';
 import { Command } from '../../proto/datanode-types.js';
-import type { PipelineReport } from '../../rpc/api/scm-api.js';
+import type { PipelineReport } from '../../rpc/api/heartbeat-api.js';
 import { groupOf } from '../../rpc/datanode/pipeline-group.js';
 import type { Container } from '../storage/container.js';
 import { APPLIED, PIPELINES, type PipelineRow } from '../storage/rows.js';

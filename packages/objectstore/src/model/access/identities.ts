@@ -4,7 +4,7 @@
  * service account is a key that has the rights of another.
  */
 import { StoreError } from '../errors.js';
-import type { AccessKey } from '../namespace.js';
+import type { AccessKey } from './access-key.js';
 
 /** Of one access key or one group. */
 export const MAX_ATTACHED_POLICIES = 100;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ReplicaReporter, type ReportedContainer } from '../../datanode/replica-reporter.js';
-import type { HeartbeatReply } from '../../rpc/api/scm-api.js';
+import type { HeartbeatReply } from '../../rpc/api/heartbeat-api.js';
 import { ModelCluster } from '../../scm/model-cluster.test-support.js';
 
 function setUp(count: number) {

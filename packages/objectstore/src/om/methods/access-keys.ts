@@ -1,13 +1,13 @@
 import * as v from 'valibot';
 import { textKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import { attachmentsOf, conflict, limitsKey } from '../../model/access/identities.js';
 import { parseNewPolicy } from '../../model/access/new-policies.js';
 import { namesClaims } from '../../model/access/provider-keys.js';
 import { isProviderUser, SIGN_IN_LEVEL } from '../../model/access/providers.js';
 import { ID_CHARACTERS, isAccessKeyId } from '../../model/credentials.js';
 import { StoreError } from '../../model/errors.js';
-import type { AccessKey } from '../../model/namespace.js';
 import { noteRevision, requireCaller } from '../state/buckets.js';
 import { addCount, admit, countersOf } from '../state/counters.js';
 import {
@@ -84,12 +84,12 @@ function parentFor(
 }
 
 /** A file that still declares such a key would bring it back without the limits of its user. */
-function forgetFormerAccount(
+async function forgetFormerAccount(
   tx: Transaction,
   { id, user }: Pick<AccessKey, 'id' | 'user'>,
   returnsUnbound: boolean,
-): void {
-  const former = tx.get(FORMER_ACCOUNTS, id);
+): Promise<void> {
+  const former = await tx.load(FORMER_ACCOUNTS, id);
   if (former === user && returnsUnbound) {
     throw conflict('NotAUser', `the key ${id} has ended with the user ${user}: use another id`);
   }
@@ -110,7 +110,7 @@ export function createAccessKeyCommand(
       return undefined;
     },
     conceal: (args, rows) => ({ ...args, key: concealSecret(keyring)(args.key, rows) }),
-    apply(tx, { key, ifNone, replaces, ...by }, { timeMs, level }) {
+    async apply(tx, { key, ifNone, replaces, ...by }, { timeMs, level }) {
       if (level >= 2) requireCaller(tx, by);
       if (ifNone && countersOf(tx).accessKeysEver > 0) return { isCreated: false };
       const known = tx.get(ACCESS_KEYS, key.id);
@@ -120,7 +120,7 @@ export function createAccessKeyCommand(
       const hasOtherLimits =
         known?.parentId !== parent?.id || known?.limitPolicy || known?.expiresMs;
       if (known?.parentId !== undefined && hasOtherLimits) throw keyExists(key.id);
-      forgetFormerAccount(tx, key, !!replaces && !parent);
+      await forgetFormerAccount(tx, key, !!replaces && !parent);
       if (parent) tx.put(ACCESS_KEYS, parent.id, { ...parent, isParent: true });
       if (known === undefined) admit(tx, 'accessKeys');
       const serial = addCount(tx, 'accessKeysEver', 1);
@@ -142,8 +142,8 @@ export function createAccessKeyCommand(
       if (!known?.isParent) return { isCreated: true };
       // The rights of its service accounts change with its own.
       noteRevision(tx);
-      if (isSameUser) return { isCreated: true };
-      return removeServiceAccounts(tx, key.id).then(() => ({ isCreated: true }));
+      if (!isSameUser) await removeServiceAccounts(tx, key.id);
+      return { isCreated: true };
     },
   };
 }

@@ -2,6 +2,7 @@
 
 import { textKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import {
   BUILT_IN_POLICIES,
   conflict,
@@ -14,7 +15,6 @@ import {
 import { parseMinioPolicy } from '../../model/access/minio-policy.js';
 import { isProviderUser } from '../../model/access/providers.js';
 import { StoreError } from '../../model/errors.js';
-import type { AccessKey } from '../../model/namespace.js';
 import { noSuchAccessKey } from './buckets.js';
 import { addCount } from './counters.js';
 import { MAX_COUNTS, MAX_NAMED, quoted } from './limits.js';

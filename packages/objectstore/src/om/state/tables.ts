@@ -6,12 +6,12 @@
 
 import { numberKey, textKey } from '../../db/keys.js';
 import { residentTable, table } from '../../db/types.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import type { Group, NamedPolicy } from '../../model/access/identities.js';
 import type { Provider } from '../../model/access/providers.js';
 import type { BucketEvent } from '../../model/events.js';
 import type { InlineBytes } from '../../model/inline.js';
 import type {
-  AccessKey,
   AclEntry,
   BucketInfo,
   BucketName,
@@ -265,7 +265,7 @@ export const GROUPS = residentTable<Group>('group');
 /** By name, from level 4 on. */
 export const PROVIDERS = residentTable<ProviderRow>('idp');
 /** From level 4. The user of each key that was revoked with its user (spec: O-120c). */
-export const FORMER_ACCOUNTS = residentTable<string>('fac');
+export const FORMER_ACCOUNTS = table<string>('fac');
 /** How many there are of each kind of `MAX_NAMED`. */
 export const NAMED_COUNTS = residentTable<number>('named');
 /** The store keys, oldest first, under the empty key. */

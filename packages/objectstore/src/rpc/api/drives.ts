@@ -1,5 +1,5 @@
 /** Which of a node's disks fail together, from their reports (spec: O-95). Pure. */
-import type { DiskReport } from './scm-api.js';
+import type { DiskReport } from './heartbeat-api.js';
 
 export type DiskFacts = Pick<DiskReport, 'id' | 'device' | 'state' | 'failure' | 'isEmptying'>;
 

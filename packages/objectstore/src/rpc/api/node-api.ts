@@ -3,7 +3,7 @@ import type { NodeRef } from '../../model/blocks.js';
 import type { NodeFinding } from '../../model/findings.js';
 import type { TaskStatus } from '../../model/tasks.js';
 import type { Connections } from '../control/connections.js';
-import type { DiskReport } from './scm-api.js';
+import type { DiskReport } from './heartbeat-api.js';
 
 /** A service of a node: the OM (keys), the SCM (containers), a datanode (blocks) or a gateway. */
 export type RoleName = 'om' | 'scm' | 'datanode' | 's3';

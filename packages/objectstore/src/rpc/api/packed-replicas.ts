@@ -3,7 +3,7 @@
  * and this form takes a quarter of the bytes and of the time to decode.
  */
 import { StoreError } from '../../model/errors.js';
-import type { PackedReplicas, ReplicaReport } from './scm-api.js';
+import type { PackedReplicas, ReplicaReport } from './heartbeat-api.js';
 
 const FIELDS = 8;
 export const MAX_CONTAINER_ID = 2 ** 48;

@@ -1,5 +1,5 @@
 /** The methods of the OM for access keys. */
-import type { AccessKey } from '../../model/namespace.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import type { Empty } from '../control/service.js';
 import type { Caller, Page } from './arguments.js';
 

@@ -1,5 +1,5 @@
 /** How calls to the OM name their caller and their subject, and how lists come in pages. */
-import type { AccessKey } from '../../model/namespace.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 
 /** The access key that a call was authorized with. Once it is revoked: `NoSuchAccessKey`. */
 export interface Caller {

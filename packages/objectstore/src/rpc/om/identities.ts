@@ -2,8 +2,9 @@
  * The methods of the OM for named policies, groups and service accounts, from level 3. A refusal
  * for a name is `InvalidArgument`, with an `IdentityConflict` in its details.
  */
+
+import type { AccessKey } from '../../model/access/access-key.js';
 import type { Group, NamedPolicy } from '../../model/access/identities.js';
-import type { AccessKey } from '../../model/namespace.js';
 import type { Empty } from '../control/service.js';
 import type { Caller, Page } from './arguments.js';
 

@@ -1,6 +1,7 @@
 /** The methods of the OM for single sign-on, from level 4 (spec: O-150). */
+
+import type { AccessKey } from '../../model/access/access-key.js';
 import type { Provider } from '../../model/access/providers.js';
-import type { AccessKey } from '../../model/namespace.js';
 import type { Empty } from '../control/service.js';
 import type { Caller } from './arguments.js';
 

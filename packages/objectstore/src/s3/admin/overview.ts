@@ -1,8 +1,8 @@
 /** The store in MinIO's terms, for `mc admin info` and the metrics. */
 import { examineCluster, type StatusSource } from '../../client/status/status.js';
 import { type Code, codeOf } from '../../model/redundancy.js';
+import type { DiskReport } from '../../rpc/api/heartbeat-api.js';
 import type { OmStatistics } from '../../rpc/api/om-api.js';
-import type { DiskReport } from '../../rpc/api/scm-api.js';
 import { notImplemented } from '../errors.js';
 import type { Reply } from '../http/reply.js';
 import { type AdminCall, jsonReply } from './admin-call.js';

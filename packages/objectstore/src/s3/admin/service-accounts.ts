@@ -1,10 +1,11 @@
 /** `mc admin accesskey` and `mc admin user svcacct`. */
 import * as v from 'valibot';
 import { allAccessKeys, generateCredentials } from '../../client/access/access-keys.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import { BUILT_IN_POLICIES } from '../../model/access/identities.js';
 import { shown } from '../../model/access/policy-errors.js';
 import { parsePolicyJson } from '../../model/access/policy-json.js';
-import { type AccessKey, S3_VOLUME } from '../../model/namespace.js';
+import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type KeyChanges } from '../../rpc/api/om-api.js';
 import { parseIsoDate } from '../http/encoding.js';
 import { NO_CONTENT, type Reply } from '../http/reply.js';

@@ -2,8 +2,8 @@
 import * as v from 'valibot';
 import { allAccessKeys } from '../../client/access/access-keys.js';
 import { allGroups } from '../../client/access/identities.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import { isUserKey } from '../../model/access/identities.js';
-import type { AccessKey } from '../../model/namespace.js';
 import type { Reply } from '../http/reply.js';
 import {
   type AdminCall,

@@ -5,8 +5,8 @@ import {
   type Session,
   secretOfSession,
 } from '../../client/access/sessions.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import { whyUnusable } from '../../model/access/identities.js';
-import type { AccessKey } from '../../model/namespace.js';
 import type { CallerKey } from '../call.js';
 import { S3Error } from '../errors.js';
 import { unknownAccessKey } from './credentials.js';

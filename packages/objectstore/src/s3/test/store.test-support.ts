@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { MetricRegistries, NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { ClusterClient, discoverCluster } from '../../client/cluster-client.js';
 import { transferSettingsOf } from '../../client/settings.js';
-import type { AccessKey } from '../../model/namespace.js';
+import type { AccessKey } from '../../model/access/access-key.js';
 import type { S3Options } from '../../node/config/options.js';
 import { startObjectStore } from '../../node/embedded.js';
 import { reservePorts } from '../../node/ports.js';

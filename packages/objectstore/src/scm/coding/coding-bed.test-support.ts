@@ -2,7 +2,7 @@
 
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import type { ShardOf } from '../../model/pieces.js';
-import type { DatanodeCommand, ReplicaReport } from '../../rpc/api/scm-api.js';
+import type { DatanodeCommand, ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import { Manager } from '../manager.js';
 import { resolveSettings, type ScmSettings } from '../settings.js';
 import { committedRows } from '../state/committed-rows.test-support.js';

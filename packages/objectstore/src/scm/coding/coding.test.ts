@@ -331,3 +331,12 @@ test('only large blocks of a cluster are encoded on write, while all shards are 
   bed.run(600);
   throws(ask('large'), /no pipeline is open yet/);
 });
+
+test('the status counts the open containers of buckets with their own policy', () => {
+  const bed = new CodingBed(3, { count: 0 });
+  bed.run();
+  const { cluster } = bed.manager;
+  const before = bed.manager.getStatus().containers.open;
+  cluster.createContainer([...cluster.pipelines.values()][0]!, 'rs-2-1');
+  equal(bed.manager.getStatus().containers.open, before + 1);
+});

@@ -1,6 +1,6 @@
 import type { Usage } from '../../model/balance.js';
 import { StoreError } from '../../model/errors.js';
-import type { DiskReport, Heartbeat } from '../../rpc/api/scm-api.js';
+import type { DiskReport, Heartbeat } from '../../rpc/api/heartbeat-api.js';
 import type { Cluster } from '../cluster.js';
 import { checkShardsFit } from '../coding/domains.js';
 import { ownerIdOf } from '../review/holders.js';

@@ -1,5 +1,5 @@
 /** The fields of shards, beside `replica-records.ts`. Pages of plain replicas do without them. */
-import type { ReplicaReport } from '../../rpc/api/scm-api.js';
+import type { ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import { PAGE_RECORDS } from './replica-records.js';
 
 export type ReportDraft = { -readonly [Field in keyof ReplicaReport]: ReplicaReport[Field] };

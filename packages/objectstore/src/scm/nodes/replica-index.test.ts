@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from 'kontiki/testing';
+import type { ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import { packReplicas, unpackReplicas } from '../../rpc/api/packed-replicas.js';
-import type { ReplicaReport } from '../../rpc/api/scm-api.js';
 import { IdMap } from '../state/id-map.js';
 import { ReplicaIndex } from './replica-index.js';
 

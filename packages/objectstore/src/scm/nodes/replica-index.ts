@@ -1,5 +1,5 @@
 /** The reported replicas, by container and by node. */
-import type { ReplicaReport } from '../../rpc/api/scm-api.js';
+import type { ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import { Names } from '../state/names.js';
 import { hasExtras, ReplicaExtras, type ReportDraft } from './replica-extras.js';
 import {

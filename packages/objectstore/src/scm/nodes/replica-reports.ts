@@ -1,7 +1,7 @@
 /** Takes in the replicas that nodes report, and decides when each sends its full report. */
 import { widthOf } from '../../model/redundancy.js';
+import type { Heartbeat, ReplicaReport, ReportPage } from '../../rpc/api/heartbeat-api.js';
 import { unpackReplicas } from '../../rpc/api/packed-replicas.js';
-import type { Heartbeat, ReplicaReport, ReportPage } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
 import { ownerIdOf } from '../review/holders.js';
 import type { NodeState } from '../state/state.js';

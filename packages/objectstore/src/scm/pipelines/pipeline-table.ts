@@ -1,5 +1,5 @@
 /** The pipelines by id, by member and by state, and which of them the nodes report. */
-import type { PipelineReport } from '../../rpc/api/scm-api.js';
+import type { PipelineReport } from '../../rpc/api/heartbeat-api.js';
 import type { PipelineRow } from '../state/rows.js';
 import type { NodeState, PipelineState } from '../state/state.js';
 

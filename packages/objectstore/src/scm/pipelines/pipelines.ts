@@ -1,7 +1,7 @@
 /** Takes pipelines through their states, and keeps open containers on them. */
 import type { Random } from 'kontiki';
 import type { Redundancy } from '../../model/redundancy.js';
-import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
+import type { DatanodeCommand } from '../../rpc/api/heartbeat-api.js';
 import type { Cluster } from '../cluster.js';
 import {
   type ClusterView,

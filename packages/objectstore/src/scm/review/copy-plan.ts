@@ -1,6 +1,6 @@
 /** Decides which replicas and shards are copied now, and from where. Pure. */
 import { shardSetOf } from '../../model/pieces.js';
-import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
+import type { DatanodeCommand } from '../../rpc/api/heartbeat-api.js';
 import { scatter } from '../nodes/census.js';
 import { placeReplicas } from '../placement/replica-placement.js';
 import { chooseImprovement, placeShards } from '../placement/shard-placement.js';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NULL_LOGGER } from 'kontiki';
 import { SeededRandom } from 'kontiki/testing';
-import type { ReplicaReport } from '../../rpc/api/scm-api.js';
+import type { ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import { Cluster } from '../cluster.js';
 import { DEFAULT_SCM_SETTINGS } from '../settings.js';
 import { committedRows } from '../state/committed-rows.test-support.js';

@@ -3,7 +3,7 @@
  * (spec: O-5, O-6). The others are then repaired from it, so a wrong choice would lose acknowledged
  * blocks. Shards need none of this, since each has applied a write before it is acknowledged. Pure.
  */
-import type { ReplicaReport } from '../../rpc/api/scm-api.js';
+import type { ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import type { ContainerRow, ForcedClose } from '../state/rows.js';
 import { type Holder, isLive, majorityOf, membersOf, type NodeState } from '../state/state.js';
 import { type Holders, rankOf } from './holders.js';

@@ -5,7 +5,7 @@
  * copied from until it is deleted (spec: O-55). Pure.
  */
 import { shardIdsOf } from '../../model/pieces.js';
-import type { AbsentReplica, ReplicaReport } from '../../rpc/api/scm-api.js';
+import type { AbsentReplica, ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import { mix } from '../nodes/census.js';
 import { type ContainerRow, keptAfterOf } from '../state/rows.js';
 import {

@@ -1,5 +1,5 @@
 import { loopSize } from '../../common/loop-size.js';
-import type { DatanodeCommand } from '../../rpc/api/scm-api.js';
+import type { DatanodeCommand } from '../../rpc/api/heartbeat-api.js';
 import type { Cluster } from '../cluster.js';
 import { MAX_REPLICAS, type NodeState } from '../state/state.js';
 import { type Needs, NO_NEEDS, review } from './container-review.js';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { NULL_LOGGER } from 'kontiki';
 import type { ShardSet } from '../../model/pieces.js';
-import type { PipelineReport, ReplicaReport } from '../../rpc/api/scm-api.js';
+import type { PipelineReport, ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import { Cluster } from '../cluster.js';
 import { DEFAULT_SCM_SETTINGS } from '../settings.js';
 import { committedRows } from '../state/committed-rows.test-support.js';

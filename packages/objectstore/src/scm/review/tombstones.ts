@@ -1,5 +1,5 @@
 /** Decides what becomes of the replicas and shards of a container that was deleted. Pure. */
-import type { AbsentReplica } from '../../rpc/api/scm-api.js';
+import type { AbsentReplica } from '../../rpc/api/heartbeat-api.js';
 import type { Cluster } from '../cluster.js';
 import type { Tombstone } from '../state/rows.js';
 import type { Order } from '../state/state.js';

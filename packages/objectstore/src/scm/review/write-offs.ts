@@ -1,5 +1,5 @@
 /** Decides for which absent replicas and shards a node stops waiting (spec: O-4a). Pure. */
-import type { AbsentReplica, DatanodeCommand } from '../../rpc/api/scm-api.js';
+import type { AbsentReplica, DatanodeCommand } from '../../rpc/api/heartbeat-api.js';
 import type { Cluster } from '../cluster.js';
 import { isInPlace } from './copy-plan.js';
 import { disagree, holdersOf, ownerIdOf } from './holders.js';

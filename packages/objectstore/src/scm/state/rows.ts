@@ -12,7 +12,8 @@ import type { NodeRef } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { ShardSet } from '../../model/pieces.js';
 import type { Redundancy } from '../../model/redundancy.js';
-import type { ContainerHistory, NodeStatus, PipelineStatus } from '../../rpc/api/scm-api.js';
+import type { ContainerHistory } from '../../rpc/api/heartbeat-api.js';
+import type { NodeStatus, PipelineStatus } from '../../rpc/api/scm-api.js';
 import type { Empty } from '../../rpc/control/service.js';
 
 export interface ClusterRow {

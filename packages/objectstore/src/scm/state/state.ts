@@ -4,13 +4,13 @@ import type { NodeRef } from '../../model/blocks.js';
 import type { Redundancy } from '../../model/redundancy.js';
 import type { Tolerance } from '../../rpc/api/coding-api.js';
 import type {
-  ContainerStatus,
   DatanodeCommand,
   DiskReport,
   PipelineReport,
   ReplicaReport,
   ReportPage,
-} from '../../rpc/api/scm-api.js';
+} from '../../rpc/api/heartbeat-api.js';
+import type { ContainerStatus } from '../../rpc/api/scm-api.js';
 import type { Census } from '../nodes/census.js';
 import type { NodeReplicas, ReplicaIndex } from '../nodes/replica-index.js';
 import type { ShardIndex } from '../nodes/shard-index.js';

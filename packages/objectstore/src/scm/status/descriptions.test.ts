@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DiskReport } from '../../rpc/api/scm-api.js';
+import type { DiskReport } from '../../rpc/api/heartbeat-api.js';
 import { review } from '../review/container-review.js';
 import {
   assertDecisions,

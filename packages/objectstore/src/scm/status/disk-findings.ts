@@ -4,7 +4,7 @@ import { type Finding, finding, OWN_OBJECTS } from '../../model/findings.js';
 import { counted } from '../../model/text.js';
 import type { Tolerance } from '../../rpc/api/coding-api.js';
 import { isWritable, takesNewData } from '../../rpc/api/drives.js';
-import type { DiskReport } from '../../rpc/api/scm-api.js';
+import type { DiskReport } from '../../rpc/api/heartbeat-api.js';
 import type { Cluster } from '../cluster.js';
 import { lacksSpaceForParity } from '../coding/domains.js';
 import { isFull, type NodeState } from '../state/state.js';

@@ -1,6 +1,6 @@
 /** Decides whether a node has its data, and whether the data can do without a node. Pure. */
 import { counted } from '../../model/text.js';
-import type { ReplicaReport } from '../../rpc/api/scm-api.js';
+import type { ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import type { Cluster } from '../cluster.js';
 import { eligibleNodes } from '../pipelines/pipeline-placement.js';
 import { isMissed } from '../review/audits.js';

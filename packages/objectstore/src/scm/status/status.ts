@@ -1,7 +1,6 @@
 /** Describes the cluster to its operator. Pure. */
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../../rpc/api/scm-api.js';
 import type { Cluster } from '../cluster.js';
-import { openContainersOf } from '../pipelines/pipelines.js';
 import { describePipeline } from '../pipelines/routing.js';
 import { shardBytesOf } from '../placement/shard-placement.js';
 import { isMissed, outstanding } from '../review/audits.js';
@@ -39,10 +38,11 @@ const byAddress = (a: string, b: string): number => a.length - b.length || (a < 
 
 export function statusOf(cluster: Cluster): StorageStatus {
   const nodes = [...cluster.nodes.values()].sort((a, b) => byAddress(a.row.address, b.row.address));
+  const isOpen = (id: number): boolean => cluster.containers.get(id)?.row.state === 'open';
   const pipelines = [...cluster.pipelines.values()].map((pipeline) => ({
     ...describePipeline(cluster, pipeline),
     state: pipeline.row.state,
-    openContainers: openContainersOf(cluster, pipeline).length,
+    openContainers: [...pipeline.containerIds].filter(isOpen).length,
   }));
   const { underReplicated, overReplicated } = cluster.sets.totals;
   const { missing, pendingDeletions } = outstanding(cluster);

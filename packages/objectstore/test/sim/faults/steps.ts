@@ -1,5 +1,5 @@
 import type { DiskUse } from 'kontiki/internal/simulator';
-import type { DatanodeCommand, HeartbeatReply } from '#src/rpc/api/scm-api.js';
+import type { DatanodeCommand, HeartbeatReply } from '#src/rpc/api/heartbeat-api.js';
 import type { Observer } from '../observer.js';
 import type { Machine } from '../world/machine.js';
 import type { FaultContext } from './fault.js';

@@ -2,7 +2,7 @@
 import { CONTAINERS, originOf } from '#src/datanode/storage/rows.js';
 import { numberKey } from '#src/db/keys.js';
 import type { Holding } from '#src/rpc/api/coding-api.js';
-import type { DatanodeCommand, Heartbeat, HeartbeatReply } from '#src/rpc/api/scm-api.js';
+import type { DatanodeCommand, Heartbeat, HeartbeatReply } from '#src/rpc/api/heartbeat-api.js';
 import { CONTAINERS as SCM_CONTAINERS } from '#src/scm/state/rows.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';

@@ -4,7 +4,8 @@
  */
 import { CONTAINERS } from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
-import type { ContainerStatus, Heartbeat, HeartbeatReply } from '#src/rpc/api/scm-api.js';
+import type { Heartbeat, HeartbeatReply } from '#src/rpc/api/heartbeat-api.js';
+import type { ContainerStatus } from '#src/rpc/api/scm-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Machine } from '../world/machine.js';

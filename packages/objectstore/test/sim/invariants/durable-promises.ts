@@ -5,7 +5,7 @@ import { SimInode } from 'kontiki/internal/simulator';
 import { BLOCKS, CONTAINERS, keyOf, PIPELINES } from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import type { AllocatedBlock } from '#src/model/blocks.js';
-import type { Heartbeat, ReplicaReport } from '#src/rpc/api/scm-api.js';
+import type { Heartbeat, ReplicaReport } from '#src/rpc/api/heartbeat-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { copiesOf, describeBlock, holdersOf } from '../workload/copies.js';

@@ -3,7 +3,7 @@
 import { posix } from 'node:path';
 import { SimFolder } from 'kontiki/internal/simulator';
 import type { BlockId } from '#src/index.js';
-import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
+import type { HeartbeatReply } from '#src/rpc/api/heartbeat-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { describeBlock } from '../workload/copies.js';

@@ -1,7 +1,7 @@
 /** A node confirms an order of the operator only after it has handed that to its database. */
 import { EMPTYING, SCRUB } from '#src/datanode/storage/rows.js';
+import type { DiskReport } from '#src/rpc/api/heartbeat-api.js';
 import type { DiskOrder, ScrubAction, ScrubStatus } from '#src/rpc/api/node-api.js';
-import type { DiskReport } from '#src/rpc/api/scm-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { changesOf } from './index-rows.js';

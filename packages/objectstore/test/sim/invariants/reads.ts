@@ -2,7 +2,7 @@
 import { CONTAINERS } from '#src/datanode/storage/rows.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import { Result } from '#src/proto/datanode-types.js';
-import type { Heartbeat, HeartbeatReply } from '#src/rpc/api/scm-api.js';
+import type { Heartbeat, HeartbeatReply } from '#src/rpc/api/heartbeat-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { describeBlock, partIn } from '../workload/copies.js';

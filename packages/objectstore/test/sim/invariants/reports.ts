@@ -1,5 +1,5 @@
+import type { Heartbeat, HeartbeatReply, ReplicaReport } from '#src/rpc/api/heartbeat-api.js';
 import { unpackReplicas } from '#src/rpc/api/packed-replicas.js';
-import type { Heartbeat, HeartbeatReply, ReplicaReport } from '#src/rpc/api/scm-api.js';
 
 /** All replicas of a heartbeat. A full report has most of them packed. */
 export function reportsOf({ packed, replicas }: Heartbeat): readonly ReplicaReport[] {

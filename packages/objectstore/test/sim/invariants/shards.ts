@@ -4,7 +4,7 @@ import { BLOCKS, CONTAINERS, keyOf, MANIFEST } from '#src/datanode/storage/rows.
 import type { Batch } from '#src/db/engine/types.js';
 import { numberKey, numberOfKey } from '#src/db/keys.js';
 import type { ShardOf } from '#src/model/pieces.js';
-import type { Heartbeat, HeartbeatReply } from '#src/rpc/api/scm-api.js';
+import type { Heartbeat, HeartbeatReply } from '#src/rpc/api/heartbeat-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { describeBlock } from '../workload/copies.js';

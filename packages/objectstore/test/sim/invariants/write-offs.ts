@@ -1,6 +1,6 @@
 /** A write-off ends the wait for a disk, and with it the log that could complete its containers. */
 import { CONTAINERS } from '#src/datanode/storage/rows.js';
-import type { HeartbeatReply } from '#src/rpc/api/scm-api.js';
+import type { HeartbeatReply } from '#src/rpc/api/heartbeat-api.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { copiesOf, describeBlock, partIn } from '../workload/copies.js';
