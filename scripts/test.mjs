@@ -180,7 +180,7 @@ const suiteOf = (path) => (values.long ? '--long ' : isSlow(path) ? '--slow ' : 
 const problems = [...failedFiles].map((path) => `failed: npm test -- ${suiteOf(path)}${path}`);
 if (warnings() !== '') problems.push(`a process has warned of too many listeners:\n${warnings()}`);
 if (problems.length + totals.pass + earlier === 0) problems.push('no test ran');
-for (const skip of skips) console.log(`test: skipped: ${skip}`);
+for (const skip of new Set(skips)) console.log(`test: skipped: ${skip}`);
 for (const problem of problems) console.error(`test: ${problem}`);
 const { pass, fail, cancelled, skipped } = totals;
 console.log(`${pass} passed, ${fail + cancelled} failed, ${skipped} skipped`);

@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, resolve } from 'kontiki/internal';
 import type { VirtualFile } from 'kontiki';
 import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
 

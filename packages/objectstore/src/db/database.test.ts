@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -7,6 +7,7 @@ import { ClassicLevel } from 'classic-level';
 import fc from 'fast-check';
 import { nodeRuntime } from 'kontiki';
 import { Database, type DatabaseOptions } from './database.js';
+import { filesOf, restore } from './engine/files.test-support.js';
 import { numberKey, textKey, textOfKey } from './keys.js';
 import { loadMany } from './load-many.js';
 import { storageOf } from './storage.js';
@@ -134,7 +135,7 @@ test('a write during a flush is kept for the next one, after `beforeFlush` ran',
   during = () => undefined;
   assert.equal(await database.load(ROWS, 'a'), 2);
   await database.flush();
-  await cp(join(folder, 'db'), join(folder, 'copy'), { recursive: true });
+  restore(join(folder, 'copy'), filesOf(join(folder, 'db')));
   assert.deepEqual(await all(await open('copy')), [['a', 2]]);
 });
 
@@ -149,7 +150,7 @@ test('what `beforeFlush` records about a failure is in the same batch', async (t
   const database = await open('db', { beforeFlush });
   database.write((tx) => tx.put(ROWS, 'a', 1));
   await database.flush();
-  await cp(join(folder, 'db'), join(folder, 'copy'), { recursive: true });
+  restore(join(folder, 'copy'), filesOf(join(folder, 'db')));
   assert.deepEqual(await all(await open('copy')), [
     ['a', 1],
     ['b', 2],

@@ -10,13 +10,14 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
+import { join } from 'kontiki/internal';
 
 export const ON_LINUX = { skip: process.platform !== 'linux' && 'only Linux pins a folder' };
 
 export type Files = Readonly<Record<string, string>>;
 
 export function temporaryFolder() {
-  const path = mkdtempSync(`${tmpdir()}/kontiki-mounts-`);
+  const path = mkdtempSync(join(tmpdir(), 'kontiki-mounts-'));
   return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true }) };
 }
 
@@ -25,7 +26,7 @@ export function filesIn(folder: string): Files {
   const contentOf = (path: string) =>
     statSync(path).isDirectory() ? 'a folder' : readFileSync(path, 'latin1');
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-  return Object.fromEntries(names.map((name) => [name, contentOf(`${folder}/${name}`)]));
+  return Object.fromEntries(names.map((name) => [join(name), contentOf(`${folder}/${name}`)]));
 }
 
 export function fill(folder: string, files: Files): void {

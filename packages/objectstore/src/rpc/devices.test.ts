@@ -20,7 +20,9 @@ test('a path belongs to the last mount that covers it', () => {
   );
 });
 
-test('partitions and logical volumes lead to their drives', async (t) => {
+test('partitions and logical volumes lead to their drives', {
+  skip: process.platform === 'win32' && 'symlinks need a privilege on Windows',
+}, async (t) => {
   const sys = mkdtempSync(`${tmpdir()}/kontiki-sys-`);
   t.after(() => rmSync(sys, { recursive: true }));
   for (const part of ['sda/sda1', 'sda/sda2', 'sdb/sdb1']) {

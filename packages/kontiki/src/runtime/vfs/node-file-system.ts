@@ -173,7 +173,8 @@ class NodeFileSystem implements VirtualFileSystem {
   async readFile(path: string): Promise<Uint8Array> {
     const file = await Descriptor.open(path, 'r', this.#mayHang);
     try {
-      const bytes = new Uint8Array(await file.size());
+      // A directory can have the size 0, and only a read fails for it.
+      const bytes = new Uint8Array((await file.size()) || 1);
       return bytes.subarray(0, await file.read(bytes, 0));
     } finally {
       await file.close();

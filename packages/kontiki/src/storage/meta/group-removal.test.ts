@@ -54,7 +54,9 @@ test('a removed group is deleted, moved away, or left (spec: storage 1.5)', asyn
   }
 });
 
-test('deleting a group whose directory is a symlink also deletes its content', async (t) => {
+test('deleting a group whose directory is a symlink also deletes its content', {
+  skip: process.platform === 'win32' && 'symlinks need a privilege on Windows',
+}, async (t) => {
   const folder = await temporaryFolder(t);
   const storage = await open(folder);
   await storage.close();

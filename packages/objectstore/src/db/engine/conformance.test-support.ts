@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cp, mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -104,7 +104,7 @@ export function testReads(name: string, engine: DatabaseEngine): void {
   test(`${name}: a write that has resolved is in the files`, async (t) => {
     const { rows, folder, directory, open } = await setUp(t, engine);
     await rows.write(new Map([['t/a', '1']]));
-    await cp(directory, join(folder, 'copy'), { recursive: true });
+    restore(join(folder, 'copy'), filesOf(directory));
     assert.deepEqual(await allRows(await open(join(folder, 'copy'))), [['t/a', '1']]);
   });
 }

@@ -1,5 +1,5 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join } from 'kontiki/internal';
 
 /** The content of each file, by its path in a directory. */
 export type Files = ReadonlyMap<string, Buffer>;
@@ -10,7 +10,9 @@ const SAMPLES = process.env['KONTIKI_TEST_LONG'] === '1' ? 400 : 8;
 export function filesOf(directory: string): Files {
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort();
   const files = names.filter((name) => statSync(join(directory, name)).isFile());
-  return new Map(files.map((name) => [name, readFileSync(join(directory, name))]));
+  // Windows lets nobody open the empty `LOCK` of an open database.
+  const read = (path: string) => (statSync(path).size > 0 ? readFileSync(path) : Buffer.alloc(0));
+  return new Map(files.map((name) => [join(name), read(join(directory, name))]));
 }
 
 export function restore(directory: string, files: Files): void {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
+import { join } from 'kontiki/internal';
 import { LossyFileSystem } from '../../datanode/lossy-file-system.test-support.js';
 import { NodeDirectory } from './node-file.js';
 

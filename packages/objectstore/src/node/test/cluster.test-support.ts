@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { createConsoleLogger, NULL_LOGGER, withPrefix } from 'kontiki';
+import { join } from 'kontiki/internal';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '../../client/object-store.js';
 import type { NodeOptions } from '../config/options.js';
