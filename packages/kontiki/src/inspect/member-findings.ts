@@ -30,7 +30,7 @@ function noReplyFinding(view: MemberView): Finding | undefined {
         what: `${at} can't be reached: ${reason}`,
         next:
           `start ${peer.id}, or find out why it stopped: check the end of its log output, or run ` +
-          '`kontiki doctor --storage DIR` on its machine',
+          'this command with `--storage DIR` on its machine',
       };
     case 'frozen':
       return {

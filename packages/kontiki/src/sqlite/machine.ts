@@ -14,6 +14,7 @@ import type { TypedMachineOptions } from '../typed/types.js';
 import { Checkpoints } from './checkpoints.js';
 import { type Driver, sqliteCodeOf } from './driver.js';
 import { inThread, prepareThread, type RunJob } from './job-thread.js';
+import { missingColumnsText } from './missing-columns.js';
 import { DATABASE_FILE } from './own-tables.js';
 import { initialSession } from './session.js';
 import { SqliteState } from './state.js';
@@ -115,7 +116,7 @@ export class SqliteStateMachine extends DurableStateMachine {
         server: this.server,
         onCommit: () => checkpoints.check(),
       });
-      if (state.version > 0) programAt(this.#newest, state.version);
+      if (state.version > 0) this.#checkDefinition(state);
       this.durableApi.sizeBytes = (await this.fs.stat(path)).sizeBytes;
     } catch (error) {
       state?.close();
@@ -156,6 +157,15 @@ export class SqliteStateMachine extends DurableStateMachine {
     // Whoever started a read gets its error.
     await Promise.allSettled(reads.values());
     await checkpoints.close(() => state.close());
+  }
+
+  /** Throws StateVersionError. A command may have dropped a table, so that only gets a warning. */
+  #checkDefinition({ session, version }: SqliteState): void {
+    const program = programAt(this.#newest, version);
+    const missing = missingColumnsText(session.connection, this.#driver, program);
+    if (missing === undefined) return;
+    const next = `If you have changed version ${version}, undo that, and add one with "migrate"`;
+    this.logger.log('warn', `${missing}. ${next}`);
   }
 
   get #open(): Opened {

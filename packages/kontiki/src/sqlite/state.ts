@@ -1,10 +1,11 @@
-import { toError } from '../common/errors.js';
+import { InvalidArgumentError, toError } from '../common/errors.js';
 import type { Timer } from '../common/runtime.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import type { StateMachineServer } from '../statemachine/types.js';
 import type { StateAccess, TypedState } from '../typed/interpreter.js';
 import type { Handler, Program } from '../typed/program.js';
 import type { Driver, Statement } from './driver.js';
+import { missingColumnsText } from './missing-columns.js';
 import { openTables, WRITE_HEADER } from './own-tables.js';
 import { limitRowids } from './rowid-limit.js';
 import { initialSession, Session } from './session.js';
@@ -63,9 +64,13 @@ export class SqliteState implements TypedState {
     this.session.change('initial', [initial], true);
   }
 
-  migrate(steps: readonly ((state: unknown) => unknown)[], isTrial: boolean): void {
+  migrate(steps: readonly ((state: unknown) => unknown)[], isTrial: boolean, to: Program): void {
+    const requireColumns = (): void => {
+      const missing = missingColumnsText(this.session.connection, this.#options.driver, to);
+      if (missing !== undefined) throw new InvalidArgumentError(`afterwards ${missing}`);
+    };
     this.advanceTo(this.position);
-    this.session.change('migrate', steps, !isTrial);
+    this.session.change('migrate', isTrial ? [...steps, requireColumns] : steps, !isTrial);
   }
 
   access(program: Program, kind: Handler['kind']): StateAccess {

@@ -1,6 +1,10 @@
 import { InvalidArgumentError, toError } from '../common/errors.js';
 import { INITIAL_TERM_INDEX, INVALID_INDEX, type TermIndex } from '../protocol/term-index.js';
 import { StorageCorruptedError } from '../storage/errors.js';
+import {
+  readDatabasePosition,
+  writeDatabasePosition,
+} from '../storage/meta/database-position-file.js';
 import { join } from '../storage/paths.js';
 import type { RaftStorage } from '../storage/types.js';
 import { BaseStateMachine, type BaseStateMachineOptions } from './base-state-machine.js';
@@ -42,6 +46,8 @@ export abstract class DurableStateMachine extends BaseStateMachine {
   readonly #copies = new Map<AbortController, Promise<unknown>>();
   #directory = '';
   #server: StateMachineServer | undefined;
+  /** Stores where the state is, if it lies in the storage directory of a server. */
+  #record: (position: TermIndex) => Promise<void> = async () => undefined;
   #isOpen = false;
   #flushed: SnapshotInfo | undefined;
   /** The position of the copy that `fetchCopy` has staged. */
@@ -100,6 +106,13 @@ export abstract class DurableStateMachine extends BaseStateMachine {
   override async initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
     this.#server = server;
     this.#directory = this.#ownDirectory ?? join(storage.stateMachineDirectory, DURABLE_STATE);
+    if (this.#ownDirectory === undefined && storage.markDatabase !== undefined) {
+      const { fs, logger } = this;
+      const { currentDirectory, hasDatabase } = storage;
+      this.#record = (position) => writeDatabasePosition(fs, currentDirectory, position, logger);
+      if (!hasDatabase && !(await readDatabasePosition(fs, currentDirectory, logger)))
+        await this.#record(INITIAL_TERM_INDEX);
+    }
     await recoverCopy(this.fs, this.#directory);
     await this.#open(undefined);
     if (this.#ownDirectory === undefined) await storage.markDatabase?.();
@@ -115,7 +128,10 @@ export abstract class DurableStateMachine extends BaseStateMachine {
     const isNewer = fetched !== undefined && fetched.index > this.lastAppliedTermIndex.index;
     if (this.#isOpen && !isNewer) return;
     await this.#close();
-    if (isNewer) await installCopy(this.fs, this.#directory);
+    if (isNewer) {
+      await this.#record(fetched);
+      await installCopy(this.fs, this.#directory);
+    }
     await this.#open(isNewer ? fetched : undefined);
   }
 
@@ -133,6 +149,7 @@ export abstract class DurableStateMachine extends BaseStateMachine {
       this.#server?.fail?.(toError(error));
       throw error;
     }
+    await this.#record(termIndex);
     this.#flushed = { termIndex, files: [] };
     return termIndex.index;
   }
@@ -145,7 +162,9 @@ export abstract class DurableStateMachine extends BaseStateMachine {
   async #open(fetched: TermIndex | undefined): Promise<void> {
     const directory = this.#directory;
     const isManaged = this.#ownDirectory === undefined;
-    const adopted = isManaged ? await createOrAdopt(this.fs, directory, this.logger) : undefined;
+    const adopted = isManaged
+      ? await createOrAdopt(this.fs, directory, this.logger, this.#record)
+      : undefined;
     const stored = await this.openState(directory);
     this.#isOpen = true;
     try {

@@ -58,7 +58,7 @@ export async function recoverCopy(fs: VirtualFileSystem, directory: string): Pro
  * snapshot beside it, whose files become the state without another copy. Returns the position of
  * such a snapshot.
  *
- * 1. The snapshot is verified. A crash leaves it as it is.
+ * 1. The snapshot is verified, and `record` stores its position. A crash leaves it as it is.
  * 2. It is renamed to `.verified`, and loses its MD5 files. After a crash, that is finished.
  * 3. It is renamed to `directory`.
  */
@@ -66,13 +66,15 @@ export async function createOrAdopt(
   fs: VirtualFileSystem,
   directory: string,
   logger: Logger,
+  record: (position: TermIndex) => Promise<void>,
 ): Promise<TermIndex | undefined> {
   const parent = dirname(directory);
   const verified = `${directory}.verified`;
   let position: TermIndex | undefined;
   await removeChecksums(fs, directory);
   if (!(await fs.exists(directory))) {
-    if (!(await fs.exists(verified))) position = await takeSnapshotFiles(fs, verified, logger);
+    if (!(await fs.exists(verified)))
+      position = await takeSnapshotFiles(fs, verified, logger, record);
     await fs.syncDirectory(parent);
     await removeMd5Files(fs, verified);
     await fs.rename(verified, directory);
@@ -85,6 +87,7 @@ async function takeSnapshotFiles(
   fs: VirtualFileSystem,
   target: string,
   logger: Logger,
+  record: (position: TermIndex) => Promise<void>,
 ): Promise<TermIndex | undefined> {
   const parent = dirname(target);
   const storage = new MultiFileSnapshotStorage(parent, { fs, logger });
@@ -108,6 +111,7 @@ async function takeSnapshotFiles(
     );
   }
   await storage.verify(snapshot);
+  await record(snapshot.termIndex);
   await fs.rename(snapshot.directory, target);
   return snapshot.termIndex;
 }

@@ -44,7 +44,7 @@ export interface TypedState {
   nowMs: number;
   create(program: Program): void;
   /** Runs the steps in order. If one throws, or in a trial, the state stays as it was. */
-  migrate(steps: readonly ((state: unknown) => unknown)[], isTrial: boolean): void;
+  migrate(steps: readonly ((state: unknown) => unknown)[], isTrial: boolean, to: Program): void;
   /** Before the first command, a query gets the initial state of `program`. */
   access(program: Program, kind: Handler['kind']): StateAccess;
 }
@@ -305,13 +305,14 @@ export class Interpreter {
   }
 
   /** Throws StateVersionError. */
-  #migrate({ version }: Program, isTrial: boolean): void {
+  #migrate(program: Program, isTrial: boolean): void {
+    const { version } = program;
     const state = this.#host.state();
     const steps = migrations(this.#newest, state.version, version).flatMap(
       ({ migrate }) => migrate ?? [],
     );
     try {
-      state.migrate(steps, isTrial);
+      state.migrate(steps, isTrial, program);
     } catch (thrown) {
       const error = loggable(thrown);
       const what = `the migration to version ${version} failed`;

@@ -123,6 +123,14 @@ export const STORY_MUTANTS: readonly Mutant[] = [
     to: '',
   },
   {
+    title: 'trust the position of any database',
+    consequence: "a copied file replaces the group's data",
+    story: 'foreignDatabase',
+    source: 'server/division/log-of-state.ts',
+    from: 'equalTermIndex(state, known)',
+    to: 'true',
+  },
+  {
     title: "ask only the leader's code",
     consequence: 'an upgraded leader stops the others',
     story: 'upgrades',

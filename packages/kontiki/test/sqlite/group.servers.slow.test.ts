@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -37,13 +37,16 @@ const sourceOf = (driver: string, exported: string) => `
   const migrate = (db) => db.exec("ALTER TABLE notes ADD tag DEFAULT 'old'");
   const queries = { ...spec.queries, tag: (db) => db.get('SELECT tag FROM notes').tag };
   const two = defineSqliteMachine({ ...spec, version: 2, previous: one, migrate, queries });
+  const initial = (db) => [spec.initial(db), migrate(db)];
+  const forgetful = defineSqliteMachine({ ...spec, version: 2, previous: one, initial, queries });
   export default ${exported};`;
 
 async function groupOf(t: TestContext, driver: string, size: number) {
   const folder = await temporaryFolder(t);
   const peers = (await freePorts(size)).map((port, i) => `n${i}:127.0.0.1:${port}`).join();
   const moduleOf = (version: string) => join(folder, `${version}.mjs`);
-  for (const version of ['one', 'two']) writeFileSync(moduleOf(version), sourceOf(driver, version));
+  for (const version of ['one', 'two', 'forgetful'])
+    writeFileSync(moduleOf(version), sourceOf(driver, version));
   const servers = {};
   const rootOf = (id: string) => join(folder, id, GROUP);
   const group = {
@@ -234,3 +237,31 @@ testDrivers(
     assert.deepEqual([await next(3), await next(6)], [3, 6]);
   },
 );
+
+testDrivers('the database of another group is refused, and the log is kept', async (driver, t) => {
+  const [own, other] = [await groupOf(t, driver, 1), await groupOf(t, driver, 1)];
+  await (await own.connect()).add(['own']);
+  const notes = await other.connect();
+  for (let i = 0; i < 10; i++) await notes.add(['other']);
+  await notes.raft.snapshotManagement('n0').create(30_000, { force: true });
+  await Promise.all([own.kill('n0'), other.kill('n0')]);
+  const state = join(own.rootOf('n0'), 'sm');
+  rmSync(state, { recursive: true });
+  cpSync(join(other.rootOf('n0'), 'sm'), state, { recursive: true });
+  await assert.rejects(own.start('n0'), /durable-state .*not in this member's log/);
+  assert.match((await kontiki('storage', 'check', own.rootOf('n0'))).out, /only the server can/);
+  rmSync(state, { recursive: true });
+  await own.start('n0');
+  assert.equal(await (await own.connect()).count(), 1);
+});
+
+testDrivers('a migration that leaves out a new column is not logged', async (driver, t) => {
+  const group = await groupOf(t, driver, 1);
+  await (await group.connect()).add(['first']);
+  await group.kill('n0');
+  await group.start('n0', 'forgetful');
+  await assert.rejects((await group.connect('two')).tag(), /lacks notes\.tag, .*Correct "migrate"/);
+  await group.kill('n0');
+  await group.start('n0', 'two');
+  assert.equal(await (await group.connect('two')).tag(), 'old');
+});

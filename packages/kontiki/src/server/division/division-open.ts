@@ -19,8 +19,6 @@ import { withDiskAdvice } from '../../storage/disk-advice.js';
 import {
   isNewStorage,
   namedError,
-  type OpenLogOptions,
-  openLog,
   openMemoryLog,
   openStorage,
   removeHalfMadeGroup,
@@ -51,6 +49,7 @@ import type { ServerConfig } from '../shared/server-config.js';
 import type { DivisionMeter } from '../telemetry/division-meter.js';
 import type { PendingWrite } from '../write/pending-write.js';
 import { knownConfigurations } from './known-configurations.js';
+import { openLogOfState } from './log-of-state.js';
 import { openedIndexOf } from './opened-index.js';
 import { compareStartArguments, otherIdOf } from './start-arguments.js';
 
@@ -312,12 +311,12 @@ async function closeMachine({ stateMachine, calls, logger }: DivisionOpenOptions
 async function openLogOf(
   options: DivisionOpenOptions,
   snapshot: TermIndex | undefined,
-  found: Pick<OpenLogOptions, 'storage' | 'dataStore'>,
+  found: Pick<OpenedDivision, 'storage' | 'dataStore'>,
 ): Promise<OpenedLog> {
   const { config, fileSystem, logListener, logger, runtime, meter } = options;
   const snapshotIndex = snapshot?.index ?? INVALID_INDEX;
   if (!config.useMemoryLog) {
-    return openLogMatchingSnapshot(snapshot, {
+    return openLogOfState(snapshot, {
       ...found,
       snapshotIndex,
       config: options.stateMachine.durableApi
@@ -336,30 +335,6 @@ async function openLogOf(
     throw new ConfigurationError(key, `${text} machine data, which needs a log on disk`);
   }
   return openMemoryLog({ listener: logListener, runtime, snapshotIndex });
-}
-
-/**
- * Opens the log and truncates entries that conflict with the snapshot, as an install would; they
- * were never committed. This is needed because a snapshot fetched by the state machine reaches the
- * disk before the log is updated (spec: consensus 5.4).
- */
-async function openLogMatchingSnapshot(
-  snapshot: TermIndex | undefined,
-  options: OpenLogOptions,
-): Promise<OpenedLog> {
-  const opened = await openLog(options);
-  const { log } = opened;
-  const term = snapshot === undefined ? undefined : log.termAt(snapshot.index);
-  if (snapshot === undefined || term === undefined || term === snapshot.term) return opened;
-  const { index } = snapshot;
-  options.logger.log('warn', `the log contradicts the snapshot at ${index}: truncating it`);
-  try {
-    log.truncate(index, 0);
-    await log.settled();
-  } finally {
-    await log.close();
-  }
-  return openLog(options);
 }
 
 function engineState(

@@ -189,7 +189,13 @@ class Inspection {
     const multiFile = snapshots.findLast(({ name }) => parseSnapshotDirectoryName(name));
     const indices = [latest, multiFile].flatMap((found) => found?.termIndex.index ?? []);
     const known = indices.length === 0 ? undefined : Math.max(...indices);
-    if (known === undefined && snapshots.length === 0 && startIndex > 0) {
+    const database = join(directory, DURABLE_STATE);
+    const hasDatabase = await fs.exists(database);
+    const isLost = hasDatabase && startIndex > 0 && (await fs.list(database)).length === 0;
+    if (isLost) this.#problems.add(`${database} is empty, and the log begins at ${startIndex}`);
+    else if (hasDatabase) {
+      repairs.push(`only the server can tell whether ${database} opens, and belongs to this log`);
+    } else if (known === undefined && snapshots.length === 0 && startIndex > 0) {
       // A snapshot may still exist: a state machine can give its files any name.
       repairs.push(`the log begins at ${startIndex}: the state machine has to have a snapshot`);
     }
@@ -203,7 +209,7 @@ class Inspection {
       if (await fs.exists(join(this.#current, `${META_FILE}.tmp`))) {
         await fs.unlink(join(this.#current, `${META_FILE}.tmp`));
       }
-      await verifyChecksums(this.#options.fs, join(directory, DURABLE_STATE));
+      await verifyChecksums(this.#options.fs, database);
       await repairSnapshotSwap({ storage, fs, logger });
       if ((snapshotIndex ?? -1) >= 0) {
         const current = { currentDirectory: this.#current };
@@ -225,7 +231,7 @@ class Inspection {
     const isCorrupt = snapshots.some(
       ({ termIndex, digest }) => termIndex.index === known && digest === 'differs',
     );
-    return loaded !== undefined && !isCorrupt;
+    return loaded !== undefined && !isCorrupt && !isLost;
   }
 }
 

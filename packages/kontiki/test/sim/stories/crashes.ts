@@ -1,6 +1,13 @@
 import { check } from '#src/testing/sim/invariants/violation.js';
 import type { SimMember } from '#src/testing/sim/sim-member.js';
-import { DurableLedger, type Hook, MemoryLedger, PositionLedger, Writer } from './ledgers.js';
+import {
+  DurableLedger,
+  encodeRow,
+  type Hook,
+  MemoryLedger,
+  PositionLedger,
+  Writer,
+} from './ledgers.js';
 import { filesOf, SHORT_LOG, type Stage } from './stage.js';
 
 const LEFTOVER =
@@ -103,4 +110,29 @@ export async function flippedBit(stage: Stage): Promise<void> {
     'verified',
     () => `${late.id} starts with a corrupt snapshot`,
   );
+}
+
+/** A member does not start with the database of another history, so no write is lost. */
+export async function foreignDatabase(stage: Stage): Promise<void> {
+  const leader = await stage.start(
+    (_id, { fileSystem }) => new DurableLedger(fileSystem, () => undefined),
+    SHORT_LOG,
+  );
+  const member = stage.pick(stage.othersThan(leader));
+  const writer = new Writer(stage, 50);
+  await stage.sleep(stage.pick([500, 5000]));
+  member.kill();
+  const journal = () => filesOf(member, /durable-state\/journal$/)[0]![1];
+  const own = Uint8Array.from(journal());
+  const index = stage.pick([1, writer.count, 100_000]);
+  journal()
+    .fill(0)
+    .set(encodeRow({ term: 90, index, count: 0 }));
+  member.start();
+  await stage.sleep(2000);
+  check(member.startFailure !== undefined, 'verified', () => `${member.id} takes a foreign state`);
+  member.kill();
+  journal().set(own);
+  await restart(stage, member);
+  await writer.finish();
 }

@@ -22,7 +22,7 @@ interface Row extends TermIndex {
 const ROW_BYTES = 80;
 const sumOf = (text: string) => createHash('md5').update(text).digest('hex');
 
-function encodeRow({ term, index, count }: Row): Buffer {
+export function encodeRow({ term, index, count }: Row): Buffer {
   const text = JSON.stringify({ term, index, count }).padEnd(ROW_BYTES - 32);
   return Buffer.from(text + sumOf(text));
 }

@@ -6,7 +6,7 @@ import { toError } from '#src/common/errors.js';
 import type { Logger } from '#src/common/logger.js';
 import { REAL_WORLD } from '#src/testing/sim/real-world.js';
 import { boundedLog, catchUp, shortAbsence, slowNewcomer } from './catch-up.js';
-import { crashes, flippedBit } from './crashes.js';
+import { crashes, flippedBit, foreignDatabase } from './crashes.js';
 import { digests, outvotedLeader, storeDigests } from './digests.js';
 import { Stage } from './stage.js';
 import { hungLeader, idleFollowers, slowEverywhere } from './stalls.js';
@@ -27,6 +27,7 @@ const STORIES = {
   migrationUnderLoad,
   outvotedLeader,
   slowNewcomer,
+  foreignDatabase,
 };
 
 export type StoryName = keyof typeof STORIES;
