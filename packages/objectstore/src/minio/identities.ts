@@ -159,7 +159,8 @@ export class IdentityReader {
       else report({ kind: 'left-out', subject: key, text: `at most ${MAX_NAMES} are imported` });
     }
     if (hasSessions) {
-      const text = 'they are not imported, so their users must sign in again. LDAP is not served';
+      const text =
+        'they are not imported, so their users must sign in again (only OpenID is served)';
       this.#report({ kind: 'note', subject: 'temporary credentials', text });
     }
     return names;

@@ -40,7 +40,7 @@ export function addAccessCommands(program: Command): void {
         printResult<'declare'>(
           flags,
           { changed },
-          `Applied ${file}. Changed: ${changed.join(', ') || 'no key or bucket'}.`,
+          `Applied ${file}. Changed: ${changed.join(', ') || 'nothing, except perhaps a secret'}.`,
         );
       });
     });

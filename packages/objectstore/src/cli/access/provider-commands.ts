@@ -12,7 +12,7 @@ export function addProviderCommands(idp: Command): void {
   clientCommand(idp, 'list', 'list the providers, with the ARNs of their roles').action(list);
   clientCommand(idp, 'explain', 'say what the store makes of a token; exits with 1 if refused')
     .argument('<file>', 'holds the token')
-    .option('--role <name>', 'the provider, or its ARN (default: by issuer and audience)')
+    .option('--role <name>', 'the provider, or its ARN; one with fixed policies needs it')
     .action(explain);
   clientCommand(idp, 'accept-issuer', "confirm that a provider's new issuer has the same users")
     .argument('<name>')

@@ -6,6 +6,7 @@ import { badArgument, CliError, ExitCode, lineOf, type TlsFiles, tlsOf } from 'k
 import { openFilesMax } from 'kontiki/internal';
 import type { Credentials } from '../../client/access/access-keys.js';
 import { checkDeclarations, type Declarations } from '../../client/access/declarations.js';
+import { overruledText } from '../../client/access/declared-providers.js';
 import { parseRedundancy } from '../../model/redundancy.js';
 import type { HttpsOptions, NodeOptions, OzoneOptions } from '../../node/config/options.js';
 import { directoryIn } from '../../node/config/ozone-properties.js';
@@ -256,6 +257,8 @@ export async function declarationsOf(
   const ignored = ignoredVariables().filter((name) => !used.includes(name));
   if (ignored.length > 0)
     logger.log('warn', `these variables have no effect: ${ignored.join(', ')}`);
+  if (ignored.some((name) => name.startsWith('MINIO_IDENTITY_OPENID_')))
+    logger.log('warn', "only an import reads a provider's variables without its CONFIG_URL");
   const { webhooks = [], buckets = [] } = minioDeclarations();
   if (flags.declare === undefined)
     return [webhooks, buckets, providers].flat().length > 0
@@ -263,11 +266,13 @@ export async function declarationsOf(
       : undefined;
   const file = await readDeclarations(flags.declare);
   checkDeclarations(file);
+  const declared = new Set(file.providers?.map(({ name }) => name));
+  for (const { name } of providers) if (declared.has(name)) logger.log('warn', overruledText(name));
   return {
     ...file,
     webhooks: [...webhooks, ...(file.webhooks ?? [])],
     buckets: [...buckets, ...(file.buckets ?? [])],
-    providers: [...providers, ...(file.providers ?? [])],
+    providers: [...providers.filter(({ name }) => !declared.has(name)), ...(file.providers ?? [])],
   };
 }
 

@@ -14,6 +14,9 @@ export const MINIO_PROVIDER_KEYS =
 export const NO_VENDOR =
   'users who are removed at Keycloak are not detected. Disable them with `user set NAME --disable`';
 
+export const overruledText = (name: string): string =>
+  `the provider ${name} is declared, so MinIO's variables for it have no effect. Remove them`;
+
 export const providerVariable = (target: string, key: string): string =>
   `MINIO_IDENTITY_OPENID_${key.toUpperCase()}${target === '_' ? '' : `_${target}`}`;
 
@@ -75,7 +78,12 @@ export async function applyProvider(
   // With MinIO's variables, a script creates the policy after the start.
   for (const policy of origin ? [] : policies) await om.call('getPolicy', { name: policy });
   try {
-    const { isChanged, endedUsers } = await om.call('putProvider', { provider });
+    const { isChanged, endedUsers, isOverruled, losesSecret } = await om.call('putProvider', {
+      provider,
+    });
+    if (isOverruled) warn?.(overruledText(name));
+    if (losesSecret)
+      warn?.(`the provider ${name} has lost its secret. Give \`clientSecret\` again`);
     if (endedUsers > 0) {
       const users = counted(endedUsers, 'user');
       const what = `the provider ${name} has other rules, so ${users} must sign in again`;

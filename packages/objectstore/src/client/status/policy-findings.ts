@@ -44,7 +44,7 @@ function providerFindings(status: ProviderStatus): Finding[] {
         'ProviderUnsafe',
         { provider },
         what,
-        'Declare it in a file, and say with `require` who may sign in',
+        'Declare it in a file under the same name, and say with `require` who may sign in',
       ),
     );
   }

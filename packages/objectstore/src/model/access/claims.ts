@@ -22,9 +22,13 @@ function find(holder: unknown, name: string): unknown {
 /** Keycloak writes a group as a path. */
 export const withoutSlash = (name: string): string => name.replace(/^\//, '');
 
-/** Empty if the claim is absent. Anybody can enter an email address that is not verified. */
+/** Anybody can enter such an address. */
+export const hasUnverifiedEmail = (claims: TokenClaims): boolean =>
+  /^false$/i.test(`${valuesOfClaim(claims, 'email_verified')}`);
+
+/** Empty if the claim is absent, or is an unverified email address. */
 export function valuesOfClaim(claims: TokenClaims, name: string): string[] {
-  if (name === 'email' && /^false$/i.test(`${valuesOfClaim(claims, 'email_verified')}`)) return [];
+  if (name === 'email' && hasUnverifiedEmail(claims)) return [];
   return [find(claims, name)]
     .flat()
     .flatMap((one) => (one === undefined || typeof one === 'object' ? [] : `${one}`))
@@ -69,6 +73,7 @@ export function policyClaims(
   const entries = CLAIM_KEYS.map((key) => key.slice('jwt:'.length))
     .map((name) => [name, sortedSet(valuesOfClaim({ ...claims, aud: clientId }, name))] as const)
     .filter(([, values]) => values.length > 0);
+  if (claims['email'] && hasUnverifiedEmail(claims)) entries.push(['email_verified', ['false']]);
   return Object.fromEntries(entries);
 }
 

@@ -15,7 +15,7 @@ import { bucketAtMinio, type Flaw, flawsOf } from './flaws.js';
 import { matches, type Pattern, textOf } from './patterns.js';
 import { type Policy, parseKeyStatement, type Statement, statementsIn } from './policy.js';
 import { malformedPolicy, objectIn, shown, textsIn } from './policy-errors.js';
-import { namesClaims, unenforceableIn, withoutProviders } from './provider-keys.js';
+import { limitsByEmail, namesClaims, unenforceableIn, withoutProviders } from './provider-keys.js';
 
 const MAX_CACHED_POLICIES = 1024;
 
@@ -32,6 +32,8 @@ export interface MinioPolicy {
   readonly namesProviders: boolean;
   /** A key or an action because of which the users of a provider cannot have this policy. */
   readonly unenforceable: string | undefined;
+  /** It would allow more to a user whose email address is ignored. */
+  readonly needsEmail: boolean;
 }
 
 type Covered = readonly (readonly [named: Action, covered: Action])[];
@@ -77,6 +79,7 @@ export function parseMinioPolicy(text: string): MinioPolicy {
       idle: parts.flatMap(({ idle }) => idle ?? []),
       namesProviders: namesClaims(text) || parts.some(({ namesProviders }) => namesProviders),
       unenforceable: parts.find((one) => one.unenforceable)?.unenforceable,
+      needsEmail: parts.some((one) => one.needsEmail),
     };
     if (cache.size >= MAX_CACHED_POLICIES) cache.clear();
     cache.set(text, policy);
@@ -121,6 +124,7 @@ interface Parts {
   readonly idle?: Flaw;
   readonly namesProviders?: boolean;
   readonly unenforceable?: string | undefined;
+  readonly needsEmail?: boolean;
 }
 
 function readStatement(given: unknown, index: number): Parts {
@@ -131,10 +135,13 @@ function readStatement(given: unknown, index: number): Parts {
   const namesProviders = !isDeepStrictEqual(statement, whole);
   const unenforceable = unenforceableIn(whole);
   const parts = statement === undefined ? { isNot: false } : parseParts(statement, index);
-  if (obstacle === undefined) return { ...parts, namesProviders, unenforceable };
+  if (obstacle === undefined)
+    return { ...parts, namesProviders, unenforceable, needsEmail: limitsByEmail(whole) };
   const what = `the statement ${whole['Sid'] ? shown(whole['Sid']) : index + 1} applies to nobody`;
   const why = `the store records no value for ${shown(obstacle)}`;
-  const text = `${what}, since ${why}. Remove it, or attach a policy to the user or the group`;
+  const also = unenforceable ? ', and users of single sign-on with this policy are refused' : '';
+  const next = 'Remove it, or attach a policy to the user or the group';
+  const text = `${what}, since ${why}${also}. ${next}`;
   return { isNot: false, namesProviders, unenforceable, idle: { severity: 'warning', text } };
 }
 

@@ -100,6 +100,13 @@ export function unenforceableIn(statement: Members): string | undefined {
   return new RegExp(`["{](${UNRECORDED}${login})["}]`).exec(JSON.stringify(statement))?.[1];
 }
 
+/** Whether a user can get more from the statement by having no email address. */
+export function limitsByEmail(statement: Members): boolean {
+  const text = JSON.stringify(statement);
+  const holdsWithout = /"[\w:]*(Not|Null|IfExists|ForAllValues)[\w:]*":/i.test(text);
+  return /jwt:email/i.test(text) && (statement['Effect'] !== 'Allow' || holdsWithout);
+}
+
 /** No release before level 4 can read such a policy, whoever holds it. */
 export function namesClaims(policy: string | undefined): boolean {
   return !!policy && new RegExp(RECORDED, 'i').test(JSON.stringify(parsePolicyJson(policy)));

@@ -115,8 +115,11 @@ export const maxSecondsOf = ({ maxSeconds }: Provider): number =>
   maxSeconds ?? CONSOLE_SESSION_SECONDS;
 
 /** MinIO derives the name of a role from the client id, and applications have it in their ARN. */
-export const roleOf = ({ name, origin, policies, clientId }: Provider): string =>
-  origin && policies ? hash('sha1', clientId, 'base64url') : name;
+export const minioRoleOf = ({ policies, clientId }: Provider): string | undefined =>
+  policies && hash('sha1', clientId, 'base64url');
+
+export const roleOf = (provider: Provider): string =>
+  (provider.origin && minioRoleOf(provider)) ?? provider.name;
 
 export const isProviderUser = (name: string): boolean => name.startsWith('oidc:');
 

@@ -86,6 +86,9 @@ export function putProviderCommand(
       { prepared },
     ) {
       const known = tx.get(PROVIDERS, provider.name);
+      // MinIO's settings would take the `require` from a declared provider.
+      if (known && provider.origin && !known.provider.origin)
+        return { isChanged: false, revision: known.revision, endedUsers: 0, isOverruled: true };
       if (known === undefined) countNamed(tx, 'providers', 1);
       const isSame =
         known &&
@@ -100,7 +103,9 @@ export function putProviderCommand(
         sealedSecret,
         revision,
       });
-      return { isChanged: !isSame, revision, endedUsers };
+      const hadSecret = known?.sealedSecret ?? known?.provider.clientSecret;
+      const losesSecret = !!hadSecret && !(sealedSecret ?? provider.clientSecret);
+      return { isChanged: !isSame, revision, endedUsers, losesSecret };
     },
   };
 }

@@ -62,8 +62,12 @@ export async function beginFlow(
   ofPage: string,
   random: Random,
 ): Promise<{ url: string; sealed: string }> {
-  const { name, redirectUri = ofPage, scopes = ['profile', 'email'] } = link.provider;
+  const { name, origin, redirectUri = ofPage } = link.provider;
   const config = await configure(link);
+  // MinIO asks for all that the provider offers. The store has no use for a refresh token.
+  const offered = origin && config.serverMetadata().scopes_supported;
+  const usual = Array.isArray(offered) ? offered : ['profile', 'email'];
+  const { scopes = usual.filter((one) => one !== 'offline_access') } = link.provider;
   const flow: Flow = {
     pkceCodeVerifier: client.randomPKCECodeVerifier(),
     expectedState: client.randomState(),

@@ -30,7 +30,12 @@ function handlerOf(issuer, key, { callbacks = ['http://127.0.0.1/unused'], peopl
     ],
     jwks: { keys: [key.jwk] },
     pkce: { required: () => true },
-    claims: { openid: ['sub'], profile: ['preferred_username', 'groups'], email: ['email'] },
+    claims: {
+      openid: ['sub'],
+      profile: ['preferred_username', 'groups'],
+      email: ['email'],
+      phone: ['phone_number'],
+    },
     features: { devInteractions: { enabled: false } },
     ttl: { AccessToken: 600, IdToken: 600, Interaction: 600, Session: 600, Grant: 600 },
     findAccount: (_, sub) => ({

@@ -8,6 +8,7 @@ import { within } from '../../common/time.js';
 import {
   claimedPolicies,
   displayNameOf,
+  hasUnverifiedEmail,
   policyClaims,
   unmetRequirement,
   valuesOfClaim,
@@ -88,7 +89,7 @@ function noPolicy(provider: Provider, claims: Verified): StoreError {
       ? `The ${claim} has ${quoted(names.join(', '))}, and no policy has such a name. Create one.`
       : `The token names no policy in the ${claim}. ` +
         `It has ${quoted(Object.keys(claims).join(', '))}. ` +
-        'Let the provider send that claim for this user.';
+        'Let the provider send that claim for this user. It may need one of the `scopes`.';
   return refusal('AccessDenied', message);
 }
 
@@ -148,8 +149,9 @@ export class SignInService {
       const signIn = this.#signInOf(linked.row, claims, 0);
       const { id, policyNames } = this.#deps.work.read((reader) => admitSignIn(reader, signIn));
       passed(`The user is ${id}`);
+      if (hasUnverifiedEmail(signIn.claims)) passed('Its unverified email address is ignored');
       if (policyNames.length === 0) throw noPolicy(linked.row.provider, claims);
-      this.#checkEnforceable(policyNames);
+      this.#checkEnforceable(signIn, policyNames);
       const unknown = signIn.claimed.filter((name) => !policyNames.includes(name));
       if (unknown.length > 0)
         passed(`These name no policy, and are skipped: ${unknown.join(', ')}`);
@@ -167,7 +169,7 @@ export class SignInService {
     if (seconds <= most) return await this.#signIn(linked, given, seconds);
     throw refusal(
       'ValidationError',
-      `For this provider, DurationSeconds must be from ${MIN_SESSION_SECONDS} to ${most}.`,
+      `DurationSeconds must be from ${MIN_SESSION_SECONDS} to ${most}, the provider's maxSeconds.`,
     );
   }
 
@@ -279,9 +281,12 @@ export class SignInService {
     };
   }
 
-  #checkEnforceable(names: readonly string[] = []): void {
+  #checkEnforceable({ claims }: SignIn, names: readonly string[] = []): void {
     const why = this.#deps.work.read((rows) =>
-      whyUnenforceable(names.map((one) => requirePolicy(rows, one))),
+      whyUnenforceable(
+        names.map((one) => requirePolicy(rows, one)),
+        claims,
+      ),
     );
     if (why !== undefined) throw refusal('AccessDenied', why);
   }
@@ -300,7 +305,7 @@ export class SignInService {
         'ExpiredTokenException',
         "The user's rights have just changed. Get a new token.",
       );
-    this.#checkEnforceable(row.policyNames);
+    this.#checkEnforceable(signIn, row.policyNames);
     const { sealedSecret, ...key } = row;
     if (sealedSecret) key.secret = work.read((rows) => keyring.unsealSecret(rows, sealedSecret));
     return { key, expiresMs: signIn.untilMs };

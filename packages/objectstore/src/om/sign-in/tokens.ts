@@ -1,7 +1,12 @@
 /** Chooses the provider of a token, and has `jose` verify it. No message quotes the token. */
 import { decodeJwt, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
 import { valuesOfClaim } from '../../model/access/claims.js';
-import { MAX_TOKEN_BYTES, type Provider, roleOf } from '../../model/access/providers.js';
+import {
+  MAX_TOKEN_BYTES,
+  minioRoleOf,
+  type Provider,
+  roleOf,
+} from '../../model/access/providers.js';
 import { isStoreError, messageOf, type StoreError } from '../../model/errors.js';
 import { quoted } from '../state/limits.js';
 import { refusal } from '../state/sign-ins.js';
@@ -38,7 +43,9 @@ export async function chooseProvider(
   const role = roleArn.slice(roleArn.lastIndexOf('/') + 1);
   const named =
     links.find(({ provider }) => provider.name === role) ??
-    links.find(({ provider }) => roleOf(provider) === role);
+    links.find(({ provider }) => roleOf(provider) === role) ??
+    // A role of MinIO's keeps its ARN when a declaration takes its place.
+    links.find(({ provider }) => minioRoleOf(provider) === role);
   if (named !== undefined) return named;
   const candidates = links.filter(({ provider }) => provider.claim && isFor(provider, claims));
   if (candidates.length === 1) return candidates[0] as ProviderLink;

@@ -302,3 +302,44 @@ test("MinIO's switch ends sessions and sign-ins, and keeps the keys", async (t) 
     assert.deepEqual([await put(session), await put(account)], [ENDED, expected]);
   }
 });
+
+test('an unverified email address escapes no limit', async () => {
+  const onEmail = (Effect, operator) => {
+    const Condition = { [operator]: { 'jwt:email': '*@example.com' } };
+    return JSON.parse(keyPolicy({ Effect, Action: 's3:*', Resource: `${ARN}files/*`, Condition }));
+  };
+  const claims = { sub: 'mail', groups: 'readwrite,limit', email: 'a@example.com' };
+  await admin.declare({ policies: { limit: onEmail('Allow', 'StringLike') } });
+  const session = await assume({ ...claims, email_verified: false });
+  assert.equal(await put(session), '200');
+  for (const limit of [onEmail('Deny', 'StringLike'), onEmail('Allow', 'StringNotLike')]) {
+    await admin.declare({ policies: { limit } });
+    assert.match(await put(session), /^403/);
+    assert.match((await assume({ ...claims, email_verified: false })).result, /not verified/);
+  }
+});
+
+test("a declared role keeps MinIO's ARN, and the variables do not widen it again", async () => {
+  const role = { name: 'jobs', clientId: 'jobs', policies: ['readwrite'] };
+  await declare({ ...role, origin: 'variables' });
+  const { roleArn } = (await om.call('listProviders', {})).items.find(
+    ({ name }) => name === 'jobs',
+  );
+  await declare({ ...role, require: { sub: 'job' } });
+  await declare({ ...role, origin: 'variables' });
+  const job = (sub) => assume({ sub, aud: 'jobs' }, '', { RoleArn: roleArn });
+  assert.match((await job('other')).result, /does not admit/);
+  assert.equal(await put(await job('job')), '200');
+});
+
+test("with MinIO's settings the console asks for the scopes that the provider offers", async () => {
+  await declare({ name: 'wide', claim: 'groups', origin: 'import' });
+  const redirectUri = 'http://127.0.0.1/oauth_callback';
+  const scopesOf = async (provider) =>
+    new URL((await om.call('beginSignIn', { provider, redirectUri })).url).searchParams.get(
+      'scope',
+    );
+  const offered = (await (await fetch(idp.configUrl)).json()).scopes_supported;
+  assert.equal(await scopesOf('staff'), 'openid profile email');
+  assert.equal(await scopesOf('wide'), offered.filter((one) => one !== 'offline_access').join(' '));
+});

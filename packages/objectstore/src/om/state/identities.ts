@@ -3,6 +3,7 @@
 import { textKey } from '../../db/keys.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import type { AccessKey } from '../../model/access/access-key.js';
+import { hasUnverifiedEmail, type TokenClaims } from '../../model/access/claims.js';
 import {
   BUILT_IN_POLICIES,
   conflict,
@@ -128,7 +129,8 @@ export function effectiveKey(reader: Reader, key: AccessKey): EffectiveKey {
   const names = new Set([holder, ...groups].flatMap(({ policyNames = [] }) => policyNames));
   const policies = [...names].map((name) => requirePolicy(reader, name));
   const suspension =
-    suspensionOf([key, holder], groups, policies) ?? (holder.signIn && whyUnenforceable(policies));
+    suspensionOf([key, holder], groups, policies) ??
+    (holder.signIn && whyUnenforceable(policies, holder.claims));
   if (suspension !== undefined) return { ...inherited, suspension };
   if (policies.length === 0) return inherited;
   // No built-in policy denies anything, so this is exactly what an administrator may do.
@@ -156,9 +158,16 @@ function suspensionOf(
 }
 
 /** A provider's user would get more from such a policy than it says. */
-export function whyUnenforceable(policies: readonly NamedPolicy[]): string | undefined {
+export function whyUnenforceable(
+  policies: readonly NamedPolicy[],
+  claims: TokenClaims = {},
+): string | undefined {
   for (const { name, text } of policies) {
-    const { unenforceable } = parseMinioPolicy(text);
+    const { unenforceable, needsEmail } = parseMinioPolicy(text);
+    if (needsEmail && hasUnverifiedEmail(claims)) {
+      const what = `The policy ${quoted(name)} limits users by their email address`;
+      return `${what}, and this one is not verified. Verify it at the provider.`;
+    }
     if (unenforceable === undefined) continue;
     const what = `The store cannot enforce ${unenforceable} for users of single sign-on`;
     return `${what}. Take it out of the policy ${quoted(name)}.`;

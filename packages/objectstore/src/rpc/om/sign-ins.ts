@@ -27,6 +27,9 @@ export interface SignIn {
 
 export interface SignInCommands {
   putProvider(args: { provider: Provider }): {
+    /** A declared provider of that name stays in the place of this one of MinIO's. */
+    isOverruled?: boolean;
+    losesSecret?: boolean;
     isChanged: boolean;
     revision: number;
     endedUsers: number;
