@@ -89,6 +89,13 @@ async function changedPolicies(
   warn: Warn,
 ): Promise<[string, string][]> {
   const wanted = namedPoliciesOf(declared);
+  const { policies = {}, keys = [], buckets = [] } = declared;
+  const used = new Set([...keys, ...buckets].map(({ policy }) => policy));
+  for (const [name] of wanted) used.add(name);
+  for (const name of Object.keys(policies).filter((one) => !used.has(one))) {
+    const next = 'To store one without a Principal under its name, add `users: []`';
+    warn?.(`the policy ${name} has no effect, since no declared key or bucket has it. ${next}`);
+  }
   if (wanted.length === 0) return [];
   const stored = new Map((await allPolicies(om)).map(({ name, text }) => [name, text]));
   const changed = wanted.filter(([name, text]) => stored.get(name) !== text);

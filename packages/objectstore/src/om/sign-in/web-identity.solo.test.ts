@@ -309,11 +309,11 @@ test('an unverified email address escapes no limit', async () => {
     return JSON.parse(keyPolicy({ Effect, Action: 's3:*', Resource: `${ARN}files/*`, Condition }));
   };
   const claims = { sub: 'mail', groups: 'readwrite,limit', email: 'a@example.com' };
-  await admin.declare({ policies: { limit: onEmail('Allow', 'StringLike') } });
+  await admin.declare({ users: [], policies: { limit: onEmail('Allow', 'StringLike') } });
   const session = await assume({ ...claims, email_verified: false });
   assert.equal(await put(session), '200');
   for (const limit of [onEmail('Deny', 'StringLike'), onEmail('Allow', 'StringNotLike')]) {
-    await admin.declare({ policies: { limit } });
+    await admin.declare({ users: [], policies: { limit } });
     assert.match(await put(session), /^403/);
     assert.match((await assume({ ...claims, email_verified: false })).result, /not verified/);
   }
@@ -342,4 +342,11 @@ test("with MinIO's settings the console asks for the scopes that the provider of
   const offered = (await (await fetch(idp.configUrl)).json()).scopes_supported;
   assert.equal(await scopesOf('staff'), 'openid profile email');
   assert.equal(await scopesOf('wide'), offered.filter((one) => one !== 'offline_access').join(' '));
+});
+
+test('a policy that a file neither uses nor stores gets a warning', async () => {
+  const warnings: string[] = [];
+  const onWarning = (text) => warnings.push(text);
+  await admin.declare({ policies: { home: home('jwt:sub') } }, { onWarning });
+  assert.match(`${warnings}`, /policy home has no effect.*users: \[\]/);
 });
