@@ -205,7 +205,7 @@ async function soleCopy(
   const { reader, path: disk } = sole.parent;
   if (needsFolders && sole !== directory && !sole.problem && !(await reader.exists(disk))) {
     const what = `no disk has the metadata of a node, and ${disk} does not exist`;
-    throw withNextStep('InvalidArgument', what, 'Check --disk, and mount the drives');
+    throw withNextStep('InvalidArgument', what, 'Name all its disks, and mount the drives');
   }
   if (sole !== directory) await lock(sole);
   if (sole.problem === undefined) return sole;
@@ -270,10 +270,11 @@ export function drivesMissing(
   paths: readonly string[],
   copy: 'latest' | 'outdated' | 'none',
 ): StoreError {
-  const what = `too many drives of this node are missing or cannot be used: ${paths.join(', ')}`;
+  const which = `those last seen at ${paths.join(', ')}, whatever is mounted there now`;
+  const what = `too many drives of this node are missing or cannot be used: ${which}`;
   const command =
     copy === 'latest'
-      ? "run `kontiki-objectstore declare-lost` with this node's --disk and --dir"
+      ? "run `kontiki-objectstore declare-lost` with all of this node's --disk and --dir"
       : '`kontiki-objectstore restore` goes on from the latest copy or backup that is left';
   const why = `They ${copy === 'latest' ? 'may ' : ''}have writes that the others lack`;
   const next = `${why}, so mount them. If they are permanently lost, ${command}`;

@@ -119,7 +119,7 @@ const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   unfreeze: [''],
   restore: [`--dir /var/lib/store ${DISKS}`, '--dir /var/lib/store --from store.backup --yes'],
   recover: [`--dir /var/lib/store ${DISKS} --yes`],
-  'declare-lost': [`${DISKS} --yes`],
+  'declare-lost': [`${DISKS} --disk /mnt/c/store --disk /mnt/d/store`],
 };
 
 /** Whole command lines, by the words of their command. */

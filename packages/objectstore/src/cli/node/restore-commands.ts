@@ -69,9 +69,9 @@ async function runDeclareLost(flags: RestoreFlags): Promise<void> {
   if (!isDone) process.exitCode = ExitCode.FAILURE;
   if (flags.json) return printJson<'declare-lost'>({ lost, kept, isDone });
   if (lost.length === 0) return printLine('The node can start with the drives that it has.');
-  printLine(`These count as lost: ${lost.join(', ')}`);
-  printLine(`The node goes on from ${kept.join(', ')}.`);
-  printLine('If it has run without those, the writes of that time are lost too.');
+  printLine(`The drives that were last seen at ${lost.join(', ')} count as lost.`);
+  printLine(`The node goes on from the drives that are now at ${kept.join(', ')}.`);
+  printLine('If it has last run on the lost drives alone, the writes of that time are lost too.');
   if (isDone) printLine('Done. A node that waits now starts by itself.');
   else printLine('Nothing was changed. Repeat the command with --yes.');
 }

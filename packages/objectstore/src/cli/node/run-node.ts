@@ -16,6 +16,7 @@ import type { JsonOutputs } from '../json-outputs.js';
 import { settleOnMinioVolume } from '../minio/minio-volume.js';
 import { printJson, printLine, printTable } from '../output.js';
 import { openAccessLog } from './access-log.js';
+import { checkDefaultDirectory } from './default-directory.js';
 import { watchMainThread } from './hang-watch.js';
 import { leaveRoot, prepareToLeaveRoot } from './leave-root.js';
 import { reviewStoredProviders } from './minio-providers.js';
@@ -45,6 +46,8 @@ export async function runNode(
   try {
     const folders = foldersOf(given.directory, given.disks);
     await prepareToLeaveRoot(folders, logger);
+    if (flags.dir === undefined && given.directory === defaultDirectory)
+      await checkDefaultDirectory({ ...given, signal });
     await untilMounted({ ...given, signal });
     const buckets = bucketsIn?.(folders, logger) ?? given.buckets;
     // An import reads MinIO's files as the user that the process was started as.

@@ -37,7 +37,9 @@ export async function startMonitoring(options: MonitoringOptions): Promise<Monit
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause) => {
       const what = `cannot serve metrics on ${host}:${port}: ${cause.message}`;
-      reject(notYetUsable(`${what}. Choose another port`, cause));
+      reject(
+        notYetUsable(`${what}. If this node does not run already, choose another port`, cause),
+      );
     });
     server.listen(port, host, resolve);
   });

@@ -49,6 +49,11 @@ export async function findRemains(search: Search): Promise<Remains> {
   const { source, from, disks: named = [], join: seeds = [], onProgress } = request;
   const { record, path } = directory;
   const disks = await findDisks(fs, { named, directory: path, record }, warn);
+  const { members } = directory.mirror.copies;
+  if (source === 'member' && request.directory && !members.some((one) => one.isDirectory)) {
+    const used = `The copies in ${members.map((one) => one.path).join(', ')} are read and changed`;
+    warn(`${used}, and not ${request.directory}. To go on from that folder, name no --disk`);
+  }
   onProgress('Verifying the backups');
   const reading = { mirror: directory.mirror, signal: request.signal };
   const where = { disks: disks.paths };

@@ -94,7 +94,8 @@ export async function findDisks(
     if ((await readDiskIdentity(fs, path)) !== undefined) continue;
     if (!(await fs.exists(path)) || !(await isEmptyDisk(fs, path))) {
       const next =
-        'Mount it, and give the path that the node had as its --disk. Leave out a lost one';
+        'Mount it, and give the path that the node had as its --disk. Leave out a lost one. ' +
+        'A node that only waits for drives needs `declare-lost`';
       throw new StoreError('InvalidArgument', `${path} is not a disk of the store. ${next}`);
     }
     warn(`${path} is empty, and is taken for a new disk. If its drive is not mounted, mount it`);

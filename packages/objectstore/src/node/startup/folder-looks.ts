@@ -1,6 +1,6 @@
 /** Looks at the folders of a node before their drives have queues, with a deadline. */
 
-import { realpath, stat } from 'node:fs/promises';
+import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, isWithin, join, resolve } from 'kontiki/internal';
 import { FINISHED_FILE, MINIO_FOLDER, STORE_FOLDER } from '../../model/minio-volume.js';
 
@@ -10,6 +10,8 @@ export interface FolderLook {
   readonly realPath?: string;
   /** A node has used it. */
   readonly isNodes?: boolean;
+  /** The UUIDs in that node's file. The folders of one store have some in common. */
+  readonly ids?: readonly string[];
   /** The drive of MinIO's that it is, or in one of whose buckets it would lie. */
   readonly minioDrive?: string | undefined;
   /** When MinIO last started or wrote there. */
@@ -38,6 +40,11 @@ const timeOf = (...path: string[]): Promise<number | undefined> =>
     () => undefined,
   );
 const has = async (...path: string[]): Promise<boolean> => (await timeOf(...path)) !== undefined;
+const idsIn = (file: string): Promise<string[]> =>
+  readFile(file, 'utf8').then(
+    (text) => text.match(/[\da-f-]{36}/g) ?? [],
+    () => [],
+  );
 
 /** Where a folder is, or would be created. */
 function realPathOf(path: string): Promise<string> {
@@ -49,7 +56,8 @@ function realPathOf(path: string): Promise<string> {
 async function look(path: string): Promise<FolderLook> {
   const realPath = await realPathOf(resolve(path));
   for (const name of NODE_FILES)
-    if (await has(path, name)) return { path, realPath, isNodes: true };
+    if (await has(path, name))
+      return { path, realPath, isNodes: true, ids: await idsIn(join(path, name)) };
   let minioDrive: string | undefined;
   for (let one = resolve(path); minioDrive === undefined; one = dirname(one)) {
     if (await has(one, MINIO_FOLDER)) minioDrive = one;
