@@ -1,8 +1,11 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+export const NEEDS_OPENSSL = {
+  skip: spawnSync('openssl', ['version']).error !== undefined && 'there is no openssl',
+};
 export const CA = 'basicConstraints=critical,CA:TRUE';
 export const MEMBER = 'subjectAltName=IP:127.0.0.1\nextendedKeyUsage=serverAuth,clientAuth';
 const EC = '-algorithm EC -pkeyopt ec_paramgen_curve:P-256';
