@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, resolve } from 'kontiki/internal';
 import type { VirtualFile } from 'kontiki';
+import { dirname, resolve } from 'kontiki/internal';
 import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
 
 interface Inode {
