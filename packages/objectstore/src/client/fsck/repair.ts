@@ -36,7 +36,7 @@ export interface RepairPlan {
   readonly paths: readonly { readonly node: string; readonly path: string }[];
 }
 
-/** The plan of a repair, and whether it was carried out. */
+/** The plan of a repair, and whether it was applied. */
 export interface RepairReport extends RepairPlan {
   /** Names the format of this report and its version. */
   readonly schema: 'kontiki.objectstore.repair/1';
