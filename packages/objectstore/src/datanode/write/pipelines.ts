@@ -99,11 +99,13 @@ export class Pipelines {
 
   /** The other members of the pipelines that run. */
   get partners(): NodeRef[] {
-    const running = [...this.#members.values()].filter(({ failure }) => failure === undefined);
-    const all = running
-      .flatMap(({ row }) => row.members)
-      .filter(({ id }) => id !== this.#deps.nodeId);
-    return [...new Map(all.map((node) => [node.id, node])).values()];
+    // The admission of each write asks for them.
+    const byId = new Map<string, NodeRef>();
+    for (const { failure, row } of this.#members.values()) {
+      if (failure !== undefined) continue;
+      for (const node of row.members) if (node.id !== this.#deps.nodeId) byId.set(node.id, node);
+    }
+    return [...byId.values()];
   }
 
   /** The paths of logs that belong to no pipeline, such as those that could not be read. */
