@@ -2,8 +2,8 @@
 import { isUnit, sharesProcess, startsServers } from './test-suites.mjs';
 
 /** Starting Node, loading the library and compiling its hot code costs more than most files do. */
-const UNIT_FILES_PER_PROCESS = 20;
-const OTHER_FILES_PER_PROCESS = 12;
+const UNIT_FILES_PER_PROCESS = 40;
+const OTHER_FILES_PER_PROCESS = 20;
 /** A small selection is spread over this many processes. */
 const LEAST_PROCESSES = 4;
 
