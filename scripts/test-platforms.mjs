@@ -135,6 +135,9 @@ const PLATFORMS = {
     const deno = programOf('@deno/linux-x64-glibc', '2.9', 'deno');
     const env = { DENO_NO_UPDATE_CHECK: '1', DENO_DIR: join(scratch, 'deno') };
     assert.match(run([deno, 'run', '-A', '--no-lock', TRIAL], { env, status: 1 }), /Deno lacks/);
+    const store = ['packages/objectstore/bin/kontiki-objectstore.cjs', 'start'];
+    const start = [deno, 'run', '-A', '--no-lock', ...store, '--dir', join(scratch, 'store')];
+    assert.match(run(start, { env, status: 2 }), /Run servers on Node$/);
   },
   pnpm: () => afterInstallBy(programOf('pnpm', 10, 'bin/pnpm.cjs'), {}),
   yarn: () =>

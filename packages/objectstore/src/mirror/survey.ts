@@ -1,5 +1,7 @@
 /** At a start, reads all places, and finds the current copies of the node's metadata. */
+
 import { dirname, join } from 'kontiki/internal';
+import { codeOf } from '../common/files.js';
 import { isStoreError, messageOf, problemOf, StoreError, withNextStep } from '../model/errors.js';
 import { type Place, PlaceInUse } from './place.js';
 import { pathsBeyond, provesUnfinished, standingOf } from './quorum.js';
@@ -94,6 +96,8 @@ async function lock(place: Place): Promise<void> {
   if (place.problem !== undefined) return;
   await place.lock().catch((error) => {
     if (error instanceof PlaceInUse) throw error;
+    if (codeOf(error) === 'KONTIKI_FILE_LOCK_UNSUPPORTED')
+      throw new StoreError('InvalidConfiguration', messageOf(error), { cause: error });
     place.problem = error;
   });
 }
