@@ -35,6 +35,10 @@ export type Gateway = (request: HttpRequest, done: (response?: HttpResponse) => 
 class Socket extends EventEmitter {
   destroyed = false;
 
+  // A body arrives with its head, so there is nothing left to hold back.
+  readonly pause = (): this => this;
+  readonly resume = (): this => this;
+
   destroy(): void {
     this.destroyed = true;
     this.emit('close');
