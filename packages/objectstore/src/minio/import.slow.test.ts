@@ -101,6 +101,7 @@ test('a right that MinIO has withdrawn between two first starts is gone (O-100e)
     groups: [],
     users: [{ id: 'bob', secret: 'rotated-secret', policyNames: ['team'], groups: [] }],
     accounts: [],
+    providers: [],
     webhooks: [],
   });
   assert.deepEqual([leftOutIn(remarks), await keys()], [[], ['bob team']]);
