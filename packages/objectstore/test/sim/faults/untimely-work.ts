@@ -9,9 +9,9 @@ import { atCall, atCommand } from './steps.js';
 
 const nothing = (): void => undefined;
 const LATE = {
-  'raft.server.rpc.first-election.timeout.min': '6s',
-  'raft.server.rpc.first-election.timeout.max': '7s',
-  'raft.server.notification.no-leader.timeout': '10s',
+  'raft.server.rpc.first-election.timeout.min': '16s',
+  'raft.server.rpc.first-election.timeout.max': '17s',
+  'raft.server.notification.no-leader.timeout': '20s',
 };
 
 /** A node has missed the deletion of a replica or a shard when the store is frozen (O-28a). */
