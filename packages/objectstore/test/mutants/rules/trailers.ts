@@ -16,12 +16,6 @@ const SIMULATED: readonly Row[] = [
     'parts.push(Buffer.alloc(trailer.length))',
   ],
   ['a rebuilt file gets none', 'rebuild/refill.ts', 'append(trailer)', 'undefined'],
-  [
-    'a list lacks their checksums',
-    'read/read-requests.ts',
-    '(await detailed(environment, container, row)).whole',
-    'whole',
-  ],
 ];
 
 /** Each with a part of the title of the test that finds it. */
@@ -46,6 +40,14 @@ const TESTED: readonly (readonly [...Row, test: string])[] = [
     'last !== undefined && trailer === undefined',
     'false',
     'compaction moves',
+  ],
+  // A rebuild hides this one from the simulator: it computes the checksums that no list has.
+  [
+    'a list lacks their checksums',
+    'read/read-requests.ts',
+    '(await detailed(environment, container, row)).whole',
+    'whole',
+    'lists and GetBlock',
   ],
   [
     'GetBlock lacks their checksums',
