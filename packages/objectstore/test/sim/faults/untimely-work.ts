@@ -8,6 +8,7 @@ import { freeze } from './incidents.js';
 import { atCall, atCommand } from './steps.js';
 
 const nothing = (): void => undefined;
+/** Later than the plan of a repair that does not wait for the leaders, which takes over 6 s. */
 const LATE = {
   'raft.server.rpc.first-election.timeout.min': '16s',
   'raft.server.rpc.first-election.timeout.max': '17s',
