@@ -41,7 +41,7 @@ const TESTED: readonly (readonly [...Row, test: string])[] = [
     'false',
     'compaction moves',
   ],
-  // A rebuild hides this one from the simulator: it computes the checksums that no list has.
+  // A rebuild can hide this one from the simulator: it computes the checksums that no list has.
   [
     'a list lacks their checksums',
     'read/read-requests.ts',
