@@ -31,6 +31,8 @@ const TEST_TIMEOUT_MS = 900_000;
 const MOST_FILES_AT_ONCE = 6;
 /** Source maps slow down the start of each process, and each stack trace. */
 const MOST_FILES_WITH_MAPS = 10;
+const MOST_CAUSES = 3;
+const CAUSE_CHARS = 800;
 const PRELOADS = ['scripts/lib/listener-warnings.cjs', 'test/big-machine.cjs'];
 /** The lines with which Node ends the report of each process. */
 const TOTAL = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/;
@@ -132,7 +134,13 @@ const warnings = () => readFileSync(warningsFile, 'utf8');
 const report = new spec();
 report.pipe(process.stdout, { end: false });
 const totals = { pass: 0, fail: 0, cancelled: 0, skipped: 0 };
-const [failedFiles, skips] = [new Set(), []];
+const [failedFiles, skips, causes] = [new Set(), [], []];
+
+/** The end of the output repeats the first causes, because a log of CI may keep only that. */
+function noteCause({ name, details: { error } }) {
+  if (error.failureType === 'subtestsFailed' || causes.length >= MOST_CAUSES) return;
+  causes.push(`${name}: ${(error.cause?.stack ?? error.message).slice(0, CAUSE_CHARS)}`);
+}
 
 /** The reports of jobs that run side by side are printed as each one ends. */
 async function runJob(job) {
@@ -146,7 +154,7 @@ async function runJob(job) {
   const [held, failures] = [[], []];
   for await (const event of results) {
     const { type, data } = event;
-    if (type === 'test:fail' && !data.todo) failures.push(data.name);
+    if (type === 'test:fail' && !data.todo) failures.push(data);
     if (data?.skip && values.name.length === 0) skips.push(`${data.name} (${data.skip})`);
     const total = type === 'test:diagnostic' && data.nesting === 0 && TOTAL.exec(data.message);
     if (total) totals[total[1]] = (totals[total[1]] ?? 0) + Number(total[2]);
@@ -160,7 +168,8 @@ async function runJob(job) {
     report.write({ type: 'test:diagnostic', data: { nesting: 0, message } });
   }
   if (failures.length > 0) {
-    const named = job.filter((path) => failures.includes(path));
+    failures.forEach(noteCause);
+    const named = job.filter((path) => failures.some(({ name }) => name === path));
     for (const path of named.length > 0 ? named : job) failedFiles.add(path);
   } else if (warnings() === warnedBefore) {
     for (const path of job) passed.add(path);
@@ -181,7 +190,7 @@ const problems = [...failedFiles].map((path) => `failed: npm test -- ${suiteOf(p
 if (warnings() !== '') problems.push(`a process has warned of too many listeners:\n${warnings()}`);
 if (problems.length + totals.pass + earlier === 0) problems.push('no test ran');
 for (const skip of new Set(skips)) console.log(`test: skipped: ${skip}`);
-for (const problem of problems) console.error(`test: ${problem}`);
+for (const problem of [...causes, ...problems]) console.error(`test: ${problem}`);
 const { pass, fail, cancelled, skipped } = totals;
 console.log(`${pass} passed, ${fail + cancelled} failed, ${skipped} skipped`);
 process.exitCode = problems.length > 0 ? 1 : 0;
