@@ -17,7 +17,7 @@ import { setTimeout } from 'node:timers/promises';
 import { BackupReader, pagesOf } from '../db/backup-file.js';
 import { ChecksumType } from '../proto/gen/datanode_pb.js';
 import { machineFileSystem } from '../rpc/file-system.js';
-import { Datanodes, KIB, type TestNode, until } from './datanodes.test-support.js';
+import { Datanodes, KIB, logged, type TestNode, until } from './datanodes.test-support.js';
 import { chunkInfo, OzoneClient, writeChunk } from './ozone-client.test-support.js';
 import { BLOCKS } from './storage/rows.js';
 
@@ -290,7 +290,7 @@ test('a container stays in use where it is if the target of its move fails (O-42
   node.lossy.intercept = async (_operation, path) => {
     if (path !== `${to}/containers` || !holds(to)) return;
     rmSync(`${to}/disk.json`);
-    await until('the failure', () => node.role?.describeDisk(to).failure);
+    await until('the failure', () => logged.some((line) => line.includes(`${to} is not used`)));
     failedAt = node.heartbeats.length;
   };
   await node.role?.setDiskEmptying(from, true);

@@ -2,9 +2,8 @@
 import { deepEqual, ok, rejects } from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { Database } from '../db/database.js';
-import { Datanodes, KIB, until } from './datanodes.test-support.js';
+import { Datanodes, KIB, logged, until } from './datanodes.test-support.js';
 import { RECORD_HEADER_BYTES } from './storage/pack-records.js';
 
 /** Three blocks that only the log and the pack know of, on a node that has lost its power. */
@@ -107,20 +106,19 @@ test('an fsync that fails after its disk has failed keeps the old pack at a rest
   const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
   for (let n = 0; n < 4; n++) await cluster.write(pipeline, 1, 4 * KIB);
   await cluster.closeContainer(pipeline, 1);
-  // With its mark, the disk would be recognized, and taken into use again.
-  const names = ['disk.json', 'mark'].map((name) => `${node.disks[0]}/${name}`);
+  const [disk = ''] = node.disks;
   node.lossy.intercept = async (operation, path) => {
     if (operation !== 'sync' || !path.endsWith('/2.pack')) return;
     node.lossy.intercept = () => undefined;
-    for (const name of names) renameSync(name, `${name}.away`);
-    await setTimeout(500);
+    renameSync(disk, `${disk}.away`);
+    await until('the failure', () => logged.some((line) => line.includes(`${disk} is not used`)));
     throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
   };
   const deletions = [{ sequence: 1, localIds: [1, 2, 3] }];
   const hasFailed = () => node.heartbeats.at(-1)?.disks[0]?.failure;
   await node.command({ kind: 'deleteBlocks', containerId: 1, deletions }, hasFailed);
   await node.stop();
-  for (const name of names) renameSync(`${name}.away`, name);
+  renameSync(`${disk}.away`, disk);
   await node.start();
   // This starts another compaction.
   await node.command(
