@@ -90,3 +90,10 @@ test('a round in which a node fails is repeated early, with growing pauses', asy
   await pass(20);
   assert.deepEqual(store.minutes, [1, 2, 4, 8, 23]);
 });
+
+test('a slow round in which a node fails still gets its long pause', async (t) => {
+  const { store, pass } = setUp(t);
+  Object.assign(store, { isFull: true, stallMinutes: 0.25 });
+  await pass(8);
+  assert.deepEqual(store.minutes, [1.25, 6.25]);
+});
