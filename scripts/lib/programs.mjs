@@ -16,7 +16,7 @@ const OF_LIBRARY = [
   'runtime/semaphore.ts',
   'runtime/vfs/disk-space.ts',
   'runtime/vfs/node-file-system.ts',
-  'runtime/vfs/retry-on-exhaustion.ts',
+  'runtime/vfs/retries.ts',
   'storage/crc32c.ts',
   'storage/paths.ts',
 ];

@@ -38,7 +38,7 @@ export { Semaphore } from '../runtime/semaphore.js';
 export { readDiskSpace } from '../runtime/vfs/disk-space.js';
 export { fileThreadCount, fileThreadWarning } from '../runtime/vfs/file-threads.js';
 export { nonBlockingFileSystem } from '../runtime/vfs/node-file-system.js';
-export { retryOnExhaustion } from '../runtime/vfs/retry-on-exhaustion.js';
+export { retryOnExhaustion } from '../runtime/vfs/retries.js';
 export { NEVER, Watchdog } from '../runtime/watchdog.js';
 export { inspectStorage } from '../server/offline/inspect-storage.js';
 export { PREVIEW } from '../statemachine/preview.js';

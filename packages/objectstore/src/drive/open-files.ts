@@ -22,6 +22,8 @@ export class OpenFiles {
   readonly #logger: Logger;
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
+  /** These paths are being replaced, so their files stay open only while they are in use. */
+  readonly #replacing = new Set<string>();
   readonly #closing = new Set<Promise<void>>();
 
   constructor(fs: VirtualFileSystem, limit: number, logger: Logger) {
@@ -42,6 +44,7 @@ export class OpenFiles {
     const entry = known ?? { file: this.#open(path, mode), users: 0, isForgotten: false };
     this.#entries.set(path, entry);
     entry.users++;
+    if (this.#replacing.has(path)) this.forget(path);
     if (this.#entries.size > this.#limit) this.forget(this.#entries.keys().next().value as string);
     let file: VirtualFile;
     try {
@@ -74,6 +77,18 @@ export class OpenFiles {
   async remove(path: string): Promise<void> {
     await unlessMissing(this.#fs.unlink(path));
     this.forget(path);
+  }
+
+  /** Renames `from` to `path`. On Windows that waits until the former file is closed. */
+  async replace(from: string, path: string): Promise<void> {
+    this.#replacing.add(path);
+    this.forget(path);
+    try {
+      await this.#fs.rename(from, path);
+    } finally {
+      this.#replacing.delete(path);
+      this.forget(path);
+    }
   }
 
   /**

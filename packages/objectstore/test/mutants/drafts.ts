@@ -24,8 +24,8 @@ export const DRAFT_ROWS: readonly Row[] = [
   [
     'draft: the datanode keeps the handle of the empty file that it has replaced',
     'datanode/storage/open-block.ts',
-    'files.forget(this.path)',
-    'undefined',
+    'this.#environment.files.replace',
+    'this.#environment.fs.rename',
   ],
   [
     'draft: it replaces a block that no longer takes its stream',

@@ -16,7 +16,7 @@ import { toError } from '../../common/errors.js';
 import { BULK_BYTES, bulkLane } from './bulk-lane.js';
 import { called, type Done } from './called.js';
 import { systemCodeOf } from './errors.js';
-import { retryOnExhaustion } from './retry-on-exhaustion.js';
+import { retryOnExhaustion } from './retries.js';
 
 /** Node rejects larger reads. */
 const READ_MAX_BYTES = 1 << 30;

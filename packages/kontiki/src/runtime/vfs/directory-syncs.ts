@@ -1,6 +1,6 @@
 import { close, closeSync, fsync, open, openSync } from 'node:fs';
 import { called } from './called.js';
-import { retryOnExhaustion } from './retry-on-exhaustion.js';
+import { retryOnExhaustion } from './retries.js';
 
 interface Running {
   /** Resolves when the fsync has ended, successfully or not. */

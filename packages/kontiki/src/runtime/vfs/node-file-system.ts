@@ -20,7 +20,7 @@ import { readDiskSpace } from './disk-space.js';
 import { systemCodeOf } from './errors.js';
 import { tryLockFile } from './fcntl-lock.js';
 import { removeOneByOne } from './remove-one-by-one.js';
-import { retryOnExhaustion } from './retry-on-exhaustion.js';
+import { retryOnExhaustion, retryWhileInUse } from './retries.js';
 import type { DirectoryEntry, FileLock, VirtualFile, VirtualFileSystem } from './types.js';
 
 /**
@@ -182,7 +182,7 @@ class NodeFileSystem implements VirtualFileSystem {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return called((done) => rename(from, to, done));
+    return retryWhileInUse(() => called((done) => rename(from, to, done)));
   }
 
   unlink(path: string): Promise<void> {

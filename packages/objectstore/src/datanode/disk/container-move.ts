@@ -62,6 +62,8 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
     if (!mayGoOn()) return false;
     container.beginMove(target);
     await index.flush();
+    // Windows does not rename a folder with open files.
+    files.forgetDirectory(incoming);
     // This fails if a folder with files is there, which is then an orphan.
     await fs.rename(incoming, to);
   } finally {

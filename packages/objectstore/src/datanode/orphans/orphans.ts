@@ -287,8 +287,9 @@ export class Orphans {
   }
 
   async #removeConfirmed(path: string): Promise<void> {
-    const { fs } = this.#environment;
+    const { fs, files } = this.#environment;
     await this.#checkCopiesDurable(path);
+    files.forgetDirectory(path);
     if (!this.#folders.has(path)) {
       // A new container may have claimed the folder since it was listed.
       const isInUse = [...this.#owners.values()].some(({ directory }) => directory === path);

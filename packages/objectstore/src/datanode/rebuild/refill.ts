@@ -233,11 +233,10 @@ export class Refill {
         trailer = content.trailerOf?.(chunks);
         if (trailer !== undefined) await append(trailer);
       });
-      await fs.rename(`${path}.new`, path);
+      await files.replace(`${path}.new`, path);
     } finally {
       await files.remove(`${path}.new`);
     }
-    files.forget(path);
     container.syncLater();
     this.copiedBytes += copiedBytes;
     return content.rowOf({ chunks, record: undefined, trailer });

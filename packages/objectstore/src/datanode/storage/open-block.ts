@@ -200,14 +200,12 @@ export class OpenBlock {
 
   /** Replaces the empty file of a stream by its draft, whose writer has closed it (spec: O-110). */
   adoptDraft(stream: RunningChecksums, chunks: readonly Chunk[]): Promise<void> {
-    const { fs, files } = this.#environment;
     return this.#run(async () => {
       this.#checkStream(stream);
       if (this.#draftPath === undefined) throw new StoreError('Internal', 'it has no draft');
-      await fs.rename(this.#draftPath, this.path);
+      await this.#environment.files.replace(this.#draftPath, this.path);
       this.#draftPath = undefined;
       this.#hasDurableName = false;
-      files.forget(this.path);
       if (chunks.every((chunk) => stream.append(chunk))) return;
       throw new StoreError('Internal', `the checksums of ${this.path} have a gap`);
     });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { retryOnExhaustion } from './retry-on-exhaustion.js';
+import { retryOnExhaustion } from './retries.js';
 
 function lacking(code: string): Error {
   return Object.assign(new Error(code), { code });
