@@ -41,6 +41,20 @@ async function lateDatabase(t, cacheBytes?: number) {
   return { bed, late, database: await roleFolder(t).open({ storage, resident: [RESIDENT] }) };
 }
 
+/** The flush ends while the step before the write still waits. */
+const OVERTAKING_WRITE = [
+  ['put', 0],
+  ['flush', 0],
+  ['end', 1],
+];
+/** Orders that random steps seldom take. */
+const RACES = [
+  ['put', 'read', 'put'].map((kind) => [kind, 0]),
+  [['load', 0], ...OVERTAKING_WRITE],
+  [['read', 0], ...OVERTAKING_WRITE],
+  [['read', 0], ...OVERTAKING_WRITE, ['load', 0], ['end', 0]],
+];
+
 for (const cacheBytes of [0, undefined]) {
   test(`readers keep their state among late reads, cache: ${cacheBytes !== 0}`, async (t) => {
     const { bed, late, database } = await lateDatabase(t, cacheBytes);
@@ -84,7 +98,7 @@ for (const cacheBytes of [0, undefined]) {
       for (const [{ reason }] of await Promise.all(running)) assert.ifError(reason);
       for (const key of model.keys()) await load(key);
     });
-    await fc.assert(property, { numRuns: 150 });
+    await fc.assert(property, { numRuns: 150, examples: RACES.map((race) => [race]) });
     await turn();
     assert.equal(bed.snapshots, 1);
   });
