@@ -149,7 +149,10 @@ test('a server whose migration throws where that of the leader did not stops', a
   await using old = await connect(v1, cluster.client());
   await using current = await connect(v2, cluster.client());
   await old.add(1);
-  assert.equal(await current.add(1), 101);
+  // The leader commits alone, and migrates only once the listener has reported its version.
+  const add = () =>
+    current.add(1).catch((error) => assert.match(error.message, /n1 has not reported/));
+  assert.equal(await eventually('the migration', add), 101);
   const failure = () => cluster.server('n1').getDivision(old.raft.groupId).failure;
   assert.match((await eventually('the server stops', failure)).message, /a bug/);
   ofLast = v2;
