@@ -97,8 +97,11 @@ export class TestNode {
   intervalMs = HEARTBEAT_MS;
   /** The node was told an interval other than the usual one. */
   isSilenced = false;
+  /** False for commands that undo each other, since a repetition can run after the next one. */
+  getsRepetitions = true;
   readonly #options: TestOptions;
   readonly #commands: DatanodeCommand[] = [];
+  readonly #sent = new WeakSet<DatanodeCommand>();
 
   constructor(ref: NodeRef, directory: string, options: TestOptions) {
     this.ref = ref;
@@ -221,7 +224,8 @@ export class TestNode {
     if (heartbeat.isFullReport) this.replicas.clear();
     for (const id of heartbeat.removedContainerIds) this.replicas.delete(id);
     for (const report of heartbeat.replicas) this.replicas.set(report.containerId, report);
-    const commands = [...this.#commands];
+    const commands = this.#commands.filter((one) => this.getsRepetitions || !this.#sent.has(one));
+    for (const command of commands) this.#sent.add(command);
     this.isSilenced = this.intervalMs !== HEARTBEAT_MS;
     const { term, intervalMs, isFrozen } = this;
     return { term, needsFullReport: false, commands, intervalMs, isFrozen };

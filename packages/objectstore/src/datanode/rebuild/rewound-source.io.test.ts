@@ -20,6 +20,7 @@ async function setUp(t: TestContext, cluster: Datanodes) {
   await cluster.write(pipeline, 1, 100);
   const { localId } = await cluster.write(pipeline, 1, 200);
   await cluster.closeContainer(pipeline, 1);
+  source.getsRepetitions = false;
   await sync(source, first);
   await source.deleteBlocks(1, [localId]);
   const { to } = ReadConnections.prototype;
