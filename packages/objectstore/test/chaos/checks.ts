@@ -37,10 +37,6 @@ async function until(
 
 async function complaintOfStatus({ store }: TestBed): Promise<unknown> {
   const { findings, storage, om, scm } = await store.admin.status();
-  // After a slow backup the next one is minutes away, so this follows the finding's advice.
-  if (findings.some(({ code, what }) => code === 'BackupFailed' && /ENOSPC|is full/.test(what))) {
-    await store.admin.backUpToDisks();
-  }
   if (findings.length > 0) return findings;
   if (om?.members.length !== 3 || scm?.members.length !== 3) return { om, scm };
   return storage?.pipelines.find(({ members }) => members.length < 3);
