@@ -87,7 +87,6 @@ export class OpenFiles {
       await this.#fs.rename(from, path);
     } finally {
       this.#replacing.delete(path);
-      this.forget(path);
     }
   }
 
