@@ -10,7 +10,7 @@ import { join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { withFastBindings } from './fast-bindings.mjs';
-import { bundleProgram, PROGRAMS } from './programs.mjs';
+import { bundleProgram, EMBEDDED, embeddedPrograms, PROGRAMS } from './programs.mjs';
 
 /** The bundle, below `dist`. */
 export const BUNDLE = 'library.js';
@@ -153,5 +153,6 @@ export async function bundleLibrary(home, compiled, isTuned = false) {
   for (const program of PROGRAMS.filter((one) => compiled.has(one))) {
     files.set(program, await bundleProgram(home, program));
   }
+  if (compiled.has(EMBEDDED)) files.set(EMBEDDED, await embeddedPrograms(home));
   return { files, modules };
 }

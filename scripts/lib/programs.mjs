@@ -46,6 +46,31 @@ function withLibrary(entry, library) {
   };
 }
 
+/** The module of the library that holds programs as texts, and the source of each export. */
+export const EMBEDDED = 'sqlite/programs.js';
+const EMBEDDED_SOURCES = { THREAD_PROGRAM: 'sqlite/worker-main.ts' };
+
+/** The text of `EMBEDDED`, for the library in `home`. */
+export async function embeddedPrograms(home) {
+  const lines = Object.entries(EMBEDDED_SOURCES).map(async ([name, source]) => {
+    const { outputFiles } = await build({
+      absWorkingDir: home,
+      entryPoints: [join(home, 'src', source)],
+      bundle: true,
+      format: 'esm',
+      platform: 'node',
+      target: 'es2022',
+      minifyWhitespace: true,
+      // Otherwise each line of a stack trace would hold the whole program.
+      footer: { js: `//# sourceURL=kontiki/${source}` },
+      write: false,
+      logLevel: 'warning',
+    });
+    return `export const ${name} = ${JSON.stringify(outputFiles[0].text)};\n`;
+  });
+  return (await Promise.all(lines)).join('');
+}
+
 /** The text of a program, which is a path below `dist` of the package in `home`. */
 export async function bundleProgram(home, program) {
   const entry = join(home, 'src', program.replace(/\.js$/, '.ts'));

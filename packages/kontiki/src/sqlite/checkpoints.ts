@@ -88,6 +88,8 @@ export class Checkpoints {
           await run('checkpoint');
           this.#pause ??= createDeferred();
           commit();
+          // No other checkpoint may run meanwhile: SQLite before 3.51.3 can corrupt a database if
+          // one connection restarts the log while another begins a checkpoint.
           await run('restartLog');
         }),
       );

@@ -9,6 +9,7 @@ import type {
   StateMachineDefinition,
 } from '../typed/types.js';
 import { loadDriver } from './driver.js';
+import { withLimits } from './limits.js';
 import { SqliteStateMachine } from './machine.js';
 import { initialSession } from './session.js';
 import type { SqlDatabase, SqliteMachineSpec } from './types.js';
@@ -32,8 +33,8 @@ export function defineSqliteMachine<
         "'better-sqlite3': threads load it too",
     );
   }
-  const { driver, ...rest } = spec;
-  const program = compile(rest as AnySpec, driver);
+  const { driver, limits, ...rest } = spec;
+  const program = withLimits(compile(rest as AnySpec, driver), limits);
   return definitionOf(program, {
     initial: () => initialSession(loadDriver(driver), program).begin('command').root,
     create: (options = {}) => new SqliteStateMachine(program, loadDriver(driver), options),

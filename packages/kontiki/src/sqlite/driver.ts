@@ -14,15 +14,25 @@ export interface Statement {
   run(...values: Value[]): { readonly changes: number | bigint };
   get(...values: Value[]): Row | undefined;
   all(...values: Value[]): Row[];
-  iterate(): Iterable<Row>;
+  iterate(...values: Value[]): Iterable<Row>;
+}
+
+/** A statement whose rows are arrays, so that columns with equal names stay apart. */
+export interface ArrayStatement {
+  /** Empty for a statement that allows only `run`. */
+  readonly columns: readonly string[];
+  run(values: Value[]): { readonly changes: number | bigint };
+  get(values: Value[]): Value[] | undefined;
+  iterate(values: Value[]): Iterable<Value[]>;
 }
 
 export interface Connection {
   readonly isInTransaction: boolean;
   exec(sql: string): void;
   prepare(sql: string): Statement;
-  /** Replaces a deterministic function of SQL. */
-  define(name: string, body: (...values: Value[]) => Value): void;
+  prepareArrays(sql: string): ArrayStatement;
+  /** Replaces a function of SQL. */
+  define(name: string, isDeterministic: boolean, body: (...values: Value[]) => Value): void;
   /** Copies the pages to a new file. If `onStep` throws, so does this. */
   backup(path: string, onStep: () => void): Promise<unknown>;
   close(): void;
@@ -32,24 +42,32 @@ export interface Driver {
   /** What another thread passes to `loadDriver`. */
   readonly location: string;
   readonly sqliteVersion: string;
-  open(path: string): Connection;
+  /** Whether it reads a text only up to its first NUL, as `node:sqlite` does on Node 22. */
+  readonly cutsText: boolean;
+  open(path: string, isReadOnly?: boolean): Connection;
+}
+
+interface NativeStatement
+  extends Statement,
+    Partial<
+      Record<'setReadBigInts' | 'safeIntegers' | 'setReturnArrays' | 'raw', (on: true) => void>
+    > {
+  columns(): readonly { readonly name: string }[];
 }
 
 interface NativeDatabase {
   readonly isTransaction?: boolean;
   readonly inTransaction?: boolean;
   exec(sql: string): void;
-  prepare(
-    sql: string,
-  ): Statement & Partial<Record<'setReadBigInts' | 'safeIntegers', (on: true) => void>>;
+  prepare(sql: string): NativeStatement;
   function(name: string, options: object, body: (...values: Value[]) => Value): void;
   backup(path: string, options: object): Promise<unknown>;
   close(): void;
 }
 
 interface NativeModule {
-  new (path: string): NativeDatabase;
-  readonly DatabaseSync?: new (path: string) => NativeDatabase;
+  new (path: string, options: object): NativeDatabase;
+  readonly DatabaseSync?: new (path: string, options: object) => NativeDatabase;
   readonly SqliteError?: unknown;
   backup?(source: NativeDatabase, path: string, options: object): Promise<unknown>;
 }
@@ -59,7 +77,6 @@ const BACKUP_STEP_PAGES = 1024;
 const SETTINGS =
   'PRAGMA busy_timeout = 10000; PRAGMA synchronous = NORMAL; PRAGMA foreign_keys = ON';
 const FUNCTION_OPTIONS = {
-  deterministic: true,
   varargs: true,
   useBigIntArguments: true,
   safeIntegers: true,
@@ -68,8 +85,27 @@ const FUNCTION_OPTIONS = {
 /** A name as an identifier of SQL. */
 export const quoted = (name: unknown): string => `"${String(name).replaceAll('"', '""')}"`;
 
-function connect(native: NativeModule, path: string): Connection {
-  const database = new (native.DatabaseSync ?? native)(path);
+function withArrays(statement: NativeStatement): ArrayStatement {
+  const columns = statement.reader === false ? [] : statement.columns().map(({ name }) => name);
+  if (columns.length > 0) (statement.setReturnArrays ?? statement.raw)?.call(statement, true);
+  return {
+    columns,
+    run: (values) => statement.run(...values),
+    get: (values) => statement.get(...values) as Value[] | undefined,
+    iterate: (values) => statement.iterate(...values) as Iterable<unknown> as Iterable<Value[]>,
+  };
+}
+
+function connect(native: NativeModule, path: string, isReadOnly = false): Connection {
+  const database = native.DatabaseSync
+    ? new native.DatabaseSync(path, { readOnly: isReadOnly })
+    : new native(path, { readonly: isReadOnly });
+  const prepare = (sql: string): NativeStatement => {
+    const statement = database.prepare(sql);
+    statement.setReadBigInts?.(true);
+    statement.safeIntegers?.(true);
+    return statement;
+  };
   try {
     database.exec(SETTINGS);
   } catch (error) {
@@ -81,13 +117,10 @@ function connect(native: NativeModule, path: string): Connection {
       return (database.isTransaction ?? database.inTransaction) === true;
     },
     exec: (sql) => database.exec(sql),
-    prepare(sql) {
-      const statement = database.prepare(sql);
-      statement.setReadBigInts?.(true);
-      statement.safeIntegers?.(true);
-      return statement;
-    },
-    define: (name, body) => database.function(name, FUNCTION_OPTIONS, body),
+    prepare,
+    prepareArrays: (sql) => withArrays(prepare(sql)),
+    define: (name, deterministic, body) =>
+      database.function(name, { ...FUNCTION_OPTIONS, deterministic }, body),
     backup(target, onStep) {
       const progress = (): number => {
         onStep();
@@ -103,8 +136,12 @@ function connect(native: NativeModule, path: string): Connection {
 /** Looks for a package beside the program, and beside this library. Throws InvalidArgumentError. */
 export function loadDriver(name: string): Driver {
   try {
-    const require = createRequire(import.meta.url);
-    const paths = [resolve(process.argv[1] ?? '.'), fileURLToPath(import.meta.url)];
+    const program = resolve(process.argv[1] ?? '.');
+    // A CommonJS bundle has no URL, and the program of a thread has no file.
+    const url: string | undefined = import.meta.url;
+    const library = url?.startsWith('file:') ? fileURLToPath(url) : program;
+    const require = createRequire(library);
+    const paths = [program, library];
     const location = require.resolve(name.startsWith('file:') ? fileURLToPath(name) : name, {
       paths,
     });
@@ -114,8 +151,10 @@ export function loadDriver(name: string): Driver {
     // This loads the native code.
     const trial = connect(native, ':memory:');
     const sqliteVersion = String(trial.prepare('SELECT sqlite_version() AS v').get()?.['v']);
+    const cutsText = trial.prepare('SELECT char(0) AS v').get()?.['v'] !== '\0';
     trial.close();
-    return { location, sqliteVersion, open: (path) => connect(native, path) };
+    const open: Driver['open'] = (path, isReadOnly) => connect(native, path, isReadOnly);
+    return { location, sqliteVersion, cutsText, open };
   } catch (cause) {
     throw new InvalidArgumentError(
       `cannot load the SQLite driver ${name} ` +
@@ -165,4 +204,9 @@ export function sqliteCodeOf(thrown: unknown): string | undefined {
   const primary = PRIMARY_CODES[errcode & 0xff] ?? String(errcode);
   const detail = primary === 'CONSTRAINT' ? CONSTRAINTS[(errcode >> 8) - 1] : undefined;
   return `SQLITE_${primary}${detail === undefined ? '' : `_${detail}`}`;
+}
+
+/** Whether an error follows from a statement and the data, so that every member gets it. */
+export function isOfStatement(code: string): boolean {
+  return /^SQLITE_(ERROR|CONSTRAINT|MISMATCH|RANGE|TOOBIG|CORRUPT_VTAB)/.test(code);
 }

@@ -3,12 +3,26 @@
  *
  * @module kontiki/sqlite
  */
-export { SqlError, UnsupportedSqlError } from '../typed/errors.js';
+export {
+  QueryTimeoutError,
+  ReadLimitError,
+  SqlError,
+  UnsupportedSqlError,
+} from '../typed/errors.js';
 export { defineSqliteMachine } from './define.js';
+export {
+  type DrizzleClient,
+  type DrizzleMigrationRange,
+  drizzleAdapter,
+  drizzleMigrations,
+} from './drizzle.js';
+export { type KyselyAdapter, type KyselyQuery, kyselyAdapter, kyselyDatabase } from './kysely.js';
 export type {
   SqlDatabase,
   SqliteMachineSpec,
+  SqlLimits,
   SqlParameter,
   SqlParameters,
   SqlRow,
+  SqlValue,
 } from './types.js';

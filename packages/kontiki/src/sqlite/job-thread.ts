@@ -1,9 +1,10 @@
 /** The threads that all databases of this process share. */
-import type { Worker } from 'node:worker_threads';
-import { Supervisor, startWorker } from '../rpc/threads/supervisor.js';
+import { Worker } from 'node:worker_threads';
+import { Supervisor } from '../rpc/threads/supervisor.js';
 import { createDeferred, type Deferred } from '../runtime/deferred.js';
 import type { Driver } from './driver.js';
 import type { Jobs } from './jobs.js';
+import { THREAD_PROGRAM } from './programs.js';
 
 export interface ThreadData {
   readonly location: string;
@@ -28,6 +29,7 @@ export type RunJob = <Name extends keyof Jobs>(
 
 /** Commands wait while a digest begins, which must not include the start of a thread. */
 const IDLE_MAX = 2;
+const THREAD_URL = new URL(`data:text/javascript,${encodeURIComponent(THREAD_PROGRAM)}`);
 const idle = new Set<JobThread>();
 
 /** It is never terminated, since that is not safe within a driver's call. */
@@ -42,7 +44,7 @@ class JobThread {
   constructor(location: string) {
     this.location = location;
     const workerData: ThreadData = { location, isAborted: this.#isAborted };
-    this.#worker = startWorker(new URL('./worker-main.js', import.meta.url), {
+    this.#worker = new Worker(THREAD_URL, {
       name: 'kontiki-sqlite',
       workerData,
       // The main thread has printed any warning about the driver.

@@ -49,6 +49,8 @@ export class Jobs {
     this.#connection.exec('COMMIT');
     const copy = this.#driver.open(target);
     try {
+      // A CHECK may read the clock.
+      copy.exec('PRAGMA ignore_check_constraints = ON');
       const verdict = copy.prepare('PRAGMA quick_check(1)').get()?.['quick_check'];
       if (verdict === 'ok') return readHeader(copy, target).position;
       throw Object.assign(new Error(String(verdict)), { code: 'SQLITE_CORRUPT' });

@@ -9,15 +9,19 @@ import type { CodeInfo, StateMachineDigestApi, TransactionContext } from '../sta
 import { StorageCorruptedError } from '../storage/errors.js';
 import { dirname, join } from '../storage/paths.js';
 import { describeEntry, Interpreter } from '../typed/interpreter.js';
+import { parseEntry, timeOf } from '../typed/messages.js';
 import { type Program, programAt } from '../typed/program.js';
 import type { TypedMachineOptions } from '../typed/types.js';
 import { Checkpoints } from './checkpoints.js';
 import { type Driver, sqliteCodeOf } from './driver.js';
+import { commonRules, featuresOf, markRules, type Rules, rulesOf } from './entry-rules.js';
+import { forgetLostDatabase, requireOwnDatabase } from './file-identity.js';
 import { inThread, prepareThread, type RunJob } from './job-thread.js';
 import { missingColumnsText } from './missing-columns.js';
 import { DATABASE_FILE } from './own-tables.js';
 import { initialSession } from './session.js';
 import { SqliteState } from './state.js';
+import { offerDirectory } from './temporary-files.js';
 
 /** So many copies, and so many digests, run at once for all databases of the process. */
 const READS_MAX = 2;
@@ -30,6 +34,7 @@ interface Opened {
   readonly checkpoints: Checkpoints;
   /** The copies and the digest that are running. */
   readonly reads: Map<AbortController, Promise<unknown>>;
+  readonly withdrawDirectory: () => void;
 }
 
 function corruptionOf(thrown: unknown, path: string): StorageCorruptedError | undefined {
@@ -59,7 +64,10 @@ export class SqliteStateMachine extends DurableStateMachine {
       appliedIndex: () => this.#open.state.position.index,
     });
     const { label, features } = this.#interpreter.codeInfo;
-    this.codeInfo = { label: `${label} (SQLite ${driver.sqliteVersion})`, features };
+    this.codeInfo = {
+      label: `${label} (SQLite ${driver.sqliteVersion})`,
+      features: new Set([...features, ...featuresOf(driver)]),
+    };
     this.durableApi.findReply = (clientId, callId) => {
       const state = this.#opened?.state;
       return state?.session.must(() => state.replies.find(clientId, callId));
@@ -74,7 +82,10 @@ export class SqliteStateMachine extends DurableStateMachine {
   }
 
   override startTransaction(context: TransactionContext): Promise<void> | void {
-    return this.#unlessFailed(this.#interpreter.startTransaction(context));
+    const started = this.#unlessFailed(this.#interpreter.startTransaction(context));
+    return started instanceof Promise
+      ? started.then(() => this.#admit(context))
+      : this.#admit(context);
   }
 
   applyTransaction(context: TransactionContext): Promise<Uint8Array> | Uint8Array {
@@ -83,11 +94,14 @@ export class SqliteStateMachine extends DurableStateMachine {
       return checkpoints.pause.then(() => this.applyTransaction(context));
     return state.session.must(() => {
       const { logEntry = this.lastAppliedTermIndex, body } = context;
-      state.advanceTo(logEntry);
+      const entry = parseEntry(context.logData);
+      state.session.useRules(rulesOf(entry), Math.max(state.nowMs, timeOf(entry)));
+      state.beginEntry(logEntry);
       const message = this.#interpreter.applyTransaction(context);
       if (state.session.failure !== undefined) throw state.session.failure;
       if (body !== undefined)
         state.replies.add(body.clientId, body.callId, { logIndex: logEntry.index, message });
+      state.endEntry();
       return message;
     });
   }
@@ -110,19 +124,27 @@ export class SqliteStateMachine extends DurableStateMachine {
       isRead: () => reads.size > 0,
       commit: () => state?.commit(),
     });
+    await forgetLostDatabase(this.fs, path);
+    const withdrawDirectory = offerDirectory(this.#driver, directory);
     try {
       state = new SqliteState({
         ...shared,
         server: this.server,
+        commonRules: () => this.#commonRules(),
         onCommit: () => checkpoints.check(),
       });
+      const { fs, logger } = this;
+      await requireOwnDatabase({ fs, logger }, state.session.connection, path, () =>
+        this.#sync(path),
+      );
       if (state.version > 0) this.#checkDefinition(state);
       this.durableApi.sizeBytes = (await this.fs.stat(path)).sizeBytes;
     } catch (error) {
+      withdrawDirectory();
       state?.close();
       throw corruptionOf(error, path) ?? error;
     }
-    this.#opened = { path, state, checkpoints, reads };
+    this.#opened = { path, state, checkpoints, reads, withdrawDirectory };
     prepareThread(this.#driver);
     return state.position;
   }
@@ -134,6 +156,11 @@ export class SqliteStateMachine extends DurableStateMachine {
     state.advanceTo(position);
     state.commit();
     captured();
+    await this.#sync(path);
+    this.durableApi.sizeBytes = (await this.fs.stat(path)).sizeBytes;
+  }
+
+  async #sync(path: string): Promise<void> {
     // Never open the database itself: closing it would release the locks of SQLite.
     const file = await this.fs.open(`${path}-wal`, 'r+');
     try {
@@ -142,7 +169,6 @@ export class SqliteStateMachine extends DurableStateMachine {
       await file.close();
     }
     await this.fs.syncDirectory(dirname(path));
-    this.durableApi.sizeBytes = (await this.fs.stat(path)).sizeBytes;
   }
 
   protected override copyState(directory: string, signal: AbortSignal): Promise<TermIndex> {
@@ -151,12 +177,23 @@ export class SqliteStateMachine extends DurableStateMachine {
   }
 
   protected async closeState(): Promise<void> {
-    const { state, checkpoints, reads } = this.#open;
+    const { state, checkpoints, reads, withdrawDirectory } = this.#open;
     this.#opened = undefined;
+    withdrawDirectory();
     for (const closing of reads.keys()) closing.abort();
     // Whoever started a read gets its error.
     await Promise.allSettled(reads.values());
     await checkpoints.close(() => state.close());
+  }
+
+  #commonRules(): Rules {
+    return commonRules(this.#driver, this.server.codeOfPeers?.().values());
+  }
+
+  /** Completes the log entry that the interpreter has made of a request. */
+  #admit(context: TransactionContext): void {
+    if (context.exception === undefined)
+      markRules(parseEntry(context.logData), this.#commonRules());
   }
 
   /** Throws StateVersionError. A command may have dropped a table, so that only gets a warning. */

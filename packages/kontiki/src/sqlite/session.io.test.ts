@@ -4,18 +4,11 @@ import { checkStateMachine } from '../testing/index.js';
 import { defineStateMachine } from '../typed/index.js';
 import { loadDriver } from './driver.js';
 import { testDrivers } from './drivers.test-support.js';
+import { FIRST_RULES } from './entry-rules.js';
 import { defineSqliteMachine } from './index.js';
 import { openTables } from './own-tables.js';
-import { Session } from './session.js';
+import { sessionWith, UNSUPPORTED } from './session.test-support.js';
 import { StoredReplies } from './stored-replies.js';
-
-const UNSUPPORTED = { code: 'KONTIKI_UNSUPPORTED_SQL' };
-
-function sessionWith(driver: string, schema: string): Session {
-  const session = new Session(loadDriver(driver), ':memory:');
-  session.change('initial', [(db) => db.exec(schema)], true);
-  return session;
-}
 
 testDrivers('values come back as they were bound', (driver) => {
   const db = sessionWith(driver, 'CREATE TABLE t (a TEXT)').begin('command').root;
@@ -26,7 +19,7 @@ testDrivers('values come back as they were bound', (driver) => {
     1.5,
     2n ** 62n,
     '',
-    'ü\0😀',
+    'ü😀',
     Buffer.alloc(0),
     Buffer.of(0, 255),
   ]) {
@@ -99,7 +92,7 @@ testDrivers('a trial leaves the schema as it was, and a query changes nothing', 
     db.exec('ALTER TABLE t ADD b DEFAULT 2');
     assert.deepEqual(db.get('SELECT * FROM t'), { a: 1, b: 2 });
   };
-  session.change('migrate', [alter], false);
+  session.change('migrate', [alter], { isTrial: true });
   const { root: db, end } = session.begin('query');
   assert.throws(() => db.run('WITH x AS (SELECT 1) DELETE FROM t'), UNSUPPORTED);
   assert.deepEqual(db.all('SELECT * FROM t'), [{ a: 1 }]);
@@ -107,11 +100,12 @@ testDrivers('a trial leaves the schema as it was, and a query changes nothing', 
   assert.throws(() => db.get('SELECT 1'), /only until/);
 });
 
-testDrivers('only a query may read the clock, whatever names it', (driver) => {
+testDrivers('under the rules of 0.4.0 only a query may read the clock', (driver) => {
   const session = sessionWith(
     driver,
     "CREATE TABLE t (a, at DEFAULT (datetime('now'))); CREATE INDEX i ON t (date(a))",
   );
+  session.useRules(FIRST_RULES, 0);
   const db = session.begin('command').root;
   assert.deepEqual(
     db.get("SELECT date(?, 'unixepoch') AS a, unixepoch('1970-01-02') AS b", 86_400),
@@ -119,6 +113,7 @@ testDrivers('only a query may read the clock, whatever names it', (driver) => {
   );
   for (const sql of [
     'SELECT date()',
+    'SELECT CURRENT_DATE',
     "SELECT strftime('%s')",
     "SELECT time(0, 'localtime')",
     'INSERT INTO t (a) VALUES (1)',
@@ -173,7 +168,7 @@ testDrivers(
 );
 
 testDrivers(
-  'checkStateMachine passes a good definition, and finds clocks and random values',
+  'checkStateMachine passes a good definition, and finds time zones and random values',
   async (driver) => {
     const check = (add) => {
       const initial = (db) => db.exec('CREATE TABLE t (a)');
@@ -193,9 +188,10 @@ testDrivers(
       check((db) => db.run('INSERT INTO t VALUES (random())')),
       /context\.random/,
     );
+    await check((db) => db.run("INSERT INTO t VALUES (julianday('now'))"));
     await assert.rejects(
-      check((db) => db.run("INSERT INTO t VALUES (date('now'))")),
-      /context\.now/,
+      check((db) => db.run("INSERT INTO t VALUES (date(0, 'localtime'))")),
+      /time zone/,
     );
     await assert.rejects(
       check((db) => db.run('INSERT INTO t VALUES (?)', Math.random())),

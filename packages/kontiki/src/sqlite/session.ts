@@ -1,47 +1,77 @@
 import { messageOf, toError } from '../common/errors.js';
-import { SqlError, UnsupportedSqlError } from '../typed/errors.js';
+import { printable } from '../common/printable.js';
+import {
+  QueryTimeoutError,
+  ReadLimitError,
+  SqlError,
+  UnsupportedSqlError,
+} from '../typed/errors.js';
 import { requireSynchronous, type StateAccess } from '../typed/interpreter.js';
 import type { Handler, Program } from '../typed/program.js';
-import { watchDateFunctions } from './date-functions.js';
+import { databaseOf, type Executor } from './database.js';
+import { replaceDateFunctions, storedDateFunctions } from './date-functions.js';
 import {
+  type ArrayStatement,
   type Connection,
   type Driver,
-  type Row,
+  isOfStatement,
   type Statement,
   sqliteCodeOf,
   type Value,
 } from './driver.js';
-import { limitRowids } from './rowid-limit.js';
+import { commonRules, type Rules } from './entry-rules.js';
+import { type Limits, limitsOf, queryMsOf } from './limits.js';
+import { highestRowidProbe, isSequenceExhausted, limitRowids, ROWID_TEXT } from './rowid-limit.js';
+import { ReadBudget, readRows, type Wanted } from './rows.js';
 import { CLOCK_ADVICE, differsText, parseSql, type SqlText } from './sql-text.js';
-import type { SqlDatabase, SqlParameters } from './types.js';
-import { boundValues, plainRow } from './values.js';
+import { referrerOf, requireForeignKeys } from './table-rebuild.js';
+import type { SqlDatabase } from './types.js';
+import { boundValues } from './values.js';
 
 const STATEMENTS_MAX = 500;
-/** The errors that follow from a statement and the data, so that every member gets them. */
-const OF_STATEMENT = /^SQLITE_(ERROR|CONSTRAINT|MISMATCH|RANGE|TOOBIG|CORRUPT_VTAB)/;
+const OLD_MEMBERS = 'until all members run a release of Kontiki after 0.4.0';
+const NO_RESULT = { columns: [], rows: [], count: 0 };
 
 interface Parsed {
   readonly sql: SqlText;
-  statement: Statement | undefined;
+  statement: ArrayStatement | undefined;
 }
 
-type Action<Result> = (statement: Statement, values: Value[], sql: SqlText) => Result;
+/** What follows from the schema. It is found again after each change. */
+interface SchemaFacts {
+  readonly storedDateFunctions: ReadonlySet<string>;
+  readonly highestRowid: Statement | undefined;
+}
 
-const allRows: Action<Row[]> = (statement, values) => {
-  if (statement.reader !== false) return statement.all(...values);
-  statement.run(...values);
-  return [];
-};
+/** The command or query that is running. */
+interface Call {
+  readonly kind: Handler['kind'];
+  readonly rules: Rules;
+  readonly limits: Limits;
+  /** A query has one for all its statements. */
+  readonly budget: ReadBudget | undefined;
+  readonly endMs: number;
+  /** Set by an error that the call may catch, but after which it must not succeed. */
+  doom: Error | undefined;
+}
 
-/** A write must run to its end, where its constraints are checked. */
-const firstRow: Action<Row | undefined> = (statement, values, sql) =>
-  sql.effect === 'none' ? statement.get(...values) : allRows(statement, values, sql)[0];
+/** `initial` or `migrate`, while it runs. */
+interface Migration {
+  readonly isTrial: boolean;
+  readonly hasForeignKeys: boolean;
+  readonly droppedTables: Set<string>;
+  mustRestart: boolean;
+}
 
-const changedRows: Action<number> = (statement, values, sql) => {
-  if (sql.effect === 'rows' && !sql.hasReturning) return Number(statement.run(...values).changes);
-  const { length } = allRows(statement, values, sql);
-  return sql.effect === 'rows' ? length : 0;
-};
+export interface ChangeOptions {
+  readonly program?: Program;
+  /** Whether the changes are rolled back in the end. */
+  readonly isTrial?: boolean;
+  /** Whether to do without the check of foreign keys that were off. */
+  readonly skipsCheck?: boolean;
+  /** For a caller that has a transaction open. It turns them on again itself. */
+  readonly setForeignKeys?: (isOn: boolean) => void;
+}
 
 /**
  * Runs the SQL of commands and queries. A command's changes are in a savepoint.
@@ -56,15 +86,26 @@ export class Session {
   readonly connection: Connection;
   readonly #parsed = new Map<string, Parsed>();
   readonly #savepoint: Record<'open' | 'rollBack' | 'release', Statement>;
+  readonly #electionTimeoutMs: number | undefined;
+  /** Those of queries, which need not agree with other members. */
+  readonly #ownRules: Rules;
+  #commandRules: Rules;
+  #commandMs = 0;
   #originals: Connection | undefined;
-  #kind: Handler['kind'] | undefined;
+  #facts: SchemaFacts | undefined;
+  #call: Call | undefined;
+  #migration: Migration | undefined;
+  #running: SqlText | undefined;
   /** What the running command has changed, and has not kept yet. */
   #changed: SqlText['effect'] = 'none';
   #dateRefusal: UnsupportedSqlError | undefined;
 
-  constructor(driver: Driver, path: string) {
+  constructor(driver: Driver, path: string, electionTimeoutMs?: number) {
     const connection = driver.open(path);
     this.connection = connection;
+    this.#electionTimeoutMs = electionTimeoutMs;
+    this.#ownRules = commonRules(driver);
+    this.#commandRules = this.#ownRules;
     this.#savepoint = {
       open: connection.prepare('SAVEPOINT command'),
       rollBack: connection.prepare('ROLLBACK TO command'),
@@ -74,55 +115,82 @@ export class Session {
       this.#originals ??= driver.open(':memory:');
       return this.#originals;
     };
-    watchDateFunctions(connection, originals, (name) => {
-      if (this.#kind === 'query') return;
-      this.#dateRefusal = new UnsupportedSqlError(
-        differsText(`${name}() with 'now' or a time zone`, CLOCK_ADVICE),
-      );
-      throw this.#dateRefusal;
+    replaceDateFunctions(connection, originals, {
+      now: (name) => this.#nowFor(name),
+      onTimeZone: (name) => {
+        if (this.#call?.kind !== 'query')
+          this.#refuseDate(differsText(`${name}() with a time zone`, 'store times in UTC'));
+      },
     });
   }
 
-  readonly #database: SqlDatabase = Object.freeze({
-    run: (sql: string, ...given: SqlParameters) =>
-      this.#execute(this.#one(sql), given, changedRows),
-    get: <Result>(sql: string, ...given: SqlParameters) => {
-      const row = this.#execute(this.#one(sql), given, firstRow);
-      return row && (plainRow(row) as Result);
-    },
-    all: <Result>(sql: string, ...given: SqlParameters) =>
-      this.#execute(this.#one(sql), given, allRows).map(plainRow) as Result[],
-    exec: (text: string) => {
+  readonly #executor: Executor = {
+    execute: (sql, given, wanted) => this.#execute(this.#one(sql), given, wanted),
+    executeAll: (text) => {
       for (const sql of this.#parse(text))
-        this.#execute({ sql, statement: undefined }, [], allRows);
+        this.#execute({ sql, statement: undefined }, [], 'count');
     },
-  });
+    isStrict: () => this.#call?.rules.isRevised === true,
+    atomically: (work) => this.#atomically(work),
+  };
 
   readonly #keep = (): void => this.#endSavepoint(true);
 
   readonly #access: StateAccess & { readonly root: SqlDatabase } = {
-    root: this.#database,
+    root: databaseOf(this.#executor),
     plain: (result) => result,
-    prepare: () => this.#keep,
+    prepare: () => {
+      if (this.#call?.doom !== undefined) throw this.#call.doom;
+      return this.#keep;
+    },
     end: () => {
-      this.#kind = undefined;
+      this.#call = undefined;
       this.#endSavepoint(false);
     },
   };
 
-  begin(kind: Handler['kind']): StateAccess & { readonly root: SqlDatabase } {
-    this.#kind = kind;
+  /** Call it once for a database that has tables already. */
+  adoptSchema(): void {
+    limitRowids(this.connection);
+  }
+
+  /** Sets the rules and the time of the commands and migrations that follow. */
+  useRules(rules: Rules, nowMs: number): void {
+    this.#commandRules = rules;
+    this.#commandMs = nowMs;
+  }
+
+  begin(kind: Handler['kind'], program?: Program): StateAccess & { readonly root: SqlDatabase } {
+    const limits = limitsOf(program);
+    const isQuery = kind === 'query';
+    this.#call = {
+      kind,
+      rules: isQuery ? this.#ownRules : this.#commandRules,
+      limits,
+      budget: isQuery ? new ReadBudget(limits.query) : undefined,
+      endMs: isQuery ? performance.now() + queryMsOf(limits, this.#electionTimeoutMs) : 0,
+      doom: undefined,
+    };
     return this.#access;
   }
 
-  /** Runs `initial`, or the steps of a migration, as one command. */
-  change(name: string, steps: readonly ((database: unknown) => unknown)[], isKept: boolean): void {
-    const access = this.begin('command');
+  /**
+   * Runs `initial`, or the steps of a migration, as one command. Foreign keys are on, so that their
+   * actions run. If a step turns them off, or drops a table to which another refers, all is rolled
+   * back and runs again without them, since SQLite cannot change that setting in a transaction.
+   */
+  change(
+    name: string,
+    steps: readonly ((database: unknown) => unknown)[],
+    options: ChangeOptions = {},
+  ): void {
+    if (this.#tryChange(name, steps, options, true)) return;
+    if (options.setForeignKeys === undefined) this.connection.exec('PRAGMA foreign_keys = OFF');
+    else options.setForeignKeys(false);
     try {
-      for (const step of steps) requireSynchronous(step(access.root), name);
-      if (isKept) this.#keep();
+      this.#tryChange(name, steps, options, false);
     } finally {
-      access.end();
+      if (options.setForeignKeys === undefined) this.connection.exec('PRAGMA foreign_keys = ON');
     }
   }
 
@@ -143,15 +211,68 @@ export class Session {
     this.connection.close();
   }
 
+  /** Returns false if it needs the foreign keys off. */
+  #tryChange(
+    name: string,
+    steps: readonly ((database: unknown) => unknown)[],
+    { program, isTrial = false, skipsCheck = false }: ChangeOptions,
+    hasForeignKeys: boolean,
+  ): boolean {
+    const migration = {
+      isTrial,
+      hasForeignKeys,
+      droppedTables: new Set<string>(),
+      mustRestart: false,
+    };
+    const access = this.begin('command', program);
+    this.#migration = migration;
+    try {
+      for (const step of steps) requireSynchronous(step(access.root), name);
+      const keep = access.prepare();
+      if (!hasForeignKeys && !skipsCheck)
+        requireForeignKeys(this.connection, migration.droppedTables);
+      if (!isTrial) keep();
+      return true;
+    } catch (error) {
+      if (migration.mustRestart) return false;
+      throw error;
+    } finally {
+      this.#migration = undefined;
+      access.end();
+      this.must(() => this.connection.exec('PRAGMA legacy_alter_table = OFF'));
+    }
+  }
+
+  #atomically<Result>(work: () => Result): Result {
+    if (this.#activeCall().kind === 'query') return work();
+    this.#beforeChange('rows');
+    this.must(() => this.connection.exec('SAVEPOINT nested'));
+    try {
+      return work();
+    } catch (error) {
+      this.must(() => this.connection.exec('ROLLBACK TO nested'));
+      if (this.#changed === 'schema') this.#forgetSchema();
+      throw error;
+    } finally {
+      this.must(() => this.connection.exec('RELEASE nested'));
+    }
+  }
+
   #endSavepoint(isKept: boolean): void {
     const changed = this.#changed;
     this.#changed = 'none';
     if (changed === 'none' && this.failure === undefined) return;
-    if (changed === 'schema') this.#parsed.clear();
+    if (changed === 'schema') this.#forgetSchema();
     this.must(() => {
       if (!isKept) this.#savepoint.rollBack.run();
       this.#savepoint.release.run();
     });
+  }
+
+  /** A statement keeps the names of the columns of `SELECT *`. */
+  #forgetSchema(): void {
+    this.#parsed.clear();
+    this.#facts = undefined;
   }
 
   #refuse(text: string): never {
@@ -159,11 +280,18 @@ export class Session {
     throw this.refusal;
   }
 
+  #doom(call: Call, error: Error): never {
+    call.doom ??= error;
+    throw call.doom;
+  }
+
   #parse(text: string): SqlText[] {
     try {
-      return parseSql(text);
+      return parseSql(text, this.#migration !== undefined && this.#commandRules.isRevised);
     } catch (error) {
-      return this.#refuse(messageOf(error));
+      const waits = this.#migration !== undefined && !this.#commandRules.isRevised;
+      const note = `. No migration may turn off foreign keys ${OLD_MEMBERS}`;
+      return this.#refuse(messageOf(error) + (waits && this.#migration?.isTrial ? note : ''));
     }
   }
 
@@ -175,34 +303,132 @@ export class Session {
       this.#refuse('run, get and all take one statement: use exec for several');
     if (this.#parsed.size >= STATEMENTS_MAX) this.#parsed.clear();
     const parsed = { sql, statement: undefined };
-    this.#parsed.set(text, parsed);
+    if (sql.control === undefined) this.#parsed.set(text, parsed);
     return parsed;
   }
 
-  #execute<Result>(parsed: Parsed, given: readonly unknown[], action: Action<Result>): Result {
-    const { sql } = parsed;
+  #activeCall(): Call {
     if (this.failure !== undefined) throw this.failure;
-    if (this.#kind === undefined)
+    const call = this.#call;
+    if (call === undefined)
       this.#refuse('the database may be used only until its command or query returns');
-    if (this.#kind === 'command' && sql.nondeterminism !== undefined)
-      this.#refuse(sql.nondeterminism);
-    const values = boundValues(sql, given);
-    // A mistyped statement gets SQLite's own error, also in a query.
-    const statement = parsed.statement ?? this.#translated(() => this.connection.prepare(sql.text));
-    parsed.statement = statement;
-    if (sql.effect !== 'none') this.#beforeChange(sql.effect);
-    const result = this.#translated(() => action(statement, values, sql));
-    if (sql.effect === 'schema') this.#translated(() => limitRowids(this.connection));
-    return result;
+    if (call.doom !== undefined) throw call.doom;
+    return call;
   }
 
-  #beforeChange(effect: 'rows' | 'schema'): void {
-    if (this.#kind === 'query')
+  #execute(parsed: Parsed, given: readonly unknown[], wanted: Wanted): ReturnType<typeof readRows> {
+    const { sql } = parsed;
+    const call = this.#activeCall();
+    if (call.kind === 'query') this.#requireTime(call);
+    else this.#admit(sql, call);
+    if (sql.control === 'nothing' || sql.control === 'foreignKeysOff') return NO_RESULT;
+    const values = boundValues(sql, given, call.rules.refusesNul);
+    // A mistyped statement gets SQLite's own error, also in a query.
+    const statement =
+      parsed.statement ?? this.#translated(() => this.connection.prepareArrays(sql.text));
+    // After an error of `iterate`, node:sqlite reports it again at the next use of the statement.
+    parsed.statement = statement.columns.length === 0 ? statement : undefined;
+    const isWrite = sql.effect !== 'none';
+    if (isWrite) this.#beforeChange(sql.effect);
+    this.#running = sql;
+    const result = this.#translated(() =>
+      readRows(statement, values, { wanted, isWrite }, this.#rowCheck(call)),
+    );
+    parsed.statement = statement;
+    if (isWrite) this.#afterChange(sql, call);
+    return sql.effect === 'rows' || result.count === 0 ? result : { ...result, count: 0 };
+  }
+
+  /** Refuses a statement that a command must not run. */
+  #admit(sql: SqlText, call: Call): void {
+    if (sql.nondeterminism !== undefined) this.#refuse(sql.nondeterminism);
+    if (sql.clockKeyword !== undefined && !call.rules.isRevised)
+      this.#refuse(differsText(sql.clockKeyword, CLOCK_ADVICE));
+    if (sql.isTrigger && sql.namesSequence && call.rules.isRevised)
+      this.#refuse('a trigger must not use sqlite_sequence: let a command do that');
+    if (this.#migration !== undefined) this.#admitToMigration(sql, call, this.#migration);
+    if (sql.effect === 'schema') return;
+    // SQL's functions cannot use the connection while their statement runs.
+    this.#facts ??= this.must(() => ({
+      storedDateFunctions: storedDateFunctions(this.connection),
+      highestRowid: highestRowidProbe(this.connection),
+    }));
+  }
+
+  #admitToMigration({ control, droppedTable }: SqlText, call: Call, migration: Migration): void {
+    if (droppedTable !== undefined) migration.droppedTables.add(droppedTable);
+    if (!migration.hasForeignKeys) return;
+    const referrer =
+      droppedTable === undefined
+        ? undefined
+        : this.must(() => referrerOf(this.connection, droppedTable));
+    if (call.rules.isRevised && (control === 'foreignKeysOff' || referrer !== undefined)) {
+      migration.mustRestart = true;
+      this.#doom(call, new UnsupportedSqlError('the migration starts again, without foreign keys'));
+    }
+    if (migration.isTrial && referrer?.isChanged === true) {
+      const text = `DROP TABLE ${droppedTable} would change the rows of ${referrer.name}`;
+      this.#doom(call, new UnsupportedSqlError(printable(`${text}, ${OLD_MEMBERS}`)));
+    }
+  }
+
+  #requireTime(call: Call): void {
+    if (performance.now() <= call.endMs) return;
+    throw new QueryTimeoutError(
+      `the query has blocked the server for more than ` +
+        `${queryMsOf(call.limits, this.#electionTimeoutMs)} ms: add an index, or make it one of ` +
+        '"slowQueries"',
+    );
+  }
+
+  #rowCheck(call: Call): (row: Value[], isKept: boolean) => void {
+    let { budget } = call;
+    let count = 0;
+    return (row, isKept) => {
+      // The time of the first row is spent, and it may be the only one.
+      if (call.kind === 'query' && count++ > 0) this.#requireTime(call);
+      if (!isKept || !call.rules.isRevised) return;
+      budget ??= new ReadBudget(call.limits.command);
+      budget.count(row);
+    };
+  }
+
+  #beforeChange(effect: SqlText['effect']): void {
+    if (this.#call?.kind === 'query')
       this.#refuse('a query must not change the database: make it a command');
     if (this.#changed === 'none') this.must(() => this.#savepoint.open.run());
     if (this.#changed !== 'schema') this.#changed = effect;
-    // A driver may keep the columns of `SELECT *`.
-    if (effect === 'schema') this.#parsed.clear();
+    if (effect === 'schema') this.#forgetSchema();
+  }
+
+  #afterChange(sql: SqlText, call: Call): void {
+    if (sql.effect === 'schema') this.#translated(() => limitRowids(this.connection));
+    const probe = this.#facts?.highestRowid;
+    if (!call.rules.isRevised || (probe === undefined && !sql.namesSequence)) return;
+    const isExhausted = this.must(
+      () =>
+        probe?.get() !== undefined || (sql.namesSequence && isSequenceExhausted(this.connection)),
+    );
+    if (isExhausted) this.#doom(call, new SqlError(ROWID_TEXT, 'SQLITE_CONSTRAINT_TRIGGER'));
+  }
+
+  /** The time that a date function gets. Undefined stands for the clock of this machine. */
+  #nowFor(name: string): number | undefined {
+    if (this.#call?.kind === 'query') return undefined;
+    if (!this.#commandRules.isRevised)
+      this.#refuseDate(differsText(`${name}() with 'now'`, CLOCK_ADVICE));
+    if (this.#running?.effect === 'schema' || this.#facts?.storedDateFunctions.has(name)) {
+      this.#refuseDate(
+        `${name}() cannot read the time in a change of the schema, or while an index, a ` +
+          `generated column or a CHECK calls that function: ${CLOCK_ADVICE}`,
+      );
+    }
+    return this.#commandMs;
+  }
+
+  #refuseDate(text: string): never {
+    this.#dateRefusal = new UnsupportedSqlError(text);
+    throw this.#dateRefusal;
   }
 
   #translated<Result>(work: () => Result): Result {
@@ -218,9 +444,14 @@ export class Session {
     const hasLostChanges = this.#changed !== 'none' && !this.connection.isInTransaction;
     // A driver throws errors of its own for what it cannot convert, such as too long a string.
     const code = sqliteCodeOf(thrown) ?? 'SQLITE_ERROR';
-    if (hasLostChanges || !OF_STATEMENT.test(code)) {
+    if (hasLostChanges || !isOfStatement(code)) {
       this.failure ??= toError(thrown);
       return this.failure;
+    }
+    if (thrown instanceof ReadLimitError || thrown instanceof QueryTimeoutError) {
+      // A write that ends early has not had its constraints checked.
+      if (this.#call !== undefined && this.#running?.effect !== 'none') this.#call.doom ??= thrown;
+      return thrown;
     }
     if (this.#dateRefusal !== undefined) this.#refuse(this.#dateRefusal.message);
     return new SqlError(messageOf(thrown), code);
@@ -228,10 +459,10 @@ export class Session {
 }
 
 /** A database in memory with the tables of a new group. Throws what `initial` throws. */
-export function initialSession(driver: Driver, { initial }: Program): Session {
+export function initialSession(driver: Driver, program: Program): Session {
   const session = new Session(driver, ':memory:');
   try {
-    session.change('initial', [initial], true);
+    session.change('initial', [program.initial], { program });
     return session;
   } catch (error) {
     session.close();

@@ -45,7 +45,8 @@ test('what could end a transaction, or outlive it on one member alone, is refuse
 });
 
 test('the clock and random values are found, and names that look like them are not', () => {
-  const differs = (sql: string) => parseSql(sql)[0]?.nondeterminism !== undefined;
+  const differs = (sql: string) =>
+    parseSql(sql).some((one) => (one.nondeterminism ?? one.clockKeyword) !== undefined);
   for (const sql of [
     'SELECT Random ( )',
     'SELECT "random"()',

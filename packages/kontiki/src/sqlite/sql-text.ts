@@ -6,6 +6,9 @@
 import { printable } from '../common/printable.js';
 import { UnsupportedSqlError } from '../typed/errors.js';
 
+/** What the statements around the rebuild of a table ask for. */
+export type Control = 'nothing' | 'foreignKeysOff' | 'foreignKeyCheck' | 'legacyAlterTable';
+
 /** One statement. */
 export interface SqlText {
   /** With `?` for each parameter. */
@@ -13,9 +16,17 @@ export interface SqlText {
   /** For each `?`, the position or the name of its value. */
   readonly parameters: readonly (number | string)[];
   readonly effect: 'none' | 'rows' | 'schema';
-  readonly hasReturning: boolean;
   /** Why only a query may run it. */
   readonly nondeterminism: string | undefined;
+  /** Such as `CURRENT_DATE`, if it has one. */
+  readonly clockKeyword: string | undefined;
+  /** Whether it names the table of AUTOINCREMENT's counters. */
+  readonly namesSequence: boolean;
+  readonly isTrigger: boolean;
+  /** The table of a `DROP TABLE`. */
+  readonly droppedTable: string | undefined;
+  /** Set for a statement that only a migration may have. */
+  readonly control: Control | undefined;
 }
 
 const TOKEN = new RegExp(
@@ -62,6 +73,21 @@ const NEVER: readonly Rule[] = [
   [call('SOUNDEX'), 'only some drivers have it'],
 ];
 
+const pragma = (name: string, value: string): RegExp =>
+  new RegExp(`^ PRAGMA (?:MAIN \\. )?${name} (?:= ["']?(?:${value})|\\( ["']?(?:${value}) \\)) $`);
+const [ON, OFF] = ['ON|1|TRUE|YES', 'OFF|0|FALSE|NO'];
+
+/** A migration is one transaction already, and has its foreign keys checked at its end. */
+const CONTROLS: readonly (readonly [RegExp, Control])[] = [
+  [/^ (?:BEGIN(?: DEFERRED| IMMEDIATE| EXCLUSIVE)?|COMMIT|END)(?: TRANSACTION)? $/, 'nothing'],
+  [pragma('FOREIGN_KEYS', OFF), 'foreignKeysOff'],
+  [pragma('FOREIGN_KEYS', ON), 'nothing'],
+  [pragma('DEFER_FOREIGN_KEYS', ON), 'foreignKeysOff'],
+  [pragma('DEFER_FOREIGN_KEYS', OFF), 'nothing'],
+  [/^ PRAGMA (?:MAIN \. )?FOREIGN_KEY_CHECK (?:\( \S+ \) )?$/, 'foreignKeyCheck'],
+  [pragma('LEGACY_ALTER_TABLE', `${ON}|${OFF}`), 'legacyAlterTable'],
+];
+
 /** For the words outside of parentheses. */
 const NEVER_OUTERMOST: readonly Rule[] = [
   [
@@ -75,7 +101,6 @@ export const CLOCK_ADVICE = 'pass context.now as a parameter';
 const NOT_IN_COMMANDS: readonly Rule[] = [
   [/ "?(RANDOM) \( (?:\* )?\) /, 'pass context.random() or context.uuid() as a parameter'],
   [call('RANDOMBLOB'), 'pass context.uuid() as a parameter'],
-  [/ (CURRENT_(?:TIMESTAMP|DATE|TIME)) /, CLOCK_ADVICE],
   [
     / "?(LAST_INSERT_ROWID|CHANGES|TOTAL_CHANGES) \( (?:\* )?\) /,
     'use RETURNING, or the result of run',
@@ -114,9 +139,59 @@ function firstMatch(rules: readonly Rule[], words: string): readonly [string, st
   return undefined;
 }
 
-function statementOf(text: string, words: string, parameters: SqlText['parameters']): SqlText {
+/** The tokens without spaces and comments. A doubled quote does not end a string or a name. */
+function tokensOf(sql: string): string[] {
+  const tokens: string[] = [];
+  let last = '';
+  for (const [, token = ''] of sql.matchAll(TOKEN)) {
+    if (/^['"`]/.test(token) && last[0] === token[0]) tokens.push(tokens.pop() + token);
+    else if (token !== '') tokens.push(token);
+    last = token;
+  }
+  return tokens;
+}
+
+function unquoted(token: string): string {
+  const [quote = ''] = token;
+  if (quote === '[') return token.slice(1, -1);
+  return /['"`]/.test(quote) ? token.slice(1, -1).replaceAll(quote + quote, quote) : token;
+}
+
+/**
+ * A definition of the schema without what has no meaning: spaces, comments, the case of names and
+ * their quotes. Those differ with the version of SQLite that has renamed a table.
+ */
+export function normalized(sql: string): string {
+  const wordOf = (token: string): string =>
+    token.startsWith("'") ? token : unquoted(token).toLowerCase();
+  return JSON.stringify(tokensOf(sql).map(wordOf));
+}
+
+/** The functions, in lower case, that a table or an index calls outside of its defaults. */
+export function namesInExpressions(sql: string): string[] {
+  const words = tokensOf(sql).map((token) => token.toLowerCase());
+  const names: string[] = [];
+  let [depth, defaultDepth] = [0, Number.POSITIVE_INFINITY];
+  for (const [i, word] of words.entries()) {
+    if (word === ')' && --depth === defaultDepth) defaultDepth = Number.POSITIVE_INFINITY;
+    if (word !== '(') continue;
+    const before = words[i - 1] ?? '';
+    if (before === 'default') defaultDepth = Math.min(depth, defaultDepth);
+    if (depth < defaultDepth) names.push(unquoted(before));
+    depth++;
+  }
+  return names;
+}
+
+function statementOf(
+  text: string,
+  words: string,
+  parameters: SqlText['parameters'],
+  isMigration: boolean,
+): SqlText {
+  const control = isMigration ? CONTROLS.find(([pattern]) => pattern.test(words))?.[1] : undefined;
   const refused = firstMatch(NEVER, words) ?? firstMatch(NEVER_OUTERMOST, outermost(words));
-  if (refused !== undefined)
+  if (refused !== undefined && control === undefined)
     throw new UnsupportedSqlError(`${refused[0]} is not supported: ${refused[1]}`);
   const differing = firstMatch(NOT_IN_COMMANDS, words);
   const isOfRows = /^ (SELECT|VALUES|WITH|INSERT|REPLACE|UPDATE|DELETE|EXPLAIN) /.test(words);
@@ -124,14 +199,20 @@ function statementOf(text: string, words: string, parameters: SqlText['parameter
   return {
     text,
     parameters,
-    effect: !isOfRows ? 'schema' : writes ? 'rows' : 'none',
-    hasReturning: words.includes(' RETURNING '),
+    effect: control !== undefined ? 'none' : !isOfRows ? 'schema' : writes ? 'rows' : 'none',
+    clockKeyword: / (CURRENT_(?:TIMESTAMP|DATE|TIME)) /.exec(words)?.[1],
+    namesSequence: / ["']?SQLITE_SEQUENCE /.test(words),
+    isTrigger: words.startsWith(' CREATE TRIGGER '),
+    droppedTable: words.startsWith(' DROP TABLE ')
+      ? unquoted(tokensOf(text).at(-1) ?? '')
+      : undefined,
+    control,
     nondeterminism: differing && differsText(...differing),
   };
 }
 
 /** Throws UnsupportedSqlError. */
-export function parseSql(sql: string): SqlText[] {
+export function parseSql(sql: string, isMigration = false): SqlText[] {
   if (typeof sql !== 'string' || sql.includes('\0')) {
     throw new UnsupportedSqlError(
       "SQL must be a string without NUL characters: save a file as UTF-8, and read it with 'utf8'",
@@ -141,7 +222,7 @@ export function parseSql(sql: string): SqlText[] {
   let [text, words, positions] = ['', ' ', 0];
   let parameters: (number | string)[] = [];
   const finish = (): void => {
-    if (words !== ' ') statements.push(statementOf(text, words, parameters));
+    if (words !== ' ') statements.push(statementOf(text, words, parameters, isMigration));
     [text, words, positions, parameters] = ['', ' ', 0, []];
   };
   for (const [source, token] of sql.toWellFormed().matchAll(TOKEN)) {

@@ -5,9 +5,9 @@ import type { StateMachineServer } from '../statemachine/types.js';
 import type { StateAccess, TypedState } from '../typed/interpreter.js';
 import type { Handler, Program } from '../typed/program.js';
 import type { Driver, Statement } from './driver.js';
+import type { Rules } from './entry-rules.js';
 import { missingColumnsText } from './missing-columns.js';
 import { openTables, WRITE_HEADER } from './own-tables.js';
-import { limitRowids } from './rowid-limit.js';
 import { initialSession, Session } from './session.js';
 import { StoredReplies } from './stored-replies.js';
 
@@ -18,7 +18,9 @@ const REPLIES_MS = 60_000;
 export interface SqliteStateOptions {
   readonly driver: Driver;
   readonly path: string;
-  readonly server: Pick<StateMachineServer, 'retryCacheExpiryMs' | 'runtime'>;
+  readonly server: Pick<StateMachineServer, 'electionTimeoutMs' | 'retryCacheExpiryMs' | 'runtime'>;
+  /** The rules that all members can follow now. */
+  commonRules(): Rules;
   onCommit(): void;
   onFailure(error: Error): void;
 }
@@ -38,16 +40,20 @@ export class SqliteState implements TypedState {
   readonly #writeHeader: Statement;
   /** Set while a transaction is open. */
   #commitTimer: Timer | undefined;
+  /** The last entry that is applied completely. */
+  #settled: TermIndex;
+  #hasForeignKeys = true;
 
   constructor(options: SqliteStateOptions) {
     const { driver, path, server } = options;
     this.#options = options;
-    this.session = new Session(driver, path);
+    this.session = new Session(driver, path, server.electionTimeoutMs);
     const { connection } = this.session;
     try {
       const { version, nowMs, position } = openTables(connection, path);
       [this.version, this.nowMs, this.position] = [version, nowMs, position];
-      limitRowids(connection);
+      this.#settled = position;
+      this.session.adoptSchema();
       this.#writeHeader = connection.prepare(WRITE_HEADER);
       this.replies = new StoredReplies(
         connection,
@@ -60,8 +66,11 @@ export class SqliteState implements TypedState {
     }
   }
 
-  create({ initial }: Program): void {
-    this.session.change('initial', [initial], true);
+  create(program: Program): void {
+    this.session.change('initial', [program.initial], {
+      program,
+      setForeignKeys: (isOn) => this.#setForeignKeys(isOn),
+    });
   }
 
   migrate(steps: readonly ((state: unknown) => unknown)[], isTrial: boolean, to: Program): void {
@@ -69,19 +78,62 @@ export class SqliteState implements TypedState {
       const missing = missingColumnsText(this.session.connection, this.#options.driver, to);
       if (missing !== undefined) throw new InvalidArgumentError(`afterwards ${missing}`);
     };
-    this.advanceTo(this.position);
-    this.session.change('migrate', isTrial ? [...steps, requireColumns] : steps, !isTrial);
+    if (isTrial) {
+      const { clock } = this.#options.server.runtime;
+      this.advanceTo(this.position);
+      this.session.useRules(this.#options.commonRules(), Math.max(this.nowMs, clock.wallTimeMs()));
+    }
+    try {
+      this.session.change('migrate', isTrial ? [...steps, requireColumns] : steps, {
+        program: to,
+        isTrial,
+        // The trial has checked them, and an error now would stop every member.
+        skipsCheck: !isTrial,
+        setForeignKeys: (isOn) => this.#setForeignKeys(isOn),
+      });
+    } finally {
+      if (isTrial) this.#setForeignKeys(true);
+    }
   }
 
   access(program: Program, kind: Handler['kind']): StateAccess {
-    if (this.version > 0) return this.session.begin(kind);
+    this.#setForeignKeys(true);
+    if (this.version > 0) return this.session.begin(kind, program);
     const empty = initialSession(this.#options.driver, program);
-    return { ...empty.begin(kind), end: () => empty.close() };
+    return { ...empty.begin(kind, program), end: () => empty.close() };
   }
 
-  /** Opens a transaction if there is none. The entry at `position` must be applied at once. */
-  advanceTo({ term, index }: TermIndex): void {
+  /** Opens a transaction if there is none. Apply the entry at once, and then call `endEntry`. */
+  beginEntry({ term, index }: TermIndex): void {
     this.position = { term, index };
+    this.#begin();
+  }
+
+  endEntry(): void {
+    this.#settled = this.position;
+    this.#setForeignKeys(true);
+  }
+
+  /** Moves to a position up to which nothing is left to apply, in an open transaction. */
+  advanceTo(position: TermIndex): void {
+    this.beginEntry(position);
+    this.endEntry();
+  }
+
+  /**
+   * SQLite changes this setting only between transactions. If that is between a migration and the
+   * command of the same entry, the commit has the new version and the previous position. After a
+   * crash the entry then runs again, without its migration.
+   */
+  #setForeignKeys(isOn: boolean): void {
+    if (isOn === this.#hasForeignKeys) return;
+    this.commit();
+    this.session.must(() => this.session.connection.exec(`PRAGMA foreign_keys = ${isOn}`));
+    this.#hasForeignKeys = isOn;
+    this.#begin();
+  }
+
+  #begin(): void {
     if (this.#commitTimer !== undefined) return;
     this.session.must(() => this.session.connection.exec('BEGIN IMMEDIATE'));
     this.#commitTimer = this.#options.server.runtime.timers.schedule(COMMIT_MS, () => {
@@ -102,7 +154,7 @@ export class SqliteState implements TypedState {
       const { connection } = this.session;
       if (!connection.isInTransaction) throw new Error('SQLite has rolled back applied commands');
       this.replies.beforeCommit();
-      this.#writeHeader.run(this.position.term, this.position.index, this.version, this.nowMs);
+      this.#writeHeader.run(this.#settled.term, this.#settled.index, this.version, this.nowMs);
       connection.exec('COMMIT');
       this.#options.onCommit();
     });

@@ -7,11 +7,15 @@ export type SqlParameter = null | boolean | number | bigint | string | Uint8Arra
 export type SqlParameters = readonly SqlParameter[] | readonly [named: object];
 
 /** An integer is a number if that holds it exactly, and otherwise a bigint. */
+export type SqlValue = null | number | bigint | string | Uint8Array;
+
+/** The values of a row, by the names of its columns. */
 export type SqlRow = Record<string, null | number | bigint | string | Uint8Array>;
 
 /**
  * The database, as a command or query sees it until it returns. Statements are prepared once, by
- * their text. The methods throw SqlError, UnsupportedSqlError and UnsupportedValueError.
+ * their text. The methods throw SqlError, UnsupportedSqlError, UnsupportedValueError and
+ * ReadLimitError, and in a query QueryTimeoutError.
  */
 export interface SqlDatabase {
   /**
@@ -22,8 +26,28 @@ export interface SqlDatabase {
   get<Row = SqlRow>(sql: string, ...parameters: SqlParameters): Row | undefined;
   /** Runs one statement, and returns all its rows. */
   all<Row = SqlRow>(sql: string, ...parameters: SqlParameters): Row[];
+  /** Like `all`, but each row is an array, so that columns may have equal names. */
+  values<Row = SqlValue[]>(sql: string, ...parameters: SqlParameters): Row[];
   /** Runs several statements without parameters, such as a schema. */
   exec(sql: string): void;
+}
+
+/** What one call may cost. */
+export interface SqlLimits {
+  /** The rows that a query, or one statement of a command, may read. Default: 1,000,000. */
+  readonly rows?: number;
+  /**
+   * The size of those rows, counted as their texts and blobs, 16 bytes for each value and 32 for
+   * each row. Default: 64 MiB, and for a query at most an eighth of the heap.
+   */
+  readonly bytes?: number;
+  /**
+   * How long a query may run, in milliseconds. Default: 1,000, or `raft.server.rpc.timeout.min` if
+   * that is longer.
+   */
+  readonly queryMs?: number;
+  /** How long one of `slowQueries` may wait and run, in milliseconds. Default: 25,000. */
+  readonly slowQueryMs?: number;
 }
 
 /** The argument of `defineSqliteMachine`. */
@@ -37,6 +61,8 @@ export interface SqliteMachineSpec<C, Q, Validators>
    * path or `import.meta.resolve('better-sqlite3')` works too. Only servers load it.
    */
   readonly driver: string;
+  /** What one call may cost. Change `rows` and `bytes` only together with `version`. */
+  readonly limits?: SqlLimits;
   /** Creates the tables of a new group, as this version has them. */
   readonly initial: (database: SqlDatabase) => unknown;
   /** Changes the tables of `previous` into those of this version. It must be deterministic. */

@@ -1,25 +1,30 @@
-/** Converts parameters and rows, in the same way for both drivers. */
+/** Converts parameters, in the same way for both drivers. */
 import { typeText } from '../common/option-checks.js';
 import { printable } from '../common/printable.js';
 import { bufferOf } from '../typed/codec.js';
 import { UnsupportedValueError } from '../typed/errors.js';
-import { setProperty } from '../typed/state/values.js';
-import type { Row, Value } from './driver.js';
+import type { Value } from './driver.js';
 import type { SqlText } from './sql-text.js';
-import type { SqlRow } from './types.js';
 
 /** An empty array may have no address, which SQLite would take for NULL. */
 const EMPTY_BLOB = Buffer.alloc(1).subarray(0, 0);
 
-function bound(value: unknown, key: number | string): Value {
+function bound(value: unknown, key: number | string, refusesNul: boolean): Value {
   // The drivers would store half of a surrogate pair differently.
-  if (typeof value === 'string') return value.toWellFormed();
+  if (typeof value === 'string' && !(refusesNul && value.includes('\0')))
+    return value.toWellFormed();
   if (value === null) return value;
   if (typeof value === 'boolean' || Number.isSafeInteger(value)) return BigInt(value as number);
   if (typeof value === 'number' && !Number.isNaN(value)) return value;
   if (typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return value;
   if (value instanceof Uint8Array) return value.length === 0 ? EMPTY_BLOB : bufferOf(value);
   const name = typeof key === 'number' ? key + 1 : `"${printable(key)}"`;
+  if (typeof value === 'string') {
+    throw new UnsupportedValueError(
+      `the SQL parameter ${name} has the character U+0000, at which node:sqlite of Node 22 cuts ` +
+        'a text: remove it, pass bytes, or run all members on Node 24 or with better-sqlite3',
+    );
+  }
   if (value === undefined) {
     throw new UnsupportedValueError(
       `the SQL parameter ${name} is undefined: give run, get or all a value for each ?, or an ` +
@@ -34,30 +39,24 @@ function bound(value: unknown, key: number | string): Value {
 }
 
 /** Throws UnsupportedValueError. */
-export function boundValues({ parameters }: SqlText, given: readonly unknown[]): Value[] {
+export function boundValues(
+  { parameters }: SqlText,
+  given: readonly unknown[],
+  refusesNul: boolean,
+): Value[] {
   let expected = 0;
   const values = parameters.map((key) => {
     expected = Math.max(expected, typeof key === 'number' ? key + 1 : 1);
-    if (typeof key === 'number') return bound(given[key], key);
+    if (typeof key === 'number') return bound(given[key], key, refusesNul);
     const [named] = given;
     return bound(
       typeof named === 'object' && named !== null ? Reflect.get(named, key) : undefined,
       key,
+      refusesNul,
     );
   });
   if (given.length === expected) return values;
   throw new UnsupportedValueError(
     `the statement takes ${expected} arguments after its text, not ${given.length}`,
   );
-}
-
-export function plainRow(row: Row): SqlRow {
-  const plain: SqlRow = {};
-  for (const name of Object.keys(row)) {
-    const value = row[name];
-    if (typeof value === 'bigint' && Number.isSafeInteger(Number(value)))
-      setProperty(plain, name, Number(value));
-    else setProperty(plain, name, value instanceof Uint8Array ? bufferOf(value) : value);
-  }
-  return plain;
 }

@@ -65,6 +65,8 @@ export interface StateMachineServer {
   fail?(error: Error): void;
   /** How long the result of a write must be kept for a retry, in milliseconds. */
   readonly retryCacheExpiryMs?: number;
+  /** The shortest election timeout, in milliseconds. Blocking for longer causes elections. */
+  readonly electionTimeoutMs?: number;
   /**
    * The `codeInfo` of every other member, so that `startTransaction` can refuse what one of them
    * could not apply. A member that is down counts with its last report. Undefined stands for one

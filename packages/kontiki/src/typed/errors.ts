@@ -65,14 +65,36 @@ export class SqlError extends KontikiError {
 }
 
 /**
- * A statement would have different effects on different members, as SQL's clock and `random()` do,
- * or it controls transactions, or a query tries to write. It was not run.
+ * A statement would have different effects on different members, as SQL's `random()` does, or it
+ * controls transactions, or a query tries to write, or a row would lose one of two columns with
+ * the same name.
  *
  * What to do: follow the message, which names what to use instead.
  */
 export class UnsupportedSqlError extends KontikiError {
   /** Identifies this kind of error in every release. */
   readonly code = 'KONTIKI_UNSUPPORTED_SQL';
+}
+
+/**
+ * A command or query has read more rows or bytes from SQLite than its `limits` allow. Nothing was
+ * changed.
+ *
+ * What to do: read in pages, with `WHERE id > ? ORDER BY id LIMIT ?`, or raise the limit.
+ */
+export class ReadLimitError extends KontikiError {
+  /** Identifies this kind of error in every release. */
+  readonly code = 'KONTIKI_READ_LIMIT';
+}
+
+/**
+ * A query on SQLite ran for longer than its `limits` allow, and was ended.
+ *
+ * What to do: add an index, or make it one of `slowQueries`, which do not block the server.
+ */
+export class QueryTimeoutError extends KontikiError {
+  /** Identifies this kind of error in every release. */
+  readonly code = 'KONTIKI_QUERY_TIMEOUT';
 }
 
 /**

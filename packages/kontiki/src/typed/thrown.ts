@@ -6,6 +6,8 @@ import { toJsonText } from './codec.js';
 import {
   CommandError,
   InvalidInputError,
+  QueryTimeoutError,
+  ReadLimitError,
   SqlError,
   StateVersionError,
   UnknownCommandError,
@@ -18,6 +20,8 @@ import type { ErrorClasses } from './types.js';
 
 const OWN_ERRORS: ErrorClasses = {
   InvalidInputError,
+  QueryTimeoutError,
+  ReadLimitError,
   SqlError,
   StateVersionError,
   UnknownCommandError,

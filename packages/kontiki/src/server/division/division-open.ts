@@ -171,7 +171,8 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
 function serverOf(options: DivisionOpenOptions): StateMachineServer {
   const { selfId: id, group, runtime, write, fail, codeOfPeers, config } = options;
   const { retryCacheExpiryMs } = config;
-  return { id, groupId: group.groupId, runtime, write, fail, codeOfPeers, retryCacheExpiryMs };
+  const timeouts = { retryCacheExpiryMs, electionTimeoutMs: config.engine.rpcTimeoutMinMs };
+  return { id, groupId: group.groupId, runtime, write, fail, codeOfPeers, ...timeouts };
 }
 
 function retryCacheOf(

@@ -1,0 +1,60 @@
+/**
+ * A command must have the same effect on every member, and whenever it is replayed. So the leader
+ * writes into each log entry under which rules its SQL runs. It uses the first bytes of the entry's
+ * random seed for that, which lets a member of 0.4.0 read the entry as ever.
+ *
+ * An entry without that mark runs as in 0.4.0. The leader marks none while such a member is known.
+ */
+import type { CodeInfo } from '../statemachine/types.js';
+import { type Request, seedOf } from '../typed/messages.js';
+import type { Driver } from './driver.js';
+
+export interface Rules {
+  /**
+   * False for the rules of 0.4.0. The revised ones give SQL the command's time, let a migration
+   * rebuild a table, and refuse results that are too large or that would lose a column.
+   */
+  readonly isRevised: boolean;
+  /** Whether the driver of some member reads a text only up to its first NUL. */
+  readonly refusesNul: boolean;
+}
+
+export const FIRST_RULES: Rules = { isRevised: false, refusesNul: false };
+const REVISED: Rules = { isRevised: true, refusesNul: false };
+const REVISED_WITHOUT_NUL: Rules = { isRevised: true, refusesNul: true };
+
+/** The rules are in the byte that follows. */
+const MARK = Uint8Array.of(0x9b, 0x53, 0x51, 0x4c);
+const BY_BYTE = [REVISED, REVISED_WITHOUT_NUL];
+
+const REVISED_FEATURE = 'sql-rules-2';
+const CUTS_TEXT_FEATURE = 'sql-cuts-text';
+
+/** What a member with this driver adds to the features of its code. */
+export function featuresOf({ cutsText }: Driver): string[] {
+  return cutsText ? [REVISED_FEATURE, CUTS_TEXT_FEATURE] : [REVISED_FEATURE];
+}
+
+/** The rules that all members can follow. A peer that has never reported does not count. */
+export function commonRules(driver: Driver, peers: Iterable<CodeInfo | undefined> = []): Rules {
+  let { cutsText } = driver;
+  for (const peer of peers) {
+    if (peer === undefined) continue;
+    if (!peer.features.has(REVISED_FEATURE)) return FIRST_RULES;
+    cutsText ||= peer.features.has(CUTS_TEXT_FEATURE);
+  }
+  return cutsText ? REVISED_WITHOUT_NUL : REVISED;
+}
+
+export function markRules(entry: Request, rules: Rules): void {
+  if (!rules.isRevised) return;
+  const seed = seedOf(entry);
+  seed.set(MARK);
+  seed[MARK.length] = BY_BYTE.indexOf(rules);
+}
+
+export function rulesOf(entry: Request): Rules {
+  const seed = seedOf(entry);
+  if (!MARK.every((byte, i) => seed[i] === byte)) return FIRST_RULES;
+  return BY_BYTE[seed[MARK.length] ?? -1] ?? FIRST_RULES;
+}
