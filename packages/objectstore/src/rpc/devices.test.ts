@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
-import { deviceOf, drivesBelow, mountOf } from './devices.js';
+import { deviceOf, drivesBelow, drivesOfBtrfs, mountOf } from './devices.js';
 
 const MOUNTS = `\
 21 1 8:2 / / rw - ext4 /dev/sda2 rw
@@ -39,4 +39,26 @@ test('partitions and logical volumes lead to their drives', {
   const drives = await Promise.all(names.map((name) => drivesBelow(`${sys}/${name}`)));
   assert.deepEqual(drives, [['sda'], ['sda'], ['sda', 'sdb'], []]);
   assert.deepEqual(await deviceOf(`${sys}/sda`), await deviceOf(`${sys}/sdb`));
+});
+
+test('a Btrfs lies on the drives of all its devices', {
+  skip: process.platform === 'win32' && 'symlinks need a privilege on Windows',
+}, async (t) => {
+  const sys = mkdtempSync(`${tmpdir()}/kontiki-sys-`);
+  t.after(() => rmSync(sys, { recursive: true }));
+  for (const name of ['class/block', 'fs/btrfs/features']) {
+    mkdirSync(`${sys}/${name}`, { recursive: true });
+  }
+  const pools = { 'sda/sda1': 'wide', 'sdb/sdb1': 'wide', 'sdb/sdb2': 'wide', 'sdc/sdc1': 'other' };
+  for (const [part, pool] of Object.entries(pools)) {
+    const name = part.split('/')[1];
+    mkdirSync(`${sys}/${part}`, { recursive: true });
+    writeFileSync(`${sys}/${part}/partition`, '1');
+    symlinkSync(`${sys}/${part}`, `${sys}/class/block/${name}`);
+    mkdirSync(`${sys}/fs/btrfs/${pool}/devices/${name}`, { recursive: true });
+  }
+  const drivesOf = (...names: string[]) => Promise.all(names.map((one) => drivesOfBtrfs(sys, one)));
+  assert.deepEqual(await drivesOf('sdb2', 'sdc1', 'none'), [['sda', 'sdb'], ['sdc'], []]);
+  rmSync(`${sys}/fs`, { recursive: true });
+  assert.deepEqual(await drivesOf('sdb2'), [['sdb']]);
 });

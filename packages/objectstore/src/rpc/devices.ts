@@ -56,6 +56,22 @@ export async function drivesBelow(link: string): Promise<string[]> {
   return [...new Set(drives.flat())].sort();
 }
 
+/**
+ * The whole drives below a Btrfs. Its mount names only one of its devices, and `sys` lists all of
+ * them in the folder of the file system.
+ */
+export async function drivesOfBtrfs(sys: string, device: string): Promise<string[]> {
+  let devices = [device];
+  for (const id of (await unlessMissing(readdir(`${sys}/fs/btrfs`))) ?? []) {
+    const own = await unlessMissing(readdir(`${sys}/fs/btrfs/${id}/devices`));
+    if (own?.includes(device) === true) devices = own;
+  }
+  const drives = await Promise.all(
+    devices.map((name) => drivesBelow(`${sys}/class/block/${name}`)),
+  );
+  return [...new Set(drives.flat())].sort();
+}
+
 /** Without Linux's `/proc` and `/sys`, each file system counts as a drive. */
 export async function deviceOf(path: string): Promise<Device> {
   const { dev } = await stat(path, { bigint: true });
@@ -67,11 +83,12 @@ export async function deviceOf(path: string): Promise<Device> {
     if (mount === undefined) return unknown;
     const { number, type, source } = mount;
     const fileSystem = type === 'zfs' ? `zfs:${source.split('/')[0]}` : number;
-    // Btrfs has a number of its own, and names its device only as the source.
-    const named = type === 'btrfs' ? await unlessMissing(realpath(source)) : undefined;
-    const link =
-      type === 'btrfs' ? `class/block/${basename(named ?? source)}` : `dev/block/${number}`;
-    const drive = (await drivesBelow(`/sys/${link}`)).join('+');
+    // Btrfs has a number of its own, which is that of no block device.
+    const drives =
+      type === 'btrfs'
+        ? await drivesOfBtrfs('/sys', basename((await unlessMissing(realpath(source))) ?? source))
+        : await drivesBelow(`/sys/dev/block/${number}`);
+    const drive = drives.join('+');
     return drive ? { drive, fileSystem } : { drive: fileSystem, fileSystem, isUnknown: true };
   } catch {
     // A sandbox may hide or forbid these files, which says nothing about the drive.
