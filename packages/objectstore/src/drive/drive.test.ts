@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Backoff } from './backoff.js';
 import { Drive, isAnyDriveHung } from './drive.js';
-import { isDriveError } from './errors.js';
+import { isDriveError, permissionAdviceFor } from './errors.js';
 
 /** A drive whose timer ticks only when the test says so. */
 function driveOf(isIndispensable = false) {
@@ -103,4 +103,17 @@ test('the pause after a failure doubles, and is forgotten after a long calm', ()
   assert.equal(pauseAfter(9), 0);
   nowMs += 600_000;
   assert.equal(pauseAfter('much later'), 1);
+});
+
+test('an error of permissions gets the advice to correct the owner, and no other does', () => {
+  const errorOf = (code: string) => Object.assign(new Error(code), { code });
+  const errors = [
+    errorOf('EACCES'),
+    new Error('cannot open it', { cause: errorOf('EPERM') }),
+    new Error('IO error: /mnt/a/metadata/om/db/LOCK: Permission denied'),
+    errorOf('EROFS'),
+    errorOf('EIO'),
+  ];
+  const isAdvised = errors.map((error) => /chown -R/.test(permissionAdviceFor(error) ?? ''));
+  assert.deepEqual(isAdvised, [true, true, true, false, false]);
 });

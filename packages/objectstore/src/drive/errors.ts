@@ -32,8 +32,24 @@ export function isOutOfSpace(error: unknown): boolean {
   return error instanceof Error && (NO_SPACE.test(error.message) || isOutOfSpace(error.cause));
 }
 
+const isForbidden = (error: unknown): boolean =>
+  codeOf(error) === 'EACCES' || codeOf(error) === 'EPERM';
+
 /** Whether the drive refuses writes, and may well be read. */
 export const isReadOnly = (error: unknown): boolean =>
-  codeOf(error) === 'EROFS' || codeOf(error) === 'EACCES' || codeOf(error) === 'EPERM';
+  codeOf(error) === 'EROFS' || isForbidden(error);
+
+/** The next step if permissions have caused an error, so that nobody replaces a healthy drive. */
+export function permissionAdviceFor(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined;
+  // LevelDB has only the system's text for it.
+  if (!isForbidden(error) && !error.message.endsWith(': Permission denied')) {
+    return permissionAdviceFor(error.cause);
+  }
+  return (
+    "Give the node's user all files of each --disk and --dir, as with `chown -R`. " +
+    'A start or a copy by root leaves files that other users may not use'
+  );
+}
 
 export const isTimeout = (error: unknown): boolean => codeOf(error) === 'ETIMEDOUT';

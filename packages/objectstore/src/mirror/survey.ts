@@ -2,6 +2,7 @@
 
 import { dirname, join } from 'kontiki/internal';
 import { codeOf } from '../common/files.js';
+import { permissionAdviceFor } from '../drive/errors.js';
 import { isStoreError, messageOf, problemOf, StoreError, withNextStep } from '../model/errors.js';
 import { type Place, PlaceInUse } from './place.js';
 import { pathsBeyond, provesUnfinished, standingOf } from './quorum.js';
@@ -213,7 +214,9 @@ async function soleCopy(
   }
   if (sole !== directory) await lock(sole);
   if (sole.problem === undefined) return sole;
-  throw unusable(sole, sole === directory ? 'Name a writable one' : REPAIR_OR_REPLACE);
+  const advice = permissionAdviceFor(sole.problem);
+  if (sole !== directory) throw unusable(sole, advice ?? REPAIR_OR_REPLACE);
+  throw unusable(sole, 'Name a writable one');
 }
 
 const REPAIR_OR_REPLACE =
@@ -295,7 +298,9 @@ function noCopy(current: readonly Place[], latest: Roster): StoreError {
     );
   }
   const what = `the metadata in ${found.path} cannot be written: ${problemOf(found.problem)}`;
-  const next = 'Repair that drive, or copy that folder to another and name it with --dir';
+  const next =
+    permissionAdviceFor(found.problem) ??
+    'Repair that drive, or copy that folder to another and name it with --dir';
   const details = { awaitsDrives: true };
   return withNextStep('Unavailable', what, next, { cause: found.problem, details });
 }

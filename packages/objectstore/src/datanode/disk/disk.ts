@@ -7,7 +7,7 @@
  *   stays failed, so that whatever still refers to it stops. A disk that returns is a new object.
  */
 import type { FileLock } from 'kontiki';
-import { isTimeout } from '../../drive/errors.js';
+import { isTimeout, permissionAdviceFor } from '../../drive/errors.js';
 import type { HeldFolder } from '../../drive/held-folder.js';
 import { isStoreError, problemOf, StoreError, textDetailOf } from '../../model/errors.js';
 import type { DiskReport, DiskState } from '../../rpc/api/heartbeat-api.js';
@@ -26,7 +26,7 @@ export type DiskFailure = NonNullable<DiskReport['failureParts']> & {
 };
 
 export function diskFailureOf(error: unknown): DiskFailure {
-  const next = textDetailOf(error, 'next');
+  const next = textDetailOf(error, 'next') ?? permissionAdviceFor(error);
   const ownerId = textDetailOf(error, 'ownerId');
   return {
     state: isStoreError(error) && error.details['isMissing'] === true ? 'missing' : 'failed',
