@@ -16,12 +16,15 @@ export class LossyFileSystem {
   readonly fs: StoreFileSystem;
   /** Called before each write and fsync; it may throw or wait. */
   intercept: (operation: 'write' | 'sync', path: string) => Promise<void> | void = () => undefined;
+  /** The offset of a byte that cannot be read, by the path of its file. It goes with that file. */
+  readonly badSectors = new Map<string, number>();
   readonly #names = new Map<string, Inode>();
   readonly #durableNames = new Map<string, Inode>();
 
   constructor() {
     const real = machineFileSystem();
     const forget = (prefix: string): void => {
+      this.badSectors.delete(prefix);
       for (const path of this.#names.keys()) {
         if (`${path}/`.startsWith(`${prefix}/`)) this.#names.delete(path);
       }
@@ -32,6 +35,7 @@ export class LossyFileSystem {
       pin: async (path) => ({ ...(await real.pin(path)), fs: this.fs }),
       rename: async (from, to) => {
         await real.rename(from, to);
+        this.badSectors.delete(to);
         for (const [path, inode] of [...this.#names]) {
           if (!`${path}/`.startsWith(`${from}/`)) continue;
           inode.path = to + path.slice(from.length);
@@ -99,7 +103,11 @@ export class LossyFileSystem {
         await this.intercept('write', path);
         await file.writev(buffers, position);
       },
-      read: (buffer, position) => file.read(buffer, position),
+      read: async (buffer, position) => {
+        const bad = this.badSectors.get(path) ?? -1;
+        if (bad < position || bad >= position + buffer.length) return file.read(buffer, position);
+        throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
+      },
       datasync: sync,
       sync,
       truncate: (sizeBytes) => file.truncate(sizeBytes),

@@ -12,11 +12,14 @@
 import { crc32c } from 'kontiki/internal';
 import { contentOf, makeDirectory, writeFile } from '../../common/files.js';
 import type { Budget } from '../../common/scheduler.js';
-import { StoreError } from '../../model/errors.js';
+import { isDriveError, isTimeout } from '../../drive/errors.js';
+import { messageOf, StoreError } from '../../model/errors.js';
 import type { Environment } from '../environment.js';
 import type { Orphans } from '../orphans/orphans.js';
 import { hasChunks, verifyBlock } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
+import { compact } from '../storage/deletion.js';
+import { writeManifest } from '../storage/manifest.js';
 import { MANIFEST, OWN_FILE } from '../storage/rows.js';
 import type { Disk } from './disk.js';
 import { assertMounted } from './disk-identity.js';
@@ -36,7 +39,7 @@ export interface MoveOrder {
   readonly container: Container;
   readonly target: Disk;
   readonly throttle: Budget;
-  readonly orphans: Pick<Orphans, 'rescue' | 'leave'>;
+  readonly orphans: Pick<Orphans, 'rescue' | 'adoptRecords' | 'leave'>;
   /** Is asked again before anything is removed. */
   isAllowed(): boolean;
 }
@@ -91,7 +94,8 @@ export async function moveContainer(environment: Environment, order: MoveOrder):
 }
 
 /** Returns the checksum of each new file, by its path. */
-async function copyFiles({ fs, signal }: Environment, order: MoveOrder, folder: string) {
+async function copyFiles(environment: Environment, order: MoveOrder, folder: string) {
+  const { fs, signal } = environment;
   const { container, target, throttle, orphans } = order;
   const checksums = new Map<string, number>();
   for (const { name } of await fs.list(container.directory)) {
@@ -102,7 +106,7 @@ async function copyFiles({ fs, signal }: Environment, order: MoveOrder, folder: 
     const path = `${folder}/${name}`;
     checksums.set(path, 0);
     await writeFile(fs, path, async (append) => {
-      for await (const part of contentOf(fs, `${container.directory}/${name}`)) {
+      for await (const part of originalOf(environment, order, name)) {
         await throttle.take(part.length, signal);
         target.take(part.length);
         checksums.set(path, crc32c(part, checksums.get(path)));
@@ -112,6 +116,43 @@ async function copyFiles({ fs, signal }: Environment, order: MoveOrder, folder: 
   }
   await fs.syncDirectory(folder);
   return checksums;
+}
+
+/** The bytes of a file of the container. An error fails this move, and prepares the next one. */
+async function* originalOf(environment: Environment, order: MoveOrder, name: string) {
+  const path = `${order.container.directory}/${name}`;
+  try {
+    yield* contentOf(environment.fs, path);
+  } catch (cause) {
+    if (!isDriveError(cause) || isTimeout(cause)) throw cause;
+    await bypassBadSector(environment, order, name);
+    const details = { isUnreadable: true };
+    throw new StoreError('Corrupt', `cannot read ${path}: ${messageOf(cause)}`, { cause, details });
+  }
+}
+
+/**
+ * Has a file replaced that cannot be read to its end. Reading its blocks marks the container if one
+ * of them is affected, and its rebuild then stores that block anew. The sector may also lie in the
+ * dead space of a pack, so the live blocks leave that pack. No byte that cannot be read is dropped
+ * while a row names it (spec: O-42c).
+ */
+async function bypassBadSector(environment: Environment, order: MoveOrder, name: string) {
+  const { container, orphans } = order;
+  // Its rebuild comes first.
+  if (container.isCorrupt) return;
+  const isWritable = container.disk?.isWritable === true;
+  const number = Number.parseInt(name, 10);
+  if (name === MANIFEST) {
+    if (isWritable) await writeManifest(environment, container, container.row);
+    return;
+  }
+  const isPack = name.endsWith('.pack');
+  for await (const block of isPack ? container.blocks() : container.blocks(number, number)) {
+    if (isPack && block.record?.[0] !== number) continue;
+    if ((await verifyBlock(environment, container, block)) !== undefined) return;
+  }
+  if (isPack && isWritable) await compact(environment, orphans, container, number);
 }
 
 /**

@@ -10,7 +10,7 @@ import { loopSize } from '../../common/loop-size.js';
 import type { Budget, Task } from '../../common/scheduler.js';
 import { Throttle } from '../../common/tasks.js';
 import { isWorthMoving, shareOf, type Usage } from '../../model/balance.js';
-import { messageOf } from '../../model/errors.js';
+import { isStoreError, messageOf } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
@@ -25,6 +25,13 @@ const RETRY_CHECKS = 15;
 /** One search looks at so many containers of all disks together, and as many crowded shards. */
 const MAX_CANDIDATES = loopSize(256, 8);
 
+interface Failure {
+  readonly why: string;
+  /** A file of the container itself cannot be read. */
+  readonly isUnreadable: boolean;
+  readonly atMs: number;
+}
+
 const usageOf = ({ usedBytes, freeBytes }: Disk): Usage => ({
   usedBytes,
   capacityBytes: usedBytes + freeBytes,
@@ -36,7 +43,7 @@ export class DiskBalancer {
   readonly #isAllowed: () => boolean;
   readonly #evening: Budget;
   readonly #emptying: Budget;
-  readonly #failures = new Map<Container, { readonly why: string; readonly atMs: number }>();
+  readonly #failures = new Map<Container, Failure>();
   readonly #rotation = new Rotation<Container>();
   readonly #task: Task;
 
@@ -71,7 +78,8 @@ export class DiskBalancer {
         signal.throwIfAborted();
         const why = `cannot move container ${container.id} to ${target.path}: ${messageOf(error)}`;
         logger.log('warn', why);
-        this.#failures.set(container, { why, atMs: runtime.clock.nowMs() });
+        const isUnreadable = isStoreError(error) && error.details['isUnreadable'] === true;
+        this.#failures.set(container, { why, isUnreadable, atMs: runtime.clock.nowMs() });
         return;
       }
     }
@@ -81,8 +89,11 @@ export class DiskBalancer {
   findings(address: string): Finding[] {
     const failed = [...this.#failures].find(([{ disk }]) => disk?.isEmptying);
     if (failed === undefined) return [];
-    const [{ id: containerId }, { why }] = failed;
-    const next = 'Check both disks. The move is retried';
+    const [{ id: containerId }, { why, isUnreadable }] = failed;
+    const next = isUnreadable
+      ? 'Wait while the file is rebuilt, and the move is retried. That needs the disk mounted ' +
+        'writable. If this stays, `kontiki-objectstore fsck` names the keys that cannot be read'
+      : 'Check both disks. The move is retried';
     return [finding('DiskMoveFailed', { node: address, containerId }, `${address} ${why}`, next)];
   }
 

@@ -113,12 +113,14 @@ export async function sweep(
 
 /**
  * Moves the live blocks out of packs that are mostly garbage, and removes those packs. False if a
- * pack must wait for log entries to be applied.
+ * pack must wait for log entries to be applied. With `only`, that pack is emptied however much of
+ * it is live, and no other.
  */
 export async function compact(
   environment: Environment,
   orphans: Pick<Orphans, 'rescue' | 'adoptRecords'>,
   container: Container,
+  only?: number,
 ): Promise<boolean> {
   const { index, fs, metrics, scheduler, signal } = environment;
   const { packs } = container;
@@ -127,8 +129,9 @@ export async function compact(
   // The same holds until the log is opened after a start, which may never happen.
   if (container.row.state === 'open' && container.needsRecovery) return false;
   let isComplete = true;
-  const liveRatio = liveRatioOf(container.disk);
-  for (const pack of container.shrunkPacks ?? (await packs.list())) {
+  const liveRatio = only === undefined ? liveRatioOf(container.disk) : Number.POSITIVE_INFINITY;
+  const due = only === undefined ? (container.shrunkPacks ?? (await packs.list())) : [only];
+  for (const pack of due) {
     const key = keyOf(container.id, pack);
     const { sizeBytes } = await fs.stat(packs.pathOf(pack));
     if (((await index.load(PACKS, key))?.[0] ?? 0) > sizeBytes * liveRatio) continue;

@@ -135,7 +135,9 @@ export const NODE_FINDINGS = {
     severity: 'warning',
     fields: ['node', 'containerId'],
     meaning: 'A container cannot be moved off a disk that is being emptied.',
-    remedy: 'Check both disks. The move is retried.',
+    remedy:
+      'The move is retried. A file with a bad sector is rebuilt first, which needs its ' +
+      'disk mounted writable. For any other error, check both disks.',
     guides: ['failed-disk'],
   },
   ContainersAbsent: {
